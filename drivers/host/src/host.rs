@@ -187,7 +187,8 @@ impl Host {
         let history = kept.as_ref().map(|(_, keeper)| keeper.history());
         let handle = Handle::new(inbox.shared(), status.clone()).with_history(history);
         let told = (status, handle.registry().clone());
-        let node = Loop::new((machine, faults), kept, clock, inbox, told, data_dir, lock);
+        let node = Loop::new((machine, faults), kept, clock, inbox, told, data_dir, lock)
+            .map_err(StartError::Thread)?;
         let builder = thread::Builder::new().name("bitcraps-node".to_owned());
         let thread = builder.spawn(move || node.run()).map_err(StartError::Thread)?;
         Ok(Self { handle, opened, thread: Some(thread) })

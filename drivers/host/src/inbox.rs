@@ -34,7 +34,7 @@ pub const LINKS: usize = 512;
 /// The most waiting requests from this process. Further ones are dropped.
 pub const REQUESTS: usize = 1024;
 
-/// The most inputs in one batch. The loop syncs the journal after each batch, so this limits how
+/// The most inputs in one batch. The loop has the journal synced after each batch, so this limits how
 /// long a message waits for the record on which it depends.
 const BATCH: usize = 64;
 

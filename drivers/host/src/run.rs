@@ -1,12 +1,13 @@
 //! The loop that runs a node: it hands events to the node and performs the actions that the node
 //! asks for.
 //!
-//! One turn takes a batch from the inbox, handles each input, and then syncs the journal once for
-//! the whole batch. Only a full node has a journal. It is synced on this same thread: a second one
-//! would gain nothing and put a hand-over on the path of every vote.
+//! One turn takes a batch from the inbox, handles each input, and then has the journal synced once for
+//! the whole batch. Only a full node has a journal. A thread of its own waits for the disk, so that
+//! messages are relayed meanwhile.
 
 use std::collections::BTreeMap;
 use std::convert::Infallible;
+use std::io;
 use std::ops::ControlFlow;
 use std::time::{Duration, Instant};
 
@@ -29,7 +30,7 @@ use crate::host::{Exit, FailureKind};
 use crate::inbox::{
     Dialer, Inbox, Input, LightReply, LinkUp, Observer, ProofReply, Reply, Shared, Taken,
 };
-use crate::journal::{self, Journal};
+use crate::journal::{self, Background, Journal};
 use crate::links::LinkSink;
 use crate::lock::Lock;
 use crate::machine::Machine;
@@ -63,7 +64,7 @@ pub(crate) struct Loop {
     inbox: Inbox,
     shared: Arc<Shared>,
     /// Only a full node has one.
-    journal: Option<Journal>,
+    journal: Option<Background>,
     /// Only a light node writes it.
     trail: Trail,
     data_dir: DataDir,
@@ -103,10 +104,13 @@ impl Loop {
         (status, metrics): (Arc<StatusCell>, StdArc<Metrics>),
         data_dir: DataDir,
         lock: Lock,
-    ) -> Self {
+    ) -> io::Result<Self> {
         let now = clock.now();
         let (journal, history) = kept.unzip();
-        Self {
+        let shared = inbox.shared();
+        let tell = move |position| shared.complete(Event::Persisted { position });
+        let journal = journal.map(|journal| Background::new(journal, tell)).transpose()?;
+        Ok(Self {
             machine,
             faults,
             clock,
@@ -132,7 +136,7 @@ impl Loop {
             arrived: None,
             _history: history,
             _lock: lock,
-        }
+        })
     }
 
     /// Runs until it is told to stop or the node fails.
@@ -145,12 +149,20 @@ impl Loop {
         self.status.publish_last(self.machine.status(), self.machine.standing());
         self.trail.write();
         self.faults.write(&self.machine);
+        if let (Exit::Stopped, Some(journal)) = (&exit, self.journal.take())
+            && let Err(error) = journal.finish()
+        {
+            return error.into();
+        }
         exit
     }
 
     fn turn_until_exit(&mut self) -> Result<Infallible, Exit> {
         self.perform()?;
         loop {
+            if let Some(journal) = &mut self.journal {
+                journal.sync()?;
+            }
             self.turn()?;
         }
     }
@@ -169,13 +181,6 @@ impl Loop {
             self.arrived = None;
         }
         self.check_clocks()?;
-        let began = Instant::now();
-        if let Some(journal) = &mut self.journal
-            && let Some(position) = journal.sync()?
-        {
-            self.metrics.counted.synced(began.elapsed());
-            self.handle(Event::Persisted { position })?;
-        }
         self.trail.write_if_due(self.clock.now());
         self.faults.write_if_due(&self.machine, self.clock.now());
         self.publish();
@@ -184,8 +189,7 @@ impl Loop {
 
     /// How long the loop may wait for the next input.
     fn patience(&self) -> Duration {
-        let has_unsynced = self.journal.as_ref().is_some_and(Journal::has_unsynced);
-        if has_unsynced || !self.completions.is_empty() {
+        if !self.completions.is_empty() {
             return Duration::ZERO;
         }
         let due = [Some(self.wall_clock_at), self.machine.deadline(), self.publish_at];
@@ -251,7 +255,7 @@ impl Loop {
             }
             Input::Blocks(from, readout) => {
                 if let Some(journal) = &mut self.journal {
-                    readout(read_blocks(journal, from));
+                    readout(read_blocks(journal.whole()?, from));
                 }
             }
             Input::Subscribe(observer) => {
@@ -274,8 +278,12 @@ impl Loop {
                 self.note_end(*link, None);
                 self.sinks.remove(link).is_some()
             }
+            Event::Persisted { .. } => {
+                let took = self.journal().synced()?;
+                self.metrics.counted.synced(took);
+                true
+            }
             Event::LinkUp { .. }
-            | Event::Persisted { .. }
             | Event::Loaded { .. }
             | Event::WallClock { .. }
             | Event::DialFailed { .. }
@@ -386,9 +394,9 @@ impl Loop {
                     sink.send(frame);
                 }
             }
-            Action::Persist { position, record } => self.journal().append(position, &record)?,
+            Action::Persist { position, record } => self.journal().append(position, record)?,
             Action::Load { key } => {
-                let bytes = self.journal().load(key)?;
+                let bytes = self.journal().whole()?.load(key)?;
                 self.completions.push(Event::Loaded { key, bytes });
             }
             Action::Dial { endpoint } => self.dial(endpoint),
@@ -410,7 +418,7 @@ impl Loop {
         Ok(())
     }
 
-    fn journal(&mut self) -> &mut Journal {
+    fn journal(&mut self) -> &mut Background {
         self.journal.as_mut().expect("only a full node reads and writes records")
     }
 

@@ -3,14 +3,15 @@
 use std::fs::File;
 use std::io::{self, Seek as _, SeekFrom, Write as _};
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use crate::files;
 
-/// An open segment.
-#[derive(Debug)]
+/// An open segment. Clones write to the same place.
+#[derive(Clone, Debug)]
 pub(super) struct Disk {
     pub(super) path: PathBuf,
-    file: File,
+    file: Arc<File>,
 }
 
 impl Disk {
@@ -18,7 +19,7 @@ impl Disk {
     pub(super) fn open(path: &Path, offset: u64) -> io::Result<Self> {
         let mut file = File::options().write(true).open(path)?;
         file.seek(SeekFrom::Start(offset))?;
-        Ok(Self { path: path.to_owned(), file })
+        Ok(Self { path: path.to_owned(), file: Arc::new(file) })
     }
 
     /// Removes everything from `length` on.
@@ -27,9 +28,10 @@ impl Disk {
     }
 
     pub(super) fn write(&mut self, bytes: &[u8]) -> io::Result<()> {
+        let mut file = &*self.file;
         #[cfg(test)]
-        super::cache::written(&self.path, self.file.stream_position()?, bytes.len());
-        self.file.write_all(bytes)
+        super::cache::written(&self.path, file.stream_position()?, bytes.len());
+        file.write_all(bytes)
     }
 
     /// Makes durable what was written since the last sync. If that had failed, only what was

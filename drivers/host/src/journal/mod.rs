@@ -8,6 +8,7 @@
 //! The marks tell the two cases apart, and so does a file of its own, which a lost tail does not take
 //! along.
 
+mod background;
 #[cfg(test)]
 mod cache;
 mod check;
@@ -31,6 +32,7 @@ use bitcraps_protocol::journal;
 use bytes::Bytes;
 
 use crate::files;
+pub(crate) use background::Background;
 pub(crate) use check::begin_after_loss;
 pub use check::{Findings, Repaired, check, repair};
 use disk::Disk;
@@ -73,6 +75,13 @@ pub struct Journal {
     /// The height of a snapshot that was completed since the last sync.
     whole: Option<Height>,
     blocks: Index,
+}
+
+/// Records that were written and are not durable yet.
+#[derive(Debug)]
+struct Batch {
+    disk: Disk,
+    newest: Position,
 }
 
 /// The place of an entry.
@@ -279,6 +288,13 @@ fn segments(directory: &Path) -> io::Result<Vec<Position>> {
     Ok(firsts)
 }
 
+impl Batch {
+    /// Waits until the disk has it. After an error it is unknown what is there.
+    fn sync(&self) -> Result<(), JournalError> {
+        self.disk.sync().map_err(JournalError::io(&self.disk.path, "sync"))
+    }
+}
+
 fn segment_path(directory: &Path, first: Position) -> PathBuf {
     directory.join(format!("{:020}.journal", first.0))
 }
@@ -328,12 +344,24 @@ impl Journal {
     ///
     /// After an error it is unknown what is on the disk, so the process must stop.
     pub fn sync(&mut self) -> Result<Option<Position>, JournalError> {
+        let Some(batch) = self.begin_sync()? else { return Ok(None) };
+        batch.sync()?;
+        self.end_sync()?;
+        Ok(Some(batch.newest))
+    }
+
+    /// Writes what was appended, if there is anything. Nothing may be appended until
+    /// [`end_sync`](Self::end_sync).
+    fn begin_sync(&mut self) -> Result<Option<Batch>, JournalError> {
         if !self.has_unsynced() {
             return Ok(None);
         }
         self.write()?;
-        self.disk.sync().map_err(JournalError::io(&self.disk.path, "sync"))?;
-        let newest = Position(self.next.0 - 1);
+        Ok(Some(Batch { disk: self.disk.clone(), newest: Position(self.next.0 - 1) }))
+    }
+
+    /// Takes note that the batch is durable.
+    fn end_sync(&mut self) -> Result<(), JournalError> {
         self.durable = self.next;
         self.note_reached()?;
         if self.length >= self.segment_bytes {
@@ -344,7 +372,7 @@ impl Journal {
         if let (Some(height), Some(keep)) = (self.whole.take(), self.keep) {
             self.remove_history(height, keep)?;
         }
-        Ok(Some(newest))
+        Ok(())
     }
 
     /// The heights of up to `count` consecutive blocks in the journal, from the first one at or

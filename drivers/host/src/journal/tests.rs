@@ -767,3 +767,28 @@ fn a_follower_reads_what_is_written_beside_it_and_skips_what_was_removed() {
     let mut late = Follower::new(directory.path(), Position(0));
     assert_eq!(rest(&mut late).first(), Some(&firsts[2]));
 }
+
+#[test]
+fn records_that_come_while_the_disk_works_belong_to_the_next_batch() {
+    let directory = prepared();
+    let (_, journal) = recover(directory.path()).unwrap();
+    let (tell, told) = std::sync::mpsc::channel();
+    let mut journal =
+        Background::new(journal, move |position| tell.send(position).unwrap()).unwrap();
+    journal.append(Position(0), block(1, b"one")).unwrap();
+    journal.sync().unwrap();
+    assert_eq!(told.recv(), Ok(Position(0)));
+    // The disk is ready, which the journal has not been told.
+    journal.append(Position(1), block(2, b"two")).unwrap();
+    journal.sync().unwrap();
+    assert_eq!(journal.whole().unwrap().heights(Height(1), 9), [Height(1), Height(2)]);
+    journal.sync().unwrap();
+    assert!(journal.whole().unwrap().has_unsynced(), "one batch at a time");
+    journal.synced().unwrap();
+    journal.sync().unwrap();
+    assert_eq!(told.recv(), Ok(Position(1)));
+    journal.append(Position(2), plain(b"last")).unwrap();
+    journal.finish().unwrap();
+    let (records, _) = recover(directory.path()).unwrap();
+    assert_eq!(records, [block(1, b"one"), block(2, b"two"), plain(b"last")]);
+}
