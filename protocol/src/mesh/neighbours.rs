@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 
-use super::packet::{LIST_OVERHEAD_BYTES, Packet, Shorthand};
+use super::packet::{CircuitRole, LIST_OVERHEAD_BYTES, Packet, Shorthand};
 use crate::identity::PeerId;
 use crate::link::LinkId;
 use crate::wire::List;
@@ -108,8 +108,8 @@ pub(super) struct Announcement {
 }
 
 impl Announcement {
-    pub(super) fn of(peers: impl Iterator<Item = PeerId>, understands_circuits: bool) -> Self {
-        let word = understands_circuits.then_some(Shorthand::UNDERSTANDS_CIRCUITS);
+    pub(super) fn of(peers: impl Iterator<Item = PeerId>, role: Option<CircuitRole>) -> Self {
+        let word = role.map(Shorthand::of_role);
         let peers: BTreeSet<Shorthand> = peers.map(Shorthand::of).chain(word).collect();
         Self { peers: peers.into_iter().collect(), packets: BTreeMap::new() }
     }
@@ -176,7 +176,7 @@ mod tests {
 
     #[test]
     fn a_narrow_link_is_told_of_the_lowest_keys() {
-        let mut announcement = Announcement::of((0..10).rev().map(peer), false);
+        let mut announcement = Announcement::of((0..10).rev().map(peer), None);
         let named = |packet: Bytes| match Packet::decode(&packet) {
             Ok(Packet::Neighbours(named)) => named.into_vec(),
             other => panic!("{other:?}"),

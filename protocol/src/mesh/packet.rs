@@ -23,11 +23,23 @@ pub(super) const IDS: usize = 64;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(super) struct Shorthand([u8; 8]);
 
+/// What a node does with messages that go through a relay.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum CircuitRole {
+    /// It sends and receives them.
+    End = 0,
+    /// It passes them on. That it has shown no key does not tell: a member's may be late or old.
+    Relay = 1,
+}
+
 impl Shorthand {
     pub(super) const BYTES: usize = 8;
-    /// No peer, but a word: whoever names it among its neighbours understands messages through a relay.
-    /// It comes first, so that it is always named, and means nothing to releases that do not know it.
-    pub(super) const UNDERSTANDS_CIRCUITS: Self = Self([0; 8]);
+
+    /// No peer, but a word by which a node says among its neighbours what it does for circuits. It comes
+    /// first, so that it is always named, and means nothing to releases that do not know it.
+    pub(super) const fn of_role(role: CircuitRole) -> Self {
+        Self([0, 0, 0, 0, 0, 0, 0, role as u8])
+    }
 
     pub(super) fn of(peer: PeerId) -> Self {
         Self(*peer.0.first_chunk().expect("eight bytes of thirty-two"))

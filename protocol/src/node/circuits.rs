@@ -22,7 +22,7 @@ use crate::chain::download;
 use crate::consensus;
 use crate::event::{Fault, LinkId};
 use crate::identity::PeerId;
-use crate::mesh::{Buckets, Rate};
+use crate::mesh::{Buckets, CircuitRole, Rate};
 use crate::time::Time;
 
 /// Circuits that a node opens itself.
@@ -131,8 +131,11 @@ impl Node {
     /// The next of the validators, or else of the players, that a relay is linked with and this node is
     /// not.
     fn find_member(&self) -> Option<(LinkId, PeerId)> {
-        let relays: Vec<LinkId> =
-            self.privacy.strangers().filter(|link| self.mesh.has_circuits(*link)).collect();
+        let relays: Vec<LinkId> = self
+            .privacy
+            .strangers()
+            .filter(|link| self.mesh.has_role(*link, CircuitRole::Relay))
+            .collect();
         let relay_of = |peer: PeerId| {
             let is_new = peer != self.address.peer
                 && !self.mesh.is_linked(peer)

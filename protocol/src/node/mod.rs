@@ -236,7 +236,7 @@ impl Node {
         let keyring = Keyring::new(keys, keypair.clone(), context, peers.clone(), faults);
         let rolls = Rolls::new(List::new(peers).expect("as many as the genesis lists"));
         if keyring.key().is_some() {
-            mesh.understand_circuits();
+            mesh.take_role(mesh::CircuitRole::End);
         }
         Self {
             address,

@@ -22,7 +22,7 @@ use super::{DiceStatus, RelayStatus, Status, mesh_input};
 use crate::event::{Action, Endpoint, Event, Fault, LinkId, Notice};
 use crate::identity::{Address, Keypair, NetworkId, PeerId, ProofOfWork};
 use crate::mesh::direct::{self, DirectMessages};
-use crate::mesh::{self, Attempt, Buckets, Mesh, Rate};
+use crate::mesh::{self, Attempt, Buckets, CircuitRole, Mesh, Rate};
 use crate::rng::Rng;
 use crate::session::LocalIdentity;
 use crate::time::Time;
@@ -77,7 +77,7 @@ impl Relay {
         let address = Address { peer: keypair.peer(), proof };
         let author = direct::Author { keypair, address, network, work_bits };
         let mut mesh = Mesh::new(identity, rng.fork("mesh"), mesh);
-        mesh.understand_circuits();
+        mesh.take_role(CircuitRole::Relay);
         Self {
             address,
             network,
@@ -237,8 +237,9 @@ impl Relay {
             self.in_the_clear += 1;
             return self.spend(link, 1);
         };
-        let is_it =
-            |link: &LinkId| self.mesh.peer(*link) == Some(to) && self.mesh.has_circuits(*link);
+        let is_it = |link: &LinkId| {
+            self.mesh.peer(*link) == Some(to) && self.mesh.has_role(*link, CircuitRole::End)
+        };
         let there = self.mesh.peers().map(|known| known.link).find(is_it);
         let (Some(there), Some(peer)) = (there, self.mesh.peer(link)) else { return };
         if !self.circuits.take(self.now, &link, message.len() as u64) {
