@@ -9,6 +9,9 @@
 //! Checksums are BLAKE3 truncated to 16 bytes. The checksum of an entry is keyed by the header of
 //! its segment, so that no entry is valid in another segment. Because of the random salt in the
 //! header, nobody can send bytes that would look like an entry once they are stored in a record.
+//!
+//! From version 4 on a payload may be [pieces](super::repeats) of a record. The checksum is that of the
+//! whole record, so it also covers the bytes that stand elsewhere.
 
 use std::fs::File;
 use std::io::{self, BufRead as _, BufReader, Read as _, Seek as _, SeekFrom};
@@ -18,15 +21,19 @@ use bitcraps_protocol::block::Height;
 use bitcraps_protocol::event::{Label, Position, Record};
 use bitcraps_protocol::identity::{NetworkId, PeerId};
 use bitcraps_protocol::wire::{Hash, Hasher};
+use bytes::Bytes;
 
 use super::JournalError;
+use super::repeats::{self, Repeats};
 
 const MAGIC: [u8; 8] = *b"BITCRAPS";
 /// The version of new segments in epoch 0. Version 2 added checkpoints.
 pub(super) const VERSION: u32 = 2;
 /// The version from the first record on that concerns a later epoch. Programs that know no epochs
-/// refuse it by its number.
-pub(super) const WITH_EPOCHS: u32 = 3;
+/// refuse it by its number. Version 3 is the same without records in pieces.
+pub(super) const WITH_EPOCHS: u32 = 4;
+/// Added to the kind of an entry whose payload is pieces.
+const IN_PIECES: u8 = 0x80;
 /// The oldest version that can be read. Older segments of a journal are not converted.
 const OLDEST: u32 = 1;
 /// Bytes of a segment's header.
@@ -90,6 +97,7 @@ enum Kind {
 /// The part of an entry before its payload, not verified yet.
 struct Prefix {
     kind: Kind,
+    is_in_pieces: bool,
     length: usize,
     position: Position,
     height: Height,
@@ -152,39 +160,57 @@ pub(super) fn encode_record(
     record: &Record,
     buffer: &mut Vec<u8>,
 ) {
-    let (kind, height) = match record.label {
-        Label::Plain => (Kind::Plain, Height(0)),
-        Label::Block(height) => (Kind::Block, height),
-        Label::Base { height, follows: true } => (Kind::Checkpoint, height),
-        Label::Base { height, follows: false } => (Kind::FetchedCheckpoint, height),
-        Label::Whole(height) => (Kind::Whole, height),
-    };
-    encode(key, kind, position, height, &record.bytes, buffer);
+    encode(key, Kind::of(record.label), position, &record.bytes, None, buffer);
+}
+
+/// Like [`encode_record`] for an entry at `offset` of its segment, without what the record repeats.
+pub(super) fn encode_shortened(
+    key: &SegmentKey,
+    position: Position,
+    record: &Record,
+    (repeats, offset): (&mut Repeats, u64),
+    buffer: &mut Vec<u8>,
+) {
+    let pieces = repeats.shorten(&record.bytes, offset + ENTRY_BYTES as u64);
+    encode(key, Kind::of(record.label), position, &record.bytes, pieces.as_deref(), buffer);
 }
 
 /// Appends a mark to `buffer`: everything before `position` is durable.
 pub(super) fn encode_mark(key: &SegmentKey, position: Position, buffer: &mut Vec<u8>) {
-    encode(key, Kind::Mark, position, Height(0), &[], buffer);
+    encode(key, (Kind::Mark, Height(0)), position, &[], None, buffer);
 }
 
 fn encode(
     key: &SegmentKey,
-    kind: Kind,
+    (kind, height): (Kind, Height),
     position: Position,
-    height: Height,
-    payload: &[u8],
+    record: &[u8],
+    pieces: Option<&[u8]>,
     buffer: &mut Vec<u8>,
 ) {
-    assert!(payload.len() <= RECORD_BYTES, "a record of {} bytes", payload.len());
+    assert!(record.len() <= RECORD_BYTES, "a record of {} bytes", record.len());
     let start = buffer.len();
-    buffer.push(kind as u8);
+    let (form, payload) = pieces.map_or((0, record), |pieces| (IN_PIECES, pieces));
+    buffer.push(kind as u8 | form);
     let length = u32::try_from(payload.len()).expect("at most RECORD_BYTES");
     buffer.extend_from_slice(&length.to_le_bytes());
     buffer.extend_from_slice(&position.0.to_le_bytes());
     buffer.extend_from_slice(&height.0.to_le_bytes());
-    let checksum = key.checksum(&buffer[start..], payload);
+    let checksum = key.checksum(&buffer[start..], record);
     buffer.extend_from_slice(&checksum);
     buffer.extend_from_slice(payload);
+}
+
+impl Kind {
+    fn of(label: Label) -> (Self, Height) {
+        match label {
+            Label::Plain => (Self::Plain, Height(0)),
+            Label::Block(height) => (Self::Block, height),
+            Label::Base { height, follows: true } => (Self::Checkpoint, height),
+            Label::Base { height, follows: false } => (Self::FetchedCheckpoint, height),
+            Label::Whole(height) => (Self::Whole, height),
+        }
+    }
 }
 
 impl SegmentKey {
@@ -198,13 +224,14 @@ impl SegmentKey {
 impl Prefix {
     fn decode(bytes: &[u8; ENTRY_BYTES]) -> Option<Self> {
         let mut fields = Fields(bytes);
-        let kind = match fields.take() {
-            [0] => Kind::Plain,
-            [1] => Kind::Block,
-            [2] => Kind::Mark,
-            [3] => Kind::Checkpoint,
-            [4] => Kind::FetchedCheckpoint,
-            [5] => Kind::Whole,
+        let [first] = fields.take();
+        let kind = match first & !IN_PIECES {
+            0 => Kind::Plain,
+            1 => Kind::Block,
+            2 => Kind::Mark,
+            3 => Kind::Checkpoint,
+            4 => Kind::FetchedCheckpoint,
+            5 => Kind::Whole,
             _ => return None,
         };
         let length = u32::from_le_bytes(fields.take()) as usize;
@@ -212,6 +239,7 @@ impl Prefix {
         let height = Height(u64::from_le_bytes(fields.take()));
         (length <= RECORD_BYTES).then(|| Self {
             kind,
+            is_in_pieces: first & IN_PIECES != 0,
             length,
             position,
             height,
@@ -241,6 +269,8 @@ pub(super) struct Reader {
     file: BufReader<File>,
     /// The bytes read so far: the header and complete entries.
     pub(super) offset: u64,
+    /// The entry that was read last, as it is stored.
+    pub(super) stored: Bytes,
 }
 
 /// What [`Reader::next`] found.
@@ -265,7 +295,7 @@ impl Reader {
         }
         let header = Header::decode(path, &header)?;
         let (path, key) = (path.to_owned(), header.key());
-        Ok(Self { path, header, key, file, offset: HEADER_BYTES as u64 })
+        Ok(Self { path, header, key, file, offset: HEADER_BYTES as u64, stored: Bytes::new() })
     }
 
     /// Moves to the entry at `offset`.
@@ -289,9 +319,16 @@ impl Reader {
             return Ok(Found::Damage);
         }
         let Some(prefix) = Prefix::decode(&bytes) else { return Ok(Found::Damage) };
-        let mut payload = vec![0; prefix.length];
-        if !fill(&mut self.file, &mut payload)? {
+        let mut stored = vec![0; ENTRY_BYTES + prefix.length];
+        stored[..ENTRY_BYTES].copy_from_slice(&bytes);
+        if !fill(&mut self.file, &mut stored[ENTRY_BYTES..])? {
             return Ok(Found::Damage);
+        }
+        self.stored = stored.into();
+        let mut payload = self.stored.slice(ENTRY_BYTES..);
+        if prefix.is_in_pieces {
+            let Some(record) = self.join(&payload)? else { return Ok(Found::Damage) };
+            payload = record.into();
         }
         let fields = &bytes[..ENTRY_BYTES - CHECKSUM_BYTES];
         if self.key.checksum(fields, &payload) != prefix.checksum {
@@ -307,8 +344,20 @@ impl Reader {
             Kind::Whole => Label::Whole(height),
             Kind::Mark => return Ok(Found::Entry(Entry::Mark { position })),
         };
-        let record = Record { label, bytes: payload.into() };
+        let record = Record { label, bytes: payload };
         Ok(Found::Entry(Entry::Record { position, record }))
+    }
+
+    /// Reads past the buffer, which stays valid for the next entry.
+    fn join(&mut self, pieces: &[u8]) -> io::Result<Option<Vec<u8>>> {
+        let file = self.file.get_mut();
+        let ahead = file.stream_position()?;
+        let record = repeats::join(pieces, self.offset, RECORD_BYTES, |offset, bytes| {
+            file.seek(SeekFrom::Start(offset))?;
+            file.read_exact(bytes)
+        });
+        file.seek(SeekFrom::Start(ahead))?;
+        record
     }
 
     /// Whether a mark after `offset` shows that the record at `position` was durable. Reads the

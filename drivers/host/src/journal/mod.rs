@@ -20,6 +20,7 @@ mod index;
 mod power;
 mod reached;
 mod recovery;
+mod repeats;
 
 use std::fs;
 use std::io;
@@ -43,6 +44,7 @@ use index::Index;
 pub use power::cut_power;
 use reached::Reached;
 pub use recovery::{Opened, Recovery};
+use repeats::Repeats;
 
 /// The size after which a new segment begins: 64 MiB, some days of play.
 pub const SEGMENT_BYTES: u64 = 64 * 1024 * 1024;
@@ -67,6 +69,7 @@ pub struct Journal {
     /// The length of the current segment, including `buffer`.
     length: u64,
     buffer: Vec<u8>,
+    repeats: Repeats,
     next: Position,
     /// All records before this are durable.
     durable: Position,
@@ -324,7 +327,13 @@ impl Journal {
         }
         let place = Place { segment: self.header.first, offset: self.length };
         let before = self.buffer.len();
-        format::encode_record(&self.key, position, record, &mut self.buffer);
+        if self.header.version < format::WITH_EPOCHS {
+            // In epoch 0 an operator may go back to a program that knows no pieces.
+            format::encode_record(&self.key, position, record, &mut self.buffer);
+        } else {
+            let earlier = (&mut self.repeats, self.length);
+            format::encode_shortened(&self.key, position, record, earlier, &mut self.buffer);
+        }
         self.length += (self.buffer.len() - before) as u64;
         self.next = Position(position.0 + 1);
         self.blocks.note_record(record.label, place);
@@ -473,6 +482,7 @@ impl Journal {
         };
         self.disk = create_segment(&self.directory, &header)?;
         self.key = header.key();
+        self.repeats = Repeats::default();
         self.header = header;
         self.length = format::HEADER_BYTES as u64;
         Ok(())

@@ -7,9 +7,10 @@ use std::path::{Path, PathBuf};
 use bitcraps_protocol::event::{Position, Record};
 
 use super::checkpoints;
-use super::format::{self, Entry, Found, HEADER_BYTES, Header, Origin, Reader, VERSION};
+use super::format::{Entry, Found, HEADER_BYTES, Header, Origin, Reader, VERSION};
 use super::index::Index;
 use super::reached::{self, Reached};
+use super::repeats::Repeats;
 use super::{
     BUFFER_BYTES, Disk, Journal, JournalError, Place, SEGMENT_BYTES, UNUSED, create_segment,
     draw_salt, is_prepared_for, segment_path, segments, write_at,
@@ -166,6 +167,7 @@ impl Recovery {
             segment_bytes: self.segment_bytes,
             length: last.offset,
             buffer: Vec::new(),
+            repeats: Repeats::default(),
             next: self.next,
             durable: self.next,
             keep: self.keep,
@@ -206,6 +208,7 @@ impl Recovery {
             segment_bytes: self.segment_bytes,
             length: HEADER_BYTES as u64,
             buffer: Vec::new(),
+            repeats: Repeats::default(),
             next: Position(0),
             durable: Position(0),
             keep: self.keep,
@@ -284,17 +287,12 @@ fn open_reached(directory: &Path, origin: Origin) -> Result<Reached, JournalErro
 /// Writes the entries from `begin` to where `segment` was read to once more. They can be read, but a
 /// sync that failed may have left them in memory only, and another sync alone would not write them.
 fn write_anew(segment: &mut Reader, begin: u64, disk: &mut Disk) -> Result<(), JournalError> {
-    let (end, key) = (segment.offset, segment.key());
+    let end = segment.offset;
     segment.seek(begin)?;
     let mut buffer = Vec::new();
     while segment.offset < end {
         match segment.next()? {
-            Found::Entry(Entry::Record { position, record }) => {
-                format::encode_record(&key, position, &record, &mut buffer);
-            }
-            Found::Entry(Entry::Mark { position }) => {
-                format::encode_mark(&key, position, &mut buffer);
-            }
+            Found::Entry(_) => buffer.extend_from_slice(&segment.stored),
             Found::End | Found::Damage => {
                 let source = io::Error::other("it changed while it was read");
                 return Err(JournalError::io(&segment.path, "read")(source));

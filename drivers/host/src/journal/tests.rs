@@ -346,10 +346,13 @@ fn the_format_does_not_change_unnoticed() {
             encode_record(&header.key(), Position(6), &checkpoint(9, false), &mut bytes);
             encode_record(&header.key(), Position(7), &whole(9), &mut bytes);
         }
-        let lines: Vec<String> =
-            bytes.chunks(32).map(|line| data_encoding::HEXLOWER.encode(line)).collect();
-        assert_eq!(lines.join("\n"), golden.trim_end(), "version {version}");
+        assert_eq!(hex_lines(&bytes), golden.trim_end(), "version {version}");
     }
+}
+
+fn hex_lines(bytes: &[u8]) -> String {
+    let lines = bytes.chunks(32).map(|line| data_encoding::HEXLOWER.encode(line));
+    lines.collect::<Vec<_>>().join("\n")
 }
 
 #[test]
@@ -791,4 +794,105 @@ fn records_that_come_while_the_disk_works_belong_to_the_next_batch() {
     journal.finish().unwrap();
     let (records, _) = recover(directory.path()).unwrap();
     assert_eq!(records, [block(1, b"one"), block(2, b"two"), plain(b"last")]);
+}
+
+/// Bytes that look like no others.
+fn passage(name: u8, length: usize) -> Vec<u8> {
+    let block = |number: u8| Hash::of_bytes("a passage", &[name, number]).0;
+    (0..).flat_map(block).take(length).collect()
+}
+
+/// A certificate, a proposal with it, a vote, the proposal's certificate, and the final block.
+fn view(bytes: usize) -> Vec<Record> {
+    let [parent, body, own, finalization] = [0, 1, 2, 3].map(|name| passage(name, bytes));
+    vec![
+        plain(&[&[1, 0][..], &parent].concat()),
+        plain(&[&[0][..], &body, &parent, &[0]].concat()),
+        plain(&[2; 100]),
+        plain(&[&[1, 0][..], &own].concat()),
+        block(1, &[&[3][..], &body, &parent, &[0], &own, &finalization].concat()),
+    ]
+}
+
+/// A journal with `records` after a first one, which ends an epoch if its kind is 10.
+fn after(kind: u8, records: &[Record]) -> (TempDir, Journal) {
+    let directory = prepared();
+    let mut journal = Recovery::open(directory.path(), ORIGIN).unwrap().finish().unwrap();
+    write(&mut journal, &[vec![plain(&[0]), plain(&[kind])], records.to_vec()]);
+    (directory, journal)
+}
+
+#[test]
+fn certificates_and_blocks_are_written_once_after_the_first_epoch() {
+    let records = view(4000);
+    for (kind, copies) in [(0, 8), (10, 4)] {
+        let (directory, mut journal) = after(kind, &records);
+        assert_eq!(bytes(directory.path()) / 4000, copies);
+        let loaded = journal.load(RecordKey::Block(Height(1))).unwrap();
+        assert_eq!(loaded.as_ref(), Some(&records[4].bytes));
+        drop(journal);
+        assert_eq!(recover(directory.path()).unwrap().0[2..], records);
+    }
+}
+
+#[test]
+fn no_damage_to_pieces_or_to_what_they_repeat_changes_a_block_unnoticed() {
+    let records = view(130);
+    let (directory, mut journal) = after(10, &records);
+    let path = journal.disk.path.clone();
+    let intact = fs::read(&path).unwrap();
+    for at in format::HEADER_BYTES..intact.len() - format::ENTRY_BYTES {
+        let mut damaged = intact.clone();
+        damaged[at] ^= 0x80 >> (at % 8);
+        fs::write(&path, damaged).unwrap();
+        match journal.load(RecordKey::Block(Height(1))) {
+            Ok(loaded) => assert_eq!(loaded.as_ref(), Some(&records[4].bytes), "byte {at}"),
+            Err(error) => assert!(matches!(error, JournalError::DamagedBlock { .. }), "{error}"),
+        }
+        assert!(check(directory.path(), |_| {}).unwrap().damage.is_some(), "byte {at}");
+    }
+}
+
+#[test]
+fn the_format_of_pieces_does_not_change_unnoticed() {
+    let (first, salt) = (Position(0), [4; 16]);
+    let header = Header { version: 4, origin: ORIGIN, after_loss: false, first, salt };
+    let (mut bytes, mut repeats) = (header.encode().to_vec(), Repeats::default());
+    for (position, record) in (0..).map(Position).zip(view(130)) {
+        let earlier = (&mut repeats, bytes.len() as u64);
+        format::encode_shortened(&header.key(), position, &record, earlier, &mut bytes);
+    }
+    assert_eq!(hex_lines(&bytes), include_str!("golden-4.hex").trim_end());
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig::with_cases(32))]
+
+    #[test]
+    fn records_that_repeat_each_other_come_back_across_crashes_and_segments(
+        steps in prop::collection::vec(
+            (prop::collection::vec((0..3u8, prop::sample::select(vec![1, 128, 200])), 0..4), 0..8u8),
+            1..40,
+        ),
+    ) {
+        let (directory, mut journal) = after(10, &[]);
+        let mut written = Vec::new();
+        for (passages, then) in steps {
+            let content = passages.into_iter().flat_map(|(name, length)| passage(name, length));
+            let record = plain(&[1, 0].into_iter().chain(content).collect::<Vec<u8>>());
+            journal.segment_bytes = 3000;
+            journal.append(journal.next(), &record).unwrap();
+            written.push(record);
+            match then {
+                0 => {
+                    journal.write().unwrap();
+                    journal = recover(directory.path()).unwrap().1;
+                }
+                1 | 2 => drop(journal.sync().unwrap()),
+                _ => {}
+            }
+        }
+        journal.sync().unwrap();
+        prop_assert_eq!(&recover(directory.path()).unwrap().0[2..], written);
+    }
 }
