@@ -60,6 +60,7 @@ mod links;
 pub mod lock;
 pub mod log;
 mod machine;
+mod memory;
 mod metrics;
 #[cfg(feature = "loom")]
 mod models;

@@ -9,6 +9,7 @@ use std::collections::BTreeMap;
 use std::convert::Infallible;
 use std::io;
 use std::ops::ControlFlow;
+use std::path::Path;
 use std::time::{Duration, Instant};
 
 use bitcraps_protocol::block::Height;
@@ -34,6 +35,7 @@ use crate::journal::{self, Background, Journal};
 use crate::links::LinkSink;
 use crate::lock::Lock;
 use crate::machine::Machine;
+use crate::memory;
 use crate::metrics::Metrics;
 use crate::status::StatusCell;
 use crate::sync::{Arc, StdArc};
@@ -47,7 +49,7 @@ const WALL_CLOCK_EVERY: Duration = Duration::from_secs(1);
 /// The shortest time between two published statuses.
 const STATUS_EVERY: Duration = Duration::from_millis(4);
 
-/// How often the journal and its disk are measured.
+/// How often memory, the journal and its disk are measured.
 const MEASURE_EVERY: Duration = Duration::from_secs(10);
 /// How often all chips are added up, which takes longer.
 const ADD_UP_EVERY: Duration = Duration::from_secs(60);
@@ -225,6 +227,9 @@ impl Loop {
         }
         if self.measure_at <= now {
             self.measure_at = now + MEASURE_EVERY;
+            if memory::is_short(Path::new("/"), &self.shared.services) {
+                node.shrink_caches();
+            }
             let journal = journal::directory(self.data_dir.directory());
             let free = self.data_dir.free_bytes();
             self.metrics.counted.measured(journal::bytes(&journal), free);

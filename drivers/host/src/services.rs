@@ -14,7 +14,7 @@ pub struct Services(Mutex<BTreeMap<&'static str, Option<Trouble>>>);
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Service {
-    /// Its name: `peers`, `api`, `web`, `lan`, `bluetooth`, `backup`, `audit` or `plugins`.
+    /// Its name: `peers`, `api`, `web`, `lan`, `bluetooth`, `backup`, `audit`, `plugins` or `memory`.
     pub name: &'static str,
     /// What is wrong with it, if anything is.
     pub trouble: Option<Trouble>,

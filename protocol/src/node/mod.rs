@@ -407,6 +407,12 @@ impl Node {
         self.mesh.reached()
     }
 
+    /// Frees what it keeps only to save work, for a driver that is short of memory. Signatures and coins
+    /// that come again are then verified again.
+    pub fn shrink_caches(&mut self) {
+        self.chain.shrink_caches();
+    }
+
     /// This node's address.
     pub const fn address(&self) -> Address {
         self.address

@@ -97,7 +97,7 @@ impl Shown {
         for (name, is_well) in parts {
             self.services.get_or_create(&[("service_name", name)]).set(is_well.into());
         }
-        self.memory.set(process::resident_bytes().unwrap_or_default());
+        self.memory.set(crate::memory::resident_bytes().unwrap_or_default());
         self.files.set(process::open_files().unwrap_or_default());
         guard
     }
