@@ -145,6 +145,18 @@ impl Player {
                 _ => Operation::TakeDown { table: id, round, bet, amount },
             });
         }
+        // Odds need the right bet to stand behind, which chance alone hardly ever finds.
+        if !mine.is_empty() && rng.fork("odds").below(2) == 0 {
+            let mut odds = self.bets.iter().filter(|bet| bet.flat().is_some());
+            if let Some(choice) = odds.find_map(|bet| table.choice_of(me, *bet, Chips(0)).ok()) {
+                return Some(Operation::Bet {
+                    table: id,
+                    round,
+                    bet: choice.bet,
+                    amount: choice.minimum,
+                });
+            }
+        }
         (0..TRIES).find_map(|_| {
             let kind = &self.kinds[rng.below(self.kinds.len() as u64) as usize];
             let bet = kind[rng.below(kind.len() as u64) as usize];
