@@ -247,7 +247,8 @@ impl Node {
         with: &[PeerId],
     ) -> Result<CommandId, Refusal> {
         let accounts = self.chain.state().accounts().map(|(peer, _)| peer);
-        let validators = self.genesis.validators.iter().map(|card| card.address.peer);
+        let present = self.consensus.validators();
+        let validators = present.indexes().filter_map(|index| present.peer(index));
         let kept = accounts.filter(|peer| !without.contains(peer));
         let validators = validators.filter(|peer| !without.contains(peer));
         let members = kept.chain(validators).chain(with.iter().copied()).collect();
