@@ -221,11 +221,12 @@ impl Node {
         let ahead = self.consensus.finalized_elsewhere().0;
         let gap = ahead.saturating_sub(self.consensus.finalized().height.0);
         let config = self.snapshots.config;
-        if self.snapshots.download.is_none() && gap > config.threshold {
+        let is_needed = gap > config.threshold || self.consensus.needs_state();
+        if self.snapshots.download.is_none() && is_needed {
             self.snapshots.download = Some(Download::new(config.patience));
             self.snapshots.ask_at = self.now;
         }
-        if self.snapshots.download.is_some() && gap <= config.threshold {
+        if self.snapshots.download.is_some() && !is_needed {
             self.end_download();
         }
         let is_late = |download: &Download| download.deadline_passed(self.now);
@@ -375,9 +376,11 @@ impl Node {
         if !known && !is_final(self) {
             return self.penalise(link, Fault::BadCertificate);
         }
-        // Anybody can claim to be far ahead. A state that gains only a few blocks is not fetched.
-        let worth = self.consensus.finalized().height.0 + self.snapshots.config.threshold / 4;
-        if certified.header.height.0 <= worth {
+        // Anybody can claim to be far ahead. A state that gains only a few blocks is not fetched
+        // while these can be had.
+        let few =
+            if self.consensus.needs_state() { 0 } else { self.snapshots.config.threshold / 4 };
+        if certified.header.height.0 <= self.consensus.finalized().height.0 + few {
             return;
         }
         let Certified { header, .. } = &certified;

@@ -93,6 +93,22 @@ fn a_newcomer_fetches_the_newest_state_and_follows_from_there() {
 }
 
 #[test]
+fn a_newcomer_whose_only_neighbour_lacks_the_old_blocks_gets_its_state_however_near_that_is() {
+    for threshold in [16, 1000] {
+        let mut world = old_world(1, 40);
+        world.places[0].journal.iter_mut().take(50).for_each(|old| old.label = Label::Plain);
+        world.linked = |one, other| one.max(other) < 4 || one.min(other) == 0;
+        world.config.snapshots.threshold = threshold;
+        let goal = world.node(0).status().height;
+        world.start(4);
+        let reached = |world: &World| world.node(4).status().height >= goal;
+        assert!(world.run_until(Duration::from_secs(60), reached), "{}", world.why(4));
+        assert!(!heights(&world, 4).contains(&Height(1)));
+        world.assert_equal_states();
+    }
+}
+
+#[test]
 fn a_start_from_a_snapshot_leads_to_the_same_state() {
     let mut world = old_world(0, 50);
     let made = snapshots(&world, 2);

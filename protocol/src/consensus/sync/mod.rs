@@ -4,20 +4,20 @@
 //! Every answer is verified by a hash or by a quorum's signatures, so it does not matter who gives
 //! it. If a neighbour does not answer, the next one is asked.
 
+mod finals;
+
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 use core::mem;
 use core::ops::Bound;
 use core::time::Duration;
 
-use super::{
-    Block, Certificate, Consensus, DECIDED_PER_REPLY, Decided, Message, Output, Request, Status,
-};
+use super::{Block, Certificate, Consensus, Message, Output, Request, Status};
 use crate::block::{BlockHash, Height, View};
-use crate::identity::{Epoch, PeerId};
+use crate::identity::PeerId;
 use crate::link::{Fault, LinkId};
 use crate::time::Time;
-use crate::wire::{List, encode};
+use finals::Serving;
 
 /// The neighbours and the outstanding requests to them.
 #[derive(Debug)]
@@ -36,6 +36,8 @@ pub(super) struct Sync {
     is_paused: bool,
     /// The highest final height that a neighbour claims.
     claimed: Option<Height>,
+    /// The height of the last final block that a neighbour said it lacks.
+    lacked: Option<Height>,
     /// An upper bound of the views that neighbours claim.
     claimed_view: View,
     /// The one outstanding request for the certificate of a higher view.
@@ -56,6 +58,10 @@ struct Link {
     /// The view that it claims to be in; reset to 0 until its next status if it does not send the
     /// certificate.
     view: View,
+    /// The height of a final block that it said it lacks: it has removed old blocks, or fetched a state.
+    lacks: Option<Height>,
+    /// It said so after its last status, and is asked for no blocks until the next.
+    has_declined: bool,
     /// How many requests it did not answer. The neighbour with the fewest is asked.
     failures: u32,
     /// When it may next be sent a status because it lags, sent a certificate, or asked. These limit
@@ -96,17 +102,6 @@ struct ViewRequest {
     expires: Time,
 }
 
-#[derive(Debug)]
-struct Serving {
-    /// The epoch in which the neighbour is.
-    epoch: Epoch,
-    /// The last height that it can use.
-    until: Height,
-    next: Height,
-    gathered: Vec<Decided>,
-    bytes: usize,
-}
-
 /// How many status intervals may pass without a status while all neighbours have the same one.
 const SILENCE: u32 = 5;
 
@@ -119,10 +114,6 @@ const MOST_DOUBLINGS: usize = 4;
 /// Requests for one block before it is dropped, until something names it again.
 const TRIES: usize = 64;
 
-/// The most bytes of final blocks in one answer, unless the first is longer. It fits one record of
-/// a session, so that datagram links carry it too.
-const REPLY_BYTES: usize = 48 * 1024;
-
 impl Sync {
     pub(super) const fn new(now: Time) -> Self {
         Self {
@@ -131,6 +122,7 @@ impl Sync {
             fetch: None,
             received: Height(0),
             claimed: None,
+            lacked: None,
             claimed_view: View(0),
             view_request: None,
             is_paused: false,
@@ -168,6 +160,7 @@ impl Sync {
     /// A neighbour says how far it is, or is no longer believed to be that far.
     fn set_status(&mut self, link: LinkId, status: Option<Status>) {
         let Some(known) = self.links.get_mut(&link) else { return };
+        known.has_declined = false;
         let height = |status: Option<Status>| status.map(|status| status.finalized);
         let before = height(mem::replace(&mut known.status, status));
         if height(status) >= self.claimed {
@@ -238,6 +231,8 @@ impl Link {
             peer,
             status: None,
             view: View(0),
+            lacks: None,
+            has_declined: false,
             failures: 0,
             next_status: now,
             next_certificate: now,
@@ -245,6 +240,11 @@ impl Link {
             next_votes: now,
             serving: None,
         }
+    }
+
+    /// Whether it claims that the block of this height is final.
+    fn has_reached(&self, height: Height) -> bool {
+        self.status.is_some_and(|status| status.finalized >= height)
     }
 }
 
@@ -447,17 +447,6 @@ impl Consensus {
         self.request_wanted();
     }
 
-    /// The neighbour did not answer a request for final blocks: it counts as having none until its
-    /// next status.
-    fn abandon_fetch(&mut self) {
-        let fetch = self.sync.fetch.take();
-        let Some(Fetch { link, .. }) = fetch else { return };
-        self.sync.set_status(link, None);
-        if let Some(known) = self.sync.links.get_mut(&link) {
-            known.failures = known.failures.saturating_add(1);
-        }
-    }
-
     fn request_wanted(&mut self) {
         let now = self.now;
         let tree = &self.tree;
@@ -496,31 +485,6 @@ impl Consensus {
         links.into_iter().map(|(id, _)| id).collect()
     }
 
-    /// Requests final blocks from a neighbour that has more.
-    fn catch_up(&mut self) {
-        if self.sync.fetch.is_some() || self.sync.is_paused {
-            return;
-        }
-        let from = self.next_unknown_height();
-        if self.sync.claimed < Some(from) {
-            return;
-        }
-        let has_more = |link: &Link| link.status.is_some_and(|status| status.finalized >= from);
-        let ahead = self.sync.links.iter().filter(|(_, link)| has_more(link));
-        let Some((link, _)) = ahead.min_by_key(|(_, link)| link.failures) else { return };
-        let link = *link;
-        let expires = self.now + self.pacemaker.reply_timeout() * 4;
-        self.sync.fetch = Some(Fetch { link, from, expires });
-        let message = Message::Request(Request::Decided { from });
-        self.outputs.push_back(Output::Send { link, message });
-    }
-
-    /// The height above the final blocks and those received on top of them, whose finalization
-    /// comes later.
-    fn next_unknown_height(&self) -> Height {
-        self.tree.root().height.max(self.sync.received).next()
-    }
-
     fn on_request(&mut self, link: LinkId, request: Request) {
         match request {
             Request::Notarization { at_least } => {
@@ -545,57 +509,6 @@ impl Consensus {
         }
     }
 
-    fn serve(&mut self, link: LinkId, from: Height) {
-        self.serve_in(link, self.context.epoch, from, Height(u64::MAX));
-    }
-
-    /// Serves final blocks to a neighbour in this epoch, or in an earlier one, which can use those up
-    /// to `until`.
-    pub(super) fn serve_in(&mut self, link: LinkId, epoch: Epoch, from: Height, until: Height) {
-        let has = Height(1) <= from && from <= self.tree.root().height;
-        let Some(known) = self.sync.links.get_mut(&link) else { return };
-        if has && known.serving.is_none() {
-            let (gathered, bytes) = (Vec::new(), 0);
-            known.serving = Some(Serving { epoch, until, next: from, gathered, bytes });
-            self.outputs.push_back(Output::Load(from));
-        }
-    }
-
-    pub(super) fn on_loaded(&mut self, height: Height, decided: Option<Decided>) {
-        let newest = self.tree.root().height;
-        let size = decided.as_ref().map_or(0, |decided| encode(decided).len());
-        let mut outputs = Vec::new();
-        for (id, link) in &mut self.sync.links {
-            let Some(serving) = &mut link.serving else { continue };
-            if serving.next != height {
-                continue;
-            }
-            let fits = serving.gathered.is_empty() || serving.bytes + size <= REPLY_BYTES;
-            let mut ends = true;
-            if let (Some(decided), true) = (&decided, fits) {
-                serving.gathered.push(decided.clone());
-                serving.bytes += size;
-                serving.next = height.next();
-                ends = serving.next > newest.min(serving.until)
-                    || serving.gathered.len() == DECIDED_PER_REPLY;
-            }
-            if ends {
-                let (gathered, epoch) = (mem::take(&mut serving.gathered), serving.epoch);
-                link.serving = None;
-                let blocks = List::new(gathered).expect("gathering stops at the list's bound");
-                let (link, message) = (*id, Message::Decided(blocks));
-                outputs.push(if epoch == self.context.epoch {
-                    Output::Send { link, message }
-                } else {
-                    Output::SendIn { link, epoch, message }
-                });
-            } else if outputs.iter().all(|output| *output != Output::Load(serving.next)) {
-                outputs.push(Output::Load(serving.next));
-            }
-        }
-        self.outputs.extend(outputs);
-    }
-
     fn on_block(&mut self, link: LinkId, block: Block) {
         let hash = block.hash();
         if !self.sync.wanted.contains_key(&hash) {
@@ -617,75 +530,5 @@ impl Consensus {
             let message = Message::Block(block.clone());
             self.outputs.push_back(Output::Send { link, message });
         }
-    }
-
-    /// Handles requested final blocks: each must be intact and have valid certificates.
-    fn on_decided(&mut self, link: LinkId, blocks: Vec<Decided>) {
-        let asked = self.sync.fetch.as_ref().filter(|fetch| fetch.link == link);
-        let Some(mut height) = asked.map(|fetch| fetch.from) else { return };
-        let Some(first) = blocks.first() else { return self.abandon_fetch() };
-        if first.block.is_closing() {
-            self.sync.fetch = None;
-            let is_end = first.as_end().is_some_and(|closing| closing.height.next() >= height);
-            if !is_end || !self.take_decided(first.clone()) {
-                self.blame(link, Fault::BadBlock);
-            }
-            return;
-        }
-        if first.block.header.height != height {
-            // This answers an earlier request that has expired; the answer to this one is still to
-            // come.
-            return;
-        }
-        self.sync.fetch = None;
-        for decided in blocks {
-            let header = decided.block.header;
-            let is_news = header.view > self.tree.root().view;
-            let follows = self.tree.header(&header.parent.hash).is_some();
-            if header.height != height || !self.take_decided(decided) {
-                return self.blame(link, Fault::BadBlock);
-            }
-            if is_news && !follows {
-                return self.restart_gathering(link);
-            }
-            self.sync.received = height;
-            self.sync.received_from = Some(link);
-            height = height.next();
-        }
-    }
-
-    /// Starts again at the newest final block: a received block does not build on the ones received
-    /// before, so some of these were notarized but will never be final. That proves no fault of
-    /// either neighbour, but others are asked before them.
-    fn restart_gathering(&mut self, link: LinkId) {
-        self.sync.received = Height(0);
-        for link in [Some(link), self.sync.received_from.take()].into_iter().flatten() {
-            if let Some(known) = self.sync.links.get_mut(&link) {
-                known.failures = known.failures.saturating_add(1);
-            }
-        }
-    }
-
-    fn take_decided(&mut self, decided: Decided) -> bool {
-        let Decided { block, notarization, finalization } = decided;
-        let (view, hash) = (block.header.view, block.hash());
-        if !block.is_intact() || (notarization.view, notarization.block) != (view, hash) {
-            return false;
-        }
-        if view <= self.tree.root().view {
-            return true;
-        }
-        self.insert(block);
-        // The finalization first: this node needs no finalize vote for a view that is final.
-        let final_here = finalization.is_none_or(|finalization| {
-            (finalization.view, finalization.block) == (view, hash)
-                && self.take_finalization(&finalization)
-        });
-        let good = final_here && self.take_notarization(&notarization);
-        if good {
-            // Its view may be too old for its votes to be kept.
-            self.tree.certify(&notarization);
-        }
-        good
     }
 }

@@ -1,0 +1,210 @@
+//! Final blocks between neighbours: fetching those that are missing here, and serving them from the
+//! journal.
+
+use alloc::vec::Vec;
+use core::mem;
+
+use super::{Fetch, Link};
+use crate::block::Height;
+use crate::consensus::{Consensus, DECIDED_PER_REPLY, Decided, Message, Output, Request};
+use crate::identity::Epoch;
+use crate::link::{Fault, LinkId};
+use crate::wire::{List, encode};
+
+#[derive(Debug)]
+pub(super) struct Serving {
+    /// The epoch in which the neighbour is.
+    epoch: Epoch,
+    /// The last height that it can use.
+    until: Height,
+    next: Height,
+    gathered: Vec<Decided>,
+    bytes: usize,
+}
+
+/// The most bytes of final blocks in one answer, unless the first is longer. It fits one record of
+/// a session, so that datagram links carry it too.
+const REPLY_BYTES: usize = 48 * 1024;
+
+impl Consensus {
+    /// Requests final blocks from a neighbour that has more.
+    pub(super) fn catch_up(&mut self) {
+        if self.sync.fetch.is_some() || self.sync.is_paused {
+            return;
+        }
+        let from = self.next_unknown_height();
+        if self.sync.claimed < Some(from) {
+            return;
+        }
+        let has_more = |link: &Link| link.has_reached(from) && !link.has_declined;
+        let ahead = self.sync.links.iter().filter(|(_, link)| has_more(link));
+        let Some((link, _)) = ahead.min_by_key(|(_, link)| link.failures) else { return };
+        let link = *link;
+        let expires = self.now + self.pacemaker.reply_timeout() * 4;
+        self.sync.fetch = Some(Fetch { link, from, expires });
+        let message = Message::Request(Request::Decided { from });
+        self.outputs.push_back(Output::Send { link, message });
+    }
+
+    /// The height above the final blocks and those received on top of them, whose finalization
+    /// comes later.
+    fn next_unknown_height(&self) -> Height {
+        self.tree.root().height.max(self.sync.received).next()
+    }
+
+    /// The neighbour did not answer a request for final blocks: it counts as having none until its
+    /// next status.
+    pub(super) fn abandon_fetch(&mut self) {
+        let fetch = self.sync.fetch.take();
+        let Some(Fetch { link, .. }) = fetch else { return };
+        self.sync.set_status(link, None);
+        if let Some(known) = self.sync.links.get_mut(&link) {
+            known.failures = known.failures.saturating_add(1);
+        }
+    }
+
+    /// The neighbour lacks the block that was requested. Its height is still believed: it may have a state.
+    fn on_declined(&mut self, link: LinkId, height: Height) {
+        (self.sync.fetch, self.sync.lacked) = (None, Some(height));
+        if let Some(known) = self.sync.links.get_mut(&link) {
+            (known.lacks, known.has_declined) = (Some(height), true);
+            known.failures = known.failures.saturating_add(1);
+        }
+    }
+
+    /// Whether neighbours are ahead and all of them lack the next block, so that only a state helps.
+    pub(crate) fn needs_state(&self) -> bool {
+        let next = self.next_unknown_height();
+        let mut ahead = self.sync.links.values().filter(|link| link.has_reached(next));
+        self.sync.lacked == Some(next)
+            && self.sync.claimed >= Some(next)
+            && ahead.all(|link| link.lacks == Some(next))
+    }
+
+    /// Handles requested final blocks: each must be intact and have valid certificates.
+    pub(super) fn on_decided(&mut self, link: LinkId, blocks: Vec<Decided>) {
+        let asked = self.sync.fetch.as_ref().filter(|fetch| fetch.link == link);
+        let Some(mut height) = asked.map(|fetch| fetch.from) else { return };
+        let Some(first) = blocks.first() else { return self.on_declined(link, height) };
+        if first.block.is_closing() {
+            self.sync.fetch = None;
+            let is_end = first.as_end().is_some_and(|closing| closing.height.next() >= height);
+            if !is_end || !self.take_decided(first.clone()) {
+                self.blame(link, Fault::BadBlock);
+            }
+            return;
+        }
+        if first.block.header.height != height {
+            // This answers an earlier request that has expired; the answer to this one is still to
+            // come.
+            return;
+        }
+        self.sync.fetch = None;
+        for decided in blocks {
+            let header = decided.block.header;
+            let is_news = header.view > self.tree.root().view;
+            let follows = self.tree.header(&header.parent.hash).is_some();
+            if header.height != height || !self.take_decided(decided) {
+                return self.blame(link, Fault::BadBlock);
+            }
+            if is_news && !follows {
+                return self.restart_gathering(link);
+            }
+            self.sync.received = height;
+            self.sync.received_from = Some(link);
+            height = height.next();
+        }
+    }
+
+    /// Starts again at the newest final block: a received block does not build on the ones received
+    /// before, so some of these were notarized but will never be final. That proves no fault of
+    /// either neighbour, but others are asked before them.
+    fn restart_gathering(&mut self, link: LinkId) {
+        self.sync.received = Height(0);
+        for link in [Some(link), self.sync.received_from.take()].into_iter().flatten() {
+            if let Some(known) = self.sync.links.get_mut(&link) {
+                known.failures = known.failures.saturating_add(1);
+            }
+        }
+    }
+
+    fn take_decided(&mut self, decided: Decided) -> bool {
+        let Decided { block, notarization, finalization } = decided;
+        let (view, hash) = (block.header.view, block.hash());
+        if !block.is_intact() || (notarization.view, notarization.block) != (view, hash) {
+            return false;
+        }
+        if view <= self.tree.root().view {
+            return true;
+        }
+        self.insert(block);
+        // The finalization first: this node needs no finalize vote for a view that is final.
+        let final_here = finalization.is_none_or(|finalization| {
+            (finalization.view, finalization.block) == (view, hash)
+                && self.take_finalization(&finalization)
+        });
+        let good = final_here && self.take_notarization(&notarization);
+        if good {
+            // Its view may be too old for its votes to be kept.
+            self.tree.certify(&notarization);
+        }
+        good
+    }
+
+    pub(super) fn serve(&mut self, link: LinkId, from: Height) {
+        self.serve_in(link, self.context.epoch, from, Height(u64::MAX));
+    }
+
+    /// Serves final blocks to a neighbour in this epoch, or in an earlier one, which can use those up
+    /// to `until`.
+    pub(in crate::consensus) fn serve_in(
+        &mut self,
+        link: LinkId,
+        epoch: Epoch,
+        from: Height,
+        until: Height,
+    ) {
+        let has = Height(1) <= from && from <= self.tree.root().height;
+        let Some(known) = self.sync.links.get_mut(&link) else { return };
+        if has && known.serving.is_none() {
+            let (gathered, bytes) = (Vec::new(), 0);
+            known.serving = Some(Serving { epoch, until, next: from, gathered, bytes });
+            self.outputs.push_back(Output::Load(from));
+        }
+    }
+
+    pub(in crate::consensus) fn on_loaded(&mut self, height: Height, decided: Option<Decided>) {
+        let newest = self.tree.root().height;
+        let size = decided.as_ref().map_or(0, |decided| encode(decided).len());
+        let mut outputs = Vec::new();
+        for (id, link) in &mut self.sync.links {
+            let Some(serving) = &mut link.serving else { continue };
+            if serving.next != height {
+                continue;
+            }
+            let fits = serving.gathered.is_empty() || serving.bytes + size <= REPLY_BYTES;
+            let mut ends = true;
+            if let (Some(decided), true) = (&decided, fits) {
+                serving.gathered.push(decided.clone());
+                serving.bytes += size;
+                serving.next = height.next();
+                ends = serving.next > newest.min(serving.until)
+                    || serving.gathered.len() == DECIDED_PER_REPLY;
+            }
+            if ends {
+                let (gathered, epoch) = (mem::take(&mut serving.gathered), serving.epoch);
+                link.serving = None;
+                let blocks = List::new(gathered).expect("gathering stops at the list's bound");
+                let (link, message) = (*id, Message::Decided(blocks));
+                outputs.push(if epoch == self.context.epoch {
+                    Output::Send { link, message }
+                } else {
+                    Output::SendIn { link, epoch, message }
+                });
+            } else if outputs.iter().all(|output| *output != Output::Load(serving.next)) {
+                outputs.push(Output::Load(serving.next));
+            }
+        }
+        self.outputs.extend(outputs);
+    }
+}
