@@ -11,7 +11,7 @@ use crate::files;
 /// any way.
 #[derive(Debug)]
 pub struct Lock {
-    _file: File,
+    file: File,
 }
 
 /// Why a data directory could not be locked.
@@ -61,7 +61,15 @@ impl Lock {
             Err(TryLockError::Error(source)) => return Err(failed(source)),
         }
         write_process(&mut file).map_err(failed)?;
-        Ok(Self { _file: file })
+        Ok(Self { file })
+    }
+}
+
+impl Drop for Lock {
+    fn drop(&mut self) {
+        // Closing is not enough while a child that another thread is starting has a copy of the file.
+        // If this fails, the lock ends with the last copy.
+        let _ = self.file.unlock();
     }
 }
 
@@ -100,6 +108,15 @@ mod tests {
         );
         drop(first);
         Lock::take(&data_dir).unwrap();
+    }
+
+    #[test]
+    fn a_lock_ends_although_a_child_still_has_its_file() {
+        let directory = tempfile::tempdir().unwrap();
+        let first = Lock::take(directory.path()).unwrap();
+        let _inherited = first.file.try_clone().unwrap();
+        drop(first);
+        Lock::take(directory.path()).unwrap();
     }
 
     #[test]
