@@ -13,6 +13,7 @@ use futures_util::stream::{Stream, StreamExt as _};
 use tokio::sync::{Mutex, mpsc, watch};
 use tokio::time::{sleep, timeout};
 
+use super::peripheral::LowEnergy;
 use super::{AdapterEvent, FRAMES, SERVICE, call, device_of};
 use crate::radio::{Adapter, Event, Port, Role, Token};
 
@@ -106,6 +107,7 @@ pub(super) async fn serve(
     central: Central,
     id: PeripheralId,
     port: Port,
+    low_energy: LowEnergy,
     turn: Arc<Mutex<()>>,
     mut messages: mpsc::UnboundedReceiver<Message>,
     events: mpsc::Sender<Event>,
@@ -119,7 +121,7 @@ pub(super) async fn serve(
         }
     };
     let connected = tokio::select! {
-        connected = timeout(CONNECT, connect(&device, &port)) => {
+        connected = timeout(CONNECT, connect(&device, &port, &low_energy)) => {
             Some(connected.unwrap_or_else(|_| Err("connecting took too long".to_owned())))
         }
         // The end of an earlier connection does not matter here.
@@ -184,11 +186,12 @@ async fn refuse(
 async fn connect(
     device: &Peripheral,
     port: &Port,
+    low_energy: &LowEnergy,
 ) -> Result<(Characteristic, impl Stream<Item = ValueNotification> + use<>), String> {
     // The other side may have connected first.
     let is_theirs = call(device.is_connected()).await?;
     if !is_theirs {
-        device.connect().await.map_err(|error| error.to_string())?;
+        dial(device, low_energy).await?;
     }
     tracing::debug!(%port, is_theirs, "a connection");
     let characteristic = loop {
@@ -206,6 +209,17 @@ async fn connect(
     device.subscribe(&characteristic).await.map_err(|error| error.to_string())?;
     let ours = |it: &ValueNotification| it.uuid == FRAMES;
     Ok((characteristic, notifications.filter(move |it| std::future::ready(ours(it)))))
+}
+
+async fn dial(device: &Peripheral, low_energy: &LowEnergy) -> Result<(), String> {
+    if low_energy.is_needed().await {
+        return low_energy.connect().await;
+    }
+    match device.connect().await.map_err(|error| error.to_string()) {
+        // So begin the names of BlueZ's errors of the classic radio (its `src/error.h`).
+        Err(reason) if reason.contains("br-connection-") => low_energy.connect().await,
+        dialled => dialled,
+    }
 }
 
 async fn write(

@@ -7,6 +7,8 @@
 
 mod central;
 #[cfg(target_os = "linux")]
+mod low_energy;
+#[cfg(target_os = "linux")]
 mod peripheral;
 #[cfg(not(target_os = "linux"))]
 #[path = "no_peripheral.rs"]
@@ -331,7 +333,8 @@ impl Running {
         let (messages, receiver) = mpsc::unbounded_channel();
         air.ports.insert(port.device.clone(), messages);
         let (central, events) = (air.central.clone(), self.events.clone());
-        self.tasks.spawn(central::serve(central, id, port, turn, receiver, events));
+        let low_energy = self.peripherals.low_energy(&port);
+        self.tasks.spawn(central::serve(central, id, port, low_energy, turn, receiver, events));
     }
 
     async fn hear(&mut self, adapter: Adapter, news: AdapterEvent) -> Result<(), String> {

@@ -7,13 +7,26 @@ use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 
 use super::central::OutgoingFrame;
-use crate::radio::{Adapter, Event};
+use crate::radio::{Adapter, Event, Port};
 
 /// Access to the peripheral role, which does not exist here.
 pub(super) struct Peripherals;
 
 /// An adapter as a peripheral, which does not exist here.
 pub(super) enum Peripheral {}
+
+/// A choice of the radio, which nobody needs here: btleplug connects over Bluetooth LE only.
+pub(super) struct LowEnergy;
+
+impl LowEnergy {
+    pub(super) async fn is_needed(&self) -> bool {
+        false
+    }
+
+    pub(super) async fn connect(&self) -> Result<(), String> {
+        Err("the radio cannot be chosen on this system".to_owned())
+    }
+}
 
 impl Peripherals {
     pub(super) async fn open() -> Result<Self, String> {
@@ -22,6 +35,10 @@ impl Peripherals {
 
     pub(super) async fn presented(&self) -> Result<BoxStream<'static, Adapter>, String> {
         Ok(stream::pending().boxed())
+    }
+
+    pub(super) fn low_energy(&self, _port: &Port) -> LowEnergy {
+        LowEnergy
     }
 
     pub(super) async fn serve(

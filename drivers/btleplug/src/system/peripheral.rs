@@ -17,6 +17,7 @@ use tokio::task::JoinSet;
 use tokio::time::sleep;
 
 use super::central::OutgoingFrame;
+pub(super) use super::low_energy::LowEnergy;
 use super::{FRAMES, SERVICE, call};
 use crate::greeting::MOST_FRAME_BYTES;
 use crate::radio::{Adapter, Device, Event, Port, Role};
@@ -54,6 +55,11 @@ impl Peripherals {
             })
         });
         Ok(presented.boxed())
+    }
+
+    /// The way to a device for which BlueZ may choose the classic radio.
+    pub(super) fn low_energy(&self, port: &Port) -> LowEnergy {
+        LowEnergy { session: self.session.clone(), port: port.clone() }
     }
 
     /// Offers the service. Returns `None` if the adapter cannot advertise.
