@@ -110,6 +110,7 @@ async fn who_follows_a_room_reads_what_was_said_and_every_line_as_it_comes() {
 async fn a_table_is_heard_along_the_line_and_whoever_is_gone_is_reported() {
     let mut cluster = line_of_three().await;
     let table = cluster.members[0].open_table(10_000).await;
+    cluster.spread().await;
     cluster.members[2].carry_out(OperationRequest::Sit { table }).await;
     cluster.level().await;
     let number = table.to_string();

@@ -177,6 +177,15 @@ impl Cluster {
         supplies
     }
 
+    /// Waits until all running nodes have the blocks that any of them has now: what one has called
+    /// final, the others learn a moment later.
+    pub(crate) async fn spread(&self) {
+        let heights = async || self.supplies().await.into_iter().map(|supply| supply.height);
+        let goal = heights().await.max();
+        until("all nodes have the news", async || (heights().await.min() >= goal).then_some(()))
+            .await;
+    }
+
     /// Waits until all running nodes are at the same height, and so, as the agreement asserts, in
     /// the same state.
     pub(crate) async fn level(&self) -> SupplyView {
@@ -261,7 +270,17 @@ impl Member {
 
     /// Opens a table at which the dice wait for nobody.
     pub(crate) async fn open_table(&self, bank: u64) -> u32 {
-        let rules = Rules { window_ms: 0, shooter_ms: 1000, ..Rules::default() };
+        self.open_table_with(Rules { window_ms: 0, shooter_ms: 1000, ..Rules::default() }, bank)
+            .await
+    }
+
+    /// Opens a table at which the house does not throw, however busy the machine is.
+    pub(crate) async fn open_patient_table(&self, bank: u64) -> u32 {
+        let rules = Rules { window_ms: 0, shooter_ms: 3_600_000, ..Rules::default() };
+        self.open_table_with(rules, bank).await
+    }
+
+    async fn open_table_with(&self, rules: Rules, bank: u64) -> u32 {
         let name = "kitchen".to_owned();
         let open = OperationRequest::OpenTable { name, rules: Some(Box::new(rules)), bank };
         match self.carry_out(open).await.state {

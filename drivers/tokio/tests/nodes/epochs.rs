@@ -3,12 +3,14 @@
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::time::{Duration, Instant};
 
 use bitcraps_host::api::{ChangesView, OperationRequest};
 use bitcraps_tokio::client::Client;
 use tokio::time::sleep;
 
 use crate::cluster::{BITCRAPS, Cluster, LOOK, answer, until};
+use crate::kill::seeded;
 
 /// Names a program of the first release, 0.1.0.
 pub(crate) const RELEASED: &str = "BITCRAPS_RELEASED";
@@ -96,6 +98,7 @@ impl Cluster {
         let words: Vec<&str> = words.iter().map(String::as_str).collect();
         self.says(present[0], &words).await;
         for index in join.iter().chain(&present[1..]) {
+            self.spread().await;
             let is_open = !self.changes(*index).await.proposals.is_empty();
             if is_open && self.changes(*index).await.preparing.is_none() {
                 self.says(*index, &["network", "approve"]).await;
@@ -104,17 +107,18 @@ impl Cluster {
     }
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn all_validators_are_replaced_while_somebody_plays_and_nodes_die() {
+/// Four validators who can be changed, and four guests, of whom the last one plays.
+async fn game_in_epoch_1() -> (Cluster, Bot) {
     let programs = vec![PathBuf::from(BITCRAPS); 8];
     let others = |index| (0..8).filter(|other| *other != index).collect();
-    let mut cluster = Cluster::with_guests(&programs, 4, others, &[], &[]).await;
+    let cluster = Cluster::with_guests(&programs, 4, others, &[], &[]).await;
     cluster.has_dice().await;
     for guest in 4..8 {
         let address = cluster.members[guest].address().await;
-        cluster.says(0, &["transfer", &address, "1000"]).await;
+        cluster.says(0, &["transfer", &address, "100000"]).await;
     }
     let table = cluster.members[0].open_table(100_000).await;
+    cluster.spread().await;
     let player = &cluster.members[7];
     player.carry_out(OperationRequest::Sit { table }).await;
     let bot = Bot::at(Client::new(&player.data_dir), table);
@@ -123,6 +127,12 @@ async fn all_validators_are_replaced_while_somebody_plays_and_nodes_die() {
     cluster.upgrades(0..4).await;
     cluster.comes_to(1).await;
     bot.rolls(2).await;
+    (cluster, bot)
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn all_validators_are_replaced_while_somebody_plays_and_nodes_die() {
+    let (mut cluster, bot) = game_in_epoch_1().await;
     cluster.says(7, &["name", "anna"]).await;
     cluster.changes_to(&[0, 1, 2, 3], &[], &[4, 5, 6]).await;
     cluster.comes_to(2).await;
@@ -148,7 +158,59 @@ async fn all_validators_are_replaced_while_somebody_plays_and_nodes_die() {
     cluster.agreement.holds();
 }
 
-/// Somebody starts a copy of a validator's data directory.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "another run each time, with figures: see .ci/long"]
+async fn no_payment_is_lost_when_validators_die_at_random_while_they_change() {
+    let mut rng = seeded();
+    let (mut cluster, bot) = game_in_epoch_1().await;
+    let (payer, to) = (cluster.members[7].client.clone(), cluster.members[6].address().await);
+    let mut balance = payer.account(&to).await.unwrap().balance;
+    let changes: [[&[usize]; 3]; 3] = [
+        [&[0, 1, 2, 3], &[], &[4, 5, 6]],
+        [&[4, 5, 6, 1, 3, 0, 2], &[0, 1], &[]],
+        [&[4, 5, 6, 3, 2], &[2, 3], &[7]],
+    ];
+    for (epoch, [present, leave, join]) in (2..).zip(changes) {
+        let victim = present[rng.below(present.len() as u64) as usize];
+        let has_begun = AtomicBool::new(false);
+        let changing = async {
+            cluster.changes_to(present, leave, join).await;
+            sleep(Duration::from_millis(rng.below(200))).await;
+            cluster.kill(victim).await;
+            cluster.restart(victim).await;
+            cluster.comes_to(epoch).await;
+            bot.rolls(2).await;
+            has_begun.store(true, Ordering::Relaxed);
+        };
+        let paying = async {
+            let mut waits = Vec::new();
+            while !has_begun.load(Ordering::Relaxed) {
+                let began = Instant::now();
+                let payment = OperationRequest::Transfer { to: to.clone(), amount: 1 };
+                payer.carry_out(payment, |_| {}).await.unwrap();
+                waits.push(began.elapsed());
+            }
+            waits
+        };
+        let ((), waits) = tokio::join!(changing, paying);
+        let (count, longest) = (waits.len() as u64, waits.iter().max().unwrap());
+        println!(
+            "epoch {epoch}, node {victim} killed: {count} payments, each within {longest:.0?}"
+        );
+        balance += count;
+    }
+    for former in 0..4 {
+        cluster.kill(former).await;
+    }
+    bot.rolls(3).await;
+    drop(bot);
+    cluster.level().await;
+    cluster.agreement.holds();
+    for member in cluster.running() {
+        assert_eq!(member.client.account(&to).await.unwrap().balance, balance, "{}", member.name);
+    }
+}
+
 /// Runs where a program of the first release is at hand.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn nodes_of_the_first_release_are_exchanged_one_by_one_and_one_is_left_behind() {

@@ -214,7 +214,7 @@ async fn with_two_of_four_killed_nothing_is_final_until_one_is_back() {
 }
 
 /// A generator from the seed in `BITCRAPS_SEED`, or from a new one that is printed.
-fn seeded() -> Rng {
+pub(crate) fn seeded() -> Rng {
     let given = std::env::var("BITCRAPS_SEED").ok();
     let seed: u64 = given.map_or_else(
         || {

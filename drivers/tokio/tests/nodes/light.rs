@@ -79,7 +79,7 @@ async fn json(data_dir: &Path, arguments: &[&str]) -> serde_json::Value {
 pub(crate) async fn plays(program: &Path) {
     let cluster = Cluster::start(4).await;
     let first = &cluster.members[0];
-    let table = first.open_table(20_000).await.to_string();
+    let table = first.open_patient_table(20_000).await.to_string();
     let ticket = answer(&first.data_dir, &["invite", "--chips", "500", "--table", &table]).await;
     let directory = tempfile::tempdir().unwrap();
     let data_dir = directory.path().join("light");
@@ -101,7 +101,9 @@ pub(crate) async fn plays(program: &Path) {
     assert_eq!(listed.status.code(), Some(1), "there may be others");
 
     answer(&data_dir, &["sit", &table]).await;
+    cluster.spread().await;
     let told = answer(&data_dir, &["bet", &table, "pass", "10"]).await;
+    cluster.spread().await;
     assert!(told.starts_with("10 more on pass, final in block "), "{told}");
     assert_eq!(json(&data_dir, &["balance"]).await["balance"], 490);
     let refused = output(&data_dir, &["bet", &table, "pass", "1000000"]).await;
@@ -112,6 +114,7 @@ pub(crate) async fn plays(program: &Path) {
     assert_eq!(full.bets.len(), 1, "{full:?}");
 
     let rolled = json(&data_dir, &["roll", &table]).await;
+    cluster.spread().await;
     let dice = first.client.table(table.parse().unwrap()).await.unwrap().history;
     assert_eq!(rolled["dice"], serde_json::to_value(dice.last()).unwrap());
     assert_eq!(rolled["roll"]["balance"], json(&data_dir, &["balance"]).await["balance"]);
@@ -121,18 +124,17 @@ pub(crate) async fn plays(program: &Path) {
     let mut command = crate::cluster::command(program, &data_dir, &["node"]);
     command.args(flags);
     let (process, _) = ready(command).await;
-    for _ in 0..40 {
+    for _ in 0..80 {
+        cluster.spread().await;
         let shown = json(&data_dir, &["table", "show", &table]).await;
         if shown["bets"].as_array().unwrap().is_empty() {
             break;
         }
         let rolled = output(&data_dir, &["roll", &table]).await;
-        if !rolled.status.success() {
-            // The neighbour that showed the table had not settled the last roll.
-            let why = String::from_utf8_lossy(&rolled.stderr);
-            assert!(why.contains("needs a line bet"), "{why}");
-            break;
-        }
+        // The table that a neighbour has proved may be a roll behind.
+        let why = String::from_utf8_lossy(&rolled.stderr);
+        let excuses = ["needs a line bet", "ask again for that round", "the dice are in the air"];
+        assert!(rolled.status.success() || excuses.iter().any(|it| why.contains(it)), "{why}");
     }
     let to = first.address().await;
     answer(&data_dir, &["stand", &table]).await;
@@ -201,7 +203,7 @@ async fn a_light_node_follows_shows_what_is_proved_and_refuses_the_rest() {
     }
 
     // A table, and the receipt of a roll on it.
-    let table = first.open_table(20_000).await;
+    let table = first.open_patient_table(20_000).await;
     first.carry_out(OperationRequest::Sit { table }).await;
     let (round, bet) = (1, "pass".into());
     first.carry_out(OperationRequest::Bet { table, round, bet, amount: 10 }).await;

@@ -64,7 +64,8 @@ async fn play(rolls: u64) {
     let programs = [usual(), light().await, usual(), light().await];
     let others = |index| (0..4).filter(|other| *other != index).collect();
     let cluster = Cluster::made_of(&programs, others, &[]).await;
-    let table = cluster.members[1].open_table(500_000).await;
+    let table = cluster.members[1].open_patient_table(500_000).await;
+    cluster.spread().await;
     let players = &cluster.members[..2];
     let mut keys = Vec::new();
     for player in players {
@@ -89,6 +90,7 @@ async fn play(rolls: u64) {
                 player.carry_out(OperationRequest::Bet { table, round, bet, amount: 5 }).await;
             }
         }
+        cluster.spread().await;
         let shooter = players[0].client.table(table).await.unwrap().shooter.unwrap();
         let shooter = keys.iter().position(|key| *key == shooter).unwrap();
         players[shooter].carry_out(OperationRequest::Roll { table, round }).await;
