@@ -26,6 +26,8 @@ pub(crate) const PATIENCE: Duration = Duration::from_secs(60);
 pub(crate) const LOOK: Duration = Duration::from_millis(20);
 /// Chips that each validator starts with.
 pub(crate) const CHIPS: u64 = 1_000_000;
+/// Lines of each node's log that a failed test shows.
+const LOG_LINES: usize = 10;
 
 pub(crate) struct Cluster {
     pub(crate) members: Vec<Member>,
@@ -132,15 +134,19 @@ impl Cluster {
 
     /// Waits for the dice key: making it changes the state without anybody's asking.
     pub(crate) async fn has_dice(&self) {
-        until("everybody has a share of the dice key", async || {
+        let end = Instant::now() + PATIENCE;
+        loop {
+            let mut statuses = Vec::new();
             for member in self.running() {
-                let dice = member.client.status().await.unwrap().dice;
-                let all = dice.version.is_some() && dice.usable_shares == dice.members;
-                all.then_some(())?;
+                statuses.push(member.client.status().await.unwrap());
             }
-            Some(())
-        })
-        .await;
+            let mut keys = statuses.iter().map(|status| &status.dice);
+            if keys.all(|dice| dice.version.is_some() && dice.usable_shares == dice.members) {
+                return;
+            }
+            assert!(Instant::now() < end, "somebody has no share of the dice key: {statuses:?}");
+            sleep(LOOK).await;
+        }
     }
 
     /// A directory for somebody else.
@@ -195,6 +201,18 @@ impl Cluster {
             supplies.iter().all(|supply| *supply == first).then_some(first)
         })
         .await
+    }
+}
+
+impl Drop for Cluster {
+    /// A test that fails shows the end of each node's log, which is about to be deleted.
+    fn drop(&mut self) {
+        for member in self.members.iter().filter(|_| std::thread::panicking()) {
+            let log = std::fs::read_to_string(member.data_dir.join("log")).unwrap_or_default();
+            for line in log.lines().skip(log.lines().count().saturating_sub(LOG_LINES)) {
+                eprintln!("{}: {line}", member.name);
+            }
+        }
     }
 }
 
