@@ -20,7 +20,7 @@ use crate::consensus::{self, Block, Certificate, Certified, Decided, Ended, Prom
 #[cfg_attr(not(feature = "simulation"), doc(hidden))]
 pub use crate::record::Journal;
 use crate::record::{Label, Position, Record};
-use crate::wire::{Malformed, decode, encode, limits};
+use crate::wire::{Malformed, decode, encode_exact, limits};
 
 /// What a record says.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -90,7 +90,7 @@ impl Entry {
             | Self::Promises(_)
             | Self::Ended(_) => Label::Plain,
         };
-        Record { label, bytes: encode(self).into() }
+        Record { label, bytes: encode_exact(self) }
     }
 
     /// Whether it proves itself, so that it may come from a backup, without the promises that were

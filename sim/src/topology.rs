@@ -73,11 +73,17 @@ pub fn connected(links: &Links, members: &BTreeSet<usize>) -> bool {
 /// Returns the greatest distance between two `members`, in links among members. Unconnected pairs
 /// do not count.
 pub fn diameter(links: &Links, members: &BTreeSet<usize>) -> u32 {
-    let farthest = |from: &usize| reached(links, members, *from).iter().map(|(_, far)| *far).max();
+    let neighbours = neighbours(links, members);
+    let farthest = |from: &usize| distances(&neighbours, *from).iter().map(|(_, far)| *far).max();
     members.iter().filter_map(farthest).max().unwrap_or(0)
 }
 
 fn reached(links: &Links, members: &BTreeSet<usize>, from: usize) -> BTreeSet<(usize, u32)> {
+    distances(&neighbours(links, members), from)
+}
+
+/// Returns the members that each member is linked with.
+fn neighbours(links: &Links, members: &BTreeSet<usize>) -> Vec<Vec<usize>> {
     let size = members.last().map_or(0, |last| last + 1);
     let mut neighbours = vec![Vec::new(); size];
     for (one, other) in links {
@@ -86,7 +92,11 @@ fn reached(links: &Links, members: &BTreeSet<usize>, from: usize) -> BTreeSet<(u
             neighbours[*other].push(*one);
         }
     }
-    let mut distance = vec![None; size];
+    neighbours
+}
+
+fn distances(neighbours: &[Vec<usize>], from: usize) -> BTreeSet<(usize, u32)> {
+    let mut distance = vec![None; neighbours.len()];
     distance[from] = Some(0);
     let mut queue = VecDeque::from([from]);
     let mut found = BTreeSet::new();
