@@ -107,7 +107,7 @@ impl Mesh {
         let (peer, is_extra) = (address.peer, self.linked.len() > self.config.links);
         self.tell_plumtree(now, broadcast::Input::LinkUp { link, peer, is_extra });
         self.tell_membership(now, membership::Input::Met { link, peer: address.peer });
-        self.neighbourhood_changed(now);
+        self.announcing.changed(now);
     }
 
     /// Notes that `link`'s peer is alive, and closes duplicate links to it that are now
@@ -249,7 +249,7 @@ impl Mesh {
             }
             self.outputs.push_back(Output::PeerDown { link, peer: peer.address.peer });
             self.tell_plumtree(now, broadcast::Input::LinkDown { link });
-            self.neighbourhood_changed(now);
+            self.announcing.changed(now);
         }
         true
     }

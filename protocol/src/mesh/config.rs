@@ -37,7 +37,7 @@ pub struct Config {
     /// s: well above the longest pause of a busy machine or a crowded radio.
     pub silence_timeout: Duration,
     /// The shortest time between two announcements of neighbours. 100 ms: a start, when all links
-    /// come up together, then needs only two.
+    /// come up together, then needs only two. It grows while many neighbours keep changing.
     pub announce_interval: Duration,
     /// Bytes handed to the driver and not yet `Sent`, per link; only a single message may exceed
     /// it. 64 KiB: an urgent message never waits for more.

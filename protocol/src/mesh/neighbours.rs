@@ -3,12 +3,14 @@
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::sync::Arc;
 use alloc::vec::Vec;
+use core::time::Duration;
 
 use bytes::Bytes;
 
 use super::packet::{CircuitRole, LIST_OVERHEAD_BYTES, Packet, Shorthand};
 use crate::identity::PeerId;
 use crate::link::LinkId;
+use crate::time::Time;
 use crate::wire::List;
 use crate::wire::limits::NEIGHBOURS;
 
@@ -132,9 +134,66 @@ impl Announcement {
     }
 }
 
+/// When this node announces its neighbours. An announcement names n of them to each of n, so the pause
+/// doubles while they keep changing, up to one interval for every [`NEIGHBOURS_AN_INTERVAL`].
+#[derive(Debug)]
+pub(super) struct Schedule {
+    interval: Duration,
+    /// The last announcement, and the intervals to wait after it.
+    last: Option<(Time, u32)>,
+    due: Option<Time>,
+}
+
+const NEIGHBOURS_AN_INTERVAL: usize = 8;
+/// The longest pause, in intervals. Meanwhile nothing is relayed in place of a lost link.
+const MOST_INTERVALS: usize = 16;
+
+impl Schedule {
+    pub(super) const fn new(interval: Duration) -> Self {
+        Self { interval, last: None, due: None }
+    }
+
+    /// A neighbour came or went.
+    pub(super) fn changed(&mut self, now: Time) {
+        let earliest = self.last.map_or(now, |(at, pause)| at + self.interval * pause);
+        self.due.get_or_insert(earliest.max(now));
+    }
+
+    pub(super) const fn deadline(&self) -> Option<Time> {
+        self.due
+    }
+
+    /// Whether an announcement to so many neighbours is due. If so, it counts as made.
+    pub(super) fn take(&mut self, now: Time, neighbours: usize) -> bool {
+        let Some(due) = self.due.take_if(|due| *due <= now) else { return false };
+        let most = (neighbours / NEIGHBOURS_AN_INTERVAL).clamp(1, MOST_INTERVALS) as u32;
+        let recent = self.last.filter(|(at, _)| due.since(*at) <= self.interval * most);
+        self.last = Some((now, recent.map_or(1, |(_, pause)| most.min(2 * pause))));
+        true
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn many_neighbours_that_keep_changing_are_announced_less_often() {
+        let announced = |neighbours, changes: &dyn Fn(u64) -> bool| {
+            let mut schedule = Schedule::new(Duration::from_millis(100));
+            let is_announced = |millis: &u64| {
+                let now = Time::from_micros(millis * 1000);
+                if changes(*millis) {
+                    schedule.changed(now);
+                }
+                schedule.take(now, neighbours)
+            };
+            (0..10_000).filter(is_announced).collect::<Vec<_>>()
+        };
+        assert_eq!(announced(7, &|at| at < 350), [0, 100, 200, 300, 400]);
+        let twice = |at| at < 3000 || (8000..8050).contains(&at);
+        assert_eq!(announced(99, &twice), [0, 100, 300, 700, 1500, 2700, 3900, 8000, 8100]);
+    }
 
     fn peer(number: u8) -> PeerId {
         PeerId([number; 32])

@@ -9,6 +9,7 @@
 
 mod absentees;
 mod address_book;
+mod dialling;
 
 use alloc::collections::btree_map::Entry;
 use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -19,8 +20,8 @@ use serde::{Deserialize, Serialize};
 
 use absentees::Absentees;
 pub(super) use address_book::ADDRESS_BOOK_BYTES;
+use address_book::AddressBook;
 pub(super) use address_book::Ending;
-use address_book::{AddressBook, Place};
 
 use super::Config;
 use super::budget::{Bucket, Rate};
@@ -40,9 +41,6 @@ pub(super) const SAMPLE: usize = 8;
 const WALK: u8 = 3;
 /// Neighbours that the walk starts with.
 const WALKERS: usize = 5;
-/// Concurrent dials, and the pause between two.
-const DIALS: usize = 8;
-const DIAL_PAUSE: Duration = Duration::from_millis(50);
 /// How often samples are exchanged.
 const EXCHANGE: Duration = Duration::from_secs(15);
 /// How long a new peer at a full node has to say that it needs the link.
@@ -483,10 +481,13 @@ impl Membership {
         for Contact { peer, endpoint } in contacts {
             let is_own = peer == self.own || self.reachable.contains(&endpoint);
             if !is_own && self.is_to_be_told(&endpoint) {
+                // A large network repeats the same contacts thousands of times while it forms.
+                if self.book.peer_at(&endpoint).is_none() {
+                    self.look_around(now);
+                }
                 self.book.heard(now, endpoint, peer, &mut self.rng);
             }
         }
-        self.look_around(now);
     }
 
     /// Whether an endpoint is worth telling others. Those of radios are not: they only work within
@@ -499,26 +500,24 @@ impl Membership {
     fn sample(&mut self, link: LinkId) -> List<Contact, SAMPLE> {
         let there = self.neighbours.get(&link).map(|it| it.peer);
         let known = self.book.known().filter(|(_, endpoint)| self.is_to_be_told(endpoint));
-        let known = known.map(|(peer, endpoint)| (peer, endpoint.clone()));
         let near = self.neighbours.values();
-        let near = near.flat_map(|it| it.reachable.iter().map(|place| (it.peer, place.clone())));
-        let all: BTreeSet<(PeerId, Endpoint)> = known.chain(near).collect();
-        let mut all: Vec<Contact> = all
+        let near = near.flat_map(|it| it.reachable.iter().map(|place| (it.peer, place)));
+        let all: BTreeSet<(PeerId, &Endpoint)> = known.chain(near).collect();
+        let mut all: Vec<(bool, PeerId, &Endpoint)> = all
             .into_iter()
             .filter(|(peer, _)| Some(*peer) != there)
-            .map(|(peer, endpoint)| Contact { peer, endpoint })
+            .map(|(peer, endpoint)| (self.absentees.is_validator(peer), peer, endpoint))
             .collect();
         let mut sample = Vec::new();
         while sample.len() < SAMPLE && !all.is_empty() {
-            let validators: Vec<usize> = (0..all.len())
-                .filter(|index| self.absentees.is_validator(all[*index].peer))
-                .collect();
+            let validators: Vec<usize> = (0..all.len()).filter(|index| all[*index].0).collect();
             let chosen = if validators.is_empty() || sample.len() >= SAMPLE / 2 {
                 self.rng.below(all.len() as u64) as usize
             } else {
                 validators[self.rng.below(validators.len() as u64) as usize]
             };
-            sample.push(all.swap_remove(chosen));
+            let (_, peer, endpoint) = all.swap_remove(chosen);
+            sample.push(Contact { peer, endpoint: endpoint.clone() });
         }
         List::new(sample).expect("no more are taken")
     }
@@ -572,67 +571,6 @@ impl Membership {
         if !sample.is_empty() {
             self.outputs
                 .push_back(Output::Tell { link, message: MembershipMessage::Exchange(sample) });
-        }
-    }
-
-    /// Dials one endpoint, if one is due; returns when to look again.
-    fn dial(&mut self, now: Time) -> Option<Time> {
-        let dials = self.book.dials();
-        let peers = self.peers();
-        let needs_links = self.needs_link();
-        let candidates: Vec<(bool, Endpoint, Time)> = self
-            .book
-            .idle()
-            .filter_map(|(endpoint, place, from)| {
-                let preferred = self.prefers(now, place, peers + dials)?;
-                let is_missed = place.peer.is_some_and(|peer| self.absentees.is_missed(now, peer));
-                let rests = !needs_links && !is_missed;
-                let from = if rests { from.max(place.rests_until) } else { from };
-                Some((preferred, endpoint.clone(), from))
-            })
-            .collect();
-        let gives_up = self.book.gives_up_at();
-        // A validator can fall silent without an event here.
-        let missed = self.absentees.deadline(now).filter(|_| self.book.idle().next().is_some());
-        if dials >= DIALS {
-            return gives_up.into_iter().chain(missed).min();
-        }
-        let ready = |it: &&(bool, Endpoint, Time)| it.2 <= now;
-        let best = candidates.iter().filter(ready).map(|it| it.0).max();
-        let ready: Vec<&Endpoint> = candidates
-            .iter()
-            .filter(ready)
-            .filter(|it| Some(it.0) == best)
-            .map(|it| &it.1)
-            .collect();
-        if ready.is_empty() {
-            let later = candidates.iter().map(|it| it.2);
-            return later.chain(gives_up).chain(missed).min();
-        }
-        let endpoint = ready[self.rng.below(ready.len() as u64) as usize].clone();
-        let sought = self.book.peer_at(&endpoint);
-        if let Some(sought) = sought.filter(|it| self.absentees.is_missed(now, *it)) {
-            self.absentees.seek(now, sought);
-        }
-        self.book.dialled(now, &endpoint);
-        self.outputs.push_back(Output::Dial { endpoint });
-        Some(now + DIAL_PAUSE)
-    }
-
-    /// Whether an endpoint should be dialled: `Some(true)` before others, `None` not at all.
-    fn prefers(&self, now: Time, place: &Place, busy: usize) -> Option<bool> {
-        match place.peer {
-            Some(peer) if peer == self.own || self.is_linked(peer) => None,
-            Some(peer) if self.absentees.is_missed(now, peer) => Some(true),
-            Some(peer) if self.is_validator() && self.absentees.is_validator(peer) => {
-                // Links to others make room for it.
-                let linked = self.neighbours.values();
-                let validators = linked.filter(|it| self.absentees.is_validator(it.peer)).count();
-                (validators + self.book.dials() < self.most_sought()).then_some(true)
-            }
-            // The identity there is not known yet.
-            None if place.is_own => (busy < self.most_sought()).then_some(true),
-            Some(_) | None => (busy < self.wanted.min(self.links_most)).then_some(false),
         }
     }
 }

@@ -1,0 +1,77 @@
+//! Which endpoint of the address book is dialled next, and when.
+
+use alloc::vec::Vec;
+use core::time::Duration;
+
+use super::address_book::Place;
+use super::{Membership, Output};
+use crate::link::Endpoint;
+use crate::time::Time;
+
+/// Concurrent dials, and the pause between two.
+const DIALS: usize = 8;
+const DIAL_PAUSE: Duration = Duration::from_millis(50);
+
+impl Membership {
+    /// Dials one endpoint, if one is due; returns when to look again.
+    pub(super) fn dial(&mut self, now: Time) -> Option<Time> {
+        let dials = self.book.dials();
+        let peers = self.peers();
+        let needs_links = self.needs_link();
+        let linked = self.neighbours.values();
+        let validators = linked.filter(|it| self.absentees.is_validator(it.peer)).count();
+        let candidates: Vec<(bool, Endpoint, Time)> = self
+            .book
+            .idle()
+            .filter_map(|(endpoint, place, from)| {
+                let preferred = self.prefers(now, place, peers + dials, validators + dials)?;
+                let is_missed = place.peer.is_some_and(|peer| self.absentees.is_missed(now, peer));
+                let rests = !needs_links && !is_missed;
+                let from = if rests { from.max(place.rests_until) } else { from };
+                Some((preferred, endpoint.clone(), from))
+            })
+            .collect();
+        let gives_up = self.book.gives_up_at();
+        // A validator can fall silent without an event here.
+        let missed = self.absentees.deadline(now).filter(|_| self.book.idle().next().is_some());
+        if dials >= DIALS {
+            return gives_up.into_iter().chain(missed).min();
+        }
+        let ready = |it: &&(bool, Endpoint, Time)| it.2 <= now;
+        let best = candidates.iter().filter(ready).map(|it| it.0).max();
+        let ready: Vec<&Endpoint> = candidates
+            .iter()
+            .filter(ready)
+            .filter(|it| Some(it.0) == best)
+            .map(|it| &it.1)
+            .collect();
+        if ready.is_empty() {
+            let later = candidates.iter().map(|it| it.2);
+            return later.chain(gives_up).chain(missed).min();
+        }
+        let endpoint = ready[self.rng.below(ready.len() as u64) as usize].clone();
+        let sought = self.book.peer_at(&endpoint);
+        if let Some(sought) = sought.filter(|it| self.absentees.is_missed(now, *it)) {
+            self.absentees.seek(now, sought);
+        }
+        self.book.dialled(now, &endpoint);
+        self.outputs.push_back(Output::Dial { endpoint });
+        Some(now + DIAL_PAUSE)
+    }
+
+    /// Whether an endpoint should be dialled: `Some(true)` before others, `None` not at all. `busy`
+    /// counts peers and dials, `kept` only validators and dials.
+    fn prefers(&self, now: Time, place: &Place, busy: usize, kept: usize) -> Option<bool> {
+        match place.peer {
+            Some(peer) if peer == self.own || self.is_linked(peer) => None,
+            Some(peer) if self.absentees.is_missed(now, peer) => Some(true),
+            Some(peer) if self.is_validator() && self.absentees.is_validator(peer) => {
+                // Links to others make room for it.
+                (kept < self.most_sought()).then_some(true)
+            }
+            // The identity there is not known yet.
+            None if place.is_own => (busy < self.most_sought()).then_some(true),
+            Some(_) | None => (busy < self.wanted.min(self.links_most)).then_some(false),
+        }
+    }
+}
