@@ -43,7 +43,9 @@ pub(super) struct Sync {
     /// The one outstanding request for the certificate of a higher view.
     view_request: Option<ViewRequest>,
     status_at: Time,
-    /// The last status that was sent to all neighbours, and when.
+    /// Which part of the validators was last sent the status.
+    status_turn: usize,
+    /// The last status that was spread, and when.
     last_status: Option<(Status, Time)>,
     /// When all neighbours may be asked again.
     next_ask: Time,
@@ -105,6 +107,9 @@ struct ViewRequest {
 /// How many status intervals may pass without a status while all neighbours have the same one.
 const SILENCE: u32 = 5;
 
+/// About how many validators a validator sends its status to at a time.
+const TOLD_AT_ONCE: usize = 16;
+
 /// The most missing blocks requested at a time.
 const WANTED: usize = 16;
 
@@ -128,6 +133,7 @@ impl Sync {
             is_paused: false,
             received_from: None,
             status_at: now,
+            status_turn: 0,
             last_status: None,
             next_ask: now,
             last_told_holdings: None,
@@ -291,12 +297,22 @@ impl Consensus {
         self.outputs.push_back(Output::Send { link, message });
     }
 
-    /// Sends this node's status to all neighbours.
-    pub(super) fn send_status_to_all(&mut self) {
+    /// Sends this node's status to its neighbours. Of many validators only some have their turn: from all
+    /// to all, statuses would outnumber gathered votes. Each hears from as many as it tells.
+    pub(super) fn spread_status(&mut self) {
         self.sync.status_at = self.now + self.config.status_interval;
         self.sync.last_status = Some((self.status(), self.now));
-        let links: Vec<_> = self.sync.links.keys().copied().collect();
-        links.into_iter().for_each(|link| self.send_status(link));
+        let links = self.sync.links.iter().map(|(id, it)| (*id, self.validators.index(&it.peer)));
+        let links: Vec<_> = links.collect();
+        let validators = links.iter().filter(|(_, index)| index.is_some()).count();
+        let turns = validators.div_ceil(TOLD_AT_ONCE).max(1);
+        self.sync.status_turn = (self.sync.status_turn + 1) % turns;
+        for (link, index) in links {
+            let turn = index.zip(self.index()).map(|(it, own)| usize::from(it.0 + own.0) % turns);
+            if turn.is_none_or(|turn| turn == self.sync.status_turn) {
+                self.send_status(link);
+            }
+        }
     }
 
     /// Whether all neighbours have the same status as this node, and were told it recently.
@@ -436,7 +452,7 @@ impl Consensus {
             if self.is_status_redundant() {
                 self.sync.status_at = now + self.config.status_interval;
             } else {
-                self.send_status_to_all();
+                self.spread_status();
             }
         }
         if self.sync.fetch.as_ref().is_some_and(|fetch| fetch.expires <= now) {

@@ -1,6 +1,7 @@
 //! Votes that the next leader gathers.
 
 use alloc::boxed::Box;
+use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 use core::cell::{Cell, RefCell};
 use core::time::Duration;
@@ -8,7 +9,9 @@ use core::time::Duration;
 use proptest::prelude::*;
 
 use super::world::{World, machine, messages};
+use crate::block::ValidatorIndex;
 use crate::consensus::{Gathered, Input, Message, Output, Quorum, Statement};
+use crate::identity::PeerId;
 use crate::link::{Fault, LinkId};
 use crate::rng::Rng;
 use crate::time::Time;
@@ -34,6 +37,29 @@ fn gathered_votes_take_a_fraction_of_the_messages_for_as_many_blocks() {
     let (gathered_height, fewer) = run(World::gathering(16, &[], 1));
     assert!(gathered_height + 3 >= height, "{gathered_height}, not {height}");
     assert!(fewer * 3 < messages, "{fewer} in place of {messages}");
+}
+
+#[test]
+fn many_validators_are_told_the_status_in_turn_and_other_neighbours_every_time() {
+    let mut node = machine(100, 0, Time::ZERO);
+    let player = LinkId(100);
+    for index in 1..=100 {
+        let peer = node.validators().peer(ValidatorIndex(index)).unwrap_or(PeerId([1; 32]));
+        node.handle(Time::ZERO, Input::LinkUp { link: LinkId(index.into()), peer });
+    }
+    while node.poll().is_some() {}
+    let mut all = BTreeSet::new();
+    for _ in 0..7 {
+        node.spread_status();
+        let told = core::iter::from_fn(|| node.poll()).map(|output| match output {
+            Output::Send { link, message: Message::Status(_) } => link,
+            other => panic!("{other:?}"),
+        });
+        let told: Vec<LinkId> = told.collect();
+        assert!(told.len() <= 17 && told.contains(&player), "{told:?}");
+        all.extend(told);
+    }
+    assert_eq!(all.len(), 100);
 }
 
 #[test]
