@@ -76,6 +76,11 @@ impl Circuits {
         self.circuits.keys().copied()
     }
 
+    /// The newest ones, as many as a node opens itself.
+    pub(super) fn few(&self) -> Vec<LinkId> {
+        self.links().take(OPENED).collect()
+    }
+
     fn to(&self, peer: PeerId) -> Option<LinkId> {
         self.circuits.iter().find(|(_, circuit)| circuit.peer == peer).map(|(link, _)| *link)
     }

@@ -243,8 +243,10 @@ impl Node {
                 Untrue::Malformed(malformed) => self.penalise(link, malformed.into()),
                 Untrue::NotAMember => self.penalise(link, Fault::NotAValidator),
                 Untrue::BadSignature => self.penalise(link, Fault::BadSignature),
-                // It may be of a later epoch. A bad deal comes as evidence.
-                Untrue::Epoch | Untrue::BadDeal(..) => {}
+                // This node may be an epoch behind: it takes the record when that is offered again.
+                Untrue::Epoch => self.forget(),
+                // It comes as evidence.
+                Untrue::BadDeal(..) => {}
             },
             Err(RecordRefusal::Evidence(evidence)) => {
                 let offence = evidence.offence;

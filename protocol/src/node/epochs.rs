@@ -29,6 +29,15 @@ const GREETINGS: u64 = u64::MAX - 255;
 pub(super) const GREETING: Message =
     Message::Request(Request::Notarization { at_least: View(u64::MAX - 1) });
 
+/// How far a neighbour and this node have come with their greetings.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Greeting {
+    /// The neighbour's has arrived.
+    Received,
+    /// So has this node's: the neighbour has since sent its status in a later epoch.
+    Mutual,
+}
+
 const fn is_greeting(message: &Message) -> bool {
     matches!(message, Message::Request(Request::Notarization { at_least }) if at_least.0 >= GREETINGS)
 }
@@ -73,7 +82,7 @@ impl Node {
 
     /// The neighbour understands what concerns later epochs.
     fn on_greeting(&mut self, link: LinkId) {
-        if !self.greeted.insert(link) || self.epoch == Epoch(0) {
+        if self.greeted.insert(link, Greeting::Received).is_some() || self.epoch == Epoch(0) {
             return;
         }
         if let Some(peer) = self.peer_at(link) {
@@ -86,7 +95,7 @@ impl Node {
     /// Greets a neighbour once more. On some links what is said once can be lost, and whoever does not know
     /// that this node understands later epochs takes nothing of them from it.
     pub(super) fn greet_again(&mut self, link: LinkId) {
-        if self.epoch > Epoch(0) {
+        if self.epoch > Epoch(0) && self.greeted.get(&link) != Some(&Greeting::Mutual) {
             self.unicast(link, &Packet::Consensus(GREETING));
         }
     }
@@ -97,6 +106,12 @@ impl Node {
             && is_greeting(message)
         {
             return self.on_greeting(link);
+        }
+        if epoch > Epoch(0)
+            && matches!(agreement, Agreement::Consensus(Message::Status(_)))
+            && let Some(greeting) = self.greeted.get_mut(&link)
+        {
+            *greeting = Greeting::Mutual;
         }
         if epoch == self.consensus.epoch() {
             return match agreement {
@@ -124,7 +139,7 @@ impl Node {
         if matches!(message, Message::Status(_)) {
             self.greet_again(link);
         }
-        if epoch == Epoch(0) || self.greeted.contains(&link) {
+        if epoch == Epoch(0) || self.greeted.contains_key(&link) {
             self.unicast(link, &Packet::of_agreement(epoch, Agreement::Consensus(message)));
         }
     }
@@ -181,7 +196,7 @@ impl Node {
         let links: Vec<LinkId> = self.mesh.peers().map(|known| known.link).collect();
         // A stranger hears nothing of a private network that is not sealed.
         let may_hear =
-            |link: &LinkId| self.greeted.contains(link) || self.privacy.is_stranger(*link);
+            |link: &LinkId| self.greeted.contains_key(link) || self.privacy.is_stranger(*link);
         let silent: Vec<LinkId> = links.into_iter().filter(|link| !may_hear(link)).collect();
         for link in silent {
             self.mesh.handle(self.now, mesh::Input::Quiet { link });

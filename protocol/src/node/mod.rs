@@ -131,7 +131,7 @@ pub struct Node {
     /// The epoch of what consensus puts out.
     epoch: Epoch,
     /// Links to neighbours that understand later epochs than 0. Bounded by the mesh's number of links.
-    greeted: BTreeSet<LinkId>,
+    greeted: BTreeMap<LinkId, epochs::Greeting>,
     /// This node's part in making the dice keys of this epoch and the next one.
     participants: BTreeMap<Epoch, Participant>,
     /// Whether it takes that part.
@@ -255,7 +255,7 @@ impl Node {
             beacons: BTreeMap::new(),
             beacon_config: config.beacon,
             epoch: Epoch(0),
-            greeted: BTreeSet::new(),
+            greeted: BTreeMap::new(),
             participants: BTreeMap::new(),
             makes_keys: true,
             shares: BTreeMap::new(),

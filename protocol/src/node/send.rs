@@ -11,6 +11,9 @@ use crate::event::LinkId;
 use crate::identity::PeerId;
 use crate::mesh::{self, Attempt, PAYLOAD_BYTES};
 
+/// An offer is a frame for each neighbour, so its pause is waited once for every so many of them.
+const LINKS_A_PAUSE: usize = 8;
+
 impl Node {
     /// Sends a packet to one neighbour.
     pub(super) fn unicast(&mut self, link: LinkId, packet: &Packet) {
@@ -60,14 +63,13 @@ impl Node {
         if !self.has_something_to_offer() || self.now < self.offer_at {
             return;
         }
-        self.offer_at = self.now + self.offer_pause;
-        self.offer_pause = (self.offer_pause * 2).min(MOST_OFFER_INTERVAL);
-        let links: Vec<LinkId> = self.mesh.peers().map(|known| known.link).collect();
-        let links = links.into_iter().chain(self.circuits.links());
+        let links = self.mesh.peers().map(|known| known.link).chain(self.circuits.links());
         let links = links.filter(|link| !self.light_links.contains_key(link));
-        for link in links.filter(|link| !self.privacy.is_stranger(*link)).collect::<Vec<_>>() {
-            self.greet_again(link);
-        }
+        let links: Vec<LinkId> = links.filter(|link| !self.privacy.is_stranger(*link)).collect();
+        let pauses = (links.len() / LINKS_A_PAUSE).max(1) as u32;
+        self.offer_at = self.now + (self.offer_pause * pauses).min(MOST_OFFER_INTERVAL);
+        self.offer_pause = (self.offer_pause * 2).min(MOST_OFFER_INTERVAL);
+        links.into_iter().for_each(|link| self.greet_again(link));
         let own: Vec<_> = self.own_records().cloned().collect();
         for signed in own {
             self.remind(&Packet::KeyGeneration(signed), Some(self.address.peer));
@@ -80,6 +82,10 @@ impl Node {
     }
 
     fn remind(&mut self, packet: &Packet, author: Option<PeerId>) {
+        // A relay passes each message on once, to those who are there at that moment.
+        for link in self.circuits.few() {
+            self.unicast(link, packet);
+        }
         let (lane, message) = (packet.traits().lane, packet.encode());
         #[cfg(feature = "simulation")]
         let Some(message) = self.hold_outgoing(To::Reminder { author }, message) else { return };

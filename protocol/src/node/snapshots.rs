@@ -264,7 +264,7 @@ impl Node {
         let newest = self.snapshots.kept.back();
         // Who knows no epochs takes the validators of a later one for forgers.
         let is_understood = |certified: &Certified| {
-            certified.header.epoch == Epoch(0) || self.greeted.contains(&link)
+            certified.header.epoch == Epoch(0) || self.greeted.contains_key(&link)
         };
         if let Some((certified, _)) = newest.filter(|(certified, _)| is_understood(certified)) {
             let packet = Packet::Snapshot(certified.clone());

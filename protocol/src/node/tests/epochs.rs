@@ -115,6 +115,20 @@ fn the_first_rules_end_when_a_quorum_wants_it_and_the_game_goes_on() {
 }
 
 #[test]
+fn greetings_end_once_both_have_arrived_and_begin_again_if_one_is_missing() {
+    use crate::node::epochs::Greeting;
+    let mut world = World::new(4, 0);
+    upgrade(&mut world);
+    let are_over = |world: &World| {
+        world.running().all(|node| node.greeted.values().eq(&[Greeting::Mutual; 3]))
+    };
+    assert!(world.run_until(MINUTE, are_over));
+    assert!(!world.run_until(MINUTE, |world| !are_over(world)), "somebody greeted again");
+    world.places[2].node.as_mut().unwrap().greeted.clear();
+    assert!(world.run_until(MINUTE, are_over));
+}
+
+#[test]
 fn who_was_away_for_epochs_fetches_their_ends_and_a_state_and_starts_from_it_again() {
     let mut world = World::asleep(4, 3, |_, _| true, true);
     world.config.snapshots =

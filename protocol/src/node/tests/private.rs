@@ -234,3 +234,17 @@ fn who_missed_much_behind_a_relay_gets_it_from_members_through_it() {
     let status = world.places[6].relay.as_ref().unwrap().status().relay.unwrap();
     assert_eq!((status.in_the_clear, status.refused), (0, 0));
 }
+
+#[test]
+fn what_a_relay_heard_while_nobody_else_was_there_reaches_the_validators() {
+    let mut world = World::private(star);
+    world.start_all(0..5);
+    world.start_relay(6);
+    world.pay_players();
+    (0..4).for_each(|index| world.kill(index));
+    let to = world.address(0);
+    let id = world.submit(4, Operation::Transfer { to, amount: Chips(1) }).unwrap();
+    world.run_until(MINUTE, |_| false);
+    world.start_all(0..4);
+    assert!(world.run_until(MINUTE, |world| world.done(4, id).is_some()), "{}", world.why(4));
+}
