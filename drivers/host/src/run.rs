@@ -48,6 +48,8 @@ const WALL_CLOCK_EVERY: Duration = Duration::from_secs(1);
 
 /// The shortest time between two published statuses.
 const STATUS_EVERY: Duration = Duration::from_millis(4);
+/// A status lists peers and validators, so that time is waited once for every so many of them.
+const STATUS_LINES: usize = 4;
 
 /// How often memory, the journal and its disk are measured.
 const MEASURE_EVERY: Duration = Duration::from_secs(10);
@@ -76,7 +78,8 @@ pub(crate) struct Loop {
     add_up_at: Time,
     /// When to publish the status, if it may have changed.
     publish_at: Option<Time>,
-    published: Time,
+    /// The earliest time for that.
+    publish_from: Time,
     wall_clock_at: Time,
     sinks: BTreeMap<LinkId, Box<dyn LinkSink>>,
     /// Links that this node opened and whose other side has not proved who it is.
@@ -126,7 +129,7 @@ impl Loop {
             measure_at: now,
             add_up_at: now,
             publish_at: None,
-            published: now,
+            publish_from: now,
             wall_clock_at: now,
             sinks: BTreeMap::new(),
             opening: BTreeMap::new(),
@@ -494,13 +497,17 @@ impl Loop {
     /// Publishes the status, or schedules that if it was published a moment ago.
     fn publish(&mut self) {
         let now = self.clock.now();
-        let due = self.published + STATUS_EVERY;
-        let machine = &self.machine;
-        if now >= due && self.status.try_publish(machine.status(), machine.standing()) {
-            self.published = now;
+        if now < self.publish_from {
+            self.publish_at = Some(self.publish_from);
+            return;
+        }
+        let status = self.machine.status();
+        let lines = status.peers.len() + usize::from(status.validators);
+        if self.status.try_publish(status, self.machine.standing()) {
+            self.publish_from = now + STATUS_EVERY * (lines / STATUS_LINES).max(1) as u32;
             self.publish_at = None;
         } else {
-            self.publish_at = Some(now.max(due) + Duration::from_millis(u64::from(now >= due)));
+            self.publish_at = Some(now + Duration::from_millis(1));
         }
     }
 }

@@ -20,6 +20,7 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use bitcraps_protocol::event::{CloseReason, Direction, Endpoint};
+use bitcraps_protocol::mesh;
 use bytes::Bytes;
 use socket2::{Domain, Protocol, SockRef, Socket, Type};
 
@@ -30,6 +31,7 @@ pub use self::race::{HEAD_START, race};
 pub use self::seats::{Seat, Seats};
 use crate::LinkSink;
 use crate::config::Config;
+use crate::launch::mesh_policy;
 
 /// The tag of TCP in an [`Endpoint`].
 pub const TRANSPORT: u8 = 0;
@@ -79,7 +81,7 @@ pub struct Limits {
     /// enough for a whole test network on one machine.
     pub inbound_per_source: usize,
     /// The most connections that the node asked for, including those not established yet. The
-    /// default is 80, as many links as a node has.
+    /// default is 80; [`Limits::of`] allows as many as the node may have links.
     pub dials: usize,
     /// How long resolving a name and connecting may take.
     pub connect_timeout: Duration,
@@ -99,7 +101,14 @@ impl Limits {
     pub fn of(config: &Config) -> Self {
         let pace = || Pace::megabits(config.max_bandwidth_mbps.value);
         let session = config.session_timeout.value;
-        Self { session, sending: pace(), receiving: pace(), ..Self::default() }
+        let usual = Self { session, sending: pace(), receiving: pace(), ..Self::default() };
+        usual.with_room_for(&mesh_policy(config))
+    }
+
+    /// Raises the limits so that the node can have all links that its mesh allows.
+    fn with_room_for(self, mesh: &mesh::Config) -> Self {
+        let links = mesh.links + mesh.extra_links;
+        Self { inbound: self.inbound.max(links), dials: self.dials.max(links), ..self }
     }
 
     /// How long a connection in this direction may last.
