@@ -21,6 +21,7 @@ mod health;
 mod history;
 mod invite;
 mod key;
+mod metrics;
 mod nearby;
 mod network;
 mod node;

@@ -217,6 +217,9 @@ fn a_whole_network_plays_in_one_command_inside_one_process_and_in_many() {
         let report: Value = serde_json::from_str(&out).unwrap();
         assert!(report["rolls"].as_u64() >= Some(5), "{out}");
         assert_eq!(report["roots_equal"], true, "{out}");
+        for bytes in ["sent", "journal"].map(|it| &report["figures"]["bytes_per_block"][it]) {
+            assert!((500..50_000).contains(&bytes.as_u64().unwrap()), "{out}");
+        }
         assert_eq!(report["chips_conserved"], true, "{out}");
         assert_eq!(report["problems"], serde_json::json!([]), "{out}");
     }

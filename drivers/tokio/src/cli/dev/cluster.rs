@@ -11,9 +11,10 @@ use bitcraps_protocol::chain::{Genesis, ValidatorCard};
 use bitcraps_protocol::craps::Chips;
 use bitcraps_protocol::identity::ProofOfWork;
 use bitcraps_protocol::wire::Text;
-use bitcraps_tokio::client::Client;
+use bitcraps_tokio::client::{Client, ClientError};
 use bitcraps_tokio::config::{self, DEFAULT_WEB, Flags};
 use bitcraps_tokio::data_dir::{DataDir, write_whole};
+use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use tokio::task::JoinSet;
 
 use super::measure::Shared;
@@ -29,6 +30,10 @@ const GENESIS: &str = "genesis";
 const GUEST: &str = "you";
 /// Chips that every node's account starts with, except the guest's.
 const CHIPS: u64 = 1_000_000;
+/// Half of the most validators.
+const NEAR: usize = 50;
+/// Open files of a node and its clients, without its links.
+const FILES_OF_A_NODE: u64 = 16;
 
 /// A network on this machine.
 pub(super) struct Cluster {
@@ -47,13 +52,14 @@ pub(super) struct Cluster {
 impl Cluster {
     /// Prepares the data directories, or finds them as an earlier run left them.
     pub(super) async fn prepare(arguments: &Dev, measurements: &Shared) -> anyhow::Result<Self> {
+        let validators = usize::from(arguments.nodes);
+        // The last validator owns the table; bots beyond the other validators are mere players.
+        let players = usize::from(arguments.bots).saturating_sub(validators - 1);
+        allow_open_files((validators + players) as u64, arguments.processes)?;
         let (directory, is_temporary) = match &arguments.state {
             Some(directory) => (directory.clone(), false),
             None => (temporary_directory()?, true),
         };
-        let validators = usize::from(arguments.nodes);
-        // The last validator owns the table; bots beyond the other validators are mere players.
-        let players = usize::from(arguments.bots).saturating_sub(validators - 1);
         let node = |kind: &str, number| directory.join(format!("{kind}-{number}"));
         let mut nodes = (0..validators).map(|n| node("node", n)).collect::<Vec<_>>();
         nodes.extend((0..players).map(|n| node("player", n)));
@@ -122,6 +128,26 @@ impl Cluster {
     /// Every node, the validators first.
     pub(super) fn members(&self) -> &[Member] {
         &self.members
+    }
+
+    /// The answers of all nodes, in their order. They are asked at once, because on a busy machine each may
+    /// take as long as a block.
+    pub(super) async fn ask_all<T, F>(
+        &self,
+        ask: impl Fn(Client) -> F,
+    ) -> Result<Vec<T>, ClientError>
+    where
+        T: Send + 'static,
+        F: Future<Output = Result<T, ClientError>> + Send + 'static,
+    {
+        let mut asking = JoinSet::new();
+        for (index, member) in self.members.iter().enumerate() {
+            let answer = ask(member.client.clone());
+            asking.spawn(async move { (index, answer.await) });
+        }
+        let mut answers = asking.join_all().await;
+        answers.sort_by_key(|(index, _)| *index);
+        answers.into_iter().map(|(_, answer)| answer).collect()
     }
 
     /// How many nodes validate; they are the first ones.
@@ -252,7 +278,7 @@ fn temporary_directory() -> io::Result<PathBuf> {
     Ok(directory)
 }
 
-/// Makes identities, a genesis and configurations. Each node dials those before it.
+/// Makes identities, a genesis and configurations.
 fn make_network(
     nodes: &[PathBuf],
     validators: usize,
@@ -281,8 +307,34 @@ fn make_network(
     let genesis = genesis.map_err(anyhow::Error::msg)?;
     let places = free_places(nodes.len()).context("cannot listen on the loopback address")?;
     for (index, node) in nodes.iter().enumerate() {
-        configure(node, &genesis, places[index], &places[..index.min(validators)])?;
+        let dialled = (0..validators).filter(|other| dials(index, *other));
+        let peers: Vec<_> = dialled.map(|other| places[other]).collect();
+        configure(node, &genesis, places[index], &peers)?;
     }
+    Ok(())
+}
+
+/// Whether one node dials another: the later one does, unless they are far apart. So none is dialled by
+/// more nodes than it accepts from one address.
+const fn dials(one: usize, other: usize) -> bool {
+    if one.abs_diff(other) > NEAR { one < other } else { one > other }
+}
+
+/// Lets this process open the files and sockets of so many nodes.
+fn allow_open_files(nodes: u64, as_processes: bool) -> anyhow::Result<()> {
+    let needed = (nodes + FILES_OF_A_NODE) * if as_processes { 4 } else { nodes };
+    let limit = getrlimit(Resource::Nofile);
+    // Two nodes that dial each other have two links for a moment.
+    let wanted = limit.maximum.unwrap_or(u64::MAX).min(2 * needed);
+    if limit.current.is_none_or(|current| current >= wanted.max(needed)) {
+        return Ok(());
+    }
+    let raised = setrlimit(Resource::Nofile, Rlimit { current: Some(wanted), ..limit });
+    ensure!(
+        raised.is_ok() && wanted >= needed,
+        "{nodes} nodes need {needed} open files, which this system does not allow; raise the limit \
+         (`ulimit -n`), or use --processes or fewer --nodes"
+    );
     Ok(())
 }
 
@@ -326,4 +378,26 @@ fn web_address(arguments: &Dev) -> io::Result<Option<String>> {
 fn free_places(count: usize) -> io::Result<Vec<SocketAddr>> {
     let bound = (0..count).map(|_| TcpListener::bind("127.0.0.1:0")).collect::<Result<Vec<_>, _>>();
     bound?.iter().map(TcpListener::local_addr).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use bitcraps_tokio::tcp::Limits;
+
+    use super::*;
+
+    #[test]
+    fn a_hundred_validators_form_a_full_mesh_within_the_default_limits() {
+        let directory = tempfile::tempdir().unwrap();
+        let flags = Flags { data_dir: Some(directory.path().into()), ..Flags::default() };
+        let config = config::load(flags, []).unwrap().config;
+        let limits = Limits::of(&config);
+        assert!(config.links.value >= 99 && limits.dials >= 99);
+        for one in 0..100 {
+            let others = || (0..100).filter(move |other| *other != one);
+            assert!(others().all(|other| dials(one, other) != dials(other, one)));
+            let inbound = others().filter(|other| dials(*other, one)).count();
+            assert!(inbound <= limits.inbound_per_source, "{one}: {inbound}");
+        }
+    }
 }

@@ -11,6 +11,7 @@ mod play;
 mod proxy;
 mod report;
 mod verdict;
+mod volume;
 
 use std::io;
 use std::time::Duration;

@@ -22,6 +22,7 @@ use super::cluster::Cluster;
 use super::measure::{Shared, binary_bytes, resident_bytes};
 use super::people::People;
 use super::report::{Figures, Report};
+use super::volume::{BytesPerBlock, Volume};
 use crate::cli::args::Dev;
 use crate::cli::exit::sentence;
 use crate::cli::network::entropy;
@@ -40,6 +41,8 @@ const PLAY_CHIPS: u64 = 1_000;
 const PACE: Duration = Duration::from_secs(2);
 /// How long nothing may be settled before the run counts as failed.
 pub(super) const STALL: Duration = Duration::from_secs(120);
+/// How often progress is shown while the dice key is made.
+const PROGRESS: Duration = Duration::from_secs(5);
 /// How long the nodes have to come to rest and agree at the end.
 pub(super) const REST: Duration = Duration::from_secs(60);
 /// How often they are looked at meanwhile.
@@ -87,13 +90,18 @@ impl<'a> Game<'a> {
 
     /// Plays until enough rolls are settled or `stop`, then compares the nodes.
     pub(super) async fn play(self, mut stop: watch::Receiver<bool>) -> anyhow::Result<Report> {
-        let begun = Instant::now();
-        let mut events = self.first().events().await?;
-        let mut watchers = self.watch_all().await?;
-        let table = tokio::select! {
-            table = open_table(self.cluster.house()) => table?,
+        let prepared = async {
+            wait_for_dice(self.first()).await?;
+            anyhow::Ok((self.watch_all().await?, open_table(self.cluster.house()).await?))
+        };
+        let (mut watchers, table) = tokio::select! {
+            prepared = prepared => prepared?,
             _ = stop.wait_for(|stopping| *stopping) => bail!("stopped before anything was played"),
         };
+        let mut events = self.first().events().await?;
+        // Making the dice key is no part of the figures.
+        let volume = Volume::of(self.cluster).await?;
+        let begun = Instant::now();
         let invitation = self.invite(table).await?;
         self.output.words(&invitation)?;
         if self.first().status().await?.insecure_dealer {
@@ -121,14 +129,16 @@ impl<'a> Game<'a> {
             }
         };
         watchers.shutdown().await;
-        self.report(begun.elapsed(), &supplies, problems).await
+        let took = begun.elapsed();
+        let bytes = Volume::of(self.cluster).await.ok().and_then(|end| end.since(volume));
+        self.report(took, bytes, &supplies, problems).await
     }
 
     /// Compares the blocks of all nodes as they become final.
     async fn watch_all(&self) -> anyhow::Result<JoinSet<Result<(), ClientError>>> {
         let mut watchers = JoinSet::new();
-        for (index, member) in self.cluster.members().iter().enumerate() {
-            let mut events = member.client.events().await?;
+        let all = self.cluster.ask_all(|node| async move { node.events().await }).await?;
+        for (index, (member, mut events)) in self.cluster.members().iter().zip(all).enumerate() {
             let (name, agreement) = (member.name.clone(), self.agreement.clone());
             let measurements = (index == 0).then(|| self.measurements.clone());
             watchers.spawn(async move {
@@ -332,6 +342,7 @@ impl<'a> Game<'a> {
     async fn report(
         &self,
         took: Duration,
+        bytes_per_block: Option<BytesPerBlock>,
         supplies: &[SupplyView],
         mut problems: Vec<String>,
     ) -> anyhow::Result<Report> {
@@ -361,6 +372,7 @@ impl<'a> Game<'a> {
             roll_to_dice: measurements.roll_to_dice.figure(),
             final_to_dice: measurements.final_to_dice.figure(),
             block_time: measurements.block_time.figure(),
+            bytes_per_block,
             start: measurements.start.figure(),
             identity: measurements.identity.figure(),
             resident_bytes_per_node: self.resident_bytes_per_node(),
@@ -396,6 +408,28 @@ impl<'a> Game<'a> {
     }
 }
 
+/// Waits until the validators have a dice key, and says how far they are if that takes long.
+async fn wait_for_dice(node: &Client) -> anyhow::Result<()> {
+    let (mut view, mut entered, mut said) = (0, Instant::now(), Instant::now());
+    loop {
+        let status = node.status().await?;
+        if status.dice.version.is_some() {
+            return Ok(());
+        }
+        if status.view > view {
+            (view, entered) = (status.view, Instant::now());
+        } else if entered.elapsed() > STALL {
+            bail!("nothing happened for {} s: {}", STALL.as_secs(), status.waiting_for);
+        }
+        if said.elapsed() >= PROGRESS {
+            said = Instant::now();
+            let (peers, state) = (status.peers.len(), status.dice.state);
+            aside(&format!("still waiting: {peers} peers, view {view}; dice key {state}"));
+        }
+        sleep(LOOK).await;
+    }
+}
+
 /// The bots' table, opened by the house unless an earlier run did.
 pub(super) async fn open_table(house: &Client) -> anyhow::Result<u32> {
     let tables = house.tables().await?;
@@ -419,12 +453,9 @@ pub(super) async fn open_table(house: &Client) -> anyhow::Result<u32> {
 /// Waits until no roll is pending and all nodes are at the same height; what each then says.
 pub(super) async fn rest(cluster: &Cluster, table: u32) -> Result<Vec<SupplyView>, ClientError> {
     loop {
-        let mut supplies = Vec::new();
-        let mut is_busy = false;
-        for member in cluster.members() {
-            is_busy |= look(&member.client, table).await?.is_none_or(|view| view.rolling);
-            supplies.push(member.client.supply().await?);
-        }
+        let ask = |node: Client| async move { tokio::try_join!(look(&node, table), node.supply()) };
+        let (views, supplies): (Vec<_>, Vec<_>) = cluster.ask_all(ask).await?.into_iter().unzip();
+        let is_busy = views.into_iter().any(|view| view.is_none_or(|view| view.rolling));
         let height = supplies.first().map(|supply| supply.height);
         let are_equal = supplies.iter().all(|supply| Some(supply.height) == height);
         if are_equal && !is_busy {

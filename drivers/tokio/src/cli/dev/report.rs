@@ -5,6 +5,7 @@ use std::fmt::Write as _;
 use serde::Serialize;
 
 use super::measure::Figure;
+use super::volume::BytesPerBlock;
 use crate::cli::output::grouped;
 use crate::cli::output::words::{INSECURE, short};
 
@@ -44,6 +45,8 @@ pub(super) struct Figures {
     /// From a throw's block being final to its dice.
     pub(super) final_to_dice: Option<Figure>,
     pub(super) block_time: Option<Figure>,
+    /// While the bots played.
+    pub(super) bytes_per_block: Option<BytesPerBlock>,
     /// From starting a node, whose identity exists, to its being ready.
     pub(super) start: Option<Figure>,
     /// Making an identity with a proof of work of 16 bits.
@@ -65,6 +68,13 @@ impl Report {
         let bytes = |bytes: Option<u64>| {
             bytes.map_or("-".into(), |bytes| format!("{:.1} MB", bytes as f64 / 1e6))
         };
+        let volume = self.figures.bytes_per_block.map_or("-".into(), |bytes| {
+            format!(
+                "{} sent, {} stored by a validator",
+                grouped(bytes.sent),
+                grouped(bytes.journal)
+            )
+        });
         let lines = [
             ("rolls settled", format!("{} in {:.1} s", grouped(self.rolls), self.seconds)),
             ("bets", format!("{} final, {} refused", grouped(self.bets), grouped(self.refusals))),
@@ -84,6 +94,7 @@ impl Report {
             ("roll to dice", figure(&self.figures.roll_to_dice)),
             ("final to dice", figure(&self.figures.final_to_dice)),
             ("block time", figure(&self.figures.block_time)),
+            ("bytes per block", volume),
             ("start to ready", figure(&self.figures.start)),
             ("new identity", figure(&self.figures.identity)),
             ("memory per node", bytes(self.figures.resident_bytes_per_node)),

@@ -3,10 +3,11 @@
 use std::collections::BTreeMap;
 
 use bitcraps_host::api::{CheckView, ConditionView};
-use bitcraps_tokio::client::{Client, ClientError};
+use bitcraps_tokio::client::Client;
 
 use super::super::output::absence;
 use super::check;
+use crate::cli::metrics;
 
 /// How far the clock may be from the time on which the validators agree, in seconds.
 const CLOCK: f64 = 10.0;
@@ -14,7 +15,7 @@ const CLOCK: f64 = 10.0;
 type Found = Result<String, (String, &'static str)>;
 
 pub(super) async fn checks(client: &Client, condition: &ConditionView) -> Vec<CheckView> {
-    let metrics = metrics(client).await.unwrap_or_default();
+    let metrics = metrics::read(client).await.unwrap_or_default();
     let mut checks = match client.health("ready").await {
         Ok(health) => health.checks,
         Err(error) => {
@@ -39,21 +40,6 @@ pub(super) async fn checks(client: &Client, condition: &ConditionView) -> Vec<Ch
     }
     checks.push(check("version", version(&metrics)));
     checks
-}
-
-/// The metrics without labels, and which versions there are.
-async fn metrics(client: &Client) -> Result<BTreeMap<String, f64>, ClientError> {
-    let mut lines = client.metrics().await?;
-    let mut metrics = BTreeMap::new();
-    while let Some(line) = lines.next().await? {
-        let line = String::from_utf8_lossy(&line);
-        if let Some((name, value)) = line.trim().rsplit_once(' ')
-            && let Ok(value) = value.parse()
-        {
-            metrics.insert(name.trim_end_matches("{}").to_owned(), value);
-        }
-    }
-    Ok(metrics)
 }
 
 fn quorum(condition: &ConditionView) -> Found {

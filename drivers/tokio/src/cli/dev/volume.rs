@@ -1,0 +1,47 @@
+//! How many bytes the validators send and store for a block.
+
+use bitcraps_host::journal;
+use bitcraps_tokio::client::{Client, ClientError};
+use serde::Serialize;
+
+use super::cluster::Cluster;
+use crate::cli::metrics;
+
+/// Sums over all validators at one moment.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Volume {
+    blocks: u64,
+    sent: u64,
+    journal: u64,
+}
+
+/// Bytes for one block, at the average validator.
+#[derive(Clone, Copy, Debug, Serialize)]
+pub(super) struct BytesPerBlock {
+    pub(super) sent: u64,
+    pub(super) journal: u64,
+}
+
+impl Volume {
+    pub(super) async fn of(cluster: &Cluster) -> Result<Self, ClientError> {
+        let mut sum = Self::default();
+        let ask =
+            |node: Client| async move { tokio::try_join!(metrics::read(&node), node.status()) };
+        let nodes = cluster.ask_all(ask).await?.into_iter().zip(cluster.data_dirs());
+        for ((metrics, status), data_dir) in nodes.take(cluster.validators()) {
+            sum.sent += metrics.get("bitcraps_sent_bytes_total").map_or(0, |sent| *sent as u64);
+            sum.blocks += status.height;
+            sum.journal += journal::bytes(&journal::directory(data_dir));
+        }
+        Ok(sum)
+    }
+
+    /// `None` if no block was added, or if journals have shrunk.
+    pub(super) fn since(self, earlier: Self) -> Option<BytesPerBlock> {
+        let blocks = self.blocks.checked_sub(earlier.blocks)?;
+        Some(BytesPerBlock {
+            sent: self.sent.checked_sub(earlier.sent)?.checked_div(blocks)?,
+            journal: self.journal.checked_sub(earlier.journal)?.checked_div(blocks)?,
+        })
+    }
+}

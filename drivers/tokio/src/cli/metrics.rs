@@ -1,0 +1,20 @@
+//! The metrics of a running node, as numbers.
+
+use std::collections::BTreeMap;
+
+use bitcraps_tokio::client::{Client, ClientError};
+
+/// Each value by its name, which its labels follow if it has any.
+pub(super) async fn read(client: &Client) -> Result<BTreeMap<String, f64>, ClientError> {
+    let mut lines = client.metrics().await?;
+    let mut metrics = BTreeMap::new();
+    while let Some(line) = lines.next().await? {
+        let line = String::from_utf8_lossy(&line);
+        if let Some((name, value)) = line.trim().rsplit_once(' ')
+            && let Ok(value) = value.parse()
+        {
+            metrics.insert(name.trim_end_matches("{}").to_owned(), value);
+        }
+    }
+    Ok(metrics)
+}
