@@ -305,12 +305,19 @@ async fn the_player_plays_by_a_file_until_its_bankroll_is_lost() {
          rights = ['read', 'play']\nbudget = 30\n"
     );
     let node = with_plugins(&mut cluster, 0, &plugins).await;
-    until("it has lost enough", async || {
-        let reckless = plugin(&node, "reckless").await;
-        assert_eq!((reckless.restarts, reckless.reason), (0, None));
-        (reckless.state == "finished").then_some(())
-    })
-    .await;
+    // The dice are real, and a lucky player lasts for hundreds of rolls: the time limit is for each.
+    let (mut round, mut is_finished) = (0, false);
+    while !is_finished {
+        (round, is_finished) = until("it rolls again or has lost enough", async || {
+            let reckless = plugin(&node, "reckless").await;
+            assert_eq!((reckless.restarts, reckless.reason), (0, None));
+            let is_finished = reckless.state == "finished";
+            let next = node.table(table).await.unwrap().round;
+            (is_finished || next > round).then_some((next, is_finished))
+        })
+        .await;
+        assert!(round < 5_000, "nobody is that lucky");
+    }
     let after = node.account(&own).await.unwrap().balance;
     assert!((balance - 30..balance - 25).contains(&after), "{balance} became {after}");
     let table = node.table(table).await.unwrap();
