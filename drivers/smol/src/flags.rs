@@ -29,7 +29,7 @@ Options:
                          [default: where it listens]
   --lan on|off           Announce the node on the local network and look for others there
                          [default: on]
-  --links N              The most peers to connect to [default: 128]
+  --links N              The most peers to connect to [default: 64]
   --exchange on|off      Exchange the addresses of other nodes with peers [default: on]
   --allow, --deny peer:HEX|address:HOST,…
                          Peers that are always admitted, and peers that never are;

@@ -127,7 +127,7 @@ impl Checker {
             let bytes = text.parse().ok().filter(|bytes| (18..=510).contains(bytes));
             bytes.ok_or("is not a number from 18 to 510")
         });
-        let links = self.pick(|layer| &layer.links, "128");
+        let links = self.pick(|layer| &layer.links, "64");
         let links = self.parse("links", links, |text| {
             let links = text.parse().ok().filter(|links| (1..=512).contains(links));
             links.ok_or("is not a number from 1 to 512")

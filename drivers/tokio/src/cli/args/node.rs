@@ -42,7 +42,7 @@ pub(crate) struct NodeFlags {
     /// frames [env: BITCRAPS_FRAME=] [default: 510]
     #[arg(long, value_name = "BYTES")]
     pub(crate) frame: Option<String>,
-    /// Maximum number of connected peers [env: BITCRAPS_LINKS=] [default: 128]
+    /// Maximum number of connected peers [env: BITCRAPS_LINKS=] [default: 64]
     #[arg(long, value_name = "N")]
     pub(crate) links: Option<String>,
     /// Exchange the addresses of known nodes with peers [env: BITCRAPS_EXCHANGE=] [default: on]

@@ -30,6 +30,8 @@ const GENESIS: &str = "genesis";
 const GUEST: &str = "you";
 /// Chips that every node's account starts with, except the guest's.
 const CHIPS: u64 = 1_000_000;
+/// Room for the most validators and bots. Only votes with a direct way to their gatherer are gathered.
+const LINKS: usize = 128;
 /// Half of the most validators.
 const NEAR: usize = 50;
 /// Open files of a node and its clients, without its links.
@@ -356,6 +358,7 @@ fn configure(
     let mut settings = toml::Table::new();
     settings.insert("listen".into(), listen.to_string().into());
     settings.insert("peers".into(), peers.collect::<Vec<_>>().into());
+    settings.insert("links".into(), LINKS.to_string().into());
     write_whole(&node.join(config::FILE_NAME), settings.to_string().as_bytes())?;
     Ok(())
 }
@@ -384,12 +387,15 @@ fn free_places(count: usize) -> io::Result<Vec<SocketAddr>> {
 mod tests {
     use bitcraps_tokio::tcp::Limits;
 
+    use super::super::measure::Measurements;
     use super::*;
 
     #[test]
-    fn a_hundred_validators_form_a_full_mesh_within_the_default_limits() {
+    fn a_hundred_validators_form_a_full_mesh_within_their_limits() {
         let directory = tempfile::tempdir().unwrap();
-        let flags = Flags { data_dir: Some(directory.path().into()), ..Flags::default() };
+        let node = directory.path().join("node");
+        make_network(std::slice::from_ref(&node), 1, false, &Measurements::shared()).unwrap();
+        let flags = Flags { data_dir: Some(node), ..Flags::default() };
         let config = config::load(flags, []).unwrap().config;
         let limits = Limits::of(&config);
         assert!(config.links.value >= 99 && limits.dials >= 99);
