@@ -50,8 +50,10 @@ const LOOK_EVERY: Duration = Duration::from_millis(5);
 const BATCH: Duration = Duration::from_millis(250);
 /// How often a batch is made durable. A crash costs no more than deriving what came after it again.
 const DURABLE_EVERY: Duration = Duration::from_secs(10);
-/// How long an answer waits for the newest blocks.
-const PATIENCE: Duration = Duration::from_secs(3);
+/// How long an answer waits for the newest blocks. The thread has a low priority, so on a busy
+/// machine a few blocks take it seconds. With the wait for a transaction that may follow, this stays
+/// below the time after which a client gives up.
+const PATIENCE: Duration = Duration::from_secs(15);
 
 /// The history of one node.
 pub(crate) struct History {
