@@ -20,6 +20,7 @@ use tokio::io::AsyncWriteExt as _;
 use tokio::net::{TcpStream, UnixStream};
 use tokio::time::timeout;
 
+use crate::cluster::until;
 use crate::requests::exchange;
 
 const PATIENCE: Duration = Duration::from_secs(30);
@@ -212,7 +213,12 @@ async fn stopping_ends_open_streams_and_stalled_requests() {
     assert_eq!(timeout(PATIENCE, node.running.stop()).await.unwrap(), Exit::Stopped);
     let rest = async { while let Ok(Some(_)) = events.next().await {} };
     timeout(PATIENCE, rest).await.unwrap();
-    assert!(matches!(node.client.status().await, Err(ClientError::Unreachable { .. })));
+    // A process that another test is just starting may hold a copy of the socket for an instant.
+    until("nobody listens", async || {
+        let error = node.client.status().await.unwrap_err();
+        matches!(error, ClientError::Unreachable { .. }).then_some(())
+    })
+    .await;
 }
 
 #[tokio::test]

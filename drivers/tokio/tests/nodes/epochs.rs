@@ -9,7 +9,7 @@ use bitcraps_host::api::{ChangesView, OperationRequest};
 use bitcraps_tokio::client::Client;
 use tokio::time::sleep;
 
-use crate::cluster::{BITCRAPS, Cluster, LOOK, answer, until};
+use crate::cluster::{BITCRAPS, Cluster, LOOK, answer, command, until};
 use crate::kill::seeded;
 
 /// Names a program of the first release, 0.1.0.
@@ -96,13 +96,22 @@ impl Cluster {
             words.extend(["--remove".to_owned(), self.members[*index].address().await]);
         }
         let words: Vec<&str> = words.iter().map(String::as_str).collect();
+        let epoch = self.changes(present[0]).await.epoch;
         self.says(present[0], &words).await;
         for index in join.iter().chain(&present[1..]) {
             self.spread().await;
-            let is_open = !self.changes(*index).await.proposals.is_empty();
-            if is_open && self.changes(*index).await.preparing.is_none() {
-                self.says(*index, &["network", "approve"]).await;
+            // Once enough have approved, the change goes ahead at any moment, without the rest.
+            let is_decided = async || {
+                let changes = self.changes(*index).await;
+                changes.preparing.is_some() || changes.epoch > epoch
+            };
+            if is_decided().await {
+                return;
             }
+            let home = &self.members[*index].data_dir;
+            let mut approve = command(BITCRAPS.as_ref(), home, &["network", "approve"]);
+            let output = approve.output().await.unwrap();
+            assert!(output.status.success() || is_decided().await, "{output:?}");
         }
     }
 }

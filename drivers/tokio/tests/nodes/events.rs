@@ -103,7 +103,10 @@ async fn a_stream_that_is_cut_a_hundred_times_loses_and_doubles_nothing() {
             roll(&client, table).await;
         }
     });
-    for _ in 0..CUTS {
+    let (mut cuts, end) = (0, Instant::now() + 5 * PATIENCE);
+    while cuts < CUTS || seen.len() <= CUTS {
+        assert!(Instant::now() < end, "{} events in {cuts} cuts", seen.len());
+        cuts += 1;
         let patience = Duration::from_micros(rng.below(30_000));
         read_on(&node.client, &mut seen, &mut last_id, patience, |_| false).await;
     }
@@ -117,9 +120,8 @@ async fn a_stream_that_is_cut_a_hundred_times_loses_and_doubles_nothing() {
     })
     .await;
     reading.abort();
-    assert!(seen.len() > CUTS, "{}", seen.len());
     assert_eq!(seen, expected.lock().unwrap()[..seen.len()]);
-    println!("{CUTS} cuts, {} events, none lost or doubled", seen.len());
+    println!("{cuts} cuts, {} events, none lost or doubled", seen.len());
 }
 
 #[tokio::test]

@@ -110,8 +110,11 @@ async fn a_ticket_a_receipt_and_a_backup_of_the_first_epoch_serve_in_epoch_5() {
     cluster.changes_to(&[0, 1, 2, 3], &[0, 1], &[4, 5]).await;
     cluster.comes_to(2).await;
     for former in 0..2 {
-        let leaving = cluster.members[former].client.condition().await.unwrap().leaving;
-        assert!(leaving.is_some_and(|leaving| leaving.may_go));
+        until("a former validator is told that it may go", async || {
+            let leaving = cluster.members[former].client.condition().await.unwrap().leaving;
+            leaving.filter(|leaving| leaving.may_go)
+        })
+        .await;
         cluster.kill(former).await;
     }
     for epoch in 3..=5 {

@@ -179,6 +179,7 @@ async fn a_light_node_follows_shows_what_is_proved_and_refuses_the_rest() {
     let after = {
         let to = first.address().await;
         cluster.members[1].pay(&to).await;
+        cluster.spread().await;
         until("it goes on following", async || {
             follows().await.filter(|own| own.height > before.height)
         })
@@ -192,6 +193,7 @@ async fn a_light_node_follows_shows_what_is_proved_and_refuses_the_rest() {
     assert_eq!(answer(&data_dir, &["balance"]).await.split(',').next(), Some("0 chips"));
     let pay = OperationRequest::Transfer { to: own.address.clone(), amount: 300 };
     first.carry_out(pay).await;
+    cluster.spread().await;
     let words = answer(&data_dir, &["balance"]).await;
     assert!(words.starts_with("300 chips, proved at block "), "{words}");
     for member in &cluster.members {

@@ -1,12 +1,13 @@
 //! What the machine around a node does to it: logs that nobody reads, long paths, odd permissions.
 
 use std::io::{BufRead as _, BufReader, Read as _, Write as _};
-use std::net::{TcpListener, TcpStream};
+use std::net::TcpStream;
 use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
 
 use serde_json::Value;
 
+use crate::cluster::free_place;
 use crate::support::{command, json, run};
 
 /// A network of one validator.
@@ -71,7 +72,7 @@ fn supervisors_see_whether_a_node_is_well() {
     let health = |probe: &str| run(&data_dir, &["health", probe]).status.code();
     assert_eq!(health("live"), Some(3), "there is no node");
 
-    let at = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().to_string();
+    let at = free_place();
     let node = ["node", "--listen", "127.0.0.1:0", "--monitor", &at];
     let node = Node::start(command(&data_dir, &node));
     let to = json(&data_dir, &["status"])["address"].as_str().unwrap().to_owned();

@@ -2,13 +2,12 @@
 //! friend who joins by ticket, plays and leaves.
 
 use std::io::{BufRead as _, BufReader};
-use std::net::TcpListener;
 use std::path::{Path, PathBuf};
 use std::process::{Child, ChildStdout, Command, Output, Stdio};
 
 use serde_json::Value;
 
-const BITCRAPS: &str = env!("CARGO_BIN_EXE_bitcraps");
+use crate::cluster::{BITCRAPS, free_place};
 
 pub(crate) fn bitcraps(data_dir: &Path, arguments: &[&str]) -> Output {
     command(data_dir, arguments).output().unwrap()
@@ -76,10 +75,6 @@ impl Drop for Node {
     }
 }
 
-fn free_place() -> String {
-    TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().to_string()
-}
-
 #[test]
 fn two_friends_make_a_network_and_a_third_joins_plays_and_leaves() {
     let directory = tempfile::tempdir().unwrap();
@@ -98,7 +93,11 @@ fn two_friends_make_a_network_and_a_third_joins_plays_and_leaves() {
         ["node", "--listen", &bob_place, "--genesis", &genesis, "--peers", &alice_place];
     let bob_node = Node::start(&bob, &bob_flags);
 
-    let opened = json(&alice, &["table", "open", "kitchen", "20000", "--betting-time", "0"]);
+    // The house does not throw, however busy the machine is.
+    let rules = home("rules.json").display().to_string();
+    std::fs::write(&rules, r#"{"shooter_ms": 3600000}"#).unwrap();
+    let open = ["table", "open", "kitchen", "20000", "--betting-time", "0", "--rules", &rules];
+    let opened = json(&alice, &open);
     assert_eq!((&opened["state"], &opened["table"]), (&"final".into(), &1.into()));
     let ticket = answer(&alice, &["invite", "--chips", "500", "--table", "1"]);
 
