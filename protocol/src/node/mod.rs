@@ -82,6 +82,8 @@ pub use light::{LightNode, LightSetup};
 pub use light_output::LightAction;
 pub use light_output::{LightOutput, NoProof, NotTaken, QuestionId, SubmissionId};
 pub use newcomer::{Introduction, OldKey};
+#[cfg(all(test, not(feature = "simulation")))]
+pub(crate) use packet::Packet;
 #[cfg(feature = "simulation")]
 pub use packet::{Agreement, Packet};
 use private::Privacy;
