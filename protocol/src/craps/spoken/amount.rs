@@ -16,6 +16,12 @@ pub(super) fn is_unit(word: &str) -> bool {
     UNITS.contains(&word.to_lowercase().as_str())
 }
 
+/// Whether a text has a currency sign or a unit, which marks a number as an amount.
+pub(super) fn is_marked(text: &str) -> bool {
+    let lower = text.to_lowercase();
+    text.contains(CURRENCIES) || UNITS.iter().any(|unit| lower.contains(unit))
+}
+
 /// Reads a number of chips, such as `10`, `$10`, `1,000`, `10.00` or `20k`.
 pub fn chips(text: &str) -> Result<Chips, Misread> {
     if let Ok(number) = text.parse() {

@@ -7,6 +7,7 @@
 mod amount;
 mod name;
 mod odds;
+mod split;
 
 use alloc::format;
 use alloc::string::String;
@@ -15,6 +16,7 @@ use core::fmt;
 use super::{Bet, Chips};
 pub use amount::{chips, odds_multiples, ratio};
 pub use odds::SomeOdds;
+use split::split;
 
 /// A bet as it was typed.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -40,6 +42,9 @@ pub fn bet(text: &str) -> Result<Typed, Misread> {
     if text.len() > MOST_BYTES {
         return Err(Misread(format!("not a bet: longer than {MOST_BYTES} bytes")));
     }
+    if split::has_amount(text) {
+        return Err(split::ambiguous());
+    }
     match odds::read(text) {
         Some(odds) => odds,
         None => name::read(text).map(Typed::Bet),
@@ -56,9 +61,9 @@ pub fn whole_bet(text: &str) -> Result<Bet, Misread> {
     }
 }
 
-/// Reads a bet and its stake, such as `place 6 12` or `10 on pass`.
+/// Reads a bet and its stake, such as `place 6 12`, `10 on pass` or `place $10 on the 5`.
 pub fn stake(text: &str) -> Result<(Typed, Chips), Misread> {
-    let Some((name, amount)) = split(text) else {
+    let Some((name, amount)) = split(text)? else {
         let typed = bet(text)?;
         return Err(Misread(match chips(text) {
             Ok(amount) => format!(
@@ -68,7 +73,7 @@ pub fn stake(text: &str) -> Result<(Typed, Chips), Misread> {
             Err(_) => format!("how many chips? Add them, such as \"{typed} 12\""),
         }));
     };
-    match (bet(name), chips(amount), bet(text)) {
+    match (bet(&name), chips(amount), bet(text)) {
         (Ok(typed), Ok(amount), _) => Ok((typed, amount)),
         (Err(_), Ok(amount), Ok(whole)) => Err(Misread(format!(
             "this could be {whole} without an amount, or {amount} chips on \"{name}\" without a \
@@ -85,11 +90,11 @@ pub fn stake(text: &str) -> Result<(Typed, Chips), Misread> {
 
 /// Reads a bet, and how much of it if that is said, such as `place 6` or `place 6 12`.
 pub fn part(text: &str) -> Result<(Typed, Option<Chips>), Misread> {
-    let Some((name, amount)) = split(text) else { return Ok((bet(text)?, None)) };
+    let Some((name, amount)) = split(text)? else { return Ok((bet(text)?, None)) };
     if let (Ok(bet), Ok(amount)) = (name.parse(), amount.parse()) {
         return Ok((Typed::Bet(bet), Some(Chips(amount))));
     }
-    match (bet(name), chips(amount), bet(text)) {
+    match (bet(&name), chips(amount), bet(text)) {
         (Ok(typed), Ok(amount), Ok(whole)) => Err(Misread(format!(
             "this could be all of {whole}, or {amount} chips of {typed}: type \"{whole}\" or \
              \"{typed} {amount}\""
@@ -108,23 +113,6 @@ pub fn some(amount: Chips) -> Result<Chips, Misread> {
         return Err(Misread("the amount is zero: name at least one chip".into()));
     }
     Ok(amount)
-}
-
-/// The bet and the amount of a text: `place 6 12 chips` or `12 on place 6`.
-fn split(text: &str) -> Option<(&str, &str)> {
-    let text = text.trim();
-    if let Some((amount, name)) = text.split_once(" on ")
-        && chips(amount).is_ok()
-    {
-        return Some((name.trim(), amount));
-    }
-    let (name, last) = text.rsplit_once(char::is_whitespace)?;
-    let name = name.trim_end();
-    if !amount::is_unit(last) {
-        return Some((name, last));
-    }
-    let (rest, _) = name.rsplit_once(char::is_whitespace)?;
-    Some((rest.trim_end(), text[rest.len()..].trim()))
 }
 
 impl fmt::Display for Typed {

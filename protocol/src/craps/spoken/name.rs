@@ -126,6 +126,11 @@ pub(super) fn number(text: &str) -> Option<Number> {
     key(text).parse().ok()
 }
 
+/// Whether a text contains a number, in digits or as a word.
+pub(super) fn has_number(text: &str) -> bool {
+    key(text).contains(|symbol: char| symbol.is_ascii_digit())
+}
+
 /// The words of a text in lower case, without apostrophes and without those that change nothing.
 pub(super) fn words(text: &str) -> Vec<String> {
     // The last one is what a wrong code page leaves of an apostrophe.

@@ -213,3 +213,64 @@ fn mere_odds_go_behind_the_only_bet_that_can_carry_them() {
     let Ok(Typed::Odds(on_eight)) = bet("odds on 8") else { panic!("odds are odds") };
     assert_eq!(on_eight.to_make(&table, player), Ok("odds:come:8".parse().unwrap()));
 }
+
+#[test]
+fn amount_and_number_never_change_places() {
+    for (text, name, amount) in [
+        ("place $10 on the 5", "place:5", 10),
+        ("Lay 10 chips ON the 4", "lay:4", 10),
+        ("bet $6 on 8", "place:8", 6),
+        ("10\tOn the 5", "place:5", 10),
+        ("hop $5 on 3 2", "hop:2-3", 5),
+        ("odds $10 on the 6", "odds on 6", 10),
+        ("odds on 6 10", "odds on 6", 10),
+        ("place bet on the 10 5", "place:10", 5),
+        ("8 the hard way 10", "hard:8", 10),
+        ("10 hard $8", "hard:10", 8),
+        ("place 6, 30", "place:6", 30),
+        ("pass $ 10", "pass", 10),
+    ] {
+        let typed = bet(name).unwrap();
+        assert_eq!(stake(text), Ok((typed.clone(), Chips(amount))), "{text}");
+        assert_eq!(part(text), Ok((typed, Some(Chips(amount)))), "{text}");
+    }
+    for text in [
+        "place 10 on the 5",
+        "place ten on 5",
+        "ten on the 5",
+        "place $10 5",
+        "place $10",
+        "$10 6",
+        "6 on $10",
+        "10 hard 8",
+        "bet 10 place 6",
+        "10 odds on 6",
+        "odds 10 behind the 6",
+        "hop 5 on 3 2",
+        "place 6 and 8",
+        "place 6 & 8",
+        "place 6, 8",
+    ] {
+        assert_eq!(
+            (stake(text).ok(), part(text).ok(), bet(text).ok()),
+            (None, None, None),
+            "{text}"
+        );
+    }
+    for text in ["odds on the 6", "come on 6"] {
+        assert_eq!(stake(text).ok(), None, "{text}");
+        assert_eq!(part(text), Ok((bet(text).unwrap(), None)), "{text}");
+    }
+}
+
+#[test]
+fn every_bet_takes_any_amount_in_both_documented_orders() {
+    for own in Bet::all() {
+        let name = own.to_string().replace([':', '_'], " ");
+        for amount in [4, 11, 25] {
+            for text in [format!("{name} {amount}"), format!("{amount} on {name}")] {
+                assert_eq!(stake(&text), Ok((Typed::Bet(own), Chips(amount))), "{text}");
+            }
+        }
+    }
+}

@@ -120,7 +120,8 @@ fn limits(choice: &BetChoice) -> String {
 
 fn words(text: &str) -> Vec<String> {
     let plain = text.to_lowercase().replace(['\'', '’'], "");
-    let words = plain.split(|symbol: char| !symbol.is_alphanumeric());
+    // A currency sign stays with its number, so that `place $10` does not find the 10.
+    let words = plain.split(|symbol: char| !symbol.is_alphanumeric() && !"$€£¥¢".contains(symbol));
     words.filter(|word| !word.is_empty()).map(str::to_owned).collect()
 }
 

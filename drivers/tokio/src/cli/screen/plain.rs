@@ -7,7 +7,7 @@ use std::thread;
 
 use bitcraps_host::api::{ChatRequest, OperationRequest, TableSummary, table_named};
 use bitcraps_protocol::craps::spoken;
-use clap::Parser as _;
+use clap::{Parser as _, Subcommand as _};
 use tokio::signal::ctrl_c;
 use tokio::sync::mpsc::{Receiver, channel};
 
@@ -122,8 +122,7 @@ async fn act(session: &Session, table: u32, line: &str) -> anyhow::Result<()> {
         }
         "say" => drop(client.chat(&ChatRequest::at(table, rest.trim().to_owned())).await?),
         _ => {
-            let bet = spoken::stake(line).is_ok().then_some(("bet", line));
-            let (command, rest) = bet.unwrap_or((command, rest));
+            let (command, rest) = if is_bare_bet(line) { ("bet", line) } else { (command, rest) };
             let table = table.to_string();
             let words = ["bitcraps", command, &table].into_iter().chain(rest.split_whitespace());
             match Cli::try_parse_from(words).map(|cli| cli.command) {
@@ -141,6 +140,33 @@ async fn act(session: &Session, table: u32, line: &str) -> anyhow::Result<()> {
     Ok(())
 }
 
+/// Whether a line is meant as a bet without the word `bet`. It may still be invalid.
+fn is_bare_bet(line: &str) -> bool {
+    let first = line.split_whitespace().next().unwrap_or_default().to_lowercase();
+    let has_number = line.contains(|symbol: char| symbol.is_ascii_digit());
+    match first.as_str() {
+        // The parser of bets skips this word, but `on come 6` only turns a bet on.
+        "on" => false,
+        "bet" if line.starts_with("bet") => false,
+        first => spoken::stake(line).is_ok() || (has_number && !Command::has_subcommand(first)),
+    }
+}
+
 fn unknown(command: &str) -> anyhow::Error {
     Usage(format!("{command} is no command here; help lists them")).into()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::is_bare_bet;
+
+    #[test]
+    fn commands_are_not_taken_for_bets() {
+        for line in ["on odds come 6", "On come 6", "down place 6", "bet 10 on 5", "hello"] {
+            assert!(!is_bare_bet(line), "{line}");
+        }
+        for line in ["pass 10", "odds 20", "Bet pass 10", "place 10 on the 5"] {
+            assert!(is_bare_bet(line), "{line}");
+        }
+    }
 }
