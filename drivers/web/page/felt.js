@@ -138,7 +138,10 @@ function stack(cell, spot) {
   return parts;
 }
 
-/** Fires `look` when the player looks at a place, `bet` to put a chip there, and `down`. */
+/**
+ * Fires `look` when the player selects a place, `bet` to put a chip there, and `down`. Passing over a
+ * place never selects it: that fires `preview`, and leaving it fires `preview` with an empty name.
+ */
 export class Felt extends EventTarget {
   /** @type {import('./layout.js').Plan} */
   #plan = { width: 0, height: 0, cells: [], titles: [] };
@@ -149,7 +152,7 @@ export class Felt extends EventTarget {
   #drawn = '';
   /** The place that Tab comes to. */
   #current = '';
-  /** The bet whose description the player sees. */
+  /** The selected bet. */
   #chosen = '';
   /** The same before a finger came down. */
   #armed = '';
@@ -162,6 +165,11 @@ export class Felt extends EventTarget {
     svg.addEventListener('pointerdown', () => {
       this.#armed = this.#chosen;
     });
+    svg.addEventListener('pointermove', ({ pointerType, target }) => {
+      const place = /** @type {Element} */ (target).closest('[data-bet]');
+      if (pointerType === 'mouse') this.#preview(place?.getAttribute('data-bet') ?? '');
+    });
+    svg.addEventListener('pointerleave', () => this.#preview(''));
   }
 
   /**
@@ -206,9 +214,15 @@ export class Felt extends EventTarget {
         : s('rect', { class: 'outline', x, y, width: w, height: h, rx: 6 });
       const face = s('g', { class: 'writing' });
       const place = s('g', { role: 'button', tabindex: -1, 'data-bet': cell.bet }, outline, face);
-      place.addEventListener('focus', () => this.#look(cell.bet));
-      place.addEventListener('pointerenter', (event) => {
-        if (event.pointerType === 'mouse') this.#look(cell.bet);
+      place.addEventListener('focus', () => {
+        // Tab stops here on its way to the buttons, even if the selection is on another board.
+        if (this.#chosen && cell.bet === this.#current) this.#preview(cell.bet);
+        else this.#look(cell.bet);
+      });
+      place.addEventListener('blur', () => this.#preview(''));
+      place.addEventListener('contextmenu', (event) => {
+        event.preventDefault();
+        this.#look(cell.bet);
       });
       place.addEventListener('click', (event) => this.#click(cell.bet, event));
       this.#places.set(cell.bet, place);
@@ -240,6 +254,11 @@ export class Felt extends EventTarget {
   }
 
   /** @param {string} bet */
+  #preview(bet) {
+    this.dispatchEvent(new CustomEvent('preview', { detail: bet }));
+  }
+
+  /** @param {string} bet */
   #look(bet) {
     if (bet === this.#chosen) return;
     this.#places.get(this.#current)?.setAttribute('tabindex', '-1');
@@ -268,7 +287,7 @@ export class Felt extends EventTarget {
     const bet = this.#current;
     if (event.altKey || event.ctrlKey || event.metaKey) return;
     if (event.key === 'Enter' || event.key === ' ') {
-      this.dispatchEvent(new CustomEvent('bet', { detail: bet }));
+      if (!event.repeat) this.dispatchEvent(new CustomEvent('bet', { detail: bet }));
     } else if (event.key === 'Delete' || event.key === 'Backspace') {
       this.dispatchEvent(new CustomEvent('down', { detail: bet }));
     } else {

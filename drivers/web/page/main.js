@@ -94,11 +94,21 @@ class Page {
     game.addEventListener('tell', (event) => this.say(/** @type {CustomEvent} */ (event).detail));
     game.addEventListener('roll', (event) => this.#rolled(/** @type {CustomEvent} */ (event).detail, true));
     game.addEventListener('found', (event) => this.#rolled(/** @type {CustomEvent} */ (event).detail, false));
+    const preview = (/** @type {string} */ bet) => {
+      if (bet === slip.previewed) return;
+      slip.previewed = bet;
+      void game.look(bet || slip.chosen);
+      this.draw();
+    };
     const on = (/** @type {string} */ name, /** @type {() => void} */ act) =>
       this.#felt.addEventListener(name, (event) => {
         slip.chosen = /** @type {CustomEvent<string>} */ (event).detail;
+        preview('');
         act();
       });
+    this.#felt.addEventListener('preview', (event) => preview(/** @type {CustomEvent<string>} */ (event).detail));
+    // Keys act on the selected bet, wherever the mouse rests.
+    byId('slip').addEventListener('keydown', () => preview(''));
     on('look', () => {
       void game.look(slip.chosen);
       this.draw();

@@ -34,17 +34,20 @@ export function edge(game, bet) {
 }
 
 export class Slip {
-  /** The bet that is described. */
+  /** The selected bet, on which the buttons act. */
   chosen = '';
+  /** The bet under the mouse, which is described instead of the selected one. */
+  previewed = '';
   /** The chip in the player's hand, or the amount that they typed. @type {number | string} */
   #hand = 5;
   #name = h('h2', { id: 'bet-name' });
+  #hint = h('small', { id: 'bet-hint' });
   #facts = h('p', { id: 'bet-facts' });
   #help = h('p', { id: 'bet-help' });
   #amount = h('input', {
     id: 'amount', inputmode: 'numeric', autocomplete: 'off', maxlength: 20, 'aria-label': text.slip.amount,
     oninput: () => this.#type(),
-    onkeydown: (/** @type {KeyboardEvent} */ event) => event.key === 'Enter' && this.bet(),
+    onkeydown: (/** @type {KeyboardEvent} */ event) => event.key === 'Enter' && !event.repeat && this.bet(),
   });
   #tray = h('div', { id: 'tray', role: 'radiogroup', 'aria-label': text.slip.tray });
   #bet = button('bet', () => this.bet(), 'strong');
@@ -60,7 +63,7 @@ export class Slip {
     for (const value of CHIPS.slice(0, 5)) this.#tray.append(this.#trayChip(value));
     put(
       element,
-      h('div', { id: 'about-bet' }, this.#name, this.#facts, this.#help),
+      h('div', { id: 'about-bet' }, this.#name, this.#hint, this.#facts, this.#help),
       h('div', { id: 'hand' }, this.#tray, this.#amount, this.#bet),
       h('div', { id: 'moves' }, this.#down, this.#call, this.#undo, this.#again, this.#go),
     );
@@ -137,12 +140,7 @@ export class Slip {
     if (!seat || !table) return;
     const choice = this.#choice;
     const up = seat.bets.find(({ bet }) => bet === chosen);
-    const closed = seat.closed.find(({ bets }) => bets.includes(chosen));
-    tell(this.#name, chosen ? nameOf(chosen) : text.slip.choose);
-    tell(this.#facts, chosen ? this.#factsOf(choice, up) : text.slip.how);
-    const help = game.odds.get(chosen)?.help ?? '';
-    tell(this.#help, !chosen ? '' : closed ? capital(closed.why) : help);
-    this.#help.dataset.closed = String(Boolean(closed));
+    this.#describe(seat, this.previewed || chosen);
     if (typeof this.#hand === 'number') this.#amount.value = String(choice ? fitting(this.#hand, choice) : this.#hand);
     this.#label();
     off(this.#bet, !choice);
@@ -178,9 +176,21 @@ export class Slip {
     off(this.#go, !canGo);
   }
 
-  /** @param {BetChoice | undefined} choice @param {{amount: number, working: boolean} | undefined} up */
-  #factsOf(choice, up) {
-    const { game, chosen } = this;
+  /** @param {import('../types.js').PlayerView} seat @param {string} bet */
+  #describe(seat, bet) {
+    const closed = seat.closed.find(({ bets }) => bets.includes(bet));
+    tell(this.#name, bet ? nameOf(bet) : text.slip.choose);
+    tell(this.#hint, bet === this.chosen ? '' : ` ${text.slip.preview}`);
+    tell(this.#facts, bet ? this.#factsOf(seat, bet) : text.slip.how);
+    tell(this.#help, closed ? capital(closed.why) : this.game.odds.get(bet)?.help ?? '');
+    this.#help.dataset.closed = String(Boolean(closed));
+  }
+
+  /** @param {import('../types.js').PlayerView} seat @param {string} chosen */
+  #factsOf(seat, chosen) {
+    const { game } = this;
+    const choice = seat.choices.find(({ bet }) => bet === chosen);
+    const up = seat.bets.find(({ bet }) => bet === chosen);
     const { slip } = text;
     const parts = [];
     if (up) parts.push(say(slip.up, { n: chips(up.amount) }) + (up.working ? '' : ` (${slip.off})`));

@@ -249,6 +249,7 @@ export const text = {
 
   slip: {
     choose: 'Choose a place on the felt',
+    preview: 'Right-click to select',
     how: 'A place that is outlined takes your chip. The others say why not.',
     pays: 'pays {pays}',
     edge: 'house edge {edge} %',

@@ -158,6 +158,62 @@ test('a bet is made although the place changes while the button is down', async 
   });
 });
 
+/** The bets that the page has sent. @param {Page} page @returns {Promise<string[]>} */
+const sentBets = (page) =>
+  page.evaluate(() => /** @type {any} */ (window).node.sent.map((/** @type {any} */ sent) => `${sent.type} ${sent.bet}`));
+
+/** Moves the mouse to an element in a straight line. @param {Page} page @param {string} selector */
+async function glide(page, selector) {
+  const box = await page.locator(selector).first().boundingBox();
+  assert.ok(box);
+  await page.mouse.move(box.x + box.width / 2, box.y + box.height / 2, { steps: 25 });
+}
+
+test('the selection survives the mouse crossing and resting on other places', async () => {
+  await open('point', { viewport: WIDE }, async (page) => {
+    await page.locator('[data-bet="place:8"]').click();
+    await glide(page, '[data-bet="field"] text');
+    await page.locator('#bet-name', { hasText: 'Field' }).waitFor();
+    await page.keyboard.press('Enter');
+    await glide(page, '#bet');
+    await page.locator('#bet').click();
+    assert.deepEqual(await sentBets(page), Array(3).fill('bet place:8'));
+    await page.locator('#bet-name', { hasText: 'Place 8' }).waitFor();
+  });
+});
+
+test('a right click makes a selection without betting', async () => {
+  await open('point', { viewport: WIDE }, async (page) => {
+    await page.locator('[data-bet="place:6"]').click({ button: 'right' });
+    await glide(page, '#down');
+    await page.locator('#down').click();
+    assert.deepEqual(await sentBets(page), ['take_down place:6']);
+  });
+});
+
+test('the selection survives tabbing through another board, and a held key bets once', async () => {
+  await open('point', { viewport: WIDE }, async (page) => {
+    await page.locator('[data-bet="place:8"]').focus();
+    for (let repeat = 0; repeat < 3; repeat++) await page.keyboard.down('Enter');
+    await page.keyboard.up('Enter');
+    await page.locator('#tab-roll').click();
+    await page.locator('[data-bet="place:8"]').waitFor({ state: 'detached' });
+    for (let step = 0; step < 20 && !(await page.locator('#bet:focus').count()); step++) await page.keyboard.press('Tab');
+    await page.keyboard.press('Enter');
+    assert.deepEqual(await sentBets(page), Array(2).fill('bet place:8'));
+  });
+});
+
+test('the first tap only makes a selection, even under a resting mouse', async () => {
+  await open('comeout', { viewport: PHONE }, async (page) => {
+    const writing = page.locator('[data-bet="dont_pass"] text').first();
+    await writing.hover({ force: true });
+    await writing.tap({ force: true });
+    await page.locator('.chosen[data-bet="dont_pass"]').waitFor();
+    assert.deepEqual(await sentBets(page), []);
+  });
+});
+
 test('a closed place says why, and sends nothing', async () => {
   const { seat } = await answers('point');
   const [{ why }] = seat.closed.filter((/** @type {any} */ group) => group.bets.includes('pass'));
