@@ -24,6 +24,14 @@ type Socket = WebSocketStream<TokioIo<Upgraded>>;
 /// How long the connection may take to become a WebSocket.
 const UPGRADE: Duration = Duration::from_secs(10);
 
+/// The most unsent bytes, pongs included. Frames wait for the socket long before that.
+const WRITE_BUFFER_BYTES: usize = 2 * FRAME_BYTES;
+
+/// The most pings and pongs in one [`CONTROL_WINDOW`]. They bypass the node's budget for the link;
+/// browsers and proxies send a few a minute.
+const CONTROL_FRAMES: u32 = 64;
+const CONTROL_WINDOW: Duration = Duration::from_secs(10);
+
 /// Why a WebSocket ended.
 #[derive(Debug, thiserror::Error)]
 enum Broken {
@@ -33,6 +41,8 @@ enum Broken {
     Slow,
     #[error("it sent something that is no frame")]
     NotAFrame,
+    #[error("it sent too many pings or pongs")]
+    ControlFlood,
 }
 
 /// Serves a connection as a link of the node until either of them ends.
@@ -40,6 +50,8 @@ pub(super) async fn serve(upgrade: OnUpgrade, endpoint: Endpoint, links: &Links,
     let Ok(Ok(upgraded)) = timeout(UPGRADE, upgrade).await else { return };
     let config = WebSocketConfig::default()
         .read_buffer_size(READ_BYTES)
+        .write_buffer_size(READ_BYTES)
+        .max_write_buffer_size(WRITE_BUFFER_BYTES)
         .max_message_size(Some(FRAME_BYTES))
         .max_frame_size(Some(FRAME_BYTES));
     let io = TokioIo::new(upgraded);
@@ -71,6 +83,7 @@ async fn receive(
     credit: &Notify,
     limits: &Limits,
 ) -> Result<(), Broken> {
+    let (mut window, mut control_frames) = (Instant::now(), 0);
     while let Some(message) = reader.next().await {
         match message? {
             Message::Binary(frame) if !frame.is_empty() => {
@@ -78,7 +91,15 @@ async fn receive(
                 deliver(frame, inbound, credit).await;
                 keep_to(&limits.receiving, bytes).await;
             }
-            Message::Ping(_) | Message::Pong(_) => {}
+            Message::Ping(_) | Message::Pong(_) => {
+                if window.elapsed() >= CONTROL_WINDOW {
+                    (window, control_frames) = (Instant::now(), 0);
+                }
+                control_frames += 1;
+                if control_frames > CONTROL_FRAMES {
+                    return Err(Broken::ControlFlood);
+                }
+            }
             Message::Close(_) => return Ok(()),
             Message::Binary(_) | Message::Text(_) | Message::Frame(_) => {
                 return Err(Broken::NotAFrame);

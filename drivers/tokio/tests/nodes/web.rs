@@ -146,6 +146,21 @@ async fn a_websocket_is_for_the_page_itself_and_carries_frames_only() {
 }
 
 #[tokio::test]
+async fn a_websocket_limits_pings() {
+    let site = Site::start(|_| {}).await;
+    let mut socket = socket(site.at, &format!("http://{}", site.at)).await.unwrap();
+    let mut pongs = 0;
+    while pongs < 1000 && socket.send(Message::Ping(vec![0; 125].into())).await.is_ok() {
+        match timeout(PATIENCE, socket.next()).await.unwrap() {
+            Some(Ok(message)) => pongs += usize::from(message.is_pong()),
+            Some(Err(_)) | None => break,
+        }
+    }
+    assert!((1..=128).contains(&pongs), "{pongs}");
+    site.running.stop().await;
+}
+
+#[tokio::test]
 async fn a_hall_full_of_friends_behind_one_router_has_a_page_each() {
     const FRIENDS: usize = 64;
     let site = Site::start(|_| {}).await;
