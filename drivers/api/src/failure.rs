@@ -3,15 +3,23 @@
 use alloc::string::{String, ToString as _};
 
 use core::fmt;
+use core::time::Duration;
 
+use bitcraps_protocol::chain::Rejection;
 use bitcraps_protocol::event::Refusal;
 use bitcraps_protocol::keyring::NoRotation;
 use bitcraps_protocol::light::Lack;
 use bitcraps_protocol::node::{NoProof, NotTaken};
-use serde::{Deserialize, Serialize};
+use serde::ser::SerializeStruct as _;
+use serde::{Deserialize, Serialize, Serializer};
+
+/// The message for a transaction that is refused because of load.
+const NETWORK_BUSY: &str = "the network is busy and nothing was spent: retry in a second";
+/// How long a client should wait before it repeats a request that was refused because of load.
+const RETRY_AFTER_MS: u64 = 1000;
 
 /// Why a request failed. It has changed nothing, except where [`Code::Failed`] says so.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 pub struct Failure {
     /// For programs.
     pub code: Code,
@@ -61,19 +69,40 @@ impl Failure {
     pub fn halted() -> Self {
         Self::new(Code::Halted, "the node has stopped working")
     }
+
+    /// How long to wait before repeating the request, if the failure is temporary.
+    pub fn retry_after(&self) -> Option<Duration> {
+        let is_temporary = self.code == Code::Busy || self.message == NETWORK_BUSY;
+        is_temporary.then_some(Duration::from_millis(RETRY_AFTER_MS))
+    }
+}
+
+impl Serialize for Failure {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let has_hint = self.retry_after().is_some();
+        let mut fields = serializer.serialize_struct("Failure", 2 + usize::from(has_hint))?;
+        fields.serialize_field("code", &self.code)?;
+        fields.serialize_field("message", &self.message)?;
+        if has_hint {
+            fields.serialize_field("retry_after_ms", &RETRY_AFTER_MS)?;
+        }
+        fields.end()
+    }
 }
 
 impl From<Refusal> for Failure {
     fn from(refusal: Refusal) -> Self {
         let code = match refusal {
+            Refusal::MempoolFull => return Self::new(Code::Busy, NETWORK_BUSY),
+            // The node chooses the nonces, so both mean that its account has too much pending.
+            Refusal::Rejected(Rejection::NoRoom | Rejection::NonceTooFar) => {
+                return Self::new(Code::Refused, NETWORK_BUSY);
+            }
             Refusal::Rejected(_) | Refusal::NotAtTable => Code::Refused,
             Refusal::NotAuthentic | Refusal::ToOneself => Code::BadRequest,
             Refusal::NoRotation(NoRotation::Unknown) => Code::NotFound,
             Refusal::NoRotation(_) => Code::Refused,
-            Refusal::MempoolFull
-            | Refusal::TooManyTables
-            | Refusal::TooMuchTalk
-            | Refusal::TooManyLetters => Code::Busy,
+            Refusal::TooManyTables | Refusal::TooMuchTalk | Refusal::TooManyLetters => Code::Busy,
             Refusal::Halted => Code::Halted,
         };
         Self::new(code, refusal.to_string())

@@ -61,6 +61,13 @@ impl Outcomes {
         self.transactions.at(id).or_default().roll = roll;
     }
 
+    /// Forgets a transaction, before it is submitted again.
+    pub fn forget(&mut self, id: TransactionId) {
+        if self.transactions.entries.remove(&id).is_some() {
+            self.transactions.order.retain(|other| *other != id);
+        }
+    }
+
     /// Takes in a notice. Returns whether an outcome may have changed.
     pub fn note(&mut self, notice: &Notice) -> bool {
         match notice {

@@ -8,13 +8,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bitcraps_host::Handle;
-use bitcraps_host::api::route::{ACCEPT_PAUSE, CONNECTIONS, GRACE, WAIT};
-use bitcraps_host::api::{Answer, Hub, Route, SOCKET_NAME, Service};
+use bitcraps_host::api::route::{ACCEPT_PAUSE, CONNECTIONS, GRACE};
+use bitcraps_host::api::{
+    ActiveRequest, Answer, Body, Connection, Connections, Hub, Route, SOCKET_NAME, Service,
+};
 use bitcraps_host::audit::Auditor;
 use smol::Async;
 use smol::future::or;
 use smol::io::AsyncReadExt as _;
-use smol::lock::Semaphore;
 use smol::net::unix::{UnixListener, UnixStream};
 
 use crate::http::{NoRequest, Request, refuse};
@@ -89,18 +90,18 @@ struct Server {
 impl Server {
     async fn accept(self, listener: UnixListener, group: Group) {
         let group = group.downgrade();
-        let slots = Arc::new(Semaphore::new(CONNECTIONS));
+        let slots = Connections::new(CONNECTIONS);
         loop {
-            let slot = slots.acquire_arc().await;
             match listener.accept().await {
                 Ok((stream, _)) => {
+                    let (slot, evicted) = slots.admit(sleep).await;
                     let Some(group) = group.upgrade() else { return };
                     let service = self.service.clone();
                     let work = async move {
-                        if let Err(error) = converse(stream, &service).await {
+                        let evicted = async { evicted.await.or(Ok(())) };
+                        if let Err(error) = or(evicted, converse(stream, &slot, &service)).await {
                             tracing::debug!(%error, "an API connection has failed");
                         }
-                        drop(slot);
                     };
                     self.executor.spawn(group.during(work)).detach();
                 }
@@ -114,17 +115,19 @@ impl Server {
 }
 
 /// Answers the one request of a connection, unless the client disconnects before.
-async fn converse(mut stream: UnixStream, service: &Service) -> io::Result<()> {
+async fn converse(mut stream: UnixStream, slot: &Connection, service: &Service) -> io::Result<()> {
     let mut request = match Request::read(&mut stream).await {
         Ok(request) => request,
         Err(NoRequest::Gone) => return Ok(()),
         Err(NoRequest::Bad(answer)) => return refuse(&mut stream, answer).await,
     };
     let listener = stream.clone();
-    let answer = match question(&mut request, &mut stream).await {
-        Ok((route, body)) => {
+    let answer = match question(&mut request, &mut stream, slot).await {
+        Ok((route, body, active)) => {
             let answering = async {
-                let answer = service.answer(route, &body, sleep(WAIT)).await;
+                let (key, wait) = (request.idempotency_key.as_ref(), sleep(active.wait_limit()));
+                let answer = service.answer_with_key(route, &body, key, wait).await;
+                let _streaming = matches!(answer.body, Body::Lines(_)).then_some(active);
                 service.note(&request.method, &request.target, &answer);
                 request.answer(&mut stream, answer).await
             };
@@ -139,20 +142,22 @@ async fn converse(mut stream: UnixStream, service: &Service) -> io::Result<()> {
 async fn question(
     request: &mut Request,
     stream: &mut UnixStream,
-) -> Result<(Route, Vec<u8>), Answer> {
+    slot: &Connection,
+) -> Result<(Route, Vec<u8>, ActiveRequest), Answer> {
     let route = Route::of(&request.method, &request.target)?;
     let route = route.heeding(request.accept.as_deref(), request.last_event_id.as_deref())?;
     let body = match route.takes_body(request.content_type.as_deref())? {
         true => request.body(stream).await?,
         false => Vec::new(),
     };
-    Ok((route, body))
+    let active = slot.begin(&route)?;
+    Ok((route, body, active))
 }
 
 /// Waits until the client disconnects. Ignores what it sends.
 async fn hung_up(mut stream: UnixStream) -> io::Result<()> {
-    match stream.read(&mut [0; 1]).await? {
-        0 => Ok(()),
-        _ => std::future::pending().await,
+    while stream.read(&mut [0; 1024]).await? > 0 {
+        smol::future::yield_now().await;
     }
+    Ok(())
 }

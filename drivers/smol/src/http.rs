@@ -6,7 +6,7 @@ use std::io;
 use bitcraps_host::api::route::{
     BODY_BYTES, BODY_TIMEOUT, HEAD_TIMEOUT, body_broken, body_too_long, body_too_slow,
 };
-use bitcraps_host::api::{Answer, Body, Code, Failure};
+use bitcraps_host::api::{Answer, Body, Code, Failure, IdempotencyKey};
 use smol::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
 
 use crate::tasks::within;
@@ -25,6 +25,7 @@ pub(crate) struct Request {
     pub(crate) content_type: Option<String>,
     pub(crate) accept: Option<String>,
     pub(crate) last_event_id: Option<String>,
+    pub(crate) idempotency_key: Option<IdempotencyKey>,
     /// Whether the answer may be chunked, which HTTP/1.0 does not support.
     chunks: bool,
     /// The length of the body.
@@ -148,12 +149,15 @@ fn parse(head: &[u8]) -> Result<Option<Request>, Failure> {
         }
         Some(_) => return Err(bad("the header content-length is invalid".into())),
     };
+    let keys =
+        parsed.headers.iter().filter(|it| it.name.eq_ignore_ascii_case(IdempotencyKey::HEADER));
     Ok(Some(Request {
         method: method.to_owned(),
         target: target.to_owned(),
         content_type: only("content-type")?.map(Into::into),
         accept: first("accept"),
         last_event_id: first("last-event-id"),
+        idempotency_key: IdempotencyKey::from_headers(keys.map(|it| it.value))?,
         chunks: version == 1,
         length,
         waits: only("expect")?.is_some_and(|it| it.eq_ignore_ascii_case("100-continue")),
@@ -166,12 +170,16 @@ async fn write(
     answer: Answer,
     chunks: bool,
 ) -> io::Result<()> {
+    let retry_after = answer.retry_after();
     let Answer { status, allow, body } = answer;
     let (reason, kind) = (reason(status), body.content_type());
     let mut head =
         format!("HTTP/1.1 {status} {reason}\r\nConnection: close\r\nContent-Type: {kind}\r\n");
     if let Some(allow) = allow {
         head.push_str(&format!("Allow: {allow}\r\n"));
+    }
+    if let Some(delay) = retry_after {
+        head.push_str(&format!("Retry-After: {}\r\n", delay.as_secs()));
     }
     match body {
         Body::Json(text) | Body::Metrics(text) => {
@@ -243,6 +251,7 @@ mod tests {
             content_type: Some("application/json".into()),
             accept: None,
             last_event_id: None,
+            idempotency_key: None,
             chunks: true,
             length: 4,
             waits: false,

@@ -39,7 +39,8 @@ async fn main() -> anyhow::Result<()> {
     let table = table.parse().context("the table is a number")?;
     let bankroll = bankroll.parse().context("the bankroll is a number of chips")?;
     // The node's socket is in the folder of the plugin, which is this one.
-    play(&Client::new(Path::new(".")), table, &strategy, bankroll).await
+    let node = Client::new(Path::new(".")).with_retries(u32::MAX);
+    play(&node, table, &strategy, bankroll).await
 }
 
 async fn play(node: &Client, table: u32, strategy: &Strategy, bankroll: u64) -> anyhow::Result<()> {

@@ -9,10 +9,10 @@ use std::time::Duration;
 use bitcraps_host::api::{
     AccountView, BlocksView, ChangeRequest, ChangesView, ChatRequest, ChatView, ConditionView,
     EventLine, EventView, Failure, FailureBody, HeaderView, HealthView, HistoryQuery, HistoryView,
-    InvitationRequest, InvitationView, LinesView, OddsView, OperationRequest, PlayedView,
-    PlayerView, ReceiptView, RotationRequest, RotationView, SOCKET_NAME, ShortPath, SnapshotView,
-    StatusView, SupplyView, TableSummary, TableView, TransactionRequest, TransactionState,
-    TransactionView,
+    IdempotencyKey, InvitationRequest, InvitationView, LinesView, OddsView, OperationRequest,
+    PlayedView, PlayerView, ReceiptView, RotationRequest, RotationView, SOCKET_NAME, ShortPath,
+    SnapshotView, StatusView, SupplyView, TableSummary, TableView, TransactionRequest,
+    TransactionState, TransactionView,
 };
 use bytes::{Bytes, BytesMut};
 use http_body_util::{BodyExt as _, Full, LengthLimitError, Limited};
@@ -24,7 +24,7 @@ use hyper_util::rt::TokioIo;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use tokio::net::UnixStream;
-use tokio::time::timeout;
+use tokio::time::{sleep, timeout};
 
 /// Bytes of the longest answer that is read.
 const ANSWER_BYTES: usize = 16 * 1024 * 1024;
@@ -40,6 +40,8 @@ const ODDS_TIMEOUT: Duration = Duration::from_secs(300);
 #[derive(Clone, Debug)]
 pub struct Client {
     socket: PathBuf,
+    key: Option<IdempotencyKey>,
+    retries: u32,
 }
 
 /// Why a request failed.
@@ -79,7 +81,21 @@ pub struct Lines {
 impl Client {
     /// Creates a client of the node with this data directory. Does not connect yet.
     pub fn new(data_dir: &Path) -> Self {
-        Self { socket: data_dir.join(SOCKET_NAME) }
+        Self { socket: data_dir.join(SOCKET_NAME), key: None, retries: 0 }
+    }
+
+    /// Returns a client for one transaction or invitation, which takes effect at most once however
+    /// often it is sent with this key.
+    #[must_use]
+    pub fn with_idempotency_key(&self, key: Option<IdempotencyKey>) -> Self {
+        Self { key, ..self.clone() }
+    }
+
+    /// Returns a client that repeats a request up to `retries` times if the node refuses it with a
+    /// retry hint. Streams are not retried.
+    #[must_use]
+    pub fn with_retries(&self, retries: u32) -> Self {
+        Self { retries, ..self.clone() }
     }
 
     /// Returns the state of the node and its network.
@@ -300,6 +316,23 @@ impl Client {
         body: Bytes,
         patience: Duration,
     ) -> Result<T, ClientError> {
+        for _ in 0..self.retries {
+            let delay = match self.ask_once(method.clone(), path, body.clone(), patience).await {
+                Err(ClientError::Refused(failure)) => failure.retry_after().ok_or(failure)?,
+                result => return result,
+            };
+            sleep(delay).await;
+        }
+        self.ask_once(method, path, body, patience).await
+    }
+
+    async fn ask_once<T: DeserializeOwned>(
+        &self,
+        method: Method,
+        path: &str,
+        body: Bytes,
+        patience: Duration,
+    ) -> Result<T, ClientError> {
         let exchange = async {
             let response = self.send(method, path, body).await?;
             let is_success = response.status().is_success();
@@ -333,6 +366,9 @@ impl Client {
         let mut request = Request::builder().method(method).uri(path).header(HOST, "localhost");
         if !body.is_empty() {
             request = request.header(CONTENT_TYPE, "application/json");
+        }
+        if let Some(key) = &self.key {
+            request = request.header(IdempotencyKey::HEADER, key.as_str());
         }
         let request = request.body(Full::new(body)).map_err(broken)?;
         sender.send_request(request).await.map_err(broken)

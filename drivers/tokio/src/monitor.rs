@@ -49,7 +49,7 @@ impl Monitor {
         let (examined, reads) = (node.clone(), has_keys.clone());
         let founding = found::Shown::default();
         let offered = founding.clone();
-        let answers = move |request: Request<Incoming>| {
+        let answers = move |request: Request<Incoming>, _| {
             let (method, path) = (request.method().as_str(), request.uri().path());
             if founds && (method, path) == ("GET", found::PATH) {
                 let answer = carried(Answer::of(&found::answer(&offered)));

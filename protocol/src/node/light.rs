@@ -25,7 +25,9 @@ use super::sealing::{Place, Unsealed, seal, unseal};
 use super::transactions::nonce_gap;
 use super::{DiceStatus, PrivateStatus, Status, mesh_input};
 use crate::block::{Header, Height, Milestone, View};
-use crate::chain::{Genesis, Rejection, SignedTransaction, StateKey, TransactionId};
+use crate::chain::{
+    Genesis, Nonce, Operation, Rejection, SignedTransaction, StateKey, TransactionId,
+};
 use crate::chat::Chat;
 use crate::consensus::{Decided, Message};
 use crate::event::{Action, Command, Endpoint, Event, Fault, LinkId, Notice, Refusal};
@@ -263,6 +265,17 @@ impl LightNode {
         self.look_at = self.look_at.min(now + LOOK_EVERY);
         self.settle_down();
         Ok(id)
+    }
+
+    /// The nonce for this node's next transaction, if its account has used nonces up to `used`.
+    pub fn next_nonce(&self, used: Nonce) -> Nonce {
+        self.outbox.next_nonce(used)
+    }
+
+    /// As [`Node::presign`](super::Node::presign), with a nonce from [`Self::next_nonce`].
+    pub fn presign(&self, operation: Operation, nonce: Nonce, lifetime: u64) -> SignedTransaction {
+        let expires = Height(self.follower.height().0.saturating_add(lifetime));
+        self.outbox.sign_with(operation, nonce, expires).signed().clone()
     }
 
     /// As [`Node::withdrawals`](super::Node::withdrawals).

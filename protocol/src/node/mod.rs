@@ -434,6 +434,22 @@ impl Node {
         pairs.collect()
     }
 
+    /// Signs `operation` with the next free nonce without submitting it, so that a driver can store
+    /// it before [`Command::Submit`]. It expires after `lifetime` blocks. The nonce is not reserved.
+    ///
+    /// # Errors
+    ///
+    /// If this node has no account.
+    pub fn presign(
+        &self,
+        operation: Operation,
+        lifetime: u64,
+    ) -> Result<SignedTransaction, Refusal> {
+        let expires = Height(self.header().height.0.saturating_add(lifetime));
+        let transaction = Transaction { expires, ..self.sign(operation)?.transaction().clone() };
+        Ok(transaction.sign(&self.keypair, self.chain.network()).signed().clone())
+    }
+
     /// Whether this transaction is pending here.
     pub fn is_waiting(&self, id: &TransactionId) -> bool {
         self.chain.contains(id)

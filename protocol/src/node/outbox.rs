@@ -542,19 +542,30 @@ impl Outbox {
                 self.outputs.push_back(Output::Submitted(submission, answer));
                 continue;
             };
-            let pending = self.sent.values().filter(of_own).map(|it| it.transaction.transaction());
-            let last = pending.map(|it| it.nonce).max().unwrap_or_default().max(account.nonce);
-            let is_near = self.given_up.0 <= account.nonce.0.saturating_add(limits::NONCE_GAP / 2);
-            let last = if is_near { last.max(self.given_up) } else { last };
-            let transaction = Transaction {
-                sender: self.address,
-                nonce: Nonce(last.0.saturating_add(1).saturating_add(self.nonce_gap)),
-                expires: Height(follower.height().0.saturating_add(EXPIRES_AFTER_BLOCKS)),
-                operation,
-            };
-            let transaction = transaction.sign(&self.keypair, self.network);
+            let expires = Height(follower.height().0.saturating_add(EXPIRES_AFTER_BLOCKS));
+            let transaction = self.sign_with(operation, self.next_nonce(account.nonce), expires);
             self.send(self.now, follower.height(), submission, transaction);
         }
+    }
+
+    /// The next free nonce after `used` and the pending ones.
+    pub(super) fn next_nonce(&self, used: Nonce) -> Nonce {
+        let pending = self.sent.values().map(|it| it.transaction.transaction());
+        let own = pending.filter(|it| it.sender.peer == self.address.peer);
+        let last = own.map(|it| it.nonce).max().unwrap_or_default().max(used);
+        let is_near = self.given_up.0 <= used.0.saturating_add(limits::NONCE_GAP / 2);
+        let last = if is_near { last.max(self.given_up) } else { last };
+        Nonce(last.0.saturating_add(1).saturating_add(self.nonce_gap))
+    }
+
+    pub(super) fn sign_with(
+        &self,
+        operation: Operation,
+        nonce: Nonce,
+        expires: Height,
+    ) -> VerifiedTransaction {
+        Transaction { sender: self.address, nonce, expires, operation }
+            .sign(&self.keypair, self.network)
     }
 
     fn send(

@@ -1,5 +1,7 @@
 //! An HTTP response: a status, and JSON, lines of JSON or metrics.
 
+use std::time::Duration;
+
 use bytes::Bytes;
 use futures_channel::mpsc;
 use serde::{Deserialize, Serialize};
@@ -51,6 +53,12 @@ impl Answer {
     /// One JSON value, with status 200.
     pub fn of(value: &impl Serialize) -> Self {
         Self::json(200, json(value))
+    }
+
+    /// The value of the header `Retry-After`, if this is a temporary failure.
+    pub fn retry_after(&self) -> Option<Duration> {
+        let (400.., Body::Json(json)) = (self.status, &self.body) else { return None };
+        serde_json::from_slice::<FailureBody>(json).ok()?.error.retry_after()
     }
 
     pub(super) const fn json(status: u16, json: Bytes) -> Self {

@@ -2,9 +2,9 @@
 //! particular runtime.
 
 use bitcraps_protocol::block::Height;
-use bitcraps_protocol::event::{Command, CommandId};
+use bitcraps_protocol::event::{Command, CommandId, Refusal};
 use bitcraps_protocol::light::{Proven, Subject};
-use bitcraps_protocol::node::{LightNode, Node};
+use bitcraps_protocol::node::{LightNode, Node, NotTaken};
 use bytes::Bytes;
 use futures_channel::oneshot;
 
@@ -64,18 +64,18 @@ pub(crate) fn prove(
 
 /// Submits a command. A light node answers once a neighbour has taken it.
 pub(crate) async fn submit(handle: &Handle, command: Command) -> Result<CommandId, Failure> {
-    if handle.status().light {
-        let (sender, receiver) = oneshot::channel();
-        handle.submit_light(command, move |answer| {
-            // Fails only if the request was cancelled.
-            let _ = sender.send(answer);
-        });
-        return receiver.await.map_err(|_| Failure::halted())?.map_err(Failure::from);
-    }
+    Ok(try_submit(handle, command).await?)
+}
+
+/// As [`submit`], with the exact reason for a refusal.
+pub(super) async fn try_submit(handle: &Handle, command: Command) -> Result<CommandId, NotTaken> {
     let (sender, receiver) = oneshot::channel();
-    handle.submit(command, move |answer| {
-        // Fails only if the request was cancelled.
-        let _ = sender.send(answer);
-    });
-    receiver.await.map_err(|_| Failure::halted())?.map_err(Failure::from)
+    // Fails only if the request was cancelled.
+    let reply = move |answer| drop(sender.send(answer));
+    if handle.status().light {
+        handle.submit_light(command, reply);
+    } else {
+        handle.submit(command, |answer| reply(answer.map_err(NotTaken::Refused)));
+    }
+    receiver.await.unwrap_or(Err(NotTaken::Refused(Refusal::Halted)))
 }

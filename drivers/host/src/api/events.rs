@@ -15,6 +15,9 @@ use super::answer::json;
 use super::{Code, Failure};
 use crate::sync::{Mutex, lock};
 
+/// The most wakers that are stored between two events; far more than there can be readers.
+const WAKERS: usize = 4096;
+
 /// The most events that are kept, which is how far a reader may be behind before it misses some.
 const EVENTS: usize = 2048;
 /// The most bytes of them.
@@ -207,6 +210,10 @@ impl Events {
             return Poll::Ready(Found::End);
         }
         if !kept.waiting.iter().any(|waker| waker.will_wake(context.waker())) {
+            // Disconnected readers leave their wakers behind. The others register again.
+            if kept.waiting.len() >= WAKERS {
+                kept.waiting.drain(..).for_each(Waker::wake);
+            }
             kept.waiting.push(context.waker().clone());
         }
         Poll::Pending

@@ -31,6 +31,10 @@ impl Guest {
         Self { name: name.into(), rights, purse }
     }
 
+    pub(super) fn name(&self) -> &str {
+        &self.name
+    }
+
     /// Whether it hears what people say.
     pub(super) fn hears_chat(&self) -> bool {
         self.rights.chat

@@ -82,6 +82,16 @@ impl Hub {
         lock(&self.outcomes).outcomes.expect(id, roll);
     }
 
+    /// Forgets that a transaction has failed, before it is submitted again.
+    pub(super) fn forget(&self, id: TransactionId) {
+        lock(&self.outcomes).outcomes.forget(id);
+    }
+
+    /// Restores an outcome from an earlier notice, without publishing an event.
+    pub(super) fn restore(&self, notice: &Notice) {
+        lock(&self.outcomes).outcomes.note(notice);
+    }
+
     /// The roll that a transaction asked for, if it was one.
     pub(super) fn roll(&self, id: TransactionId) -> Option<(TableId, Round)> {
         lock(&self.outcomes).outcomes.roll(id)
@@ -130,6 +140,7 @@ impl Hub {
         let mut lives = lock(&self.lives);
         // The channel is empty.
         let _ = sender.try_send(lives.told.clone());
+        lives.watching.retain(|watcher| !watcher.is_closed());
         lives.watching.push(sender);
         receiver
     }

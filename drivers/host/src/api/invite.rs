@@ -7,14 +7,12 @@ use std::path::{Path, PathBuf};
 use bitcraps_protocol::chain::{Operation, TableId};
 use bitcraps_protocol::consensus::Decided;
 use bitcraps_protocol::craps::Chips;
-use bitcraps_protocol::event::Command;
 use bitcraps_protocol::identity::{Keypair, ProofOfWork};
 use bitcraps_protocol::wire::{List, Text};
 use serde::{Deserialize, Serialize};
 
 use super::elsewhere::elsewhere;
-use super::hub::{Hub, Patience};
-use super::{Code, Failure, InvitationRequest, Outcome, ask};
+use super::{Code, Failure, InvitationRequest, ask};
 use crate::Handle;
 use crate::files;
 use crate::tcp::present;
@@ -46,14 +44,12 @@ impl Inviter {
         Self { record: data_dir.join(RECORD_NAME), hints }
     }
 
-    /// Makes a ticket. Its chips are paid before it is returned.
+    /// Makes a ticket. If it carries chips, also returns the payment that the caller must submit.
     pub(super) async fn invite(
         &self,
         handle: &Handle,
-        hub: &Hub,
         request: InvitationRequest,
-        patience: Patience<'_>,
-    ) -> Result<InvitationView, Failure> {
+    ) -> Result<(InvitationView, Option<Operation>), Failure> {
         let InvitationRequest { chips, table, relay } = request;
         let table = table.map(TableId);
         if relay && (chips > 0 || table.is_some()) {
@@ -84,14 +80,15 @@ impl Inviter {
             work_bits: bits,
         };
         let mut invitation = Invitation { ticket, milestone };
+        let mut payment = None;
         if chips > 0 {
             let voucher = elsewhere(move || make_voucher(bits, chips).map_err(internal)).await?;
             let to = voucher.address();
             invitation.ticket.voucher = Some(voucher);
             record(&self.record, &invitation).map_err(internal)?;
-            pay(handle, hub, Operation::Transfer { to, amount: Chips(chips) }, patience).await?;
+            payment = Some(Operation::Transfer { to, amount: Chips(chips) });
         }
-        Ok(InvitationView { ticket: invitation.to_string(), chips, hints: places })
+        Ok((InvitationView { ticket: invitation.to_string(), chips, hints: places }, payment))
     }
 }
 
@@ -112,20 +109,4 @@ fn record(path: &Path, invitation: &Invitation) -> io::Result<()> {
     let mut file = std::fs::OpenOptions::new().append(true).create(true).mode(0o600).open(path)?;
     writeln!(file, "{invitation}")?;
     files::sync_data(&file)
-}
-
-/// Makes the payment and waits until it is final. The ticket is valid even if `patience` is over
-/// before that, because its reader waits for the chips.
-async fn pay(
-    handle: &Handle,
-    hub: &Hub,
-    payment: Operation,
-    patience: Patience<'_>,
-) -> Result<(), Failure> {
-    let id = ask::submit(handle, Command::Operate(payment)).await?;
-    hub.expect(id, None);
-    match hub.settled(id, patience).await {
-        Outcome::Final { .. } | Outcome::Waiting | Outcome::Unknown => Ok(()),
-        Outcome::Failed { reason } => Err(Failure::new(Code::Failed, reason)),
-    }
 }

@@ -11,6 +11,7 @@ mod answer;
 pub(crate) mod ask;
 mod blocks;
 mod condition;
+mod connections;
 mod elsewhere;
 mod events;
 mod guest;
@@ -19,6 +20,7 @@ mod hands;
 mod health;
 mod history;
 mod hub;
+mod idempotency;
 mod invite;
 mod light;
 mod odds_memory;
@@ -28,6 +30,7 @@ pub mod route;
 mod service;
 mod socket;
 mod stream;
+mod submitter;
 mod table_name;
 
 pub use answer::{Answer, Body, FailureBody, Lines};
@@ -46,6 +49,7 @@ pub use blocks::{
     BlockView, BlocksView, DiceKeyView, PAGE_BLOCKS, PAGE_BYTES, blocks, blocks_frame,
 };
 pub use condition::condition;
+pub use connections::{ActiveRequest, Connection, Connections};
 pub use events::{After, EventId, Follow};
 pub use guest::Guest;
 pub use hands::{BANKROLL, HandLine, Hands};
@@ -55,6 +59,7 @@ pub use history::{
     SessionView,
 };
 pub use hub::Hub;
+pub use idempotency::IdempotencyKey;
 pub use invite::InvitationView;
 pub(crate) use light::proved_account;
 pub use route::Route;

@@ -4,6 +4,7 @@
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
+use std::sync::OnceLock;
 
 use bitcraps_protocol::chain::TransactionId;
 use bitcraps_protocol::identity::PeerId;
@@ -27,8 +28,6 @@ struct State {
     counted: BTreeMap<u32, Played>,
     /// Bets that may not be in the account's history yet.
     open: Vec<Open>,
-    /// The next ticket.
-    next: u64,
 }
 
 /// What outlasts the node: since when each table counts. A program that is started again does not begin
@@ -50,17 +49,14 @@ struct Since {
 
 /// A bet on its way.
 struct Open {
-    ticket: u64,
     price: u64,
     /// Its transaction, once there is one.
-    id: Option<TransactionId>,
+    id: StdArc<OnceLock<TransactionId>>,
 }
 
 /// Chips that are set aside for a bet, until it is submitted or this is dropped.
-pub(super) struct Reserved {
-    purse: StdArc<Purse>,
-    ticket: u64,
-}
+/// Takes no lock, so it can be used on the node's thread.
+pub(super) struct Reserved(StdArc<OnceLock<TransactionId>>);
 
 /// A bet for which chips are needed.
 pub(super) struct Wanted {
@@ -80,7 +76,7 @@ impl Purse {
         let record = serde_json::from_slice::<Record>(&text).ok();
         let record = record.filter(|record| record.budget == budget);
         let record = record.unwrap_or(Record { budget, ..Record::default() });
-        let state = State { record, counted: BTreeMap::new(), open: Vec::new(), next: 0 };
+        let state = State { record, counted: BTreeMap::new(), open: Vec::new() };
         Self { file, state: Mutex::new(state) }
     }
 
@@ -91,7 +87,7 @@ impl Purse {
 
     /// Sets chips aside for a bet. Reads the player's history, so call it on a thread of its own.
     pub(super) fn reserve(
-        self: StdArc<Self>,
+        &self,
         wanted: &Wanted,
         history: &History,
         hub: &Hub,
@@ -109,7 +105,7 @@ impl Purse {
             state.record = record;
         }
         // Looked up first: what is final by now is in the history that is read next.
-        let ends = state.open.iter().map(|open| open.id.map(|id| hub.outcome(id)));
+        let ends = state.open.iter().map(|open| open.id.get().map(|id| hub.outcome(*id)));
         let ends: Vec<Option<Outcome>> = ends.collect();
         let mut reached = u64::MAX;
         for (table, since) in state.record.tables.clone() {
@@ -135,16 +131,17 @@ impl Purse {
             );
             return Err(Failure::new(Code::Refused, message));
         }
-        state.next += 1;
-        let ticket = state.next;
-        state.open.push(Open { ticket, price, id: None });
-        drop(state);
-        Ok(Reserved { purse: self, ticket })
+        let id = StdArc::new(OnceLock::new());
+        state.open.push(Open { price, id: id.clone() });
+        Ok(Reserved(id))
     }
 }
 
 impl State {
-    fn left(&self) -> u64 {
+    fn left(&mut self) -> u64 {
+        // Releases reservations that were dropped without a transaction.
+        self.open
+            .retain_mut(|open| StdArc::get_mut(&mut open.id).is_none_or(|id| id.get().is_some()));
         let played: i128 = self.counted.values().map(|played| played.change).sum();
         let open: i128 = self.open.iter().map(|open| i128::from(open.price)).sum();
         u64::try_from(i128::from(self.record.budget) + played - open).unwrap_or_default()
@@ -154,16 +151,6 @@ impl State {
 impl Reserved {
     /// The bet is on its way.
     pub(super) fn submitted(self, id: TransactionId) {
-        let mut state = lock(&self.purse.state);
-        if let Some(open) = state.open.iter_mut().find(|open| open.ticket == self.ticket) {
-            open.id = Some(id);
-        }
-    }
-}
-
-impl Drop for Reserved {
-    fn drop(&mut self) {
-        let mut state = lock(&self.purse.state);
-        state.open.retain(|open| open.ticket != self.ticket || open.id.is_some());
+        self.0.get_or_init(|| id);
     }
 }

@@ -11,7 +11,7 @@ use bitcraps_protocol::identity::PeerId;
 use super::answer::Answer;
 use super::{Code, Failure, Follow, HistoryQuery, Probe, peer};
 
-/// The most connections of one listener. Further ones wait in the operating system's queue.
+/// The most streams of one listener, and the most long waits; see [`Connections`](super::Connections).
 pub const CONNECTIONS: usize = 64;
 /// How long a connection may be idle, or take to send a request's head.
 pub const HEAD_TIMEOUT: Duration = Duration::from_secs(10);

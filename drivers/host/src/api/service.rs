@@ -1,6 +1,7 @@
 //! Answers the requests to one running node. It waits with futures that need no particular runtime.
 
 mod guests;
+mod spending;
 
 use std::path::Path;
 use std::pin::pin;
@@ -9,8 +10,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use bitcraps_api::seat::{self, Sight};
 use bitcraps_api::{no_table, shown};
-use bitcraps_protocol::chain::{Operation, TableId, TransactionId};
-use bitcraps_protocol::craps::{Player, Round};
+use bitcraps_protocol::chain::{TableId, TransactionId};
+use bitcraps_protocol::craps::Player;
 use bitcraps_protocol::event::Command;
 use bitcraps_protocol::node::{LightNode, Node, Status};
 use serde::de::DeserializeOwned;
@@ -22,13 +23,13 @@ use super::hand_file::HandFile;
 use super::hub::{Hub, Patience};
 use super::invite::Inviter;
 use super::odds_memory::OddsMemory;
-use super::purse::Reserved;
 use super::route::{GET, Route};
 use super::stream::{EventStream, Snapshot};
+use super::submitter::Submitter;
 use super::{
     ChangeRequest, ChatRequest, ChatView, Code, ConditionView, EventId, Failure, Follow,
-    OperationRequest, Outcome, PlayedView, PluginView, RolledView, RotationRequest, RotationView,
-    SnapshotView, TransactionRequest, TransactionView, ask, light,
+    IdempotencyKey, OperationRequest, Outcome, PlayedView, PluginView, RolledView, RotationRequest,
+    RotationView, SnapshotView, TransactionView, ask, light,
 };
 use crate::Handle;
 use crate::audit::Auditor;
@@ -42,6 +43,7 @@ pub struct Service {
     handle: Handle,
     hub: StdArc<Hub>,
     inviter: Inviter,
+    submitter: Submitter,
     auditor: Auditor,
     odds: StdArc<OddsMemory>,
     is_light: bool,
@@ -64,6 +66,7 @@ impl Service {
         let inviter = Inviter::new(data_dir, hints);
         let (page, most_games) = (OnceLock::new(), OnceLock::new());
         Self {
+            submitter: Submitter::start(handle.clone(), hub.clone(), data_dir),
             handle,
             hub,
             inviter,
@@ -180,19 +183,32 @@ impl Service {
         body: &[u8],
         patience: impl Future<Output = ()> + Send,
     ) -> Answer {
+        self.answer_with_key(route, body, None, patience).await
+    }
+
+    /// As [`answer`](Self::answer), with the request's `Idempotency-Key`. Routes that spend nothing
+    /// ignore it.
+    pub async fn answer_with_key(
+        &self,
+        route: Route,
+        body: &[u8],
+        key: Option<&IdempotencyKey>,
+        patience: impl Future<Output = ()> + Send,
+    ) -> Answer {
         let patience = pin!(patience);
-        self.find(route, body, patience).await.unwrap_or_else(Answer::from)
+        self.find(route, body, key, patience).await.unwrap_or_else(Answer::from)
     }
 
     async fn find(
         &self,
         route: Route,
         body: &[u8],
+        key: Option<&IdempotencyKey>,
         patience: Patience<'_>,
     ) -> Result<Answer, Failure> {
         self.admit_chat(&route)?;
         if self.is_light {
-            return self.find_proved(route, body, patience).await;
+            return self.find_proved(route, body, key, patience).await;
         }
         if self.is_relay
             && !matches!(
@@ -251,7 +267,7 @@ impl Service {
                 let frame = ask::query(handle, super::blocks_frame).await?;
                 Answer::of(&elsewhere(move || super::blocks(frame, records)).await?)
             }
-            Route::Submit => self.submit(parse(body)?, patience).await?,
+            Route::Submit => self.submit(None, parse(body)?, key, patience).await?,
             Route::Transaction { id, wait } => self.transaction(id, wait, patience).await?,
             Route::Cancel => Answer::of(&self.cancel(patience).await?),
             Route::Say => {
@@ -262,10 +278,7 @@ impl Service {
             Route::Lines(room) => {
                 Answer::of(&ask::query(handle, move |node| super::lines(node, room)).await?)
             }
-            Route::Invite => {
-                let request = parse(body)?;
-                Answer::of(&self.inviter.invite(handle, &self.hub, request, patience).await?)
-            }
+            Route::Invite => self.invite(parse(body)?, key, patience).await?,
             Route::Rotate => {
                 let command = parse::<RotationRequest>(body)?.command()?;
                 let id = ask::submit(handle, command).await?;
@@ -309,6 +322,7 @@ impl Service {
         &self,
         route: Route,
         body: &[u8],
+        key: Option<&IdempotencyKey>,
         patience: Patience<'_>,
     ) -> Result<Answer, Failure> {
         let handle = &self.handle;
@@ -332,7 +346,7 @@ impl Service {
             Route::Life => Answer::lines(Lines::Events(self.hub.watch_life(&handle.life()))),
             Route::Supply => return Err(light::refuses("add up all chips")),
             Route::Tables => Answer::of(&light::tables(handle).await?),
-            Route::Submit => self.submit(parse(body)?, patience).await?,
+            Route::Submit => self.submit(None, parse(body)?, key, patience).await?,
             Route::Transaction { id, wait } => self.transaction(id, wait, patience).await?,
             Route::Cancel => Answer::of(&self.cancel(patience).await?),
             Route::Say => {
@@ -386,39 +400,6 @@ impl Service {
         ask::query(&self.handle, move |node| super::table(node.state(), id)).await?
     }
 
-    async fn submit(
-        &self,
-        request: TransactionRequest,
-        patience: Patience<'_>,
-    ) -> Result<Answer, Failure> {
-        self.admit_game(&request.operation).await?;
-        let roll = request.operation.roll();
-        let operation = self.with_odds_named(request.operation).await?.operation()?;
-        self.carry_out(operation, roll, None, request.wait, patience).await
-    }
-
-    /// Submits an operation and waits for its outcome. Chips that a program has `reserved` for it are
-    /// then on their way.
-    async fn carry_out(
-        &self,
-        operation: Operation,
-        roll: Option<(TableId, Round)>,
-        reserved: Option<Reserved>,
-        wait: bool,
-        patience: Patience<'_>,
-    ) -> Result<Answer, Failure> {
-        let id = ask::submit(&self.handle, Command::Operate(operation)).await?;
-        self.hub.expect(id, roll);
-        if let Some(reserved) = reserved {
-            reserved.submitted(id);
-        }
-        let outcome = self.outcome(id, wait, patience).await;
-        if let Outcome::Failed { reason } = outcome {
-            return Err(Failure::new(Code::Failed, reason));
-        }
-        Ok(self.told(id, outcome).await)
-    }
-
     /// Says which odds an operation means, if only the table's bets tell.
     async fn with_odds_named(
         &self,
@@ -438,6 +419,7 @@ impl Service {
     /// Takes back all own transactions that are not final yet, and waits for what comes of them. Some
     /// may still become final, because others hold them.
     async fn cancel(&self, mut patience: Patience<'_>) -> Result<Vec<TransactionView>, Failure> {
+        self.submitter.before_cancel().await?;
         let withdrawals = if self.is_light {
             ask::query_light(&self.handle, LightNode::withdrawals).await?
         } else {

@@ -5,6 +5,7 @@ use std::io;
 use std::sync::Arc;
 
 use bitcraps_host::api::route::{ACCEPT_PAUSE, CONNECTIONS, GRACE, HEAD_TIMEOUT};
+use bitcraps_host::api::{Connection, Connections};
 use futures_util::future::BoxFuture;
 use hyper::Request;
 use hyper::body::Incoming;
@@ -13,16 +14,22 @@ use hyper::service::service_fn;
 use hyper_util::rt::{TokioIo, TokioTimer};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::UnixListener;
-use tokio::sync::{Semaphore, watch};
+use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 
 use super::serve::Carried;
 use crate::tcp::Door;
 
+/// The size limit of a connection's buffers, and so of a request's head.
+const BUFFER_BYTES: usize = 64 * 1024;
+
 /// What answers the requests of a listener.
-pub(crate) type Answers =
-    Arc<dyn Fn(Request<Incoming>) -> BoxFuture<'static, Result<Carried, Infallible>> + Send + Sync>;
+pub(crate) type Answers = Arc<
+    dyn Fn(Request<Incoming>, Arc<Connection>) -> BoxFuture<'static, Result<Carried, Infallible>>
+        + Send
+        + Sync,
+>;
 
 /// Is told whether each connection could be accepted.
 pub(crate) type Witness = Arc<dyn Fn(&io::Result<()>) + Send + Sync>;
@@ -39,7 +46,7 @@ impl Listeners {
         Self { witness, stop, tasks: JoinSet::new() }
     }
 
-    /// Serves at most so many connections at a time.
+    /// Serves a socket with at most `most` streams; see [`Connections`].
     pub(super) fn serve_unix(&mut self, listener: UnixListener, answer: Answers, most: usize) {
         let accept = async move || listener.accept().await.map(|(stream, _)| stream);
         self.tasks.spawn(serve(accept, answer, self.witness.clone(), self.stop.clone(), most));
@@ -75,14 +82,14 @@ async fn serve<S: AsyncRead + AsyncWrite + Unpin + Send + 'static>(
     mut stop: watch::Receiver<bool>,
     most: usize,
 ) {
-    let slots = Arc::new(Semaphore::new(most));
+    let slots = Connections::new(most);
     let mut connections = JoinSet::new();
     while !*stop.borrow() {
         let next = async {
-            let slot = Arc::clone(&slots).acquire_owned().await;
-            (slot, accept().await)
+            let stream = accept().await?;
+            Ok((stream, slots.admit(sleep).await))
         };
-        let (slot, accepted) = tokio::select! {
+        let accepted = tokio::select! {
             next = next => next,
             _ = stop.changed() => break,
         };
@@ -92,11 +99,15 @@ async fn serve<S: AsyncRead + AsyncWrite + Unpin + Send + 'static>(
         };
         witness(&outcome);
         match stream {
-            Some(stream) => {
-                let connection = serve_connection(stream, answer.clone(), stop.clone());
+            Some((stream, (slot, evicted))) => {
+                let connection =
+                    serve_connection(stream, Arc::new(slot), answer.clone(), stop.clone());
                 connections.spawn(async move {
-                    connection.await;
-                    drop(slot);
+                    tokio::select! {
+                        biased;
+                        _ = evicted => {}
+                        () = connection => {}
+                    }
                 });
             }
             None => sleep(ACCEPT_PAUSE).await,
@@ -110,12 +121,13 @@ async fn serve<S: AsyncRead + AsyncWrite + Unpin + Send + 'static>(
 
 async fn serve_connection<S: AsyncRead + AsyncWrite + Unpin + Send + 'static>(
     stream: S,
+    slot: Arc<Connection>,
     answer: Answers,
     mut stop: watch::Receiver<bool>,
 ) {
     let mut builder = http1::Builder::new();
-    builder.timer(TokioTimer::new()).header_read_timeout(HEAD_TIMEOUT);
-    let service = service_fn(move |request| answer(request));
+    builder.timer(TokioTimer::new()).header_read_timeout(HEAD_TIMEOUT).max_buf_size(BUFFER_BYTES);
+    let service = service_fn(move |request| answer(request, slot.clone()));
     let mut connection = std::pin::pin!(builder.serve_connection(TokioIo::new(stream), service));
     let stopping = async { stop.wait_for(|stopping| *stopping).await.is_ok() };
     let ended = tokio::select! {

@@ -23,11 +23,11 @@ pub use bitcraps_host::api::{
     AccountView, AwayView, BanView, BetView, BlockView, BlocksView, ChatRequest, ChatView,
     CheckView, ClosedView, Code, ConditionView, DecidedView, DiceKeyView, DiceView, EntryView,
     EventView, Failure, FailureBody, HandLine, HeaderView, HealthView, HistoryQuery, HistoryView,
-    InvitationRequest, InvitationView, LedgerView, LineView, LinesView, OddsView, OperationRequest,
-    Path, PeerView, PendingKeyView, PlayedView, PlayerView, PrivateView, ReceiptView, RelayView,
-    ResultView, RolledView, RotationRequest, RotationView, SeatView, SessionView, Share,
-    SnapshotView, StandingView, StatusView, SupplyView, TableSummary, TableView,
-    TransactionRequest, TransactionState, TransactionView, UnreachableView,
+    IdempotencyKey, InvitationRequest, InvitationView, LedgerView, LineView, LinesView, OddsView,
+    OperationRequest, Path, PeerView, PendingKeyView, PlayedView, PlayerView, PrivateView,
+    ReceiptView, RelayView, ResultView, RolledView, RotationRequest, RotationView, SeatView,
+    SessionView, Share, SnapshotView, StandingView, StatusView, SupplyView, TableSummary,
+    TableView, TransactionRequest, TransactionState, TransactionView, UnreachableView,
 };
 use bitcraps_host::api::{Guest, Hub, SOCKET_NAME, Service};
 use bitcraps_host::audit::Auditor;
@@ -80,7 +80,7 @@ pub enum ApiError {
     NotLoopback(SocketAddr),
 }
 
-/// The most connections of a program with some rights only.
+/// The most streams, and the most long waits, of a plugin.
 const GUEST_CONNECTIONS: usize = 8;
 /// How often the node's state is looked at, for those who watch it.
 const LOOK_EVERY: Duration = Duration::from_secs(1);

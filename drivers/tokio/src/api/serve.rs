@@ -6,14 +6,18 @@ use std::sync::Arc;
 use std::task::{Context, Poll};
 
 use bitcraps_host::api::route::{
-    BODY_BYTES, BODY_TIMEOUT, WAIT, body_broken, body_too_long, body_too_slow,
+    BODY_BYTES, BODY_TIMEOUT, body_broken, body_too_long, body_too_slow,
 };
-use bitcraps_host::api::{Answer, Body, Failure, Lines, Route, Service};
+use bitcraps_host::api::{
+    ActiveRequest, Answer, Body, Connection, Failure, IdempotencyKey, Lines, Route, Service,
+};
 use bytes::Bytes;
 use futures_util::future::FutureExt as _;
 use http_body_util::{BodyExt as _, Either, Full, LengthLimitError, Limited};
 use hyper::body::{Frame, Incoming};
-use hyper::header::{ACCEPT, ALLOW, CONTENT_TYPE, HeaderName, HeaderValue, WWW_AUTHENTICATE};
+use hyper::header::{
+    ACCEPT, ALLOW, CONTENT_TYPE, HeaderName, HeaderValue, RETRY_AFTER, WWW_AUTHENTICATE,
+};
 use hyper::{Request, Response, StatusCode};
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep, timeout};
@@ -43,17 +47,28 @@ pub(super) struct Server {
 impl Server {
     /// The same for a listener.
     pub(super) fn answers(self) -> Answers {
-        Arc::new(move |request| self.clone().answer(request).boxed())
+        Arc::new(move |request, connection| self.clone().answer(request, connection).boxed())
     }
 
-    async fn answer(self, request: Request<Incoming>) -> Result<Carried, Infallible> {
+    async fn answer(
+        self,
+        request: Request<Incoming>,
+        connection: Arc<Connection>,
+    ) -> Result<Carried, Infallible> {
         let (method, target) = (request.method().clone(), request.uri().clone());
-        let answer = self.find(request).await.unwrap_or_else(|answer| answer);
+        let (answer, active) = match self.find(request, &connection).await {
+            Ok((answer, active)) => (answer, Some(active)),
+            Err(answer) => (answer, None),
+        };
         self.service.note(method.as_str(), target.path(), &answer);
-        Ok(carried_at(answer, self.visitor.as_ref().map_or(0, |_| REST)))
+        Ok(carried_at(answer, self.visitor.as_ref().map_or(0, |_| REST), active))
     }
 
-    async fn find(&self, request: Request<Incoming>) -> Result<Answer, Answer> {
+    async fn find(
+        &self,
+        request: Request<Incoming>,
+        connection: &Connection,
+    ) -> Result<(Answer, ActiveRequest), Answer> {
         if let Some(token) = &self.token {
             admit(request.headers(), token)?;
         }
@@ -61,15 +76,20 @@ impl Server {
         let said = |name| request.headers().get(name).and_then(|value| value.to_str().ok());
         let route = Route::of(request.method().as_str(), target)?;
         let route = route.heeding(said(ACCEPT), said(LAST_EVENT_ID))?;
+        let keys = request.headers().get_all(IdempotencyKey::HEADER);
+        let key = IdempotencyKey::from_headers(keys.iter().map(HeaderValue::as_bytes))?;
         let content_type = said(CONTENT_TYPE);
         let body = match route.takes_body(content_type)? {
             true => read(request.into_body()).await?,
             false => Bytes::new(),
         };
-        Ok(match &self.visitor {
-            None => self.service.answer(route, &body, sleep(WAIT)).await,
-            Some(visitor) => visitor.answer(&self.service, route, &body).await,
-        })
+        let active = connection.begin(&route)?;
+        let (key, wait) = (key.as_ref(), active.wait_limit());
+        let answer = match &self.visitor {
+            None => self.service.answer_with_key(route, &body, key, sleep(wait)).await,
+            Some(visitor) => visitor.answer(&self.service, route, &body, key, wait).await,
+        };
+        Ok((answer, active))
     }
 }
 
@@ -83,21 +103,25 @@ async fn read(body: Incoming) -> Result<Bytes, Failure> {
 }
 
 pub(crate) fn carried(answer: Answer) -> Carried {
-    carried_at(answer, 0)
+    carried_at(answer, 0, None)
 }
 
 /// The same with rests between parts that are computed, each so many times as long as the part took.
-fn carried_at(answer: Answer, rest: u32) -> Carried {
+fn carried_at(answer: Answer, rest: u32, active: Option<ActiveRequest>) -> Carried {
+    let retry_after = answer.retry_after();
     let Answer { status, allow, body } = answer;
     let content_type = HeaderValue::from_static(body.content_type());
     let mut response = Response::new(match body {
         Body::Json(text) | Body::Metrics(text) => Either::Left(Full::new(text)),
-        Body::Lines(lines) => Either::Right(streamed(lines, rest)),
+        Body::Lines(lines) => Either::Right(streamed(lines, rest, active)),
     });
     *response.status_mut() = StatusCode::from_u16(status).expect("the host knows HTTP's");
     response.headers_mut().insert(CONTENT_TYPE, content_type);
     if let Some(allow) = allow {
         response.headers_mut().insert(ALLOW, HeaderValue::from_static(allow));
+    }
+    if let Some(delay) = retry_after {
+        response.headers_mut().insert(RETRY_AFTER, delay.as_secs().into());
     }
     if status == StatusCode::UNAUTHORIZED {
         response.headers_mut().insert(WWW_AUTHENTICATE, HeaderValue::from_static("Bearer"));
@@ -106,7 +130,7 @@ fn carried_at(answer: Answer, rest: u32) -> Carried {
 }
 
 /// Lines as they become known, until they or their reader have come to an end.
-fn streamed(mut lines: Lines, rest: u32) -> Streamed {
+fn streamed(mut lines: Lines, rest: u32, active: Option<ActiveRequest>) -> Streamed {
     let (sender, receiver) = mpsc::channel(LINES);
     let is_computed = matches!(lines, Lines::Hands(_));
     tokio::spawn(async move {
@@ -125,11 +149,14 @@ fn streamed(mut lines: Lines, rest: u32) -> Streamed {
             }
         }
     });
-    Streamed(receiver)
+    Streamed { receiver, _active: active }
 }
 
 /// Lines on their way out.
-pub(crate) struct Streamed(mpsc::Receiver<Bytes>);
+pub(crate) struct Streamed {
+    receiver: mpsc::Receiver<Bytes>,
+    _active: Option<ActiveRequest>,
+}
 
 impl hyper::body::Body for Streamed {
     type Data = Bytes;
@@ -139,6 +166,6 @@ impl hyper::body::Body for Streamed {
         mut self: Pin<&mut Self>,
         context: &mut Context<'_>,
     ) -> Poll<Option<Result<Frame<Bytes>, Infallible>>> {
-        self.0.poll_recv(context).map(|line| line.map(|line| Ok(Frame::data(line))))
+        self.receiver.poll_recv(context).map(|line| line.map(|line| Ok(Frame::data(line))))
     }
 }

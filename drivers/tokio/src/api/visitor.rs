@@ -3,8 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use bitcraps_host::api::route::WAIT;
-use bitcraps_host::api::{Answer, Guest, Route, Service};
+use bitcraps_host::api::{Answer, Guest, IdempotencyKey, Route, Service};
 use tokio::sync::Mutex;
 use tokio::time::{Instant, sleep, sleep_until};
 
@@ -27,7 +26,14 @@ impl Visitor {
     }
 
     /// Answers its requests one by one, with rests between them.
-    pub(super) async fn answer(&self, service: &Service, route: Route, body: &[u8]) -> Answer {
+    pub(super) async fn answer(
+        &self,
+        service: &Service,
+        route: Route,
+        body: &[u8],
+        key: Option<&IdempotencyKey>,
+        wait: Duration,
+    ) -> Answer {
         let mut due = self.due.lock().await;
         sleep_until(*due).await;
         let begun = Instant::now();
@@ -43,9 +49,11 @@ impl Visitor {
         );
         if waits {
             drop(due);
-            return service.answer_guest(&self.guest, route, body, sleep(WAIT)).await;
+            return service.answer_guest_with_key(&self.guest, route, body, key, sleep(wait)).await;
         }
-        let answer = service.answer_guest(&self.guest, route, body, sleep(WAIT)).await;
+        // Applies if the plugin disconnects, because the work that it started goes on.
+        *due = begun + LONGEST;
+        let answer = service.answer_guest(&self.guest, route, body, sleep(wait)).await;
         *due = Instant::now() + (REST * begun.elapsed()).clamp(SHORTEST, LONGEST);
         answer
     }

@@ -19,10 +19,10 @@ struct Invited {
 
 /// Prints a ticket or a link with one, and as a QR code if wanted.
 pub(crate) async fn run(session: &Session, invite: Invite) -> anyhow::Result<()> {
-    let Invite { chips, table, relay, link, qr } = invite;
+    let Invite { chips, table, relay, link, qr, idempotency_key } = invite;
     let page = if link { Some(page(session).await?) } else { None };
     let request = InvitationRequest { chips, table, relay };
-    let invitation = session.client.invite(&request).await?;
+    let invitation = session.client.with_idempotency_key(idempotency_key).invite(&request).await?;
     if chips > 0 {
         let how = if link { "the browser that opens it first" } else { "bitcraps join TICKET" };
         aside(&format!(

@@ -91,7 +91,8 @@ impl Session {
         change: Change,
     ) -> anyhow::Result<PlayedView> {
         let until = counts_until(&operation);
-        let sent = self.client.submit(operation, false).await?;
+        let client = self.client.with_idempotency_key(change.idempotency_key);
+        let sent = client.submit(operation, false).await?;
         if change.no_wait { Ok(sent.into()) } else { self.settled(&sent.id, &until).await }
     }
 

@@ -369,3 +369,22 @@ async fn settings_and_status_tell_of_plugins() {
     assert_eq!(output.status.code(), Some(2), "{said}");
     assert!(said.contains("plugin b: run: there is no program"), "{said}");
 }
+
+#[tokio::test]
+async fn a_plugin_has_its_own_idempotency_keys_and_retries_cost_no_budget() {
+    let mut cluster = Cluster::start(1).await;
+    let table = cluster.members[0].open_patient_table(10_000).await;
+    let settings = "[[plugin]]\nname = 'bot'\nrun = ['/bin/sh', '-c', 'while read line; do :; done']\n\
+                    rights = ['read', 'play']\nbudget = 10\n";
+    let keyed = |client: &Client, key: &str| client.with_idempotency_key(key.parse().ok());
+    let bot = Client::new(&folder(&cluster.members[0], "bot"));
+    let stake = async |key| keyed(&bot, key).carry_out(bet(table, 1, "pass", 10), |_| {}).await;
+    for _ in 0..2 {
+        let owner = with_plugins(&mut cluster, 0, settings).await;
+        keyed(&owner, "a").carry_out(OperationRequest::Sit { table }, |_| {}).await.unwrap();
+        let (one, other) = tokio::join!(stake("a"), stake("a"));
+        assert_eq!(one.unwrap(), other.unwrap());
+        assert_eq!(code(stake("b").await), Some(Code::Refused));
+        assert_eq!(owner.seat(table, None).await.unwrap().on_table, 10);
+    }
+}

@@ -3,7 +3,6 @@
 
 use std::path::{Path, PathBuf};
 use std::process::ExitStatus;
-use std::time::{Duration, Instant};
 
 use bitcraps_host::api::OperationRequest;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
@@ -135,6 +134,17 @@ async fn a_light_node_of_the_light_program_plays_too() {
     crate::light::plays(&light().await).await;
 }
 
+#[tokio::test]
+async fn idempotency_keys_work_on_smol() {
+    crate::idempotency::duplicates_pay_once(light().await).await;
+}
+
+#[tokio::test]
+async fn limits_work_on_smol() {
+    crate::limits::owner_gets_through(light().await).await;
+    crate::limits::overload_has_a_retry_hint(light().await).await;
+}
+
 async fn alone(program: PathBuf) -> Cluster {
     Cluster::made_of(&[program], |_| Vec::new(), &[]).await
 }
@@ -165,7 +175,6 @@ async fn whoever_stalls_at_either_api_loses_the_connection_and_keeps_nobody_out_
         let mut cluster = alone(program.clone()).await;
         let member = &cluster.members[0];
         let mut stalled = Vec::new();
-        // More than there are places.
         for index in 0..70 {
             let mut stream = UnixStream::connect(socket(member)).await.unwrap();
             let begun: &[u8] = match index % 3 {
@@ -179,18 +188,11 @@ async fn whoever_stalls_at_either_api_loses_the_connection_and_keeps_nobody_out_
             stream.write_all(begun).await.unwrap();
             stalled.push(stream);
         }
-        let began = Instant::now();
         timeout(PATIENCE, member.client.status()).await.unwrap().unwrap();
-        let kept_out = began.elapsed();
         for mut stream in stalled {
             let end = async { while stream.read(&mut [0; 512]).await.is_ok_and(|n| n > 0) {} };
             timeout(PATIENCE, end).await.expect("the node ends the connection");
         }
-        println!("{}: a place was free after {kept_out:?}", program.display());
-        assert!(
-            kept_out > Duration::from_secs(1),
-            "there are not more places than there should be"
-        );
         cluster.level().await;
         assert_eq!(terminate(&mut cluster).await.code(), Some(0));
     }

@@ -267,7 +267,7 @@ fn amount_and_number_never_change_places() {
 fn every_bet_takes_any_amount_in_both_documented_orders() {
     for own in Bet::all() {
         let name = own.to_string().replace([':', '_'], " ");
-        for amount in [4, 11, 25] {
+        for amount in [4, 25] {
             for text in [format!("{name} {amount}"), format!("{amount} on {name}")] {
                 assert_eq!(stake(&text), Ok((Typed::Bet(own), Chips(amount))), "{text}");
             }

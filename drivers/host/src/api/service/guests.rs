@@ -4,14 +4,14 @@ use std::pin::pin;
 use std::sync::atomic::Ordering;
 
 use bitcraps_api::no_table;
-use bitcraps_protocol::chain::{Operation, TableId};
+use bitcraps_protocol::chain::TableId;
 use bitcraps_protocol::craps::{Bet, Chips, Player};
 use bitcraps_protocol::node::Node;
 
 use super::super::purse::{Reserved, Wanted};
-use super::super::{After, PluginView, TransactionRequest, ask};
+use super::super::{After, PluginView, ask};
 use super::{
-    Answer, Code, EventId, EventStream, Failure, Follow, Guest, Patience, Route, Service,
+    Answer, Code, EventId, EventStream, Failure, Follow, Guest, IdempotencyKey, Route, Service,
     elsewhere, parse,
 };
 use crate::sync::{StdArc, lock};
@@ -34,14 +34,27 @@ impl Service {
         body: &[u8],
         patience: impl Future<Output = ()> + Send,
     ) -> Answer {
+        self.answer_guest_with_key(guest, route, body, None, patience).await
+    }
+
+    /// As [`answer_guest`](Self::answer_guest), with the request's `Idempotency-Key`. Each program
+    /// has its own keys.
+    pub async fn answer_guest_with_key(
+        &self,
+        guest: &Guest,
+        route: Route,
+        body: &[u8],
+        key: Option<&IdempotencyKey>,
+        patience: impl Future<Output = ()> + Send,
+    ) -> Answer {
         let patience = pin!(patience);
         let found = async {
             guest.admit(&route)?;
             match route {
                 Route::Events => self.follow(Follow::default(), guest.hears_chat()).await,
                 Route::Follow(follow) => self.follow(follow, guest.hears_chat()).await,
-                Route::Submit => self.submit_for(guest, parse(body)?, patience).await,
-                other => self.find(other, body, patience).await,
+                Route::Submit => self.submit(Some(guest), parse(body)?, key, patience).await,
+                other => self.find(other, body, None, patience).await,
             }
         };
         found.await.unwrap_or_else(Answer::from)
@@ -56,27 +69,8 @@ impl Service {
         stream.map_or_else(|_| EventStream::from_now_on(events, hears_chat), |(stream, _)| stream)
     }
 
-    /// The same for a program that may play, within its budget.
-    async fn submit_for(
-        &self,
-        guest: &Guest,
-        request: TransactionRequest,
-        patience: Patience<'_>,
-    ) -> Result<Answer, Failure> {
-        guest.admit_operation(&request.operation)?;
-        let roll = request.operation.roll();
-        let operation = self.with_odds_named(request.operation).await?.operation()?;
-        let reserved = match operation {
-            Operation::Bet { table, bet, amount, .. } => {
-                Some(self.reserve(guest, table, bet, amount).await?)
-            }
-            _ => None,
-        };
-        self.carry_out(operation, roll, reserved, request.wait, patience).await
-    }
-
     /// Sets chips of a program's budget aside for a bet.
-    async fn reserve(
+    pub(super) async fn reserve(
         &self,
         guest: &Guest,
         id: TableId,

@@ -11,6 +11,7 @@ mod words;
 
 use std::path::PathBuf;
 
+use bitcraps_host::api::IdempotencyKey;
 use bitcraps_tokio::config::{Flags, Layer};
 use clap::{Args, CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
 use help::{
@@ -233,8 +234,11 @@ pub(crate) struct Chat {
 }
 
 /// Of a command that submits a transaction.
-#[derive(Clone, Copy, Debug, Args)]
+#[derive(Clone, Debug, Args)]
 pub(crate) struct Change {
+    /// A name for this request: repeated with the same key within 24 hours, it counts only once
+    #[arg(long, value_name = "KEY")]
+    pub(crate) idempotency_key: Option<IdempotencyKey>,
     /// Print the transaction's id at once instead of waiting until it is final
     #[arg(long)]
     pub(crate) no_wait: bool,

@@ -2,6 +2,7 @@
 
 use std::path::PathBuf;
 
+use bitcraps_host::api::IdempotencyKey;
 use clap::{Args, Subcommand};
 
 use super::any_chips;
@@ -97,4 +98,7 @@ pub(crate) struct Invite {
     /// Show the ticket or the link as a QR code too; needs about 70 columns and 36 lines
     #[arg(long)]
     pub(crate) qr: bool,
+    /// A name for this request: repeated with the same key within 24 hours, it counts only once
+    #[arg(long, value_name = "KEY")]
+    pub(crate) idempotency_key: Option<IdempotencyKey>,
 }

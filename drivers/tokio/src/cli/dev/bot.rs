@@ -39,6 +39,7 @@ struct Turn {
 impl Bot {
     /// Plays until `stop`, or until its node no longer answers.
     pub(super) async fn play(mut self, mut stop: watch::Receiver<bool>) -> Result<(), ClientError> {
+        self.client = self.client.with_retries(u32::MAX);
         let play = async {
             let mut events = self.client.events().await?;
             let own = self.client.status().await?.peer;

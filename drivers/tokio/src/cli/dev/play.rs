@@ -184,7 +184,7 @@ impl<'a> Game<'a> {
         if self.first().account(&status.peer).await?.balance == 0 {
             let to = status.address;
             let give = OperationRequest::Transfer { to, amount: PLAY_CHIPS };
-            self.first().carry_out(give, |_| {}).await?;
+            self.first().with_retries(u32::MAX).carry_out(give, |_| {}).await?;
             // The guest's node hears of it a moment later.
             while guest.client.account(&status.peer).await?.balance == 0 {
                 sleep(LOOK).await;
@@ -443,7 +443,7 @@ pub(super) async fn open_table(house: &Client) -> anyhow::Result<u32> {
         bank: BANK,
     };
     let say_waiting = |waiting_for: &str| aside(&format!("still waiting: {waiting_for}"));
-    let opened = house.carry_out(open, say_waiting).await?;
+    let opened = house.with_retries(u32::MAX).carry_out(open, say_waiting).await?;
     match opened.state {
         TransactionState::Final { table: Some(table), .. } => Ok(table),
         state => bail!("no table was opened: {state:?}"),

@@ -1,0 +1,65 @@
+//! The routes that spend chips: transactions and invitations.
+
+use bitcraps_protocol::chain::Operation;
+
+use super::{Answer, Code, Failure, Guest, IdempotencyKey, Outcome, Patience, Service};
+use crate::api::submitter::{Accepted, Prepared};
+use crate::api::{InvitationRequest, TransactionRequest};
+
+impl Service {
+    /// Submits an operation of the owner, or of a plugin within its budget.
+    pub(super) async fn submit(
+        &self,
+        guest: Option<&Guest>,
+        request: TransactionRequest,
+        key: Option<&IdempotencyKey>,
+        patience: Patience<'_>,
+    ) -> Result<Answer, Failure> {
+        let TransactionRequest { operation, wait } = request;
+        if let Some(guest) = guest {
+            guest.admit_operation(&operation)?;
+        }
+        let key = key.map(|key| key.of(guest.map(Guest::name), &operation));
+        let prepare = async {
+            self.admit_game(&operation).await?;
+            let operation = self.with_odds_named(operation).await?.operation()?;
+            let mut reserved = None;
+            if let (Some(guest), Operation::Bet { table, bet, amount, .. }) = (guest, &operation) {
+                reserved = Some(self.reserve(guest, *table, *bet, *amount).await?);
+            }
+            Ok(Prepared { operation, reserved, invitation: None })
+        };
+        let Accepted { id, .. } = self.submitter.submit(key, prepare).await?;
+        let outcome = self.outcome(id, wait, patience).await;
+        if let Outcome::Failed { reason } = outcome {
+            return Err(Failure::new(Code::Failed, reason));
+        }
+        Ok(self.told(id, outcome).await)
+    }
+
+    /// Makes a ticket and pays its chips. The ticket is valid even if `patience` ends before the
+    /// payment is final, because its reader waits for the chips.
+    pub(super) async fn invite(
+        &self,
+        request: InvitationRequest,
+        key: Option<&IdempotencyKey>,
+        patience: Patience<'_>,
+    ) -> Result<Answer, Failure> {
+        if request.chips == 0 {
+            return Ok(Answer::of(&self.inviter.invite(&self.handle, request).await?.0));
+        }
+        let key = key.map(|key| key.of(None, &request));
+        let prepare = async {
+            let (invitation, payment) = self.inviter.invite(&self.handle, request).await?;
+            let operation = payment.expect("the ticket carries chips");
+            Ok(Prepared { operation, reserved: None, invitation: Some(invitation) })
+        };
+        let Accepted { id, invitation } = self.submitter.submit(key, prepare).await?;
+        match self.hub.settled(id, patience).await {
+            Outcome::Final { .. } | Outcome::Waiting | Outcome::Unknown => {
+                Ok(Answer::of(&invitation))
+            }
+            Outcome::Failed { reason } => Err(Failure::new(Code::Failed, reason)),
+        }
+    }
+}

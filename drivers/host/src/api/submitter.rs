@@ -1,0 +1,247 @@
+//! Submits the API's transactions in order, from one thread.
+//!
+//! A request with an idempotency key is signed, stored and only then submitted. The queue keeps other
+//! requests from taking its nonce in between, and a client that disconnects cannot interrupt it.
+
+use std::collections::BTreeMap;
+use std::collections::btree_map::Entry;
+use std::path::Path;
+use std::pin::pin;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::mpsc::{Receiver, SyncSender, TrySendError, sync_channel};
+use std::task::{Context, Wake, Waker};
+use std::thread::{self, JoinHandle, Thread};
+use std::time::{Duration, Instant};
+
+use bitcraps_protocol::chain::{Operation, TableId, TransactionId};
+use bitcraps_protocol::craps::Round;
+use bitcraps_protocol::event::{Command, Refusal};
+use futures_channel::oneshot;
+
+use super::idempotency::{Deduplicator, KeyedRequest, ScopedKey};
+use super::purse::Reserved;
+use super::route::WAIT;
+use super::{Code, Failure, Hub, InvitationView};
+use crate::Handle;
+use crate::sync::{Mutex, StdArc, lock};
+
+/// The most queued jobs. Further requests are refused as busy.
+const QUEUE: usize = 512;
+/// How often an idle thread stores the outcomes of keyed transactions.
+const FLUSH_INTERVAL: Duration = Duration::from_secs(1);
+
+/// The submission queue of one node. Dropping it stops its thread.
+pub(super) struct Submitter {
+    jobs: SyncSender<Job>,
+    thread: Option<JoinHandle<()>>,
+    stop: StdArc<AtomicBool>,
+    /// Keys of requests in progress, with the duplicates that wait for them.
+    locked: Mutex<BTreeMap<ScopedKey, Vec<oneshot::Sender<()>>>>,
+}
+
+/// A validated operation that is ready to be signed.
+pub(super) struct Prepared {
+    pub(super) operation: Operation,
+    /// Its cost in a plugin's budget.
+    pub(super) reserved: Option<Reserved>,
+    /// The invitation that it pays for.
+    pub(super) invitation: Option<InvitationView>,
+}
+
+/// A transaction that the [`Hub`] tracks.
+pub(super) struct Accepted {
+    pub(super) id: TransactionId,
+    pub(super) invitation: Option<InvitationView>,
+}
+
+type Reply<T> = oneshot::Sender<Result<T, Failure>>;
+
+enum Job {
+    Resume(KeyedRequest, Reply<Option<Accepted>>),
+    Submit {
+        key: Option<KeyedRequest>,
+        prepared: Box<Prepared>,
+        deadline: Instant,
+        reply: Reply<Accepted>,
+    },
+    BeforeCancel(Reply<()>),
+}
+
+impl Submitter {
+    pub(super) fn start(handle: Handle, hub: StdArc<Hub>, data_dir: &Path) -> Self {
+        let (jobs, queue) = sync_channel(QUEUE);
+        let stop = StdArc::new(AtomicBool::new(false));
+        let keys = Deduplicator::new(handle.clone(), hub.clone(), data_dir);
+        let (worker, stopped) = (Worker { handle, hub, keys, in_flight: Vec::new() }, stop.clone());
+        let thread = thread::Builder::new().name("bitcraps-submit".into());
+        let thread = thread.spawn(move || worker.run(&queue, &stopped)).inspect_err(|error| {
+            tracing::error!(%error, "the API cannot submit transactions; raise the thread limit and restart");
+        });
+        Self { jobs, thread: thread.ok(), stop, locked: Mutex::default() }
+    }
+
+    /// Submits the result of `prepare`, unless `key` already has a transaction. `prepare` is not
+    /// polled then, because its checks may fail once that transaction has taken effect.
+    pub(super) async fn submit(
+        &self,
+        key: Option<KeyedRequest>,
+        prepare: impl Future<Output = Result<Prepared, Failure>>,
+    ) -> Result<Accepted, Failure> {
+        let _lock;
+        if let Some(request) = &key {
+            _lock = self.lock_key(&request.key).await;
+            if let Some(accepted) = self.run(|reply| Job::Resume(request.clone(), reply)).await? {
+                return Ok(accepted);
+            }
+        }
+        let (prepared, deadline) = (Box::new(prepare.await?), Instant::now() + WAIT);
+        self.run(|reply| Job::Submit { key, prepared, deadline, reply }).await
+    }
+
+    /// Waits for queued submissions, and records that their nonces are about to be signed again.
+    pub(super) async fn before_cancel(&self) -> Result<(), Failure> {
+        self.run(Job::BeforeCancel).await
+    }
+
+    async fn run<T>(&self, job: impl FnOnce(Reply<T>) -> Job) -> Result<T, Failure> {
+        let (reply, result) = oneshot::channel();
+        self.jobs.try_send(job(reply)).map_err(|error| match error {
+            TrySendError::Full(_) => {
+                Failure::new(Code::Busy, "too many requests are queued: retry in a second")
+            }
+            TrySendError::Disconnected(_) => Failure::halted(),
+        })?;
+        if let Some(thread) = &self.thread {
+            thread.thread().unpark();
+        }
+        result.await.map_err(|_| Failure::halted())?
+    }
+
+    async fn lock_key(&self, key: &ScopedKey) -> KeyLock<'_> {
+        loop {
+            let (waiter, released) = oneshot::channel();
+            match lock(&self.locked).entry(key.clone()) {
+                Entry::Vacant(free) => {
+                    free.insert(Vec::new());
+                    return KeyLock { submitter: self, key: key.clone() };
+                }
+                Entry::Occupied(mut taken) => {
+                    taken.get_mut().retain(|waiter| !waiter.is_canceled());
+                    taken.get_mut().push(waiter);
+                }
+            }
+            // Completes when the holder drops the senders.
+            let _ = released.await;
+        }
+    }
+}
+
+impl Drop for Submitter {
+    fn drop(&mut self) {
+        self.stop.store(true, Ordering::Release);
+        if let Some(thread) = self.thread.take() {
+            thread.thread().unpark();
+            // A panic has been printed already.
+            let _ = thread.join();
+        }
+    }
+}
+
+struct KeyLock<'a> {
+    submitter: &'a Submitter,
+    key: ScopedKey,
+}
+
+impl Drop for KeyLock<'_> {
+    fn drop(&mut self) {
+        lock(&self.submitter.locked).remove(&self.key);
+    }
+}
+
+struct Worker {
+    handle: Handle,
+    hub: StdArc<Hub>,
+    keys: Deduplicator,
+    /// Submissions without a key that the node has not answered, and so may not have signed.
+    in_flight: Vec<oneshot::Receiver<()>>,
+}
+
+impl Worker {
+    fn run(mut self, queue: &Receiver<Job>, stop: &AtomicBool) {
+        let waker = Waker::from(StdArc::new(Unpark(thread::current())));
+        let mut context = Context::from_waker(&waker);
+        while !stop.load(Ordering::Acquire) {
+            if let Ok(job) = queue.try_recv() {
+                let mut work = pin!(self.process(job));
+                while work.as_mut().poll(&mut context).is_pending() && !stop.load(Ordering::Acquire)
+                {
+                    thread::park();
+                }
+            } else {
+                thread::park_timeout(FLUSH_INTERVAL);
+            }
+            self.keys.store_outcomes();
+        }
+    }
+
+    /// Replies fail only if the client has disconnected.
+    async fn process(&mut self, job: Job) {
+        match job {
+            Job::Resume(_, reply) if reply.is_canceled() => {}
+            Job::Resume(request, reply) => drop(reply.send(self.keys.resume(&request).await)),
+            Job::BeforeCancel(reply) => drop(reply.send(self.keys.before_cancel())),
+            Job::Submit { deadline, reply, .. } if deadline < Instant::now() => {
+                drop(reply.send(Err(Refusal::MempoolFull.into())));
+            }
+            Job::Submit { key: Some(request), prepared, reply, .. } => {
+                for answered in self.in_flight.drain(..) {
+                    let _ = answered.await;
+                }
+                drop(reply.send(self.keys.submit(&request, *prepared).await));
+            }
+            Job::Submit { key: None, prepared, reply, .. } => match self.keys.before_signing() {
+                Ok(()) => self.forward(*prepared, reply),
+                Err(failure) => drop(reply.send(Err(failure))),
+            },
+        }
+    }
+
+    /// Hands an operation to the node without waiting for its answer.
+    fn forward(&mut self, prepared: Prepared, reply: Reply<Accepted>) {
+        let Prepared { operation, reserved, invitation } = prepared;
+        let (hub, roll) = (self.hub.clone(), roll_of(&operation));
+        let (pending, answered) = oneshot::channel();
+        self.in_flight.retain_mut(|answered| answered.try_recv().is_ok());
+        self.in_flight.push(answered);
+        let done = move |result: Result<TransactionId, Failure>| {
+            if let Ok(id) = result {
+                hub.expect(id, roll);
+                if let Some(reserved) = reserved {
+                    reserved.submitted(id);
+                }
+            }
+            drop(reply.send(result.map(|id| Accepted { id, invitation })));
+            drop(pending);
+        };
+        let command = Command::Operate(operation);
+        if self.handle.status().light {
+            self.handle.submit_light(command, |result| done(result.map_err(Failure::from)));
+        } else {
+            self.handle.submit(command, |result| done(result.map_err(Failure::from)));
+        }
+    }
+}
+
+/// The roll that an operation requests, if any.
+pub(super) fn roll_of(operation: &Operation) -> Option<(TableId, Round)> {
+    let Operation::Roll { table, round } = operation else { return None };
+    Some((*table, *round))
+}
+
+struct Unpark(Thread);
+
+impl Wake for Unpark {
+    fn wake(self: StdArc<Self>) {
+        self.0.unpark();
+    }
+}

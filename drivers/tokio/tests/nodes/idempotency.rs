@@ -1,0 +1,167 @@
+//! Requests with an `Idempotency-Key` pay once, whatever happens to the client or the node.
+
+use std::path::PathBuf;
+
+use bitcraps_host::api::{Code, OperationRequest, TransactionState, TransactionView};
+use bitcraps_tokio::client::{Client, ClientError};
+use futures_util::future::join_all;
+
+use crate::cluster::{BITCRAPS, CHIPS, Cluster, answer, until};
+use crate::requests::{JSON, request, unix};
+
+fn keyed(client: &Client, key: &str) -> Client {
+    client.with_idempotency_key(Some(key.parse().unwrap())).with_retries(60)
+}
+
+fn transfer(to: &str, amount: u64) -> OperationRequest {
+    OperationRequest::Transfer { to: to.into(), amount }
+}
+
+async fn pay(client: &Client, key: &str, to: &str, amount: u64) -> Result<TransactionView, Code> {
+    keyed(client, key).carry_out(transfer(to, amount), |_| {}).await.map_err(|error| match error {
+        ClientError::Refused(failure) => failure.code,
+        other => panic!("{other}"),
+    })
+}
+
+/// A validator with its address, and the client of a player who has 1,000 chips.
+async fn with_player(program: PathBuf, is_light: bool) -> (Cluster, String, Client) {
+    let programs = [BITCRAPS.into(), program];
+    let mut cluster =
+        Cluster::with_guests(&programs, 1, |index| (0..index).collect(), &[], &[]).await;
+    let (player, address) = (cluster.members[1].client.clone(), cluster.members[1].address().await);
+    cluster.members[0].carry_out(transfer(&address, 1000)).await;
+    if is_light {
+        cluster.members[1].flags.push("--light".into());
+        crash(&mut cluster, 1).await;
+    }
+    until("the player has chips", async || {
+        player.account(&address).await.ok().filter(|it| it.exists)
+    })
+    .await;
+    let to = cluster.members[0].address().await;
+    (cluster, to, player)
+}
+
+async fn crash(cluster: &mut Cluster, index: usize) {
+    cluster.kill(index).await;
+    cluster.restart(index).await;
+}
+
+/// The chips that the validator got back from the player.
+async fn received(cluster: &Cluster, to: &str) -> u64 {
+    cluster.members[0].client.account(to).await.unwrap().balance + 1000 - CHIPS
+}
+
+/// Restarts a node as if it had been killed before it stored the outcome of its only key.
+async fn crash_before_outcome(cluster: &mut Cluster, index: usize) {
+    cluster.kill(index).await;
+    let path = cluster.members[index].data_dir.join("idempotency-keys");
+    let log = std::fs::read_to_string(&path).unwrap();
+    std::fs::write(path, log.split_inclusive('\n').take(2).collect::<String>()).unwrap();
+    cluster.restart(index).await;
+}
+
+pub(crate) async fn duplicates_pay_once(program: PathBuf) {
+    for is_light in [false, true] {
+        let (mut cluster, to, player) = with_player(program.clone(), is_light).await;
+        assert_eq!(pay(&player, "a", &to, 5000).await, Err(Code::Refused));
+        let retrying = player.with_retries(60);
+        let (with_keys, without) = tokio::join!(
+            join_all(["a", "b", "a", "b", "a"].map(|key| pay(&player, key, &to, 100))),
+            join_all((0..3).map(|_| retrying.carry_out(transfer(&to, 1), |_| {})))
+        );
+        assert!(without.iter().all(Result::is_ok), "{without:?}");
+        assert_eq!(with_keys[..3], with_keys[2..]);
+        assert_eq!(pay(&player, "a", &to, 99).await, Err(Code::BadRequest));
+        crash(&mut cluster, 1).await;
+        assert_eq!(pay(&player, "a", &to, 100).await, with_keys[0]);
+        let data_dir = &cluster.members[1].data_dir;
+        answer(data_dir, &["transfer", &to, "100", "--idempotency-key", "b"]).await;
+        let body = serde_json::json!({"operation": transfer(&to, 1)}).to_string();
+        for bad in ["", "é", &"k".repeat(256), "c\r\nIdempotency-Key: d"] {
+            let post = request(
+                "POST /v1/transactions",
+                &format!("{JSON}Idempotency-Key: {bad}\r\n"),
+                &body,
+            );
+            assert_eq!(unix(&data_dir.join("api.sock"), &post).await.0, 400, "{bad}");
+        }
+        assert_eq!(received(&cluster, &to).await, 203);
+    }
+}
+
+#[tokio::test]
+async fn concurrent_and_later_duplicates_pay_once() {
+    duplicates_pay_once(BITCRAPS.into()).await;
+}
+
+#[tokio::test]
+async fn a_payment_whose_outcome_was_not_stored_is_found() {
+    for is_light in [false, true] {
+        let (mut cluster, to, player) = with_player(BITCRAPS.into(), is_light).await;
+        let first = pay(&player, "a", &to, 100).await.unwrap();
+        cluster.members[1].pay(&to).await;
+        crash_before_outcome(&mut cluster, 1).await;
+        assert_eq!(pay(&player, "a", &to, 100).await, Ok(first));
+        assert_eq!(received(&cluster, &to).await, 101);
+    }
+}
+
+#[tokio::test]
+async fn a_light_node_that_cannot_find_the_outcome_does_not_pay_again() {
+    let (mut cluster, to, player) = with_player(BITCRAPS.into(), true).await;
+    pay(&player, "a", &to, 100).await.unwrap();
+    cluster.members[1].pay(&to).await;
+    // Neighbours prove transactions of the newest 64 blocks only.
+    for _ in 0..64 {
+        cluster.members[0]
+            .client
+            .with_retries(60)
+            .carry_out(transfer(&to, 1), |_| {})
+            .await
+            .unwrap();
+    }
+    crash_before_outcome(&mut cluster, 1).await;
+    assert_eq!(pay(&player, "a", &to, 100).await, Err(Code::NotFound));
+    assert_eq!(received(&cluster, &to).await, 101);
+}
+
+#[tokio::test]
+async fn payments_that_were_stored_but_never_sent_are_made_once() {
+    let (mut cluster, to, player) = with_player(BITCRAPS.into(), false).await;
+    cluster.kill(0).await;
+    let skipped = keyed(&player, "a").submit(transfer(&to, 100), false).await.unwrap();
+    let resent = keyed(&player, "b").submit(transfer(&to, 10), false).await.unwrap();
+    crash(&mut cluster, 1).await;
+    cluster.restart(0).await;
+    for _ in 0..2 {
+        assert_eq!(pay(&player, "b", &to, 10).await.unwrap().id, resent.id);
+        assert_ne!(pay(&player, "a", &to, 100).await.unwrap().id, skipped.id);
+    }
+    assert_eq!(received(&cluster, &to).await, 110);
+}
+
+#[tokio::test]
+async fn a_retry_returns_the_same_dice_and_the_same_ticket() {
+    let mut cluster = Cluster::start(1).await;
+    let node = &cluster.members[0];
+    let (table, address) = (node.open_patient_table(1000).await, node.address().await);
+    node.carry_out(OperationRequest::Sit { table }).await;
+    node.carry_out(OperationRequest::Bet { table, round: 1, bet: "pass".into(), amount: 5 }).await;
+    let (client, data_dir) = (keyed(&node.client, "roll"), node.data_dir.clone());
+    let roll = async || {
+        client.carry_out(OperationRequest::Roll { table, round: 1 }, |_| {}).await.unwrap()
+    };
+    let first = roll().await;
+    assert!(matches!(first.state, TransactionState::Final { dice: Some(_), .. }));
+    crash_before_outcome(&mut cluster, 0).await;
+    assert_eq!(roll().await, first);
+
+    let before = client.account(&address).await.unwrap().balance;
+    let invite = ["invite", "--chips", "50", "--idempotency-key", "guest"];
+    let ticket = answer(&data_dir, &invite).await;
+    crash(&mut cluster, 0).await;
+    assert_eq!((answer(&data_dir, &invite).await, roll().await), (ticket, first));
+    assert_eq!(client.account(&address).await.unwrap().balance, before - 50);
+}
