@@ -150,6 +150,18 @@ pub const CANARIES: [Canary; Flaw::ALL.len() - 1] = [
         50,
         Setting { gathers: true, strategies: &["bad-gatherer"], ..CALM },
     ),
+    canary(
+        Flaw::ClosingRepeated,
+        "closing-repeated",
+        100,
+        Setting { strategies: &["misplaced-body"], ..CHANGES },
+    ),
+    canary(
+        Flaw::EarlyRecordsTrusted,
+        "early-records-trusted",
+        100,
+        Setting { changes: 6, strategies: &["early-deal"], ..CALM },
+    ),
 ];
 
 /// Maximum number of decisions in a shrunk run that catches a canary.
@@ -260,7 +272,9 @@ impl Canary {
             | Flaw::ClosingForgives
             | Flaw::DiceKeyKept
             | Flaw::LeaverStops
-            | Flaw::GatheredUnchecked => false,
+            | Flaw::GatheredUnchecked
+            | Flaw::ClosingRepeated
+            | Flaw::EarlyRecordsTrusted => false,
         }
     }
 

@@ -96,6 +96,18 @@ pub enum BadChange {
     OldRules(u32),
 }
 
+/// The handling of an approval that revives a superseded change (`docs/epochs.md`, C6). The rules
+/// allow it, but honest validators neither propose it nor vote for it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Revival {
+    /// It is rejected, because this node is choosing the transactions.
+    Refused,
+    /// It would be executed, because a complete block is being checked.
+    Allowed,
+    /// The block that is being checked contains one.
+    Executed,
+}
+
 impl Change {
     /// The change's hash, by which it is approved.
     pub fn hash(&self) -> Hash {
@@ -234,10 +246,28 @@ impl Execution<'_> {
         if !joins && !council.has(&sender) {
             return Err(Rejection::NotAValidator);
         }
+        if self.is_superseded(council, proposal) {
+            if self.revival == Revival::Refused {
+                return Err(Rejection::NoSuchProposal);
+            }
+            self.revival = Revival::Executed;
+        }
         let mut proposal = proposal.clone();
         proposal.approvals.insert(sender);
         self.set_proposal(proposer, proposal);
         Ok(())
+    }
+
+    /// Whether a proposal already has all its approvals while a change that is no older is being
+    /// prepared. Any single approver could then cancel that change by approving again.
+    fn is_superseded(&self, council: &Council, proposal: &Proposal) -> bool {
+        let Some(preparing) = &council.preparing else { return false };
+        let prepared = self.writes.proposal(&preparing.proposer);
+        let (lacking, silent) = council.lacks(proposal);
+        lacking == 0
+            && silent.is_empty()
+            && preparing.change != proposal.change.hash()
+            && prepared.is_none_or(|prepared| prepared.made >= proposal.made)
     }
 
     /// Writes a proposal, and begins its preparation if it has enough approvals.

@@ -11,9 +11,25 @@ use super::memo::Memo;
 use super::state::{StateEntry, StateKey};
 use crate::beacon::generation::{Advance, BadRecord, Generation, Statement, VerifiedRecord};
 use crate::block::ValidatorIndex;
+use crate::hooks::Flaw;
 use crate::wire::Hash;
 
 impl Execution<'_> {
+    /// Executes a pending record for a block that is being built. Returns whether it was included.
+    ///
+    /// The record was verified against the finalized state, whose members may differ from this
+    /// block's. If they are the same, the verdict comes from the cache.
+    pub(super) fn include_record(&mut self, record: &VerifiedRecord, memo: &mut Memo) -> bool {
+        if self.records >= BODY_RECORDS || self.expects(record).is_err() {
+            return false;
+        }
+        let generations = [self.writes.generation(), self.writes.next_generation()];
+        let verdict = memo.record_of(record.signed(), self.terms.network, generations);
+        let is_verified =
+            matches!(verdict, Some(Ok(_))) || self.terms.hooks.has(Flaw::EarlyRecordsTrusted);
+        is_verified && self.key_generation(record).is_ok()
+    }
+
     /// Executes a record, or says why it cannot come next in this block.
     pub(super) fn key_generation(&mut self, record: &VerifiedRecord) -> Result<(), BadRecord> {
         if self.records >= BODY_RECORDS {

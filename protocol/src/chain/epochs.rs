@@ -19,7 +19,7 @@ use super::{Chain, Invalid, ValidatorCard, merkle, rules};
 use crate::beacon::DiceKey;
 use crate::beacon::generation::{Generation, MEMBERS, Member};
 use crate::block::{BlockHash, Closing, Commitments, Header, Height, Parent};
-use crate::consensus::{Decided, ValidatorSet};
+use crate::consensus::{Block, Decided, ValidatorSet};
 use crate::hooks::Flaw;
 use crate::identity::{Context, Epoch};
 use crate::ledger::Account;
@@ -28,6 +28,9 @@ use crate::wire::{Hash, List};
 
 /// How long to wait until the next attempt to leave the first rules.
 const UPGRADE_PAUSE_MS: u64 = 600_000;
+
+/// The encoding of an ordinary body without entries: the lengths of its four lists.
+const EMPTY_BODY: [u8; 4] = [0; 4];
 
 /// An epoch's last ordinary block.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -132,6 +135,15 @@ impl Chain {
         self.wants_upgrade_on(parent) || self.must_close(parent)
     }
 
+    /// Whether this node votes for the block that has just passed [`check`](Self::check). This is
+    /// local policy: the block is valid, and is executed if a quorum finalizes it anyway.
+    pub(crate) fn supports(&self, block: &Block) -> bool {
+        if block.is_closing() {
+            return self.may_close(&block.header.parent.hash);
+        }
+        self.unwanted != Some(block.hash())
+    }
+
     pub(super) fn check_closing(&mut self, header: &Header, body: &Bytes) -> Result<(), Invalid> {
         let closing = Closing::of_body(body).ok_or(Invalid::WrongBody)?;
         // Of the closing blocks between the last ordinary one and a final one, some may be missing
@@ -192,6 +204,21 @@ impl Chain {
             && self.closing_on(parent).as_ref() == Some(&closing);
         if is_right && (is_known || is_signed()) { Ok(closing) } else { Err(Invalid::BadEnd) }
     }
+}
+
+/// Whether a header that a quorum signed belongs to a closing block, which is not part of the chain.
+/// `previous` is the end of the epoch before the header's; `None` in epoch 0.
+///
+/// Three kinds of block have no entries. An empty ordinary block has a fixed body hash, an opening is
+/// the child of the previous epoch's last block, and everything else is a closing block.
+pub(crate) fn is_closing_header(header: &Header, previous: Option<&Decided>) -> bool {
+    let opens_after = |end: &Decided| {
+        header.body != end.block.header.body
+            && end.block.closing().is_some_and(|closing| closing.last == header.parent)
+    };
+    header.commitments.transactions == merkle::root(&[])
+        && header.body != Header::body_hash(&EMPTY_BODY)
+        && !previous.is_some_and(opens_after)
 }
 
 fn last_of(parent: &BlockHash, place: &Place) -> Last {

@@ -7,6 +7,7 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use super::body::Body;
+use super::council::Revival;
 use super::memo::Memo;
 use super::mempool::Mempool;
 use super::overlay::{Delta, Overlay, Writes};
@@ -78,6 +79,7 @@ pub(super) struct Execution<'a> {
     pub(super) below: Overlay<'a>,
     pub(super) writes: Writes<'a>,
     pub(super) records: usize,
+    pub(super) revival: Revival,
     by_sender: BTreeMap<PeerId, usize>,
     new_accounts: usize,
     pub(super) effects: Effects,
@@ -87,6 +89,8 @@ pub(super) struct Execution<'a> {
 pub(super) struct Outcome {
     pub(super) delta: Delta,
     pub(super) commitments: Commitments,
+    /// Whether the block revives a superseded change of validators.
+    pub(super) revives_change: bool,
     pub(super) effects: Effects,
 }
 
@@ -98,6 +102,7 @@ impl<'a> Execution<'a> {
             writes: Writes::new(below.clone()),
             below,
             records: 0,
+            revival: Revival::Refused,
             by_sender: BTreeMap::new(),
             new_accounts: 0,
             effects: Effects::default(),
@@ -149,6 +154,7 @@ impl<'a> Execution<'a> {
         mempool: &Mempool,
         memo: &mut Memo,
     ) -> Result<Outcome, Invalid> {
+        self.revival = Revival::Allowed;
         for proof in body.coins.iter() {
             self.record(proof, memo)?;
         }
@@ -273,7 +279,8 @@ impl<'a> Execution<'a> {
             "a block made or lost chips"
         );
         let commitments = Commitments { transactions, state, validators, dice_key, has_rolls };
-        Outcome { delta, commitments, effects: self.effects }
+        let revives_change = self.revival == Revival::Executed;
+        Outcome { delta, commitments, revives_change, effects: self.effects }
     }
 
     fn operate(

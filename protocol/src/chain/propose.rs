@@ -33,7 +33,7 @@ pub(super) fn propose(
     let (coins, size) = record(&mut block, coins, memo);
     let (records, transactions, rolls) = match waiting {
         Some((records, mempool, due)) => {
-            let (records, size) = generate(&mut block, &records, size);
+            let (records, size) = generate(&mut block, &records, size, memo);
             (records, fill(&mut block, mempool, parent, size), roll(&mut block, due))
         }
         None => (Vec::new(), Vec::new(), Vec::new()),
@@ -73,12 +73,13 @@ fn generate(
     block: &mut Execution<'_>,
     records: &[&VerifiedRecord],
     mut size: usize,
+    memo: &mut Memo,
 ) -> (Vec<SignedRecord>, usize) {
     let (mut chosen, mut bytes) = (Vec::new(), 0);
     for record in records {
         let more = record.signed().size() + LENGTH_BYTES;
         let room = chosen.is_empty() || bytes + more <= BODY_RECORDS_TARGET_BYTES;
-        if room && block.key_generation(record).is_ok() {
+        if room && block.include_record(record, memo) {
             chosen.push(record.signed().clone());
             bytes += more;
             size += more;

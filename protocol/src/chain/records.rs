@@ -8,10 +8,12 @@ use core::fmt;
 
 use serde::{Deserialize, Serialize};
 
+use super::{Body, Chain, Invalid};
 use crate::beacon::generation::{
     BadRecord, Generation, Kind, SignedRecord, Statement, Untrue, VerifiedRecord,
 };
 use crate::block::ValidatorIndex;
+use crate::hooks::Flaw;
 use crate::identity::NetworkId;
 use crate::wire::Hash;
 
@@ -71,6 +73,36 @@ impl Offence {
             Self::FalseComplaint => "complained about a valid deal of the dice key",
             Self::WrongShare => "dealt a share of the dice key that does not fit",
             Self::TwoVotes => "signed two votes that contradict each other",
+        }
+    }
+}
+
+impl Chain {
+    /// Whether a record is too far ahead to be kept and relayed.
+    ///
+    /// This epoch's members are fixed, so a record may be one version ahead. A later version of the
+    /// next epoch's key may have other members, so its records cannot be verified yet.
+    pub(super) fn is_premature(&self, signed: &SignedRecord) -> bool {
+        let Ok(record) = signed.read() else { return false };
+        let exceeds = |generation: Option<&Generation>, lead: u32| {
+            let generation = generation.filter(|it| it.epoch == record.epoch);
+            generation.is_some_and(|it| record.version.saturating_sub(it.version) > lead)
+        };
+        let state = self.state();
+        (exceeds(state.generation(), 1) || exceeds(state.next_generation(), 0))
+            && !self.terms.hooks.has(Flaw::EarlyRecordsTrusted)
+    }
+
+    /// Drops the pending record that made a locally built body invalid, if a record was the cause.
+    pub(crate) fn drop_invalid_record(&mut self, body: &[u8], invalid: &Invalid) {
+        if let Invalid::Untrue { index, .. } | Invalid::BadRecord { index, .. } = invalid
+            && let Ok(body) = Body::decode(body)
+            && let Some(id) = body.key_generation.get(*index).map(SignedRecord::id)
+        {
+            for records in [&mut self.records, &mut self.next_records] {
+                records.waiting.retain(|_, (pending, _)| *pending != id);
+            }
+            self.search.answer = None;
         }
     }
 }

@@ -241,7 +241,9 @@ impl Consensus {
         if !self.is_signed(link, requester, &bytes, &signature) {
             return;
         }
-        self.outputs.push_back(Output::Relay);
+        if self.testimonies.may_relay_inquiry(self.now, requester) {
+            self.outputs.push_back(Output::Relay);
+        }
         self.answer_inquiry(link, &inquiry);
     }
 

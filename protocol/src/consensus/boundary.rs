@@ -217,7 +217,8 @@ pub enum Output {
         height: Height,
         /// The block's agreed time.
         time: BlockTime,
-        /// Leave transactions out, because too many blocks are not final yet.
+        /// Leave transactions out, because too many blocks are not final yet, or because the
+        /// first block built for this view was invalid.
         empty: bool,
     },
     /// Execute a block whose parent's state is known. Answered with [`Input::Validated`].

@@ -6,7 +6,7 @@
 //! neighbours that are still there.
 
 use alloc::boxed::Box;
-use alloc::vec;
+use alloc::{format, vec};
 
 use serde::{Deserialize, Serialize};
 
@@ -42,6 +42,12 @@ impl Block {
     pub fn is_closing(&self) -> bool {
         Closing::is_body(&self.body)
     }
+
+    /// Whether it is a closing block that names the epoch after its own.
+    fn closes_own_epoch(&self) -> bool {
+        let next = self.header.epoch.0.checked_add(1);
+        self.closing().is_some_and(|closing| Some(closing.epoch.0) == next)
+    }
 }
 
 impl Decided {
@@ -53,13 +59,18 @@ impl Decided {
         self.block.closing().filter(|_| is_own)
     }
 
-    /// What an end says that the `validators` of its epoch have agreed on; `None` if they have not.
+    /// Verifies that `validators` ended the epoch of `context` with this block, and returns its
+    /// contents. Both certificates are checked, because ends are passed on to others.
     pub fn verify_end(&self, validators: &ValidatorSet, context: &Context) -> Option<Closing> {
-        let closing = self.as_end().filter(|_| self.block.is_intact())?;
-        let Header { network, epoch, .. } = self.block.header;
-        let is_of_epoch = (network, epoch) == (context.network, context.epoch);
-        let finalization = self.finalization.as_ref().filter(|_| is_of_epoch)?;
-        finalization.verify(validators, context, |_| false).ok()?;
+        let Self { block, notarization, finalization } = self;
+        let Header { network, epoch, view, .. } = block.header;
+        let is_consistent = block.is_intact()
+            && block.closes_own_epoch()
+            && (network, epoch) == (context.network, context.epoch)
+            && (notarization.view, notarization.block) == (view, block.hash());
+        let closing = self.as_end().filter(|_| is_consistent)?;
+        finalization.as_ref()?.verify(validators, context, |_| false).ok()?;
+        notarization.verify(validators, context, |_| false).ok()?;
         Some(closing)
     }
 }
@@ -82,10 +93,25 @@ impl Consensus {
         }
     }
 
+    /// Whether this is a closing block that does not lead to the next epoch. The previous epoch's
+    /// closing body still executes on the base block, but would restart this epoch and erase its
+    /// votes (`docs/epochs.md`, E11).
+    pub(super) fn is_misplaced_closing(&self, block: &Block) -> bool {
+        block.is_closing() && !block.closes_own_epoch() && !self.has(Flaw::ClosingRepeated)
+    }
+
     /// A closing block is final, and so is the block that it names, which is the newest final one
     /// here: begins the next epoch.
     pub(super) fn end_epoch(&mut self, end: Decided) {
         let closing = end.as_end().expect("a closing block with its own finalization");
+        if self.is_misplaced_closing(&end.block) {
+            return self.halt(format!(
+                "a quorum finalized a block that ends epoch {} and begins epoch {}: its leader is \
+                 faulty, and its voters are faulty or run an older release. Upgrade all validators",
+                self.epoch().0,
+                closing.epoch.0,
+            ));
+        }
         // A validator that lost its journal may have voted in the next epoch already. It knows that it
         // has not if this epoch went on after the others answered (docs/epochs.md, E10).
         let remembers = match self.memory {
@@ -118,9 +144,12 @@ impl Consensus {
 
     /// Goes on in the next epoch without the last blocks of this one. The caller has verified its `end`,
     /// and has a snapshot of that epoch or a later one that takes the place of the newest final block.
-    /// Nothing is journaled until then.
+    /// Nothing is journaled until then. Does nothing if that epoch has ended here in the meantime.
     pub fn skip_to_end(&mut self, end: Decided) {
         let closing = end.as_end().expect("the caller has verified it");
+        if closing.epoch <= self.epoch() {
+            return;
+        }
         let remembers = matches!(self.memory, Memory::Intact) && !self.is_unsure;
         let (root, overridden) = (*self.tree.root(), self.overridden);
         self.begin_epoch(Ended { end, remembers }, &closing, root);

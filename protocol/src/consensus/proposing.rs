@@ -55,6 +55,11 @@ impl Consensus {
         if is_known && is_counted {
             return self.outputs.push_back(Output::Relay);
         }
+        // Repeating a counted vote is free, so it must not cause certificates to be verified for
+        // a block that is discarded anyway.
+        if is_counted && round.is_some_and(|round| round.equivocated && round.proposal.is_some()) {
+            return;
+        }
         // Anybody may re-send a proposal that its leader signed.
         let vote = if is_counted {
             None
@@ -139,7 +144,8 @@ impl Consensus {
             view: self.view,
             height: parent.height.next(),
             time: justification.block_time(parent.time),
-            empty: self.tree.depth(&tip) >= UNFINALIZED_BLOCKS as u64,
+            empty: self.failed_build == Some(self.view)
+                || self.tree.depth(&tip) >= UNFINALIZED_BLOCKS as u64,
         });
     }
 
@@ -184,6 +190,11 @@ impl Consensus {
         self.candidate = Some(block);
     }
 
+    /// Whether this node has built the block and not proposed it yet.
+    pub(crate) fn is_candidate(&self, hash: &BlockHash) -> bool {
+        self.candidate.as_ref().is_some_and(|block| block.hash() == *hash)
+    }
+
     /// This view's proposal, or this node's own block.
     fn block_of_view(&self) -> Option<Arc<Block>> {
         if self.candidate.is_some() {
@@ -222,9 +233,17 @@ impl Consensus {
     fn is_justified(&self, block: &Block) -> bool {
         let parent = self.tree.header(&block.header.parent.hash);
         parent.is_some_and(|parent| {
-            block.extends_above(self.base.view, parent, &self.context)
-                || self.has(Flaw::JustificationUnchecked)
+            let follows = block.extends_above(self.base.view, parent, &self.context)
+                && self.has_certified_parent(block)
+                && !self.is_misplaced_closing(block);
+            follows || self.has(Flaw::JustificationUnchecked)
         })
+    }
+
+    /// Whether the block carries a notarization for its parent, or needs none because its parent
+    /// is the epoch's base. The base's view alone is not enough: any block can claim that.
+    fn has_certified_parent(&self, block: &Block) -> bool {
+        block.justification.parent.is_some() || block.header.parent == self.base
     }
 
     /// Whether this view's proposal is known to be invalid, or unwanted.
@@ -258,11 +277,12 @@ impl Consensus {
         let is_proposal = self.rounds.get(&view).is_some_and(|round| {
             round.proposal.is_none() && round.notarized_by(leader) == Some(hash)
         });
-        if !is_proposal {
-            return true;
-        }
+        // Verified in any case: a neighbour that fetches the block here would blame this node.
         let is_just = self.take_justification(&block.justification);
-        if is_just && let Some(round) = self.rounds.get_mut(&view) {
+        if is_just
+            && is_proposal
+            && let Some(round) = self.rounds.get_mut(&view)
+        {
             round.proposal = Some(hash);
         }
         is_just
@@ -271,14 +291,15 @@ impl Consensus {
     /// Requests a block without which no block of this view can be proposed, validated or made
     /// final. Observers do it too: their neighbours may have nobody else to ask.
     pub(super) fn request_missing_blocks(&mut self) {
+        if let Some(proposed) = self.unseen_proposal() {
+            self.request_block(proposed, Duration::ZERO);
+        }
         let base = self.base.view;
         let may_stand = |block: &Arc<Block>| {
             let Block { header, justification, .. } = &**block;
             justification.allows_above(base, header.view, &header.parent)
+                && self.has_certified_parent(block)
         };
-        if let Some(proposed) = self.unseen_proposal() {
-            self.request_block(proposed, Duration::ZERO);
-        }
         let (needed, wait) = match self.block_of_view().filter(may_stand) {
             Some(block) => (block.header.parent.hash, Duration::ZERO),
             // A block that was notarized just now is likely on its way.
@@ -318,6 +339,11 @@ impl Consensus {
     pub(super) fn on_validated(&mut self, block: BlockHash, valid: bool) {
         self.validating.take_if(|asked| *asked == block);
         self.tree.judge(&block, if valid { Verdict::Valid } else { Verdict::Invalid });
+        // Nothing is signed yet, so the leader can try once more, with an empty block.
+        if !valid && self.is_candidate(&block) && self.failed_build != Some(self.view) {
+            self.failed_build = Some(self.view);
+            self.candidate = None;
+        }
     }
 
     /// Makes the newest finalized block and its ancestors final, once they are here and executed.

@@ -29,10 +29,16 @@ const BROADCAST_INTERVAL: Duration = Duration::from_millis(200);
 /// validators. It limits the traffic that replayed questions can cause.
 const RELAY_INTERVAL: Duration = Duration::from_millis(200);
 
+/// The minimum interval between relayed questions of one validator. Neighbours charge this node's
+/// link for each one, and a faulty validator can sign any number of them.
+const INQUIRY_INTERVAL: Duration = Duration::from_millis(200);
+
 /// The newest question of each validator, and how it was answered.
 #[derive(Debug)]
 pub(super) struct Testimonies {
     asked: BTreeMap<ValidatorIndex, Asked>,
+    /// When each validator's next question may be relayed.
+    next_inquiry: BTreeMap<ValidatorIndex, Time>,
     /// When an answer may be broadcast again.
     broadcast_at: Time,
     /// When the last answer would have been relayed at an even rate.
@@ -65,7 +71,23 @@ fn is_new_request(now: Time, answered: Time, reply_timeout: Duration) -> bool {
 
 impl Testimonies {
     pub(super) const fn new(attempt: u8) -> Self {
-        Self { asked: BTreeMap::new(), broadcast_at: Time::ZERO, relays_at: Time::ZERO, attempt }
+        Self {
+            asked: BTreeMap::new(),
+            next_inquiry: BTreeMap::new(),
+            broadcast_at: Time::ZERO,
+            relays_at: Time::ZERO,
+            attempt,
+        }
+    }
+
+    /// Whether a validator's question may be relayed now. If so, starts a new interval.
+    pub(super) fn may_relay_inquiry(&mut self, now: Time, requester: ValidatorIndex) -> bool {
+        let next = self.next_inquiry.entry(requester).or_insert(now);
+        let is_due = *next <= now;
+        if is_due {
+            *next = now + INQUIRY_INTERVAL;
+        }
+        is_due
     }
 
     /// Records a question that came over a link.

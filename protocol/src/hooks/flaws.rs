@@ -36,7 +36,7 @@ impl core::fmt::Debug for Flaws {
 
 impl Flaw {
     /// Every flaw.
-    pub const ALL: [Self; 33] = [
+    pub const ALL: [Self; 35] = [
         Self::QuorumTwoFPlusOne,
         Self::QuorumTwoF,
         Self::VotesNotDurable,
@@ -70,6 +70,8 @@ impl Flaw {
         Self::LeaverStops,
         Self::VersionReused,
         Self::GatheredUnchecked,
+        Self::ClosingRepeated,
+        Self::EarlyRecordsTrusted,
     ];
 }
 

@@ -112,6 +112,11 @@ pub enum Flaw {
     VersionReused,
     /// What a validator says that it has gathered is believed without a look at the votes.
     GatheredUnchecked,
+    /// A closing block may name any epoch as the next one, including the current one.
+    ClosingRepeated,
+    /// Key generation records are accepted for any future version, and proposed without verifying
+    /// them against that version's members.
+    EarlyRecordsTrusted,
 }
 
 /// What is different about a simulated node; by default nothing.

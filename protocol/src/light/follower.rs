@@ -8,7 +8,7 @@ use alloc::vec::Vec;
 
 use super::{Found, Lack, LightAnswer, Subject, Trail};
 use crate::block::{Commitments, Header, Height, Milestone};
-use crate::chain::{Genesis, StateEntry, StateKey};
+use crate::chain::{Genesis, StateEntry, StateKey, is_closing_header};
 use crate::consensus::{Decided, Finalization, ValidatorSet};
 use crate::identity::{Context, Epoch};
 use crate::link::Fault;
@@ -199,6 +199,11 @@ impl Follower {
         trail.headers.last().is_some_and(is_later)
     }
 
+    /// Whether these are headers of an epoch that has ended, as an honest neighbour that lags sends.
+    fn is_earlier(&self, trail: &Trail) -> bool {
+        trail.headers.last().is_some_and(|last| last.epoch < self.context.epoch)
+    }
+
     /// The end of the epoch, whoever shows it.
     fn cross(&mut self, end: &Decided) -> Result<(), Lie> {
         let unproven = Lie::Unproven(Fault::BadCertificate);
@@ -240,6 +245,7 @@ impl Follower {
         let is_of_us = |header: &Header| {
             (header.network, header.epoch) == (self.context.network, self.context.epoch)
                 && header.commitments.validators == self.validators_hash
+                && !is_closing_header(header, self.ends.last())
         };
         if !trail.headers.iter().all(is_of_us) || !trail.is_linked() {
             return Err(unproven);
@@ -326,6 +332,7 @@ impl Follower {
                 self.lacks_end = true;
                 None
             }
+            Some(trail) if self.is_earlier(trail) => None,
             Some(trail) => {
                 self.follow(trail)?;
                 trail.headers.last().copied()

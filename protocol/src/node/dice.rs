@@ -8,7 +8,7 @@ use core::time::Duration;
 
 use super::packet::{Agreement, Packet};
 use super::{Node, OFFER_INTERVAL};
-use crate::beacon::generation::{SignedRecord, Step, Untrue};
+use crate::beacon::generation::{BadRecord, SignedRecord, Step, Untrue};
 use crate::beacon::{self, Beacon, CoinShare, DiceKeyId, SealingSecret};
 use crate::block::{BlockHash, ValidatorIndex, View};
 use crate::chain::{Offence, RecordRefusal};
@@ -20,6 +20,12 @@ use crate::time::Time;
 
 /// The pause between two pieces of work on a key, for whatever else there is to do.
 const WORK_PAUSE: Duration = Duration::from_millis(1);
+
+/// The cost of verifying a record, in signature checks: one signature and two proofs, and the
+/// group elements that grow with its size.
+fn verification_cost(signed: &SignedRecord) -> u64 {
+    3 + signed.size() as u64 / 512
+}
 
 impl Node {
     /// Makes beacons for the keys of the final state that are in use or that rolls wait for,
@@ -131,6 +137,10 @@ impl Node {
         {
             let alone = Agreement::Consensus(Message::Vote(vote));
             gossip.message = Packet::of_agreement(self.consensus.epoch(), alone).encode();
+            // Anybody can vary the share, so gossip cannot recognise the vote as a duplicate.
+            if self.consensus.is_counted(&vote) {
+                self.gossip = None;
+            }
         }
         let message = Message::Vote(vote);
         self.consensus.handle(self.now, consensus::Input::Received { link, message });
@@ -237,7 +247,12 @@ impl Node {
     }
 
     pub(super) fn on_record(&mut self, link: LinkId, signed: SignedRecord) {
-        match self.chain.submit_record(signed) {
+        let cost = verification_cost(&signed);
+        let outcome = self.chain.submit_record(signed);
+        if !matches!(outcome, Ok(()) | Err(RecordRefusal::Known)) {
+            self.spend(link, cost);
+        }
+        match outcome {
             Ok(()) | Err(RecordRefusal::Known) => self.relay(),
             Err(RecordRefusal::Untrue(untrue)) => match untrue {
                 Untrue::Malformed(malformed) => self.penalise(link, malformed.into()),
@@ -253,12 +268,13 @@ impl Node {
                 self.on_bad_deal(evidence);
                 match offence {
                     // An honest neighbour would not have relayed it.
-                    Offence::BadDeal | Offence::FalseComplaint => {
-                        self.penalise(link, Fault::Malformed);
-                    }
+                    Offence::BadDeal => self.penalise(link, Fault::Malformed),
+                    // A neighbour that has already excluded the dealer relays it unchecked.
+                    Offence::FalseComplaint => {}
                     Offence::TwoDeals | Offence::WrongShare | Offence::TwoVotes => {}
                 }
             }
+            Err(RecordRefusal::Bad(BadRecord::Early)) => self.forget(),
             // This node or the neighbour is behind: nobody's fault, and not relayed.
             Err(RecordRefusal::Bad(_) | RecordRefusal::Occupied) => {}
         }

@@ -149,6 +149,8 @@ pub struct Node {
     /// Proofs against validators that are still to be submitted. At most one for each member of this
     /// epoch and the next one.
     proofs: BTreeMap<PeerId, Accusation>,
+    /// The number of invalid blocks that this node has built, and the latest error.
+    build_failures: (u64, Option<String>),
     /// Known coins whose rolls are not settled on the final chain yet.
     coins: BTreeMap<View, (Coin, CoinProof)>,
     /// Views whose rolls are final and wait for their coin, with the dice key that makes it.
@@ -265,6 +267,7 @@ impl Node {
             accused: BTreeSet::new(),
             milestone: None,
             proofs: BTreeMap::new(),
+            build_failures: (0, None),
             genesis,
             keypair,
             now,

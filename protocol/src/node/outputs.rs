@@ -52,16 +52,7 @@ impl Node {
                 let input = consensus::Input::Built { parent, body, commitments };
                 self.consensus.handle(self.now, input);
             }
-            consensus::Output::Validate(block) => {
-                let (hash, parent) = (block.hash(), &block.header.parent.hash);
-                let valid = self.chain.check(&block.header, &block.body).is_ok();
-                self.learn_coins();
-                if valid && block.is_closing() && !self.chain.may_close(parent) {
-                    self.consensus.handle(self.now, consensus::Input::Unwanted(hash));
-                }
-                let input = consensus::Input::Validated { block: hash, valid };
-                self.consensus.handle(self.now, input);
-            }
+            consensus::Output::Validate(block) => self.validate(&block),
             consensus::Output::Load(height) => {
                 self.actions.push_back(Action::Load { key: RecordKey::Block(height) });
             }
@@ -90,6 +81,25 @@ impl Node {
             }
             consensus::Output::Halt(reason) => self.halt(reason),
         }
+    }
+
+    /// Executes a block and gives consensus the verdict. A leader's own block takes the same path.
+    fn validate(&mut self, block: &Block) {
+        let hash = block.hash();
+        let verdict = self.chain.check(&block.header, &block.body);
+        self.learn_coins();
+        match &verdict {
+            Ok(()) if !self.chain.supports(block) => {
+                self.consensus.handle(self.now, consensus::Input::Unwanted(hash));
+            }
+            Err(invalid) if self.consensus.is_candidate(&hash) => {
+                self.chain.drop_invalid_record(&block.body, invalid);
+                self.note_build_failure(block.header.view, invalid);
+            }
+            Ok(()) | Err(_) => {}
+        }
+        let input = consensus::Input::Validated { block: hash, valid: verdict.is_ok() };
+        self.consensus.handle(self.now, input);
     }
 
     pub(super) fn halt(&mut self, reason: String) {

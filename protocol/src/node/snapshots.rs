@@ -15,7 +15,7 @@ use super::Node;
 use super::packet::Packet;
 use crate::block::{BlockHash, Closing, Header, Height};
 use crate::chain::download::{self, Download};
-use crate::chain::{Offer, PartAnswer, PartId, Slot, State};
+use crate::chain::{Offer, PartAnswer, PartId, Slot, State, is_closing_header};
 use crate::consensus::{self, Certified, Decided, Notarization, ValidatorSet};
 use crate::event::{Fault, LinkId, Notice, Record};
 use crate::identity::{Context, Epoch};
@@ -373,7 +373,10 @@ impl Node {
                 None => node.consensus.is_final(&certified),
             }
         };
-        if !known && !is_final(self) {
+        // A quorum signs closing blocks too, but no chain continues from one.
+        let mut ends = self.snapshots.path.iter().chain(self.consensus.ended().map(|it| &it.end));
+        let previous = ends.find(|end| end.block.header.epoch.0 + 1 == certified.header.epoch.0);
+        if is_closing_header(&certified.header, previous) || !known && !is_final(self) {
             return self.penalise(link, Fault::BadCertificate);
         }
         // Anybody can claim to be far ahead. A state that gains only a few blocks is not fetched

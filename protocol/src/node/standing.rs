@@ -1,13 +1,15 @@
 //! How validators stand: who is marked, who has voted in the present view, and whether this node may
 //! leave (`docs/epochs.md`, V2 and E8).
 
+use alloc::format;
+use alloc::string::String;
 use alloc::vec::Vec;
 
 use serde::Serialize;
 
 use super::Node;
-use crate::block::Height;
-use crate::chain::{Offence, State, StateEntry, StateKey};
+use crate::block::{Height, View};
+use crate::chain::{Invalid, Offence, State, StateEntry, StateKey};
 use crate::consensus::Decided;
 use crate::identity::{Epoch, PeerId};
 use crate::wire::{Text, limits};
@@ -22,6 +24,11 @@ pub struct Standing {
     pub leaving: Option<Leaving>,
     /// The validators whose votes in the present view have arrived here, in order.
     pub voted: Vec<u16>,
+    /// How many blocks built by this node have failed its own check since it started. They are
+    /// never proposed. Anything but 0 indicates a bug.
+    pub build_failures: u64,
+    /// A description of the latest such failure.
+    pub last_build_failure: Option<String>,
 }
 
 /// A validator that provably broke the rules. The next change leaves it out.
@@ -55,9 +62,10 @@ impl Node {
         let state = self.chain.state();
         let progress = self.consensus.progress();
         let voted = progress.notarize.union(&progress.nullify).map(|index| index.0).collect();
-        let Some(council) = state.council() else {
-            return Standing { voted, ..Standing::default() };
-        };
+        let (build_failures, last_build_failure) = self.build_failures.clone();
+        let standing =
+            Standing { voted, build_failures, last_build_failure, ..Standing::default() };
+        let Some(council) = state.council() else { return standing };
         let own = self.address.peer;
         let marked = council.marks.iter().map(|(peer, offence)| Marked {
             peer: *peer,
@@ -72,7 +80,18 @@ impl Node {
         } else {
             self.validated_last(state).then_some(Leaving::MayGo)
         };
-        Standing { marked: marked.collect(), leaving, voted }
+        Standing { marked: marked.collect(), leaving, ..standing }
+    }
+
+    /// A description of the latest block built by this node that failed its own check.
+    pub fn last_build_failure(&self) -> Option<&str> {
+        self.build_failures.1.as_deref()
+    }
+
+    pub(super) fn note_build_failure(&mut self, view: View, invalid: &Invalid) {
+        let (count, last) = &mut self.build_failures;
+        *count += 1;
+        *last = Some(format!("this validator built an invalid block in view {view}: {invalid}"));
     }
 
     /// Whether this node validated in the last epoch.

@@ -31,6 +31,7 @@ mod budgets;
 mod clock;
 mod compact;
 mod epochs;
+mod guards;
 mod keys;
 mod light;
 mod pending;
@@ -74,6 +75,8 @@ struct World {
     next_link: u64,
     /// Who is to close a link, and why; nobody else may.
     closes: Option<(usize, CloseReason)>,
+    /// Whether any node may close a link, regardless of `closes`.
+    any_may_close: bool,
     /// Whether nodes are told the wall clock when they start.
     has_clocks: bool,
     /// A digest over everything that any node did, in order.
@@ -195,6 +198,7 @@ impl World {
             sequence: 0,
             next_link: 0,
             closes: None,
+            any_may_close: false,
             has_clocks: true,
             digest: Hash::hasher("bitcraps test digest"),
             #[cfg(feature = "simulation")]
@@ -322,6 +326,7 @@ impl World {
                     let bytes = found.map(|record| record.bytes.clone());
                     self.give(index, Event::Loaded { key, bytes });
                 }
+                Action::Close { link, .. } if self.any_may_close => self.cut(index, link),
                 Action::Close { link, reason } => {
                     let expected = self.closes.take();
                     assert_eq!(expected, Some((index, reason)), "{index} closes {link}");

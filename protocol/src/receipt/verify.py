@@ -528,8 +528,9 @@ def follow(ends, trusted, wanted):
     while epoch < min(wanted, len(ends)) and peers and hash_of(peers) == known:
         if not is_end(ends[epoch], peers, trusted["network"], epoch):
             break
-        peers = read_closing(ends[epoch]["body"])["validators"]
-        if not peers or len(set(peers)) != len(peers):
+        closing = read_closing(ends[epoch]["body"])
+        peers = closing["validators"]
+        if closing["epoch"] != epoch + 1 or not peers or len(set(peers)) != len(peers):
             break
         epoch, known = epoch + 1, hash_of(peers)
     return epoch, known

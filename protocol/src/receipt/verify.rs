@@ -329,7 +329,7 @@ impl Check<'_> {
             && let Some(next) = named(end)
         {
             let context = Context { network: self.receipt.header.network, epoch };
-            if !is_signed(end, &ValidatorSet::new(members, &context), &context) {
+            if end.verify_end(&ValidatorSet::new(members, &context), &context).is_none() {
                 break;
             }
             (epoch, trusted) = (Epoch(epoch.0 + 1), hash(&next));
@@ -478,19 +478,6 @@ impl Check<'_> {
         };
         Ok((settlement, found))
     }
-}
-
-/// Whether these validators notarized and finalized the closing block of an end.
-fn is_signed(end: &Decided, validators: &ValidatorSet, context: &Context) -> bool {
-    let Decided { block, notarization, finalization } = end;
-    let header = &block.header;
-    let is_own = (notarization.view, notarization.block) == (header.view, block.hash());
-    let (is_notarized, is_final) = (
-        notarization.verify(validators, context, |_| false).is_ok(),
-        finalization.as_ref().is_some_and(|it| it.verify(validators, context, |_| false).is_ok()),
-    );
-    let is_here = (header.network, header.epoch) == (context.network, context.epoch);
-    block.is_intact() && is_here && is_own && is_notarized && is_final
 }
 
 /// Indices in a row.

@@ -121,6 +121,13 @@ impl Forger {
                 let deal = self.another_deal(&record, generation, rng);
                 Some(self.say(&record, Statement::Deal(Box::new(deal))))
             }
+            (Mutation::EarlyDeal, Statement::Deal(_)) => {
+                let early = Record { version: record.version + 1, ..record.clone() };
+                let run = generation.run_of(self.context.network, early.version);
+                let (keys, threshold) = (generation.sealing_keys(), generation.threshold());
+                let deal = Deal::make(&run, early.author, &keys, threshold, &self.keypair);
+                Some(self.say(&early, Statement::Deal(Box::new(deal))))
+            }
             (Mutation::FalseComplaint, Statement::Attest(attest)) => {
                 let run = generation.run_of(self.context.network, record.version);
                 let own = SealingSecret::of(&self.keypair);

@@ -76,6 +76,7 @@ impl Forger {
             | Mutation::RogueKey
             | Mutation::NoKey
             | Mutation::SecondDeal
+            | Mutation::EarlyDeal
             | Mutation::FalseComplaint
             | Mutation::OtherDeals => self.dealing(packet, mutation, state, history, rng)?,
             Mutation::Encoding => return Some(reencode(&self.encode(packet.clone()), rng)),
@@ -85,8 +86,8 @@ impl Forger {
                 _ => return None,
             },
             Mutation::Share => spoil_share(packet, rng)?,
-            Mutation::Parent | Mutation::Payload => {
-                self.proposal(packet, mutation, history, rng)?
+            Mutation::Parent | Mutation::Payload | Mutation::BodyKind => {
+                self.proposal(packet, mutation, history, state, rng)?
             }
             Mutation::Usurped => self.usurped(history, rng)?,
             Mutation::Certificate => match packet {
@@ -185,6 +186,7 @@ impl Forger {
             Mutation::Signature => Vote { signature: doubtful(vote.signature, rng), ..vote },
             Mutation::Parent
             | Mutation::Payload
+            | Mutation::BodyKind
             | Mutation::Usurped
             | Mutation::Certificate
             | Mutation::Encoding
@@ -197,6 +199,7 @@ impl Forger {
             | Mutation::RogueKey
             | Mutation::NoKey
             | Mutation::SecondDeal
+            | Mutation::EarlyDeal
             | Mutation::FalseComplaint
             | Mutation::OtherDeals => vote,
         }
@@ -208,6 +211,7 @@ impl Forger {
         packet: &Packet,
         mutation: Mutation,
         history: &[Packet],
+        state: &State,
         rng: &mut Rng,
     ) -> Option<Packet> {
         let Packet::Consensus(Message::Proposal(proposal)) = packet else { return None };
@@ -227,6 +231,10 @@ impl Forger {
                     block.header.height = parent.header.height.next();
                 }
             },
+            Mutation::BodyKind => {
+                (block.body, block.header.commitments) =
+                    self.misplaced_body(&block, history, state, rng)?;
+            }
             _ => match rng.below(6) {
                 0 => block.header.commitments.state = Hash(rng.bytes32()),
                 1 => block.header.commitments.has_rolls ^= true,
@@ -363,7 +371,7 @@ pub(super) fn vote_of(packet: &Packet) -> Option<Vote> {
     }
 }
 
-fn proposals(history: &[Packet]) -> impl Iterator<Item = &Proposal> {
+pub(super) fn proposals(history: &[Packet]) -> impl Iterator<Item = &Proposal> {
     history.iter().filter_map(|packet| match packet {
         Packet::Consensus(Message::Proposal(proposal)) => Some(proposal),
         _ => None,

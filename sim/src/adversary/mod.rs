@@ -4,6 +4,7 @@
 //! A hostile validator knows what its node knows and signs with its own key only. Each of its
 //! choices is a [decision](crate::decision), so that runs can be replayed and shrunk.
 
+mod bodies;
 mod dealing;
 mod forge;
 mod scheme;

@@ -182,6 +182,10 @@ pub enum Mutation {
     FalseComplaint,
     /// A confirmation of deals that nobody made.
     OtherDeals,
+    /// A deal for the next version of the key, which may have other members.
+    EarlyDeal,
+    /// A proposal with a closing, opening or ordinary body, regardless of its position.
+    BodyKind,
 }
 
 const fn rule(on: On, permille: u16, act: Act) -> Rule {
@@ -196,7 +200,7 @@ use Act::*;
 use How::*;
 
 /// All strategies, by number.
-pub const STRATEGIES: [Strategy; 48] = [
+pub const STRATEGIES: [Strategy; 50] = [
     strategy(1, "equivocate", "proposes two valid blocks in one view, and votes for both", Twins),
     strategy(
         2,
@@ -236,6 +240,12 @@ pub const STRATEGIES: [Strategy; 48] = [
         "invalid-payload",
         "proposes a block with a wrong body, state root, epoch or network",
         Rules(&[rule(On::Proposal, 700, Instead(Mutation::Payload))]),
+    ),
+    strategy(
+        7,
+        "misplaced-body",
+        "proposes closing, opening and ordinary blocks at any position in an epoch",
+        Rules(&[rule(On::Proposal, 900, Instead(Mutation::BodyKind))]),
     ),
     strategy(
         8,
@@ -514,6 +524,12 @@ pub const STRATEGIES: [Strategy; 48] = [
             rule(On::Deal, 900, Late { least_ms: 500, most_ms: 8_000 }),
             rule(On::Attest, 900, Late { least_ms: 500, most_ms: 8_000 }),
         ]),
+    ),
+    strategy(
+        37,
+        "early-deal",
+        "deals for the next version of the key, before its members are known",
+        Rules(&[rule(On::Deal, 1_000, Instead(Mutation::EarlyDeal))]),
     ),
     strategy(
         38,

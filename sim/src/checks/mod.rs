@@ -43,6 +43,7 @@ pub enum Check {
     /// There is one final block for each height.
     Agreement,
     /// Final blocks form a chain with rising views, and none is in a nullified range of views.
+    /// Each epoch is followed by the next one.
     Linkage,
     /// Every stored certificate is valid.
     Certificate,
@@ -76,7 +77,8 @@ pub enum Check {
     Recovery,
     /// No honest node halts.
     Halted,
-    /// After the faults, blocks and transfers become final in time.
+    /// After the faults, blocks and transfers become final in time. No sound leader builds an
+    /// invalid block.
     Liveness,
     /// Nothing panics.
     Panic,

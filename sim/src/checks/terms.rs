@@ -77,6 +77,10 @@ impl Terms {
 
     /// Checks what an end says against the others of its epoch.
     pub(super) fn end(&mut self, epoch: Epoch, closing: &Closing) -> Verdict {
+        if closing.epoch.0 != epoch.0 + 1 {
+            let message = format!("epoch {} is followed by epoch {}", epoch.0, closing.epoch.0);
+            return Err((Check::Linkage, message));
+        }
         let term = self.of_mut(epoch)?;
         match &term.closing {
             Some(known) if known == closing => return Ok(()),

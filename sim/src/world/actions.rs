@@ -125,6 +125,14 @@ impl World {
         }
     }
 
+    /// A sound leader never builds an invalid block. Its fallback to an empty one would hide that
+    /// from the other checks.
+    fn check_built_blocks(&mut self, place: usize) {
+        if let Some(failure) = self.node(place).and_then(|node| node.last_build_failure()) {
+            self.violate(Check::Liveness, place, failure.to_owned());
+        }
+    }
+
     pub(super) fn on_notice(&mut self, place: usize, notice: Notice) {
         let sound = self.is_sound(place);
         match notice {
@@ -141,6 +149,7 @@ impl World {
                 self.note(Kind::Entered, place, view.0);
                 if sound {
                     self.checks.entered(view);
+                    self.check_built_blocks(place);
                 }
             }
             Notice::Evidence { validator, what } => {

@@ -93,6 +93,11 @@ impl Epochs {
         self.chain.state().council().unwrap()
     }
 
+    /// The proposer of the change in preparation.
+    fn preparing_for(&self) -> PeerId {
+        self.council().preparing.as_ref().unwrap().proposer
+    }
+
     fn epoch(&self) -> Epoch {
         self.chain.state().meta().epoch
     }
@@ -524,4 +529,61 @@ fn proof_of_two_deals_among_128_fits_into_a_transaction() {
     let signed = transaction(Operation::Propose { change }).sign(&key, network);
     assert!(signed.signed().size() > limits::TRANSACTION_BYTES);
     assert_eq!(signed.signed().read(), Err(crate::wire::Malformed::TooLarge));
+}
+
+/// Validator 0's change was approved, and then replaced by validator 1's, which removes validator 3.
+fn with_replaced_preparation() -> (Epochs, Generation) {
+    let mut epochs = Epochs::new();
+    let [replaced, _] = [(0, vec![]), (1, vec![3])].map(|(proposer, leave)| {
+        epochs.carry_out(&Deed::Propose { who: proposer, leave, join: vec![] });
+        epochs.block();
+        (0..3).for_each(|who| epochs.carry_out(&Deed::Approve { who, proposer }));
+        epochs.block();
+        epochs.chain.state().next_generation().unwrap().clone()
+    });
+    assert_eq!(epochs.preparing_for(), epochs.peer(1));
+    (epochs, replaced)
+}
+
+#[test]
+fn a_pending_record_for_other_members_is_not_proposed() {
+    let (mut epochs, replaced) = with_replaced_preparation();
+    let (network, key) = (epochs.chain.network(), &epochs.net.players[3]);
+    let (epoch, version, author) = (replaced.epoch, replaced.version + 1, ValidatorIndex(3));
+    let run = replaced.run_of(network, version);
+    let deal = Deal::make(&run, author, &replaced.sealing_keys(), replaced.threshold(), key);
+    let record = Record { epoch, version, author, statement: Said::Deal(Box::new(deal)) };
+    let verified = record.sign(key, network).verify(network, &replaced).unwrap();
+    epochs.chain.next_records.insert(verified, Ok(())).unwrap();
+    epochs.block();
+    assert_eq!(epochs.chain.state().next_generation().unwrap().deals.len(), 0);
+}
+
+#[test]
+fn reviving_a_superseded_change_stays_valid_but_gets_no_vote() {
+    let (mut epochs, _) = with_replaced_preparation();
+    epochs.carry_out(&Deed::Approve { who: 3, proposer: 0 });
+    let approval = epochs.chain.waiting_of(&epochs.peer(3)).next().unwrap().signed().clone();
+    let (slot, tip, epoch) = (epochs.slot(), epochs.tip, epochs.epoch());
+    let (_, honest) = epochs.net.propose(&mut epochs.chain, tip, slot);
+    let honest = Body::decode(&honest).unwrap();
+    assert!(honest.transactions.is_empty());
+
+    // A faulty leader, or one of an earlier release, includes it.
+    let body = Body { transactions: List::new(vec![approval]).unwrap(), ..honest };
+    let Chain { terms, blocks, mempool, memo, .. } = &mut epochs.chain;
+    let execution = Execution::new(terms, slot, blocks.overlay(&tip.hash).unwrap());
+    let commitments = execution.run(&body, mempool, memo).unwrap().commitments;
+    let header = Header { epoch, ..epochs.net.header(tip, slot, commitments) };
+    let block = Block { header, body: body.encode(), justification: Justification::default() };
+    assert_eq!(epochs.chain.check(&header, &block.body), Ok(()));
+    assert!(!epochs.chain.supports(&block));
+    epochs.tip = Tip { hash: block.hash(), slot };
+    epochs.chain.finalize(&block.hash());
+    assert_eq!(epochs.preparing_for(), epochs.peer(0));
+
+    // One approval restores the newer change.
+    epochs.carry_out(&Deed::Approve { who: 2, proposer: 1 });
+    epochs.block();
+    assert_eq!(epochs.preparing_for(), epochs.peer(1));
 }

@@ -135,9 +135,9 @@ impl Consensus {
             return false;
         }
         if view <= self.tree.root().view {
-            return true;
+            // It is not verified, so it must not count as progress above the newest final block.
+            return block.header.height <= self.tree.root().height;
         }
-        self.insert(block);
         // The finalization first: this node needs no finalize vote for a view that is final.
         let final_here = finalization.is_none_or(|finalization| {
             (finalization.view, finalization.block) == (view, hash)
@@ -145,6 +145,7 @@ impl Consensus {
         });
         let good = final_here && self.take_notarization(&notarization);
         if good {
+            self.insert(block);
             // Its view may be too old for its votes to be kept.
             self.tree.certify(&notarization);
         }

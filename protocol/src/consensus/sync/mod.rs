@@ -17,6 +17,7 @@ use crate::block::{BlockHash, Height, View};
 use crate::identity::PeerId;
 use crate::link::{Fault, LinkId};
 use crate::time::Time;
+use crate::wire::limits::VIEW_WINDOW;
 use finals::Serving;
 
 /// The neighbours and the outstanding requests to them.
@@ -527,7 +528,9 @@ impl Consensus {
 
     fn on_block(&mut self, link: LinkId, block: Block) {
         let hash = block.hash();
-        if !self.sync.wanted.contains_key(&hash) {
+        // A leader can name any hash, and blocks are pruned by view: one far ahead would stay forever.
+        let is_in_window = block.header.view.0 <= self.view.0 + VIEW_WINDOW;
+        if !self.sync.wanted.contains_key(&hash) || !is_in_window {
             return;
         }
         if !block.is_intact() {

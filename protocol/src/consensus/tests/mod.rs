@@ -4,6 +4,7 @@
 mod coin_lock;
 mod epochs;
 mod gathering;
+mod guards;
 mod headlines;
 mod rules;
 mod schedules;

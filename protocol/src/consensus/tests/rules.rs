@@ -97,10 +97,11 @@ fn a_barred_validator_votes_above_the_bar_and_is_done_with_a_notarization_from_t
     let third = child(&second, me);
     let inquiry = inquiry(leader(1));
 
-    for block in [&first, &second] {
+    // It does not answer the inquiry, and does not relay an immediate repetition.
+    for (block, relayed) in [(&first, vec![Output::Relay]), (&second, vec![])] {
         assert_eq!(votes(&receive(&mut node, proposed(block))), vec![]);
         assert_eq!(votes(&receive(&mut node, certified(block, me))), vec![]);
-        assert_eq!(receive(&mut node, inquiry.clone()), vec![Output::Relay]);
+        assert_eq!(receive(&mut node, inquiry.clone()), relayed);
     }
     assert_eq!(node.view(), View(3));
     receive(&mut node, proposed(&third));

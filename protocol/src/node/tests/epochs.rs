@@ -24,7 +24,11 @@ fn playing(players: usize) -> World {
     world
 }
 
-fn command(world: &mut World, index: usize, command: Command) -> Result<CommandId, Refusal> {
+pub(super) fn command(
+    world: &mut World,
+    index: usize,
+    command: Command,
+) -> Result<CommandId, Refusal> {
     let node = world.places[index].node.as_mut().expect("it runs");
     let outcome = node.submit(world.now, command);
     world.carry_out(index);
@@ -32,7 +36,7 @@ fn command(world: &mut World, index: usize, command: Command) -> Result<CommandI
 }
 
 /// Leaves the first rules.
-fn upgrade(world: &mut World) {
+pub(super) fn upgrade(world: &mut World) {
     for index in 0..4 {
         command(world, index, Command::Upgrade).unwrap();
     }
@@ -40,7 +44,7 @@ fn upgrade(world: &mut World) {
 }
 
 /// Waits until everybody who runs has come to an epoch and its dice key is in force.
-fn come_to(world: &mut World, epoch: u64) {
+pub(super) fn come_to(world: &mut World, epoch: u64) {
     let is_there = |node: &Node| {
         let status = node.status();
         let meta = node.state().meta();
@@ -50,11 +54,11 @@ fn come_to(world: &mut World, epoch: u64) {
     assert!(world.run_until(5 * MINUTE, all), "{}", world.running().next().unwrap().waiting_for());
 }
 
-fn peer(world: &World, index: usize) -> PeerId {
+pub(super) fn peer(world: &World, index: usize) -> PeerId {
     world.places[index].keypair.peer()
 }
 
-fn change(world: &World, leave: &[usize], join: &[usize]) -> Change {
+pub(super) fn change(world: &World, leave: &[usize], join: &[usize]) -> Change {
     let card = |index: &usize| {
         let Place { keypair, proof, .. } = &world.places[*index];
         ValidatorCard::new(keypair, *proof)
@@ -67,7 +71,7 @@ fn change(world: &World, leave: &[usize], join: &[usize]) -> Change {
 }
 
 /// The first of `present` proposes a change, and everybody who must approves it.
-fn pass(world: &mut World, present: &[usize], leave: &[usize], join: &[usize]) {
+pub(super) fn pass(world: &mut World, present: &[usize], leave: &[usize], join: &[usize]) {
     let change = change(world, leave, join);
     let (proposer, hash) = (peer(world, present[0]), change.hash());
     world.do_it(present[0], Operation::Propose { change: change.into() });

@@ -220,6 +220,12 @@ fn who_contradicts_itself_or_complains_falsely_is_shown_to_have_done_so() {
     let complaints = List::new(vec![about]).unwrap();
     let attest = Attest { deals: generation.deals_hash(network), complaints };
     let signed = world.said(3, Statement::Attest(attest));
-    assert_eq!(offence(world.tell(0, signed)), (3, Offence::FalseComplaint));
+    assert_eq!(offence(world.tell(0, signed.clone())), (3, Offence::FalseComplaint));
+
+    // The neighbour that relays it keeps its link: it may have had no reason to check it.
+    guards::send_from(&mut world, 1, &crate::node::Packet::KeyGeneration(signed));
+    world.run_until(Duration::from_secs(1), |_| false);
+    assert_eq!(world.accused(2), [(3, Offence::FalseComplaint.what())]);
+    assert_eq!(guards::faults_seen_by(&world, 2), []);
     world.assert_equal_states();
 }

@@ -1,0 +1,207 @@
+//! Well-formed messages that are out of place, or sent in bulk.
+
+use alloc::vec;
+use alloc::vec::Vec;
+use core::time::Duration;
+
+use bytes::Bytes;
+
+use super::steps::{
+    LINK, block, drain, first_proposal, follower, leader, notarize, ready, receive, vote,
+};
+use super::world::{commitments, context, key, machine};
+use crate::block::{Closing, Header, Height, Parent, View};
+use crate::consensus::{
+    Block, Consensus, Decided, Demand, Entry, Finalization, Input, Justification, Message,
+    Notarization, Output, Past, Proposal, Request, Statement, Status,
+};
+use crate::identity::Epoch;
+use crate::link::Fault;
+use crate::time::Time;
+use crate::wire::{Hash, List};
+
+const BAD_BLOCK: Output = Output::Blame { link: LINK, fault: Fault::BadBlock };
+const NULLIFY: Statement = Statement::Nullify { view: View(1), highest: View(0) };
+
+fn handle(node: &mut Consensus, input: Input) -> Vec<Output> {
+    node.handle(Time::ZERO, input);
+    drain(node)
+}
+
+fn votes_cast(outputs: &[Output]) -> Vec<Statement> {
+    let votes = outputs.iter().filter_map(|output| match output {
+        Output::Persist(_, Entry::Vote(vote)) => Some(vote.statement),
+        _ => None,
+    });
+    votes.collect()
+}
+
+fn proposal(block: Block) -> Message {
+    let View(view) = block.header.view;
+    Message::Proposal(Proposal { vote: notarize(leader(view), view, block.hash()), block })
+}
+
+/// A block of view 1 that closes epoch 0 and names `next` as the following epoch.
+fn closing(next: u64) -> Block {
+    let Block { header, justification, .. } = first_proposal().block;
+    let validators = List::new((0..4).map(|index| key(index).peer()).collect()).unwrap();
+    let (last, height, epoch) = (header.parent, Height(0), Epoch(next));
+    let body = Closing { last, height, epoch, rules: 2, validators }.to_body();
+    Block { header: Header { body: Header::body_hash(&body), ..header }, body, justification }
+}
+
+/// The block with certificates signed by the first `signers` validators.
+fn decided(block: Block, signers: usize) -> Decided {
+    let (view, hash) = (block.header.view, block.hash());
+    let notarized: Vec<_> = (0..signers).map(|index| notarize(index, view.0, hash)).collect();
+    let finalize = |index| vote(index, Statement::Finalize { view, block: hash });
+    let finalized: Vec<_> = (0..signers).map(finalize).collect();
+    Decided {
+        block,
+        notarization: Notarization::assemble(view, hash, notarized.iter(), signers).unwrap(),
+        finalization: Finalization::assemble(view, hash, finalized.iter(), signers),
+    }
+}
+
+/// Makes the node request final blocks, and answers with this one.
+fn answer_fetch(node: &mut Consensus, decided: Decided) -> Vec<Output> {
+    let outputs = receive(node, Message::Status(Status { view: View(1), finalized: Height(9) }));
+    let message = Message::Request(Request::Decided { from: Height(1) });
+    assert_eq!(outputs, [Output::Send { link: LINK, message }]);
+    receive(node, Message::Decided(List::new(vec![decided]).unwrap()))
+}
+
+#[test]
+fn a_closing_block_gets_a_vote_only_if_it_names_the_next_epoch() {
+    for next in [0, 1, 2, u64::MAX] {
+        let (mut node, block) = (ready(follower(1)), closing(next).hash());
+        let mut outputs = receive(&mut node, proposal(closing(next)));
+        outputs.extend(handle(&mut node, Input::Validated { block, valid: true }));
+        let notarize = Statement::Notarize { view: View(1), block, time: node.clock(Time::ZERO) };
+        assert_eq!(votes_cast(&outputs), [if next == 1 { notarize } else { NULLIFY }], "{next}");
+    }
+}
+
+#[test]
+fn not_even_a_quorum_can_restart_or_skip_an_epoch() {
+    for next in [0, 1, 2] {
+        let (mut node, end) = (ready(3), decided(closing(next), 3));
+        assert_eq!(end.verify_end(node.validators(), &context()).is_some(), next == 1);
+        let block = end.block.hash();
+        answer_fetch(&mut node, end);
+        let outputs = handle(&mut node, Input::Validated { block, valid: true });
+        let ends = outputs.iter().any(|output| matches!(output, Output::Ended(_)));
+        let halts = outputs.iter().any(|output| matches!(output, Output::Halt(_)));
+        assert_eq!((ends, halts), (next == 1, next != 1), "{next}");
+    }
+}
+
+#[test]
+fn skipping_to_a_known_end_keeps_the_votes_of_the_new_epoch() {
+    let (mut node, end) = (ready(3), decided(closing(1), 3));
+    let mut votes = Vec::new();
+    for minutes in 1..=2 {
+        node.skip_to_end(end.clone());
+        node.handle(Time::ZERO + Duration::from_secs(60 * minutes), Input::Tick);
+        votes.extend(votes_cast(&drain(&mut node)));
+    }
+    assert_eq!(votes, [NULLIFY]);
+}
+
+#[test]
+fn the_parent_of_a_first_block_is_not_fetched_unless_it_is_the_base() {
+    let mut first = first_proposal().block;
+    first.header.parent = Parent { view: View(0), hash: Hash([7; 32]) };
+    let outputs = receive(&mut ready(follower(1)), proposal(first));
+    assert_eq!(votes_cast(&outputs), [NULLIFY]);
+    assert!(!outputs.iter().any(|output| matches!(output, Output::Send { .. })), "{outputs:?}");
+}
+
+#[test]
+fn a_requested_block_beyond_the_view_window_is_not_kept() {
+    for (view, is_kept) in [(1, true), (u64::MAX, false)] {
+        let (mut node, mut block) = (ready(follower(1)), first_proposal().block);
+        block.header.view = View(view);
+        receive(&mut node, Message::Vote(notarize(leader(1), 1, block.hash())));
+        receive(&mut node, Message::Block(block.clone()));
+        assert_eq!(node.header(&block.hash()).is_some(), is_kept);
+    }
+}
+
+#[test]
+fn a_requested_block_with_a_forged_justification_is_not_kept_for_neighbours() {
+    let (mut node, parent) = (ready(follower(1)), first_proposal().block);
+    let why =
+        Justification { parent: Some(decided(parent.clone(), 1).notarization), skipped: None };
+    let forged = block(2, &parent.header, parent.hash(), why);
+    receive(&mut node, Message::Vote(notarize(leader(1), 1, forged.hash())));
+    assert_eq!(receive(&mut node, Message::Block(forged.clone())), [BAD_BLOCK]);
+    assert_eq!(node.header(&forged.hash()), None);
+}
+
+#[test]
+fn a_fetched_block_without_a_quorum_is_not_kept() {
+    let (mut node, block) = (ready(3), first_proposal().block);
+    assert_eq!(answer_fetch(&mut node, decided(block.clone(), 1)).first(), Some(&BAD_BLOCK));
+    assert_eq!(node.header(&block.hash()), None);
+}
+
+#[test]
+fn a_fetched_block_with_a_past_view_does_not_advance_catch_up() {
+    let mut block = first_proposal().block;
+    block.header.view = View(0);
+    let message = Message::Request(Request::Decided { from: Height(1) });
+    let asks_again = Output::Send { link: LINK, message };
+    assert_eq!(answer_fetch(&mut ready(3), decided(block, 1)), [BAD_BLOCK, asks_again]);
+}
+
+#[test]
+fn the_certificates_of_a_discarded_proposal_are_not_verified_for_free() {
+    let mut node = ready(follower(2));
+    let parent = first_proposal().block;
+    let child = |why| block(2, &parent.header, parent.hash(), why);
+    let forged = Some(decided(parent.clone(), 1).notarization);
+    let discarded = child(Justification { parent: forged, skipped: None });
+    // A vote that is counted already does not count against the leader's limit again.
+    receive(&mut node, Message::Vote(notarize(leader(2), 2, discarded.hash())));
+    receive(&mut node, proposal(child(Justification::default())));
+    assert_eq!(receive(&mut node, proposal(discarded)), []);
+}
+
+#[test]
+fn inquiries_of_one_validator_are_relayed_at_a_limited_rate() {
+    let mut asker = machine(4, 0, Time::ZERO);
+    asker.resume(Time::ZERO, 0, Past::Lost);
+    let inquiry = drain(&mut asker).into_iter().find_map(|output| match output {
+        Output::Broadcast { message: message @ Message::Inquiry(_), .. } => Some(message),
+        _ => None,
+    });
+    let mut node = ready(1);
+    let relayed = (0..500).step_by(10).filter(|ms| {
+        let input = Input::Received { link: LINK, message: inquiry.clone().unwrap() };
+        node.handle(Time::ZERO + Duration::from_millis(*ms), input);
+        drain(&mut node).contains(&Output::Relay)
+    });
+    assert_eq!(relayed.collect::<Vec<_>>(), [0, 200, 400]);
+}
+
+#[test]
+fn a_leader_whose_block_is_invalid_tries_an_empty_one_once() {
+    let build = |node: &mut Consensus, body: &'static [u8], valid| {
+        let (parent, body) = (context().network, Bytes::from_static(body));
+        let commitments = commitments(&parent, &body);
+        let outputs = handle(node, Input::Built { parent, body, commitments });
+        let [Output::Validate(block)] = &outputs[..] else { panic!("{outputs:?}") };
+        (block.hash(), handle(node, Input::Validated { block: block.hash(), valid }))
+    };
+    for is_empty_valid in [true, false] {
+        let mut node = ready(leader(1));
+        let outputs = handle(&mut node, Input::Demand(Demand { content: true, brisk: false }));
+        assert!(matches!(outputs[..], [Output::Build { empty: false, .. }]), "{outputs:?}");
+        let (_, outputs) = build(&mut node, b"full", false);
+        assert!(matches!(outputs[..], [Output::Build { empty: true, .. }]), "{outputs:?}");
+        let (block, outputs) = build(&mut node, b"", is_empty_valid);
+        let notarize = Statement::Notarize { view: View(1), block, time: node.clock(Time::ZERO) };
+        assert_eq!(votes_cast(&outputs), [if is_empty_valid { notarize } else { NULLIFY }]);
+    }
+}

@@ -1,0 +1,369 @@
+//! One faulty validator or neighbour must not stop the other nodes or turn them against each other.
+
+use alloc::collections::BTreeSet;
+
+use super::epochs::{change, come_to, command, pass, peer, upgrade};
+use super::*;
+use crate::beacon::DiceKeyId;
+use crate::beacon::generation::{self, Deal, Generation, SignedRecord};
+use crate::block::{Header, ValidatorIndex};
+use crate::chain::{Nonce, State, StateKey, Transaction};
+use crate::consensus::{
+    Block, Certified, Decided, Justification, Message, Notarization, Proposal, Statement,
+};
+use crate::event::Fault;
+use crate::identity::{Context, Epoch};
+use crate::journal::Entry;
+use crate::light::{Follower, Found, Judged, Lack, Lie, LightAnswer, Subject, Trail};
+use crate::mesh::{Attempt, Rate};
+use crate::node::SnapshotConfig;
+use crate::node::packet::{Agreement, Packet};
+use crate::node::snapshots::Snapshots;
+use crate::wire::{List, decode, encode};
+
+const SECOND: Duration = Duration::from_secs(1);
+const MINUTE: Duration = Duration::from_secs(60);
+
+/// The index of a fifth node, which has not started yet.
+const NEWCOMER: usize = 4;
+
+/// Four running validators in epoch 1.
+fn upgraded() -> World {
+    let mut world = World::asleep(4, 1, |_, _| true, true);
+    (0..4).for_each(|index| world.start(index));
+    upgrade(&mut world);
+    world
+}
+
+/// Sends a packet from one node to all its neighbours, without handling it there.
+pub(super) fn send_from(world: &mut World, index: usize, packet: &Packet) {
+    let Place { node: Some(node), links, .. } = &mut world.places[index] else { return };
+    links.values().for_each(|link| node.unicast(*link, packet));
+    world.give(index, Event::Tick);
+}
+
+/// Delivers a packet to every running node.
+fn send_to_all(world: &mut World, packet: &Packet) {
+    (0..world.places.len()).for_each(|index| send_from(world, index, packet));
+}
+
+fn entries(world: &World, index: usize) -> impl Iterator<Item = Entry> {
+    world.places[index].journal.iter().map(|record| Entry::from_bytes(&record.bytes).unwrap())
+}
+
+/// The faults for which a node has penalised its neighbours.
+pub(super) fn faults_seen_by(world: &World, index: usize) -> Vec<Fault> {
+    let faults = world.places[index].notices.iter().filter_map(|notice| match notice {
+        Notice::Misbehaved { fault, .. } => Some(*fault),
+        _ => None,
+    });
+    faults.collect()
+}
+
+/// Waits until a transfer by this node is final on all running nodes.
+fn pay_newcomer(world: &mut World, index: usize) {
+    let to = world.address(NEWCOMER);
+    world.do_it(index, Operation::Transfer { to, amount: Chips(1) });
+}
+
+/// The first leader of epoch 2 proposes the closing body of epoch 1 instead of an opening, and
+/// stops. Returns the other validators.
+fn repeat_closing(world: &mut World) -> Vec<usize> {
+    pass(world, &[0, 1, 2], &[], &[]);
+    let epoch = Epoch(2);
+    let has_entered = |node: &Node| node.consensus.epoch() == epoch;
+    assert!(world.run_until(MINUTE, |world| world.running().any(has_entered)));
+    let first = world.running().find(|node| has_entered(node)).unwrap();
+    let (end, last) = (first.consensus.ended().unwrap().end.clone(), *first.header());
+    let view = last.view.next();
+    let leader = first.consensus.validators().leader(view);
+    let faulty = usize::from(leader.0);
+    world.kill(faulty);
+    assert!(world.run_until(MINUTE, |world| world.running().all(has_entered)));
+
+    let justification = Justification::default();
+    let header = Header {
+        epoch,
+        view,
+        height: last.height.next(),
+        parent: end.as_end().unwrap().last,
+        time: last.time.plus_millis(1),
+        justification: justification.hash(),
+        ..end.block.header
+    };
+    let context = Context { network: world.genesis.network(), epoch };
+    let vote = Statement::Notarize { view, block: header.hash(), time: header.time };
+    let vote = vote.sign(leader, &world.places[faulty].keypair, &context).into_inner();
+    let block = Block { header, body: end.block.body, justification };
+    let message = Message::Proposal(Proposal { block, vote });
+    send_to_all(world, &Packet::of_agreement(epoch, Agreement::Consensus(message)));
+    let has_arrived = |node: &Node| node.consensus.header(&header.hash()).is_some();
+    assert!(world.run_until(SECOND, |world| world.running().all(has_arrived)));
+    come_to(world, 2);
+    (0..4).filter(|index| *index != faulty).collect()
+}
+
+#[test]
+fn a_repeated_closing_does_not_begin_an_epoch_twice() {
+    let mut world = upgraded();
+    for index in repeat_closing(&mut world) {
+        pay_newcomer(&mut world, index);
+        let ended = entries(&world, index).filter_map(|entry| match entry {
+            Entry::Ended(ended) => Some(ended.end.block.header.epoch),
+            _ => None,
+        });
+        assert_eq!(ended.collect::<Vec<_>>(), [Epoch(0), Epoch(1)]);
+        assert_eq!(world.node(index).standing().marked, []);
+    }
+}
+
+#[test]
+fn a_newcomer_catches_up_after_a_repeated_closing() {
+    let mut world = upgraded();
+    repeat_closing(&mut world);
+    world.start(NEWCOMER);
+    come_to(&mut world, 2);
+}
+
+#[test]
+fn a_validator_restarts_and_votes_after_a_repeated_closing() {
+    let mut world = upgraded();
+    let honest = repeat_closing(&mut world);
+    world.kill(honest[0]);
+    world.start(honest[0]);
+    // The quorum needs all three.
+    pay_newcomer(&mut world, honest[1]);
+}
+
+/// Public data from the end of epoch 0.
+struct Boundary {
+    end: Decided,
+    /// The state after the last ordinary block, to which the closing header commits too.
+    state: State,
+    /// Headers of epoch 0, as a node in that epoch serves them.
+    trail: Trail,
+}
+
+/// Four validators that have played in epoch 0 and are in epoch 1. Only node 0 links to the newcomer.
+fn after_first_epoch() -> (World, Boundary) {
+    let linked = |one: usize, other: usize| one.max(other) < NEWCOMER || one.min(other) == 0;
+    let mut world = World::asleep(4, 1, linked, true);
+    (0..4).for_each(|index| world.start(index));
+    world.open_table();
+    let state = world.node(0).state().clone();
+    let trail = world.node(0).recent.above(Height(0)).unwrap();
+    upgrade(&mut world);
+    let end = world.node(0).state().ends().next().unwrap().clone();
+    assert_eq!(end.block.header.commitments.state, state.root());
+    (world, Boundary { end, state, trail })
+}
+
+fn show_headers(follower: &mut Follower, trail: Trail) -> Result<Judged, Lie> {
+    let subject = Subject::Headers;
+    let answer = LightAnswer { subject, trail: Some(trail), found: Found::Headers };
+    follower.judge(&subject, Height(0), answer)
+}
+
+/// Shows the end of epoch 0 as an honest neighbour does, and asserts that the follower catches up.
+fn assert_catches_up(follower: &mut Follower, world: &World) {
+    let (node, key) = (world.node(0), StateKey::End(Epoch(0)));
+    let (entry, proof) = node.state().prove(&key).unwrap();
+    let (subject, trail) = (Subject::Entry(key), node.recent.above(Height(0)));
+    let answer = LightAnswer { subject, trail, found: Found::Entry(entry.clone().into(), proof) };
+    assert_eq!(follower.judge(&subject, Height(0), answer).err(), None);
+    assert_eq!(follower.tip(), Some(node.header()));
+}
+
+#[test]
+fn a_closing_header_does_not_halt_a_light_node() {
+    let (world, Boundary { end, .. }) = after_first_epoch();
+    let headers = List::new(vec![end.block.header]).unwrap();
+    let trail = Trail { headers, finalization: end.finalization.unwrap() };
+    let mut follower = Follower::new(world.genesis.clone());
+    let verdict = show_headers(&mut follower, trail.clone());
+    assert_catches_up(&mut follower, &world);
+    assert_eq!(verdict, Err(Lie::Unproven(Fault::BadCertificate)));
+
+    // An earlier release may have stored the header.
+    let mut restarted = Follower::new(world.genesis.clone());
+    restarted.resume(&encode(&trail));
+    assert_catches_up(&mut restarted, &world);
+}
+
+#[test]
+fn a_light_node_accepts_the_header_of_an_empty_opening() {
+    let (world, Boundary { end, .. }) = after_first_epoch();
+    let trail = world.node(0).recent.above(end.as_end().unwrap().height).unwrap();
+    let empty = end.block.header.commitments.transactions;
+    assert_eq!(trail.headers[0].commitments.transactions, empty);
+    let mut follower = Follower::new(world.genesis.clone());
+    assert_catches_up(&mut follower, &world);
+    assert_eq!(follower.follow(&trail), Ok(()));
+}
+
+#[test]
+fn a_light_node_does_not_blame_a_neighbour_that_is_an_epoch_behind() {
+    let (world, Boundary { trail, .. }) = after_first_epoch();
+    let mut follower = Follower::new(world.genesis.clone());
+    assert_catches_up(&mut follower, &world);
+    assert_eq!(show_headers(&mut follower, trail), Ok(Judged::Nothing(Lack::Behind)));
+}
+
+#[test]
+fn an_end_with_a_forged_notarization_is_refused() {
+    let (world, Boundary { end, .. }) = after_first_epoch();
+    let follower = Follower::new(world.genesis.clone());
+    let context = Context { network: world.genesis.network(), epoch: Epoch(0) };
+    assert_eq!(end.verify_end(follower.validators(), &context), end.block.closing());
+    let mut bytes = encode(&end.notarization);
+    *bytes.last_mut().unwrap() ^= 1;
+    let notarization: Notarization = decode(&bytes, bytes.len()).unwrap();
+    assert_eq!(Decided { notarization, ..end }.verify_end(follower.validators(), &context), None);
+}
+
+#[test]
+fn a_closing_header_does_not_certify_a_snapshot() {
+    let (mut world, Boundary { end, state, .. }) = after_first_epoch();
+    world.any_may_close = true;
+    let certified = Certified {
+        header: end.block.header,
+        notarization: end.notarization,
+        descendants: List::new(Vec::new()).unwrap(),
+        finalization: end.finalization.unwrap(),
+    };
+    // Node 0 serves this snapshot and no blocks.
+    let mut snapshots = Snapshots::new(SnapshotConfig { interval: 1, ..SnapshotConfig::default() });
+    snapshots.keep(certified, state);
+    world.run_until(SECOND, |_| false);
+    let faulty = &mut world.places[0];
+    faulty.node.as_mut().unwrap().snapshots = snapshots;
+    faulty.journal.iter_mut().for_each(|record| record.label = Label::Block(Height(0)));
+
+    world.start(NEWCOMER);
+    world.run_until(SECOND, |_| false);
+    assert_eq!(world.node(NEWCOMER).status().height, Height(0));
+    assert_eq!(faults_seen_by(&world, NEWCOMER), [Fault::BadCertificate]);
+    world.connect(NEWCOMER, 1);
+    come_to(&mut world, 1);
+}
+
+/// Begins a preparation that cannot finish, because the newcomer joins but does not run. Returns
+/// the approval of that change.
+fn prepare_absent_newcomer(world: &mut World) -> Operation {
+    pay_newcomer(world, 0);
+    let joining = change(world, &[], &[NEWCOMER]);
+    let approve = Operation::Approve { proposer: peer(world, 0), change: joining.hash() };
+    world.do_it(0, Operation::Propose { change: joining.into() });
+    world.do_it(1, approve.clone());
+    world.do_it(2, approve.clone());
+    let (sender, operation) = (world.address(NEWCOMER), approve.clone());
+    let transaction = Transaction { sender, nonce: Nonce(1), expires: Height(1_000), operation };
+    let transaction = transaction.sign(&world.places[NEWCOMER].keypair, world.genesis.network());
+    command(world, 0, Command::Submit(transaction.signed().clone())).unwrap();
+    let all_dealt =
+        |node: &Node| node.state().next_generation().is_some_and(|next| next.deals.len() == 4);
+    assert!(world.run_until(MINUTE, |world| world.running().all(all_dealt)));
+    approve
+}
+
+/// A deal of validator 3 for the members of `generation`, with any version.
+fn deal(world: &World, generation: &Generation, version: u32) -> SignedRecord {
+    let (network, key) = (world.genesis.network(), &world.places[3].keypair);
+    let (run, author) = (generation.run_of(network, version), ValidatorIndex(3));
+    let deal = Deal::make(&run, author, &generation.sealing_keys(), generation.threshold(), key);
+    let statement = generation::Statement::Deal(deal.into());
+    generation::Record { epoch: generation.epoch, version, author, statement }.sign(key, network)
+}
+
+/// Validator 3 deals for the version after the one in preparation, stops, and is voted out.
+fn deal_early_and_change_members(world: &mut World) {
+    prepare_absent_newcomer(world);
+    let next = world.node(0).state().next_generation().unwrap();
+    let early = deal(world, next, next.version + 1);
+    world.kill(3);
+    send_to_all(world, &Packet::KeyGeneration(early));
+    world.run_until(SECOND, |_| false);
+    pass(world, &[1, 0, 2], &[3], &[]);
+    let has_changed = |world: &World| world.running().all(|node| node.epoch() == Epoch(2));
+    assert!(world.run_until(30 * SECOND, has_changed), "{}", world.why(0));
+}
+
+#[test]
+fn an_early_deal_does_not_stop_the_chain() {
+    let mut world = upgraded();
+    deal_early_and_change_members(&mut world);
+    assert!(world.running().all(|node| node.last_build_failure().is_none()));
+}
+
+#[cfg(feature = "simulation")]
+#[test]
+fn a_leader_that_builds_an_invalid_block_reports_it_and_recovers() {
+    let mut world = World::asleep(4, 1, |_, _| true, true);
+    world.simulation.flaws = crate::hooks::Flaw::EarlyRecordsTrusted.into();
+    (0..4).for_each(|index| world.start(index));
+    upgrade(&mut world);
+    deal_early_and_change_members(&mut world);
+    let failures = world.running().map(|node| node.standing().build_failures);
+    assert_eq!(failures.max(), Some(1), "the record is dropped after the first failure");
+    let report = world.running().find_map(|node| node.standing().last_build_failure).unwrap();
+    assert!(report.ends_with("its author is not a validator"), "{report}");
+}
+
+#[test]
+fn deals_for_ever_higher_versions_are_not_kept_and_cost_their_link() {
+    let mut world = World::asleep(4, 0, |_, _| true, true);
+    world.config.mesh.allowance.work = Rate { burst: 100, per_second: 100 };
+    (0..4).for_each(|index| world.start(index));
+    upgrade(&mut world);
+    world.any_may_close = true;
+    let generation = world.node(0).state().generation().unwrap().clone();
+    for version in 2..50 {
+        let packet = Packet::KeyGeneration(deal(&world, &generation, version));
+        send_from(&mut world, 3, &packet);
+    }
+    world.run_until(SECOND, |_| false);
+    assert_eq!(world.node(0).chain.records_of(Epoch(1), ValidatorIndex(3)).count(), 0);
+    assert_eq!(world.places[0].links.keys().collect::<Vec<_>>(), [&1, &2]);
+}
+
+#[test]
+fn a_validator_cannot_cancel_its_removal_by_approving_an_older_change() {
+    let mut world = upgraded();
+    let approve_older = prepare_absent_newcomer(&mut world);
+    pass(&mut world, &[1, 0, 2], &[3], &[]);
+    let is_leaving = |world: &World| world.node(3).standing().leaving.is_some();
+    assert!(world.run_until(MINUTE, is_leaving));
+    let transaction = world.node(3).sign(approve_older).unwrap();
+    send_to_all(&mut world, &Packet::Transaction(transaction.signed().clone()));
+    come_to(&mut world, 2);
+    assert_eq!(world.node(0).consensus.validators().index(&peer(&world, 3)), None);
+}
+
+#[test]
+fn a_vote_repeated_with_different_junk_shares_is_relayed_once() {
+    let frames_relayed = |distinct_shares: u32| {
+        let (mut world, _) = after_first_epoch();
+        world.start(NEWCOMER);
+        come_to(&mut world, 1);
+        let (epoch, view) = (Epoch(1), world.node(0).consensus.view().next().next());
+        let context = Context { network: world.genesis.network(), epoch };
+        let vote = Statement::Finalize { view, block: Hash([7; 32]) };
+        let vote = vote.sign(ValidatorIndex(3), &world.places[3].keypair, &context).into_inner();
+        let share = decode(&[7; 96], 96).unwrap();
+        let mut frames = BTreeSet::new();
+        for copy in 0..20 {
+            let key = DiceKeyId { epoch, version: 100 + copy % distinct_shares };
+            let packet = Packet::of_agreement(epoch, Agreement::Finalize { vote, key, share });
+            world.places[3].node.as_mut().unwrap().broadcast(&packet, Attempt::default());
+            world.give(3, Event::Tick);
+            world.run_until(SECOND / 10, |world| {
+                let is_relayed = |step: &Step| matches!(step, Step::Frame { to: NEWCOMER, .. });
+                let relayed = world.queue.iter().filter(|(_, step)| is_relayed(step));
+                frames.extend(relayed.map(|(id, _)| *id));
+                false
+            });
+        }
+        frames.len()
+    };
+    assert_eq!(frames_relayed(20), frames_relayed(1));
+}
