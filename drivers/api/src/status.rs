@@ -47,6 +47,9 @@ pub struct ConditionView {
     /// The indexes of the validators whose votes in the present view have arrived.
     #[serde(default)]
     pub voted: Vec<u16>,
+    /// The latest block built by this validator that failed its own check, and why. Indicates a bug.
+    #[serde(default)]
+    pub build_failure: Option<String>,
 }
 
 /// A program that a node runs beside itself.
@@ -291,6 +294,7 @@ impl ConditionView {
             leaving: None,
             plugins: Vec::new(),
             voted: Vec::new(),
+            build_failure: None,
         }
     }
 
@@ -299,7 +303,8 @@ impl ConditionView {
     pub fn with_standing(self, standing: &Standing) -> Self {
         let marked = standing.marked.iter().map(MarkView::of).collect();
         let leaving = standing.leaving.map(LeavingView::of);
-        Self { marked, leaving, voted: standing.voted.clone(), ..self }
+        let build_failure = standing.last_build_failure.clone();
+        Self { marked, leaving, voted: standing.voted.clone(), build_failure, ..self }
     }
 }
 

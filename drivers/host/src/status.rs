@@ -59,10 +59,15 @@ impl StatusCell {
 
     /// Publishes these. Returns false if a reader holds the lock: then try again later.
     pub(crate) fn try_publish(&self, status: Status, standing: Standing) -> bool {
+        let (failures, last_failure) =
+            (standing.build_failures, standing.last_build_failure.clone());
         let status = (Arc::new(status), Arc::new(standing));
         let Ok(mut newest) = self.newest.try_lock() else { return false };
         let former = std::mem::replace(&mut *newest, status);
         drop(newest);
+        if let Some(reason) = last_failure.filter(|_| failures > former.1.build_failures) {
+            tracing::error!(reason, "this is a bug: falling back to an empty block; report it");
+        }
         drop(former);
         true
     }

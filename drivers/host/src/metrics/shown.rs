@@ -26,6 +26,7 @@ pub(super) struct Shown {
     is_quorum_available: Whole,
     is_quorum_healthy: Whole,
     votes: Known,
+    build_failures: Counter,
     has_dice: Whole,
     round_trips: Family<Label, Real>,
     unreachable: Whole,
@@ -67,6 +68,7 @@ impl Shown {
             is_quorum_healthy: book
                 .whole("quorum_healthy", "Whether all validators are reached, 1 or 0"),
             votes: book.known("votes", "Whether this validator votes, 1 or 0", None),
+            build_failures: book.count("block_build_failures", "Own blocks that failed validation"),
             has_dice: book.whole("dice_available", "Whether dice can be thrown, 1 or 0"),
             round_trips: {
                 let family = Family::default();
@@ -92,6 +94,8 @@ impl Shown {
         let parts = services(handle);
         let is_fresh = parts.iter().any(|(name, is_well)| name == "blocks" && *is_well);
         self.follow(&status, is_fresh);
+        let failures = handle.standing().build_failures;
+        self.build_failures.inc_by(failures.saturating_sub(self.build_failures.get()));
         self.unreachable.set(handle.unreachable().len() as u64);
         self.services.clear();
         for (name, is_well) in parts {

@@ -22,6 +22,9 @@ pub(crate) async fn run(session: &Session) -> anyhow::Result<()> {
         if let Some(leaving) = &condition.leaving {
             text.push_str(&format!("{}\n", leaving.state));
         }
+        if let Some(failure) = &condition.build_failure {
+            text.push_str(&format!("{failure}; this is a bug, please report it\n"));
+        }
         for plugin in &condition.plugins {
             text.push_str(&format!("{}\n", words::plugin(plugin)));
         }

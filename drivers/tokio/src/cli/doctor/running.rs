@@ -31,6 +31,10 @@ pub(super) async fn checks(client: &Client, condition: &ConditionView) -> Vec<Ch
     if condition.status.validators > 0 {
         checks.push(check("quorum", quorum(condition)));
     }
+    if let Some(failure) = &condition.build_failure {
+        let next = "report this bug; restart the node if transactions stay pending";
+        checks.push(check("proposals", Err((failure.clone(), next))));
+    }
     checks.push(check("peers", peers(condition)));
     if let Some(offset) = metrics.get("bitcraps_clock_offset_seconds") {
         checks.push(check("time", time(*offset)));
