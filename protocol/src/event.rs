@@ -156,12 +156,13 @@ pub enum Command {
         /// The text.
         words: Words,
     },
-    /// Propose a new network key for a private network, for everybody with an account. It takes
+    /// Propose a new network key for the members that [`Roster::plan`](crate::node::Roster::plan)
+    /// lists. It is refused as unsound while that leaves an account undecided. It takes
     /// effect once f + 1 validators approve it; this one does. Only for validators.
     Rotate {
-        /// Accounts that do not get it; never validators.
+        /// Members to exclude, with those that they brought in; never validators.
         without: Vec<PeerId>,
-        /// Peers without an account that get it, too.
+        /// Peers to include in any case.
         with: Vec<PeerId>,
     },
     /// Approve a network key that another validator proposed.

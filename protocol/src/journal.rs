@@ -127,7 +127,7 @@ impl Entry {
 
     /// Reads a record back.
     pub fn from_bytes(bytes: &[u8]) -> Result<Self, Malformed> {
-        decode(bytes, limits::MESSAGE_BYTES)
+        decode(bytes, limits::RECORD_BYTES)
     }
 
     /// What consensus has to restore of it: nothing of a part of a snapshot.

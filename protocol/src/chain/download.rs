@@ -53,8 +53,18 @@ pub(crate) struct Download {
     /// The neighbours that sent a bad part. Bounded by the number of links.
     bad_sources: BTreeSet<LinkId>,
     target: Option<(Offer, Assembly)>,
-    asked: BTreeMap<PartId, (LinkId, Time)>,
+    /// The sources that have sent a slice. Others may be releases that cannot read a request for one.
+    slicing: BTreeSet<LinkId>,
+    /// Open requests by the missing part.
+    asked: BTreeMap<PartId, Request>,
     outputs: VecDeque<Output>,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct Request {
+    link: LinkId,
+    part: PartId,
+    expires: Time,
 }
 
 /// Something that happened.
@@ -89,6 +99,7 @@ impl Download {
             sources: BTreeMap::new(),
             bad_sources: BTreeSet::new(),
             target: None,
+            slicing: BTreeSet::new(),
             asked: BTreeMap::new(),
             outputs: VecDeque::new(),
         }
@@ -109,8 +120,8 @@ impl Download {
             }
             Input::Tick => {}
         }
-        let late = self.asked.values().filter(|(_, expires)| *expires <= now);
-        let late: BTreeSet<LinkId> = late.map(|(link, _)| *link).collect();
+        let late = self.asked.values().filter(|request| request.expires <= now);
+        let late: BTreeSet<LinkId> = late.map(|request| request.link).collect();
         for link in late {
             self.drop_source(link);
         }
@@ -126,7 +137,7 @@ impl Download {
 
     /// When the next request times out.
     pub(crate) fn deadline(&self) -> Option<Time> {
-        self.asked.values().map(|(_, expires)| *expires).min()
+        self.asked.values().map(|request| request.expires).min()
     }
 
     /// Whether a request has timed out.
@@ -150,11 +161,18 @@ impl Download {
             PartAnswer::Split(id) => *id,
             PartAnswer::Gone => return self.drop_source(link),
         };
-        if self.asked.get(&id).is_none_or(|(asked, _)| *asked != link) {
+        if self
+            .asked
+            .get(&id.whole())
+            .is_none_or(|asked| asked.link != link || !id.answers(asked.part))
+        {
             // Not requested from this neighbour, or timed out.
             return;
         }
-        self.asked.remove(&id);
+        self.asked.remove(&id.whole());
+        if id.is_slice() {
+            self.slicing.insert(link);
+        }
         let taken = match answer {
             PartAnswer::Part(part) => assembly.add(part),
             PartAnswer::Split(id) => assembly.split(id),
@@ -170,7 +188,8 @@ impl Download {
     /// Drops a neighbour as a source. Its open requests go to others.
     fn drop_source(&mut self, link: LinkId) {
         self.sources.remove(&link);
-        self.asked.retain(|_, (asked, _)| *asked != link);
+        self.slicing.remove(&link);
+        self.asked.retain(|_, request| request.link != link);
     }
 
     /// Keeps the current target while any neighbour has it, else switches to the newest state.
@@ -193,9 +212,14 @@ impl Download {
         let mut asking = BTreeMap::new();
         let holders = self.sources.iter().filter(|(_, offer)| offer.block == target.block);
         for (link, _) in holders {
-            let busy = self.asked.values().filter(|(asked, _)| asked == link).count();
+            let busy = self.asked.values().filter(|request| request.link == *link).count();
             for part in open.by_ref().take(ASKED_AT_ONCE.saturating_sub(busy)) {
-                asking.insert(part, (*link, now + self.patience));
+                let part =
+                    if self.slicing.contains(link) { assembly.remainder(part) } else { part };
+                asking.insert(
+                    part.whole(),
+                    Request { link: *link, part, expires: now + self.patience },
+                );
                 let (link, block) = (*link, target.block);
                 self.outputs.push_back(Output::Ask { link, block, part });
             }
@@ -219,7 +243,7 @@ mod tests {
     use alloc::vec::Vec;
 
     use super::*;
-    use crate::chain::tests::wide_state;
+    use crate::chain::tests::{crowd, wide_state};
 
     const PATIENCE: Duration = Duration::from_secs(1);
     const BLOCK: BlockHash = Hash([8; 32]);
@@ -348,5 +372,36 @@ mod tests {
         let outcome = run(&mut again, &new, &[2], 1 << 20);
         assert_eq!(outcome.root, Some(new.root()));
         assert_eq!(download.target.as_ref().map(|(offer, _)| offer.block), Some(newer.block));
+    }
+
+    #[test]
+    fn a_bucket_is_completed_by_another_source_when_one_repeats_its_first_slice() {
+        let state = crowd(&wide_state(0), 5_000);
+        for is_released in [false, true] {
+            let mut download = Download::new(PATIENCE);
+            let mut root = None;
+            for (link, now) in [(LinkId(1), Time::ZERO), (LinkId(2), Time::ZERO + PATIENCE)] {
+                assert_eq!(root, None);
+                download.handle(now, Input::Offered { link, offer: offer(&state) });
+                while let Some(output) = download.poll() {
+                    let id = match output {
+                        Output::Ask { part, .. } => part,
+                        Output::Blame { link } => panic!("{link} is blamed"),
+                        Output::Complete { state, .. } => {
+                            root = Some(state.root());
+                            break;
+                        }
+                    };
+                    let part = state.subtree(id, 1 << 16).or_else(|| match link {
+                        LinkId(1) => state.slice(id.whole()),
+                        _ if is_released => state.part(id, 1 << 16),
+                        _ => state.slice(id),
+                    });
+                    let answer = part.map_or(PartAnswer::Split(id), PartAnswer::Part);
+                    download.handle(now, Input::Answered { link, block: BLOCK, answer });
+                }
+            }
+            assert_eq!(root, Some(state.root()));
+        }
     }
 }

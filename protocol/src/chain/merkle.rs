@@ -3,6 +3,7 @@
 //! Callers hash the leaves under domain tags of their own, so that a leaf cannot pass for a node.
 
 use alloc::vec::Vec;
+use core::ops::Range;
 
 use serde::{Deserialize, Serialize};
 
@@ -17,6 +18,15 @@ pub struct Proof {
     index: u32,
     leaves: u32,
     siblings: List<Hash, LEVELS>,
+}
+
+/// Proof that consecutive leaves are in the list with a given root.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct RangeProof {
+    /// The length of the whole list.
+    pub(super) leaves: u32,
+    /// The nodes beside the range, from the bottom up, left before right.
+    siblings: List<Hash, { 2 * LEVELS }>,
 }
 
 impl Proof {
@@ -50,13 +60,69 @@ impl Proof {
     }
 }
 
+impl RangeProof {
+    /// Proves a non-empty `range` of a list of `leaves`. `node` looks up a node by level and index.
+    pub(super) fn new(
+        range: Range<usize>,
+        leaves: usize,
+        node: impl Fn(usize, usize) -> Hash,
+    ) -> Self {
+        let (mut start, mut end, mut width, mut level) = (range.start, range.end, leaves, 0);
+        let mut siblings = Vec::new();
+        while width > 1 {
+            if start % 2 == 1 {
+                siblings.push(node(level, start - 1));
+            }
+            if end % 2 == 1 && end < width {
+                siblings.push(node(level, end));
+            }
+            (start, end, width, level) = (start / 2, end.div_ceil(2), width.div_ceil(2), level + 1);
+        }
+        Self {
+            leaves: u32::try_from(leaves).expect("lists in memory are shorter than 2^32 hashes"),
+            siblings: List::new(siblings).expect("at most two for each level"),
+        }
+    }
+
+    /// Converts the proof of a range that consists of the leaf at `index`.
+    pub(super) fn into_single(self, index: usize) -> Option<Proof> {
+        let siblings = List::new(self.siblings.into_vec()).ok()?;
+        Some(Proof { index: index.try_into().ok()?, leaves: self.leaves, siblings })
+    }
+
+    /// The root for which this proves the leaves `nodes` at `start`; `None` if the proof is invalid.
+    pub(super) fn root(&self, mut start: u32, mut nodes: Vec<Hash>) -> Option<Hash> {
+        let mut end = start.checked_add(count(&nodes))?;
+        if nodes.is_empty() || end > self.leaves {
+            return None;
+        }
+        let (mut siblings, mut width) = (self.siblings.iter(), self.leaves);
+        while width > 1 {
+            if start % 2 == 1 {
+                nodes.insert(0, *siblings.next()?);
+            }
+            if end % 2 == 1 && end < width {
+                nodes.push(*siblings.next()?);
+            }
+            nodes = above(&nodes);
+            (start, end, width) = (start / 2, end.div_ceil(2), width.div_ceil(2));
+        }
+        siblings.next().is_none().then(|| seal(self.leaves, &nodes[0]))
+    }
+}
+
 /// The root of the list `leaves`.
 pub(super) fn root(leaves: &[Hash]) -> Hash {
+    seal(count(leaves), &top(leaves))
+}
+
+/// The topmost node above `leaves`.
+pub(super) fn top(leaves: &[Hash]) -> Hash {
     let mut level = leaves.to_vec();
     while level.len() > 1 {
         level = above(&level);
     }
-    seal(count(leaves), &level.first().copied().unwrap_or_default())
+    level.first().copied().unwrap_or_default()
 }
 
 /// Proves that the leaf at `index` is in `leaves`; `None` if there is no such leaf.
@@ -87,7 +153,7 @@ pub(super) fn seal(leaves: u32, top: &Hash) -> Hash {
     Hash::from(hasher.update(&leaves.to_le_bytes()).update(&top.0))
 }
 
-fn above(level: &[Hash]) -> Vec<Hash> {
+pub(super) fn above(level: &[Hash]) -> Vec<Hash> {
     level
         .chunks(2)
         .map(|pair| match pair {
@@ -97,7 +163,7 @@ fn above(level: &[Hash]) -> Vec<Hash> {
         .collect()
 }
 
-fn count(leaves: &[Hash]) -> u32 {
+pub(super) fn count(leaves: &[Hash]) -> u32 {
     u32::try_from(leaves.len()).expect("lists in memory are shorter than 2^32 hashes")
 }
 

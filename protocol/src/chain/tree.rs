@@ -9,6 +9,7 @@ use alloc::vec::Vec;
 
 use serde::{Deserialize, Serialize};
 
+use super::bucket::{self, Bucket, BucketIndex};
 use super::merkle::{self, Proof, join, seal};
 use super::state::StateKey;
 use crate::wire::Hash;
@@ -26,6 +27,7 @@ const TOP: u16 = 1;
 pub(super) struct Tree {
     buckets: Vec<BTreeMap<StateKey, Hash>>,
     nodes: Vec<Hash>,
+    indexes: BTreeMap<u16, BucketIndex>,
 }
 
 /// What a block changes in a [`Tree`].
@@ -33,6 +35,7 @@ pub(super) struct Tree {
 pub(super) struct TreeDelta {
     leaves: BTreeMap<u16, BTreeMap<StateKey, Option<Hash>>>,
     nodes: BTreeMap<u16, Hash>,
+    indexes: BTreeMap<u16, BucketIndex>,
 }
 
 /// A tree with the deltas of some blocks on top, newest first.
@@ -68,7 +71,11 @@ impl Tree {
             nodes[level..2 * level].fill(hash);
             (level, hash) = (level / 2, join(&hash, &hash));
         }
-        Self { buckets: vec![BTreeMap::new(); usize::from(BUCKETS)], nodes }
+        Self {
+            buckets: vec![BTreeMap::new(); usize::from(BUCKETS)],
+            nodes,
+            indexes: BTreeMap::new(),
+        }
     }
 
     pub(super) fn root(&self) -> Hash {
@@ -77,6 +84,10 @@ impl Tree {
 
     pub(super) fn leaf(&self, key: &StateKey) -> Option<Hash> {
         self.buckets[usize::from(bucket_of(key))].get(key).copied()
+    }
+
+    pub(super) fn bucket(&self, bucket: u16) -> Bucket<'_> {
+        Bucket { leaves: &self.buckets[usize::from(bucket)], index: self.indexes.get(&bucket) }
     }
 
     /// The keys in a bucket, in order.
@@ -98,7 +109,7 @@ impl Tree {
         buckets: core::ops::Range<u16>,
         leaves: &BTreeMap<StateKey, Hash>,
         beside: &[Hash],
-        mut node: u16,
+        node: u16,
     ) -> Hash {
         let mut contents = vec![Vec::new(); buckets.len()];
         for (key, leaf) in leaves {
@@ -108,7 +119,11 @@ impl Tree {
         while level.len() > 1 {
             level = level.chunks(2).map(|pair| join(&pair[0], &pair[1])).collect();
         }
-        let mut hash = level[0];
+        Self::root_above(level[0], beside, node)
+    }
+
+    /// The root of a tree with `hash` at `node` and these hashes beside the path to the top.
+    pub(super) fn root_above(mut hash: Hash, beside: &[Hash], mut node: u16) -> Hash {
         for sibling in beside {
             let is_left = node.is_multiple_of(2);
             hash = if is_left { join(&hash, sibling) } else { join(sibling, &hash) };
@@ -121,7 +136,9 @@ impl Tree {
     pub(super) fn apply(&mut self, delta: TreeDelta) {
         for (bucket, leaves) in delta.leaves {
             merge(&mut self.buckets[usize::from(bucket)], &leaves);
+            self.indexes.remove(&bucket);
         }
+        self.indexes.extend(delta.indexes);
         for (node, hash) in delta.nodes {
             self.nodes[usize::from(node)] = hash;
         }
@@ -130,11 +147,10 @@ impl Tree {
     /// The proof for the entry at `key`, if there is one.
     pub(super) fn prove(&self, key: &StateKey) -> Option<StateProof> {
         let bucket = bucket_of(key);
-        let leaves = &self.buckets[usize::from(bucket)];
-        let index = leaves.keys().position(|other| other == key)?;
-        let hashes: Vec<Hash> = leaves.values().copied().collect();
+        let content = self.bucket(bucket);
+        let index = content.leaves.contains_key(key).then(|| content.rank(key))?;
         Some(StateProof {
-            entry: merkle::prove(&hashes, index)?,
+            entry: content.prove(index..index + 1).into_single(index)?,
             bucket: Proof::of(bucket, BUCKETS, self.beside(BUCKETS + bucket)),
         })
     }
@@ -166,8 +182,9 @@ impl TreeView<'_> {
         for (bucket, leaves) in &delta.leaves {
             let mut whole = self.bucket(*bucket);
             merge(&mut whole, leaves);
-            let hashes: Vec<Hash> = whole.into_values().collect();
-            delta.nodes.insert(BUCKETS + bucket, merkle::root(&hashes));
+            let (root, index) = bucket::hash(&whole);
+            delta.nodes.insert(BUCKETS + bucket, root);
+            delta.indexes.extend(index.map(|index| (*bucket, index)));
         }
         let mut changed: Vec<u16> = delta.nodes.keys().copied().collect();
         while changed.first().is_some_and(|node| *node > TOP) {
@@ -210,6 +227,10 @@ fn merge(bucket: &mut BTreeMap<StateKey, Hash>, leaves: &BTreeMap<StateKey, Opti
 }
 
 pub(super) fn bucket_of(key: &StateKey) -> u16 {
+    #[cfg(test)]
+    if super::tests::is_crowded(key) {
+        return super::tests::CROWDED_BUCKET;
+    }
     let Hash([high, low, ..]) = Hash::of("bitcraps 2026 state bucket", key);
     u16::from_be_bytes([high, low]) % BUCKETS
 }

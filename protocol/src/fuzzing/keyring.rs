@@ -92,7 +92,7 @@ impl World {
             .filter(|index| *index < VALIDATORS || chosen & 1 << (index - VALIDATORS) == 0)
             .map(|index| keypair(index).peer())
             .collect();
-        match self.rings[who].propose(self.now, &mut self.rng, &members) {
+        match self.rings[who].propose(self.now, &mut self.rng, &members, crate::block::Height(0)) {
             Ok((endorsed, heard)) => {
                 assert_eq!(heard, Heard::Pending, "two must stand by it");
                 self.said.push(endorsed);

@@ -10,6 +10,7 @@ use chacha20poly1305::{ChaCha20Poly1305, Key, Nonce};
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroize;
 
+use crate::block::Height;
 use crate::identity::NetworkId;
 use crate::rng::Rng;
 use crate::wire::{BadText, Hash, armor, encode, read_armored};
@@ -20,6 +21,11 @@ pub(crate) const SEAL_BYTES: usize = 8 + 12 + 16 + 3;
 
 const PREFIX: &str = "netkey1";
 const ENCODED_BYTES: usize = 64;
+
+/// Random bytes of a rotated key: 192 bits. A tag and a 40-bit height follow, so that the height
+/// travels in rotations, tickets and key files without changing their formats.
+const RANDOM_BYTES: usize = 24;
+const HEIGHT_TAG: [u8; 3] = *b"ML1";
 
 /// The key of a private network. Whoever has it reads what members say and is heard by them, so it
 /// is as secret as the network. Displays as one word.
@@ -52,9 +58,21 @@ impl NetworkKey {
         Self { version: 0, secret: rng.bytes32() }
     }
 
-    /// One that takes this one's place.
-    pub(super) fn next(&self, rng: &mut Rng) -> Self {
-        Self { version: self.version.saturating_add(1), secret: rng.bytes32() }
+    /// A successor, whose member list was drawn up from the state at `height`.
+    pub(super) fn next(&self, rng: &mut Rng, height: Height) -> Self {
+        let mut next = Self { version: self.version.saturating_add(1), secret: rng.bytes32() };
+        let suffix = &mut next.secret[RANDOM_BYTES..];
+        suffix.copy_from_slice(&height.0.to_be_bytes());
+        suffix[..HEIGHT_TAG.len()].copy_from_slice(&HEIGHT_TAG);
+        next
+    }
+
+    /// The height at which its member list was drawn up; `None` for a first key and for keys of
+    /// earlier releases.
+    pub(crate) fn listed_at(&self) -> Option<Height> {
+        let bytes = self.secret[RANDOM_BYTES..].strip_prefix(&HEIGHT_TAG)?;
+        let height = bytes.iter().fold(0, |height, byte| (height << 8) | u64::from(*byte));
+        (self.version > 0).then_some(Height(height))
     }
 
     pub(super) const fn new(version: u32, secret: [u8; 32]) -> Self {
@@ -219,5 +237,14 @@ mod tests {
         assert_eq!(key.to_string().parse(), Ok(key.clone()));
         assert_eq!(format!("{key:?}"), "NetworkKey(version 0)");
         assert!("netkey1aaaa".parse::<NetworkKey>().is_err());
+    }
+
+    #[test]
+    fn a_rotated_key_ends_with_the_height_of_its_member_list() {
+        let rng = &mut Rng::new([1; 32]);
+        let key = NetworkKey::first(rng).next(rng, Height(0x0102));
+        assert_eq!(&key.secret[24..], b"ML1\0\0\0\x01\x02");
+        assert_eq!(key.listed_at(), Some(Height(0x0102)));
+        assert_eq!(NetworkKey::new(1, rng.bytes32()).listed_at(), None);
     }
 }

@@ -1,7 +1,8 @@
 //! The keys of a private network: what members say to one another is sealed under the newest, so
 //! that relays which were not invited carry what they cannot read.
 //!
-//! Whoever has a key is a member; there is no other list. A network is private if its nodes were
+//! Holding the key gives access, and each rotation lists the members that receive the next key.
+//! A network is private if its nodes were
 //! given one when they were made. Validators give it a [successor](Endorsed), sealed to all who are
 //! to stay, and f + 1 of them must stand by it. Whoever was left out hears nothing more, and is not
 //! heard after [`GRACE`]; whoever was only away asks the first member it meets for the newest rotation,
@@ -26,7 +27,7 @@ pub use key::{Envelope, KeyId, NetworkKey};
 pub use rotation::{Endorsed, MEMBERS, NoKey};
 use rotation::{NotEndorsed, Rotation};
 
-use crate::block::ValidatorIndex;
+use crate::block::{Height, ValidatorIndex};
 use crate::identity::{Context, Epoch, Keypair, PeerId};
 use crate::link::Fault;
 use crate::rng::Rng;
@@ -40,6 +41,10 @@ pub const GRACE: Duration = Duration::from_secs(60);
 pub const KEYS: usize = 8;
 /// Rotations that too few stand by yet; a further one is refused.
 const PENDING: usize = 8;
+/// Proposals that one validator may make at once, and the interval at which it gains another. Each is
+/// up to 82 kB that every node relays.
+const PROPOSAL_BURST: u32 = 8;
+const PROPOSAL_INTERVAL: Duration = Duration::from_secs(10);
 /// Earlier epochs whose validators are remembered.
 const FORMER: usize = 8;
 /// Bytes of an encoded [`Kept`]: the keys, and a rotation with its signatures.
@@ -179,8 +184,12 @@ struct Council {
 pub(crate) struct Keyring {
     own: Keypair,
     present: Council,
-    /// The newest first; at most [`FORMER`]. What they endorsed holds, and may arrive late.
+    /// The newest first; at most [`FORMER`]. Their rotations may arrive late.
     former: VecDeque<Council>,
+    /// Until then, endorsements of validators that left with the last epoch still count.
+    handover_until: Time,
+    /// When each present validator has its full burst of proposals again.
+    proposers: BTreeMap<ValidatorIndex, Time>,
     /// Those of epochs that this node has not reached, one after the other. Their ends were shown to it
     /// because it was away while the key changed too, and cannot read how the epochs went.
     later: Vec<Council>,
@@ -195,6 +204,15 @@ pub(crate) struct Keyring {
 }
 
 impl Council {
+    /// Whether enough of these validators have signed a rotation.
+    fn has_endorsed(&self, endorsed: &Endorsed) -> bool {
+        endorsed.count() >= self.needed
+            && !self.is_left_out_of(&endorsed.rotation)
+            && Endorsed::new(endorsed.rotation.clone())
+                .learn(endorsed, &self.validators, &self.context)
+                .is_ok()
+    }
+
     /// Whether a rotation has no copy for one of them.
     fn is_left_out_of(&self, rotation: &Rotation) -> bool {
         self.validators.iter().any(|validator| !rotation.has(validator))
@@ -222,6 +240,8 @@ impl Keyring {
             own,
             present: Council { context, validators, needed: faults + 1 },
             former: VecDeque::new(),
+            handover_until: Time::ZERO,
+            proposers: BTreeMap::new(),
             later: Vec::new(),
             unjudged: None,
             pending: BTreeMap::new(),
@@ -236,6 +256,38 @@ impl Keyring {
         self.former.truncate(FORMER);
         self.later.retain(|council| council.context.epoch > epoch);
         self.pending.clear();
+        self.proposers.clear();
+    }
+
+    /// Accepts rotations of the epoch that has just ended for [`GRACE`]: one may be in flight.
+    pub(crate) fn begin_handover(&mut self, now: Time) {
+        self.handover_until = now + GRACE;
+    }
+
+    /// The member list of the key in use; `None` for a first key, or one that came with a ticket.
+    pub(crate) fn members(&self) -> Option<impl Iterator<Item = PeerId>> {
+        let rotation = &self.newest.as_ref()?.rotation;
+        (rotation.version == self.key()?.version()).then(|| rotation.members())
+    }
+
+    /// Whether the key in use has a member list that this node has not seen.
+    pub(crate) fn lacks_members(&self) -> bool {
+        self.newest.is_none() && self.key().is_some_and(|key| key.version() > 0)
+    }
+
+    /// Stores `endorsed` if it is the missing rotation of the key in use. Returns whether it was.
+    pub(crate) fn learn_members(&mut self, endorsed: &Endorsed) -> bool {
+        let mut councils = core::iter::once(&self.present).chain(&self.former);
+        let is_of = |key| endorsed.rotation.is_of(key, self.present.context.network);
+        let is_missing = self.lacks_members()
+            && endorsed.is_in_order()
+            && self.key().is_some_and(|key| key.version() == endorsed.rotation.version)
+            && councils.any(|council| council.has_endorsed(endorsed))
+            && self.key().is_some_and(is_of);
+        if is_missing {
+            self.newest = Some(endorsed.clone());
+        }
+        is_missing
     }
 
     /// The epoch whose end would help to judge a rotation; `None` if there is none to judge.
@@ -330,8 +382,12 @@ impl Keyring {
         now: Time,
         rng: &mut Rng,
         members: &BTreeSet<PeerId>,
+        listed_at: Height,
     ) -> Result<(Endorsed, Heard), NoRotation> {
         let key = self.key().ok_or(NoRotation::NotPrivate)?;
+        if !self.present.validators.contains(&self.own.peer()) {
+            return Err(NoRotation::NotAValidator);
+        }
         if members.len() > MEMBERS {
             return Err(NoRotation::TooManyMembers);
         }
@@ -341,7 +397,7 @@ impl Keyring {
         if self.pending.len() >= PENDING {
             return Err(NoRotation::Full);
         }
-        let next = key.next(rng);
+        let next = key.next(rng, listed_at);
         let rotation = Rotation::make(&next, self.present.context.network, members)
             .map_err(|NoKey(peer)| NoRotation::NoKey(peer))?;
         let endorsed = Endorsed::new(rotation);
@@ -371,14 +427,14 @@ impl Keyring {
     /// reached.
     pub(crate) fn hear(&mut self, now: Time, endorsed: &Endorsed) -> Result<Heard, Fault> {
         let rotation = &endorsed.rotation;
-        if !rotation.is_in_order() {
+        if !endorsed.is_in_order() {
             return Err(Fault::Malformed);
         }
         let id = endorsed.id();
         if !self.is_newer(rotation.version, id) {
             return Ok(Heard::Known);
         }
-        if let Some(needed) = self.needed_elsewhere(endorsed) {
+        if let Some(needed) = self.needed_elsewhere(now, endorsed) {
             self.pending.insert(id, endorsed.clone());
             return Ok(self.follow(now, id, needed));
         }
@@ -399,7 +455,7 @@ impl Keyring {
             }
         }
         let is_enough = all.count() >= self.present.needed;
-        if !is_known && !is_enough && !self.has_room(rotation.version, &all) {
+        if !is_known && !is_enough && !self.has_room(now, rotation.version, &all) {
             return Ok(Heard::Known);
         }
         self.pending.insert(id, all);
@@ -407,14 +463,18 @@ impl Keyring {
     }
 
     /// If enough validators of another epoch stand by a rotation, how many that are.
-    fn needed_elsewhere(&self, endorsed: &Endorsed) -> Option<usize> {
-        let stands = |council: &&Council| {
-            let mut all = Endorsed::new(endorsed.rotation.clone());
-            endorsed.count() >= council.needed
-                && !council.is_left_out_of(&endorsed.rotation)
-                && all.learn(endorsed, &council.validators, &council.context).is_ok()
+    ///
+    /// After the handover only signers that still validate count. Otherwise a founder who was once
+    /// the only validator could replace the key for ever, even after being excluded.
+    fn needed_elsewhere(&self, now: Time, endorsed: &Endorsed) -> Option<usize> {
+        let has_authority = |(age, council): &(usize, &Council)| {
+            let signers = endorsed.by().filter_map(|it| council.validators.get(usize::from(it.0)));
+            let remaining = signers.filter(|signer| self.present.validators.contains(signer));
+            *age == 0 && now < self.handover_until || remaining.count() >= self.present.needed
         };
-        self.former.iter().chain(&self.later).find(stands).map(|council| council.needed)
+        let former = self.former.iter().enumerate().filter(has_authority).map(|(_, it)| it);
+        let mut councils = former.chain(&self.later);
+        councils.find(|council| council.has_endorsed(endorsed)).map(|council| council.needed)
     }
 
     /// The rotation that brought the newest key, for somebody who was away.
@@ -424,14 +484,28 @@ impl Keyring {
 
     /// Whether one that too few stand by may wait: it must be the next one, and no other of the same
     /// validator alone.
-    fn has_room(&mut self, version: u32, endorsed: &Endorsed) -> bool {
+    fn has_room(&mut self, now: Time, version: u32, endorsed: &Endorsed) -> bool {
         let next = self.key().map(|key| key.version().saturating_add(1));
         if next != Some(version) {
             return false;
         }
         let by: BTreeSet<ValidatorIndex> = endorsed.by().collect();
+        if !by.iter().any(|validator| self.charge_proposal(now, *validator)) {
+            return false;
+        }
         self.pending.retain(|_, other| !other.by().all(|index| by.contains(&index)));
         self.pending.len() < PENDING
+    }
+
+    /// Counts a proposal against a validator's rate limit; returns whether it is within it.
+    fn charge_proposal(&mut self, now: Time, validator: ValidatorIndex) -> bool {
+        let refilled = self.proposers.entry(validator).or_insert(now);
+        let after = (*refilled).max(now) + PROPOSAL_INTERVAL;
+        let is_allowed = after <= now + PROPOSAL_INTERVAL * PROPOSAL_BURST;
+        if is_allowed {
+            *refilled = after;
+        }
+        is_allowed
     }
 
     /// Of two of one version, the one with the higher name: everybody chooses alike.

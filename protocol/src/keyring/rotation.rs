@@ -172,6 +172,11 @@ impl Endorsed {
         self.rotation.has(member)
     }
 
+    /// Whether members and endorsers are sorted and unique, so that nobody counts twice.
+    pub(super) fn is_in_order(&self) -> bool {
+        self.rotation.is_in_order() && self.by().is_sorted_by(|one, next| one < next)
+    }
+
     pub(super) fn count(&self) -> usize {
         self.endorsements.len()
     }

@@ -29,7 +29,7 @@ fn members(count: usize) -> BTreeSet<PeerId> {
 
 fn propose(ring: &mut Keyring, seed: u8, count: usize) -> Endorsed {
     let rng = &mut Rng::new([seed; 32]);
-    let (endorsed, heard) = ring.propose(NOW, rng, &members(count)).unwrap();
+    let (endorsed, heard) = ring.propose(NOW, rng, &members(count), Height(0)).unwrap();
     assert_eq!(heard, Heard::Pending);
     endorsed
 }
@@ -115,7 +115,7 @@ fn what_is_not_signed_or_names_too_few_is_the_neighbours_fault() {
     let mut stranger = Endorsed::new(good.rotation.clone());
     stranger.endorse(ValidatorIndex(9), &keypair(9), &CONTEXT);
     assert_eq!(ring(2).hear(NOW, &stranger), Err(Fault::BadSignature));
-    let key = first_key().next(&mut Rng::new([1; 32]));
+    let key = first_key().next(&mut Rng::new([1; 32]), Height(0));
     let few = Rotation::make(&key, CONTEXT.network, &members(3)).unwrap();
     assert_eq!(ring(2).hear(NOW, &Endorsed::new(few)), Err(Fault::Malformed));
     let nobody = Endorsed::new(good.rotation);
@@ -127,10 +127,14 @@ fn one_validator_that_makes_key_after_key_fills_nobodys_memory() {
     let mut other = ring(1);
     for seed in 0..20 {
         let rotation = propose(&mut ring(0), seed, 4);
-        assert_eq!(other.hear(NOW, &rotation), Ok(Heard::Pending));
+        assert_eq!(
+            other.hear(NOW + PROPOSAL_INTERVAL * u32::from(seed), &rotation),
+            Ok(Heard::Pending)
+        );
         assert_eq!(other.pending().count(), 1);
     }
-    let early = first_key().next(&mut Rng::new([1; 32])).next(&mut Rng::new([2; 32]));
+    let early =
+        first_key().next(&mut Rng::new([1; 32]), Height(0)).next(&mut Rng::new([2; 32]), Height(0));
     let early = Rotation::make(&early, CONTEXT.network, &members(4)).unwrap();
     let mut early = Endorsed::new(early);
     early.endorse(ValidatorIndex(2), &keypair(2), &CONTEXT);
@@ -145,7 +149,7 @@ fn nothing_is_sealed_to_what_is_no_key() {
     identity[0] = 1;
     for nobody in [PeerId(identity), PeerId([2; 32])] {
         all.insert(nobody);
-        let outcome = ring(0).propose(NOW, &mut Rng::new([1; 32]), &all);
+        let outcome = ring(0).propose(NOW, &mut Rng::new([1; 32]), &all, Height(0));
         assert_eq!(outcome.unwrap_err(), NoRotation::NoKey(nobody));
         all.remove(&nobody);
     }
@@ -157,7 +161,7 @@ fn only_so_many_keys_are_remembered() {
     ring.present.needed = 1;
     for seed in 0..20 {
         let rng = &mut Rng::new([seed; 32]);
-        assert_eq!(ring.propose(NOW, rng, &members(4)).unwrap().1, Heard::Changed);
+        assert_eq!(ring.propose(NOW, rng, &members(4), Height(0)).unwrap().1, Heard::Changed);
     }
     assert_eq!(ring.key().unwrap().version(), 20);
     assert_eq!(ring.kept().keys.len(), KEYS);
@@ -184,4 +188,37 @@ fn what_an_epoch_has_endorsed_holds_in_the_next_one() {
     assert_eq!(late.hear(NOW, &alone), Err(Fault::BadSignature), "too few for the old epoch");
     assert_eq!(late.hear(NOW, &both), Ok(Heard::Changed));
     assert_eq!(late.key().unwrap().version(), 1);
+}
+
+#[test]
+fn a_repeated_endorsement_does_not_count_twice() {
+    let single = propose(&mut ring(0), 1, 4);
+    let (rotation, signatures): (Rotation, Vec<(ValidatorIndex, crate::identity::Signature)>) =
+        decode(&encode(&single), KEPT_BYTES).unwrap();
+    let doubled = decode(&encode(&(rotation, signatures.repeat(2))), KEPT_BYTES).unwrap();
+    let mut ring = ring(2);
+    ring.enter_epoch(Epoch(1), members(4).into_iter().collect(), 1);
+    assert_eq!(ring.hear(NOW, &doubled), Err(Fault::Malformed));
+    assert_eq!(ring.key(), Some(&first_key()));
+}
+
+#[test]
+fn validators_that_left_cannot_rotate_after_the_handover() {
+    for (first, at, version) in [(2, NOW, 1), (2, NOW + GRACE, 0), (0, NOW + GRACE, 1)] {
+        let mut ring = ring(2);
+        ring.enter_epoch(Epoch(1), (first..6).map(|index| keypair(index).peer()).collect(), 1);
+        ring.begin_handover(NOW);
+        assert_eq!(ring.hear(at, &endorsed(1, 6)).is_ok(), version == 1);
+        assert_eq!(ring.key().unwrap().version(), version);
+    }
+}
+
+#[test]
+fn proposals_are_rate_limited_for_each_validator() {
+    let mut hearer = ring(2);
+    let mut is_relayed =
+        |at, by, seed| hearer.hear(at, &propose(&mut ring(by), seed, 4)) == Ok(Heard::Pending);
+    assert_eq!((0..20).filter(|seed| is_relayed(NOW, 0, *seed)).count(), 8);
+    assert!(is_relayed(NOW, 1, 20));
+    assert!(is_relayed(NOW + PROPOSAL_INTERVAL, 0, 21));
 }

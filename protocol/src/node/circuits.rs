@@ -170,6 +170,7 @@ impl Node {
     fn close_circuit(&mut self, link: LinkId) {
         self.circuits.circuits.remove(&link);
         self.greeted.remove(&link);
+        self.light_links.remove(&link);
         self.consensus.handle(self.now, consensus::Input::LinkDown { link });
         self.tell_download(download::Input::LinkDown { link });
     }
@@ -187,15 +188,16 @@ impl Node {
         if !self.privacy.is_stranger(relay) || peer == self.address.peer {
             return self.penalise(relay, Fault::Unsolicited);
         }
-        if !self.circuits.work.take(self.now, &peer, 1) {
-            return;
-        }
         let place = Place::Between { from: peer, to: self.address.peer };
         let opened = unseal(self.privacy.keyring(), self.now, place, message);
         let Unsealed::Open { message, key: Some(key) } = opened else {
             // The relay cannot check it. Who has an old key is reminded by gossip.
-            return self.spend(relay, 1);
+            return;
         };
+        // Charged only now, so that somebody without the key cannot use up a member's budget.
+        if !self.circuits.work.take(self.now, &peer, 1) {
+            return;
+        }
         let link = match self.circuits.to(peer) {
             Some(link) => link,
             None if self.circuits.circuits.len() < MOST => self.open_circuit(relay, peer),

@@ -171,6 +171,7 @@ impl Node {
         self.snapshots.end_epoch();
         self.chain.end_epoch(end);
         self.enter_epoch(&closing);
+        self.hand_over_keys();
     }
 
     /// Takes up the validators of an epoch.

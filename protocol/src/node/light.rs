@@ -22,6 +22,7 @@ use super::packet::{Packet, Traits};
 use super::private::learn_ends;
 use super::receive::{Delivery, FromMesh, FromPeer, suspicion};
 use super::sealing::{Place, Unsealed, seal, unseal};
+use super::snapshots::READS_SLICES;
 use super::transactions::nonce_gap;
 use super::{DiceStatus, PrivateStatus, Status, mesh_input};
 use crate::block::{Header, Height, Milestone, View};
@@ -34,13 +35,16 @@ use crate::event::{Action, Command, Endpoint, Event, Fault, LinkId, Notice, Refu
 use crate::hooks::Hooks;
 use crate::identity::{Address, Context, Epoch, Keypair, PeerId, ProofOfWork};
 use crate::keyring::{Heard, Kept, Keyring, NetworkKey, NoRotation};
-use crate::light::{Follower, Judged, Lie, LightAnswer, Proven, Question, Subject};
+use crate::light::{Follower, Found, Judged, Lack, Lie, LightAnswer, Proven, Question, Subject};
 use crate::mesh::direct::{self, DirectMessages};
 use crate::mesh::{self, Mesh};
 use crate::rng::Rng;
 use crate::session::LocalIdentity;
 use crate::time::{BlockTime, Time};
 use crate::wire::{Hash, Malformed};
+
+/// Entries above which a whole bucket is a wasteful absence proof.
+const CROWDED_ENTRIES: usize = 64;
 
 /// The pause between two requests for headers while there are new ones.
 const SHORTEST_PAUSE: Duration = Duration::from_secs(1);
@@ -85,6 +89,8 @@ impl LightSetup {
 struct Neighbour {
     /// How many answers it did not give.
     failures: u32,
+    /// Whether it was told that this node reads slices of buckets.
+    sends_slices: bool,
     /// This node's height when it asked for headers, and when that was, until there is an answer.
     asked: Option<(Height, Time)>,
 }
@@ -152,7 +158,7 @@ impl LightNode {
         let gap = nonce_gap(&mut rng.fork("nonces"));
         let (network, work_bits) = (context.network, bits);
         let author = direct::Author { keypair: keypair.clone(), address, network, work_bits };
-        Self {
+        let mut node = Self {
             address,
             now,
             mesh,
@@ -174,7 +180,12 @@ impl LightNode {
             keypair,
             hears_sealed: false,
             outputs: VecDeque::new(),
+        };
+        if node.follower.epoch() > Epoch(0) {
+            // Otherwise the founders could still replace the network key.
+            node.enter_epoch();
         }
+        node
     }
 
     /// See [`Node::expect_milestone`](super::Node::expect_milestone). Call it before anything else.
@@ -543,11 +554,19 @@ impl LightNode {
         }
         // Nothing waits for an answer that comes too late.
         let Some(least) = least else { return };
+        if self.request_slices(link, &answer.found) && !matches!(answer.found, Found::Absent(_)) {
+            // Retry; the proof now fits.
+            for (_, pending) in self.pending.iter_mut().filter(|(id, _)| ids.contains(id)) {
+                pending.asked = None;
+            }
+            return;
+        }
         let before = self.follower.height();
         let epoch = self.follower.epoch();
         let judged = self.follower.judge(&subject, least, answer);
         if self.follower.epoch() != epoch {
             self.enter_epoch();
+            self.keyring.begin_handover(self.now);
         }
         if self.follower.lacks_end() {
             self.ask_for_end();
@@ -567,6 +586,19 @@ impl LightNode {
             }
             Err(Lie::Contradiction(reason)) => self.halt(reason),
         }
+    }
+
+    /// Asks a neighbour for compact absence proofs when its answer first shows a crowded bucket.
+    /// Returns whether it did.
+    fn request_slices(&mut self, link: LinkId, found: &Found) -> bool {
+        let is_crowded = matches!(found, Found::Nothing(Lack::TooLarge))
+            || matches!(found, Found::Absent(part) if part.len() > CROWDED_ENTRIES);
+        let Some(neighbour) = self.neighbours.get_mut(&link) else { return false };
+        let is_first = is_crowded && !core::mem::replace(&mut neighbour.sends_slices, true);
+        if is_first {
+            self.unicast(link, &READS_SLICES);
+        }
+        is_first
     }
 
     /// Asks how the epoch ended, unless that is under way.

@@ -24,6 +24,7 @@ mod events;
 mod light;
 mod light_output;
 mod light_talk;
+mod members;
 mod newcomer;
 mod outbox;
 mod outputs;
@@ -81,6 +82,7 @@ pub use light::{LightNode, LightSetup};
 #[expect(deprecated, reason = "the released form stays")]
 pub use light_output::LightAction;
 pub use light_output::{LightOutput, NoProof, NotTaken, QuestionId, SubmissionId};
+pub use members::{MemberChanges, Membership, Roster, Sponsors};
 pub use newcomer::{Introduction, OldKey};
 #[cfg(all(test, not(feature = "simulation")))]
 pub(crate) use packet::Packet;
@@ -410,6 +412,15 @@ impl Node {
     /// The endpoints of [`Event::Discovered`] whose node is linked, whoever opened the link.
     pub fn reached(&self) -> impl Iterator<Item = &Endpoint> {
         self.mesh.reached()
+    }
+
+    /// The other validators, each with the endpoints that it announced on its open links. A driver
+    /// stores them and reports them as [`Event::Discovered`] after a restart.
+    pub fn validator_endpoints(&self) -> BTreeMap<PeerId, Vec<Endpoint>> {
+        let present = self.consensus.validators();
+        let peers = present.indexes().filter_map(|index| present.peer(index));
+        let others = peers.filter(|peer| *peer != self.address.peer);
+        others.map(|peer| (peer, self.mesh.announced_by(peer).cloned().collect())).collect()
     }
 
     /// Frees what it keeps only to save work, for a driver that is short of memory. Signatures and coins

@@ -197,6 +197,7 @@ impl Node {
         self.snapshots.keep_state(&hash, self.chain.state());
         self.rolls.note(&block.header, &block.body, finalization, self.chain.state());
         self.recent.note(&block.header, finalization);
+        self.note_sponsors(block);
         let body = Body::decode(&block.body).expect("a final block was executed here");
         self.settled.note(block.header.height, body.to_leaves());
         let effects = finalized.effects;

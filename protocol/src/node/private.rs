@@ -14,6 +14,7 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 
 use super::Node;
+use super::members::{MemberChanges, Membership, Sponsors};
 use super::packet::{ENDS, Packet};
 use super::receive::{Delivery, FromPeer};
 use super::sealing::{Place, Unsealed, seal, unseal};
@@ -45,6 +46,7 @@ const LINKS: usize = 128;
 #[derive(Debug)]
 pub(super) struct Privacy {
     keyring: Keyring,
+    pub(super) sponsors: Sponsors,
     rng: Rng,
     /// Links to neighbours that have not proved to be members. The mesh bounds them.
     strangers: BTreeMap<LinkId, Address>,
@@ -80,9 +82,10 @@ impl Privacy {
         self.keyring.enter_epoch(epoch, validators, faults);
     }
 
-    pub(super) const fn new(keyring: Keyring, rng: Rng, now: Time) -> Self {
+    pub(super) fn new(keyring: Keyring, rng: Rng, now: Time) -> Self {
         Self {
             keyring,
+            sponsors: Sponsors::default(),
             rng,
             strangers: BTreeMap::new(),
             members: BTreeSet::new(),
@@ -142,10 +145,11 @@ impl Node {
             Unsealed::Forged if self.privacy.members.contains(&link) => {
                 self.penalise(link, Fault::BadSignature);
             }
-            Unsealed::Forged => self.spend(link, 1),
+            // It is not charged either, or anybody could get it banned. The link's byte and frame
+            // limits bound the work.
+            Unsealed::Forged => {}
             Unsealed::Foreign => {
                 self.privacy.hears_sealed = true;
-                self.spend(link, 1);
                 if self.privacy.questions.take(self.now, &link, REMINDER_COSTS) {
                     self.unicast(link, &Packet::AskRotation);
                 }
@@ -161,6 +165,22 @@ impl Node {
         if let Some(peer) = self.privacy.strangers.remove(&link) {
             self.privacy.members.insert(link);
             self.admit(FromPeer::Up { link, peer });
+            self.ask_for_members(link);
+        }
+    }
+
+    /// An epoch has just ended, and this node may have become a validator.
+    pub(super) fn hand_over_keys(&mut self) {
+        self.privacy.keyring.begin_handover(self.now);
+        for link in self.privacy.members.clone() {
+            self.ask_for_members(link);
+        }
+    }
+
+    /// A validator that got the key from a ticket needs its member list to carry it over.
+    fn ask_for_members(&mut self, link: LinkId) {
+        if self.consensus.index().is_some() && self.privacy.keyring.lacks_members() {
+            self.unicast(link, &Packet::AskRotation);
         }
     }
 
@@ -193,13 +213,14 @@ impl Node {
         self.broadcast_under(Some(key), lane, attempt, packet.encode());
     }
 
-    /// Sends a neighbour the newest rotation, if that gives it the key. The rotation is encrypted
-    /// for its receivers.
+    /// Sends a neighbour the newest rotation, if it is a member. The rotation is encrypted for its
+    /// receivers.
     pub(super) fn give_rotation(&mut self, link: LinkId) {
         let Some(newest) = self.privacy.keyring.newest() else { return };
-        if self.mesh.peer(link).is_some_and(|peer| newest.is_for(&peer)) {
+        let is_listed = self.mesh.peer(link).is_some_and(|peer| newest.is_for(&peer));
+        if is_listed || self.privacy.members.contains(&link) {
             let packet = Packet::Rotation(newest.clone());
-            self.unicast(link, &packet);
+            self.respond(link, &packet);
         }
     }
 
@@ -240,21 +261,26 @@ impl Node {
         self.spend(link, 1);
     }
 
-    /// Proposes a new key for all accounts except `without`, and for `with`.
+    /// Proposes a new key for the member list with these changes.
     pub(super) fn rotate(
         &mut self,
         without: &[PeerId],
         with: &[PeerId],
     ) -> Result<CommandId, Refusal> {
-        let accounts = self.chain.state().accounts().map(|(peer, _)| peer);
-        let present = self.consensus.validators();
-        let validators = present.indexes().filter_map(|index| present.peer(index));
-        let kept = accounts.filter(|peer| !without.contains(peer));
-        let validators = validators.filter(|peer| !without.contains(peer));
-        let members = kept.chain(validators).chain(with.iter().copied()).collect();
+        let roster = self.roster()?;
+        let plan = roster.plan(&MemberChanges {
+            without: without.iter().copied().collect(),
+            with: with.iter().copied().collect(),
+            ..MemberChanges::default()
+        });
+        if self.consensus.index().is_some() && plan.values().any(|it| *it == Membership::Undecided)
+        {
+            return Err(NoRotation::Unsound.into());
+        }
+        let members = plan.iter().filter(|(_, it)| it.is_member()).map(|(peer, _)| *peer).collect();
         let Privacy { keyring, rng, .. } = &mut self.privacy;
         let before = keyring.key().map(|key| key.id(self.chain.network()));
-        let (endorsed, heard) = keyring.propose(self.now, rng, &members)?;
+        let (endorsed, heard) = keyring.propose(self.now, rng, &members, roster.height())?;
         Ok(self.broadcast_rotation(before, endorsed, heard))
     }
 
@@ -280,6 +306,12 @@ impl Node {
     }
 
     pub(super) fn on_rotation(&mut self, link: LinkId, endorsed: &Endorsed) {
+        if self.consensus.index().is_some() && self.privacy.keyring.lacks_members() {
+            self.spend(link, UNKNOWN_ROTATION);
+            if self.privacy.keyring.learn_members(endorsed) {
+                return self.keep_keys();
+            }
+        }
         match self.privacy.keyring.hear(self.now, endorsed) {
             Ok(Heard::Known) => self.spend(link, 1),
             Ok(heard) => {
@@ -310,22 +342,14 @@ impl Node {
         }
         let last = self.consensus.ended().map(|ended| &ended.end);
         let ends = self.chain.state().ends().chain(last);
-        let mut wanted: Vec<Decided> =
-            ends.filter(|end| end.block.header.epoch >= from).take(ENDS).cloned().collect();
-        wanted.dedup_by_key(|end| end.block.header.epoch);
-        let mut bytes = 0;
-        wanted.retain(|end| {
-            bytes += encode(end).len();
-            bytes <= ENDS_BYTES
-        });
-        if let Ok(ends) = List::new(wanted) {
-            self.unicast(link, &Packet::Ends(ends));
-        }
+        let ends = page_of_ends(ends.filter(|end| end.block.header.epoch >= from));
+        self.respond(link, &Packet::Ends(ends));
     }
 
     pub(super) fn on_ends(&mut self, link: LinkId, ends: &[Decided]) {
+        self.spend(link, 1 + ends.len() as u64);
         if ends.is_empty() {
-            return self.spend(link, 1);
+            return;
         }
         self.extend_path(link, ends);
         if self.privacy.keyring.wants_end_of().is_none() {
@@ -434,6 +458,20 @@ impl Node {
         };
         Some(why.to_string())
     }
+}
+
+/// The ends for one response. The first is always included: without it the requester is stuck.
+pub(super) fn page_of_ends<'a>(ends: impl Iterator<Item = &'a Decided>) -> List<Decided, ENDS> {
+    let (mut page, mut bytes) = (Vec::new(), 0);
+    for end in ends.take(ENDS) {
+        bytes += encode(end).len();
+        if bytes > ENDS_BYTES && !page.is_empty() {
+            break;
+        }
+        page.push(end.clone());
+    }
+    page.dedup_by_key(|end| end.block.header.epoch);
+    List::new(page).expect("no more were taken")
 }
 
 /// Somebody shows how later epochs began, one after the other. Returns what became of the new key that

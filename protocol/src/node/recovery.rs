@@ -38,6 +38,7 @@ impl Node {
     ) -> Result<(), CannotStart> {
         let Position(mut next) = begins;
         let mut recovered = Recovered::default();
+        self.reset_sponsors();
         for record in records {
             let entry = Entry::from_bytes(&record.bytes).map_err(|malformed| {
                 CannotStart(format!("record {next} of the journal {malformed}"))
@@ -154,6 +155,7 @@ impl Node {
             recovered.blocks.retain(|it| it.block.header.height > header.height);
             recovered.bytes = recovered.blocks.iter().map(|it| it.block.body.len()).sum();
             self.chain.adopt(header.hash(), slot(header), state.clone());
+            self.reset_sponsors();
         }
         self.snapshots.keep(certified.clone(), state);
         Ok(())
@@ -172,6 +174,7 @@ impl Node {
             let Some(Decided { block, finalization, .. }) = recovered.blocks.pop_front() else {
                 break;
             };
+            self.note_sponsors(&block);
             let Block { header, body, .. } = block;
             recovered.bytes -= body.len();
             self.chain.check(&header, &body).map_err(|invalid| {

@@ -32,6 +32,9 @@ use crate::wire::Malformed;
 const CARRIED: Rate = Rate { burst: 1024 * 1024, per_second: 128 * 1024 };
 /// How many bytes one link may send to other neighbours by [circuits](super::circuits).
 const CONNECTED: Rate = Rate { burst: 4 * 1024 * 1024, per_second: 512 * 1024 };
+/// The least that a circuit message counts for, so that tiny ones from one link cannot push the relay
+/// over its neighbours' frame limit.
+const MIN_CIRCUIT_BYTES: usize = 256;
 /// Links whose bytes are counted.
 const LINKS: usize = 128;
 
@@ -242,7 +245,7 @@ impl Relay {
         };
         let there = self.mesh.peers().map(|known| known.link).find(is_it);
         let (Some(there), Some(peer)) = (there, self.mesh.peer(link)) else { return };
-        if !self.circuits.take(self.now, &link, message.len() as u64) {
+        if !self.circuits.take(self.now, &link, message.len().max(MIN_CIRCUIT_BYTES) as u64) {
             self.refused += 1;
             return;
         }

@@ -4,7 +4,8 @@ use alloc::boxed::Box;
 use alloc::collections::btree_map::Entry;
 
 use super::Node;
-use super::packet::{PACKET_BYTES, Packet};
+use super::packet::Packet;
+use super::snapshots::WHOLE_BUCKET_BYTES;
 use super::submissions::Submissions;
 use crate::chain::{PartId, StateKey};
 use crate::consensus;
@@ -12,7 +13,9 @@ use crate::event::LinkId;
 use crate::light::{Found, Lack, LightAnswer, Question, Subject, Trail};
 use crate::mesh;
 use crate::receipt::NoReceipt;
-use crate::wire::encode;
+
+/// Above this size of a bucket, absence is proved by a slice if the light node can read one.
+const SMALL_BUCKET_BYTES: usize = 2048;
 
 impl Node {
     /// Answers a light node's question.
@@ -26,13 +29,13 @@ impl Node {
         let Question { above, subject } = question;
         let trail = self.recent.above(above);
         let found = match &trail {
-            _ if matches!(subject, Subject::Receipt { .. }) => self.find(&subject),
-            Some(trail) if self.is_newest(trail) => self.find(&subject),
+            _ if matches!(subject, Subject::Receipt { .. }) => self.find(link, &subject),
+            Some(trail) if self.is_newest(trail) => self.find(link, &subject),
             Some(_) | None => Found::Nothing(Lack::Behind),
         };
         let packet = Packet::Light(LightAnswer { subject, trail, found });
-        if encode(&packet).len() <= PACKET_BYTES {
-            return self.unicast(link, &packet);
+        if self.respond(link, &packet) {
+            return;
         }
         let found = Found::Nothing(Lack::TooLarge);
         self.unicast(link, &Packet::Light(LightAnswer { subject, trail: None, found }));
@@ -43,10 +46,10 @@ impl Node {
         trail.headers.last().is_some_and(|last| last.hash() == self.chain.finalized().0)
     }
 
-    fn find(&self, subject: &Subject) -> Found {
+    fn find(&mut self, link: LinkId, subject: &Subject) -> Found {
         match subject {
             Subject::Headers => Found::Headers,
-            Subject::Entry(key) => self.find_entry(key),
+            Subject::Entry(key) => self.find_entry(link, key),
             Subject::Receipt { table, round, player } => {
                 let material = self.rolls.material(*table, *round);
                 match material.and_then(|material| material.receipt(*player)) {
@@ -57,14 +60,23 @@ impl Node {
         }
     }
 
-    fn find_entry(&self, key: &StateKey) -> Found {
+    fn find_entry(&mut self, link: LinkId, key: &StateKey) -> Found {
         let state = self.chain.state();
         if let Some((entry, proof)) = state.prove(key) {
             return Found::Entry(Box::new(entry.clone()), proof);
         }
-        match state.part(PartId::holding(key), PACKET_BYTES) {
+        let bucket = PartId::holding(key);
+        let part = if self.snapshots.reads_slices(link) {
+            state.subtree(bucket, SMALL_BUCKET_BYTES).or_else(|| state.slice_around(key))
+        } else {
+            state.subtree(bucket, WHOLE_BUCKET_BYTES)
+        };
+        match part {
             Some(part) => Found::Absent(Box::new(part)),
-            None => Found::Nothing(Lack::TooLarge),
+            None => {
+                self.spend_bytes(link, WHOLE_BUCKET_BYTES);
+                Found::Nothing(Lack::TooLarge)
+            }
         }
     }
 }

@@ -12,7 +12,7 @@ use core::cmp::Ordering;
 use core::time::Duration;
 
 use super::Node;
-use super::packet::Packet;
+use super::packet::{PACKET_BYTES, Packet};
 use crate::block::{BlockHash, Closing, Header, Height};
 use crate::chain::download::{self, Download};
 use crate::chain::{Offer, PartAnswer, PartId, Slot, State, is_closing_header};
@@ -21,11 +21,22 @@ use crate::event::{Fault, LinkId, Notice, Record};
 use crate::identity::{Context, Epoch};
 use crate::journal::Entry;
 use crate::time::Time;
-use crate::wire::List;
+use crate::wire::{Hash, List, encode};
 
 /// Bytes of a part: with its proof it fits into one record of a session, so that datagram links can
 /// carry it too.
 const PART_BYTES: usize = 48 * 1024;
+
+/// Bytes of entries in a bucket that is sent whole; the rest of the packet is for the proof.
+pub(super) const WHOLE_BUCKET_BYTES: usize = PACKET_BYTES - 512;
+
+/// Response bytes that cost the requesting link one unit of work.
+const BYTES_PER_WORK: usize = 4096;
+
+/// Announces that the sender can read slices of buckets. Earlier releases take it for a request for
+/// an unknown snapshot and answer `Gone`, which is ignored.
+pub(super) const READS_SLICES: Packet =
+    Packet::AskPart { block: Hash([0; 32]), part: PartId::ROOT };
 
 /// Snapshots kept for neighbours; a new one replaces the oldest. Two, so that a neighbour that is
 /// fetching one can finish.
@@ -67,6 +78,8 @@ pub(super) struct Snapshots {
     newest: Option<Height>,
     /// Oldest first.
     kept: VecDeque<(Certified, State)>,
+    /// Links that have sent [`READS_SLICES`]. Bounded by the number of links.
+    slice_readers: BTreeSet<LinkId>,
     download: Option<Download>,
     /// Links that were asked for an offer for this download and have not answered yet.
     asked: BTreeSet<LinkId>,
@@ -100,6 +113,7 @@ impl Snapshots {
             is_next: false,
             newest: None,
             kept: VecDeque::new(),
+            slice_readers: BTreeSet::new(),
             download: None,
             asked: BTreeSet::new(),
             offered: Vec::new(),
@@ -117,6 +131,11 @@ impl Snapshots {
         (self.is_next, self.is_wanted) = (false, self.is_wanted || is_late);
         self.distant.clear();
         self.path.clear();
+    }
+
+    /// Whether a neighbour can read slices of buckets.
+    pub(super) fn reads_slices(&self, link: LinkId) -> bool {
+        self.slice_readers.contains(&link)
     }
 
     /// The owner asks for a snapshot.
@@ -268,7 +287,7 @@ impl Node {
         };
         if let Some((certified, _)) = newest.filter(|(certified, _)| is_understood(certified)) {
             let packet = Packet::Snapshot(certified.clone());
-            self.unicast(link, &packet);
+            self.respond(link, &packet);
         }
     }
 
@@ -277,16 +296,43 @@ impl Node {
         if !id.is_sound() {
             return self.penalise(link, Fault::Malformed);
         }
+        if (Packet::AskPart { block, part: id }) == READS_SLICES {
+            self.snapshots.slice_readers.insert(link);
+            return;
+        }
         let kept = self.snapshots.kept.iter().find(|(it, _)| it.header.hash() == block);
-        let answer = match kept.map(|(_, state)| state.part(id, PART_BYTES)) {
-            Some(Some(part)) => PartAnswer::Part(part),
-            Some(None) => PartAnswer::Split(id),
-            None => PartAnswer::Gone,
+        let Some((_, state)) = kept else {
+            return self.unicast(link, &Packet::Part { block, answer: PartAnswer::Gone });
         };
-        let packet = Packet::Part { block, answer };
-        let fits = crate::wire::encode(&packet).len() <= super::packet::PACKET_BYTES;
-        let packet = if fits { packet } else { Packet::Part { block, answer: PartAnswer::Gone } };
-        self.unicast(link, &packet);
+        let (part, searched, refusal) = if id.halves().is_some() {
+            (state.subtree(id, PART_BYTES), PART_BYTES, PartAnswer::Split(id))
+        } else if self.snapshots.reads_slices(link) {
+            (state.subtree(id, PART_BYTES).or_else(|| state.slice(id)), 0, PartAnswer::Gone)
+        } else {
+            (state.subtree(id, WHOLE_BUCKET_BYTES), WHOLE_BUCKET_BYTES, PartAnswer::Gone)
+        };
+        let packet = part.map(|part| Packet::Part { block, answer: PartAnswer::Part(part) });
+        if !packet.is_some_and(|packet| self.respond(link, &packet)) {
+            self.unicast(link, &Packet::Part { block, answer: refusal });
+            self.spend_bytes(link, searched);
+        }
+    }
+
+    /// Sends a response and charges the link for its size. Returns `false` if it is too large to send.
+    pub(super) fn respond(&mut self, link: LinkId, response: &Packet) -> bool {
+        let bytes = encode(response).len();
+        if bytes <= PACKET_BYTES {
+            self.unicast(link, response);
+        }
+        self.spend_bytes(link, bytes);
+        bytes <= PACKET_BYTES
+    }
+
+    /// Charges a link for the bytes that its request made this node encode.
+    pub(super) fn spend_bytes(&mut self, link: LinkId, bytes: usize) {
+        if bytes >= BYTES_PER_WORK {
+            self.spend(link, (bytes / BYTES_PER_WORK) as u64);
+        }
     }
 
     /// A neighbour offers a snapshot.
@@ -392,10 +438,14 @@ impl Node {
             self.snapshots.offered.push(certified);
         }
         let offer = Offer { block, height, root };
+        self.unicast(link, &READS_SLICES);
         self.tell_download(download::Input::Offered { link, offer });
     }
 
     pub(super) fn tell_download(&mut self, input: download::Input) {
+        if let download::Input::LinkDown { link } = &input {
+            self.snapshots.slice_readers.remove(link);
+        }
         let Some(download) = &mut self.snapshots.download else { return };
         download.handle(self.now, input);
         let outputs: Vec<_> = core::iter::from_fn(|| download.poll()).collect();
@@ -441,6 +491,7 @@ impl Node {
         let parts = records(&certified, &state);
         self.snapshots.keep(certified.clone(), state.clone());
         self.chain.adopt(offer.block, slot(&header), state);
+        self.reset_sponsors();
         self.to_follow = true;
         self.consensus.handle(self.now, consensus::Input::Snapshot { certified, parts });
         self.expect_work();

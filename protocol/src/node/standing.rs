@@ -29,6 +29,8 @@ pub struct Standing {
     pub build_failures: u64,
     /// A description of the latest such failure.
     pub last_build_failure: Option<String>,
+    /// The member list of a private network's current key, if this node has one.
+    pub members: Option<Vec<PeerId>>,
 }
 
 /// A validator that provably broke the rules. The next change leaves it out.
@@ -62,9 +64,10 @@ impl Node {
         let state = self.chain.state();
         let progress = self.consensus.progress();
         let voted = progress.notarize.union(&progress.nullify).map(|index| index.0).collect();
+        let members = self.privacy.keyring().members().map(Iterator::collect);
         let (build_failures, last_build_failure) = self.build_failures.clone();
         let standing =
-            Standing { voted, build_failures, last_build_failure, ..Standing::default() };
+            Standing { members, voted, build_failures, last_build_failure, ..Standing::default() };
         let Some(council) = state.council() else { return standing };
         let own = self.address.peer;
         let marked = council.marks.iter().map(|(peer, offence)| Marked {

@@ -14,6 +14,10 @@ pub const BODY_TARGET_BYTES: usize = 64 * 1024;
 /// that justify it, two certificates of its own, and framing.
 pub const MESSAGE_BYTES: usize = BODY_BYTES + 4 * VALIDATORS * 80 + 8192;
 
+/// Bytes of one journal record, for writers and readers alike. New records fit into
+/// [`MESSAGE_BYTES`]; earlier releases wrote state buckets of up to this size.
+pub const RECORD_BYTES: usize = 4 * 1024 * 1024;
+
 /// Bytes of one transaction.
 pub const TRANSACTION_BYTES: usize = 8 * 1024;
 

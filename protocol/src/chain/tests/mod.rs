@@ -27,8 +27,29 @@ mod wire;
 
 /// A state with so many accounts, among others.
 pub(super) fn wide_state(accounts: u32) -> State {
+    let peer = |number| PeerId(Hash::of("bitcraps test account", &number).0);
+    with_accounts(&Net::new(4, 3).genesis.state(), accounts, peer)
+}
+
+/// The bucket of every [`crowded_peer`]. Finding real collisions takes 4,096 hashes per key.
+pub(super) const CROWDED_BUCKET: u16 = 7;
+const CROWDED_PREFIX: &[u8; 28] = b"account in a crowded bucket ";
+
+pub(super) fn is_crowded(key: &StateKey) -> bool {
+    matches!(key, StateKey::Account(peer) if peer.0.starts_with(CROWDED_PREFIX))
+}
+
+pub(crate) fn crowded_peer(number: u32) -> PeerId {
+    PeerId([&CROWDED_PREFIX[..], &number.to_be_bytes()].concat().try_into().unwrap())
+}
+
+/// Adds accounts to one bucket of `state`: the crowded peers with odd numbers.
+pub(crate) fn crowd(state: &State, accounts: u32) -> State {
+    with_accounts(state, accounts, |number| crowded_peer(2 * number + 1))
+}
+
+fn with_accounts(genesis: &State, accounts: u32, peer: impl Fn(u32) -> PeerId) -> State {
     let mut entries = BTreeMap::new();
-    let genesis = Net::new(4, 3).genesis.state();
     for key in (0..tree::BUCKETS).flat_map(|bucket| genesis.tree().keys(bucket)) {
         entries.insert(*key, genesis.entry(key).unwrap().clone());
     }
@@ -36,10 +57,9 @@ pub(super) fn wide_state(accounts: u32) -> State {
         panic!("there are totals")
     };
     meta.supply = Chips(meta.supply.0 + u64::from(accounts));
-    for account in 0..accounts {
-        let Hash(peer) = Hash::of("bitcraps test account", &account);
+    for number in 0..accounts {
         let account = StateEntry::Account(Account::holding(Chips(1)));
-        entries.insert(StateKey::Account(PeerId(peer)), account);
+        entries.insert(StateKey::Account(peer(number)), account);
     }
     State::from_entries(entries).unwrap()
 }

@@ -161,6 +161,27 @@ impl AddressBook {
         }
     }
 
+    /// Adds the endpoints that `peer` announced for itself. They replace older ones if there is no
+    /// room, so that stale or false reports cannot hide a peer's address.
+    pub(super) fn announced(
+        &mut self,
+        now: Time,
+        endpoints: &[Endpoint],
+        peer: PeerId,
+        rng: &mut Rng,
+    ) {
+        for endpoint in endpoints {
+            if !self.knows(endpoint) && self.such(|it| it.peer == Some(peer)).len() >= PLACES_OF_ONE
+            {
+                self.places.retain(|other, place| {
+                    let is_in_use = place.is_own || !matches!(place.state, State::Idle { .. });
+                    place.peer != Some(peer) || is_in_use || endpoints.contains(other)
+                });
+            }
+            self.heard(now, endpoint.clone(), peer, rng);
+        }
+    }
+
     fn add(
         &mut self,
         now: Time,
@@ -473,5 +494,14 @@ mod tests {
         let (mut book, mut rng) = (AddressBook::new(), Rng::new([1; 32]));
         (0..50).for_each(|it| book.heard(Time::ZERO, endpoint(it), PeerId([1; 32]), &mut rng));
         assert_eq!(book.places.len(), PLACES_OF_ONE);
+    }
+
+    #[test]
+    fn false_reports_do_not_hide_the_endpoint_that_a_peer_announces() {
+        let at = |port: u8| Endpoint { transport: 0, bytes: Vec::from([port]).into() };
+        let (mut book, rng, peer) = (AddressBook::new(), &mut Rng::new([1; 32]), PeerId([1; 32]));
+        (0..9).for_each(|port| book.heard(Time::ZERO, at(port), peer, rng));
+        book.announced(Time::ZERO, &[at(9)], peer, rng);
+        assert_eq!(book.known().collect::<Vec<_>>(), [(peer, &at(9))]);
     }
 }

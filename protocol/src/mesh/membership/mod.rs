@@ -258,6 +258,11 @@ impl Membership {
         discovered.map(|(endpoint, _)| endpoint)
     }
 
+    /// The endpoints that a linked peer announced for itself.
+    pub(super) fn announced_by(&self, peer: PeerId) -> impl Iterator<Item = &Endpoint> {
+        self.neighbours.values().filter(move |it| it.peer == peer).flat_map(|it| &it.reachable)
+    }
+
     fn is_linked(&self, peer: PeerId) -> bool {
         self.linked.contains_key(&peer)
     }
@@ -420,9 +425,7 @@ impl Membership {
         neighbour.reachable.clone_from(&reachable);
         neighbour.needs_link = needs_link;
         let (peer, on_probation) = (neighbour.peer, neighbour.probation.take().is_some());
-        for endpoint in &reachable {
-            self.book.heard(now, endpoint.clone(), peer, &mut self.rng);
-        }
+        self.book.announced(now, &reachable, peer, &mut self.rng);
         // A validator keeps its links to validators, except for one that is looked for.
         let keeps = self.is_validator() && !self.absentees.is_validator(peer);
         let may_go = |membership: &Self, it: &Neighbour| {

@@ -1,5 +1,7 @@
 //! Networks whose members seal what they say.
 
+mod members;
+
 use super::*;
 use crate::event::Fault;
 use crate::identity::PeerId;
@@ -247,4 +249,19 @@ fn what_a_relay_heard_while_nobody_else_was_there_reaches_the_validators() {
     world.run_until(MINUTE, |_| false);
     world.start_all(0..4);
     assert!(world.run_until(MINUTE, |world| world.done(4, id).is_some()), "{}", world.why(4));
+}
+
+#[test]
+fn junk_through_a_relay_costs_neither_the_relay_nor_the_named_member() {
+    let mut world = World::private(star);
+    world.start_all(0..4);
+    world.start_relay(6);
+    world.run_until(SECOND, |_| false);
+    let (relay, peer) = (world.places[0].links[&6], world.address(1).peer);
+    let node = world.places[0].node.as_mut().unwrap();
+    for peer in [peer, PeerId([9; 32])].repeat(60_000) {
+        node.on_relayed(relay, peer, Bytes::from_static(b"junk"));
+    }
+    // The world fails if a link is closed.
+    world.pay_players();
 }
