@@ -126,7 +126,9 @@ impl Host {
         let node = Node::new(setup, clock.now(), recovery.by_ref());
         // If the journal is damaged, that is why the node refuses it: report the damage first.
         let journal = recovery.finish()?;
-        let mut node = node.map_err(|CannotStart(reason)| StartError::Refused(reason))?;
+        let mut node = node.map_err(|CannotStart(reason)| {
+            StartError::Refused(format!("{reason}; run: bitcraps store check"))
+        })?;
         node.begin_with_newest_rules();
         let machine = Machine::Full(Box::new(node));
         let history = Keeper::start(data_dir.directory(), chain).map_err(StartError::Thread)?;

@@ -34,6 +34,9 @@ const LONGEST_FRAME: usize = 8 * 1024 * 1024;
 pub(super) const GENESIS: u8 = 0;
 pub(super) const RECORD: u8 = 1;
 const ITEM_BYTES: usize = 5;
+const _: () = assert!(
+    FRAME_BYTES + ITEM_BYTES + bitcraps_protocol::wire::limits::RECORD_BYTES + 16 <= LONGEST_FRAME
+);
 
 /// The unencrypted beginning of a backup.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

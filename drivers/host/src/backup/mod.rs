@@ -270,6 +270,7 @@ pub struct Records<'a> {
     waiting: Vec<Backup>,
     keypair: Keypair,
     reader: Option<Reader<'a>>,
+    snapshots: journal::SnapshotFilter,
     genesis: Option<Vec<u8>>,
     newest: Height,
     failure: Option<BackupError>,
@@ -282,7 +283,16 @@ impl<'a> Records<'a> {
         waiting.reverse();
         let keypair = keypair.clone();
         let (reader, genesis, newest) = (None, None, Height(0));
-        Self { target, waiting, keypair, reader, genesis, newest, failure: None }
+        Self {
+            target,
+            waiting,
+            keypair,
+            reader,
+            snapshots: journal::SnapshotFilter::default(),
+            genesis,
+            newest,
+            failure: None,
+        }
     }
 
     /// The genesis, which comes before the first record.
@@ -325,6 +335,9 @@ impl<'a> Records<'a> {
                 Some((RECORD, bytes)) => {
                     let entry = Entry::from_bytes(&bytes)
                         .map_err(|_| damaged("this version cannot read one of its records"))?;
+                    if !self.snapshots.keeps(&entry) {
+                        continue;
+                    }
                     let record = entry.without_votes().to_record();
                     if let Label::Block(height) = record.label {
                         self.newest = self.newest.max(height);

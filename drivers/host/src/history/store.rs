@@ -27,9 +27,6 @@ const VERSION: u32 = 1;
 /// Bytes of the file that are kept in memory; the operating system caches the rest.
 const CACHE_BYTES: usize = 2 << 20;
 
-/// Bytes of the largest stored value: a roll that decides every bet of a player.
-const VALUE_BYTES: usize = 1 << 20;
-
 /// [`Facts`].
 const FACTS: TableDefinition<'_, (), &[u8]> = TableDefinition::new("facts");
 /// [`Book`](super::entry::Book)s by their owners.
@@ -171,5 +168,5 @@ impl Store {
 
 /// Reads a stored value.
 pub(super) fn stored<T: Serialize + DeserializeOwned>(bytes: &[u8]) -> Result<T, HistoryError> {
-    decode(bytes, VALUE_BYTES).map_err(|_| HistoryError::Damaged("a value cannot be read"))
+    decode(bytes, bytes.len()).map_err(|_| HistoryError::Damaged("a value cannot be read"))
 }

@@ -14,7 +14,9 @@ use bitcraps_protocol::event::{Label, Position, Record};
 use bitcraps_protocol::journal::Entry;
 
 use super::format::Reader;
-use super::{Journal, JournalError, Opened, Origin, Recovery, segment_path, segments};
+use super::{
+    Journal, JournalError, Opened, Origin, Recovery, SnapshotFilter, segment_path, segments,
+};
 use crate::files;
 
 /// The bytes that a repair writes between two syncs.
@@ -100,7 +102,15 @@ pub fn check(directory: &Path, mut visit: impl FnMut(&Record)) -> Result<Finding
 ///
 /// The caller must hold the data directory's lock.
 pub fn repair(directory: &Path, dry_run: bool) -> Result<Option<Repaired>, JournalError> {
-    let findings = check(directory, |_| {})?;
+    rebuild(directory, check(directory, |_| {})?, dry_run)
+}
+
+/// Replaces a damaged journal by the verifiable ones of its first `findings.records` records.
+pub(super) fn rebuild(
+    directory: &Path,
+    findings: Findings,
+    dry_run: bool,
+) -> Result<Option<Repaired>, JournalError> {
     if findings.damage.is_none() {
         return Ok(None);
     }
@@ -111,7 +121,7 @@ pub fn repair(directory: &Path, dry_run: bool) -> Result<Option<Repaired>, Journ
     let fresh = directory.with_extension("repaired");
     remove(&fresh)?;
     if findings.blocks > 0 {
-        save_blocks(directory, &fresh)?;
+        save_blocks(directory, &fresh, findings.records)?;
     }
     // Between the two renames there is no journal, which a start treats as lost: equally safe.
     let moving = || JournalError::io(directory, "replace");
@@ -126,11 +136,11 @@ pub fn repair(directory: &Path, dry_run: bool) -> Result<Option<Repaired>, Journ
 }
 
 /// Writes the blocks before the damage in `damaged` into a new journal at `fresh`.
-fn save_blocks(damaged: &Path, fresh: &Path) -> Result<(), JournalError> {
-    let mut recovery = begin(damaged)?;
+fn save_blocks(damaged: &Path, fresh: &Path, records: u64) -> Result<(), JournalError> {
+    let recovery = begin(damaged)?;
     let mut journal = begin_after_loss(fresh, recovery.origin)?;
     let mut bytes = 0;
-    for record in recovery.by_ref().filter_map(kept) {
+    for record in salvage(recovery, records) {
         journal.append(journal.next(), &record)?;
         bytes += record.bytes.len();
         if bytes > BATCH_BYTES {
@@ -142,14 +152,17 @@ fn save_blocks(damaged: &Path, fresh: &Path) -> Result<(), JournalError> {
     Ok(())
 }
 
-/// What a repair keeps of a record: blocks, and what a start needs for them. As in a backup, the votes
-/// around it are missing.
-fn kept(record: Record) -> Option<Record> {
-    if matches!(record.label, Label::Block(_)) {
-        return Some(record);
-    }
-    let entry = Entry::from_bytes(&record.bytes).ok().filter(Entry::proves_itself)?;
-    Some(entry.without_votes().to_record())
+/// The records that a repair keeps of the first `count`: blocks, and those that a start needs for them.
+/// As in a backup, the votes around them are missing.
+pub(super) fn salvage(recovery: Recovery, count: u64) -> impl Iterator<Item = Record> {
+    let mut snapshots = SnapshotFilter::default();
+    (0..count).zip(recovery).filter_map(move |(_, record)| {
+        if matches!(record.label, Label::Block(_)) {
+            return Some(record);
+        }
+        let entry = Entry::from_bytes(&record.bytes).ok().filter(Entry::proves_itself)?;
+        snapshots.keeps(&entry).then(|| entry.without_votes().to_record())
+    })
 }
 
 /// Begins a journal at `directory` that records the loss of an earlier one.
@@ -159,7 +172,7 @@ pub(crate) fn begin_after_loss(directory: &Path, origin: Origin) -> Result<Journ
     recovery.finish()
 }
 
-fn begin(directory: &Path) -> Result<Recovery, JournalError> {
+pub(super) fn begin(directory: &Path) -> Result<Recovery, JournalError> {
     // The first segment names the origin. Other missing segments are found while reading.
     let first = segments(directory).map_err(JournalError::io(directory, "read"))?.first().copied();
     let header = Reader::open(&segment_path(directory, first.unwrap_or_default()))?.header;

@@ -82,7 +82,11 @@ pub(super) fn index(directory: &Path, outlines: &[Outline], beginning: usize, in
         if outline.checkpoint.is_some() {
             since_checkpoint = at;
             note(outline, index);
-        } else if at == 0 {
+        } else if since_checkpoint == 0
+            && outlines[0].checkpoint.is_none()
+            && index.newest().is_none()
+        {
+            // The first segment has no block if epoch 0 ended without one.
             let _ = note_blocks(&segment_path(directory, outline.first), 1, index);
         }
         let ends_here =

@@ -20,7 +20,7 @@ use std::path::{Path, PathBuf};
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::event::{Label, Position, Record};
 use bitcraps_protocol::identity::{NetworkId, PeerId};
-use bitcraps_protocol::wire::{Hash, Hasher};
+use bitcraps_protocol::wire::{Hash, Hasher, limits};
 use bytes::Bytes;
 
 use super::JournalError;
@@ -42,8 +42,8 @@ const SEALED_BYTES: usize = 8 + 4 + 32 + 32 + 1 + 8 + 16;
 const CHECKSUM_BYTES: usize = 16;
 /// Bytes of an entry before its payload.
 pub(super) const ENTRY_BYTES: usize = 1 + 4 + 8 + 8 + CHECKSUM_BYTES;
-/// The size of the largest record: ten times the largest one that the node writes.
-pub(super) const RECORD_BYTES: usize = 4 * 1024 * 1024;
+/// The size of the largest record, which the core must also be able to decode.
+pub(super) const RECORD_BYTES: usize = limits::RECORD_BYTES;
 
 /// The owner of a journal. The same in every segment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

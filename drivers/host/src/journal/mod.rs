@@ -21,6 +21,7 @@ mod power;
 mod reached;
 mod recovery;
 mod repeats;
+mod trial;
 
 use std::fs;
 use std::io;
@@ -45,6 +46,8 @@ pub use power::cut_power;
 use reached::Reached;
 pub use recovery::{Opened, Recovery};
 use repeats::Repeats;
+pub(crate) use trial::SnapshotFilter;
+pub use trial::{check_start, repair_start};
 
 /// The size after which a new segment begins: 64 MiB, some days of play.
 pub const SEGMENT_BYTES: u64 = 64 * 1024 * 1024;

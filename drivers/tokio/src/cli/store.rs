@@ -68,8 +68,7 @@ pub(crate) async fn run(
 fn check(data_dir: &DataDir, output: Output) -> anyhow::Result<()> {
     let _lock = Lock::take(data_dir.directory())?;
     let mut contents = Contents::default();
-    let directory = journal::directory(data_dir.directory());
-    let findings = journal::check(&directory, |record| contents.note(record))?;
+    let findings = journal::check_start(data_dir, |record| contents.note(record))?;
     let mut view = View::of(&findings);
     view.votes = contents.votes;
     if let Some(position) = contents.unreadable {
@@ -88,7 +87,7 @@ fn check(data_dir: &DataDir, output: Output) -> anyhow::Result<()> {
 fn repair(data_dir: &DataDir, dry_run: bool, output: Output) -> anyhow::Result<()> {
     let _lock = Lock::take(data_dir.directory())?;
     let directory = journal::directory(data_dir.directory());
-    let Some(repaired) = journal::repair(&directory, dry_run)? else {
+    let Some(repaired) = journal::repair_start(data_dir, dry_run)? else {
         let view = View::of(&journal::check(&directory, |_| {})?);
         output.answer(&view, || "nothing is damaged, and nothing was changed".into())?;
         return Ok(());

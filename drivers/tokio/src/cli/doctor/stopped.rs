@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use bitcraps_host::api::CheckView;
 use bitcraps_host::journal;
+use bitcraps_host::launch::choose_port;
 use bitcraps_host::lock::{Lock, LockError};
 use bitcraps_host::tcp::{Places, listen, unreachable};
 use bitcraps_tokio::client::ClientError;
@@ -43,7 +44,7 @@ pub(super) async fn checks(
     let mut checks = vec![
         CheckView::passed("node", "not running"),
         check("journal", read(data_dir)),
-        check("ports", ports(config)),
+        check("ports", ports(config, data_dir)),
     ];
     drop(lock);
     if let Ok(places) = Places::of(config, data_dir) {
@@ -63,7 +64,7 @@ fn read(data_dir: &DataDir) -> Found {
         return Ok(format!("{size} MB, not read here: `bitcraps store check` does that"));
     }
     let next = "run `bitcraps store check`, which says what is left and how to keep it";
-    match journal::check(&directory, |_| {}) {
+    match journal::check_start(data_dir, |_| {}) {
         Ok(findings) => match findings.damage {
             None => Ok(format!("{} blocks, all intact", findings.blocks)),
             Some(damage) => Err((damage.to_string(), next)),
@@ -73,7 +74,9 @@ fn read(data_dir: &DataDir) -> Found {
 }
 
 /// Whether the node could listen where it is told to.
-fn ports(config: &Config) -> Found {
+fn ports(config: &Config, data_dir: &DataDir) -> Found {
+    let mut config = config.clone();
+    choose_port(&mut config, data_dir);
     let wanted = [
         ("listen", config.listen.value),
         ("monitor", config.monitor.value),
