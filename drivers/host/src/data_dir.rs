@@ -22,6 +22,7 @@ const KEYS: &str = "network-keys";
 const RECEIVED: &str = "received";
 const MILESTONE: &str = "milestone";
 const REMEMBERED: &str = "known-peers";
+const PORT: &str = "port";
 const VERIFIED: &str = "backup-verified";
 /// Bytes of the longest small text file that is read.
 const TEXT_BYTES: u64 = 16 * 1024;
@@ -241,6 +242,17 @@ impl DataDir {
         self.write(REMEMBERED, lines.as_bytes())
     }
 
+    /// The port on which the last run accepted peers. Earlier releases noted it only in the audit log.
+    pub(crate) fn last_port(&self) -> Option<u16> {
+        let stored = self.read(PORT).ok().flatten().and_then(|text| text.trim().parse().ok());
+        stored.or_else(|| audit::last_port(&self.path))
+    }
+
+    /// Stores the port for the next run.
+    pub(crate) fn remember_port(&self, port: u16) -> Result<(), DataDirError> {
+        self.write(PORT, format!("{port}\n").as_bytes())
+    }
+
     /// The keys of a private network; empty if the network is public.
     pub fn keys(&self) -> Result<Kept, DataDirError> {
         let path = self.path.join(KEYS);
@@ -362,7 +374,7 @@ impl DataDir {
         self.write(RECEIVED, lines.as_bytes())
     }
 
-    fn read(&self, name: &str) -> Result<Option<String>, DataDirError> {
+    pub(crate) fn read(&self, name: &str) -> Result<Option<String>, DataDirError> {
         let path = self.path.join(name);
         let read = std::fs::File::open(&path).and_then(|file| {
             let mut text = String::new();
@@ -376,7 +388,7 @@ impl DataDir {
         }
     }
 
-    fn write(&self, name: &str, bytes: &[u8]) -> Result<(), DataDirError> {
+    pub(crate) fn write(&self, name: &str, bytes: &[u8]) -> Result<(), DataDirError> {
         write_whole(&self.path.join(name), bytes)
     }
 }

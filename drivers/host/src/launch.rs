@@ -152,8 +152,8 @@ pub fn mesh_policy(config: &Config) -> mesh::Config {
     }
 }
 
-/// Lets the operating system choose the port if the node was invited and no address is configured.
-/// Nobody needs to know the port of a player.
+/// Leaves the port open if the node was invited and no address is configured, so that several nodes can
+/// share a machine. [`Places`](crate::tcp::Places) then reuses the port of the last run if it is free.
 pub fn choose_port(config: &mut Config, data_dir: &DataDir) {
     if config.listen.source == Source::Default
         && data_dir.was_invited()

@@ -53,6 +53,7 @@ mod host;
 pub mod identity;
 pub mod inbox;
 pub mod journal;
+mod known_validators;
 pub mod lan;
 pub mod launch;
 mod life;

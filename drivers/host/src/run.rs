@@ -32,6 +32,7 @@ use crate::inbox::{
     Dialer, Inbox, Input, LightReply, LinkUp, Observer, ProofReply, Reply, Shared, Taken,
 };
 use crate::journal::{self, Background, Journal};
+use crate::known_validators::KnownValidators;
 use crate::links::LinkSink;
 use crate::lock::Lock;
 use crate::machine::Machine;
@@ -71,6 +72,7 @@ pub(crate) struct Loop {
     journal: Option<Background>,
     /// Only a light node writes it.
     trail: Trail,
+    known_validators: KnownValidators,
     data_dir: DataDir,
     status: Arc<StatusCell>,
     metrics: StdArc<Metrics>,
@@ -123,6 +125,7 @@ impl Loop {
             inbox,
             journal,
             trail: Trail::of_headers(data_dir.directory()),
+            known_validators: KnownValidators::load(&data_dir),
             data_dir,
             status,
             metrics,
@@ -153,6 +156,7 @@ impl Loop {
         });
         self.status.publish_last(self.machine.status(), self.machine.standing());
         self.trail.write();
+        self.remember_validators();
         self.faults.write(&self.machine);
         if let (Exit::Stopped, Some(journal)) = (&exit, self.journal.take())
             && let Err(error) = journal.finish()
@@ -211,11 +215,18 @@ impl Loop {
             self.shared.contacts.see(&self.status.read());
             self.machine.reached().iter().for_each(|it| self.shared.contacts.reaches(it));
             self.measure(now);
+            self.remember_validators();
         }
         if self.machine.deadline().is_some_and(|deadline| deadline <= self.clock.now()) {
             self.handle(Event::Tick)?;
         }
         Ok(())
+    }
+
+    fn remember_validators(&mut self) {
+        if let Some(node) = self.machine.full() {
+            self.known_validators.update(node.validator_endpoints());
+        }
     }
 
     /// Measures what no event tells.

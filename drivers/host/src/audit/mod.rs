@@ -65,6 +65,20 @@ fn failed(path: &Path) -> impl FnOnce(io::Error) -> AuditError + use<> {
     move |source| AuditError::Io { path, source }
 }
 
+/// The port of the most recent logged start that accepted peers. Signatures are not verified.
+pub(crate) fn last_port(data_dir: &Path) -> Option<u16> {
+    let entries = fs::read_dir(data_dir.join(DIRECTORY)).ok()?;
+    let mut paths: Vec<PathBuf> = entries.filter_map(|entry| Some(entry.ok()?.path())).collect();
+    paths.sort();
+    let port = |text: &str| {
+        let Event::Started { listen, .. } = line::Signed::parse(text).ok()?.entry.event else {
+            return None;
+        };
+        listen.rsplit_once(':')?.1.parse().ok()
+    };
+    paths.iter().rev().find_map(|path| fs::read_to_string(path).ok()?.lines().rev().find_map(port))
+}
+
 /// What to do about an audit log that has ended.
 pub(crate) const AUDIT_NEXT: &str = "check the disk and the permissions of `audit/` in the data directory, \
                                      and start the node again";

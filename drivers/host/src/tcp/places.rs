@@ -7,6 +7,7 @@ use super::{REMIND, TcpConfig, endpoint_of};
 use crate::Links;
 use crate::config::{Config, Source};
 use crate::data_dir::{DataDir, DataDirError};
+use crate::known_validators::KnownValidators;
 
 /// The addresses of a node and its first peers, from the settings, the invitation and earlier runs.
 pub struct Places {
@@ -14,6 +15,8 @@ pub struct Places {
     advertised: Vec<String>,
     /// The first peers to connect to.
     peers: Vec<String>,
+    /// The data directory that stores the port, if the settings leave it to the node.
+    port_store: Option<DataDir>,
 }
 
 impl Places {
@@ -29,19 +32,41 @@ impl Places {
         }
         peers.extend(data_dir.peers()?);
         peers.extend(data_dir.remembered_peers()?);
+        peers.extend(KnownValidators::load(data_dir).addresses());
         peers.sort();
         peers.dedup();
-        Ok(Self { advertised: config.advertise.value.clone(), peers })
+        let is_automatic = config.listen.source == Source::Default
+            && data_dir.was_invited()
+            && config.listen.value.is_some_and(|listen| listen.port() == 0);
+        let port_store = is_automatic.then(|| data_dir.clone());
+        Ok(Self { advertised: config.advertise.value.clone(), peers, port_store })
     }
 
     /// The configuration of a transport that listens on `listen`.
     pub fn tcp(&self, listen: Option<SocketAddr>) -> TcpConfig {
+        let listen = listen.map(|listen| self.with_last_port(listen).unwrap_or(listen));
         TcpConfig { listen, peers: self.peers.clone(), ..TcpConfig::default() }
     }
 
+    /// `listen` with the port of the last run, which peers remember, if that port is free.
+    fn with_last_port(&self, mut listen: SocketAddr) -> Option<SocketAddr> {
+        listen.set_port(self.port_store.as_ref().filter(|_| listen.port() == 0)?.last_port()?);
+        if let Err(error) = super::listen(listen) {
+            tracing::warn!(%listen, %error, "the port of the last run is unavailable, so another is used; update any port forwarding, or set `listen`");
+            return None;
+        }
+        Some(listen)
+    }
+
     /// Tells the node at which addresses others can reach it. `listens` is where it listens. If this
-    /// machine has no network yet, the node is told once it has.
+    /// machine has no network yet, the node is told once it has. An automatic port is stored for the
+    /// next run.
     pub fn tell(&self, links: &Links, listens: Option<SocketAddr>) {
+        if let Some((data_dir, listens)) = self.port_store.as_ref().zip(listens)
+            && let Err(error) = data_dir.remember_port(listens.port())
+        {
+            tracing::warn!(%error, "cannot store the port for the next start; check the disk");
+        }
         for place in self.own(listens) {
             if let Some(known) = present_if_known(&place) {
                 links.reachable(endpoint_of(&known));
@@ -143,6 +168,7 @@ mod tests {
         let places = |said: &[&str]| Places {
             advertised: said.iter().map(|it| (*it).to_owned()).collect(),
             peers: vec!["b.example:1".to_owned()],
+            port_store: None,
         };
         assert_eq!(places(&[]).hints(None), ["b.example:1"]);
         let listens = Some(listens);
@@ -158,5 +184,37 @@ mod tests {
         assert_eq!(places(&["a.example:2"]).page(everywhere), "http://a.example:7711/");
         let here = SocketAddr::from(([127, 0, 0, 1], 7713));
         assert_eq!(places(&["a.example:2"]).page(here), "http://127.0.0.1:7713/");
+    }
+
+    #[test]
+    fn the_last_port_is_reused_unless_it_is_taken() {
+        let home = tempfile::tempdir().unwrap();
+        let data_dir = DataDir::new(home.path());
+        let places =
+            Places { advertised: vec![], peers: vec![], port_store: Some(data_dir.clone()) };
+        let any = SocketAddr::from(([127, 0, 0, 1], 0));
+        let chosen = || places.tcp(Some(any)).listen.unwrap();
+        assert_eq!(chosen(), any);
+
+        let listeners = [any; 2].map(|at| crate::tcp::listen(at).unwrap());
+        let [logged, stored] = listeners.each_ref().map(|it| it.local_addr().unwrap());
+        let start = serde_json::to_string(&crate::audit::Entry {
+            number: 0,
+            time_ms: 0,
+            event: crate::audit::Event::Started {
+                version: "0.1.0".into(),
+                address: String::new(),
+                listen: logged.to_string(),
+                peers: vec![],
+                overridden: false,
+            },
+        });
+        let line = format!("{} {}\n", start.unwrap(), "00".repeat(64));
+        data_dir.write("audit/00000000000000000000.log", line.as_bytes()).unwrap();
+        assert_eq!(chosen(), any, "taken");
+        drop(listeners);
+        assert_eq!(chosen(), logged);
+        data_dir.remember_port(stored.port()).unwrap();
+        assert_eq!(chosen(), stored);
     }
 }

@@ -124,3 +124,16 @@ async fn a_line_whose_middle_is_removed_is_healed_around() {
     cluster.level().await;
     cluster.agreement.holds();
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_validator_that_was_only_ever_dialled_finds_the_other_from_a_new_port() {
+    let mut cluster = Cluster::wired(2, |index| (0..index).collect(), &[]).await;
+    let stored = cluster.members[0].data_dir.join("known-validators");
+    until("the address is stored", async || stored.exists().then_some(())).await;
+    cluster.kill(0).await;
+    cluster.kill(1).await;
+    cluster.members[0].place = cluster::free_place();
+    cluster.restart(0).await;
+    cluster.restart(1).await;
+    cluster.members[0].pay(&cluster.members[1].address().await).await;
+}
