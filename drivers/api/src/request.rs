@@ -311,12 +311,12 @@ fn rules<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Box<Rules>
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
 pub enum RotationRequest {
-    /// Proposes a new key for everybody who has an account.
+    /// Proposes a new key for the member list.
     Make {
-        /// Accounts that do not get the key, as addresses or keys. Validators cannot be excluded.
+        /// Members that do not get the key, as addresses or keys. Validators cannot be excluded.
         #[serde(default)]
         without: Vec<String>,
-        /// Further members, who have no account.
+        /// Further members.
         #[serde(default)]
         with: Vec<String>,
     },

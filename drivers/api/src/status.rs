@@ -50,6 +50,9 @@ pub struct ConditionView {
     /// The latest block built by this validator that failed its own check, and why. Indicates a bug.
     #[serde(default)]
     pub build_failure: Option<String>,
+    /// The keys on the member list of a private network's current key, if the node has one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub members: Option<Vec<String>>,
 }
 
 /// A program that a node runs beside itself.
@@ -295,6 +298,7 @@ impl ConditionView {
             plugins: Vec::new(),
             voted: Vec::new(),
             build_failure: None,
+            members: None,
         }
     }
 
@@ -303,8 +307,10 @@ impl ConditionView {
     pub fn with_standing(self, standing: &Standing) -> Self {
         let marked = standing.marked.iter().map(MarkView::of).collect();
         let leaving = standing.leaving.map(LeavingView::of);
+        let members =
+            standing.members.as_ref().map(|it| it.iter().map(PeerId::to_string).collect());
         let build_failure = standing.last_build_failure.clone();
-        Self { marked, leaving, voted: standing.voted.clone(), build_failure, ..self }
+        Self { marked, leaving, members, voted: standing.voted.clone(), build_failure, ..self }
     }
 }
 

@@ -9,10 +9,10 @@ use std::time::Duration;
 use bitcraps_host::api::{
     AccountView, BlocksView, ChangeRequest, ChangesView, ChatRequest, ChatView, ConditionView,
     EventLine, EventView, Failure, FailureBody, HeaderView, HealthView, HistoryQuery, HistoryView,
-    IdempotencyKey, InvitationRequest, InvitationView, LinesView, OddsView, OperationRequest,
-    PlayedView, PlayerView, ReceiptView, RotationRequest, RotationView, SOCKET_NAME, ShortPath,
-    SnapshotView, StatusView, SupplyView, TableSummary, TableView, TransactionRequest,
-    TransactionState, TransactionView,
+    IdempotencyKey, InvitationRequest, InvitationView, LinesView, NewKeyRequest, NewKeyView,
+    OddsView, OperationRequest, PlayedView, PlayerView, ReceiptView, RotationRequest, RotationView,
+    SOCKET_NAME, ShortPath, SnapshotView, StatusView, SupplyView, TableSummary, TableView,
+    TransactionRequest, TransactionState, TransactionView,
 };
 use bytes::{Bytes, BytesMut};
 use http_body_util::{BodyExt as _, Full, LengthLimitError, Limited};
@@ -34,6 +34,8 @@ const LINE_BYTES: usize = 256 * 1024;
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(40);
 /// How long it may take to compute the odds of rules that it has not computed before.
 const ODDS_TIMEOUT: Duration = Duration::from_secs(300);
+/// The timeout for a member list, for which the node may read all its blocks.
+const NEW_KEY_TIMEOUT: Duration = Duration::from_secs(1800);
 
 /// A client of one node. Opens a connection for each request, so that it can outlive the node and
 /// be used again after a restart.
@@ -215,6 +217,12 @@ impl Client {
     /// Proposes a new key for a private network, or approves another validator's proposal.
     pub async fn rotate(&self, request: &RotationRequest) -> Result<RotationView, ClientError> {
         self.post("/v1/rotations", request).await
+    }
+
+    /// Proposes a new key for a private network, or previews it, and returns its member list.
+    pub async fn new_key(&self, request: &NewKeyRequest) -> Result<NewKeyView, ClientError> {
+        let body = serde_json::json!({ "make": request }).to_string();
+        self.ask(Method::POST, "/v1/rotations", body.into(), NEW_KEY_TIMEOUT).await
     }
 
     /// Returns who validates, and what is to change.

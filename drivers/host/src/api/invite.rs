@@ -1,13 +1,14 @@
 //! `POST /v1/invitations`: makes a ticket, which leads to the network and may carry chips. The
 //! chips are paid by this node's account to a new one-time key in the ticket.
 
+use std::collections::BTreeSet;
 use std::io::{self, Write as _};
 use std::path::{Path, PathBuf};
 
 use bitcraps_protocol::chain::{Operation, TableId};
 use bitcraps_protocol::consensus::Decided;
 use bitcraps_protocol::craps::Chips;
-use bitcraps_protocol::identity::{Keypair, ProofOfWork};
+use bitcraps_protocol::identity::{Keypair, PeerId, ProofOfWork};
 use bitcraps_protocol::wire::{List, Text};
 use serde::{Deserialize, Serialize};
 
@@ -42,6 +43,26 @@ impl Inviter {
     pub(super) fn new(data_dir: &Path, mut hints: Vec<String>) -> Self {
         hints.truncate(HINTS);
         Self { record: data_dir.join(RECORD_NAME), hints }
+    }
+
+    pub(super) fn data_dir(&self) -> &Path {
+        self.record.parent().expect("it was joined to the data directory")
+    }
+
+    /// The one-time keys of all tickets with chips that this node made.
+    pub(super) fn ticket_keys(&self) -> Result<BTreeSet<PeerId>, Failure> {
+        let text = match std::fs::read_to_string(&self.record) {
+            Ok(text) => text,
+            Err(error) if error.kind() == io::ErrorKind::NotFound => String::new(),
+            Err(error) => {
+                let message =
+                    format!("cannot read {}: {error}; fix or move the file", self.record.display());
+                return Err(Failure::new(Code::Failed, message));
+            }
+        };
+        let vouchers =
+            text.lines().filter_map(|line| line.parse::<Invitation>().ok()?.ticket.voucher);
+        Ok(vouchers.map(|voucher| voucher.address().peer).collect())
     }
 
     /// Makes a ticket. If it carries chips, also returns the payment that the caller must submit.

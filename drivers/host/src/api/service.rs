@@ -28,8 +28,8 @@ use super::stream::{EventStream, Snapshot};
 use super::submitter::Submitter;
 use super::{
     ChangeRequest, ChatRequest, ChatView, Code, ConditionView, EventId, Failure, Follow,
-    IdempotencyKey, OperationRequest, Outcome, PlayedView, PluginView, RolledView, RotationRequest,
-    RotationView, SnapshotView, TransactionView, ask, light,
+    IdempotencyKey, OperationRequest, Outcome, PlayedView, PluginView, RolledView, SnapshotView,
+    TransactionView, ask, light,
 };
 use crate::Handle;
 use crate::audit::Auditor;
@@ -279,11 +279,7 @@ impl Service {
                 Answer::of(&ask::query(handle, move |node| super::lines(node, room)).await?)
             }
             Route::Invite => self.invite(parse(body)?, key, patience).await?,
-            Route::Rotate => {
-                let command = parse::<RotationRequest>(body)?.command()?;
-                let id = ask::submit(handle, command).await?;
-                Answer::of(&RotationView { id: id.to_string() })
-            }
+            Route::Rotate => super::rotation::answer(handle, parse(body)?, &self.inviter).await?,
             Route::Changes => Answer::of(&ask::query(handle, super::changes).await?),
             Route::Change => {
                 let request: ChangeRequest = parse(body)?;

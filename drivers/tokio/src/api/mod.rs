@@ -23,11 +23,12 @@ pub use bitcraps_host::api::{
     AccountView, AwayView, BanView, BetView, BlockView, BlocksView, ChatRequest, ChatView,
     CheckView, ClosedView, Code, ConditionView, DecidedView, DiceKeyView, DiceView, EntryView,
     EventView, Failure, FailureBody, HandLine, HeaderView, HealthView, HistoryQuery, HistoryView,
-    IdempotencyKey, InvitationRequest, InvitationView, LedgerView, LineView, LinesView, OddsView,
-    OperationRequest, Path, PeerView, PendingKeyView, PlayedView, PlayerView, PrivateView,
-    ReceiptView, RelayView, ResultView, RolledView, RotationRequest, RotationView, SeatView,
-    SessionView, Share, SnapshotView, StandingView, StatusView, SupplyView, TableSummary,
-    TableView, TransactionRequest, TransactionState, TransactionView, UnreachableView,
+    IdempotencyKey, InvitationRequest, InvitationView, LedgerView, LineView, LinesView, MemberView,
+    NewKeyRequest, NewKeyView, OddsView, OperationRequest, Path, PeerView, PendingKeyView,
+    PlayedView, PlayerView, PrivateView, ReceiptView, RelayView, ResultView, RolledView,
+    RotationRequest, RotationView, SeatView, SessionView, Share, SnapshotView, StandingView,
+    StatusView, SupplyView, TableSummary, TableView, TransactionRequest, TransactionState,
+    TransactionView, UnreachableView,
 };
 use bitcraps_host::api::{Guest, Hub, SOCKET_NAME, Service};
 use bitcraps_host::audit::Auditor;

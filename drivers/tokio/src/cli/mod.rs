@@ -29,6 +29,7 @@ mod odds;
 mod output;
 mod play;
 mod receipt;
+mod rotate;
 mod screen;
 mod session;
 mod shell;

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use anyhow::Context as _;
-use bitcraps_host::api::{ChangeRequest, ChangesView, RotationRequest};
+use bitcraps_host::api::{ChangeRequest, ChangesView, NewKeyRequest};
 use bitcraps_protocol::chain::{Genesis, ValidatorCard};
 use bitcraps_protocol::craps::Chips;
 use bitcraps_protocol::identity::ProofOfWork;
@@ -17,6 +17,7 @@ use serde::Serialize;
 use super::args::{Network, NewNetwork};
 use super::exit::Usage;
 use super::output::{Output, aside, words};
+use super::rotate;
 use super::session::Session;
 
 /// `bitcraps network …`
@@ -31,10 +32,13 @@ pub(crate) async fn run(
             let view = session.client.header().await?;
             Ok(session.output.answer(&view, || view.header.clone())?)
         }
-        Network::Rotate { without, with } => {
-            rotate(session, RotationRequest::Make { without, with }).await
+        Network::Rotate { without, with, dry_run, without_undecided, yes } => {
+            let mut request = NewKeyRequest::default();
+            (request.without, request.with) = (without, with);
+            (request.dry_run, request.without_undecided) = (dry_run, without_undecided);
+            rotate::propose(session, request, yes).await
         }
-        Network::Endorse { rotation } => rotate(session, RotationRequest::Endorse(rotation)).await,
+        Network::Endorse { rotation } => rotate::endorse(session, rotation).await,
         Network::Changes => {
             let view = session.client.changes().await?;
             Ok(session.output.answer(&view, || describe(&view))?)
@@ -191,25 +195,6 @@ fn new(data_dir: &DataDir, network: NewNetwork, output: Output) -> anyhow::Resul
             view.name,
             words::short(&view.network),
         )
-    })?;
-    Ok(())
-}
-
-/// Proposes or approves a new key of a private network, and prints how many approvals it has.
-async fn rotate(session: &Session, request: RotationRequest) -> anyhow::Result<()> {
-    let rotation = session.client.rotate(&request).await?;
-    let private = session.client.status().await?.private;
-    let pending = private.and_then(|it| {
-        let waits = it.pending.into_iter().find(|pending| pending.id == rotation.id)?;
-        Some((waits.endorsed_by.len(), it.endorsements_needed))
-    });
-    session.output.answer(&rotation, || match pending {
-        Some((by, needed)) => format!(
-            "the new key is approved by {by} of the {needed} validators it needs; others approve \
-             it with: bitcraps network endorse {}",
-            rotation.id
-        ),
-        None => "the new key is in use".to_owned(),
     })?;
     Ok(())
 }

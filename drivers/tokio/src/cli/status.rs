@@ -16,6 +16,7 @@ pub(crate) async fn run(session: &Session) -> anyhow::Result<()> {
         for peer in absence::unreachable(&condition) {
             text.push_str(&format!("no way to {peer}\n"));
         }
+        text.push_str(&super::rotate::member_status(&condition));
         for marked in &condition.marked {
             text.push_str(&format!("{}\n", words::mark(marked)));
         }

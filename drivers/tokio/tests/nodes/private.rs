@@ -5,7 +5,8 @@ use std::path::{Path, PathBuf};
 use std::process::Stdio;
 
 use crate::cluster::{BITCRAPS, Cluster, answer, command, fails, free_place, until};
-use bitcraps_host::api::{RelayView, StatusView};
+use bitcraps_host::api::{NewKeyRequest, NewKeyView, RelayView, StatusView};
+use bitcraps_protocol::identity::ProofOfWork;
 use bitcraps_tokio::client::Client;
 use tokio::io::{AsyncBufReadExt as _, BufReader};
 use tokio::process::Child;
@@ -93,6 +94,51 @@ async fn members_play_through_a_relay_and_change_the_key() {
     let late = fails(&cluster.home("late"), &["join", &ticket]).await;
     assert!(late.contains("does not hold its newest key"), "{late}");
     relay.kill().await.unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_member_list_is_traced_through_the_journal_and_shown() {
+    let mut cluster = Cluster::begun(&[BITCRAPS.into()], |_| vec![], &[], &["--private"]).await;
+    let host = cluster.members[0].data_dir.clone();
+    let (mut addresses, mut players) = (Vec::new(), Vec::new());
+    for home in ["cheat", "absent"].map(|name| cluster.home(name)) {
+        let ticket = answer(&host, &["invite", "--chips", "9"]).await;
+        players.push(start(&home, &["join", &ticket, "--listen", "127.0.0.1:0"]).await);
+        addresses.push(Client::new(&home).status().await.unwrap().address);
+    }
+    let second_key = bitcraps_host::Identity::generate(ProofOfWork::DEFAULT_BITS).unwrap();
+    answer(&cluster.home("cheat"), &["transfer", &second_key.address().to_string(), "1"]).await;
+    drop(players);
+    // After a start from a snapshot, the origins of accounts are only in the journal.
+    cluster.members[0].client.make_snapshot().await.unwrap();
+    answer(&host, &["invite", "--chips", "9"]).await;
+    cluster.members[0].pay(&addresses[1]).await;
+    cluster.kill(0).await;
+    cluster.restart(0).await;
+    let served = cluster.members[0].client.blocks(1).await.unwrap().blocks;
+    assert_eq!(served[0].height, 1, "blocks before the first snapshot are still listed");
+
+    let rotate = async |flags: &[&str]| {
+        let json = answer(&host, &[&["--json", "network", "rotate"], flags].concat()).await;
+        let view: NewKeyView = serde_json::from_str(&json).unwrap();
+        [view.members, view.left_out].map(|keys| {
+            let mut reasons: Vec<String> = keys.into_iter().map(|key| key.reason).collect();
+            reasons.sort();
+            reasons.join(" ")
+        })
+    };
+    let expected = ["invited validator", "excluded linked ticket ticket ticket"];
+    assert_eq!(rotate(&["--without", &addresses[0], "--dry-run"]).await, expected);
+    let mut stale = NewKeyRequest::default();
+    stale.digest = Some("00".repeat(32));
+    let refusal = cluster.members[0].client.new_key(&stale).await.unwrap_err().to_string();
+    assert!(refusal.contains("has changed"), "{refusal}");
+    assert_eq!(versions(&cluster).await, [0]);
+    assert_eq!(rotate(&["--without", &addresses[0]]).await, expected);
+    let carried = ["listed validator", "excluded_earlier excluded_earlier ticket ticket ticket"];
+    assert_eq!(rotate(&[]).await, carried);
+    let members = async || cluster.members[0].client.condition().await.unwrap().members;
+    assert_eq!(until("status shows the list", members).await.len(), 2);
 }
 
 async fn invited_as_relay(cluster: &Cluster) -> String {

@@ -27,7 +27,9 @@ Example with two validators, A and B:
   bitcraps --data-dir b node --listen 127.0.0.1:7712 --genesis a/genesis --peers 127.0.0.1:7711";
 
 pub(super) const ROTATE_HELP: &str = "\
-Everybody who has an account gets the new key, except those named with --without. It replaces the
+The new key goes to the current members and to those they have invited since. --without excludes a
+member for good, along with every account that got its first chips from them; keep one of those with
+--with. Review the list first with --dry-run. The new key replaces the
 old one as soon as enough validators have approved it (`network endorse`). Members who did not get
 it can no longer read the network's traffic. Tickets that were not used yet become worthless.";
 

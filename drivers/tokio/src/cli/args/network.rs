@@ -21,9 +21,18 @@ pub(crate) enum Network {
         /// Leave out this member, an address or key; validators cannot be left out
         #[arg(long, value_name = "WHO")]
         without: Vec<String>,
-        /// Include somebody who has no account, an address or key
+        /// Add or keep this member, an address or key
         #[arg(long, value_name = "WHO")]
         with: Vec<String>,
+        /// Show the member list without proposing a key
+        #[arg(long)]
+        dry_run: bool,
+        /// Leave out accounts whose origin this node cannot trace
+        #[arg(long)]
+        without_undecided: bool,
+        /// Do not ask for confirmation in a terminal
+        #[arg(long)]
+        yes: bool,
     },
     /// Approve a network key that another validator proposed; see `status`
     Endorse {

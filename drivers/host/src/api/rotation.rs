@@ -1,0 +1,228 @@
+//! `POST /v1/rotations`: draws up the member list for a new network key, and proposes or approves one.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use bitcraps_api::Names;
+use bitcraps_protocol::block::Height;
+use bitcraps_protocol::chain::{Chain, Genesis};
+use bitcraps_protocol::event::{Command, Label, Position, Refusal};
+use bitcraps_protocol::identity::PeerId;
+use bitcraps_protocol::journal::Entry;
+use bitcraps_protocol::keyring::MEMBERS;
+use bitcraps_protocol::node::{MemberChanges, Membership, Node, Roster, Sponsors};
+use bitcraps_protocol::wire::Hash;
+use serde::{Deserialize, Serialize};
+
+use super::elsewhere::elsewhere;
+use super::invite::Inviter;
+use super::{Answer, Code, Failure, RotationRequest, RotationView, ask};
+use crate::Handle;
+use crate::journal::{self, Follower};
+
+/// The most keys in each list of a response. A player can create any number of accounts.
+const MAX_SHOWN: usize = 4 * MEMBERS;
+
+/// The `make` request of `POST /v1/rotations`, with all its options.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+#[non_exhaustive]
+pub struct NewKeyRequest {
+    /// Members to exclude, with those that they brought in; addresses or keys.
+    pub without: Vec<String>,
+    /// Addresses or keys to include in any case.
+    pub with: Vec<String>,
+    /// Only return the member list.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub dry_run: bool,
+    /// Leave undecided accounts out instead of refusing.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub without_undecided: bool,
+    /// Refuse unless the member list has this digest, as returned by a dry run.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub digest: Option<String>,
+}
+
+/// A proposed network key and its member list.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct NewKeyView {
+    /// The id with which other validators approve it; `None` after a dry run.
+    pub id: Option<String>,
+    /// A hash of the members' keys.
+    pub digest: String,
+    /// The keys that receive it.
+    pub members: Vec<MemberView>,
+    /// The accounts that do not.
+    pub left_out: Vec<MemberView>,
+}
+
+/// A key, and why it is or is not a member.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct MemberView {
+    /// The key.
+    pub peer: String,
+    /// Its name, or the first digits of the key.
+    pub called: String,
+    /// `validator`, `listed`, `added` or `invited`; otherwise `excluded`, `excluded_earlier`, `linked`,
+    /// `ticket` or `undecided`.
+    pub reason: String,
+    /// The reason for people.
+    pub explanation: String,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "snake_case", deny_unknown_fields)]
+pub(super) enum Request {
+    Make(NewKeyRequest),
+    Endorse(String),
+}
+
+/// Handles a request.
+pub(super) async fn answer(
+    handle: &Handle,
+    request: Request,
+    inviter: &Inviter,
+) -> Result<Answer, Failure> {
+    match request {
+        Request::Make(request) => Ok(Answer::of(&make(handle, request, inviter).await?)),
+        Request::Endorse(id) => {
+            let id = ask::submit(handle, RotationRequest::Endorse(id).command()?).await?;
+            Ok(Answer::of(&RotationView { id: id.to_string() }))
+        }
+    }
+}
+
+async fn make(
+    handle: &Handle,
+    request: NewKeyRequest,
+    inviter: &Inviter,
+) -> Result<NewKeyView, Failure> {
+    let peers = |ids: &[String]| ids.iter().map(|id| super::peer(id)).collect::<Result<_, _>>();
+    let mut changes = MemberChanges::default();
+    changes.without = peers(&request.without)?;
+    changes.with = peers(&request.with)?;
+    changes.tickets = inviter.ticket_keys()?;
+    let roster = traced_roster(handle, inviter.data_dir()).await?;
+    let (mut view, plan) = elsewhere(move || {
+        let plan = roster.plan(&changes);
+        Ok((NewKeyView::of(&plan, &Names::of(roster.state())), plan))
+    })
+    .await?;
+    if request.dry_run {
+        return Ok(view);
+    }
+    if request.digest.is_some_and(|digest| digest != view.digest) {
+        let message = "the member list has changed since it was shown; review it again";
+        return Err(Failure::new(Code::Refused, message));
+    }
+    let undecided = plan.values().filter(|it| **it == Membership::Undecided).count();
+    if undecided > 0 && !request.without_undecided && handle.status().validator.is_some() {
+        let message = format!(
+            "this node cannot tell whether {undecided} of the accounts are members. Add \
+             --dry-run to list them, name the members with --with, and leave out the \
+             rest with --without-undecided"
+        );
+        return Err(Failure::new(Code::Refused, message));
+    }
+    // Every key is named, because the node itself has seen fewer blocks.
+    let (with, without) = plan.keys().partition(|peer| plan[*peer].is_member());
+    view.id = Some(ask::submit(handle, Command::Rotate { without, with }).await?.to_string());
+    Ok(view)
+}
+
+/// The node's roster, completed from the journal if that has all blocks since the genesis.
+async fn traced_roster(handle: &Handle, data_dir: &Path) -> Result<Roster, Failure> {
+    let current =
+        async || Ok::<_, Failure>(ask::query(handle, Node::roster).await?.map_err(Refusal::from)?);
+    let mut roster = current().await?;
+    if roster.is_traced() {
+        return Ok(roster);
+    }
+    let genesis = ask::query(handle, |node| node.genesis().clone()).await?;
+    let directory = journal::directory(data_dir);
+    let sponsors = elsewhere(move || index_journal(&directory, &genesis)).await?;
+    roster = current().await?;
+    roster.trace(&index_blocks(handle, sponsors, roster.height()).await?);
+    Ok(roster)
+}
+
+/// Indexes the journal's files up to the first missing block, without involving the node's thread.
+fn index_journal(directory: &Path, genesis: &Genesis) -> Result<Sponsors, Failure> {
+    let mut sponsors = Sponsors::starting_at(Height(0), Chain::new(genesis).state());
+    let mut follower = Follower::new(directory, Position(0));
+    while let Some((_, record)) =
+        follower.next().map_err(|error| Failure::new(Code::Failed, error.to_string()))?
+    {
+        if matches!(record.label, Label::Block(height) if height > sponsors.height())
+            && let Ok(Entry::Decided(decided)) = Entry::from_bytes(&record.bytes)
+            && !sponsors.note(&decided.block)
+        {
+            break;
+        }
+    }
+    Ok(sponsors)
+}
+
+/// Adds the newest blocks up to `height`, which may not have reached the files yet.
+async fn index_blocks(
+    handle: &Handle,
+    mut sponsors: Sponsors,
+    height: Height,
+) -> Result<Sponsors, Failure> {
+    while sponsors.height() < height {
+        let before = sponsors.height();
+        for (_, record) in ask::blocks(handle, before.next()).await? {
+            if let Ok(Entry::Decided(decided)) = Entry::from_bytes(&record) {
+                sponsors.note(&decided.block);
+            }
+        }
+        if sponsors.height() == before {
+            break;
+        }
+    }
+    Ok(sponsors)
+}
+
+impl NewKeyView {
+    fn of(plan: &BTreeMap<PeerId, Membership>, names: &Names<'_>) -> Self {
+        let select = |is_member| plan.iter().filter(move |(_, it)| it.is_member() == is_member);
+        let show = |is_member| {
+            let shown = select(is_member).take(MAX_SHOWN);
+            shown.map(|(peer, membership)| MemberView::of(peer, *membership, names)).collect()
+        };
+        let members: Vec<&PeerId> = select(true).map(|(peer, _)| peer).collect();
+        let digest = Hash::of("bitcraps 2026 member list", &members).to_string();
+        Self { id: None, digest, members: show(true), left_out: show(false) }
+    }
+}
+
+impl MemberView {
+    fn of(peer: &PeerId, membership: Membership, names: &Names<'_>) -> Self {
+        let (reason, explanation) = match membership {
+            Membership::Validator => ("validator", "validator".into()),
+            Membership::Listed => ("listed", "already a member".into()),
+            Membership::Added => ("added", "added by request".into()),
+            Membership::InvitedBy(by) => {
+                ("invited", format!("new, invited by {}", names.called(&by)))
+            }
+            Membership::Excluded => ("excluded", "excluded by request".into()),
+            Membership::ExcludedEarlier => {
+                ("excluded_earlier", "left out of an earlier key".into())
+            }
+            Membership::LinkedTo(to) => {
+                ("linked", format!("a guest or second key of {}", names.called(&to)))
+            }
+            Membership::Ticket => ("ticket", "the one-time key of a ticket".into()),
+            _ => ("undecided", "undecided: this node lacks its history".into()),
+        };
+        Self {
+            peer: peer.to_string(),
+            called: names.called(peer),
+            reason: reason.into(),
+            explanation,
+        }
+    }
+}
