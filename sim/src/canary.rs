@@ -162,6 +162,13 @@ pub const CANARIES: [Canary; Flaw::ALL.len() - 1] = [
         100,
         Setting { changes: 6, strategies: &["early-deal"], ..CALM },
     ),
+    canary(
+        Flaw::NothingEvicted,
+        "nothing-evicted",
+        10,
+        Setting { strategies: &["unpayable-flood"], ..CALM },
+    ),
+    canary(Flaw::Unpaced, "unpaced", 10, Setting { strategies: &["payment-flood"], ..CALM }),
 ];
 
 /// Maximum number of decisions in a shrunk run that catches a canary.
@@ -274,7 +281,9 @@ impl Canary {
             | Flaw::LeaverStops
             | Flaw::GatheredUnchecked
             | Flaw::ClosingRepeated
-            | Flaw::EarlyRecordsTrusted => false,
+            | Flaw::EarlyRecordsTrusted
+            | Flaw::NothingEvicted
+            | Flaw::Unpaced => false,
         }
     }
 

@@ -23,6 +23,9 @@ use crate::recorder::Timeline;
 use crate::topology::{self, Links};
 use crate::world::World;
 
+/// The most transactions that may be pending at the end: twice what a node keeps of stuck senders.
+const MOST_PENDING: u32 = 2048;
+
 /// What to record of a run besides its report.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Watch<'a> {
@@ -238,6 +241,7 @@ fn phases(world: &mut World) -> (Option<Liveness>, Result<(), Violation>) {
     let result = result
         .and_then(|()| require_change(world))
         .and_then(|()| require_key(world, &core))
+        .and_then(|()| require_room(world, &core))
         .and_then(|()| account(world));
     (Some(liveness), result)
 }
@@ -356,6 +360,19 @@ fn require_key(world: &mut World, core: &BTreeSet<usize>) -> Result<(), Violatio
             return Err(Violation { at, check: Check::Liveness, place: None, message });
         }
         world.run_until(Time::from_micros(world.now.as_micros() + LOOK_EVERY_US))?;
+    }
+}
+
+/// Requires that no node of the core is left with a crowded mempool.
+fn require_room(world: &World, core: &BTreeSet<usize>) -> Result<(), Violation> {
+    let pending = |place: &usize| Some((world.node(*place)?.status().waiting_transactions, *place));
+    match core.iter().filter_map(pending).max() {
+        Some((count, place)) if count > MOST_PENDING => {
+            let (at, message) =
+                (world.now.as_micros(), format!("{count} transactions stay pending"));
+            Err(Violation { at, check: Check::Bounds, place: Some(place as u16), message })
+        }
+        Some(_) | None => Ok(()),
     }
 }
 

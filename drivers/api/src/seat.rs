@@ -20,6 +20,9 @@ use serde::{Deserialize, Serialize};
 use crate::table::{name, no_table};
 use crate::{Failure, TransactionView};
 
+/// How far the newest block's time can lag on an idle network: two pauses between blocks, and a margin.
+const BLOCK_TIME_LAG_MS: u64 = 25_000;
+
 /// `GET /v1/tables/{id}/seat`: a table as one player sees it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
@@ -168,6 +171,18 @@ impl Sight {
         Ok((sight, thrown))
     }
 
+    /// Advances the time of a sight that was proved to a light node by the local clock. A network
+    /// sleeps between deadlines, so its newest block's time lags. A clock that is further ahead than
+    /// that can explain is wrong, and ignored.
+    #[must_use]
+    pub fn with_clock(mut self, unix_ms: u64) -> Self {
+        if unix_ms.checked_sub(self.at.time.as_millis()).is_some_and(|lag| lag <= BLOCK_TIME_LAG_MS)
+        {
+            self.at.time = BlockTime(unix_ms);
+        }
+        self
+    }
+
     /// The view. With many bets on the table this takes a moment.
     pub fn view(self, last_roll: Option<RollResult>) -> PlayerView {
         let Self { id, entry, player, account, at, insecure_dealer, names } = self;
@@ -237,4 +252,26 @@ pub fn rolled_by(
     let result = RollResult::of(settlement, rules, Player(player.0));
     let shooter = settlement.shooter.map(name);
     RolledView { result, player: player.to_string(), balance, shooter }
+}
+
+#[cfg(test)]
+mod tests {
+    use bitcraps_protocol::craps::{Chips, Table};
+    use bitcraps_protocol::wire::Text;
+
+    use super::*;
+
+    #[test]
+    fn a_light_node_counts_down_by_its_clock_unless_that_is_implausible() {
+        let (player, at) = (PeerId([1; 32]), next(Height(1), BlockTime(100_000)));
+        let table = Table::open(Rules::default(), Player(player.0), Chips(10), at);
+        let (table, name) = (table.expect("default rules"), Text::new("table").expect("short"));
+        let time = |unix_ms| {
+            let entry = TableEntry { name: name.clone(), owner: player, table: table.clone() };
+            let (id, account, names) = (TableId(1), Account::default(), Vec::new());
+            let sight = Sight { id, entry, player, account, at, insecure_dealer: false, names };
+            sight.with_clock(unix_ms).at.time.as_millis()
+        };
+        assert_eq!([0, 99_000, 118_000, 126_000].map(time), [100_000, 100_000, 118_000, 100_000]);
+    }
 }

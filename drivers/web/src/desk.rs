@@ -43,6 +43,8 @@ pub(crate) struct Desk(Rc<RefCell<Papers>>);
 #[derive(Default)]
 struct Papers {
     now: Time,
+    /// The wall clock at `now`; 0 if it is not known.
+    unix_ms: u64,
     wanted: VecDeque<Wanted>,
     events: VecDeque<EventView>,
     has_changed: bool,
@@ -115,10 +117,15 @@ impl Desk {
         self.0.borrow().now
     }
 
+    pub(crate) fn unix_ms(&self) -> u64 {
+        self.0.borrow().unix_ms
+    }
+
     /// Time has come to `now`. The tasks are polled next, and say again for what they wait.
-    pub(crate) fn turn(&self, now: Time) {
+    pub(crate) fn turn(&self, now: Time, unix_ms: Option<u64>) {
         let mut papers = self.0.borrow_mut();
         papers.now = now;
+        papers.unix_ms = unix_ms.unwrap_or_default();
         papers.wake_at = None;
     }
 

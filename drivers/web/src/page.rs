@@ -353,16 +353,20 @@ impl Page {
         if let Some(milestone) = self.start.milestone {
             node.expect_milestone(milestone);
         }
-        if let Some((unix_ms, at)) = self.clock {
-            let passed = self.now.since(at).as_millis() as u64;
-            node.handle(self.now, Event::WallClock { unix_ms: unix_ms.saturating_add(passed) });
+        if let Some(unix_ms) = self.unix_ms() {
+            node.handle(self.now, Event::WallClock { unix_ms });
         }
         self.stage = Stage::Following(Box::new(node));
     }
 
+    fn unix_ms(&self) -> Option<u64> {
+        let (unix_ms, at) = self.clock?;
+        Some(unix_ms.saturating_add(self.now.since(at).as_millis() as u64))
+    }
+
     /// Does everything that can be done at this time.
     fn settle_down(&mut self) {
-        self.desk.turn(self.now);
+        self.desk.turn(self.now, self.unix_ms());
         loop {
             self.poll_tasks();
             let has_asked = self.pass_on();

@@ -132,7 +132,7 @@ impl Asker {
             Question::Table { id } => json(&proved::table(prove, TableId(id), dealt).await?),
             Question::Seat { id } => {
                 let (sight, last) = proved::seat(prove, TableId(id), own, dealt).await?;
-                json(&sight.view(last))
+                json(&sight.with_clock(self.desk.unix_ms()).view(last))
             }
             Question::Odds { id, bet: only } => {
                 let (_, entry) = proved::table_entry(prove, TableId(id)).await?;

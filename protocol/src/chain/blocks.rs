@@ -3,7 +3,9 @@
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
+use core::iter::successors;
 
+use super::allowance::{Allowances, Bill};
 use super::epochs::Last;
 use super::execute::{Effects, Outcome, Slot};
 use super::overlay::{Delta, Overlay};
@@ -12,12 +14,16 @@ use super::transaction::TableId;
 use crate::beacon::generation::Generation;
 use crate::block::{BlockHash, Height};
 use crate::hooks::Hooks;
+use crate::identity::PeerId;
 use crate::time::BlockTime;
 
 /// Executed blocks kept above the finalized one. Beyond that the block of the lowest view without
 /// children is dropped; if it is needed after all, it is executed again. What then remains is a
 /// chain of notarized blocks, one a view.
 const UNFINALIZED: usize = 256;
+
+/// The pause between two blocks' times from which the network counts as idle.
+const IDLE_MS: u64 = 5000;
 
 /// The finalized block with its state, and the executed blocks above it.
 #[derive(Clone, Debug)]
@@ -38,6 +44,8 @@ pub(super) struct Place {
     pub(super) outlook: Outlook,
     /// If it closes its epoch, the last ordinary block before it.
     pub(super) last: Option<Last>,
+    /// The empty blocks up to this one that nobody has paid for, except those of an idle network.
+    pub(super) unbilled: u64,
 }
 
 /// What the state after a block means for the timing of the next ones.
@@ -45,6 +53,10 @@ pub(super) struct Place {
 pub(super) struct Outlook {
     /// When the house first has to throw at a table.
     pub(super) deadline: Option<BlockTime>,
+    /// When the next betting time ends that this block's time has not passed.
+    pub(super) betting_ends: Option<BlockTime>,
+    /// Who pays for an empty block, if a betting window needs one to end.
+    pub(super) window_payer: Option<PeerId>,
     /// Whether a roll waits for its coin.
     pub(super) pending: bool,
     /// Whether a dice key is being generated.
@@ -57,12 +69,14 @@ struct Executed {
     place: Place,
     delta: Delta,
     effects: Effects,
+    bill: Bill,
 }
 
 impl Blocks {
     pub(super) fn new(state: State, tip: BlockHash, slot: Slot) -> Self {
-        let outlook = Outlook::of(&Overlay { base: &state, deltas: Vec::new() });
-        let (finalized, executed) = (Place { slot, outlook, last: None }, BTreeMap::new());
+        let outlook = Outlook::of(&Overlay { base: &state, deltas: Vec::new() }, slot);
+        let (finalized, executed) =
+            (Place { slot, outlook, last: None, unbilled: 0 }, BTreeMap::new());
         Self { state, tip, finalized, executed, woken: BTreeMap::new() }
     }
 
@@ -112,6 +126,12 @@ impl Blocks {
         Some(Overlay { base: &self.state, deltas })
     }
 
+    /// The bills of a block and of its ancestors, as far as they are not final.
+    pub(super) fn unpaid(&self, block: &BlockHash) -> Vec<&Bill> {
+        let chain = successors(self.executed.get(block), |it| self.executed.get(&it.parent));
+        chain.map(|executed| &executed.bill).collect()
+    }
+
     /// Keeps an executed block. Its parent is known.
     pub(super) fn insert(
         &mut self,
@@ -119,15 +139,21 @@ impl Blocks {
         parent: BlockHash,
         slot: Slot,
         outcome: Outcome,
+        bill: Bill,
     ) {
-        let Outcome { delta, effects, .. } = outcome;
-        let before = self.place(&parent).expect("a block is executed on its parent").outlook;
-        let moves = delta.touches_tables_or_dice();
-        let place = Place { slot, outlook: before, last: None };
-        self.executed.insert(hash, Executed { parent, place, delta, effects });
+        let Outcome { delta, effects, usages, .. } = outcome;
+        let before = *self.place(&parent).expect("a block is executed on its parent");
+        let Outlook { window_payer, betting_ends, .. } = before.outlook;
+        let moves = delta.touches_tables_or_dice()
+            || window_payer.is_some()
+            || betting_ends.is_some_and(|end| end <= slot.time);
+        let is_free = window_payer.is_some() || slot.time >= before.slot.time.plus_millis(IDLE_MS);
+        let unbilled = if usages.is_empty() { before.unbilled + u64::from(!is_free) } else { 0 };
+        let place = Place { slot, outlook: before.outlook, last: None, unbilled };
+        self.executed.insert(hash, Executed { parent, place, delta, effects, bill });
         if moves {
             let overlay = self.overlay(&hash).expect("just inserted on a known parent");
-            let outlook = Outlook::of(&overlay);
+            let outlook = Outlook::of(&overlay, slot);
             self.executed.entry(hash).and_modify(|executed| executed.place.outlook = outlook);
         }
         self.make_room(&hash);
@@ -135,18 +161,25 @@ impl Blocks {
 
     /// Keeps a block that changes nothing.
     pub(super) fn insert_closing(&mut self, hash: BlockHash, parent: BlockHash, place: Place) {
-        let (delta, effects) = (Delta::default(), Effects::default());
-        self.executed.insert(hash, Executed { parent, place, delta, effects });
+        let (delta, effects, bill) = Default::default();
+        self.executed.insert(hash, Executed { parent, place, delta, effects, bill });
         self.make_room(&hash);
     }
 
     /// Makes a child of the finalized block the finalized one, and drops all blocks that do not
-    /// descend from it.
-    pub(super) fn finalize(&mut self, hash: &BlockHash, hooks: &Hooks) -> Effects {
+    /// descend from it. Its bill is paid from `allowances`.
+    pub(super) fn finalize(
+        &mut self,
+        hash: &BlockHash,
+        allowances: &mut Allowances,
+        hooks: &Hooks,
+    ) -> Effects {
         let block = self.executed.remove(hash).expect("only an executed block becomes final");
         assert_eq!(block.parent, self.tip, "blocks become final one after the other");
         self.note_woken(&block);
+        allowances.pay(&block.bill, &self.state, &block.delta);
         self.state.apply(block.delta, hooks);
+        allowances.trim(&self.state, block.place.slot.time);
         self.tip = *hash;
         self.finalized = block.place;
         let mut order: Vec<(Height, BlockHash)> =
@@ -177,12 +210,14 @@ impl Blocks {
         }
     }
 
-    /// Whether the house leaves the shooter of a table more time than it must, because the table was
-    /// asleep a moment ago.
-    pub(super) fn spares(&self, id: TableId, time: BlockTime) -> bool {
-        let Some(entry) = self.state.table(id) else { return false };
-        let has_time = |woken: &BlockTime| time < woken.plus_millis(entry.table.rules().shooter_ms);
-        entry.table.is_asleep() || self.woken.get(&id).is_some_and(has_time)
+    /// Until when the house leaves the shooter of a table more time than it must, because the table
+    /// was asleep a moment ago.
+    pub(super) fn spared_until(&self, id: TableId) -> Option<BlockTime> {
+        let table = &self.state.table(id)?.table;
+        if table.is_asleep() {
+            return Some(BlockTime(u64::MAX));
+        }
+        Some(self.woken.get(&id)?.plus_millis(table.rules().shooter_ms))
     }
 
     fn make_room(&mut self, newest: &BlockHash) {
@@ -204,9 +239,16 @@ impl Blocks {
 }
 
 impl Outlook {
-    fn of(overlay: &Overlay<'_>) -> Self {
+    /// The outlook after the block in `slot`, whose state is `overlay`.
+    fn of(overlay: &Overlay<'_>, slot: Slot) -> Self {
+        let tables = overlay.tables();
+        let betting = tables.values().filter_map(|entry| entry.table.betting_until());
+        let short = tables.iter().filter(|(_, entry)| entry.table.lacks_blocks(slot.height.next()));
+        let payers = short.filter_map(|(id, _)| overlay.table_payer(*id));
         Self {
-            deadline: overlay.tables().values().filter_map(|entry| entry.table.deadline()).min(),
+            deadline: tables.values().filter_map(|entry| entry.table.deadline()).min(),
+            betting_ends: betting.map(|until| until.time).filter(|end| *end > slot.time).min(),
+            window_payer: payers.max_by_key(|peer| overlay.balance(peer)),
             pending: !overlay.meta().pending.is_empty(),
             generating: overlay.generation().is_some_and(Generation::is_running)
                 || overlay.next_generation().is_some(),

@@ -57,7 +57,11 @@ pub struct Outline {
 
 /// The Merkle leaves of a body's entries. They prove its transactions without the body.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Leaves(Vec<Hash>);
+pub struct Leaves {
+    count: usize,
+    /// The whole tree, which a proof would otherwise have to rebuild.
+    levels: Vec<Vec<Hash>>,
+}
 
 /// One entry of a body.
 #[derive(Clone, Copy, Debug, Serialize)]
@@ -142,7 +146,8 @@ impl Body {
 
     /// The Merkle leaves of its entries.
     pub fn to_leaves(&self) -> Leaves {
-        Leaves(self.leaves())
+        let leaves = self.leaves();
+        Leaves { count: leaves.len(), levels: merkle::levels(leaves) }
     }
 
     fn leaves(&self) -> Vec<Hash> {
@@ -153,18 +158,19 @@ impl Body {
 impl Leaves {
     /// How many entries the body has.
     pub const fn len(&self) -> usize {
-        self.0.len()
+        self.count
     }
 
     /// Whether the body has no entries.
     pub const fn is_empty(&self) -> bool {
-        self.0.is_empty()
+        self.count == 0
     }
 
     /// Proves that a transaction is in the body, if it is.
     pub fn prove(&self, signed: &SignedTransaction) -> Option<Proof> {
         let leaf = Item::Transaction(signed).leaf();
-        merkle::prove(&self.0, self.0.iter().position(|other| *other == leaf)?)
+        let index = self.levels.first()?.iter().position(|other| *other == leaf)?;
+        merkle::prove_in(&self.levels, index)
     }
 }
 

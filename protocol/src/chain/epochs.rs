@@ -44,13 +44,13 @@ impl Chain {
     /// it leads, and votes for it.
     pub const fn want_upgrade(&mut self) {
         (self.wants_upgrade, self.tried_upgrade) = (true, None);
-        self.search.answer = None;
+        self.search.invalidate();
     }
 
     /// The same as long as the network has no blocks.
     pub const fn want_newest_start(&mut self) {
         self.wants_newest_start = true;
-        self.search.answer = None;
+        self.search.invalidate();
     }
 
     fn wants_upgrade_on(&self, parent: &BlockHash) -> bool {
@@ -69,7 +69,7 @@ impl Chain {
     /// The epoch has ended with this, and the next one's first block is to be built.
     pub fn end_epoch(&mut self, end: Decided) {
         self.end = Some(end);
-        self.search.answer = None;
+        self.search.invalidate();
     }
 
     /// The validators who decide the block after this state.

@@ -6,6 +6,7 @@ use alloc::collections::BTreeMap;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
+use super::allowance::{Payment, Usage};
 use super::body::Body;
 use super::council::Revival;
 use super::memo::Memo;
@@ -82,6 +83,7 @@ pub(super) struct Execution<'a> {
     pub(super) revival: Revival,
     by_sender: BTreeMap<PeerId, usize>,
     new_accounts: usize,
+    usages: Vec<Usage>,
     pub(super) effects: Effects,
 }
 
@@ -91,6 +93,8 @@ pub(super) struct Outcome {
     pub(super) commitments: Commitments,
     /// Whether the block revives a superseded change of validators.
     pub(super) revives_change: bool,
+    /// The transactions and rolls that are paid from allowances.
+    pub(super) usages: Vec<Usage>,
     pub(super) effects: Effects,
 }
 
@@ -105,6 +109,7 @@ impl<'a> Execution<'a> {
             revival: Revival::Refused,
             by_sender: BTreeMap::new(),
             new_accounts: 0,
+            usages: Vec::new(),
             effects: Effects::default(),
         };
         if terms.hooks.has(Flaw::RedrawOnNullify) {
@@ -145,6 +150,23 @@ impl<'a> Execution<'a> {
         let tables = self.below.tables();
         let due = tables.iter().filter(|(_, entry)| entry.table.system_roll_due(at));
         due.map(|(id, _)| *id).collect()
+    }
+
+    /// Whether a transaction would start a betting time or a shooter's time at this block's time.
+    pub(super) fn starts_timer(&self, transaction: &Transaction) -> bool {
+        let place = transaction.operation.place();
+        let Some(entry) = place.and_then(|(table, _)| self.writes.table(table)) else {
+            return false;
+        };
+        let has_bets = entry.table.bettors().next().is_some();
+        match transaction.operation {
+            Operation::Bet { .. } => !has_bets || entry.table.is_asleep(),
+            Operation::SetWorking { .. } => entry.table.is_asleep(),
+            Operation::PassDice { .. } | Operation::Stand { .. } => {
+                has_bets && entry.table.shooter() == Some(player(transaction.sender.peer))
+            }
+            _ => false,
+        }
     }
 
     /// Executes a whole body.
@@ -222,7 +244,19 @@ impl<'a> Execution<'a> {
         }
         self.by_sender.insert(sender.peer, sent + 1);
         self.effects.executed.push((signed.id(), sender.peer, opened));
-        self.effects.balances.push(self.account(sender.peer)?.balance);
+        let left = self.account(sender.peer)?.balance;
+        self.effects.balances.push(left);
+        let payment = match operation {
+            Operation::Transfer { to, amount } => {
+                Some(Payment { to: to.peer, amount: *amount, left })
+            }
+            _ => None,
+        };
+        self.usages.push(Usage {
+            payer: sender.peer,
+            bytes: signed.signed().size() as u64,
+            payment,
+        });
         Ok(())
     }
 
@@ -257,6 +291,8 @@ impl<'a> Execution<'a> {
         let pending = meta.pending.iter().copied().chain([roll]).collect();
         meta.pending = List::new(pending).expect("checked above that there is room");
         self.effects.rolled.push((table, round));
+        let payer = by.is_none().then(|| self.below.table_payer(table)).flatten();
+        self.usages.extend(payer.map(|payer| Usage { payer, bytes: 0, payment: None }));
         Ok(())
     }
 
@@ -280,7 +316,7 @@ impl<'a> Execution<'a> {
         );
         let commitments = Commitments { transactions, state, validators, dice_key, has_rolls };
         let revives_change = self.revival == Revival::Executed;
-        Outcome { delta, commitments, revives_change, effects: self.effects }
+        Outcome { delta, commitments, revives_change, usages: self.usages, effects: self.effects }
     }
 
     fn operate(

@@ -127,16 +127,20 @@ pub(super) fn top(leaves: &[Hash]) -> Hash {
 
 /// Proves that the leaf at `index` is in `leaves`; `None` if there is no such leaf.
 pub(super) fn prove(leaves: &[Hash], index: usize) -> Option<Proof> {
-    let mut at = index;
-    let mut level = leaves.to_vec();
-    level.get(at)?;
-    let mut siblings = Vec::new();
-    while level.len() > 1 {
-        siblings.extend(level.get(at ^ 1));
-        level = above(&level);
-        at /= 2;
-    }
-    let siblings = List::new(siblings).expect("fewer than 2^32 leaves have at most 32 levels");
+    prove_in(&levels(leaves.to_vec()), index)
+}
+
+/// All levels of the tree above `leaves`, from the leaves up.
+pub(super) fn levels(leaves: Vec<Hash>) -> Vec<Vec<Hash>> {
+    core::iter::successors(Some(leaves), |level| (level.len() > 1).then(|| above(level))).collect()
+}
+
+/// As [`prove`], from the [`levels`] of the tree.
+pub(super) fn prove_in(levels: &[Vec<Hash>], index: usize) -> Option<Proof> {
+    let leaves = levels.first().filter(|leaves| index < leaves.len())?;
+    let siblings = levels.iter().zip(0..).filter_map(|(level, up)| level.get((index >> up) ^ 1));
+    let siblings = List::new(siblings.copied().collect());
+    let siblings = siblings.expect("fewer than 2^32 leaves have at most 32 levels");
     let index = u32::try_from(index).expect("the index is below the number of leaves");
     Some(Proof { index, leaves: count(leaves), siblings })
 }

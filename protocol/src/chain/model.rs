@@ -11,7 +11,7 @@ use bytes::Bytes;
 
 use super::*;
 use crate::beacon::{CoinId, SealingSecret};
-use crate::block::Parent;
+use crate::block::{Height, Parent};
 use crate::consensus;
 use crate::craps::{Bet, Chips, Round, Rules};
 use crate::identity::{Address, Context, Epoch, Keypair, ProofOfWork};

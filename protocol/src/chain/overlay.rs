@@ -11,6 +11,7 @@ use super::state::{Meta, Name, State, StateEntry, StateKey, TableEntry};
 use super::tree::{TreeDelta, TreeView};
 use crate::beacon::generation::{Deal, Generation};
 use crate::block::ValidatorIndex;
+use crate::craps::Chips;
 use crate::identity::{Epoch, PeerId};
 use crate::ledger::Account;
 use crate::wire::Hash;
@@ -63,6 +64,17 @@ impl<'a> Overlay<'a> {
             StateEntry::Council(council) => Some(council),
             _ => None,
         }
+    }
+
+    pub(super) fn balance(&self, peer: &PeerId) -> Chips {
+        self.entry(&StateKey::Account(*peer)).map_or(Chips::ZERO, StateEntry::chips)
+    }
+
+    /// Whose allowance pays for the blocks that a table's bets cause: the richest player with one.
+    pub(super) fn table_payer(&self, id: TableId) -> Option<PeerId> {
+        let StateEntry::Table(entry) = self.entry(&StateKey::Table(id))? else { return None };
+        let players = entry.table.bettors().map(|player| PeerId(player.0));
+        players.max_by_key(|peer| self.balance(peer))
     }
 
     /// All open tables in order.

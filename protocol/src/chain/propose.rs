@@ -3,11 +3,14 @@
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 
+use super::admission::weight;
+use super::allowance::Budget;
 use super::body::{BODY_COINS, BODY_RECORDS_TARGET_BYTES, BODY_ROLLS, Body};
+use super::demand::LIGHT_WEIGHT;
 use super::execute::Execution;
 use super::memo::Memo;
-use super::mempool::Mempool;
-use super::{Rejection, SignedTransaction, TableId, VerifiedTransaction};
+use super::mempool::{Mempool, SENDER_WEIGHT};
+use super::{Rejection, SignedTransaction, TableId};
 use crate::beacon::CoinProof;
 use crate::beacon::generation::{SignedRecord, VerifiedRecord};
 use crate::block::{BlockHash, Commitments};
@@ -20,21 +23,39 @@ const LENGTHS_BYTES: usize = 8;
 /// Bytes of the length of a transaction or a record in a body, at most.
 const LENGTH_BYTES: usize = 2;
 
-/// Builds a body on `parent`: those of `coins` that rolls wait for and, with `waiting`, also
-/// records of the key generation, transactions, and rolls of the tables where the house has to throw.
+/// The most transactions that a leader tries for one block, rejected ones included.
+const ATTEMPTS: usize = 2048;
+
+/// The most weight of heavy transactions that it tries: about 100 ms. Light ones do not count, so
+/// that a crowded table cannot displace them.
+pub(super) const HEAVY_WEIGHT: u64 = 4096;
+
+/// Everything but coins that waits for a block.
+pub(super) struct Content<'a> {
+    pub(super) records: Vec<&'a VerifiedRecord>,
+    pub(super) mempool: &'a Mempool,
+    pub(super) budget: Budget<'a>,
+    /// Whether the block's time is out of date, because the network slept. Transactions that start a
+    /// timer then wait for the next block, so that players get their full time.
+    pub(super) is_time_stale: bool,
+    /// The tables where the house has to throw.
+    pub(super) due: Vec<TableId>,
+}
+
+/// Builds a body on `parent` from those of `coins` that rolls wait for, and from `waiting`.
 pub(super) fn propose(
     mut block: Execution<'_>,
     parent: &BlockHash,
     coins: Vec<CoinProof>,
-    waiting: Option<(Vec<&VerifiedRecord>, &Mempool, Vec<TableId>)>,
+    waiting: Option<Content<'_>>,
     memo: &mut Memo,
 ) -> (Body, Commitments) {
     let fits = "counted while they were chosen";
     let (coins, size) = record(&mut block, coins, memo);
     let (records, transactions, rolls) = match waiting {
-        Some((records, mempool, due)) => {
-            let (records, size) = generate(&mut block, &records, size, memo);
-            (records, fill(&mut block, mempool, parent, size), roll(&mut block, due))
+        Some(mut content) => {
+            let (records, size) = generate(&mut block, &content.records, size, memo);
+            (records, fill(&mut block, &mut content, parent, size), roll(&mut block, content.due))
         }
         None => (Vec::new(), Vec::new(), Vec::new()),
     };
@@ -91,35 +112,46 @@ fn generate(
 /// Takes transactions from the senders in turn. The first sender differs from block to block.
 fn fill(
     block: &mut Execution<'_>,
-    mempool: &Mempool,
+    content: &mut Content<'_>,
     parent: &BlockHash,
     mut size: usize,
 ) -> Vec<SignedTransaction> {
-    let mut chosen = Vec::new();
-    let mut turns: VecDeque<VecDeque<&VerifiedTransaction>> = mempool
-        .senders(PeerId(parent.0))
-        .filter_map(|peer| {
-            let used = block.nonce(&peer)?;
-            let (queue, _) = mempool.queue(&peer, used, block.slot().height);
-            Some(VecDeque::from(queue))
-        })
-        .collect();
-    while let Some(mut queue) = turns.pop_front() {
-        let Some(transaction) = queue.pop_front() else { continue };
-        let after = size + transaction.signed().size() + LENGTH_BYTES;
-        if after > limits::BODY_TARGET_BYTES {
-            // Drop the sender's whole queue: a later nonce would invalidate this one for ever.
-            continue;
-        }
-        match block.transaction(transaction) {
-            Ok(()) => {
-                chosen.push(transaction.signed().clone());
-                size = after;
+    let Content { mempool, budget, is_time_stale, .. } = content;
+    let (mut chosen, mut attempts, mut heavy) = (Vec::new(), 0, 0);
+    let queues = mempool.senders(PeerId(parent.0)).into_iter().filter_map(|peer| {
+        Some((peer, mempool.queue(&peer, block.nonce(&peer)?, block.slot().height), 0))
+    });
+    let mut turns: VecDeque<_> = queues.collect();
+    while let Some((peer, mut queue, mut tried)) = turns.pop_front() {
+        // A turn lasts until a transaction is valid. If one has to wait, so do all after it: a later
+        // nonce would invalidate it for ever.
+        while let Some(transaction) = queue.next() {
+            let bytes = transaction.signed().size();
+            let weight = weight(block.below.base, transaction);
+            let is_heavy = weight > LIGHT_WEIGHT;
+            let has_room = size + bytes + LENGTH_BYTES <= limits::BODY_TARGET_BYTES
+                && attempts < ATTEMPTS
+                && tried < SENDER_WEIGHT
+                && (!is_heavy || heavy < HEAVY_WEIGHT);
+            let waits = *is_time_stale && block.starts_timer(transaction.transaction());
+            if !has_room || waits || !budget.affords(&peer, bytes as u64) {
+                break;
             }
-            Err(Rejection::NoRoom) => continue,
-            Err(_) => {}
+            attempts += 1;
+            tried += weight;
+            heavy += if is_heavy { weight } else { 0 };
+            match block.transaction(transaction) {
+                Ok(()) => {
+                    chosen.push(transaction.signed().clone());
+                    size += bytes + LENGTH_BYTES;
+                    budget.charge(peer, bytes as u64);
+                    turns.push_back((peer, queue, tried));
+                    break;
+                }
+                Err(Rejection::NoRoom) => break,
+                Err(_) => {}
+            }
         }
-        turns.push_back(queue);
     }
     chosen
 }

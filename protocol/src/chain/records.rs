@@ -102,7 +102,7 @@ impl Chain {
             for records in [&mut self.records, &mut self.next_records] {
                 records.waiting.retain(|_, (pending, _)| *pending != id);
             }
-            self.search.answer = None;
+            self.search.invalidate();
         }
     }
 }

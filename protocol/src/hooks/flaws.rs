@@ -36,7 +36,7 @@ impl core::fmt::Debug for Flaws {
 
 impl Flaw {
     /// Every flaw.
-    pub const ALL: [Self; 35] = [
+    pub const ALL: [Self; 37] = [
         Self::QuorumTwoFPlusOne,
         Self::QuorumTwoF,
         Self::VotesNotDurable,
@@ -72,6 +72,8 @@ impl Flaw {
         Self::GatheredUnchecked,
         Self::ClosingRepeated,
         Self::EarlyRecordsTrusted,
+        Self::NothingEvicted,
+        Self::Unpaced,
     ];
 }
 

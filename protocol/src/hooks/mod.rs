@@ -117,6 +117,10 @@ pub enum Flaw {
     /// Key generation records are accepted for any future version, and proposed without verifying
     /// them against that version's members.
     EarlyRecordsTrusted,
+    /// Transactions stay in the mempool until they expire.
+    NothingEvicted,
+    /// Blocks are not charged to allowances.
+    Unpaced,
 }
 
 /// What is different about a simulated node; by default nothing.

@@ -17,7 +17,7 @@ const REASON_BYTES: usize = 256;
 /// Blocks whose transactions a full node can still prove to be final.
 const BLOCKS: usize = 64;
 
-/// Entries of these blocks; beyond that the oldest block goes. They take half a megabyte.
+/// Entries of these blocks; beyond that the oldest block goes. They take a megabyte.
 const LEAVES: usize = 16 * 1024;
 
 /// What became of a transaction.

@@ -12,6 +12,7 @@ use super::neighbours::AUTHORS;
 use super::packet::Shorthand;
 use super::reputation::REPUTATION_BYTES;
 use crate::link::LinkId;
+use crate::time::Time;
 use crate::wire::limits::{MESSAGE_BYTES, NEIGHBOURS};
 
 /// The settings of a mesh. Nodes of one network may have different ones.
@@ -91,7 +92,7 @@ impl Config {
     /// Bytes that a mesh holds at most beside its links: seen and kept messages, addresses and
     /// faults of peers.
     pub const fn shared_bytes(&self) -> usize {
-        let seen = 2 * self.seen_messages * SIGHT_BYTES;
+        let seen = 2 * self.seen_messages * (SIGHT_BYTES + size_of::<Time>() + ID_BYTES);
         // The latest message may have any length.
         let kept = self.kept_bytes + 2 * MESSAGE_BYTES;
         let relays = AUTHORS * (self.links + self.extra_links) * size_of::<LinkId>();

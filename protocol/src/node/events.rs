@@ -70,9 +70,11 @@ impl Node {
             // The machines may just have learned that no neighbour has the state any more.
             let fetches = self.snapshots.deadline().is_some_and(|it| it <= self.now);
             let demand = self.measure_demand();
-            if demand == self.demand && !fetches {
+            let evicted = self.chain.evict_excess();
+            if demand == self.demand && !fetches && evicted.is_empty() {
                 break;
             }
+            self.report_evicted(evicted);
             self.demand = demand;
             self.consensus.handle(self.now, consensus::Input::Demand(demand));
         }

@@ -184,8 +184,8 @@ pub struct Node {
     demand: Demand,
     offer_at: Time,
     offer_pause: Duration,
-    /// When the next table falls due by this node's clock.
-    table_due: Option<Time>,
+    /// When time alone may next change the demand.
+    demand_due: Option<Time>,
     /// The deadline of everything but the mesh.
     due: Option<Time>,
     gossip: Option<Gossip>,
@@ -293,7 +293,7 @@ impl Node {
             demand: Demand::default(),
             offer_at: now,
             offer_pause: OFFER_INTERVAL,
-            table_due: None,
+            demand_due: None,
             due: None,
             gossip: None,
             halted: None,
@@ -374,7 +374,7 @@ impl Node {
             self.beacons_deadline(),
             self.work_at,
             offer,
-            self.table_due,
+            self.demand_due,
             self.snapshots.deadline(),
             self.direct.deadline(),
             self.circuits_deadline(),
@@ -421,6 +421,17 @@ impl Node {
         let peers = present.indexes().filter_map(|index| present.peer(index));
         let others = peers.filter(|peer| *peer != self.address.peer);
         others.map(|peer| (peer, self.mesh.announced_by(peer).cloned().collect())).collect()
+    }
+
+    /// The links to validators. A driver that falls behind should deliver their frames first.
+    pub fn validator_links(&self) -> impl Iterator<Item = LinkId> {
+        let is_validator = |peer| self.consensus.validators().index(&peer).is_some();
+        self.mesh.peers().filter(move |it| is_validator(it.address.peer)).map(|it| it.link)
+    }
+
+    /// The links to light nodes. A driver that falls behind should deliver their frames last.
+    pub fn light_links(&self) -> impl Iterator<Item = LinkId> {
+        self.light_links.keys().copied()
     }
 
     /// Frees what it keeps only to save work, for a driver that is short of memory. Signatures and coins

@@ -243,6 +243,12 @@ impl Outbox {
         own.map(|own| (own.id(), in_its_place(own))).collect()
     }
 
+    /// Whether a neighbour says that it holds this transaction.
+    #[cfg(test)]
+    pub(super) fn is_taken(&self, id: &TransactionId) -> bool {
+        self.sent.get(id).is_some_and(Sent::is_taken)
+    }
+
     /// A full node is linked.
     pub(super) fn link_up(&mut self, link: LinkId) {
         self.neighbours.insert(link);
@@ -612,7 +618,10 @@ impl Outbox {
             let is_due = self.now >= sent.tell_at;
             for link in &self.neighbours {
                 let is_silent = sent.told.get(link).is_some_and(Option::is_none);
-                if !sent.told.contains_key(link) || (is_due && is_silent) {
+                // An accepted transaction that was evicted for lack of room is submitted again.
+                let is_evicted = sent.submission.is_none()
+                    && matches!(sent.told.get(link), Some(Some(Err(reason))) if reason.read() == Some(Objection::MempoolFull));
+                if !sent.told.contains_key(link) || (is_due && (is_silent || is_evicted)) {
                     sent.told.entry(*link).or_insert(None);
                     self.outputs.push_back(Output::Tell(*link, sent.transaction.signed().clone()));
                 }

@@ -3,6 +3,7 @@
 use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
+use core::time::Duration;
 
 use super::packet::{self, Agreement, Packet};
 use super::{Node, OFFER_INTERVAL};
@@ -14,6 +15,9 @@ use crate::event::{Action, Notice, RecordKey, Response, Suspicion};
 use crate::hooks::Flaw;
 use crate::identity::PeerId;
 use crate::mesh::{self, Attempt};
+
+/// The longest timer for a change of demand. Deadlines can lie too far ahead to add up.
+const LONGEST_SLEEP: Duration = Duration::from_secs(3600);
 
 impl Node {
     pub(super) fn on_consensus(&mut self, output: consensus::Output) {
@@ -47,6 +51,7 @@ impl Node {
             consensus::Output::Build { parent, view, height, time, empty } => {
                 let coins = self.coins.values().map(|(_, proof)| proof.clone()).collect();
                 let slot = Slot { view, height, time };
+                self.chain.set_clock(self.wall_clock());
                 let built = self.chain.build(&parent, slot, coins, empty);
                 let (body, commitments) = built.expect("consensus builds on what was executed");
                 let input = consensus::Input::Built { parent, body, commitments };
@@ -86,6 +91,7 @@ impl Node {
     /// Executes a block and gives consensus the verdict. A leader's own block takes the same path.
     fn validate(&mut self, block: &Block) {
         let hash = block.hash();
+        self.chain.set_clock(self.wall_clock());
         let verdict = self.chain.check(&block.header, &block.body);
         self.learn_coins();
         match &verdict {
@@ -232,6 +238,8 @@ impl Node {
         ended.extend(finalized.dropped.iter().map(|(id, _)| *id));
         self.failed(finalized.dropped);
         ended.iter().for_each(|id| self.end_withdrawal(id));
+        let stuck = self.chain.evict_stuck();
+        self.report_evicted(stuck);
         for (table, round, dice) in effects.settled {
             self.notify(Notice::Settled { table, round, dice });
         }
@@ -267,23 +275,21 @@ impl Node {
         notices.into_iter().for_each(|notice| self.notify(notice));
     }
 
-    /// What waits to be ordered on the tip. Also notes when the next table falls due.
+    /// What waits to be ordered on the tip. Also notes when time alone may change that.
     pub(super) fn measure_demand(&mut self) -> Demand {
-        self.table_due = None;
+        self.demand_due = None;
         let tip = self.consensus.tip().hash;
         if !self.consensus.tip_is_executed() || !self.chain.knows(&tip) {
             return Demand::default();
         }
         let clock = self.wall_clock();
-        if let Some(due) = self.chain.next_deadline(&tip).filter(|due| *due > clock) {
-            let wait = core::time::Duration::from_millis(due.0 - clock.0);
-            self.table_due = Some(self.now + wait);
-        }
         let coin = !self.coins.is_empty()
             && self.chain.unrecorded(&tip).iter().any(|view| self.coins.contains_key(view));
-        Demand {
-            content: coin || self.chain.has_content(&tip, clock),
-            brisk: self.chain.is_brisk(&tip),
+        let content = self.chain.has_content(&tip, clock) || coin;
+        if let Some(due) = self.chain.next_check(&tip).filter(|due| *due > clock) {
+            let wait = Duration::from_millis(due.0 - clock.0).min(LONGEST_SLEEP);
+            self.demand_due = Some(self.now + wait);
         }
+        Demand { content, brisk: self.chain.is_brisk(&tip) }
     }
 }

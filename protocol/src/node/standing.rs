@@ -31,6 +31,13 @@ pub struct Standing {
     pub last_build_failure: Option<String>,
     /// The member list of a private network's current key, if this node has one.
     pub members: Option<Vec<PeerId>>,
+    /// Whether more transactions are pending than the next block can take, so that clients with
+    /// several pending ones are refused.
+    pub is_congested: bool,
+    /// Whether this node's own transactions are delayed because its account has used up its allowance.
+    pub is_paced: bool,
+    /// How many transactions were evicted from the mempool since the node started.
+    pub evictions: u64,
 }
 
 /// A validator that provably broke the rules. The next change leaves it out.
@@ -66,8 +73,16 @@ impl Node {
         let voted = progress.notarize.union(&progress.nullify).map(|index| index.0).collect();
         let members = self.privacy.keyring().members().map(Iterator::collect);
         let (build_failures, last_build_failure) = self.build_failures.clone();
-        let standing =
-            Standing { members, voted, build_failures, last_build_failure, ..Standing::default() };
+        let standing = Standing {
+            members,
+            voted,
+            build_failures,
+            last_build_failure,
+            is_congested: self.chain.is_congested(),
+            is_paced: self.chain.is_paced(&self.address.peer),
+            evictions: self.chain.evictions(),
+            ..Standing::default()
+        };
         let Some(council) = state.council() else { return standing };
         let own = self.address.peer;
         let marked = council.marks.iter().map(|(peer, offence)| Marked {

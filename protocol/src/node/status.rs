@@ -349,7 +349,11 @@ impl Node {
             .filter_map(|known| validators.index(&known.address.peer))
             .chain(self.consensus.index())
             .collect();
-        sentence(&self.consensus.progress(), validators.len(), &reachable)
+        let sentence = sentence(&self.consensus.progress(), validators.len(), &reachable);
+        if sentence.is_empty() && self.chain.is_paced(&self.address.peer) {
+            return "this account is rate-limited: it has sent many transactions for the chips that it holds".to_string();
+        }
+        sentence
     }
 }
 

@@ -36,6 +36,7 @@ mod guards;
 mod keys;
 mod light;
 mod limits;
+mod load;
 mod pending;
 mod private;
 mod snapshots;

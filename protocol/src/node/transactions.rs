@@ -1,14 +1,17 @@
 //! Transactions on their way to the chain: those of the local player, and those of others.
 
+use alloc::vec::Vec;
+
 use super::packet::Packet;
 use super::{Config, EXPIRES_AFTER_BLOCKS, Node, OFFER_INTERVAL};
 use crate::block::Height;
 use crate::chain::{
-    Nonce, NotAuthentic, Operation, Rejection, SignedTransaction, SubmitRefusal, TableId,
+    Evicted, Nonce, NotAuthentic, Operation, Rejection, SignedTransaction, SubmitRefusal, TableId,
     Transaction, TransactionId, VerifiedTransaction,
 };
 use crate::event::{CommandId, Fault, LinkId, Notice, Refusal};
 use crate::identity::PeerId;
+use crate::light::Objection;
 use crate::mesh::Attempt;
 use crate::rng::Rng;
 use crate::wire::limits;
@@ -17,6 +20,12 @@ use crate::wire::limits;
 /// so many that the process before signed shortly before it ended. They wait for the missing ones for
 /// a few blocks only.
 const LEAST_NONCE_GAP: u64 = limits::NONCE_GAP / 4;
+
+/// The transactions that each client may have pending while the network is congested.
+pub(super) const CONGESTED_SHARE: usize = 3;
+
+/// The cost to a link of an accusation that proves nothing, which takes long to find out.
+const FALSE_ACCUSATION: u64 = 50;
 
 /// A random gap, so that the first transactions after two starts in a row hardly ever meet.
 pub(super) fn nonce_gap(rng: &mut Rng) -> u64 {
@@ -36,18 +45,33 @@ impl Node {
         Ok(transaction.sign(&self.keypair, self.chain.network()))
     }
 
-    /// Takes a transaction of the local player, or refuses it.
+    /// Takes a transaction of the local player, or refuses it. It is never evicted, so that
+    /// [`Notice::Failed`] always means that it cannot become final.
     pub(super) fn submit_transaction(
         &mut self,
         transaction: VerifiedTransaction,
     ) -> Result<CommandId, Refusal> {
         let is_own = transaction.transaction().sender.peer == self.address.peer;
+        // The nonce window limits this node's own account, so it is not refused for congestion.
+        let pending = if is_own { 0 } else { self.commands.len() };
+        if !self.admits(transaction.transaction(), pending) {
+            return Err(Refusal::MempoolFull);
+        }
         let id = self.pass_on(transaction)?;
+        self.chain.pin(&id);
         self.commands.insert(id);
         if is_own {
             self.nonce_gap = 0;
         }
         Ok(id)
+    }
+
+    /// Whether to accept a transaction from a client that has `pending` ones here. Overload is refused
+    /// where it enters the network, so that relays have room for everything that was accepted.
+    pub(super) fn admits(&self, transaction: &Transaction, pending: usize) -> bool {
+        let is_crowding = self.chain.is_congested() && pending >= CONGESTED_SHARE;
+        self.chain.has_room(transaction)
+            && (!is_crowding || self.chain.bypasses_congestion(transaction))
     }
 
     /// Adds a transaction to the pending ones and tells it to everybody, or refuses it.
@@ -60,6 +84,10 @@ impl Node {
             return Err(Refusal::TooManyTables);
         }
         let (id, signed) = (transaction.id(), transaction.signed().clone());
+        // Later transactions must not keep postponing the offer of earlier ones.
+        if !self.has_something_to_offer() {
+            self.offer_at = self.offer_at.max(self.now + OFFER_INTERVAL);
+        }
         match self.chain.submit(transaction) {
             Ok(displaced) => self.displace(id, displaced),
             Err(SubmitRefusal::Known) => {}
@@ -67,7 +95,6 @@ impl Node {
             Err(SubmitRefusal::Full) => return Err(Refusal::MempoolFull),
         }
         self.broadcast(&Packet::Transaction(signed), Attempt::default());
-        self.offer_at = self.offer_at.max(self.now + OFFER_INTERVAL);
         Ok(id)
     }
 
@@ -90,6 +117,9 @@ impl Node {
         if self.chain.vouches_for(&signed) {
             return self.relay();
         }
+        if signed.read().is_ok_and(|claimed| !self.chain.has_room(&claimed)) {
+            return self.forget();
+        }
         let transaction = match self.chain.verify(signed) {
             Ok(transaction) => transaction,
             Err(NotAuthentic::Malformed(malformed)) => {
@@ -108,12 +138,15 @@ impl Node {
             gossip.author = Some(transaction.transaction().sender.peer);
         }
         let id = transaction.id();
-        match self.chain.submit(transaction) {
+        match self.chain.submit_relayed(transaction) {
             Ok(displaced) => {
                 self.displace(id, displaced);
                 self.relay();
             }
             Err(SubmitRefusal::Known) => self.relay(),
+            Err(SubmitRefusal::Rejected(Rejection::NotProved)) => {
+                self.spend(link, FALSE_ACCUSATION)
+            }
             // The transaction is stale, or this node is behind: nobody's fault, and not relayed.
             Err(SubmitRefusal::Rejected(rejection)) if !rejection.may_pass() => self.spend(link, 1),
             Err(SubmitRefusal::Rejected(_) | SubmitRefusal::Full) => self.forget(),
@@ -126,6 +159,7 @@ impl Node {
         match displaced {
             Some((id, Rejection::Withdrawn)) => {
                 if self.commands.contains(&id) {
+                    self.chain.pin(&by);
                     self.withdrawn.insert(by, id);
                 }
             }
@@ -144,10 +178,21 @@ impl Node {
     /// Tells the player which of their commands were dropped, and why.
     pub(super) fn failed(&mut self, dropped: impl IntoIterator<Item = (TransactionId, Rejection)>) {
         for (id, rejection) in dropped {
-            self.report_dropped(&id, &rejection);
+            self.report_dropped(&id, &Objection::Rejected(rejection.clone()));
             if self.commands.remove(&id) {
                 self.notify(Notice::Failed { id, rejection });
             }
+        }
+    }
+
+    /// Tells light nodes of evicted transactions, and lets the mesh deliver them again later.
+    pub(super) fn report_evicted(&mut self, evicted: Vec<Evicted>) {
+        for Evicted { transaction, rejection } in evicted {
+            let objection = rejection.map_or(Objection::MempoolFull, Objection::Rejected);
+            self.report_dropped(&transaction.id(), &objection);
+            let packet = Packet::Transaction(transaction.signed().clone());
+            let message = self.seal_gossip(None, packet.traits().lane, packet.encode());
+            self.mesh.discard(self.now, message);
         }
     }
 

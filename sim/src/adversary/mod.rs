@@ -6,6 +6,7 @@
 
 mod bodies;
 mod dealing;
+mod flooding;
 mod forge;
 mod scheme;
 mod spending;
@@ -34,6 +35,7 @@ use bytes::Bytes;
 use crate::config::Config;
 use crate::decision::Decisions;
 pub use dealing::read;
+pub(crate) use flooding::{PAYING_PUPPETS, puppet};
 use forge::Forger;
 pub use scheme::Scheme;
 pub use strategies::{
@@ -464,6 +466,14 @@ impl Hostile {
             Act::LateBet => {
                 self.inner[0].release(now, outgoing);
                 self.bet_late(now, rng);
+            }
+            Act::UnpayableFlood => {
+                self.inner[0].release(now, outgoing);
+                self.flood(now, flooding::PUPPETS, Chips(2));
+            }
+            Act::PaymentFlood => {
+                self.inner[0].release(now, outgoing);
+                self.flood(now, PAYING_PUPPETS, Chips(1));
             }
         }
     }

@@ -59,7 +59,7 @@ impl Hostile {
         self.followed("bet late");
     }
 
-    fn next_nonce(&self) -> Option<Nonce> {
+    pub(super) fn next_nonce(&self) -> Option<Nonce> {
         let account = self.inner[0].state().account(&self.inner[0].address().peer)?;
         Some(Nonce(account.nonce.0 + 1))
     }

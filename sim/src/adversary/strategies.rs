@@ -111,6 +111,10 @@ pub enum Act {
     DoubleSpend,
     /// It is sent, and so is a bet on a roll that has already been thrown.
     LateBet,
+    /// It is sent, and so are many transfers that their sender cannot pay.
+    UnpayableFlood,
+    /// It is sent, and so are many valid transfers from an account with one chip.
+    PaymentFlood,
 }
 
 /// Peers that get a message.
@@ -200,7 +204,7 @@ use Act::*;
 use How::*;
 
 /// All strategies, by number.
-pub const STRATEGIES: [Strategy; 50] = [
+pub const STRATEGIES: [Strategy; 52] = [
     strategy(1, "equivocate", "proposes two valid blocks in one view, and votes for both", Twins),
     strategy(
         2,
@@ -542,6 +546,18 @@ pub const STRATEGIES: [Strategy; 50] = [
         "double-spend",
         "sends conflicting transfers to different peers",
         Rules(&[rule(On::Vote, 200, DoubleSpend)]),
+    ),
+    strategy(
+        39,
+        "unpayable-flood",
+        "fills the mempool with transfers that many poor accounts cannot pay",
+        Rules(&[rule(On::Vote, 500, UnpayableFlood)]),
+    ),
+    strategy(
+        39,
+        "payment-flood",
+        "has accounts with one chip pay themselves without end",
+        Rules(&[rule(On::Vote, 500, PaymentFlood)]),
     ),
     strategy(
         40,

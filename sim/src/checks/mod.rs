@@ -7,6 +7,7 @@ mod dice;
 mod evidence;
 mod keys;
 mod ledger;
+mod pace;
 mod records;
 mod shares;
 mod terms;
@@ -34,6 +35,7 @@ use evidence::Evidences;
 pub use evidence::Heard;
 use keys::AllKeys;
 use ledger::Ledger;
+use pace::Pace;
 use terms::Terms;
 
 /// The kinds of checks.
@@ -67,7 +69,8 @@ pub enum Check {
     Accountability,
     /// No honest node is blamed for its messages.
     Blame,
-    /// One event causes a limited number of actions.
+    /// One event causes a limited number of actions. Transactions that cannot be executed do not
+    /// stay in the mempool, and accounts with one chip cannot fill the chain.
     Bounds,
     /// Deadlines are in the future.
     Deadline,
@@ -134,6 +137,7 @@ pub struct Checks {
     terms: Terms,
     agreement: Agreement,
     ledger: Ledger,
+    pace: Pace,
     dice: DiceTable,
     evidences: Evidences,
     keys: AllKeys,
@@ -179,6 +183,7 @@ impl Checks {
             byzantine: roles.byzantine.clone(),
             agreement: Agreement::new(genesis.network(), places.len()),
             ledger: Ledger::new(genesis, signatures),
+            pace: Pace::new(),
             dice: DiceTable::new(genesis, places.iter().map(|place| &place.keypair)),
             evidences: Evidences::default(),
             keys: AllKeys::new(hostile.collect()),
@@ -252,6 +257,7 @@ impl Checks {
     }
 
     fn inherits(&mut self, place: usize) {
+        self.pace.refilled();
         self.terms.iter_mut().for_each(|term| term.shares.inherits(place));
     }
 

@@ -206,6 +206,7 @@ impl Checks {
                 format!("the body of the block of height {height} cannot be decoded"),
             ));
         };
+        self.pace.body(now, &body)?;
         for operation in self.ledger.body(height, &body)? {
             if let Operation::Bet { bet, .. } = operation {
                 *self.tally.bets.entry(bet.to_string()).or_default() += 1;

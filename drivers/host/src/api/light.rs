@@ -79,6 +79,7 @@ pub(super) async fn seat(
     let (player, insecure_dealer) = (player.unwrap_or(status.peer), status.insecure_dealer);
     let prove = |subject| ask::prove(handle, subject);
     let (sight, last) = proved::seat(prove, id, player, insecure_dealer).await?;
+    let sight = sight.with_clock(crate::clock::unix_ms());
     elsewhere(move || Ok(sight.view(last))).await
 }
 

@@ -1,6 +1,6 @@
 //! A small network for the chain's tests: keys, coins, and blocks that follow each other.
 
-use alloc::collections::BTreeMap;
+use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec;
 use alloc::vec::Vec;
 
@@ -9,15 +9,17 @@ use bytes::Bytes;
 use super::model::*;
 use super::*;
 use crate::beacon::{CoinId, CoinProof, SealingSecret};
-use crate::block::{Header, Parent, ValidatorIndex};
-use crate::craps::{Chips, Round};
+use crate::block::{Header, Height, Parent, ValidatorIndex};
+use crate::craps::{self, Chips, Round};
 use crate::identity::{Address, Epoch, Keypair, ProofOfWork};
 use crate::ledger::Account;
 use crate::wire::{Hash, List, Text};
 
+mod allowance;
 mod blocks;
 mod dice_key;
 mod epochs;
+mod fairness;
 mod figures;
 mod genesis;
 mod mempool;

@@ -235,7 +235,6 @@ fn a_table_whose_bets_are_called_off_sleeps_and_wakes_with_time_for_its_shooter(
     }
     chain.submit(net.sign(1, 4, call(true))).unwrap();
     net.advance(&mut chain, &mut tip, 1000);
-    assert!(chain.is_brisk(&tip.hash));
     let deadline = tip.slot.time.plus_millis(quick().shooter_ms);
     assert!(!chain.has_content(&tip.hash, BlockTime(deadline.0 - 1)));
     assert!(chain.has_content(&tip.hash, deadline));

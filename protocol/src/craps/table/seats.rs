@@ -126,6 +126,19 @@ impl Table {
         (!is_over).then(|| self.window_end(opened))
     }
 
+    /// Whether the table waits for a throw, and its betting window still lacks blocks at `height`.
+    pub(crate) fn lacks_blocks(&self, height: Height) -> bool {
+        let Phase::Betting { opened } = self.phase else { return false };
+        self.shooter.is_some()
+            && self.deadline().is_some()
+            && height < self.window_end(opened).height
+    }
+
+    /// The players with bets up.
+    pub(crate) fn bettors(&self) -> impl Iterator<Item = Player> {
+        self.seats.iter().map(|seat| seat.player).filter(|player| self.layout.has_bets_of(*player))
+    }
+
     /// Whether bets are up and their players have called all of them off, so that the table waits for
     /// nothing.
     pub(crate) fn is_asleep(&self) -> bool {

@@ -48,6 +48,10 @@ const REPEATS_FOR_NEWS: u64 = 4;
 const RECENT: Duration = Duration::from_secs(30);
 const RECENT_MESSAGES: usize = 256;
 
+/// How long a relayed message that was discarded stays known. Copies of it may still be under way, and
+/// relaying those as new would let them circle for ever.
+const DISCARDED_FOR: Duration = Duration::from_secs(10);
+
 /// Limits, see [`Config`](crate::mesh::Config).
 #[derive(Clone, Copy, Debug)]
 pub(in crate::mesh) struct Limits {
@@ -86,6 +90,8 @@ pub(in crate::mesh) enum Input {
     Remind { said: Broadcast },
     /// Deliver a message again if it arrives again.
     Forget { body: Bytes },
+    /// The same after [`DISCARDED_FOR`], for a message that was relayed.
+    Discard { body: Bytes },
     /// Messages of a series before this number are obsolete.
     Past { series: u8, below: u64 },
     /// The deadline has passed.
@@ -118,6 +124,8 @@ pub(in crate::mesh) struct Plumtree {
     seen: Seen,
     cache: Cache,
     missing: Missing,
+    /// When to forget discarded messages, oldest first; at most as many as `seen` holds.
+    discarded: VecDeque<(Time, MessageId)>,
     edges: BTreeMap<LinkId, Box<Edge>>,
     neighbourhoods: Neighbourhoods,
     /// The message that was last delivered, which is relayed if it is valid.
@@ -163,6 +171,7 @@ impl Plumtree {
             cache: Cache::new(limits.kept_bytes),
             limits,
             missing: Missing::new(),
+            discarded: VecDeque::new(),
             edges: BTreeMap::new(),
             neighbourhoods: Neighbourhoods::new(),
             latest: None,
@@ -181,6 +190,10 @@ impl Plumtree {
     }
 
     pub(in crate::mesh) fn handle(&mut self, now: Time, input: Input) {
+        while let Some((_, id)) = self.discarded.front().filter(|(due, _)| *due <= now) {
+            self.seen.forget(*id);
+            self.discarded.pop_front();
+        }
         match input {
             Input::LinkUp { link, peer, is_extra } => self.link_up(now, link, peer, is_extra),
             Input::LinkDown { link } => self.link_down(link),
@@ -206,6 +219,13 @@ impl Plumtree {
             Input::Say { said, from } => self.say(now, said, from),
             Input::Remind { said } => self.remind(now, said),
             Input::Forget { body } => self.seen.forget(MessageId::of(Attempt::default(), &body)),
+            Input::Discard { body } => {
+                if self.discarded.len() >= 2 * self.limits.seen {
+                    self.discarded.pop_front();
+                }
+                self.discarded
+                    .push_back((now + DISCARDED_FOR, MessageId::of(Attempt::default(), &body)));
+            }
             Input::Past { series, below } => self.cache.pass(series, below),
             Input::Tick => {}
         }

@@ -23,7 +23,7 @@ fn pay(world: &World, amount: u64) -> Operation {
 
 impl World {
     /// Four validators, and a light node that somebody has paid.
-    fn with_light(chips: u64) -> Self {
+    pub(super) fn with_light(chips: u64) -> Self {
         let mut world = Self::asleep(4, 2, |_, _| true, true);
         (0..4).for_each(|index| world.start(index));
         world.start_light([7; 32]);
@@ -61,7 +61,7 @@ impl World {
         self.places[LIGHT].submitted[&submission].clone()
     }
 
-    fn operate(&mut self, operation: Operation) -> Result<CommandId, NotTaken> {
+    pub(super) fn operate(&mut self, operation: Operation) -> Result<CommandId, NotTaken> {
         let submission = self.command(Command::Operate(operation));
         self.answer(submission)
     }

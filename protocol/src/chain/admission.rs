@@ -1,0 +1,332 @@
+//! Which transactions enter the mempool, and which leave it without being included.
+
+use alloc::vec::Vec;
+
+use super::allowance::{CHARGED_EMPTY_BLOCKS, Usage};
+use super::execute::check_envelope;
+use super::mempool::{Claim, Readiness};
+use super::overlay::Delta;
+use super::state::{State, StateEntry, StateKey};
+use super::{
+    Chain, Nonce, Operation, Rejection, SubmitRefusal, Transaction, TransactionId,
+    VerifiedTransaction,
+};
+use crate::block::{BlockHash, Height};
+use crate::craps;
+use crate::hooks::Flaw;
+use crate::identity::PeerId;
+use crate::ledger::Account;
+use crate::time::BlockTime;
+
+/// After how many blocks a relayed transaction that cannot be executed is evicted.
+pub(super) const STUCK_BLOCKS: u64 = 32;
+
+/// The most weight of a sender that is executed to judge two transactions with the same nonce.
+const CONFLICT_WEIGHT: u64 = 32;
+
+/// A transaction that this node no longer holds. Others may, so it can still become final.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Evicted {
+    pub(crate) transaction: VerifiedTransaction,
+    /// Why it cannot be executed; `None` if it was evicted for lack of room.
+    pub(crate) rejection: Option<Rejection>,
+}
+
+/// The transaction with the same nonce that a new one has replaced, and why.
+type Replaced = Option<(TransactionId, Rejection)>;
+
+/// Estimates the cost of holding and executing a transaction, in KiB and about 25 µs.
+pub(super) fn weight(state: &State, transaction: &VerifiedTransaction) -> u64 {
+    let operation = &transaction.transaction().operation;
+    let table = operation.place().and_then(|(table, _)| state.table(table));
+    let bets = table.map_or(0, |entry| entry.table.bets().count());
+    let work = match operation {
+        // They compute the reserve for all bets on the table.
+        Operation::Bet { .. } | Operation::Draw { .. } => bets / 16,
+        // They verify signatures.
+        Operation::Propose { change } => 4 * change.join.len(),
+        Operation::Accuse { .. } => 100,
+        // At most, they copy the table.
+        Operation::Transfer { .. }
+        | Operation::OpenTable { .. }
+        | Operation::CloseTable { .. }
+        | Operation::Sit { .. }
+        | Operation::Stand { .. }
+        | Operation::TakeDown { .. }
+        | Operation::Ready { .. }
+        | Operation::Roll { .. }
+        | Operation::SetWorking { .. }
+        | Operation::Fund { .. }
+        | Operation::PassDice { .. }
+        | Operation::Approve { .. }
+        | Operation::SetName { .. } => bets / 128,
+    };
+    (1 + transaction.signed().size() / 1024 + work) as u64
+}
+
+impl Chain {
+    /// Checks whether a transaction would be valid in a block at `time` on `tip`, after its
+    /// sender's pending ones. This is for the local player, who should hear at once what is wrong.
+    /// A neighbour's transaction may depend on blocks that are not known here yet. If `tip` itself
+    /// is not known, the finalized block takes its place.
+    pub fn trial(
+        &self,
+        tip: &BlockHash,
+        time: BlockTime,
+        transaction: &VerifiedTransaction,
+    ) -> Result<(), Rejection> {
+        let mut block = self
+            .next_block(tip, time)
+            .or_else(|| self.next_block(&self.blocks.tip(), time))
+            .expect("the finalized block is known");
+        let Transaction { sender, nonce, .. } = transaction.transaction();
+        for earlier in
+            self.mempool.of(&sender.peer).take_while(|it| it.transaction().nonce < *nonce)
+        {
+            // Invalid ones are skipped, as they would be in the block itself.
+            let _ = block.transaction(earlier);
+        }
+        block.transaction(transaction)
+    }
+
+    /// The weight of a sender's pending transactions, which a [`trial`](Self::trial) executes.
+    pub(crate) fn pending_weight(&self, peer: &PeerId) -> u64 {
+        self.mempool.weight_of(peer)
+    }
+
+    /// Whether more executable transactions are pending than the next block can take.
+    pub(crate) const fn is_congested(&self) -> bool {
+        self.mempool.is_congested()
+    }
+
+    /// Whether a sender's pending transactions wait for its allowance.
+    pub(crate) fn is_paced(&self, peer: &PeerId) -> bool {
+        self.mempool.readiness(peer) == Some(Readiness::Paced)
+    }
+
+    /// The number of transactions evicted since the start.
+    pub(crate) const fn evictions(&self) -> u64 {
+        self.mempool.evictions()
+    }
+
+    /// Whether the mempool has room for a transaction. Cheap enough to ask before verifying it.
+    pub(crate) fn has_room(&self, transaction: &Transaction) -> bool {
+        self.is_nonce_pending(transaction) || self.mempool.has_room(&self.claim(transaction))
+    }
+
+    /// Whether a transaction is admitted however congested the network is: it uses the room that is
+    /// reserved for validators, or has the nonce of a pending one and so adds nothing.
+    pub(crate) fn bypasses_congestion(&self, transaction: &Transaction) -> bool {
+        self.is_nonce_pending(transaction) || self.mempool.is_reserved(&self.claim(transaction))
+    }
+
+    /// Adds a transaction to the mempool, if the finalized state does not rule it out. Returns the
+    /// one with the same nonce that it replaced, if any, and why.
+    pub fn submit(&mut self, transaction: VerifiedTransaction) -> Result<Replaced, SubmitRefusal> {
+        self.admit(transaction, false)
+    }
+
+    /// As [`submit`](Self::submit), for a transaction from a node that may be some blocks ahead. Its
+    /// nonce is not too far if it follows a pending one: refusing it would leave a gap, and the next
+    /// one would overtake it.
+    pub(crate) fn submit_relayed(
+        &mut self,
+        transaction: VerifiedTransaction,
+    ) -> Result<Replaced, SubmitRefusal> {
+        let Transaction { sender, nonce, .. } = transaction.transaction();
+        let follows = self.mempool.at(&sender.peer, Nonce(nonce.0.saturating_sub(1))).is_some();
+        self.admit(transaction, follows)
+    }
+
+    /// Keeps a pending transaction until it is final or impossible, however full the mempool is.
+    pub(crate) fn pin(&mut self, id: &TransactionId) {
+        self.mempool.pin(id);
+    }
+
+    /// Evicts transactions until the mempool is within its limits.
+    pub(crate) fn evict_excess(&mut self) -> Vec<Evicted> {
+        let mut evicted = Vec::new();
+        if self.terms.hooks.has(Flaw::NothingEvicted) {
+            return evicted;
+        }
+        while let Some(transaction) = self.mempool.victim().and_then(|id| self.mempool.evict(&id)) {
+            evicted.push(Evicted { transaction, rejection: None });
+        }
+        evicted
+    }
+
+    /// Evicts the transactions that have been invalid for [`STUCK_BLOCKS`]. A sender keeps one that
+    /// is only early.
+    pub(crate) fn evict_stuck(&mut self) -> Vec<Evicted> {
+        let (tip, slot) = self.finalized();
+        let until = slot.height.0.checked_sub(STUCK_BLOCKS);
+        let Some(until) = until.filter(|_| !self.terms.hooks.has(Flaw::NothingEvicted)) else {
+            return Vec::new();
+        };
+        let mut stuck = Vec::new();
+        for (peer, old) in self.mempool.stuck(Height(until)) {
+            let Some(mut block) = self.next_block(&tip, self.clock) else { continue };
+            let mut keeps_early = true;
+            for transaction in self.mempool.of(&peer) {
+                let Err(rejection) = block.transaction(transaction) else { break };
+                let is_kept = rejection.is_early() && core::mem::take(&mut keeps_early);
+                if !is_kept && old.contains(&transaction.id()) {
+                    stuck.push((transaction.id(), rejection));
+                }
+            }
+        }
+        let evicted = stuck.into_iter().filter_map(|(id, rejection)| {
+            Some(Evicted { transaction: self.mempool.evict(&id)?, rejection: Some(rejection) })
+        });
+        evicted.collect()
+    }
+
+    /// Drops the transactions that can no longer be included after the finalized block.
+    pub(super) fn drop_impossible(&mut self) -> Vec<(TransactionId, Rejection)> {
+        let pending = self.mempool.iter();
+        let dropped: Vec<(TransactionId, Rejection)> =
+            pending.filter_map(|it| Some((it.id(), self.impossible(it)?))).collect();
+        let mut expired = Vec::new();
+        for (id, rejection) in &dropped {
+            let removed = self.mempool.remove(id);
+            if let (Some(removed), Rejection::Expired { .. }) = (removed, rejection) {
+                let payer = removed.transaction().sender.peer;
+                expired.push(Usage { payer, bytes: 0, payment: None });
+            }
+        }
+        if !expired.is_empty() {
+            // They may have caused empty blocks while they waited, which would otherwise be free.
+            let tip = self.blocks.tip();
+            let bill = self.budget(&tip, self.clock).into_bill(&expired, CHARGED_EMPTY_BLOCKS);
+            self.allowances.pay(&bill, self.blocks.state(), &Delta::default());
+        }
+        dropped
+    }
+
+    fn admit(
+        &mut self,
+        transaction: VerifiedTransaction,
+        follows_pending: bool,
+    ) -> Result<Replaced, SubmitRefusal> {
+        if self.mempool.contains(&transaction.id()) {
+            return Err(SubmitRefusal::Known);
+        }
+        let account =
+            self.check_alone(&transaction, follows_pending).map_err(SubmitRefusal::Rejected)?;
+        let claim = self.claim(transaction.transaction());
+        let replaced = self.replaced(&transaction, &account);
+        if let Some((id, _)) = &replaced {
+            self.mempool.remove(id);
+        } else if self.is_nonce_pending(transaction.transaction()) {
+            let next = self.mempool.next_nonce(&claim.peer, &account);
+            return Err(SubmitRefusal::Rejected(Rejection::NonceUsed { next }));
+        } else if !self.mempool.has_room(&claim) {
+            return Err(SubmitRefusal::Full);
+        }
+        let weight = weight(self.state(), &transaction);
+        self.mempool.insert(transaction, claim, weight, self.finalized().1.height);
+        self.search.reopen(claim.peer);
+        Ok(replaced)
+    }
+
+    /// Checks a transaction against the finalized state, and returns its sender's account.
+    fn check_alone(
+        &self,
+        transaction: &VerifiedTransaction,
+        follows_pending: bool,
+    ) -> Result<Account, Rejection> {
+        let Transaction { sender, nonce, operation, .. } = transaction.transaction();
+        if self.state().council().is_none() && operation.needs_council() {
+            // Neighbours with an older program would take whoever relays it for a forger.
+            return Err(Rejection::OldRules);
+        }
+        let account = self.state().account(&sender.peer).ok_or(Rejection::NoAccount)?;
+        let used = if follows_pending { Nonce(nonce.0 - 1) } else { account.nonce };
+        let height = self.finalized().1.height.next();
+        check_envelope(&Account { nonce: used, ..account }, transaction.transaction(), height)?;
+        if let Operation::Accuse { validator, accusation } = operation {
+            // It is expensive to check, so nobody keeps and relays a false one.
+            self.judge(validator, accusation)?;
+        }
+        Ok(account)
+    }
+
+    fn is_nonce_pending(&self, transaction: &Transaction) -> bool {
+        self.mempool.at(&transaction.sender.peer, transaction.nonce).is_some()
+    }
+
+    fn claim(&self, transaction: &Transaction) -> Claim {
+        let (state, peer) = (self.state(), transaction.sender.peer);
+        let joins = match &transaction.operation {
+            Operation::Approve { proposer, .. } => {
+                match state.entry(&StateKey::Proposal(*proposer)) {
+                    Some(StateEntry::Proposal(proposal)) => {
+                        proposal.change.join.iter().any(|card| card.address.peer == peer)
+                    }
+                    _ => false,
+                }
+            }
+            _ => false,
+        };
+        let is_validator = joins || state.council().is_some_and(|council| council.has(&peer));
+        Claim { peer, chips: state.account(&peer).unwrap_or_default().balance, is_validator }
+    }
+
+    /// The pending transaction with the same nonce, if the new one may take its place: because the
+    /// finalized state rejects it but not the new one, so that an invalid transaction does not block
+    /// its sender until it expires; or because the new one does nothing, with which its sender takes
+    /// the other back. Nothing takes the place of that one, so this happens once for each nonce.
+    fn replaced(&self, new: &VerifiedTransaction, account: &Account) -> Replaced {
+        let Transaction { sender, nonce, operation, .. } = new.transaction();
+        let pending = self.mempool.at(&sender.peer, *nonce)?;
+        let is_withdrawn =
+            new.transaction().does_nothing() && !pending.transaction().does_nothing();
+        let earlier =
+            self.mempool.of(&sender.peer).take_while(|it| it.transaction().nonce < *nonce);
+        if earlier.map(|it| weight(self.state(), it)).sum::<u64>() > CONFLICT_WEIGHT {
+            // Conflicts cost their sender nothing, so they must not cost this node much.
+            let is_covered = matches!(operation, Operation::Transfer { amount, .. } if account.covers(*amount).is_ok());
+            return (is_withdrawn && is_covered).then(|| (pending.id(), Rejection::Withdrawn));
+        }
+        let (tip, slot) = self.finalized();
+        let rejection = match self.trial(&tip, slot.time, pending) {
+            Err(rejection) if !rejection.is_early() => rejection,
+            Err(_) | Ok(()) if is_withdrawn => Rejection::Withdrawn,
+            Err(_) | Ok(()) => return None,
+        };
+        self.trial(&tip, slot.time, new).is_ok().then(|| (pending.id(), rejection))
+    }
+
+    /// Why a pending transaction can no longer be included; `None` if it can.
+    fn impossible(&self, pending: &VerifiedTransaction) -> Option<Rejection> {
+        let (transaction, (tip, slot)) = (pending.transaction(), self.finalized());
+        let account = self.state().account(&transaction.sender.peer)?;
+        if slot.height >= transaction.expires {
+            return Some(Rejection::Expired { expires: transaction.expires });
+        }
+        if transaction.nonce <= account.nonce {
+            // A later nonce was used first, most likely because of this rejection.
+            let rejection = self
+                .next_block(&tip, slot.time)
+                .and_then(|mut block| block.rejection_of(transaction));
+            let next = self.mempool.next_nonce(&transaction.sender.peer, &account);
+            return Some(rejection.unwrap_or(Rejection::NonceUsed { next }));
+        }
+        if let Operation::Accuse { validator, .. } = &transaction.operation {
+            let is_done = self.state().council().is_some_and(|it| !it.can_mark(validator));
+            return is_done.then_some(Rejection::NothingToProve);
+        }
+        let (table, round) = transaction.operation.place()?;
+        match self.state().table(table) {
+            None if table < self.state().meta().next_table => {
+                Some(Rejection::NoSuchTable { table })
+            }
+            None => None,
+            Some(entry) => {
+                let current = entry.table.round();
+                let past = round.is_some_and(|round| round < current);
+                past.then_some(Rejection::Table(craps::Refusal::WrongRound { current }))
+            }
+        }
+    }
+}

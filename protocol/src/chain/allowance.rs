@@ -1,0 +1,228 @@
+//! Allowances: how fast each account may make every node's journal grow.
+//!
+//! Each chip in an account earns [`CHIP_RATE`] bytes a second, for up to [`SAVED_MS`]. An account that
+//! has run out uses one small allowance that all accounts share. Income is linear in chips, and unspent
+//! bytes move with transferred chips, so more accounts gain nothing.
+//!
+//! This is a leader's policy, not a rule: it delays transactions, and makes no block invalid. Every
+//! node derives the same allowances from the blocks that it executes. A restart refills them.
+
+use alloc::collections::BTreeMap;
+use alloc::vec::Vec;
+
+use super::overlay::Delta;
+use super::state::{State, StateKey};
+use crate::craps::Chips;
+use crate::identity::PeerId;
+use crate::time::BlockTime;
+
+/// The bytes a second that one chip earns.
+pub(super) const CHIP_RATE: u64 = 4;
+
+/// For how long an account saves what it earns.
+pub(super) const SAVED_MS: u64 = 3_600_000;
+
+/// The bytes a second that all accounts share.
+pub(super) const SHARED_RATE: u64 = 1000;
+
+/// The most shared bytes that are saved.
+pub(super) const SHARED_SAVED: i64 = 256_000;
+
+/// The most debt of the shared allowance, which limits how long an account without chips waits.
+const SHARED_DEBT: i64 = 8000;
+
+/// By how many bytes one block's transactions may overdraw the shared allowance: a few senders' turns.
+const SHARED_OVERDRAFT: i64 = 600;
+
+/// The journal bytes of a block without transactions, with four validators.
+pub(super) const BLOCK_BYTES: u64 = 1200;
+
+/// The most empty blocks that are charged to the next block's senders: as many as a transaction can
+/// cause by waiting for a nonce, for agreed time or for a coin.
+pub(super) const CHARGED_EMPTY_BLOCKS: u64 = 4;
+
+/// The shortest wait for an allowance, so that checks stay rare while time stands still.
+const LEAST_WAIT_MS: u64 = 20;
+
+/// The most accounts that are tracked. All others count as having saved the most.
+const TRACKED: usize = 16 * 1024;
+
+/// The allowances after the finalized block.
+#[derive(Clone, Debug)]
+pub(super) struct Allowances {
+    accounts: BTreeMap<PeerId, (u64, BlockTime)>,
+    shared: (i64, BlockTime),
+}
+
+/// A transaction or a roll by the house, and who pays for it.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Usage {
+    pub(super) payer: PeerId,
+    pub(super) bytes: u64,
+    pub(super) payment: Option<Payment>,
+}
+
+/// A transfer of chips, which takes its part of the payer's allowance along.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Payment {
+    pub(super) to: PeerId,
+    pub(super) amount: Chips,
+    /// The payer's balance afterwards.
+    pub(super) left: Chips,
+}
+
+/// The charges for one block.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Bill {
+    time: BlockTime,
+    own: BTreeMap<PeerId, u64>,
+    shared: u64,
+    payments: Vec<(PeerId, Payment)>,
+}
+
+/// The allowances that are left for the next block, and that block's bill.
+pub(super) struct Budget<'a> {
+    allowances: &'a Allowances,
+    state: &'a State,
+    /// The bills of its ancestors that are not final yet.
+    unpaid: Vec<&'a Bill>,
+    bill: Bill,
+}
+
+impl Default for Allowances {
+    fn default() -> Self {
+        Self { accounts: BTreeMap::new(), shared: (SHARED_SAVED, BlockTime::default()) }
+    }
+}
+
+impl Allowances {
+    /// The budget for a block at `time`. `state` is the finalized one.
+    pub(super) fn budget<'a>(
+        &'a self,
+        state: &'a State,
+        unpaid: Vec<&'a Bill>,
+        time: BlockTime,
+    ) -> Budget<'a> {
+        Budget { allowances: self, state, unpaid, bill: Bill { time, ..Bill::default() } }
+    }
+
+    /// Applies the bill of a final block that makes the changes `delta` to the state `before`.
+    pub(super) fn pay(&mut self, bill: &Bill, before: &State, delta: &Delta) {
+        let time = bill.time;
+        // Savings are fixed before balances change: chips that arrive have earned nothing here.
+        let changed = delta.entries.keys().filter_map(|key| match key {
+            StateKey::Account(peer) => Some(peer),
+            _ => None,
+        });
+        for peer in changed.chain(bill.own.keys()) {
+            self.update(before, *peer, time, |saved| saved);
+        }
+        for (peer, bytes) in &bill.own {
+            self.update(before, *peer, time, |saved| saved.saturating_sub(*bytes));
+        }
+        for (from, Payment { to, amount, left }) in &bill.payments {
+            let saved = u128::from(self.saved(before, from, time));
+            let part = saved * u128::from(amount.0) / (u128::from(amount.0) + u128::from(left.0));
+            let part = u64::try_from(part).unwrap_or(u64::MAX).min(earned(*amount, SAVED_MS));
+            self.update(before, *from, time, |saved| saved - part);
+            self.update(before, *to, time, |saved| saved.saturating_add(part));
+        }
+        let shared = self.shared(time).saturating_sub_unsigned(bill.shared).max(-SHARED_DEBT);
+        self.shared = (shared, time.max(self.shared.1));
+    }
+
+    /// Stops tracking the accounts that gain least by it, once there are too many.
+    pub(super) fn trim(&mut self, state: &State, time: BlockTime) {
+        if self.accounts.len() <= TRACKED {
+            return;
+        }
+        let missing = |peer: &PeerId| {
+            earned(balance(state, peer), SAVED_MS).saturating_sub(self.saved(state, peer, time))
+        };
+        let mut order: Vec<_> = self.accounts.keys().map(|peer| (missing(peer), *peer)).collect();
+        order.sort_unstable();
+        for (_, peer) in &order[..order.len() - TRACKED * 3 / 4] {
+            self.accounts.remove(peer);
+        }
+    }
+
+    /// An account's bytes. It keeps those that exceed its limit after it has put chips on a table.
+    fn saved(&self, state: &State, peer: &PeerId, time: BlockTime) -> u64 {
+        let chips = balance(state, peer);
+        let most = earned(chips, SAVED_MS);
+        self.accounts.get(peer).map_or(most, |(saved, since)| {
+            let income = earned(chips, time.0.saturating_sub(since.0));
+            saved.saturating_add(income).min(most).max(*saved)
+        })
+    }
+
+    fn shared(&self, time: BlockTime) -> i64 {
+        let (level, since) = self.shared;
+        let income = time.0.saturating_sub(since.0).saturating_mul(SHARED_RATE) / 1000;
+        level.saturating_add_unsigned(income).min(SHARED_SAVED)
+    }
+
+    fn update(&mut self, state: &State, peer: PeerId, time: BlockTime, to: impl Fn(u64) -> u64) {
+        let saved = to(self.saved(state, &peer, time));
+        let since = self.accounts.get(&peer).map_or(time, |(_, since)| time.max(*since));
+        self.accounts.insert(peer, (saved, since));
+    }
+}
+
+impl Budget<'_> {
+    /// Whether `payer` can pay for `bytes` and for a block of its own.
+    pub(super) fn affords(&self, payer: &PeerId, bytes: u64) -> bool {
+        let shared = self.shared();
+        let has_shared =
+            shared >= 0 && self.bill.shared < (shared + SHARED_OVERDRAFT).unsigned_abs();
+        has_shared || self.own(payer) >= bytes + BLOCK_BYTES
+    }
+
+    /// In how many milliseconds `payer` will [afford](Self::affords) what it does not afford now.
+    pub(super) fn wait_ms(&self, payer: &PeerId, bytes: u64) -> u64 {
+        let shared_ms = (self.shared().min(0).unsigned_abs() * 1000).div_ceil(SHARED_RATE);
+        let lacking = (bytes + BLOCK_BYTES).saturating_sub(self.own(payer));
+        let rate = earned(balance(self.state, payer), 1000);
+        let own_ms = if rate == 0 { u64::MAX } else { (lacking * 1000).div_ceil(rate) };
+        shared_ms.min(own_ms).max(LEAST_WAIT_MS)
+    }
+
+    /// Charges `payer`, and the shared allowance for what `payer` lacks.
+    pub(super) fn charge(&mut self, payer: PeerId, bytes: u64) {
+        let own = self.own(&payer).min(bytes);
+        *self.bill.own.entry(payer).or_default() += own;
+        self.bill.shared += bytes - own;
+    }
+
+    /// Charges for `usages` and, in equal parts, for so many `blocks`.
+    pub(super) fn into_bill(mut self, usages: &[Usage], blocks: u64) -> Bill {
+        for Usage { payer, bytes, payment } in usages {
+            self.charge(*payer, bytes + blocks * BLOCK_BYTES / usages.len() as u64);
+            self.bill.payments.extend(payment.map(|payment| (*payer, payment)));
+        }
+        self.bill
+    }
+
+    fn own(&self, payer: &PeerId) -> u64 {
+        let bills = self.unpaid.iter().copied().chain([&self.bill]);
+        let owed: u64 = bills.filter_map(|bill| bill.own.get(payer)).sum();
+        self.allowances.saved(self.state, payer, self.bill.time).saturating_sub(owed)
+    }
+
+    /// The shared allowance before this block.
+    fn shared(&self) -> i64 {
+        let owed = self.unpaid.iter().map(|bill| bill.shared).sum();
+        self.allowances.shared(self.bill.time).saturating_sub_unsigned(owed).max(-SHARED_DEBT)
+    }
+}
+
+fn balance(state: &State, peer: &PeerId) -> Chips {
+    state.account(peer).map_or(Chips::ZERO, |account| account.balance)
+}
+
+/// The bytes that `chips` earn in `millis`.
+fn earned(chips: Chips, millis: u64) -> u64 {
+    let bytes =
+        u128::from(chips.0) * u128::from(CHIP_RATE) * u128::from(millis.min(SAVED_MS)) / 1000;
+    u64::try_from(bytes).unwrap_or(u64::MAX)
+}

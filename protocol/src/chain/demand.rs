@@ -1,0 +1,296 @@
+//! Whether there is anything to propose, and when that may change. Between those times a network
+//! sleeps, whatever bets are up.
+
+use alloc::collections::BTreeSet;
+use alloc::vec::Vec;
+
+use super::admission::weight;
+use super::blocks::Outlook;
+use super::execute::Execution;
+use super::mempool::{Readiness, SENDER_WEIGHT};
+use super::{Chain, Rejection, TableId};
+use crate::block::{BlockHash, Height};
+use crate::craps;
+use crate::identity::PeerId;
+use crate::time::BlockTime;
+
+/// The weight of one sender that is always tried.
+pub(super) const LIGHT_WEIGHT: u64 = 8;
+
+/// The weight that may be tried beyond that: at once, and then each millisecond (a fifth of a core).
+const HEAVY_BURST: u64 = 4 * SENDER_WEIGHT;
+const HEAVY_PER_MS: u64 = 8;
+
+/// How long a sender's check is postponed when that is used up.
+const HEAVY_RETRY_MS: u64 = 50;
+
+/// Senders that are checked on each parent even when content has been found, so that a busy network
+/// also notices those that are stuck.
+const SAMPLED_SENDERS: usize = 16;
+
+/// After how long without content a block's time, which comes from the last votes, counts as stale.
+const STALE_MS: u64 = 1000;
+
+/// The progress of the search for content on one parent.
+#[derive(Debug, Default)]
+pub(super) struct Search {
+    parent: BlockHash,
+    /// Senders that are not checked yet.
+    open: BTreeSet<PeerId>,
+    /// Senders to check again, and when.
+    later: BTreeSet<(BlockTime, PeerId)>,
+    /// When to look at the tables again; `None` for never.
+    tables_at: Option<BlockTime>,
+    /// The last answer and its time. A yes stays valid at later times, because time only makes more
+    /// transactions valid.
+    answer: Option<(BlockTime, bool)>,
+    /// Since when there was no content, and when there was again.
+    idle: Option<(BlockTime, BlockTime)>,
+    /// The heavy weight that was tried recently, and when.
+    heavy: (u64, BlockTime),
+}
+
+/// The result of checking a sender's pending transactions.
+struct Prospect {
+    /// `None` if they are all in the parent's chain already, or were too heavy to try.
+    readiness: Option<Readiness>,
+    /// When time alone may change it.
+    retry_at: Option<BlockTime>,
+}
+
+impl Search {
+    /// Has a sender checked again, because it has a new transaction.
+    pub(super) fn reopen(&mut self, peer: PeerId) {
+        self.open.insert(peer);
+        self.answer = self.answer.filter(|(_, has_content)| *has_content);
+    }
+
+    /// Discards the last answer, because the finalized state or the pending records have changed.
+    pub(super) const fn invalidate(&mut self) {
+        self.answer = None;
+        self.tables_at = Some(BlockTime(0));
+    }
+
+    /// Whether the network slept on `parent`, so that the next block's time is out of date.
+    pub(super) fn has_slept_on(&self, parent: &BlockHash) -> bool {
+        let is_long = |(from, until): (BlockTime, BlockTime)| from.plus_millis(STALE_MS) < until;
+        self.parent == *parent && self.idle.is_some_and(is_long)
+    }
+}
+
+impl Chain {
+    /// Whether a leader has anything to propose now, in a block at `time` on `parent`: records of
+    /// the dice key generation, pending transactions or rolls by the house. Also true if a valid
+    /// transaction waits for a missing nonce, because it is proposed without it after a few blocks.
+    /// False if `parent` is not known here.
+    pub fn has_content(&mut self, parent: &BlockHash, time: BlockTime) -> bool {
+        self.clock = time;
+        let Some(outlook) = self.blocks.place(parent).map(|place| place.outlook) else {
+            return false;
+        };
+        if self.search.parent != *parent {
+            self.begin_search(parent, time);
+        }
+        match self.search.answer {
+            Some((of, answer)) if of == time || (answer && of < time) => answer,
+            Some(_) | None => {
+                let answer = self.find_content(parent, time, outlook);
+                self.search.answer = Some((time, answer));
+                self.search.idle = match self.search.idle {
+                    Some((since, _)) => Some((since, time)),
+                    None => (!answer).then_some((time, time)),
+                };
+                answer
+            }
+        }
+    }
+
+    /// When time alone may next change the last answer of [`has_content`](Self::has_content).
+    pub(crate) fn next_check(&self, parent: &BlockHash) -> Option<BlockTime> {
+        let Search { later, tables_at, .. } = &self.search;
+        let next = later.first().map(|(time, _)| *time).into_iter().chain(*tables_at).min();
+        next.filter(|_| self.search.parent == *parent)
+    }
+
+    /// Whether blocks on `parent` are wanted soon even if nothing is to be ordered: a roll waits
+    /// for its coin, a betting window for blocks, or the dice key is being made.
+    pub fn is_brisk(&self, parent: &BlockHash) -> bool {
+        self.blocks.place(parent).is_some_and(|place| {
+            // By the parent's time, because a view that turned brisk late would time out at once.
+            let can_pay = |payer| self.budget(parent, place.slot.time).affords(&payer, 0);
+            let Outlook { pending, generating, window_payer, .. } = place.outlook;
+            pending || generating || window_payer.is_some_and(can_pay)
+        })
+    }
+
+    /// When the house first has to throw at a table, on `parent`.
+    pub fn next_deadline(&self, parent: &BlockHash) -> Option<BlockTime> {
+        self.blocks.place(parent)?.outlook.deadline
+    }
+
+    /// The tables where the house throws in this block on `parent`.
+    pub(super) fn due(&self, parent: &BlockHash, block: &Execution<'_>) -> Vec<TableId> {
+        let time = block.slot().time;
+        let budget = self.budget(parent, time.max(self.clock));
+        let can_pay = |id| block.below.table_payer(id).is_none_or(|it| budget.affords(&it, 0));
+        let is_spared = |id| self.blocks.spared_until(id).is_some_and(|until| time < until);
+        block.due().into_iter().filter(|id| !is_spared(*id) && can_pay(*id)).collect()
+    }
+
+    fn begin_search(&mut self, parent: &BlockHash, time: BlockTime) {
+        let senders = self.mempool.senders(PeerId(parent.0));
+        self.search = Search {
+            parent: *parent,
+            open: senders.iter().copied().collect(),
+            tables_at: Some(BlockTime(0)),
+            heavy: self.search.heavy,
+            ..Search::default()
+        };
+        if senders.len() > SAMPLED_SENDERS {
+            // Ready senders come first and deferred ones last: sample both.
+            let (first, last) = (senders.iter(), senders.iter().rev());
+            for peer in first.take(SAMPLED_SENDERS / 2).chain(last.take(SAMPLED_SENDERS / 2)) {
+                self.review(parent, time, peer);
+            }
+        }
+    }
+
+    fn find_content(&mut self, parent: &BlockHash, time: BlockTime, outlook: Outlook) -> bool {
+        let closes = (self.must_close(parent) || self.tries_upgrade(parent, time))
+            && self.closing_on(parent).is_some();
+        if closes || self.must_open(parent) {
+            return true;
+        }
+        if self.search.tables_at.is_some_and(|at| at <= time) {
+            let next = self.tables_need_block_at(parent, time, outlook);
+            self.search.tables_at = next;
+            if next.is_some_and(|at| at <= time) {
+                return true;
+            }
+        }
+        if self.expects_record(parent, time) {
+            return true;
+        }
+        while let Some((_, peer)) = self.search.later.first().copied().filter(|it| it.0 <= time) {
+            self.search.later.pop_first();
+            if self.review(parent, time, &peer) {
+                return true;
+            }
+        }
+        while let Some(peer) = self.search.open.first().copied() {
+            if self.review(parent, time, &peer) {
+                return true;
+            }
+        }
+        false
+    }
+
+    /// When a table next needs a block: for a throw by the house, to end its betting time in agreed
+    /// time, or for a betting window whose blocks could not be paid for at once.
+    fn tables_need_block_at(
+        &self,
+        parent: &BlockHash,
+        time: BlockTime,
+        outlook: Outlook,
+    ) -> Option<BlockTime> {
+        let budget = self.budget(parent, time);
+        let paid_at = |payer: PeerId| match budget.affords(&payer, 0) {
+            true => time,
+            false => time.plus_millis(budget.wait_ms(&payer, 0)),
+        };
+        let window = outlook.window_payer.filter(|_| !self.is_brisk(parent)).map(paid_at);
+        let throw = match outlook.deadline {
+            Some(deadline) if deadline <= time => {
+                let block = self.next_block(parent, time)?;
+                let due = block.due();
+                let tables = block.below.tables().into_iter().filter_map(|(id, entry)| {
+                    let deadline = entry.table.deadline()?;
+                    if !due.contains(&id) {
+                        return (deadline > time).then_some(deadline);
+                    }
+                    let paid = block.below.table_payer(id).map_or(time, paid_at);
+                    Some(self.blocks.spared_until(id).map_or(paid, |until| until.max(paid)))
+                });
+                tables.min()
+            }
+            later => later,
+        };
+        [window, throw, outlook.betting_ends].into_iter().flatten().min()
+    }
+
+    fn expects_record(&self, parent: &BlockHash, time: BlockTime) -> bool {
+        let mut records = self.records.iter().chain(self.next_records.iter()).peekable();
+        let block = records.peek().and_then(|_| self.next_block(parent, time));
+        block.is_some_and(|block| records.any(|record| block.expects(record).is_ok()))
+    }
+
+    /// Checks a sender and records the result. Returns whether it has something for the next block.
+    fn review(&mut self, parent: &BlockHash, time: BlockTime, peer: &PeerId) -> bool {
+        let (tried, since) = self.search.heavy;
+        let mut heavy = tried.saturating_sub(time.0.abs_diff(since.0).saturating_mul(HEAVY_PER_MS));
+        let Prospect { readiness, retry_at } = self.prospect(parent, time, peer, &mut heavy);
+        self.search.heavy = (heavy, time);
+        self.search.later.extend(retry_at.map(|at| (at, *peer)));
+        if let Some(readiness) = readiness {
+            self.mempool.set_readiness(peer, readiness);
+        }
+        let is_ready = readiness == Some(Readiness::Ready);
+        if is_ready {
+            self.search.open.insert(*peer);
+        } else {
+            self.search.open.remove(peer);
+        }
+        is_ready
+    }
+
+    /// Tries a sender's transactions as a leader does. The two must agree, or blocks would be made
+    /// for a transaction that never gets into them.
+    fn prospect(
+        &self,
+        parent: &BlockHash,
+        time: BlockTime,
+        peer: &PeerId,
+        heavy: &mut u64,
+    ) -> Prospect {
+        let mut prospect = Prospect { readiness: None, retry_at: None };
+        let Some(mut block) = self.next_block(parent, time) else { return prospect };
+        let Some(used) = block.nonce(peer) else { return prospect };
+        let (budget, height, mut tried) = (self.budget(parent, time), block.slot().height, 0);
+        for transaction in self.mempool.queue(peer, used, Height(u64::MAX)) {
+            if tried >= SENDER_WEIGHT {
+                break;
+            }
+            let bytes = transaction.signed().size() as u64;
+            if !budget.affords(peer, bytes) {
+                let retry_at = Some(time.plus_millis(budget.wait_ms(peer, bytes)));
+                return Prospect { readiness: Some(Readiness::Paced), retry_at };
+            }
+            let weight = weight(self.state(), transaction);
+            tried += weight;
+            if tried > LIGHT_WEIGHT {
+                if *heavy >= HEAVY_BURST {
+                    prospect.retry_at = Some(time.plus_millis(HEAVY_RETRY_MS));
+                    break;
+                }
+                *heavy += weight;
+            }
+            let Err(rejection) = block.transaction(transaction) else {
+                return Prospect { readiness: Some(Readiness::Ready), retry_at: None };
+            };
+            if rejection.is_early() {
+                prospect.readiness = Some(Readiness::Early);
+            }
+            prospect.readiness.get_or_insert(Readiness::Blocked);
+            match rejection {
+                Rejection::Table(craps::Refusal::BettingOpen { until })
+                    if until.height <= height =>
+                {
+                    prospect.retry_at = prospect.retry_at.into_iter().chain([until.time]).min();
+                }
+                Rejection::NoRoom => break,
+                _ => {}
+            }
+        }
+        prospect
+    }
+}

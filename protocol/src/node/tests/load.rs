@@ -1,0 +1,269 @@
+//! Floods of transactions must not lock others out, and a waiting bet must not keep a network busy.
+
+use super::epochs::{change, upgrade};
+use super::guards::faults_seen_by;
+use super::*;
+use crate::chain::{Nonce, SignedTransaction, Transaction};
+use crate::craps::Phase;
+use crate::light::{Objection, Question, Reaction, Reason, Subject};
+use crate::mesh::Attempt;
+use crate::node::packet::Packet;
+use crate::node::receive::{Delivery, FromPeer};
+use crate::node::transactions::CONGESTED_SHARE;
+
+const SECOND: Duration = Duration::from_secs(1);
+const MINUTE: Duration = Duration::from_secs(60);
+
+/// The node that is no validator.
+const OUTSIDER: usize = 4;
+
+fn address_of(key: &Keypair) -> Address {
+    Address { peer: key.peer(), proof: ProofOfWork::mine(key.peer(), BITS) }
+}
+
+fn pay(world: &World, chips: u64) -> Operation {
+    Operation::Transfer { to: world.address(0), amount: Chips(chips) }
+}
+
+impl World {
+    /// Creates accounts with so many chips each.
+    fn accounts(&mut self, count: u32, chips: u64) -> Vec<Keypair> {
+        let key = |index: u32| Keypair::from_seed(Hash::of("bitcraps test key", &index).0);
+        let keys: Vec<Keypair> = (0..count).map(key).collect();
+        for (key, payer) in keys.iter().zip((0..4).cycle()) {
+            self.do_it(payer, Operation::Transfer { to: address_of(key), amount: Chips(chips) });
+        }
+        keys
+    }
+
+    fn sign(&self, key: &Keypair, nonce: u64, operation: Operation) -> SignedTransaction {
+        let (sender, nonce, expires) = (address_of(key), Nonce(nonce), Height(50_000));
+        let transaction = Transaction { sender, nonce, expires, operation };
+        transaction.sign(key, self.genesis.network()).signed().clone()
+    }
+
+    /// Has the outsider gossip 64 transfers of each account, without checking them.
+    fn flood(&mut self, keys: &[Keypair], chips: u64) {
+        for key in keys {
+            for nonce in 1..=64 {
+                let packet = Packet::Transaction(self.sign(key, nonce, pay(self, chips)));
+                self.places[OUTSIDER].node.as_mut().unwrap().broadcast(&packet, Attempt::default());
+            }
+            self.give(OUTSIDER, Event::Tick);
+            self.run_until(SECOND / 10, |_| false);
+        }
+    }
+
+    /// Has node 0 receive a packet from the outsider directly, as from a light node.
+    fn as_client(&mut self, packet: &Packet) {
+        let (link, peer) = (self.places[0].links[&OUTSIDER], self.address(OUTSIDER).peer);
+        let delivery = Delivery { link, peer, message: packet.encode(), gossip: None, key: None };
+        let node = self.places[0].node.as_mut().unwrap();
+        node.take_in(FromPeer::Message(delivery));
+        node.settle_down();
+    }
+
+    fn pending(&self, index: usize) -> usize {
+        self.node(index).chain.mempool_len()
+    }
+
+    fn height(&self) -> u64 {
+        self.node(0).header().height.0
+    }
+
+    /// Opens a table with the default times at which nodes 1 and 2 sit.
+    fn seat_two(&mut self) {
+        let (name, rules) = (Text::new("slow").unwrap(), Rules::default());
+        self.do_it(0, Operation::OpenTable { name, rules, bank: Chips(5000) });
+        (1..3).for_each(|index| self.do_it(index, Operation::Sit { table: TABLE }));
+    }
+
+    /// How long the shooter has left by the wall clock.
+    fn shooter_has(&self) -> Duration {
+        let deadline = self.node(0).state().table(TABLE).unwrap().table.deadline().unwrap();
+        Duration::from_millis(deadline.0 - self.node(0).wall_clock().0)
+    }
+}
+
+#[test]
+fn transfers_that_nobody_can_pay_do_not_keep_others_out() {
+    let mut world = World::new(4, 1);
+    let keys = world.accounts(70, 1);
+    world.flood(&keys, 2);
+    world.kill(OUTSIDER);
+    assert_eq!([0, 1, 2, 3].map(|index| world.pending(index)), [1024; 4]);
+    let began = world.now;
+    world.do_it(1, pay(&world, 1));
+    assert!(world.now - began < SECOND / 10);
+    world.run_until(6 * MINUTE, |_| false);
+    assert_eq!([0, 1, 2, 3].map(|index| world.pending(index)), [0; 4]);
+    assert_eq!(faults_seen_by(&world, 0), []);
+}
+
+#[test]
+fn an_evicted_transaction_is_fetched_again_once_it_can_be_executed() {
+    let mut world = World::new(4, 1);
+    let to = world.address(OUTSIDER);
+    world.do_it(0, Operation::Transfer { to, amount: Chips(100) });
+    // Its node holds it although it cannot be paid, as if the chips had gone since.
+    let key = world.places[OUTSIDER].keypair.clone();
+    let signed = world.sign(&key, 1, pay(&world, 200));
+    let node = world.places[OUTSIDER].node.as_mut().unwrap();
+    node.chain.submit(node.chain.verify(signed.clone()).unwrap()).unwrap();
+    node.chain.pin(&signed.id());
+    world.give(OUTSIDER, Event::Tick);
+    let is_evicted = |world: &World| (0..4).all(|it| world.node(it).standing().evictions > 0);
+    assert!(world.run_until(10 * MINUTE, is_evicted));
+    world.do_it(0, Operation::Transfer { to, amount: Chips(100) });
+    assert!(world.run_until(MINUTE, |world| !world.node(OUTSIDER).is_waiting(&signed.id())));
+    assert_eq!(world.node(0).state().account(&to.peer).unwrap().balance, Chips(0));
+}
+
+#[test]
+fn a_full_mempool_has_room_for_a_change_of_validators() {
+    let mut world = World::new(4, 1);
+    upgrade(&mut world);
+    let keys = world.accounts(65, 500);
+    // Without a quorum nothing leaves the mempool.
+    (2..4).for_each(|index| world.kill(index));
+    world.flood(&keys, 1);
+    assert_eq!(world.pending(1), 4096);
+    let change = change(&world, &[3], &[]).into();
+    let id = world.submit(0, Operation::Propose { change }).unwrap();
+    assert!(world.run_until(SECOND, |world| world.node(1).is_waiting(&id)));
+    let before = world.height();
+    world.kill(OUTSIDER);
+    world.start(2);
+    assert!(world.run_until(MINUTE, |world| world.done(0, id).is_some()));
+    assert!(world.done(0, id).unwrap().0 <= before + 2, "it goes before the backlog");
+}
+
+#[test]
+fn congestion_refuses_only_clients_that_have_their_share_pending() {
+    let mut world = World::new(4, 1);
+    let keys = world.accounts(11, 500);
+    let (client, flooders) = keys.split_first().unwrap();
+    (2..4).for_each(|index| world.kill(index));
+    world.flood(flooders, 1);
+    assert!(world.node(0).standing().is_congested);
+    let submit = |world: &mut World, nonce| {
+        let command = Command::Submit(world.sign(client, nonce, pay(world, 1)));
+        world.places[1].node.as_mut().unwrap().submit(world.now, command).err()
+    };
+    let refusals: Vec<_> = (1..=4).map(|nonce| submit(&mut world, nonce)).collect();
+    assert_eq!(refusals, [None, None, None, Some(Refusal::MempoolFull)]);
+    for _ in 0..10 {
+        world.submit(1, pay(&world, 1)).expect("its own account is limited by its nonces alone");
+    }
+}
+
+#[test]
+fn a_refused_submission_is_not_verified_and_not_overtaken() {
+    let mut world = World::new(4, 1);
+    let keys = world.accounts(11, 500);
+    let (client, flooders) = keys.split_first().unwrap();
+    (2..4).for_each(|index| world.kill(index));
+    world.flood(flooders, 1);
+    world.as_client(&Packet::AskLight(Question { above: Height(0), subject: Subject::Headers }));
+    let share = CONGESTED_SHARE as u64;
+    let signed: Vec<_> = (1..=share + 2).map(|it| world.sign(client, it, pay(&world, 1))).collect();
+    let is_taken = |world: &mut World, index: usize| {
+        world.as_client(&Packet::Transaction(signed[index].clone()));
+        world.node(0).is_waiting(&signed[index].id())
+    };
+    assert_eq!([0, 1, 2, 3].map(|index| is_taken(&mut world, index)), [true, true, true, false]);
+
+    let mut forged = crate::wire::encode(&signed[3]);
+    *forged.last_mut().unwrap() ^= 1;
+    world.as_client(&Packet::Transaction(crate::wire::decode(&forged, forged.len()).unwrap()));
+    world.carry_out(0);
+    assert_eq!(faults_seen_by(&world, 0), [], "its signature was not looked at");
+
+    // The client has room again, but the refused nonce goes first.
+    let node = world.places[0].node.as_mut().unwrap();
+    node.report_dropped(&signed[0].id(), &Objection::MempoolFull);
+    assert_eq!([4, 3].map(|index| is_taken(&mut world, index)), [false, true]);
+}
+
+#[test]
+fn a_light_node_submits_an_evicted_transaction_again() {
+    let mut world = World::with_light(500);
+    (2..4).for_each(|index| world.kill(index));
+    let id = world.operate(pay(&world, 1)).unwrap();
+    world.run_until(SECOND, |_| false);
+    for index in 0..2 {
+        let link = world.places[index].links[&OUTSIDER];
+        let reaction = Reaction::Refused(Reason::of(&Objection::MempoolFull));
+        world.places[index]
+            .node
+            .as_mut()
+            .unwrap()
+            .unicast(link, &Packet::Reaction { id, reaction });
+        world.give(index, Event::Tick);
+    }
+    world.run_until(SECOND / 10, |_| false);
+    let is_taken =
+        |world: &World| world.places[OUTSIDER].light.as_ref().unwrap().outbox.is_taken(&id);
+    assert!(!is_taken(&world));
+    assert!(world.run_until(MINUTE, is_taken));
+}
+
+#[test]
+fn a_network_sleeps_while_a_bet_waits_and_wakes_for_the_house() {
+    let mut world = World::new(4, 0);
+    world.seat_two();
+    world.bet(1, "pass", 10);
+    world.bet(2, "field", 10);
+    let (before, deadline) = (world.height(), world.now + world.shooter_has());
+    let is_thrown = |world: &World| {
+        let table = &world.node(0).state().table(TABLE).unwrap().table;
+        matches!(table.phase(), Phase::Rolling { .. })
+    };
+    assert!(world.run_until(2 * MINUTE, is_thrown));
+    assert!((deadline..deadline + SECOND / 10).contains(&world.now));
+    // One every ten seconds, two for the end of the betting time and two for the throw.
+    assert!(world.height() - before <= 10, "{} blocks", world.height() - before);
+    assert_eq!(world.node(0).header().view.0, world.height(), "no view has timed out");
+}
+
+#[test]
+fn an_early_roll_is_thrown_when_the_betting_time_ends() {
+    let mut world = World::new(4, 0);
+    world.seat_two();
+    world.bet(1, "pass", 10);
+    let opened = world.now;
+    world.bet(2, "field", 10);
+    world.roll(1);
+    let waited = world.now - opened;
+    assert!((19 * SECOND..21 * SECOND).contains(&waited), "{waited:?}");
+}
+
+#[test]
+fn timers_that_start_after_a_pause_get_their_full_time() {
+    let mut world = World::new(4, 0);
+    world.seat_two();
+    world.run_until(9 * SECOND, |_| false);
+    world.bet(1, "pass", 10);
+    assert!(world.shooter_has() > 59 * SECOND, "{:?}", world.shooter_has());
+    world.run_until(9 * SECOND, |_| false);
+    world.do_it(1, Operation::PassDice { table: TABLE, round: Round(1) });
+    assert!(world.shooter_has() > 59 * SECOND, "{:?}", world.shooter_has());
+}
+
+#[test]
+fn a_paced_account_is_told_so_and_makes_no_view_time_out() {
+    let mut world = World::new(4, 1);
+    let to = world.address(OUTSIDER);
+    world.do_it(0, Operation::Transfer { to, amount: Chips(1) });
+    let to_self = Operation::Transfer { to, amount: Chips(1) };
+    while !world.node(OUTSIDER).standing().is_paced {
+        let id = world.submit(OUTSIDER, to_self.clone()).unwrap();
+        world.run_until(SECOND / 10, |world| world.done(OUTSIDER, id).is_some());
+    }
+    assert!(world.why(OUTSIDER).starts_with("this account is rate-limited"));
+    let began = world.now;
+    (0..20).for_each(|_| world.do_it(OUTSIDER, to_self.clone()));
+    // Each takes two blocks, so 2.5 kB of the shared 1 kB a second.
+    assert!((45 * SECOND..55 * SECOND).contains(&(world.now - began)), "{:?}", world.now - began);
+    assert_eq!(world.node(0).header().view.0, world.height());
+}
