@@ -29,7 +29,7 @@ use crate::faults::Faults;
 use crate::history::Keeper;
 use crate::host::{Exit, FailureKind};
 use crate::inbox::{
-    Dialer, Inbox, Input, LightReply, LinkUp, Observer, ProofReply, Reply, Shared, Taken,
+    Dialer, Inbox, Input, LightReply, LinkUp, Observer, Priority, ProofReply, Reply, Shared, Taken,
 };
 use crate::journal::{self, Background, Journal};
 use crate::known_validators::KnownValidators;
@@ -216,6 +216,7 @@ impl Loop {
             self.machine.reached().iter().for_each(|it| self.shared.contacts.reaches(it));
             self.measure(now);
             self.remember_validators();
+            self.prioritize_links();
         }
         if self.machine.deadline().is_some_and(|deadline| deadline <= self.clock.now()) {
             self.handle(Event::Tick)?;
@@ -227,6 +228,13 @@ impl Loop {
         if let Some(node) = self.machine.full() {
             self.known_validators.update(node.validator_endpoints());
         }
+    }
+
+    fn prioritize_links(&mut self) {
+        let Some(node) = self.machine.full() else { return };
+        let clients = node.light_links().map(|link| (link, Priority::Client));
+        let validators = node.validator_links().map(|link| (link, Priority::Validator));
+        self.inbox.prioritize(clients.chain(validators).collect());
     }
 
     /// Measures what no event tells.

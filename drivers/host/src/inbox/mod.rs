@@ -1,10 +1,13 @@
-//! The queue of everything that happens, from all threads to the node's thread, in order.
+//! The queue of everything that happens, from all threads to the node's thread. In a backlog,
+//! validators' links go first (`queue`).
 //!
 //! It is bounded: each link may have [`CREDIT_FRAMES`] frames or about [`CREDIT_BYTES`] waiting,
 //! and must stop reading from its peer until some of them are handled. There are at most [`LINKS`]
 //! links and at most [`REQUESTS`] waiting requests from this process. Adding an input never blocks.
 
-use std::collections::{BTreeMap, VecDeque};
+mod queue;
+
+use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 use std::time::{Duration, Instant};
 
@@ -21,6 +24,8 @@ use crate::life::Phase;
 use crate::links::LinkSink;
 use crate::services::Services;
 use crate::sync::{Arc, Bug, Condvar, Mutex, MutexGuard, StdArc, has, lock, wait_while};
+pub(crate) use queue::Priority;
+use queue::{Queue, Source};
 
 /// The most waiting frames of one link.
 pub const CREDIT_FRAMES: usize = if cfg!(feature = "loom") { 1 } else { 64 };
@@ -107,7 +112,7 @@ pub struct LinkUp {
 
 /// What the loop takes from its inbox.
 pub enum Taken {
-    /// Inputs in order, possibly none.
+    /// Inputs in the order of arrival, possibly none.
     Inputs(Vec<Input>),
     /// The loop must stop.
     Stop,
@@ -138,7 +143,7 @@ pub(crate) struct Shared {
 #[derive(Default)]
 struct State {
     /// Each input with the time at which it arrived.
-    queue: VecDeque<(Instant, Input)>,
+    queue: Queue<(Instant, Input)>,
     /// How many inputs in `queue` are requests from this process.
     requests: usize,
     links: BTreeMap<LinkId, LinkState>,
@@ -192,13 +197,13 @@ impl Inbox {
             wake();
         }
         let state = lock(&self.shared.state);
-        let is_idle = |state: &mut State| state.queue.is_empty() && !state.must_stop;
+        let is_idle = |state: &mut State| state.queue.len() == 0 && !state.must_stop;
         let mut state = wait_while(&self.shared.arrived, state, patience, is_idle);
         if state.must_stop {
             return Taken::Stop;
         }
-        let count = state.queue.len().min(BATCH);
-        let (arrivals, inputs): (Vec<Instant>, Vec<Input>) = state.queue.drain(..count).unzip();
+        let (arrivals, inputs): (Vec<Instant>, Vec<Input>) =
+            state.queue.take(BATCH).into_iter().unzip();
         state.requests -= inputs.iter().filter(|input| input.is_request()).count();
         drop(state);
         self.arrivals = arrivals;
@@ -209,6 +214,11 @@ impl Inbox {
     /// When each input of the last batch arrived.
     pub(crate) fn arrivals(&mut self) -> Vec<Instant> {
         std::mem::take(&mut self.arrivals)
+    }
+
+    /// Sets the priorities of links. Those that are left out have the default.
+    pub(crate) fn prioritize(&self, priorities: BTreeMap<LinkId, Priority>) {
+        lock(&self.shared.state).queue.prioritize(priorities);
     }
 
     /// Ignores all further frames of a link, because the node has closed it.
@@ -262,6 +272,24 @@ impl Drop for Inbox {
 }
 
 impl Input {
+    /// The link with whose other inputs it must stay in order. `Sent` need not, and must not wait behind
+    /// received frames: the responses to those would pile up.
+    const fn source(&self) -> Source {
+        match self {
+            Self::Event(Event::Received { link, .. } | Event::LinkDown { link })
+            | Self::LinkUp(LinkUp { link, .. }) => Some(*link),
+            Self::Event(_)
+            | Self::Submit(..)
+            | Self::SubmitLight(..)
+            | Self::Query(_)
+            | Self::QueryLight(_)
+            | Self::Blocks(..)
+            | Self::Prove(..)
+            | Self::Subscribe(_)
+            | Self::Dialer(..) => None,
+        }
+    }
+
     /// Whether it counts against [`REQUESTS`].
     fn is_request(&self) -> bool {
         match self {
@@ -367,7 +395,7 @@ impl Shared {
     }
 
     fn push(&self, mut state: MutexGuard<'_, State>, input: Input) {
-        state.queue.push_back((Instant::now(), input));
+        state.queue.push(input.source(), (Instant::now(), input));
         let may_be_waiting = state.queue.len() == 1 && !has(Bug::InputWakesNobody);
         drop(state);
         if may_be_waiting {
