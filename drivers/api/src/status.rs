@@ -50,6 +50,12 @@ pub struct ConditionView {
     /// The latest block built by this validator that failed its own check, and why. Indicates a bug.
     #[serde(default)]
     pub build_failure: Option<String>,
+    /// Whether more transactions are pending than the next block can take, so that some are refused.
+    #[serde(default)]
+    pub congested: bool,
+    /// Whether this node's transactions are delayed because its account has used up its allowance.
+    #[serde(default)]
+    pub paced: bool,
     /// The keys on the member list of a private network's current key, if the node has one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub members: Option<Vec<String>>,
@@ -298,6 +304,8 @@ impl ConditionView {
             plugins: Vec::new(),
             voted: Vec::new(),
             build_failure: None,
+            congested: false,
+            paced: false,
             members: None,
         }
     }
@@ -310,7 +318,17 @@ impl ConditionView {
         let members =
             standing.members.as_ref().map(|it| it.iter().map(PeerId::to_string).collect());
         let build_failure = standing.last_build_failure.clone();
-        Self { marked, leaving, members, voted: standing.voted.clone(), build_failure, ..self }
+        let (congested, paced) = (standing.is_congested, standing.is_paced);
+        Self {
+            marked,
+            leaving,
+            members,
+            voted: standing.voted.clone(),
+            build_failure,
+            congested,
+            paced,
+            ..self
+        }
     }
 }
 

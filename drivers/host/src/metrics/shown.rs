@@ -27,6 +27,8 @@ pub(super) struct Shown {
     is_quorum_healthy: Whole,
     votes: Known,
     build_failures: Counter,
+    is_congested: Whole,
+    evictions: Counter,
     has_dice: Whole,
     round_trips: Family<Label, Real>,
     unreachable: Whole,
@@ -69,6 +71,11 @@ impl Shown {
                 .whole("quorum_healthy", "Whether all validators are reached, 1 or 0"),
             votes: book.known("votes", "Whether this validator votes, 1 or 0", None),
             build_failures: book.count("block_build_failures", "Own blocks that failed validation"),
+            is_congested: book.whole(
+                "mempool_congested",
+                "Whether transactions are refused because of load, 1 or 0",
+            ),
+            evictions: book.count("mempool_evictions", "Pending transactions that were evicted"),
             has_dice: book.whole("dice_available", "Whether dice can be thrown, 1 or 0"),
             round_trips: {
                 let family = Family::default();
@@ -94,8 +101,11 @@ impl Shown {
         let parts = services(handle);
         let is_fresh = parts.iter().any(|(name, is_well)| name == "blocks" && *is_well);
         self.follow(&status, is_fresh);
-        let failures = handle.standing().build_failures;
-        self.build_failures.inc_by(failures.saturating_sub(self.build_failures.get()));
+        let standing = handle.standing();
+        self.build_failures
+            .inc_by(standing.build_failures.saturating_sub(self.build_failures.get()));
+        self.evictions.inc_by(standing.evictions.saturating_sub(self.evictions.get()));
+        self.is_congested.set(standing.is_congested.into());
         self.unreachable.set(handle.unreachable().len() as u64);
         self.services.clear();
         for (name, is_well) in parts {

@@ -26,6 +26,9 @@ pub(crate) async fn run(session: &Session) -> anyhow::Result<()> {
         if let Some(failure) = &condition.build_failure {
             text.push_str(&format!("{failure}; this is a bug, please report it\n"));
         }
+        if condition.congested {
+            text.push_str("the network is congested: clients that send a lot are told to retry\n");
+        }
         for plugin in &condition.plugins {
             text.push_str(&format!("{}\n", words::plugin(plugin)));
         }

@@ -35,6 +35,9 @@ pub(super) async fn checks(client: &Client, condition: &ConditionView) -> Vec<Ch
         let next = "report this bug; restart the node if transactions stay pending";
         checks.push(check("proposals", Err((failure.clone(), next))));
     }
+    if condition.congested || condition.paced {
+        checks.push(check("load", Err(load(condition))));
+    }
     checks.push(check("peers", peers(condition)));
     if let Some(offset) = metrics.get("bitcraps_clock_offset_seconds") {
         checks.push(check("time", time(*offset)));
@@ -56,6 +59,16 @@ fn quorum(condition: &ConditionView) -> Found {
     let missing = absence::waiting_for(condition);
     let next = "start them, or look at the network between; nothing becomes final until then";
     Err((format!("{state}; {missing}"), next))
+}
+
+fn load(condition: &ConditionView) -> (String, &'static str) {
+    if condition.paced {
+        let state = "this account is rate-limited, so its transactions are delayed";
+        return (state.into(), "check your bots and plugins; more chips raise the limit");
+    }
+    let pending = condition.status.waiting_transactions;
+    let state = format!("the network is congested: {pending} transactions are pending");
+    (state, "send less, or give the validators more CPU; occasional bets still get through")
 }
 
 fn peers(condition: &ConditionView) -> Found {
