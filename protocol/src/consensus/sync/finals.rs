@@ -38,7 +38,7 @@ impl Consensus {
         }
         let has_more = |link: &Link| link.has_reached(from) && !link.has_declined;
         let ahead = self.sync.links.iter().filter(|(_, link)| has_more(link));
-        let Some((link, _)) = ahead.min_by_key(|(_, link)| link.failures) else { return };
+        let Some((link, _)) = ahead.min_by_key(|(_, link)| link.rank) else { return };
         let link = *link;
         let expires = self.now + self.pacemaker.reply_timeout() * 4;
         self.sync.fetch = Some(Fetch { link, from, expires });
@@ -58,9 +58,7 @@ impl Consensus {
         let fetch = self.sync.fetch.take();
         let Some(Fetch { link, .. }) = fetch else { return };
         self.sync.set_status(link, None);
-        if let Some(known) = self.sync.links.get_mut(&link) {
-            known.failures = known.failures.saturating_add(1);
-        }
+        self.sync.demote(link);
     }
 
     /// The neighbour lacks the block that was requested. Its height is still believed: it may have a state.
@@ -68,8 +66,8 @@ impl Consensus {
         (self.sync.fetch, self.sync.lacked) = (None, Some(height));
         if let Some(known) = self.sync.links.get_mut(&link) {
             (known.lacks, known.has_declined) = (Some(height), true);
-            known.failures = known.failures.saturating_add(1);
         }
+        self.sync.demote(link);
     }
 
     /// Whether neighbours are ahead and all of them lack the next block, so that only a state helps.
@@ -88,11 +86,7 @@ impl Consensus {
         let Some(first) = blocks.first() else { return self.on_declined(link, height) };
         if first.block.is_closing() {
             self.sync.fetch = None;
-            let is_end = first.as_end().is_some_and(|closing| closing.height.next() >= height);
-            if !is_end || !self.take_decided(first.clone()) {
-                self.blame(link, Fault::BadBlock);
-            }
-            return;
+            return self.on_end(link, height, first.clone());
         }
         if first.block.header.height != height {
             // This answers an earlier request that has expired; the answer to this one is still to
@@ -104,8 +98,10 @@ impl Consensus {
             let header = decided.block.header;
             let is_news = header.view > self.tree.root().view;
             let follows = self.tree.header(&header.parent.hash).is_some();
-            if header.height != height || !self.take_decided(decided) {
-                return self.blame(link, Fault::BadBlock);
+            // A closing block is never served as a final block, only alone as an end.
+            if header.height != height || decided.block.is_closing() || !self.take_decided(decided)
+            {
+                return self.reject_response(link);
             }
             if is_news && !follows {
                 return self.restart_gathering(link);
@@ -116,15 +112,34 @@ impl Consensus {
         }
     }
 
+    /// Handles the end of this epoch, sent in response to a request for the blocks from `from` on.
+    fn on_end(&mut self, link: LinkId, from: Height, end: Decided) {
+        // An end is newer than every final block of its epoch, and only newer blocks are verified.
+        let is_newer = end.block.header.view > self.tree.root().view;
+        let (hash, closing) = (end.block.hash(), end.as_end());
+        let Some(closing) = closing.filter(|_| is_newer && self.take_decided(end)) else {
+            return self.reject_response(link);
+        };
+        if from > closing.height && self.tree.path(&hash).is_err() {
+            return self.restart_gathering(link);
+        }
+        // If the epoch cannot end yet, blocks are missing that this neighbour did not send.
+        self.sync.demote(link);
+    }
+
+    fn reject_response(&mut self, link: LinkId) {
+        self.sync.demote(link);
+        self.blame(link, Fault::BadBlock);
+    }
+
     /// Starts again at the newest final block: a received block does not build on the ones received
     /// before, so some of these were notarized but will never be final. That proves no fault of
-    /// either neighbour, but others are asked before them.
+    /// either neighbour, but others are asked before them, and last of all the sender of the
+    /// earlier blocks.
     fn restart_gathering(&mut self, link: LinkId) {
         self.sync.received = Height(0);
         for link in [Some(link), self.sync.received_from.take()].into_iter().flatten() {
-            if let Some(known) = self.sync.links.get_mut(&link) {
-                known.failures = known.failures.saturating_add(1);
-            }
+            self.sync.demote(link);
         }
     }
 

@@ -24,6 +24,8 @@ use finals::Serving;
 #[derive(Debug)]
 pub(super) struct Sync {
     links: BTreeMap<LinkId, Link>,
+    /// The highest [`Link::rank`] given out.
+    last_rank: u64,
     /// Blocks that a certificate or a leader's vote names and that are missing here. At most
     /// [`WANTED`]; the one that was named the longest time ago is evicted.
     wanted: BTreeMap<BlockHash, Wanted>,
@@ -65,8 +67,9 @@ struct Link {
     lacks: Option<Height>,
     /// It said so after its last status, and is asked for no blocks until the next.
     has_declined: bool,
-    /// How many requests it did not answer. The neighbour with the fewest is asked.
-    failures: u32,
+    /// Its position in the order in which neighbours are asked, lowest first. A neighbour moves to
+    /// the back when it connects and when a request to it fails, so none can starve the others.
+    rank: u64,
     /// When it may next be sent a status because it lags, sent a certificate, or asked. These limit
     /// the traffic that one neighbour can cause or get.
     next_status: Time,
@@ -124,6 +127,7 @@ impl Sync {
     pub(super) const fn new(now: Time) -> Self {
         Self {
             links: BTreeMap::new(),
+            last_rank: 0,
             wanted: BTreeMap::new(),
             fetch: None,
             received: Height(0),
@@ -177,11 +181,19 @@ impl Sync {
         }
     }
 
+    /// Moves a neighbour to the back of the order in which neighbours are asked.
+    fn demote(&mut self, link: LinkId) {
+        if let Some(known) = self.links.get_mut(&link) {
+            self.last_rank += 1;
+            known.rank = self.last_rank;
+        }
+    }
+
     /// The same neighbours for a new epoch, with everything else forgotten.
     pub(super) fn renewed(self, now: Time) -> Self {
-        let renew = |link: Link| Link { failures: link.failures, ..Link::new(link.peer, now) };
+        let renew = |link: Link| Link { rank: link.rank, ..Link::new(link.peer, now) };
         let links = self.links.into_iter().map(|(id, link)| (id, renew(link))).collect();
-        Self { links, is_paused: self.is_paused, ..Self::new(now) }
+        Self { links, last_rank: self.last_rank, is_paused: self.is_paused, ..Self::new(now) }
     }
 
     /// A neighbour in a later epoch has final blocks up to this height.
@@ -240,7 +252,7 @@ impl Link {
             view: View(0),
             lacks: None,
             has_declined: false,
-            failures: 0,
+            rank: 0,
             next_status: now,
             next_certificate: now,
             next_request: now,
@@ -258,6 +270,7 @@ impl Link {
 impl Consensus {
     pub(super) fn on_link_up(&mut self, link: LinkId, peer: PeerId) {
         self.sync.links.insert(link, Link::new(peer, self.now));
+        self.sync.demote(link);
         self.send_status(link);
     }
 
@@ -366,8 +379,7 @@ impl Consensus {
         self.ask(link, Request::Certificate { above: self.view });
     }
 
-    /// Requests the certificate of a higher view from one neighbour at a time, the most reliable
-    /// first.
+    /// Requests the certificate of a higher view from one neighbour at a time.
     fn request_higher_view(&mut self) {
         let (now, view) = (self.now, self.view);
         if let Some(view_request) = &self.sync.view_request {
@@ -375,9 +387,10 @@ impl Consensus {
             if is_asked && now < view_request.expires {
                 return;
             }
-            if is_asked && let Some(link) = self.sync.links.get_mut(&view_request.link) {
-                link.view = View(0);
-                link.failures = link.failures.saturating_add(1);
+            let link = view_request.link;
+            if is_asked && let Some(known) = self.sync.links.get_mut(&link) {
+                known.view = View(0);
+                self.sync.demote(link);
             }
             self.sync.view_request = None;
         }
@@ -385,7 +398,7 @@ impl Consensus {
             return;
         }
         let further = self.sync.links.iter().filter(|(_, link)| link.view > view);
-        let Some((link, _)) = further.min_by_key(|(_, link)| link.failures) else {
+        let Some((link, _)) = further.min_by_key(|(_, link)| link.rank) else {
             self.sync.claimed_view =
                 self.sync.links.values().map(|link| link.view).max().unwrap_or_default();
             return;

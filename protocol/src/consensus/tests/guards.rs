@@ -42,7 +42,7 @@ fn proposal(block: Block) -> Message {
 }
 
 /// A block of view 1 that closes epoch 0 and names `next` as the following epoch.
-fn closing(next: u64) -> Block {
+pub(super) fn closing(next: u64) -> Block {
     let Block { header, justification, .. } = first_proposal().block;
     let validators = List::new((0..4).map(|index| key(index).peer()).collect()).unwrap();
     let (last, height, epoch) = (header.parent, Height(0), Epoch(next));
@@ -51,7 +51,7 @@ fn closing(next: u64) -> Block {
 }
 
 /// The block with certificates signed by the first `signers` validators.
-fn decided(block: Block, signers: usize) -> Decided {
+pub(super) fn decided(block: Block, signers: usize) -> Decided {
     let (view, hash) = (block.header.view, block.hash());
     let notarized: Vec<_> = (0..signers).map(|index| notarize(index, view.0, hash)).collect();
     let finalize = |index| vote(index, Statement::Finalize { view, block: hash });

@@ -1,6 +1,7 @@
 //! Tests of consensus: a small network under random schedules, a single machine step by step, and a
 //! model check of all votes about one view.
 
+mod catch_up;
 mod coin_lock;
 mod epochs;
 mod gathering;

@@ -584,10 +584,7 @@ fn who_gathered_a_branch_that_came_to_nothing_begins_again_with_others() {
     };
     assert!(from_other(&mut node, status(2)).contains(&ask(OTHER, 2)));
     let outputs = from_other(&mut node, answer(vec![decided(&second, finalization.clone())]));
-    let again = ask(LINK, 1);
-    assert!(outputs.contains(&again), "both have failed once: {outputs:?}");
-    node.handle(Time::ZERO, Input::LinkDown { link: LINK });
-    assert!(drain(&mut node).contains(&ask(OTHER, 1)));
+    assert!(outputs.contains(&ask(OTHER, 1)), "the sender of the fork is asked last: {outputs:?}");
     from_other(&mut node, answer(vec![decided(&first, None), decided(&second, finalization)]));
     for block in [&first, &second] {
         node.handle(Time::ZERO, Input::Validated { block: block.hash(), valid: true });

@@ -1,0 +1,145 @@
+//! Catching up next to a hostile neighbour.
+
+use alloc::vec;
+use alloc::vec::Vec;
+
+use super::guards::{closing, decided};
+use super::steps::{LINK, block, drain, first_proposal, ready};
+use super::world::{context, genesis, key};
+use crate::block::{Closing, Header, Height, View};
+use crate::consensus::{
+    Block, Consensus, Decided, Input, Justification, Message, Output, Request, Status,
+};
+use crate::identity::Epoch;
+use crate::link::LinkId;
+use crate::time::Time;
+use crate::wire::List;
+
+const HOSTILE: LinkId = LINK;
+const HONEST: LinkId = LinkId(8);
+
+/// A node whose two neighbours claim to be ahead. It has asked the hostile one for height 1.
+fn lagging() -> Consensus {
+    let mut node = ready(3);
+    assert_eq!(requests(&claim(&mut node, HOSTILE)), [(HOSTILE, 1)]);
+    connect(&mut node, HONEST);
+    node
+}
+
+fn connect(node: &mut Consensus, link: LinkId) {
+    node.handle(Time::ZERO, Input::LinkUp { link, peer: key(link.0 as usize + 2).peer() });
+    claim(node, link);
+}
+
+fn claim(node: &mut Consensus, link: LinkId) -> Vec<Output> {
+    deliver(node, link, Message::Status(Status { view: View(1), finalized: Height(9) }))
+}
+
+fn answer(node: &mut Consensus, link: LinkId, blocks: Vec<Decided>) -> Vec<Output> {
+    deliver(node, link, Message::Decided(List::new(blocks).unwrap()))
+}
+
+/// Delivers a message, and reports every block that the node wants executed as valid.
+fn deliver(node: &mut Consensus, link: LinkId, message: Message) -> Vec<Output> {
+    node.handle(Time::ZERO, Input::Received { link, message });
+    let mut outputs = Vec::new();
+    while let Some(output) = node.poll() {
+        if let Output::Validate(block) = &output {
+            node.handle(Time::ZERO, Input::Validated { block: block.hash(), valid: true });
+        }
+        outputs.push(output);
+    }
+    outputs
+}
+
+fn requests(outputs: &[Output]) -> Vec<(LinkId, u64)> {
+    let requests = outputs.iter().filter_map(|output| match output {
+        Output::Send { link, message: Message::Request(Request::Decided { from }) } => {
+            Some((*link, from.0))
+        }
+        _ => None,
+    });
+    requests.collect()
+}
+
+fn blamed(outputs: &[Output]) -> Vec<LinkId> {
+    let links = outputs.iter().filter_map(|output| match output {
+        Output::Blame { link, .. } => Some(*link),
+        _ => None,
+    });
+    links.collect()
+}
+
+fn notarized(block: Block) -> Decided {
+    Decided { finalization: None, ..decided(block, 3) }
+}
+
+fn child(view: u64, parent: &Block) -> Block {
+    let why = Justification { parent: Some(notarized(parent.clone()).notarization), skipped: None };
+    block(view, &parent.header, parent.hash(), why)
+}
+
+fn with_closing(block: Block, closing: &Closing) -> Block {
+    let body = closing.to_body();
+    Block { header: Header { body: Header::body_hash(&body), ..block.header }, body, ..block }
+}
+
+/// The only ordinary block of epoch 0, of view 3, and the end of that epoch.
+fn last_and_end() -> (Block, Decided) {
+    let last = block(3, &genesis(), context().network, Justification::default());
+    let template = closing(1).closing().unwrap();
+    let closing = Closing { last: last.as_parent(), height: Height(1), ..template };
+    let end = decided(with_closing(child(4, &last), &closing), 3);
+    (last, end)
+}
+
+#[test]
+fn a_closing_block_among_final_blocks_is_blamed_on_its_sender() {
+    let (mut node, (last, end)) = (lagging(), last_and_end());
+    let outputs = answer(&mut node, HOSTILE, vec![notarized(last), notarized(end.block.clone())]);
+    assert_eq!((blamed(&outputs), requests(&outputs)), (vec![HOSTILE], vec![(HONEST, 2)]));
+    assert_eq!(blamed(&answer(&mut node, HONEST, vec![end])), []);
+    assert_eq!(node.epoch(), Epoch(1));
+}
+
+#[test]
+fn an_end_below_an_abandoned_fork_is_accepted() {
+    let (mut node, (last, end)) = (lagging(), last_and_end());
+    let first = first_proposal().block;
+    answer(&mut node, HOSTILE, vec![notarized(first.clone()), notarized(child(2, &first))]);
+    assert_eq!(requests(&answer(&mut node, HOSTILE, vec![])), [(HONEST, 3)]);
+    claim(&mut node, HOSTILE);
+    let outputs = answer(&mut node, HONEST, vec![end]);
+    assert_eq!((blamed(&outputs), requests(&outputs)), (vec![], vec![(HONEST, 1)]));
+    answer(&mut node, HONEST, vec![notarized(last)]);
+    assert_eq!(node.epoch(), Epoch(1));
+}
+
+#[test]
+fn a_forged_end_with_a_past_view_is_blamed() {
+    let mut block = closing(1);
+    (block.header.view, block.header.height) = (View(0), Height(0));
+    let claimed = Closing { height: Height(1_000), ..block.closing().unwrap() };
+    let outputs = answer(&mut lagging(), HOSTILE, vec![decided(with_closing(block, &claimed), 1)]);
+    assert_eq!((blamed(&outputs), requests(&outputs)), (vec![HOSTILE], vec![(HONEST, 1)]));
+}
+
+#[test]
+fn an_answer_without_progress_gives_the_next_neighbour_its_turn() {
+    let (last, end) = last_and_end();
+    for blocks in [vec![], vec![end], vec![decided(last, 1)]] {
+        assert_eq!(requests(&answer(&mut lagging(), HOSTILE, blocks)), [(HONEST, 1)]);
+    }
+}
+
+#[test]
+fn reconnecting_does_not_move_a_neighbour_ahead_of_others() {
+    let mut node = lagging();
+    answer(&mut node, HOSTILE, vec![]);
+    answer(&mut node, HONEST, vec![]);
+    claim(&mut node, HOSTILE);
+    claim(&mut node, HONEST);
+    connect(&mut node, LinkId(9));
+    node.handle(Time::ZERO, Input::LinkDown { link: HOSTILE });
+    assert_eq!(requests(&drain(&mut node)), [(HONEST, 1)]);
+}
