@@ -245,6 +245,7 @@ impl Consensus {
         let certificate =
             || Message::Certificate(Certificate::Notarization(end.notarization.clone()));
         let answer = match message {
+            Message::Request(_) if !self.sync.may_respond(link, self.now) => None,
             Message::Request(request) => match request {
                 Request::Decided { from } if from <= closing.height => {
                     return self.serve_in(link, epoch, from, closing.height);
@@ -275,6 +276,7 @@ impl Consensus {
             }
         };
         if let Some(message) = answer {
+            self.sync.charge(link, self.now, &message);
             self.outputs.push_back(Output::SendIn { link, epoch, message });
         }
     }

@@ -181,11 +181,23 @@ impl Consensus {
         until: Height,
     ) {
         let has = Height(1) <= from && from <= self.tree.root().height;
-        let Some(known) = self.sync.links.get_mut(&link) else { return };
+        let Some(known) = self.sync.links.get(&link) else { return };
         if has && known.serving.is_none() {
-            let (gathered, bytes) = (Vec::new(), 0);
-            known.serving = Some(Serving { epoch, until, next: from, gathered, bytes });
-            self.outputs.push_back(Output::Load(from));
+            let serving = Serving { epoch, until, next: from, gathered: Vec::new(), bytes: 0 };
+            self.sync.delayed.insert(link, (known.throttle.next_load(), serving));
+            self.serve_delayed();
+        }
+    }
+
+    /// Starts reading the final blocks for the requests whose delay is over.
+    pub(super) fn serve_delayed(&mut self) {
+        for (link, (at, serving)) in mem::take(&mut self.sync.delayed) {
+            if at > self.now {
+                self.sync.delayed.insert(link, (at, serving));
+            } else if let Some(known) = self.sync.links.get_mut(&link) {
+                self.outputs.push_back(Output::Load(serving.next));
+                known.serving = Some(serving);
+            }
         }
     }
 
@@ -198,6 +210,7 @@ impl Consensus {
             if serving.next != height {
                 continue;
             }
+            link.throttle.charge_load(self.now, size);
             let fits = serving.gathered.is_empty() || serving.bytes + size <= REPLY_BYTES;
             let mut ends = true;
             if let (Some(decided), true) = (&decided, fits) {

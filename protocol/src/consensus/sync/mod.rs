@@ -5,6 +5,7 @@
 //! it. If a neighbour does not answer, the next one is asked.
 
 mod finals;
+mod throttle;
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
@@ -17,13 +18,17 @@ use crate::block::{BlockHash, Height, View};
 use crate::identity::PeerId;
 use crate::link::{Fault, LinkId};
 use crate::time::Time;
+use crate::wire::encode;
 use crate::wire::limits::VIEW_WINDOW;
 use finals::Serving;
+use throttle::Throttle;
 
 /// The neighbours and the outstanding requests to them.
 #[derive(Debug)]
 pub(super) struct Sync {
     links: BTreeMap<LinkId, Link>,
+    /// Requests for final blocks that wait for their link's [`Throttle`], at most one per link.
+    delayed: BTreeMap<LinkId, (Time, Serving)>,
     /// The highest [`Link::rank`] given out.
     last_rank: u64,
     /// Blocks that a certificate or a leader's vote names and that are missing here. At most
@@ -79,6 +84,7 @@ struct Link {
     next_votes: Time,
     /// The answer that is being read from the journal for it.
     serving: Option<Serving>,
+    throttle: Throttle,
 }
 
 #[derive(Debug)]
@@ -127,6 +133,7 @@ impl Sync {
     pub(super) const fn new(now: Time) -> Self {
         Self {
             links: BTreeMap::new(),
+            delayed: BTreeMap::new(),
             last_rank: 0,
             wanted: BTreeMap::new(),
             fetch: None,
@@ -191,7 +198,11 @@ impl Sync {
 
     /// The same neighbours for a new epoch, with everything else forgotten.
     pub(super) fn renewed(self, now: Time) -> Self {
-        let renew = |link: Link| Link { rank: link.rank, ..Link::new(link.peer, now) };
+        let renew = |link: Link| Link {
+            rank: link.rank,
+            throttle: link.throttle,
+            ..Link::new(link.peer, now)
+        };
         let links = self.links.into_iter().map(|(id, link)| (id, renew(link))).collect();
         Self { links, last_rank: self.last_rank, is_paused: self.is_paused, ..Self::new(now) }
     }
@@ -208,6 +219,18 @@ impl Sync {
         };
         known.next_status = now + pause;
         true
+    }
+
+    /// Whether a neighbour's rate limit allows a response now.
+    pub(super) fn may_respond(&self, link: LinkId, now: Time) -> bool {
+        self.links.get(&link).is_some_and(|known| !known.throttle.is_exhausted(now))
+    }
+
+    /// Counts a response against a neighbour's rate limit.
+    pub(super) fn charge(&mut self, link: LinkId, now: Time, response: &Message) {
+        if let Some(known) = self.links.get_mut(&link) {
+            known.throttle.charge(now, encode(response).len());
+        }
     }
 
     /// Something about the final block of this height is missing: fetches the blocks again once
@@ -240,7 +263,8 @@ impl Sync {
         let wanted = self.wanted.values().map(|wanted| wanted.ask_at);
         let fetch = self.fetch.iter().map(|fetch| fetch.expires);
         let view_request = self.view_request.iter().map(|view_request| view_request.expires);
-        wanted.chain(fetch).chain(view_request).chain([self.status_at]).min()
+        let delayed = self.delayed.values().map(|(at, _)| *at);
+        wanted.chain(fetch).chain(view_request).chain(delayed).chain([self.status_at]).min()
     }
 }
 
@@ -258,6 +282,7 @@ impl Link {
             next_request: now,
             next_votes: now,
             serving: None,
+            throttle: Throttle::new(now),
         }
     }
 
@@ -277,6 +302,7 @@ impl Consensus {
     pub(super) fn on_link_down(&mut self, link: LinkId) {
         self.sync.set_status(link, None);
         self.sync.links.remove(&link);
+        self.sync.delayed.remove(&link);
         for wanted in self.sync.wanted.values_mut() {
             wanted.asked_by.remove(&link);
         }
@@ -474,6 +500,7 @@ impl Consensus {
         }
         self.request_higher_view();
         self.catch_up();
+        self.serve_delayed();
         self.request_wanted();
     }
 
@@ -516,27 +543,31 @@ impl Consensus {
     }
 
     fn on_request(&mut self, link: LinkId, request: Request) {
+        if !self.sync.may_respond(link, self.now) {
+            return;
+        }
         match request {
             Request::Notarization { at_least } => {
                 let highest = self.highest.clone().filter(|highest| highest.view >= at_least);
                 if let Some(highest) = highest {
-                    let message = Message::Certificate(Certificate::Notarization(highest));
-                    self.outputs.push_back(Output::Send { link, message });
+                    self.respond(link, Message::Certificate(Certificate::Notarization(highest)));
                 }
             }
             Request::Block { hash } => {
                 if let Some(block) = self.tree.block(&hash) {
-                    let message = Message::Block((**block).clone());
-                    self.outputs.push_back(Output::Send { link, message });
-                } else if self.sync.links.contains_key(&link)
-                    && let Some(wanted) = self.sync.wanted.get_mut(&hash)
-                {
+                    self.respond(link, Message::Block((**block).clone()));
+                } else if let Some(wanted) = self.sync.wanted.get_mut(&hash) {
                     wanted.asked_by.insert(link);
                 }
             }
             Request::Decided { from } => self.serve(link, from),
             Request::Certificate { above } => self.send_own_certificate(link, above),
         }
+    }
+
+    fn respond(&mut self, link: LinkId, message: Message) {
+        self.sync.charge(link, self.now, &message);
+        self.outputs.push_back(Output::Send { link, message });
     }
 
     fn on_block(&mut self, link: LinkId, block: Block) {
@@ -559,8 +590,7 @@ impl Consensus {
     pub(super) fn deliver_wanted(&mut self, hash: &BlockHash, block: &Block) {
         let wanted = self.sync.wanted.remove(hash);
         for link in wanted.into_iter().flat_map(|wanted| wanted.asked_by) {
-            let message = Message::Block(block.clone());
-            self.outputs.push_back(Output::Send { link, message });
+            self.respond(link, Message::Block(block.clone()));
         }
     }
 }

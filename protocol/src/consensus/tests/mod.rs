@@ -9,6 +9,7 @@ mod guards;
 mod headlines;
 mod rules;
 mod schedules;
+mod serving;
 mod steps;
 mod vote_sync;
 mod wire;

@@ -190,6 +190,7 @@ fn a_restarted_leader_says_its_vote_again_gives_the_block_and_makes_no_other() {
     journal.into_iter().for_each(|entry| node.restore(entry).unwrap());
     node.resume(Time::ZERO, 2, Past::Known);
     node.handle(Time::ZERO, content);
+    node.handle(Time::ZERO, Input::LinkUp { link: LINK, peer: key(9).peer() });
     let outputs = drain(&mut node);
     let message = Message::Vote(own);
     let says =
