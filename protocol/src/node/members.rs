@@ -35,8 +35,9 @@ pub struct Sponsors {
 struct Origin {
     sponsor: PeerId,
     height: Height,
-    amount: Chips,
-    /// The payee, if the account's first transaction passed on all of `amount`, as a ticket's does.
+    /// The sum of all transfers to the account.
+    received: Chips,
+    /// The payee, if the account's first transaction passed on its whole balance, as a ticket's does.
     forwarded_to: Option<PeerId>,
 }
 
@@ -133,12 +134,15 @@ impl Sponsors {
     fn note_transfer(&mut self, from: PeerId, nonce: Nonce, to: PeerId, amount: Chips) {
         if let Some(origin) = self.origins.get_mut(&from)
             && nonce == Nonce(1)
-            && amount >= origin.amount
+            && amount >= origin.received
         {
             origin.forwarded_to = Some(to);
         }
-        if !self.untraced.contains(&to) && !self.origins.contains_key(&to) {
-            let origin = Origin { sponsor: from, height: self.height, amount, forwarded_to: None };
+        if let Some(origin) = self.origins.get_mut(&to) {
+            origin.received = Chips(origin.received.0.saturating_add(amount.0));
+        } else if !self.untraced.contains(&to) {
+            let origin =
+                Origin { sponsor: from, height: self.height, received: amount, forwarded_to: None };
             self.origins.insert(to, origin);
             self.order.push(to);
         }
@@ -277,7 +281,9 @@ impl Planner<'_> {
         let Roster { state, listed, founders, is_first_key, .. } = self.roster;
         let is_founder = founders.contains(peer);
         let redeemed = Account { nonce: Nonce(1), ..Account::default() };
-        if !is_founder && state.account(peer) == Some(redeemed) {
+        // Without history, any redeemed ticket may be that of a member who is being excluded.
+        let is_exempt = is_founder || self.is_vetted(peer) && self.changes.without.is_empty();
+        if !is_exempt && state.account(peer) == Some(redeemed) {
             Membership::Ticket
         } else if listed.contains(peer)
             || *is_first_key && (is_founder || self.changes.without.is_empty())
@@ -293,7 +299,7 @@ impl Planner<'_> {
     fn decide_traced(&self, peer: &PeerId, origin: &Origin) -> Membership {
         let Roster { sponsors, listed, listed_at, is_first_key, .. } = self.roster;
         let has_ticket = self.plan.get(&origin.sponsor) == Some(&Membership::Ticket);
-        if origin.forwarded_to.is_some() && !has_ticket {
+        if !has_ticket && origin.forwarded_to.is_some_and(|payee| self.is_ticket(peer, &payee)) {
             return Membership::Ticket;
         }
         if let Some(holder) = self.holders.get(peer).or_else(|| self.holders.get(&origin.sponsor)) {
@@ -335,5 +341,21 @@ impl Planner<'_> {
         } else {
             Membership::LinkedTo(source)
         }
+    }
+
+    /// Whether an account whose first transaction paid its whole balance to `payee` counts as a
+    /// redeemed ticket. A listed one does only if the payee is or was excluded: it may have been
+    /// listed as an unused ticket.
+    fn is_ticket(&self, peer: &PeerId, payee: &PeerId) -> bool {
+        let Roster { sponsors, listed, .. } = self.roster;
+        let is_new = sponsors.origins.get(payee).is_some_and(|origin| origin.height > self.cutoff);
+        let is_payee_welcome =
+            !self.changes.without.contains(payee) && (is_new || listed.contains(payee));
+        !(self.is_vetted(peer) && is_payee_welcome)
+    }
+
+    /// Whether it is on a list that left out used tickets, which those of earlier releases did not.
+    fn is_vetted(&self, peer: &PeerId) -> bool {
+        self.roster.listed_at.is_some() && self.roster.listed.contains(peer)
     }
 }

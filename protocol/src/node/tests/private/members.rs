@@ -116,3 +116,40 @@ fn a_validator_with_only_the_key_fetches_the_member_list() {
     world.restart_validator();
     assert_eq!(world.holders_after(&[], &[]), [HONEST]);
 }
+
+#[test]
+fn a_first_transfer_of_part_of_the_balance_does_not_make_a_member_a_ticket() {
+    let mut world = World::club();
+    world.fund(0, HONEST, 1_000);
+    world.fund(HONEST, GUEST, 150);
+    assert_eq!(world.holders_after(&[CHEAT], &[]), [HONEST]);
+}
+
+#[test]
+fn a_listed_member_stays_after_a_first_transfer_of_its_whole_balance() {
+    for has_history in [true, false] {
+        let mut world = World::club();
+        assert_eq!(world.holders_after(&[CHEAT], &[GUEST]), [GUEST, HONEST]);
+        world.fund(HONEST, GUEST, 100);
+        if !has_history {
+            world.give(0, Event::SnapshotWanted);
+            world.fund(0, GUEST, 1);
+            world.restart_validator();
+        }
+        let plan = world.node(0).roster().unwrap().plan(&MemberChanges::default());
+        assert_eq!(plan[&world.address(HONEST).peer], Membership::Listed, "{has_history}");
+    }
+}
+
+#[test]
+fn a_ticket_that_was_listed_before_its_use_leaves_with_its_redeemer() {
+    for redeemer in [CHEAT, NEWCOMER] {
+        // `HONEST` stands for an unused ticket that another node made.
+        let mut world = World::club();
+        assert_eq!(world.holders_after(&[], &[]), [CHEAT, SECOND_KEY, GUEST, HONEST]);
+        world.fund(HONEST, redeemer, 100);
+        world.fund(0, HONEST, 1);
+        world.fund(HONEST, 0, 1);
+        assert!(!world.holders_after(&[redeemer], &[]).contains(&HONEST), "{redeemer}");
+    }
+}
