@@ -246,7 +246,7 @@ impl Execution<'_> {
         if !joins && !council.has(&sender) {
             return Err(Rejection::NotAValidator);
         }
-        if self.is_superseded(council, proposal) {
+        if self.is_superseded(council, proposal, &sender) {
             if self.revival == Revival::Refused {
                 return Err(Rejection::NoSuchProposal);
             }
@@ -260,14 +260,23 @@ impl Execution<'_> {
 
     /// Whether a proposal already has all its approvals while a change that is no older is being
     /// prepared. Any single approver could then cancel that change by approving again.
-    fn is_superseded(&self, council: &Council, proposal: &Proposal) -> bool {
+    ///
+    /// If the prepared change's proposer has since replaced that proposal, its age is unknown. Then
+    /// only the validators that it removes are kept from cancelling it.
+    fn is_superseded(&self, council: &Council, proposal: &Proposal, approver: &PeerId) -> bool {
         let Some(preparing) = &council.preparing else { return false };
-        let prepared = self.writes.proposal(&preparing.proposer);
-        let (lacking, silent) = council.lacks(proposal);
-        lacking == 0
-            && silent.is_empty()
-            && preparing.change != proposal.change.hash()
-            && prepared.is_none_or(|prepared| prepared.made >= proposal.made)
+        let is_approved = |proposal: &Proposal| council.lacks(proposal) == (0, Vec::new());
+        if !is_approved(proposal) || preparing.change == proposal.change.hash() {
+            return false;
+        }
+        let latest = self.writes.proposal(&preparing.proposer);
+        match latest.filter(|it| it.change.hash() == preparing.change && is_approved(it)) {
+            Some(prepared) => prepared.made >= proposal.made,
+            None => {
+                council.has(approver)
+                    && preparing.cards.iter().all(|card| card.address.peer != *approver)
+            }
+        }
     }
 
     /// Writes a proposal, and begins its preparation if it has enough approvals.

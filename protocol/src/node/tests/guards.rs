@@ -256,14 +256,21 @@ fn prepare_absent_newcomer(world: &mut World) -> Operation {
     world.do_it(0, Operation::Propose { change: joining.into() });
     world.do_it(1, approve.clone());
     world.do_it(2, approve.clone());
-    let (sender, operation) = (world.address(NEWCOMER), approve.clone());
-    let transaction = Transaction { sender, nonce: Nonce(1), expires: Height(1_000), operation };
-    let transaction = transaction.sign(&world.places[NEWCOMER].keypair, world.genesis.network());
-    command(world, 0, Command::Submit(transaction.signed().clone())).unwrap();
+    submit_as_newcomer(world, Nonce(1), approve.clone());
     let all_dealt =
         |node: &Node| node.state().next_generation().is_some_and(|next| next.deals.len() == 4);
     assert!(world.run_until(MINUTE, |world| world.running().all(all_dealt)));
     approve
+}
+
+/// Makes a transaction of the absent newcomer final.
+fn submit_as_newcomer(world: &mut World, nonce: Nonce, operation: Operation) {
+    let sender = world.address(NEWCOMER);
+    let transaction = Transaction { sender, nonce, expires: Height(1_000), operation };
+    let transaction = transaction.sign(&world.places[NEWCOMER].keypair, world.genesis.network());
+    command(world, 0, Command::Submit(transaction.signed().clone())).unwrap();
+    let is_final = |node: &Node| node.state().account(&sender.peer).unwrap().nonce == nonce;
+    assert!(world.run_until(MINUTE, |world| world.running().all(is_final)));
 }
 
 /// A deal of validator 3 for the members of `generation`, with any version.
@@ -337,6 +344,50 @@ fn a_validator_cannot_cancel_its_removal_by_approving_an_older_change() {
     send_to_all(&mut world, &Packet::Transaction(transaction.signed().clone()));
     come_to(&mut world, 2);
     assert_eq!(world.node(0).consensus.validators().index(&peer(&world, 3)), None);
+}
+
+#[test]
+fn a_displaced_removal_can_be_restored_after_its_target_proposes_again() {
+    for repeats_its_change in [false, true] {
+        let mut world = upgraded();
+        pay_newcomer(&mut world, 0);
+        // The newcomer is absent, so neither preparation finishes.
+        let (older, removal) =
+            (change(&world, &[], &[NEWCOMER]), change(&world, &[3], &[NEWCOMER]));
+        let approve_older = Operation::Approve { proposer: peer(&world, 3), change: older.hash() };
+        let approve = Operation::Approve { proposer: peer(&world, 0), change: removal.hash() };
+        let prepared = |world: &World| {
+            world.node(0).state().council().unwrap().preparing.as_ref().map(|it| it.change)
+        };
+        for (proposer, change, approval) in [(3, &older, &approve_older), (0, &removal, &approve)] {
+            world.do_it(proposer, Operation::Propose { change: change.clone().into() });
+            world.do_it(1, approval.clone());
+            world.do_it(2, approval.clone());
+        }
+        submit_as_newcomer(&mut world, Nonce(1), approve.clone());
+        submit_as_newcomer(&mut world, Nonce(2), approve_older);
+        assert_eq!(prepared(&world), Some(older.hash()));
+
+        let next = if repeats_its_change { older } else { change(&world, &[2], &[]) };
+        world.do_it(3, Operation::Propose { change: next.into() });
+        world.do_it(1, approve);
+        assert_eq!(prepared(&world), Some(removal.hash()));
+    }
+}
+
+#[test]
+fn a_validator_cannot_cancel_its_removal_after_the_proposer_has_moved_on() {
+    let mut world = upgraded();
+    let approve_older = prepare_absent_newcomer(&mut world);
+    let removal = change(&world, &[3], &[NEWCOMER]);
+    let approve = Operation::Approve { proposer: peer(&world, 1), change: removal.hash() };
+    world.do_it(1, Operation::Propose { change: removal.into() });
+    world.do_it(0, approve.clone());
+    world.do_it(2, approve.clone());
+    submit_as_newcomer(&mut world, Nonce(2), approve);
+    world.do_it(1, Operation::Propose { change: change(&world, &[2], &[]).into() });
+    let refusal = Refusal::Rejected(Rejection::NoSuchProposal);
+    assert_eq!(world.submit(3, approve_older), Err(refusal));
 }
 
 #[test]
