@@ -10,7 +10,7 @@ use bitcraps_host::saved_text::decoded;
 use bitcraps_protocol::block::Header;
 use bitcraps_protocol::chain::{Genesis, TableId};
 use bitcraps_protocol::craps::Round;
-use bitcraps_protocol::receipt::{Asked, Passed, RECEIPT_BYTES, Trust};
+use bitcraps_protocol::receipt::{Asked, ENDS_BYTES, Passed, RECEIPT_BYTES, Trust};
 use bitcraps_protocol::wire::{decode, is_cut_short};
 use bitcraps_tokio::data_dir::{DataDir, read_genesis, write_whole};
 
@@ -20,8 +20,9 @@ use super::output::words::{dice_text, short};
 use super::output::{Output, grouped};
 use super::session::Session;
 
-/// Bytes of the longest file that is read: a JSON form with its hexadecimal digits.
-const FILE_BYTES: usize = 4 * RECEIPT_BYTES;
+/// The size limit for input files. The JSON form has two hexadecimal digits for each byte of the
+/// longest receipt; as much again is allowed for its other fields.
+const FILE_BYTES: usize = 4 * (RECEIPT_BYTES + ENDS_BYTES);
 /// Bytes of the longest encoded header.
 const HEADER_BYTES: usize = 1024;
 
@@ -102,7 +103,14 @@ fn read(path: &Path) -> Result<Vec<u8>, Usage> {
     let cannot = |error| Usage(format!("cannot read {}: {error}", path.display()));
     let mut bytes = Vec::new();
     let file = std::fs::File::open(path).map_err(cannot)?;
-    file.take(FILE_BYTES as u64).read_to_end(&mut bytes).map_err(cannot)?;
+    file.take(FILE_BYTES as u64 + 1).read_to_end(&mut bytes).map_err(cannot)?;
+    if bytes.len() > FILE_BYTES {
+        return Err(Usage(format!(
+            "{} is larger than {} MiB, too large for a receipt or a header",
+            path.display(),
+            FILE_BYTES >> 20
+        )));
+    }
     Ok(bytes)
 }
 
