@@ -142,7 +142,8 @@ pub enum NoRotation {
     NoKey(PeerId),
     /// None of that name waits.
     Unknown,
-    /// It is not what it should be: somebody would be left without a key.
+    /// A member could be left without the key: the proposal does not give this node a valid copy,
+    /// or this node lacks the history to decide on every account.
     Unsound,
     /// Too many wait already.
     Full,
@@ -550,8 +551,11 @@ impl fmt::Display for NoRotation {
             Self::LeavesOutValidator => formatter.write_str("a validator cannot be left out"),
             Self::NoKey(peer) => write!(formatter, "{peer} is nobody's key"),
             Self::Unknown => formatter.write_str("no new key by that name waits"),
-            Self::Unsound => formatter
-                .write_str("that new key was made badly: somebody would be left without it"),
+            Self::Unsound => formatter.write_str(
+                "a member could be left without the new key. When proposing: this node lacks the \
+                 old blocks that show who is a member, so include or exclude each undecided \
+                 account by name. When approving: this node's copy of the key is missing or invalid",
+            ),
             Self::Full => formatter.write_str("too many new keys wait already"),
         }
     }
