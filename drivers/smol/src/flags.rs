@@ -23,7 +23,8 @@ Options:
   --genesis FILE         The genesis file that `network new` writes; needed once
   --network-key FILE     The key of a private network, in the file beside it; needed once
   --listen IP:PORT       Where to accept peers
-                         [default: 0.0.0.0:7711, or any free port after `join`]
+                         [default: 0.0.0.0:7711, or after `join` a free port
+                         that later starts reuse]
   --peers HOST:PORT,…    The first peers to connect to
   --advertise HOST:PORT,…  Where others can reach this node, for tickets
                          [default: where it listens]

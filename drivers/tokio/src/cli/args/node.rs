@@ -17,7 +17,7 @@ pub(crate) struct NodeFlags {
     #[arg(long, value_name = "desktop|mobile|server|testing")]
     pub(crate) profile: Option<String>,
     /// Address on which to accept peers, or off [env: BITCRAPS_LISTEN=] [default: 0.0.0.0:7711,
-    /// or any free port after `join`, or off if mobile]
+    /// or after `join` a free port that later starts reuse, or off if mobile]
     #[arg(long, value_name = "IP:PORT")]
     pub(crate) listen: Option<String>,
     /// Peers to connect to at first, separated by commas [env: BITCRAPS_PEERS=]
