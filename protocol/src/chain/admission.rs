@@ -99,6 +99,11 @@ impl Chain {
         self.mempool.is_congested()
     }
 
+    /// Whether a sender has a transaction for the next block that it can pay for itself.
+    pub(crate) fn is_ready(&self, peer: &PeerId) -> bool {
+        self.mempool.readiness(peer) == Some(Readiness::Ready)
+    }
+
     /// Whether a sender's pending transactions wait for its allowance.
     pub(crate) fn is_paced(&self, peer: &PeerId) -> bool {
         self.mempool.readiness(peer) == Some(Readiness::Paced)
@@ -111,7 +116,7 @@ impl Chain {
 
     /// Whether the mempool has room for a transaction. Cheap enough to ask before verifying it.
     pub(crate) fn has_room(&self, transaction: &Transaction) -> bool {
-        self.is_nonce_pending(transaction) || self.mempool.has_room(&self.claim(transaction))
+        self.is_nonce_pending(transaction) || self.mempool.has_room(&self.claim(transaction), 1)
     }
 
     /// Whether a transaction is admitted however congested the network is: it uses the room that is
@@ -188,16 +193,22 @@ impl Chain {
             pending.filter_map(|it| Some((it.id(), self.impossible(it)?))).collect();
         let mut expired = Vec::new();
         for (id, rejection) in &dropped {
-            let removed = self.mempool.remove(id);
-            if let (Some(removed), Rejection::Expired { .. }) = (removed, rejection) {
-                let payer = removed.transaction().sender.peer;
+            let Some(payer) = self.mempool.get(id).map(|it| it.transaction().sender.peer) else {
+                continue;
+            };
+            let was_content = matches!(
+                self.mempool.readiness(&payer),
+                Some(Readiness::Ready | Readiness::Shared)
+            );
+            if was_content && matches!(rejection, Rejection::Expired { .. }) {
                 expired.push(Usage { payer, bytes: 0, payment: None });
             }
+            self.mempool.remove(id);
         }
         if !expired.is_empty() {
             // They may have caused empty blocks while they waited, which would otherwise be free.
-            let tip = self.blocks.tip();
-            let bill = self.budget(&tip, self.clock).into_bill(&expired, CHARGED_EMPTY_BLOCKS);
+            let (tip, slot) = self.finalized();
+            let bill = self.budget(&tip, slot.time).into_bill(&expired, CHARGED_EMPTY_BLOCKS);
             self.allowances.pay(&bill, self.blocks.state(), &Delta::default());
         }
         dropped
@@ -214,18 +225,18 @@ impl Chain {
         let account =
             self.check_alone(&transaction, follows_pending).map_err(SubmitRefusal::Rejected)?;
         let claim = self.claim(transaction.transaction());
+        let (weight, was_ready) = (weight(self.state(), &transaction), self.is_ready(&claim.peer));
         let replaced = self.replaced(&transaction, &account);
         if let Some((id, _)) = &replaced {
             self.mempool.remove(id);
         } else if self.is_nonce_pending(transaction.transaction()) {
             let next = self.mempool.next_nonce(&claim.peer, &account);
             return Err(SubmitRefusal::Rejected(Rejection::NonceUsed { next }));
-        } else if !self.mempool.has_room(&claim) {
+        } else if !self.mempool.has_room(&claim, weight) {
             return Err(SubmitRefusal::Full);
         }
-        let weight = weight(self.state(), &transaction);
         self.mempool.insert(transaction, claim, weight, self.finalized().1.height);
-        self.search.reopen(claim.peer);
+        self.note_arrival(claim.peer, was_ready);
         Ok(replaced)
     }
 
@@ -258,13 +269,11 @@ impl Chain {
     fn claim(&self, transaction: &Transaction) -> Claim {
         let (state, peer) = (self.state(), transaction.sender.peer);
         let joins = match &transaction.operation {
-            Operation::Approve { proposer, .. } => {
-                match state.entry(&StateKey::Proposal(*proposer)) {
-                    Some(StateEntry::Proposal(proposal)) => {
-                        proposal.change.join.iter().any(|card| card.address.peer == peer)
-                    }
-                    _ => false,
-                }
+            Operation::Approve { proposer, change } if self.mempool.readiness(&peer).is_none() => {
+                matches!(state.entry(&StateKey::Proposal(*proposer)), Some(StateEntry::Proposal(it))
+                    if it.change.join.iter().any(|card| card.address.peer == peer)
+                        && !it.approvals.contains(&peer)
+                        && it.change.hash() == *change)
             }
             _ => false,
         };

@@ -4,8 +4,8 @@
 //! has run out uses one small allowance that all accounts share. Income is linear in chips, and unspent
 //! bytes move with transferred chips, so more accounts gain nothing.
 //!
-//! This is a leader's policy, not a rule: it delays transactions, and makes no block invalid. Every
-//! node derives the same allowances from the blocks that it executes. A restart refills them.
+//! This is a leader's policy, not a rule: it delays transactions, and makes no block invalid. Nodes
+//! derive allowances from the blocks and their times, so they nearly agree. A restart refills them.
 
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
@@ -28,8 +28,13 @@ pub(super) const SHARED_RATE: u64 = 1000;
 /// The most shared bytes that are saved.
 pub(super) const SHARED_SAVED: i64 = 256_000;
 
-/// The most debt of the shared allowance, which limits how long an account without chips waits.
-const SHARED_DEBT: i64 = 8000;
+/// How far a leader's clock may refill allowances beyond the parent block's time: more than that
+/// time lags on an idle network.
+pub(super) const REFILL_AHEAD_MS: u64 = 25_000;
+
+/// The most debt of the shared allowance, which leaders without this policy can cause. It outlasts
+/// [`REFILL_AHEAD_MS`], so that a leader whose clock is ahead sees it, too.
+const SHARED_DEBT: i64 = 32_000;
 
 /// By how many bytes one block's transactions may overdraw the shared allowance: a few senders' turns.
 const SHARED_OVERDRAFT: i64 = 600;
@@ -50,7 +55,8 @@ const TRACKED: usize = 16 * 1024;
 /// The allowances after the finalized block.
 #[derive(Clone, Debug)]
 pub(super) struct Allowances {
-    accounts: BTreeMap<PeerId, (u64, BlockTime)>,
+    /// Saved bytes, negative for a debt, and when they were counted.
+    accounts: BTreeMap<PeerId, (i64, BlockTime)>,
     shared: (i64, BlockTime),
 }
 
@@ -69,6 +75,13 @@ pub(super) struct Payment {
     pub(super) amount: Chips,
     /// The payer's balance afterwards.
     pub(super) left: Chips,
+}
+
+/// The allowance from which a transaction can be paid.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Funding {
+    Own,
+    Shared,
 }
 
 /// The charges for one block.
@@ -118,12 +131,12 @@ impl Allowances {
             self.update(before, *peer, time, |saved| saved);
         }
         for (peer, bytes) in &bill.own {
-            self.update(before, *peer, time, |saved| saved.saturating_sub(*bytes));
+            self.update(before, *peer, time, |saved| saved.saturating_sub_unsigned(*bytes));
         }
         for (from, Payment { to, amount, left }) in &bill.payments {
-            let saved = u128::from(self.saved(before, from, time));
-            let part = saved * u128::from(amount.0) / (u128::from(amount.0) + u128::from(left.0));
-            let part = u64::try_from(part).unwrap_or(u64::MAX).min(earned(*amount, SAVED_MS));
+            let saved = i128::from(self.saved(before, from, time));
+            let part = saved * i128::from(amount.0) / (i128::from(amount.0) + i128::from(left.0));
+            let part = i64::try_from(part).unwrap_or(0).min(earned(*amount, SAVED_MS));
             self.update(before, *from, time, |saved| saved - part);
             self.update(before, *to, time, |saved| saved.saturating_add(part));
         }
@@ -147,7 +160,7 @@ impl Allowances {
     }
 
     /// An account's bytes. It keeps those that exceed its limit after it has put chips on a table.
-    fn saved(&self, state: &State, peer: &PeerId, time: BlockTime) -> u64 {
+    fn saved(&self, state: &State, peer: &PeerId, time: BlockTime) -> i64 {
         let chips = balance(state, peer);
         let most = earned(chips, SAVED_MS);
         self.accounts.get(peer).map_or(most, |(saved, since)| {
@@ -162,7 +175,7 @@ impl Allowances {
         level.saturating_add_unsigned(income).min(SHARED_SAVED)
     }
 
-    fn update(&mut self, state: &State, peer: PeerId, time: BlockTime, to: impl Fn(u64) -> u64) {
+    fn update(&mut self, state: &State, peer: PeerId, time: BlockTime, to: impl Fn(i64) -> i64) {
         let saved = to(self.saved(state, &peer, time));
         let since = self.accounts.get(&peer).map_or(time, |(_, since)| time.max(*since));
         self.accounts.insert(peer, (saved, since));
@@ -170,43 +183,54 @@ impl Allowances {
 }
 
 impl Budget<'_> {
-    /// Whether `payer` can pay for `bytes` and for a block of its own.
-    pub(super) fn affords(&self, payer: &PeerId, bytes: u64) -> bool {
+    /// How `payer` can pay for `bytes` and for a block of its own; `None` if it has to wait.
+    pub(super) fn funding(&self, payer: &PeerId, bytes: u64) -> Option<Funding> {
+        if self.lacking(payer, bytes, 0) == 0 {
+            return Some(Funding::Own);
+        }
         let shared = self.shared();
-        let has_shared =
-            shared >= 0 && self.bill.shared < (shared + SHARED_OVERDRAFT).unsigned_abs();
-        has_shared || self.own(payer) >= bytes + BLOCK_BYTES
+        let is_open = shared >= 0 && self.bill.shared < (shared + SHARED_OVERDRAFT).unsigned_abs();
+        is_open.then_some(Funding::Shared)
+    }
+
+    pub(super) fn affords(&self, payer: &PeerId, bytes: u64) -> bool {
+        self.funding(payer, bytes).is_some()
     }
 
     /// In how many milliseconds `payer` will [afford](Self::affords) what it does not afford now.
     pub(super) fn wait_ms(&self, payer: &PeerId, bytes: u64) -> u64 {
         let shared_ms = (self.shared().min(0).unsigned_abs() * 1000).div_ceil(SHARED_RATE);
-        let lacking = (bytes + BLOCK_BYTES).saturating_sub(self.own(payer));
-        let rate = earned(balance(self.state, payer), 1000);
-        let own_ms = if rate == 0 { u64::MAX } else { (lacking * 1000).div_ceil(rate) };
+        let lacking = self.lacking(payer, bytes, 0);
+        let rate = earned(balance(self.state, payer), 1000).unsigned_abs();
+        let own_ms = if rate == 0 { u64::MAX } else { lacking.saturating_mul(1000).div_ceil(rate) };
         shared_ms.min(own_ms).max(LEAST_WAIT_MS)
     }
 
-    /// Charges `payer`, and the shared allowance for what `payer` lacks.
-    pub(super) fn charge(&mut self, payer: PeerId, bytes: u64) {
-        let own = self.own(&payer).min(bytes);
-        *self.bill.own.entry(payer).or_default() += own;
-        self.bill.shared += bytes - own;
+    /// Charges `payer` for `bytes` and its part of the blocks. If a leader can have found its own
+    /// allowance sufficient, that pays for everything and may go into debt; otherwise the shared one does.
+    pub(super) fn charge(&mut self, payer: PeerId, bytes: u64, blocks_bytes: u64) {
+        if self.lacking(&payer, bytes, REFILL_AHEAD_MS) == 0 {
+            *self.bill.own.entry(payer).or_default() += bytes + blocks_bytes;
+        } else {
+            self.bill.shared += bytes + blocks_bytes;
+        }
     }
 
     /// Charges for `usages` and, in equal parts, for so many `blocks`.
     pub(super) fn into_bill(mut self, usages: &[Usage], blocks: u64) -> Bill {
         for Usage { payer, bytes, payment } in usages {
-            self.charge(*payer, bytes + blocks * BLOCK_BYTES / usages.len() as u64);
+            self.charge(*payer, *bytes, blocks * BLOCK_BYTES / usages.len() as u64);
             self.bill.payments.extend(payment.map(|payment| (*payer, payment)));
         }
         self.bill
     }
 
-    fn own(&self, payer: &PeerId) -> u64 {
+    /// What the allowance of `payer` lacks, after `millis`, for `bytes` and a block.
+    fn lacking(&self, payer: &PeerId, bytes: u64, millis: u64) -> u64 {
         let bills = self.unpaid.iter().copied().chain([&self.bill]);
         let owed: u64 = bills.filter_map(|bill| bill.own.get(payer)).sum();
-        self.allowances.saved(self.state, payer, self.bill.time).saturating_sub(owed)
+        let saved = self.allowances.saved(self.state, payer, self.bill.time.plus_millis(millis));
+        saved.saturating_sub_unsigned(owed + bytes + BLOCK_BYTES).min(0).unsigned_abs()
     }
 
     /// The shared allowance before this block.
@@ -221,8 +245,8 @@ fn balance(state: &State, peer: &PeerId) -> Chips {
 }
 
 /// The bytes that `chips` earn in `millis`.
-fn earned(chips: Chips, millis: u64) -> u64 {
+fn earned(chips: Chips, millis: u64) -> i64 {
     let bytes =
         u128::from(chips.0) * u128::from(CHIP_RATE) * u128::from(millis.min(SAVED_MS)) / 1000;
-    u64::try_from(bytes).unwrap_or(u64::MAX)
+    i64::try_from(bytes).unwrap_or(i64::MAX)
 }

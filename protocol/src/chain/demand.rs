@@ -5,6 +5,7 @@ use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
 use super::admission::weight;
+use super::allowance::Funding;
 use super::blocks::Outlook;
 use super::execute::Execution;
 use super::mempool::{Readiness, SENDER_WEIGHT};
@@ -59,12 +60,6 @@ struct Prospect {
 }
 
 impl Search {
-    /// Has a sender checked again, because it has a new transaction.
-    pub(super) fn reopen(&mut self, peer: PeerId) {
-        self.open.insert(peer);
-        self.answer = self.answer.filter(|(_, has_content)| *has_content);
-    }
-
     /// Discards the last answer, because the finalized state or the pending records have changed.
     pub(super) const fn invalidate(&mut self) {
         self.answer = None;
@@ -135,6 +130,17 @@ impl Chain {
         let can_pay = |id| block.below.table_payer(id).is_none_or(|it| budget.affords(&it, 0));
         let is_spared = |id| self.blocks.spared_until(id).is_some_and(|until| time < until);
         block.due().into_iter().filter(|id| !is_spared(*id) && can_pay(*id)).collect()
+    }
+
+    /// Notes that a sender has a new transaction. Unless it `was_ready`, it is checked at once, because
+    /// its readiness decides whether the transaction is relayed and kept.
+    pub(super) fn note_arrival(&mut self, peer: PeerId, was_ready: bool) {
+        self.search.open.insert(peer);
+        self.search.answer = self.search.answer.filter(|(_, has_content)| *has_content);
+        let parent = self.search.parent;
+        if !was_ready && self.knows(&parent) {
+            self.review(&parent, self.clock, &peer);
+        }
     }
 
     fn begin_search(&mut self, parent: &BlockHash, time: BlockTime) {
@@ -234,7 +240,7 @@ impl Chain {
         if let Some(readiness) = readiness {
             self.mempool.set_readiness(peer, readiness);
         }
-        let is_ready = readiness == Some(Readiness::Ready);
+        let is_ready = matches!(readiness, Some(Readiness::Ready | Readiness::Shared));
         if is_ready {
             self.search.open.insert(*peer);
         } else {
@@ -261,10 +267,15 @@ impl Chain {
                 break;
             }
             let bytes = transaction.signed().size() as u64;
-            if !budget.affords(peer, bytes) {
-                let retry_at = Some(time.plus_millis(budget.wait_ms(peer, bytes)));
-                return Prospect { readiness: Some(Readiness::Paced), retry_at };
-            }
+            let readiness = match budget.funding(peer, bytes) {
+                _ if self.mempool.is_urgent(transaction) => Readiness::Ready,
+                Some(Funding::Own) => Readiness::Ready,
+                Some(Funding::Shared) => Readiness::Shared,
+                None => {
+                    let retry_at = Some(time.plus_millis(budget.wait_ms(peer, bytes)));
+                    return Prospect { readiness: Some(Readiness::Paced), retry_at };
+                }
+            };
             let weight = weight(self.state(), transaction);
             tried += weight;
             if tried > LIGHT_WEIGHT {
@@ -275,7 +286,7 @@ impl Chain {
                 *heavy += weight;
             }
             let Err(rejection) = block.transaction(transaction) else {
-                return Prospect { readiness: Some(Readiness::Ready), retry_at: None };
+                return Prospect { readiness: Some(readiness), retry_at: None };
             };
             if rejection.is_early() {
                 prospect.readiness = Some(Readiness::Early);

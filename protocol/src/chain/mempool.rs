@@ -10,7 +10,10 @@ use core::cmp::Reverse;
 use core::fmt;
 use core::ops::Bound;
 
-use super::{Item, Nonce, Rejection, SignedTransaction, TransactionId, VerifiedTransaction};
+use super::{
+    Item, Nonce, Operation, Rejection, SignedTransaction, Transaction, TransactionId,
+    VerifiedTransaction,
+};
 use crate::block::Height;
 use crate::craps::Chips;
 use crate::identity::PeerId;
@@ -58,7 +61,9 @@ pub enum SubmitRefusal {
 pub(super) enum Readiness {
     /// It could, or it has not been checked.
     Ready,
-    /// It has used up its allowance.
+    /// It could, but only from the shared allowance.
+    Shared,
+    /// It has used up its allowance, and the shared one is used up, too.
     Paced,
     /// A transaction will be valid at a later time, and none is now.
     Early,
@@ -72,17 +77,28 @@ pub(super) struct Claim {
     pub(super) peer: PeerId,
     /// Its balance in the finalized state.
     pub(super) chips: Chips,
-    /// Whether it is a validator, or is proposed as one.
+    /// Whether it is a validator, or its only transaction approves that it becomes one.
     pub(super) is_validator: bool,
 }
 
 /// A sender's place in the eviction order, lowest first. Splitting a flood over many accounts
-/// lowers the weight of each, but also its chips.
+/// lowers the size of each, but also its chips.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 struct Rank {
     is_ready: bool,
-    weight: Reverse<u64>,
+    size: Reverse<u64>,
     chips: Chips,
+}
+
+/// Totals over senders. Those within their reserved room do not count, so they cannot use up that
+/// of others.
+#[derive(Clone, Copy, Debug, Default)]
+struct Load {
+    count: usize,
+    weight: u64,
+    /// The number of transactions of ready senders, and the weight of all others.
+    ready: usize,
+    deferred_weight: u64,
 }
 
 /// The pending transactions.
@@ -94,10 +110,7 @@ pub(super) struct Mempool {
     by_leaf: BTreeMap<Hash, TransactionId>,
     /// The senders whose last transaction may be evicted.
     evictable: BTreeSet<(Rank, PeerId)>,
-    weight: u64,
-    /// The number of transactions of ready senders, and the weight of all others.
-    ready: usize,
-    deferred_weight: u64,
+    load: Load,
     evictions: u64,
     /// The last transactions that were offered again: a relayed one, and a pinned one.
     offered: [Option<TransactionId>; 2],
@@ -127,7 +140,7 @@ impl Mempool {
     }
 
     pub(super) const fn is_congested(&self) -> bool {
-        self.ready >= CONGESTED
+        self.load.ready >= CONGESTED
     }
 
     pub(super) fn contains(&self, id: &TransactionId) -> bool {
@@ -164,18 +177,29 @@ impl Mempool {
             && self.by_sender.get(&claim.peer).is_none_or(|sender| sender.pending.len() < RESERVED)
     }
 
-    /// Whether another transaction of this sender fits, if necessary by evicting a lower rank.
-    pub(super) fn has_room(&self, claim: &Claim) -> bool {
+    /// Whether a transaction changes the validators and comes from one, so that it is never paced.
+    pub(super) fn is_urgent(&self, transaction: &VerifiedTransaction) -> bool {
+        let Transaction { sender, operation, .. } = transaction.transaction();
+        matches!(
+            operation,
+            Operation::Propose { .. } | Operation::Approve { .. } | Operation::Accuse { .. }
+        ) && self.by_sender.get(&sender.peer).is_some_and(|it| it.claim.is_validator)
+    }
+
+    /// Whether another transaction of this sender and weight fits, if necessary by evicting a lower rank.
+    pub(super) fn has_room(&self, claim: &Claim, more: u64) -> bool {
         let sender = self.by_sender.get(&claim.peer);
         let (count, weight) = sender.map_or((0, 0), |it| (it.pending.len(), it.weight));
         if count >= PER_SENDER || weight >= SENDER_WEIGHT {
             return false;
         }
-        if self.is_reserved(claim) || (self.len() < TRANSACTIONS && self.weight < WEIGHT) {
+        if self.is_reserved(claim)
+            || (self.load.count < TRANSACTIONS && self.load.weight + more <= WEIGHT)
+        {
             return true;
         }
         let is_ready = sender.is_none_or(|sender| sender.readiness == Readiness::Ready);
-        let rank = Rank { is_ready, weight: Reverse(weight + 1), chips: claim.chips };
+        let rank = Rank::new(is_ready, count + 1, weight + more, claim.chips);
         !self.is_overfull() && self.evictable.first().is_some_and(|(lowest, _)| *lowest < rank)
     }
 
@@ -199,8 +223,7 @@ impl Mempool {
             weight: 0,
         });
         self.update(&claim.peer, |sender| {
-            let is_validator = claim.is_validator || sender.claim.is_validator;
-            sender.claim = Claim { is_validator, ..claim };
+            sender.claim = claim;
             sender.weight += weight;
             let pending = Pending { transaction, leaf, since: finalized, weight, is_pinned: false };
             sender.pending.insert(nonce, pending);
@@ -245,15 +268,15 @@ impl Mempool {
     pub(super) fn victim(&self) -> Option<TransactionId> {
         let (rank, peer) = self.evictable.first()?;
         let is_over =
-            self.is_overfull() || (!rank.is_ready && self.deferred_weight > DEFERRED_WEIGHT);
+            self.is_overfull() || (!rank.is_ready && self.load.deferred_weight > DEFERRED_WEIGHT);
         let last = self.by_sender.get(peer)?.pending.values().next_back()?;
         is_over.then(|| last.transaction.id())
     }
 
-    /// The senders that have no valid transaction, each with its unpinned ones that arrived at or
+    /// The senders that may have no valid transaction, each with its unpinned ones that arrived at or
     /// before the finalized height `until`.
     pub(super) fn stuck(&self, until: Height) -> Vec<(PeerId, BTreeSet<TransactionId>)> {
-        let is_stuck = |it: &&Sender| matches!(it.readiness, Readiness::Early | Readiness::Blocked);
+        let is_stuck = |it: &&Sender| it.readiness != Readiness::Ready;
         let senders = self.by_sender.values().filter(is_stuck).map(|sender| {
             let old = sender.pending.values().filter(|it| !it.is_pinned && it.since <= until);
             (sender.claim.peer, old.map(|it| it.transaction.id()).collect::<BTreeSet<_>>())
@@ -273,7 +296,13 @@ impl Mempool {
     pub(super) fn senders(&self, first: PeerId) -> Vec<PeerId> {
         let (from, before) = (self.by_sender.range(first..), self.by_sender.range(..first));
         let mut senders: Vec<&Sender> = from.chain(before).map(|(_, sender)| sender).collect();
-        senders.sort_by_key(|it| (it.readiness != Readiness::Ready, !it.claim.is_validator));
+        senders.sort_by_key(|it| {
+            (
+                it.readiness != Readiness::Ready,
+                it.readiness != Readiness::Shared,
+                !it.claim.is_validator,
+            )
+        });
         senders.into_iter().map(|sender| sender.claim.peer).collect()
     }
 
@@ -288,10 +317,14 @@ impl Mempool {
         let pending = self.by_sender.get(peer).into_iter().flat_map(move |sender| {
             sender.pending.range((Bound::Excluded(used), Bound::Unbounded))
         });
+        let mut rest = pending.clone();
         pending.scan(used, move |last, (nonce, pending)| {
-            let follows_gap = nonce.0 > last.0.saturating_add(1);
+            // A gap is as old as the oldest transaction after it, so new ones cannot prolong the wait.
+            let is_recent =
+                |(_, it): (_, &Pending)| height.0 < it.since.0.saturating_add(GAP_BLOCKS);
+            let waits = nonce.0 > last.0.saturating_add(1) && rest.clone().all(is_recent);
             *last = *nonce;
-            let waits = follows_gap && height.0 < pending.since.0.saturating_add(GAP_BLOCKS);
+            rest.next();
             (!waits).then_some(&pending.transaction)
         })
     }
@@ -333,22 +366,16 @@ impl Mempool {
     }
 
     fn is_overfull(&self) -> bool {
-        self.len() > TRANSACTIONS || self.weight > WEIGHT
+        self.load.count > TRANSACTIONS || self.load.weight > WEIGHT
     }
 
     /// Changes a sender and keeps the totals and the eviction order in step.
     fn update<T>(&mut self, peer: &PeerId, change: impl FnOnce(&mut Sender) -> T) -> Option<T> {
         let sender = self.by_sender.get_mut(peer)?;
-        let (ready, deferred) = sender.load();
+        let before = sender.load();
         self.evictable.remove(&(sender.rank(), *peer));
-        self.weight -= sender.weight;
-        self.ready -= ready;
-        self.deferred_weight -= deferred;
         let result = change(sender);
-        let (ready, deferred) = sender.load();
-        self.weight += sender.weight;
-        self.ready += ready;
-        self.deferred_weight += deferred;
+        self.load.replace(before, sender.load());
         if sender.is_evictable() {
             self.evictable.insert((sender.rank(), *peer));
         } else if sender.pending.is_empty() {
@@ -358,23 +385,47 @@ impl Mempool {
     }
 }
 
+impl Rank {
+    /// Ordinary transactions count as one each, however many bets are on their table.
+    const fn new(is_ready: bool, count: usize, weight: u64, chips: Chips) -> Self {
+        Self { is_ready, size: Reverse(count as u64 + weight / 16), chips }
+    }
+}
+
+impl Load {
+    const fn replace(&mut self, before: Self, after: Self) {
+        self.count = self.count + after.count - before.count;
+        self.weight = self.weight + after.weight - before.weight;
+        self.ready = self.ready + after.ready - before.ready;
+        self.deferred_weight =
+            self.deferred_weight + after.deferred_weight - before.deferred_weight;
+    }
+}
+
 impl Sender {
     fn rank(&self) -> Rank {
-        let is_ready = self.readiness == Readiness::Ready;
-        Rank { is_ready, weight: Reverse(self.weight), chips: self.claim.chips }
+        Rank::new(
+            self.readiness == Readiness::Ready,
+            self.pending.len(),
+            self.weight,
+            self.claim.chips,
+        )
     }
 
-    /// Its contribution to [`Mempool::ready`] and [`Mempool::deferred_weight`].
-    fn load(&self) -> (usize, u64) {
-        match self.readiness {
-            Readiness::Ready => (self.pending.len(), 0),
-            Readiness::Paced | Readiness::Early | Readiness::Blocked => (0, self.weight),
-        }
+    fn load(&self) -> Load {
+        let (count, weight) =
+            if self.is_reserved() { (0, 0) } else { (self.pending.len(), self.weight) };
+        let is_ready = self.readiness == Readiness::Ready;
+        let (ready, deferred_weight) = if is_ready { (count, 0) } else { (0, weight) };
+        Load { count, weight, ready, deferred_weight }
+    }
+
+    fn is_reserved(&self) -> bool {
+        self.claim.is_validator && self.pending.len() <= RESERVED
     }
 
     fn is_evictable(&self) -> bool {
-        let is_reserved = self.claim.is_validator && self.pending.len() <= RESERVED;
-        !is_reserved && self.pending.values().next_back().is_some_and(|last| !last.is_pinned)
+        !self.is_reserved() && self.pending.values().next_back().is_some_and(|last| !last.is_pinned)
     }
 }
 

@@ -4,7 +4,7 @@ use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 
 use super::admission::weight;
-use super::allowance::Budget;
+use super::allowance::{Budget, Funding};
 use super::body::{BODY_COINS, BODY_RECORDS_TARGET_BYTES, BODY_ROLLS, Body};
 use super::demand::LIGHT_WEIGHT;
 use super::execute::Execution;
@@ -133,8 +133,15 @@ fn fill(
                 && attempts < ATTEMPTS
                 && tried < SENDER_WEIGHT
                 && (!is_heavy || heavy < HEAVY_WEIGHT);
-            let waits = *is_time_stale && block.starts_timer(transaction.transaction());
-            if !has_room || waits || !budget.affords(&peer, bytes as u64) {
+            let may_go = match budget.funding(&peer, bytes as u64) {
+                Some(Funding::Own) => {
+                    !(*is_time_stale && block.starts_timer(transaction.transaction()))
+                }
+                // It would lose its turn by waiting.
+                Some(Funding::Shared) => true,
+                None => mempool.is_urgent(transaction),
+            };
+            if !has_room || !may_go {
                 break;
             }
             attempts += 1;
@@ -144,7 +151,7 @@ fn fill(
                 Ok(()) => {
                     chosen.push(transaction.signed().clone());
                     size += bytes + LENGTH_BYTES;
-                    budget.charge(peer, bytes as u64);
+                    budget.charge(peer, bytes as u64, 0);
                     turns.push_back((peer, queue, tried));
                     break;
                 }

@@ -168,6 +168,7 @@ pub struct Node {
     /// Links to light nodes, with what they submitted. Bounded by the mesh's number of links.
     light_links: BTreeMap<LinkId, Submissions>,
     openings: Buckets<PeerId>,
+    relay_limits: transactions::RelayLimits,
     /// Direct messages of this node, and those that it relays.
     direct: DirectMessages,
     privacy: Privacy,
@@ -282,6 +283,7 @@ impl Node {
             settled: Settled::default(),
             light_links: BTreeMap::new(),
             openings: Buckets::new(config.openings, OPENERS),
+            relay_limits: transactions::RelayLimits::new(now),
             direct: DirectMessages::new(now, author, rng.fork("post")),
             privacy: Privacy::new(keyring, rng.fork("keyring"), now),
             circuits: Circuits::new(address.peer, work),

@@ -435,7 +435,9 @@ impl Outbox {
                         self.sent.remove(&id);
                         self.outputs.push_back(Output::Submitted(submission, Err(objection)));
                     }
-                    (NotTaken::Refused(Refusal::Rejected(rejection)), None) => {
+                    (NotTaken::Refused(Refusal::Rejected(rejection)), None)
+                        if rejection != Rejection::NoRoom =>
+                    {
                         self.fail(&id, rejection);
                     }
                     // Others may still take it.
@@ -619,8 +621,13 @@ impl Outbox {
             for link in &self.neighbours {
                 let is_silent = sent.told.get(link).is_some_and(Option::is_none);
                 // An accepted transaction that was evicted for lack of room is submitted again.
+                let reason =
+                    sent.told.get(link).and_then(|said| said.as_ref()?.as_ref().err()?.read());
                 let is_evicted = sent.submission.is_none()
-                    && matches!(sent.told.get(link), Some(Some(Err(reason))) if reason.read() == Some(Objection::MempoolFull));
+                    && matches!(
+                        reason,
+                        Some(Objection::MempoolFull | Objection::Rejected(Rejection::NoRoom))
+                    );
                 if !sent.told.contains_key(link) || (is_due && (is_silent || is_evicted)) {
                     sent.told.entry(*link).or_insert(None);
                     self.outputs.push_back(Output::Tell(*link, sent.transaction.signed().clone()));

@@ -91,7 +91,6 @@ impl Node {
     /// Executes a block and gives consensus the verdict. A leader's own block takes the same path.
     fn validate(&mut self, block: &Block) {
         let hash = block.hash();
-        self.chain.set_clock(self.wall_clock());
         let verdict = self.chain.check(&block.header, &block.body);
         self.learn_coins();
         match &verdict {

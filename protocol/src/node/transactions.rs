@@ -12,8 +12,9 @@ use crate::chain::{
 use crate::event::{CommandId, Fault, LinkId, Notice, Refusal};
 use crate::identity::PeerId;
 use crate::light::Objection;
-use crate::mesh::Attempt;
+use crate::mesh::{Attempt, Bucket, Rate};
 use crate::rng::Rng;
+use crate::time::Time;
 use crate::wire::limits;
 
 /// The fewest nonces that the first own transaction after a start leaves free. Others may still hold
@@ -30,6 +31,29 @@ const FALSE_ACCUSATION: u64 = 50;
 /// A random gap, so that the first transactions after two starts in a row hardly ever meet.
 pub(super) fn nonce_gap(rng: &mut Rng) -> u64 {
     LEAST_NONCE_GAP + rng.below(LEAST_NONCE_GAP)
+}
+
+/// Rate limits for relaying transactions, in KiB rounded up. Eviction always makes room for more, so
+/// without them junk would spread freely, and neighbours would take this node for the flooder. What is
+/// not relayed is offered later, unless it is invalid.
+#[derive(Debug)]
+pub(super) struct RelayLimits {
+    ready: Bucket,
+    deferred: Bucket,
+}
+
+impl RelayLimits {
+    pub(super) const fn new(now: Time) -> Self {
+        Self {
+            ready: Bucket::new(now, Rate { burst: 8192, per_second: 4000 }),
+            deferred: Bucket::new(now, Rate { burst: 256, per_second: 32 }),
+        }
+    }
+
+    fn take(&mut self, now: Time, bytes: usize, is_ready: bool) -> bool {
+        let bucket = if is_ready { &mut self.ready } else { &mut self.deferred };
+        bucket.take(now, bytes.div_ceil(1024) as u64)
+    }
 }
 
 impl Node {
@@ -53,7 +77,8 @@ impl Node {
     ) -> Result<CommandId, Refusal> {
         let is_own = transaction.transaction().sender.peer == self.address.peer;
         // The nonce window limits this node's own account, so it is not refused for congestion.
-        let pending = if is_own { 0 } else { self.commands.len() };
+        let own = self.chain.waiting_of(&self.address.peer).count();
+        let pending = if is_own { 0 } else { self.commands.len().saturating_sub(own) };
         if !self.admits(transaction.transaction(), pending) {
             return Err(Refusal::MempoolFull);
         }
@@ -134,14 +159,17 @@ impl Node {
             self.forget();
             return self.spend(link, 1);
         }
+        let (id, sender) = (transaction.id(), transaction.transaction().sender.peer);
         if let Some(gossip) = &mut self.gossip {
-            gossip.author = Some(transaction.transaction().sender.peer);
+            gossip.author = Some(sender);
         }
-        let id = transaction.id();
+        let size = transaction.signed().size();
         match self.chain.submit_relayed(transaction) {
             Ok(displaced) => {
                 self.displace(id, displaced);
-                self.relay();
+                if self.relay_limits.take(self.now, size, self.chain.is_ready(&sender)) {
+                    self.relay();
+                }
             }
             Err(SubmitRefusal::Known) => self.relay(),
             Err(SubmitRefusal::Rejected(Rejection::NotProved)) => {
@@ -188,7 +216,8 @@ impl Node {
     /// Tells light nodes of evicted transactions, and lets the mesh deliver them again later.
     pub(super) fn report_evicted(&mut self, evicted: Vec<Evicted>) {
         for Evicted { transaction, rejection } in evicted {
-            let objection = rejection.map_or(Objection::MempoolFull, Objection::Rejected);
+            // Released light nodes ignore `MempoolFull` for a transaction that was accepted.
+            let objection = Objection::Rejected(rejection.unwrap_or(Rejection::NoRoom));
             self.report_dropped(&transaction.id(), &objection);
             let packet = Packet::Transaction(transaction.signed().clone());
             let message = self.seal_gossip(None, packet.traits().lane, packet.encode());

@@ -167,3 +167,61 @@ fn an_account_spends_what_its_chips_have_saved_before_it_is_paced() {
     let spent = leader.bytes - before;
     assert!((saved..saved * 11 / 10).contains(&spent), "{spent} of {saved} bytes");
 }
+
+#[test]
+fn invalid_transactions_cannot_prolong_the_wait_for_a_gap() {
+    let mut leader = Leader::new(1);
+    let key = leader.fund(0, 1);
+    let sign = |leader: &Leader, nonce, amount| {
+        let operation = Operation::Transfer { to: address(&key), amount: Chips(amount) };
+        let (sender, nonce, expires) = (address(&key), Nonce(nonce), Height(1000));
+        Transaction { sender, nonce, expires, operation }.sign(&key, leader.chain.network())
+    };
+    leader.chain.submit(sign(&leader, 64, 1)).unwrap();
+    for nonce in [62, 60, 58, 56] {
+        leader.chain.submit(sign(&leader, nonce, 2)).unwrap();
+        leader.step();
+    }
+    assert_eq!(leader.chain.state().account(&key.peer()).unwrap().nonce, Nonce(64));
+}
+
+#[test]
+fn blocks_that_cost_more_than_expected_are_owed() {
+    let mut leader = Leader::new(1);
+    let key = leader.fund(0, 25);
+    let flood = |leader: &mut Leader| {
+        if !leader.is_pending(&key) {
+            leader.send(&key, 1000, 1, to_self(&key));
+        }
+    };
+    assert_shared(leader.rate(flood));
+}
+
+#[test]
+fn an_account_without_chips_gets_a_turn_during_a_flood() {
+    let mut leader = Leader::new(1);
+    let (broke, flooder, spoiler) = (leader.fund(0, 1), [leader.fund(1, 1)], leader.fund(2, 1));
+    let to = address(&leader.net.players[0]);
+    for key in [&broke, &spoiler] {
+        leader.act(key, Operation::Transfer { to, amount: Chips(1) });
+    }
+    let mut pay = loop_payments(&flooder);
+    let mut flood = |leader: &mut Leader| {
+        pay(leader);
+        if !leader.is_pending(&spoiler) {
+            // It is invalid, and expires at once.
+            leader.send(&spoiler, 1, 0, to_self(&spoiler));
+        }
+    };
+    leader.rate(&mut flood);
+    let name = Text::new("table").unwrap();
+    let opening = Operation::OpenTable { name, rules: Rules::default(), bank: Chips(10) };
+    leader.act(&leader.net.players[0].clone(), opening);
+    let deadline = leader.now.plus_millis(5000);
+    leader.send(&broke, 1000, 0, Operation::Sit { table: TableId(1) });
+    while leader.is_pending(&broke) && leader.now < deadline {
+        flood(&mut leader);
+        leader.step();
+    }
+    assert!(!leader.is_pending(&broke));
+}

@@ -101,6 +101,16 @@ fn transfers_that_nobody_can_pay_do_not_keep_others_out() {
 }
 
 #[test]
+fn junk_is_relayed_at_a_limited_rate() {
+    let mut world =
+        World::with_links(4, 1, |one, other| one.max(other) < OUTSIDER || one.min(other) == 0);
+    let keys = world.accounts(10, 1);
+    world.flood(&keys, 2);
+    assert_eq!(world.pending(0), 640);
+    assert!((256..=256 + 32).contains(&world.pending(1)), "{}", world.pending(1));
+}
+
+#[test]
 fn an_evicted_transaction_is_fetched_again_once_it_can_be_executed() {
     let mut world = World::new(4, 1);
     let to = world.address(OUTSIDER);
@@ -136,6 +146,25 @@ fn a_full_mempool_has_room_for_a_change_of_validators() {
     world.start(2);
     assert!(world.run_until(MINUTE, |world| world.done(0, id).is_some()));
     assert!(world.done(0, id).unwrap().0 <= before + 2, "it goes before the backlog");
+}
+
+#[test]
+fn a_proposed_validator_has_reserved_room_for_its_approval_only() {
+    let mut world = World::new(4, 1);
+    upgrade(&mut world);
+    world.do_it(0, Operation::Transfer { to: world.address(OUTSIDER), amount: Chips(1) });
+    let change = change(&world, &[], &[OUTSIDER]);
+    let (proposer, hash) = (world.address(0).peer, change.hash());
+    world.do_it(0, Operation::Propose { change: change.into() });
+    let key = world.places[OUTSIDER].keypair.clone();
+    let is_reserved = |world: &World, nonce, change| {
+        let signed = world.sign(&key, nonce, Operation::Approve { proposer, change });
+        world.node(1).chain.bypasses_congestion(&signed.read().unwrap())
+    };
+    assert_eq!([hash, Hash::default()].map(|it| is_reserved(&world, 1, it)), [true, false]);
+    let first = Command::Submit(world.sign(&key, 1, Operation::Approve { proposer, change: hash }));
+    world.places[1].node.as_mut().unwrap().submit(world.now, first).unwrap();
+    assert!(!is_reserved(&world, 2, hash));
 }
 
 #[test]
@@ -193,7 +222,7 @@ fn a_light_node_submits_an_evicted_transaction_again() {
     world.run_until(SECOND, |_| false);
     for index in 0..2 {
         let link = world.places[index].links[&OUTSIDER];
-        let reaction = Reaction::Refused(Reason::of(&Objection::MempoolFull));
+        let reaction = Reaction::Refused(Reason::of(&Objection::Rejected(Rejection::NoRoom)));
         world.places[index]
             .node
             .as_mut()
