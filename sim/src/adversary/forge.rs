@@ -1,16 +1,16 @@
 //! Forged versions of messages, signed with the hostile validator's own key.
 
-use bitcraps_protocol::block::{BlockHash, ValidatorIndex, View};
+use bitcraps_protocol::block::{BlockHash, Height, ValidatorIndex, View};
 use bitcraps_protocol::chain::State;
 use bitcraps_protocol::consensus::{
-    Certificate, Finalization, Gathered, Message, Notarization, Nullification, Proposal, Quorum,
-    Statement, ValidatorSet, Vote,
+    Certificate, Decided, Finalization, Gathered, Message, Notarization, Nullification, Proposal,
+    Quorum, Statement, ValidatorSet, Vote,
 };
 use bitcraps_protocol::identity::{Context, Epoch, Keypair, Signature};
 use bitcraps_protocol::rng::Rng;
-use bitcraps_protocol::simulation::Packet;
+use bitcraps_protocol::simulation::{Agreement, Packet};
 use bitcraps_protocol::time::BlockTime;
-use bitcraps_protocol::wire::{Hash, decode, encode};
+use bitcraps_protocol::wire::{Hash, List, decode, encode};
 use bytes::Bytes;
 
 use super::strategies::Mutation;
@@ -477,6 +477,31 @@ fn spoil_share(packet: &Packet, rng: &mut Rng) -> Option<Packet> {
     })
 }
 
+/// Falsifies final blocks for a neighbour in an earlier epoch. Appends the closing block if they
+/// reach it; otherwise sends the end too early, as it is or with a past view.
+pub(super) fn false_end(packet: Packet, state: &State, rng: &mut Rng) -> Option<Bytes> {
+    let Ok((epoch, Agreement::Consensus(Message::Decided(blocks)))) = packet.into_agreement()
+    else {
+        return None;
+    };
+    let mut end = state.ends().find(|end| end.block.header.epoch == epoch)?.clone();
+    let mut blocks = blocks.into_vec();
+    if blocks.last()?.block.hash() == end.block.header.parent.hash {
+        blocks.push(Decided { finalization: None, ..end });
+    } else {
+        if rng.below(2) == 0 {
+            (end.block.header.view, end.block.header.height) = (View(0), Height(0));
+            let (view, block) = (View(0), end.block.hash());
+            (end.notarization.view, end.notarization.block) = (view, block);
+            let finalization = end.finalization.as_mut()?;
+            (finalization.view, finalization.block) = (view, block);
+        }
+        blocks = vec![end];
+    }
+    let message = Message::Decided(List::new(blocks).ok()?);
+    Some(Packet::of_agreement(epoch, Agreement::Consensus(message)).encode())
+}
+
 fn lie(packet: &Packet, rng: &mut Rng) -> Option<Packet> {
     Some(match packet {
         Packet::Consensus(Message::Status(status)) => {
@@ -497,7 +522,7 @@ fn lie(packet: &Packet, rng: &mut Rng) -> Option<Packet> {
                 1 => decided.get_mut(at)?.finalization = None,
                 _ => decided.get_mut(at)?.block.header.time.0 ^= 1,
             }
-            let decided = bitcraps_protocol::wire::List::new(decided).ok()?;
+            let decided = List::new(decided).ok()?;
             Packet::Consensus(Message::Decided(decided))
         }
         Packet::Consensus(Message::Block(block)) => {

@@ -404,7 +404,11 @@ impl Hostile {
                 }
             }
             Act::Instead(mutation) => {
-                match self.mutate(packet, mutation, rng) {
+                let false_end = match (mutation, outgoing.packet()) {
+                    (Mutation::Lie, Ok(sent)) => forge::false_end(sent, self.inner[0].state(), rng),
+                    _ => None,
+                };
+                match false_end.or_else(|| self.mutate(packet, mutation, rng)) {
                     Some(message) => {
                         self.inner[0].release(now, Outgoing { to: outgoing.to, message });
                     }

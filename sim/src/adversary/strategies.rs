@@ -381,7 +381,7 @@ pub const STRATEGIES: [Strategy; 52] = [
     strategy(
         24,
         "sync-lies",
-        "sends false statuses, and changed, late or no answers",
+        "sends false statuses and epoch ends, and changed, late or no answers",
         Rules(&[
             rule(On::Status, 500, Instead(Mutation::Lie)),
             rule(On::Answer, 200, Instead(Mutation::Lie)),
