@@ -612,7 +612,7 @@ mod tests {
     fn no_strategy_of_one_harms_four_and_each_is_followed() {
         let told = ["heard nothing", "kept silent", "spoke late", "repeated itself"];
         let did = ["spoke to some", "forged", "replayed", "spoke nonsense", "spent twice"];
-        let others = ["spoke as twins", "bet late"];
+        let others = ["spoke as twins", "bet late", "flooded transactions"];
         for strategy in playable() {
             let workload = Workload { every_ms: 40, mix: [2, 4, 5, 3, 0], ..Workload::default() };
             let strategies = vec![strategy.name.to_owned()];
