@@ -22,8 +22,8 @@ Usage: cargo bench -p bitcraps-benches --bench load -- [OPTIONS]
   --links N        light-client links per validator [default: 48]
   --window N       transactions in flight in the peak phase [default: 1000]
   --factors A,B    offered load of the other phases, as multiples of the peak [default: 2,10]
-  --seconds N      duration of each phase [default: 10]
-  --drain N        seconds to wait for outstanding transactions after a phase [default: 20]
+  --seconds N      duration of each phase [default: 20]
+  --drain N        seconds to wait for outstanding transactions after a phase [default: 90]
   --no-pin         do not pin the validators and the generator to separate CPUs
   --json           print JSON instead of a table
   --check          exit with 1 if a target is missed
@@ -52,8 +52,8 @@ impl Options {
             links: 48,
             window: 1000,
             factors: vec![2.0, 10.0],
-            duration: Duration::from_secs(10),
-            drain: Duration::from_secs(20),
+            duration: Duration::from_secs(20),
+            drain: Duration::from_secs(90),
             pin: true,
             json: false,
             check: false,

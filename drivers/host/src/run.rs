@@ -29,7 +29,8 @@ use crate::faults::Faults;
 use crate::history::Keeper;
 use crate::host::{Exit, FailureKind};
 use crate::inbox::{
-    Dialer, Inbox, Input, LightReply, LinkUp, Observer, Priority, ProofReply, Reply, Shared, Taken,
+    Dialer, HeldFrames, Inbox, Input, LightReply, LinkUp, Observer, Priority, ProofReply, Reply,
+    Shared, Taken,
 };
 use crate::journal::{self, Background, Journal};
 use crate::known_validators::KnownValidators;
@@ -86,6 +87,7 @@ pub(crate) struct Loop {
     sinks: BTreeMap<LinkId, Box<dyn LinkSink>>,
     /// Links that this node opened and whose other side has not proved who it is.
     opening: BTreeMap<LinkId, Endpoint>,
+    held: HeldFrames,
     dialers: BTreeMap<u8, Dialer>,
     observers: Vec<Observer>,
     /// Those who wait for a proof.
@@ -136,6 +138,7 @@ impl Loop {
             wall_clock_at: now,
             sinks: BTreeMap::new(),
             opening: BTreeMap::new(),
+            held: HeldFrames::default(),
             dialers: BTreeMap::new(),
             observers: Vec::new(),
             askers: BTreeMap::new(),
@@ -186,13 +189,44 @@ impl Loop {
         }
         for (arrived, input) in self.inbox.arrivals().into_iter().zip(inputs) {
             self.arrived = link_of_frame(&input).map(|link| (link, arrived));
-            self.accept(input)?;
+            match input {
+                Input::Event(Event::Received { link, frame })
+                    if self.held.contains(link) || self.must_wait(link) =>
+                {
+                    self.inbox.pause(link);
+                    self.held.push(self.clock.now(), link, frame);
+                }
+                input => self.accept(input)?,
+            }
             self.arrived = None;
         }
+        self.release_held()?;
         self.check_clocks()?;
         self.trail.write_if_due(self.clock.now());
         self.faults.write_if_due(&self.machine, self.clock.now());
         self.publish();
+        Ok(())
+    }
+
+    fn must_wait(&mut self, link: LinkId) -> bool {
+        self.machine.full().is_some_and(|node| node.should_hold_frames(link))
+    }
+
+    /// Delivers held frames, one of each link in turn, as far as the node has room for them.
+    fn release_held(&mut self) -> Result<(), Exit> {
+        let mut links = self.held.links();
+        while !links.is_empty() {
+            for link in std::mem::take(&mut links) {
+                let has_room = !self.must_wait(link);
+                let Some(frame) = self.held.pop(self.clock.now(), link, has_room) else { continue };
+                self.accept_event(Event::Received { link, frame })?;
+                if self.held.contains(link) {
+                    links.push(link);
+                } else {
+                    self.inbox.resume(link);
+                }
+            }
+        }
         Ok(())
     }
 
@@ -201,7 +235,12 @@ impl Loop {
         if !self.completions.is_empty() {
             return Duration::ZERO;
         }
-        let due = [Some(self.wall_clock_at), self.machine.deadline(), self.publish_at];
+        let due = [
+            Some(self.wall_clock_at),
+            self.machine.deadline(),
+            self.publish_at,
+            self.held.deadline(),
+        ];
         let next = due.into_iter().flatten().min().unwrap_or(self.wall_clock_at);
         next.since(self.clock.now())
     }

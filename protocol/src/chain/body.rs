@@ -168,8 +168,11 @@ impl Leaves {
 
     /// Proves that a transaction is in the body, if it is.
     pub fn prove(&self, signed: &SignedTransaction) -> Option<Proof> {
-        let leaf = Item::Transaction(signed).leaf();
-        let index = self.levels.first()?.iter().position(|other| *other == leaf)?;
+        self.prove_leaf(&Item::Transaction(signed).leaf())
+    }
+
+    pub(crate) fn prove_leaf(&self, leaf: &Hash) -> Option<Proof> {
+        let index = self.levels.first()?.iter().position(|other| other == leaf)?;
         merkle::prove_in(&self.levels, index)
     }
 }
@@ -216,7 +219,7 @@ impl Item<'_> {
     }
 
     /// Its leaf in the Merkle tree.
-    pub(super) fn leaf(&self) -> Hash {
+    pub(crate) fn leaf(&self) -> Hash {
         Hash::of("bitcraps 2026 body entry", self)
     }
 }

@@ -8,7 +8,7 @@ use alloc::collections::VecDeque;
 use serde::{Deserialize, Serialize};
 
 use crate::block::Height;
-use crate::chain::{Leaves, Proof, Rejection, SignedTransaction};
+use crate::chain::{Item, Leaves, Proof, Rejection, SignedTransaction};
 use crate::wire::{List, decode, encode};
 
 /// Bytes of the longest reason.
@@ -85,9 +85,10 @@ impl Settled {
 
     /// That a transaction is final, if it is in one of these blocks.
     pub fn find(&self, signed: &SignedTransaction) -> Option<Reaction> {
+        let leaf = Item::Transaction(signed).leaf();
         let mut blocks = self.blocks.iter().rev();
         blocks.find_map(|(height, leaves)| {
-            Some(Reaction::Final { height: *height, proof: leaves.prove(signed)? })
+            Some(Reaction::Final { height: *height, proof: leaves.prove_leaf(&leaf)? })
         })
     }
 }

@@ -21,7 +21,7 @@ impl Node {
     /// Answers a light node's question.
     pub(super) fn show(&mut self, link: LinkId, question: Question) {
         if let Entry::Vacant(new) = self.light_links.entry(link) {
-            new.insert(Submissions::default());
+            new.insert(Submissions::new(self.now));
             // It knows no votes and blocks: it is not asked for any, and gets no gossip.
             self.consensus.handle(self.now, consensus::Input::LinkDown { link });
             self.mesh.handle(self.now, mesh::Input::Quiet { link });

@@ -9,10 +9,12 @@ use core::time::Duration;
 
 use super::Node;
 use super::packet::Packet;
-use crate::chain::{Nonce, NotAuthentic, SignedTransaction, Transaction, TransactionId};
+use super::transactions::CONGESTED_SHARE;
+use crate::chain::{Nonce, NotAuthentic, Rejection, SignedTransaction, Transaction, TransactionId};
 use crate::event::{Fault, LinkId, Refusal};
 use crate::identity::PeerId;
 use crate::light::{Objection, Reaction, Reason};
+use crate::mesh::{Bucket, Rate};
 use crate::time::Time;
 
 /// The most pending transactions of one light node. It is told the end of each.
@@ -28,24 +30,48 @@ const REPETITION: u64 = 5;
 /// For how long after a refusal for load the sender's later nonces are refused, too: the retry hint.
 const RETRY_WINDOW: Duration = Duration::from_secs(1);
 
+/// The refusals for load that one link gets. Beyond that, answering costs too much, and it has to wait.
+const REFUSALS: Rate = Rate { burst: 16, per_second: 12 };
+
+/// How long a link stays flow-controlled after it last had no room.
+const CONTROLLED_FOR: Duration = Duration::from_secs(3);
+
 /// The submissions of one light node.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(super) struct Submissions {
     /// Those whose end it is to be told: at most [`REPORTED`].
     pending: BTreeMap<TransactionId, SignedTransaction>,
-    /// The lowest nonce of each sender that was refused for load, and until when it is expected back.
+    /// The nonce that each sender is expected to retry after a refusal for load, and until when.
     /// At most [`REPORTED`] senders.
     refused: BTreeMap<PeerId, (Nonce, Time)>,
+    refusals: Bucket,
+    /// Until when the link is flow-controlled, because it has exceeded [`REFUSALS`].
+    controlled_until: Time,
 }
 
 impl Submissions {
+    pub(super) fn new(now: Time) -> Self {
+        let (pending, refused) = (BTreeMap::new(), BTreeMap::new());
+        Self { pending, refused, refusals: Bucket::new(now, REFUSALS), controlled_until: now }
+    }
+
     /// Whether a transaction would overtake one that was refused and is about to be retried.
     fn overtakes(&self, now: Time, transaction: &Transaction) -> bool {
         let refused = self.refused.get(&transaction.sender.peer);
         refused.is_some_and(|(nonce, until)| transaction.nonce > *nonce && now < *until)
     }
 
+    /// Expects the next nonce, which may have been refused behind this one.
+    fn admit(&mut self, transaction: &Transaction) {
+        if let Some((nonce, _)) = self.refused.get_mut(&transaction.sender.peer) {
+            *nonce = Nonce(transaction.nonce.0.saturating_add(1)).max(*nonce);
+        }
+    }
+
     fn refuse(&mut self, now: Time, transaction: &Transaction) {
+        if !self.refusals.take(now, 1) {
+            self.controlled_until = now + CONTROLLED_FOR;
+        }
         if self.refused.len() >= REPORTED {
             self.refused.retain(|_, (_, until)| now < *until);
         }
@@ -56,6 +82,20 @@ impl Submissions {
 }
 
 impl Node {
+    /// Whether a driver should keep this link's frames waiting: the link keeps submitting in spite of
+    /// refusals, and there is no room for its next transaction. A driver that delivers them anyway
+    /// only spends time on refusals.
+    pub fn should_hold_frames(&mut self, link: LinkId) -> bool {
+        let Some(submissions) = self.light_links.get_mut(&link) else { return false };
+        let share = if self.chain.is_congested() { CONGESTED_SHARE } else { REPORTED };
+        let must_wait =
+            self.now < submissions.controlled_until && submissions.pending.len() >= share;
+        if must_wait {
+            submissions.controlled_until = self.now + CONTROLLED_FOR;
+        }
+        must_wait
+    }
+
     /// A light node told this one a transaction.
     pub(super) fn on_submission(&mut self, link: LinkId, signed: SignedTransaction) {
         let id = signed.id();
@@ -64,11 +104,12 @@ impl Node {
             Err(malformed) => return self.penalise(link, malformed.into()),
         };
         let account = self.chain.state().account(&claimed.sender.peer);
-        if account.is_some_and(|account| claimed.nonce <= account.nonce)
-            && let Some(reaction) = self.settled.find(&signed)
-        {
-            self.spend(link, REPETITION);
-            return self.react(link, id, reaction);
+        if let Some(account) = account.filter(|account| claimed.nonce <= account.nonce) {
+            let next = Nonce(account.nonce.0.saturating_add(1));
+            let used = Objection::Rejected(Rejection::NonceUsed { next });
+            let reaction = self.settled.find(&signed);
+            self.spend(link, if reaction.is_some() { REPETITION } else { TRIAL });
+            return self.react(link, id, reaction.unwrap_or(Reaction::Refused(Reason::of(&used))));
         }
         let Some(submissions) = self.light_links.get(&link) else { return };
         let (pending, peer) = (submissions.pending.len(), claimed.sender.peer);
@@ -87,7 +128,7 @@ impl Node {
             self.spend(link, TRIAL);
             return self.react(link, id, Reaction::Refused(Reason::of(&Objection::MempoolFull)));
         }
-        submissions.refused.remove(&peer);
+        submissions.admit(&claimed);
         self.spend(link, TRIAL.max(self.chain.pending_weight(&peer) / 2));
         let transaction = match self.chain.verify(signed.clone()) {
             Ok(transaction) => transaction,

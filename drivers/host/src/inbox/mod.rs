@@ -5,6 +5,7 @@
 //! and must stop reading from its peer until some of them are handled. There are at most [`LINKS`]
 //! links and at most [`REQUESTS`] waiting requests from this process. Adding an input never blocks.
 
+mod held;
 mod queue;
 
 use std::collections::BTreeMap;
@@ -24,6 +25,7 @@ use crate::life::Phase;
 use crate::links::LinkSink;
 use crate::services::Services;
 use crate::sync::{Arc, Bug, Condvar, Mutex, MutexGuard, StdArc, has, lock, wait_while};
+pub(crate) use held::HeldFrames;
 pub(crate) use queue::Priority;
 use queue::{Queue, Source};
 
@@ -158,6 +160,8 @@ struct LinkState {
     is_starved: bool,
     /// The node has closed the link, so further frames are ignored.
     is_closed: bool,
+    /// It has no credit, whatever is waiting.
+    is_paused: bool,
     on_credit: OnCredit,
 }
 
@@ -221,6 +225,21 @@ impl Inbox {
         lock(&self.shared.state).queue.prioritize(priorities);
     }
 
+    /// Takes a link's credit away until it is resumed, so that its transport stops reading.
+    pub(crate) fn pause(&self, link: LinkId) {
+        if let Some(known) = lock(&self.shared.state).links.get_mut(&link) {
+            known.is_paused = true;
+        }
+    }
+
+    /// Ends a pause. The next [`take`](Self::take) tells the transport.
+    pub(crate) fn resume(&mut self, link: LinkId) {
+        if let Some(known) = lock(&self.shared.state).links.get_mut(&link) {
+            known.is_paused = false;
+            self.lent.entry(link).or_default();
+        }
+    }
+
     /// Ignores all further frames of a link, because the node has closed it.
     pub fn close_link(&self, link: LinkId) {
         if let Some(link) = lock(&self.shared.state).links.get_mut(&link) {
@@ -248,7 +267,7 @@ impl Inbox {
             let Some(link) = state.links.get_mut(&link) else { continue };
             link.waiting.frames -= lent.frames;
             link.waiting.bytes -= lent.bytes;
-            if std::mem::take(&mut link.is_starved) {
+            if !link.is_paused && std::mem::take(&mut link.is_starved) {
                 wakes.push(link.on_credit.clone());
             }
         }
@@ -343,9 +362,10 @@ impl Shared {
         state.last_link += 1;
         let link = LinkId(state.last_link);
         let waiting = Load::default();
-        state
-            .links
-            .insert(link, LinkState { waiting, is_starved: false, is_closed: false, on_credit });
+        state.links.insert(
+            link,
+            LinkState { waiting, is_starved: false, is_closed: false, is_paused: false, on_credit },
+        );
         self.push(state, Input::LinkUp(up(link)));
         Some(link)
     }
@@ -356,7 +376,8 @@ impl Shared {
         let Some(link) = state.links.get_mut(&id).filter(|link| !link.is_closed) else {
             return Ok(());
         };
-        if link.waiting.frames >= CREDIT_FRAMES || link.waiting.bytes >= CREDIT_BYTES {
+        let is_full = link.waiting.frames >= CREDIT_FRAMES || link.waiting.bytes >= CREDIT_BYTES;
+        if is_full || link.is_paused {
             link.is_starved = !has(Bug::StarvedForgotten);
             return Err(frame);
         }
@@ -491,6 +512,22 @@ mod tests {
         assert_eq!(link.try_receive(frame.clone()), Err(frame.clone()), "not handled yet");
         assert_eq!(woken.load(Ordering::SeqCst), 0);
         assert_eq!(take(&mut inbox).len(), 1);
+        assert_eq!(woken.load(Ordering::SeqCst), 1);
+        link.try_receive(frame).unwrap();
+    }
+
+    #[test]
+    fn a_paused_link_has_no_credit_until_it_is_resumed() {
+        let mut inbox = Inbox::new();
+        let (link, _, woken) = open(&Links::of(&inbox));
+        let frame = Bytes::from_static(b"frame");
+        link.try_receive(frame.clone()).unwrap();
+        inbox.pause(LinkId(1));
+        assert_eq!(link.try_receive(frame.clone()), Err(frame.clone()));
+        assert_eq!([take(&mut inbox).len(), take(&mut inbox).len()], [2, 0]);
+        assert_eq!(woken.load(Ordering::SeqCst), 0);
+        inbox.resume(LinkId(1));
+        take(&mut inbox);
         assert_eq!(woken.load(Ordering::SeqCst), 1);
         link.try_receive(frame).unwrap();
     }

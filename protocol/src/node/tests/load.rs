@@ -195,12 +195,18 @@ fn a_refused_submission_is_not_verified_and_not_overtaken() {
     world.flood(flooders, 1);
     world.as_client(&Packet::AskLight(Question { above: Height(0), subject: Subject::Headers }));
     let share = CONGESTED_SHARE as u64;
-    let signed: Vec<_> = (1..=share + 2).map(|it| world.sign(client, it, pay(&world, 1))).collect();
+    let signed: Vec<_> = (1..=share + 3).map(|it| world.sign(client, it, pay(&world, 1))).collect();
     let is_taken = |world: &mut World, index: usize| {
         world.as_client(&Packet::Transaction(signed[index].clone()));
         world.node(0).is_waiting(&signed[index].id())
     };
     assert_eq!([0, 1, 2, 3].map(|index| is_taken(&mut world, index)), [true, true, true, false]);
+
+    let link = world.places[0].links[&OUTSIDER];
+    let holds = |world: &mut World| world.places[0].node.as_mut().unwrap().should_hold_frames(link);
+    assert!(!holds(&mut world));
+    assert_eq!([3; 16].map(|index| is_taken(&mut world, index)), [false; 16]);
+    assert!(holds(&mut world), "it ignores refusals");
 
     let mut forged = crate::wire::encode(&signed[3]);
     *forged.last_mut().unwrap() ^= 1;
@@ -210,8 +216,8 @@ fn a_refused_submission_is_not_verified_and_not_overtaken() {
 
     // The client has room again, but the refused nonce goes first.
     let node = world.places[0].node.as_mut().unwrap();
-    node.report_dropped(&signed[0].id(), &Objection::MempoolFull);
-    assert_eq!([4, 3].map(|index| is_taken(&mut world, index)), [false, true]);
+    signed[..3].iter().for_each(|it| node.report_dropped(&it.id(), &Objection::MempoolFull));
+    assert_eq!([4, 3, 5, 4].map(|index| is_taken(&mut world, index)), [false, true, false, true]);
 }
 
 #[test]
