@@ -108,7 +108,7 @@ fn a_crowded_table_gets_a_limited_part_of_each_block() {
         Bet::all().filter(|bet| bet.to_string().starts_with("hop:")).take(15).collect();
     for player in 0..20 {
         chain.submit(sign(player, Operation::Sit { table })).unwrap();
-        hops.iter().for_each(|hop| drop(chain.submit(sign(player, bet(*hop, 1))).unwrap()));
+        hops.iter().for_each(|hop| assert_eq!(chain.submit(sign(player, bet(*hop, 1))), Ok(None)));
     }
     assert_eq!(
         net.advance(&mut chain, &mut tip, 1000).effects.executed.len(),
@@ -117,7 +117,7 @@ fn a_crowded_table_gets_a_limited_part_of_each_block() {
 
     let more: Vec<_> = (0..400).map(|turn| sign(turn % 20, bet(Bet::Field, 1))).collect();
     let each = weight(chain.state(), &more[0]);
-    more.into_iter().for_each(|it| drop(chain.submit(it).unwrap()));
+    more.into_iter().for_each(|it| assert_eq!(chain.submit(it), Ok(None)));
     for nonce in 1..=limits::NONCE_GAP {
         chain.submit(net.transfer(21, nonce, 0, 1)).unwrap();
     }
