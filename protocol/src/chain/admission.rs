@@ -154,7 +154,12 @@ impl Chain {
         if self.terms.hooks.has(Flaw::NothingEvicted) {
             return evicted;
         }
-        while let Some(transaction) = self.mempool.victim().and_then(|id| self.mempool.evict(&id)) {
+        while let Some(id) = self.mempool.victim() {
+            let payer = self.mempool.sender_if_content(&id);
+            self.bill_abandoned(
+                payer.filter(|it| self.mempool.readiness(it) == Some(Readiness::Blocked)),
+            );
+            let transaction = self.mempool.evict(&id).expect("a victim is pending");
             evicted.push(Evicted { transaction, rejection: None });
         }
         evicted
@@ -191,27 +196,21 @@ impl Chain {
         let pending = self.mempool.iter();
         let dropped: Vec<(TransactionId, Rejection)> =
             pending.filter_map(|it| Some((it.id(), self.impossible(it)?))).collect();
-        let mut expired = Vec::new();
         for (id, rejection) in &dropped {
-            let Some(payer) = self.mempool.get(id).map(|it| it.transaction().sender.peer) else {
-                continue;
-            };
-            let was_content = matches!(
-                self.mempool.readiness(&payer),
-                Some(Readiness::Ready | Readiness::Shared)
-            );
-            if was_content && matches!(rejection, Rejection::Expired { .. }) {
-                expired.push(Usage { payer, bytes: 0, payment: None });
+            if matches!(rejection, Rejection::Expired { .. }) {
+                self.bill_abandoned(self.mempool.sender_if_content(id));
             }
             self.mempool.remove(id);
         }
-        if !expired.is_empty() {
-            // They may have caused empty blocks while they waited, which would otherwise be free.
-            let (tip, slot) = self.finalized();
-            let bill = self.budget(&tip, slot.time).into_bill(&expired, CHARGED_EMPTY_BLOCKS);
-            self.allowances.pay(&bill, self.blocks.state(), &Delta::default());
-        }
         dropped
+    }
+
+    /// Charges for the empty blocks that a transaction may have caused before it became invalid.
+    fn bill_abandoned(&mut self, payer: Option<PeerId>) {
+        let Some(payer) = payer else { return };
+        let ((tip, slot), usage) = (self.finalized(), Usage { payer, bytes: 0, payment: None });
+        let bill = self.budget(&tip, slot.time).into_bill(&[usage], CHARGED_EMPTY_BLOCKS);
+        self.allowances.pay(&bill, self.blocks.state(), &Delta::default());
     }
 
     fn admit(

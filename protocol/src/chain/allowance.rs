@@ -136,11 +136,22 @@ impl Allowances {
         for (from, Payment { to, amount, left }) in &bill.payments {
             let saved = i128::from(self.saved(before, from, time));
             let part = saved * i128::from(amount.0) / (i128::from(amount.0) + i128::from(left.0));
-            let part = i64::try_from(part).unwrap_or(0).min(earned(*amount, SAVED_MS));
+            let part = i64::try_from(part).unwrap_or(0);
+            let part = part.clamp(-earned(*amount, REFILL_AHEAD_MS), earned(*amount, SAVED_MS));
             self.update(before, *from, time, |saved| saved - part);
             self.update(before, *to, time, |saved| saved.saturating_add(part));
         }
-        let shared = self.shared(time).saturating_sub_unsigned(bill.shared).max(-SHARED_DEBT);
+        // A debt whose chips have left would never be repaid, so it passes to the shared allowance.
+        let mut owed = bill.shared;
+        for (key, after) in &delta.entries {
+            let (StateKey::Account(peer), Some(after)) = (key, after) else { continue };
+            if after.chips() < balance(before, peer) {
+                let least = -earned(after.chips(), REFILL_AHEAD_MS);
+                owed += self.saved(before, peer, time).saturating_sub(least).min(0).unsigned_abs();
+                self.update(before, *peer, time, |saved| saved.max(least));
+            }
+        }
+        let shared = self.shared(time).saturating_sub_unsigned(owed).max(-SHARED_DEBT);
         self.shared = (shared, time.max(self.shared.1));
     }
 

@@ -25,6 +25,9 @@ const UNFINALIZED: usize = 256;
 /// The pause between two blocks' times from which the network counts as idle.
 const IDLE_MS: u64 = 5000;
 
+/// How often validators without an allowance get a turn to change the validators.
+const PERIOD_MS: u64 = 5000;
+
 /// The finalized block with its state, and the executed blocks above it.
 #[derive(Clone, Debug)]
 pub(super) struct Blocks {
@@ -46,6 +49,8 @@ pub(super) struct Place {
     pub(super) last: Option<Last>,
     /// The empty blocks up to this one that nobody has paid for, except those of an idle network.
     pub(super) unbilled: u64,
+    /// Whether it is the first block of a [`PERIOD_MS`].
+    pub(super) opens_period: bool,
 }
 
 /// What the state after a block means for the timing of the next ones.
@@ -76,7 +81,7 @@ impl Blocks {
     pub(super) fn new(state: State, tip: BlockHash, slot: Slot) -> Self {
         let outlook = Outlook::of(&Overlay { base: &state, deltas: Vec::new() }, slot);
         let (finalized, executed) =
-            (Place { slot, outlook, last: None, unbilled: 0 }, BTreeMap::new());
+            (Place { slot, outlook, last: None, unbilled: 0, opens_period: true }, BTreeMap::new());
         Self { state, tip, finalized, executed, woken: BTreeMap::new() }
     }
 
@@ -149,7 +154,8 @@ impl Blocks {
             || betting_ends.is_some_and(|end| end <= slot.time);
         let is_free = window_payer.is_some() || slot.time >= before.slot.time.plus_millis(IDLE_MS);
         let unbilled = if usages.is_empty() { before.unbilled + u64::from(!is_free) } else { 0 };
-        let place = Place { slot, outlook: before.outlook, last: None, unbilled };
+        let opens_period = slot.time.0 / PERIOD_MS > before.slot.time.0 / PERIOD_MS;
+        let place = Place { slot, outlook: before.outlook, last: None, unbilled, opens_period };
         self.executed.insert(hash, Executed { parent, place, delta, effects, bill });
         if moves {
             let overlay = self.overlay(&hash).expect("just inserted on a known parent");

@@ -9,7 +9,7 @@ use super::allowance::Funding;
 use super::blocks::Outlook;
 use super::execute::Execution;
 use super::mempool::{Readiness, SENDER_WEIGHT};
-use super::{Chain, Rejection, TableId};
+use super::{Chain, Nonce, Rejection, TableId};
 use crate::block::{BlockHash, Height};
 use crate::craps;
 use crate::identity::PeerId;
@@ -57,6 +57,8 @@ struct Prospect {
     readiness: Option<Readiness>,
     /// When time alone may change it.
     retry_at: Option<BlockTime>,
+    /// The transaction that can be in the next block.
+    content: Option<Nonce>,
 }
 
 impl Search {
@@ -121,6 +123,11 @@ impl Chain {
     /// When the house first has to throw at a table, on `parent`.
     pub fn next_deadline(&self, parent: &BlockHash) -> Option<BlockTime> {
         self.blocks.place(parent)?.outlook.deadline
+    }
+
+    /// Whether the block on `parent` takes one urgent transaction of each validator that cannot pay.
+    pub(super) fn takes_urgent(&self, parent: &BlockHash) -> bool {
+        self.blocks.place(parent).is_some_and(|place| place.opens_period)
     }
 
     /// The tables where the house throws in this block on `parent`.
@@ -234,19 +241,20 @@ impl Chain {
     fn review(&mut self, parent: &BlockHash, time: BlockTime, peer: &PeerId) -> bool {
         let (tried, since) = self.search.heavy;
         let mut heavy = tried.saturating_sub(time.0.abs_diff(since.0).saturating_mul(HEAVY_PER_MS));
-        let Prospect { readiness, retry_at } = self.prospect(parent, time, peer, &mut heavy);
+        let Prospect { readiness, retry_at, content } =
+            self.prospect(parent, time, peer, &mut heavy);
         self.search.heavy = (heavy, time);
         self.search.later.extend(retry_at.map(|at| (at, *peer)));
         if let Some(readiness) = readiness {
             self.mempool.set_readiness(peer, readiness);
         }
-        let is_ready = matches!(readiness, Some(Readiness::Ready | Readiness::Shared));
-        if is_ready {
+        if let Some(nonce) = content {
+            self.mempool.note_content(peer, nonce);
             self.search.open.insert(*peer);
         } else {
             self.search.open.remove(peer);
         }
-        is_ready
+        content.is_some()
     }
 
     /// Tries a sender's transactions as a leader does. The two must agree, or blocks would be made
@@ -258,7 +266,7 @@ impl Chain {
         peer: &PeerId,
         heavy: &mut u64,
     ) -> Prospect {
-        let mut prospect = Prospect { readiness: None, retry_at: None };
+        let mut prospect = Prospect { readiness: None, retry_at: None, content: None };
         let Some(mut block) = self.next_block(parent, time) else { return prospect };
         let Some(used) = block.nonce(peer) else { return prospect };
         let (budget, height, mut tried) = (self.budget(parent, time), block.slot().height, 0);
@@ -268,12 +276,17 @@ impl Chain {
             }
             let bytes = transaction.signed().size() as u64;
             let readiness = match budget.funding(peer, bytes) {
-                _ if self.mempool.is_urgent(transaction) => Readiness::Ready,
                 Some(Funding::Own) => Readiness::Ready,
                 Some(Funding::Shared) => Readiness::Shared,
+                None if tried == 0
+                    && self.takes_urgent(parent)
+                    && self.mempool.is_urgent(transaction) =>
+                {
+                    Readiness::Ready
+                }
                 None => {
                     let retry_at = Some(time.plus_millis(budget.wait_ms(peer, bytes)));
-                    return Prospect { readiness: Some(Readiness::Paced), retry_at };
+                    return Prospect { readiness: Some(Readiness::Paced), retry_at, content: None };
                 }
             };
             let weight = weight(self.state(), transaction);
@@ -286,7 +299,8 @@ impl Chain {
                 *heavy += weight;
             }
             let Err(rejection) = block.transaction(transaction) else {
-                return Prospect { readiness: Some(readiness), retry_at: None };
+                let content = Some(transaction.transaction().nonce);
+                return Prospect { readiness: Some(readiness), retry_at: None, content };
             };
             if rejection.is_early() {
                 prospect.readiness = Some(Readiness::Early);

@@ -132,6 +132,8 @@ struct Pending {
     since: Height,
     weight: u64,
     is_pinned: bool,
+    /// Whether blocks were wanted for it.
+    was_content: bool,
 }
 
 impl Mempool {
@@ -177,7 +179,8 @@ impl Mempool {
             && self.by_sender.get(&claim.peer).is_none_or(|sender| sender.pending.len() < RESERVED)
     }
 
-    /// Whether a transaction changes the validators and comes from one, so that it is never paced.
+    /// Whether a transaction changes the validators and comes from one, so that it gets a turn
+    /// even if it cannot be paid for.
     pub(super) fn is_urgent(&self, transaction: &VerifiedTransaction) -> bool {
         let Transaction { sender, operation, .. } = transaction.transaction();
         matches!(
@@ -225,7 +228,14 @@ impl Mempool {
         self.update(&claim.peer, |sender| {
             sender.claim = claim;
             sender.weight += weight;
-            let pending = Pending { transaction, leaf, since: finalized, weight, is_pinned: false };
+            let pending = Pending {
+                transaction,
+                leaf,
+                since: finalized,
+                weight,
+                is_pinned: false,
+                was_content: false,
+            };
             sender.pending.insert(nonce, pending);
         });
     }
@@ -256,6 +266,21 @@ impl Mempool {
         self.update(&peer, |sender| {
             sender.pending.entry(nonce).and_modify(|pending| pending.is_pinned = true);
         });
+    }
+
+    /// Notes that a block is wanted for a transaction.
+    pub(super) fn note_content(&mut self, peer: &PeerId, nonce: Nonce) {
+        if let Some(pending) =
+            self.by_sender.get_mut(peer).and_then(|it| it.pending.get_mut(&nonce))
+        {
+            pending.was_content = true;
+        }
+    }
+
+    /// The sender of a transaction for which blocks were wanted.
+    pub(super) fn sender_if_content(&self, id: &TransactionId) -> Option<PeerId> {
+        let (peer, nonce) = self.by_id.get(id)?;
+        self.by_sender.get(peer)?.pending.get(nonce)?.was_content.then_some(*peer)
     }
 
     pub(super) fn set_readiness(&mut self, peer: &PeerId, readiness: Readiness) {

@@ -38,6 +38,8 @@ pub(super) struct Content<'a> {
     /// Whether the block's time is out of date, because the network slept. Transactions that start a
     /// timer then wait for the next block, so that players get their full time.
     pub(super) is_time_stale: bool,
+    /// Whether each validator's first transaction is taken unpaid, if it changes the validators.
+    pub(super) takes_urgent: bool,
     /// The tables where the house has to throw.
     pub(super) due: Vec<TableId>,
 }
@@ -116,7 +118,7 @@ fn fill(
     parent: &BlockHash,
     mut size: usize,
 ) -> Vec<SignedTransaction> {
-    let Content { mempool, budget, is_time_stale, .. } = content;
+    let Content { mempool, budget, is_time_stale, takes_urgent, .. } = content;
     let (mut chosen, mut attempts, mut heavy) = (Vec::new(), 0, 0);
     let queues = mempool.senders(PeerId(parent.0)).into_iter().filter_map(|peer| {
         Some((peer, mempool.queue(&peer, block.nonce(&peer)?, block.slot().height), 0))
@@ -139,7 +141,7 @@ fn fill(
                 }
                 // It would lose its turn by waiting.
                 Some(Funding::Shared) => true,
-                None => mempool.is_urgent(transaction),
+                None => tried == 0 && *takes_urgent && mempool.is_urgent(transaction),
             };
             if !has_room || !may_go {
                 break;

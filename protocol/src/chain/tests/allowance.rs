@@ -58,6 +58,8 @@ impl Leader {
             let (header, body) = self.net.propose(&mut self.chain, self.tip, next(self.tip, pause));
             self.chain.check(&header, &body).unwrap();
             self.tip = Tip { hash: header.hash(), slot: next(self.tip, pause) };
+            // A node asks as soon as a block is notarized.
+            self.chain.has_content(&self.tip.hash, self.now);
             self.chain.finalize(&self.tip.hash);
             self.bytes += BLOCK_BYTES + body.len() as u64;
         }
@@ -224,4 +226,23 @@ fn an_account_without_chips_gets_a_turn_during_a_flood() {
         leader.step();
     }
     assert!(!leader.is_pending(&broke));
+}
+
+#[test]
+fn a_debt_cannot_be_given_away() {
+    let mut leader = Leader::new(1);
+    let (debtor, victim, table) = (leader.fund(0, 20), leader.fund(1, 1), TableId(1));
+    let (name, rules) = (Text::new("table").unwrap(), Rules::default());
+    leader.act(&debtor, Operation::OpenTable { name, rules, bank: Chips(1) });
+    while leader.act(&debtor, to_self(&debtor)) == 50 {}
+    let mut chips = 19;
+    let rate = leader.rate(|leader| {
+        chips -= 1;
+        leader.act(&debtor, Operation::Fund { table, amount: Chips(chips) });
+        leader.act(&debtor, Operation::Transfer { to: address(&victim), amount: Chips(1) });
+        leader.act(&debtor, Operation::Draw { table, amount: Chips(chips) });
+        (0..12).for_each(|_| assert!(leader.act(&debtor, to_self(&debtor)) < 10_000));
+    });
+    assert_shared(rate);
+    assert_eq!([0; 8].map(|_| leader.act(&victim, to_self(&victim))), [50; 8]);
 }

@@ -168,6 +168,29 @@ fn a_proposed_validator_has_reserved_room_for_its_approval_only() {
 }
 
 #[test]
+fn a_validator_without_chips_can_propose_during_a_flood_but_not_without_end() {
+    let mut world = World::new(4, 1);
+    upgrade(&mut world);
+    let key = world.accounts(1, 1).remove(0);
+    let balance = world.node(1).state().account(&world.address(1).peer).unwrap().balance;
+    world.do_it(1, pay(&world, balance.0));
+    let (began, mut proposed) = (world.now, 0);
+    for _ in 0..400 {
+        let nonce = world.node(2).chain.next_nonce(&key.peer()).unwrap().0;
+        let to_self = Operation::Transfer { to: address_of(&key), amount: Chips(1) };
+        let flood = Command::Submit(world.sign(&key, nonce, to_self));
+        let _ = world.places[2].node.as_mut().unwrap().submit(world.now, flood);
+        world.carry_out(2);
+        world.do_it(1, Operation::Propose { change: change(&world, &[3], &[]).into() });
+        proposed += 1;
+        if world.now - began > MINUTE {
+            break;
+        }
+    }
+    assert!((100..250).contains(&proposed), "{proposed}");
+}
+
+#[test]
 fn congestion_refuses_only_clients_that_have_their_share_pending() {
     let mut world = World::new(4, 1);
     let keys = world.accounts(11, 500);
