@@ -20,8 +20,6 @@ pub(crate) const PAYING_PUPPETS: u64 = 4;
 /// The most floods of one process, which keeps a run short.
 const FLOODS: u64 = 2 * PUPPETS;
 
-const FLOODED: &str = "flooded transactions";
-
 /// Returns the key of a puppet. All hostile validators share them.
 pub(crate) fn puppet(index: u64) -> Keypair {
     Keypair::from_seed(Hash::of("bitcraps-sim 2026 puppet", &index).0)
@@ -31,11 +29,10 @@ impl Hostile {
     /// Has the next of the first `puppets` pay itself `amount` as often as its nonces allow. More than
     /// one chip can never be executed.
     pub(super) fn flood(&mut self, now: Time, puppets: u64, amount: Chips) {
-        let floods = self.followed.get(&(self.following, FLOODED)).copied().unwrap_or(0);
-        if floods >= FLOODS {
+        if self.floods >= FLOODS {
             return;
         }
-        let keypair = puppet(floods % puppets);
+        let keypair = puppet(self.floods % puppets);
         let Some(account) = self.inner[0].state().account(&keypair.peer()) else {
             return self.fund_puppets(now);
         };
@@ -43,7 +40,8 @@ impl Hostile {
         for nonce in (1..=limits::NONCE_GAP).map(|step| Nonce(account.nonce.0 + step)) {
             self.send_transfer(now, (&keypair, sender), nonce, sender, amount);
         }
-        self.followed(FLOODED);
+        self.floods += 1;
+        self.followed("flooded transactions");
     }
 
     fn fund_puppets(&mut self, now: Time) {

@@ -111,6 +111,8 @@ pub struct Hostile {
     participants: BTreeMap<Epoch, Participant>,
     /// Time of its next step in making the dice key.
     works_at: Time,
+    /// Number of transaction floods so far.
+    floods: u64,
     /// The strategy behind the present action.
     following: &'static str,
     /// Number of hostile actions, by strategy and kind.
@@ -174,6 +176,7 @@ impl Hostile {
             makes_keys: deals.then_some(parts.keypair),
             participants: BTreeMap::new(),
             works_at: now + WORK_PAUSE,
+            floods: 0,
             following: TWINS,
             followed: BTreeMap::new(),
         })
