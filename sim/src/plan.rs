@@ -31,7 +31,8 @@ impl Roles {
         let is_hostile = config.changes > 0 && config.byzantine > 0;
         // They may become validators. The owners see to it that no more than f of those are faulty.
         let hostile = players.filter(|_| is_hostile && strangers.below(3) == 0);
-        let hostile: Vec<usize> = hostile.collect();
+        let chosen = (usize::from(config.nodes)..).take(usize::from(config.hostile_players));
+        let hostile: Vec<usize> = hostile.chain(chosen).collect();
         let mut order = order.into_iter();
         let mut take =
             |count: u16| -> BTreeSet<usize> { order.by_ref().take(usize::from(count)).collect() };
@@ -122,6 +123,7 @@ pub fn draw(config: &Config, roles: &Roles, rng: &Rng) -> Vec<(u64, TimedFault)>
     for id in 0..config.faults.cuts {
         draw_cut(id * FLAPS, stable, places as u16, &mut cuts, &mut plan);
     }
+    plan.extend(config.timeline.iter().cloned());
     plan.sort_by_key(|(at, _)| *at);
     plan
 }

@@ -20,6 +20,7 @@ use crate::network::Traffic;
 use crate::owners::Changed;
 use crate::plan::Roles;
 use crate::recorder::Timeline;
+use crate::timing::Timing;
 use crate::topology::{self, Links};
 use crate::world::World;
 
@@ -72,6 +73,9 @@ pub struct Report {
     /// Changes of the validators.
     #[serde(default)]
     pub changed: Vec<Changed>,
+    /// The latencies that players saw.
+    #[serde(default)]
+    pub timing: Timing,
 }
 
 /// How long recovery took, and how long it was allowed to take.
@@ -161,6 +165,7 @@ pub fn run(config: &Config, listed: Option<&[Decision]>, watch: Watch<'_>) -> Ou
         Err(panic) => (Some(panicked(world.now, panic.as_ref())), None),
     };
     world.recorder.finish().expect("the trace can be written");
+    crate::coverage::collect(&mut world);
     let reached = world.counters.iter().chain(&world.checks.reached);
     let counters = reached.map(|(name, count)| (name.to_string(), *count));
     let followed = world.followed.iter().map(|(name, count)| (name.to_string(), *count));
@@ -178,6 +183,7 @@ pub fn run(config: &Config, listed: Option<&[Decision]>, watch: Watch<'_>) -> Ou
         followed: followed.collect(),
         liveness,
         changed: world.owners.changed.clone(),
+        timing: world.stopwatch.timing(),
         config: config.clone(),
     };
     let timeline = world.recorder.take_timeline();
@@ -205,6 +211,7 @@ fn not_started(
         followed: BTreeMap::new(),
         liveness: None,
         changed: Vec::new(),
+        timing: Timing::default(),
     };
     Outcome { report, decisions: Vec::new(), timeline: None }
 }

@@ -36,6 +36,11 @@ pub fn page(report: &Report, timeline: &Timeline, view: Option<u64>) -> String {
     finish(report, timeline, &pictures)
 }
 
+/// Returns the page of a run. Without a timeline, it shows only the report.
+pub fn html(outcome: &crate::run::Outcome) -> String {
+    page(&outcome.report, outcome.timeline.as_ref().unwrap_or(&Timeline::default()), None)
+}
+
 /// Returns the time from the first event of a view to the last, in microseconds.
 pub fn span_of(timeline: &Timeline, view: u64) -> Option<(u64, u64)> {
     let votes = timeline.votes.iter().filter(|vote| vote.view == view).map(|vote| vote.at);

@@ -12,8 +12,8 @@ use bitcraps_protocol::rng::Rng;
 use bitcraps_protocol::wire::Text;
 
 use crate::config::{Config, Workload};
-use crate::sometimes;
 use crate::world::World;
+use crate::{adversary, sometimes};
 
 /// The players of all nodes.
 #[derive(Debug, Default)]
@@ -64,7 +64,11 @@ impl Player {
         // stay the same when a crash is removed from a run.
         let mut rng = rng.fork(&self.asked.to_string());
         self.asked += 1;
-        if world.node(place).is_none() || world.roles.byzantine.contains(&place) {
+        if world.state_seen_by(place).is_none() {
+            return wait;
+        }
+        if world.roles.byzantine.contains(&place) {
+            adversary::play(world, place, &mut rng);
             return wait;
         }
         if world.config.private && rng.fork("keys").below(12) == 0 {
@@ -92,21 +96,21 @@ impl Player {
             world.leave(place);
             return world.count("player left the network");
         }
-        let Some(node) = world.node(place) else { return };
+        let Some(state) = world.state_seen_by(place) else { return };
         let me = world.address(place).peer;
-        if node.state().account(&me).is_none() {
+        if state.account(&me).is_none() {
             return;
         }
         let newcomer = world.places.iter().enumerate().find_map(|(other, it)| {
-            let unknown = node.state().account(&it.keypair.peer()).is_none();
+            let unknown = state.account(&it.keypair.peer()).is_none();
             unknown.then(|| world.address(other))
         });
         if let Some(to) = newcomer.filter(|_| rng.below(4) == 0) {
             world.count("newcomer joined");
             return ask(world, place, Operation::Transfer { to, amount: Chips(5_000) });
         }
-        let own = node.state().tables().find(|(_, entry)| entry.owner == me).map(|(id, _)| id);
-        let tables: Vec<_> = node.state().tables().collect();
+        let own = state.tables().find(|(_, entry)| entry.owner == me).map(|(id, _)| id);
+        let tables: Vec<_> = state.tables().collect();
         let sits = |table: &Table| table.seats().iter().any(|seat| seat.player.0 == me.0);
         let seated: Vec<_> = tables.iter().filter(|(_, entry)| sits(&entry.table)).collect();
         let operation = match rng.below(20) {
@@ -173,10 +177,10 @@ impl Player {
         workload: &Workload,
         rng: &mut Rng,
     ) -> Option<Operation> {
-        let node = world.node(place)?;
+        let state = world.state_seen_by(place)?;
         let me = world.address(place).peer;
-        let account = node.state().account(&me)?;
-        let open = node.state().tables().count();
+        let account = state.account(&me)?;
+        let open = state.tables().count();
         if open < usize::from(workload.tables) && rng.below(2) == 0 {
             let crapless = workload.lively && rng.below(3) == 0;
             let rules = Rules { window_ms: 0, shooter_ms: 3_000, crapless, ..Rules::default() };
@@ -186,7 +190,7 @@ impl Player {
         }
         let to = world.address(rng.below(world.places.len() as u64) as usize);
         let kind = draw_kind(workload, rng);
-        let choice = node.state().tables().nth(rng.below(open as u64) as usize);
+        let choice = state.tables().nth(rng.below(open as u64) as usize);
         match (kind, choice) {
             (Kind::Overspend, _) => {
                 Some(Operation::Transfer { to, amount: Chips(account.balance.0 + 1) })
@@ -233,7 +237,7 @@ fn ask(world: &mut World, place: usize, operation: Operation) {
 fn throw(world: &mut World, rng: &mut Rng) {
     let places = world.places.len();
     let looks = rng.below(places as u64) as usize;
-    let Some(node) = world.node(looks) else { return };
+    let Some(state) = world.state_seen_by(looks) else { return };
     let waiting = |(id, entry): (TableId, &TableEntry)| {
         let table = &entry.table;
         let (Phase::Betting { .. }, Some(shooter)) = (table.phase(), table.shooter()) else {
@@ -243,7 +247,7 @@ fn throw(world: &mut World, rng: &mut Rng) {
         let has_line = table.bets().any(|(of, bet, _)| of == shooter && has_line(&bet));
         Some((id, table.round(), shooter, table.point().is_none() && !has_line))
     };
-    let tables: Vec<_> = node.state().tables().filter_map(waiting).collect();
+    let tables: Vec<_> = state.tables().filter_map(waiting).collect();
     let nth = rng.below(tables.len().max(1) as u64) as usize;
     let Some((table, round, shooter, needs_line)) = tables.get(nth).copied() else { return };
     let is_shooter = |place: &usize| world.address(*place).peer.0 == shooter.0;

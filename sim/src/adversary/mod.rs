@@ -34,6 +34,7 @@ use bytes::Bytes;
 
 use crate::config::Config;
 use crate::decision::Decisions;
+use crate::world::World;
 pub use dealing::read;
 pub(crate) use flooding::{PAYING_PUPPETS, puppet};
 use forge::Forger;
@@ -42,6 +43,12 @@ pub use strategies::{
     Act, Audience, How, Mutation, On, Rule, STRATEGIES, Strategy, named, playable,
 };
 pub use twins::{Round, Scenario, bare_twins, scenarios, twins};
+
+/// Adds attacks to a drawn configuration.
+pub(crate) fn draw(_config: &mut Config, _rng: &mut Rng) {}
+
+/// Lets the player at a hostile node act.
+pub(crate) fn play(_world: &mut World, _place: usize, _rng: &mut Rng) {}
 
 /// Number of recent messages that are kept, to replay and to forge others from.
 const HISTORY: usize = 128;

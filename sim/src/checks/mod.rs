@@ -20,7 +20,7 @@ use std::time::Duration;
 use bitcraps_protocol::block::{BlockHash, Height, ValidatorIndex, View};
 use bitcraps_protocol::chain::{Genesis, PendingRoll, State, TableId};
 use bitcraps_protocol::craps::{Dice, Round};
-use bitcraps_protocol::event::{Fault, Suspicion};
+use bitcraps_protocol::event::{Command, CommandId, Fault, Notice, Suspicion};
 use bitcraps_protocol::identity::Epoch;
 use bitcraps_protocol::simulation::Signatures;
 use bitcraps_protocol::time::Time;
@@ -212,6 +212,12 @@ impl Checks {
             self.violate(now, check, place, message);
         }
     }
+
+    /// A sound node has accepted a command.
+    pub fn submitted(&mut self, _now: Time, _place: usize, _id: CommandId, _command: &Command) {}
+
+    /// A sound node reports a notice.
+    pub fn notified(&mut self, _now: Time, _place: usize, _notice: &Notice) {}
 
     /// A node reports a final block.
     pub fn finalized(

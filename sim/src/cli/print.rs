@@ -126,6 +126,9 @@ pub(crate) fn summary(summary: &Summary) -> String {
     for (name, count) in &summary.followed {
         let _ = writeln!(text, "  strategy {name:<31} {count:>10}");
     }
+    for line in bitcraps_sim::coverage::summary(&summary.counters) {
+        let _ = writeln!(text, "{line}");
+    }
     if let Some((permille, seed)) = summary.slowest {
         let _ = writeln!(text, "slowest recovery: {permille} ‰ of the time allowed, seed {seed}");
     }

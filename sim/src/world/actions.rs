@@ -135,6 +135,10 @@ impl World {
 
     pub(super) fn on_notice(&mut self, place: usize, notice: Notice) {
         let sound = self.is_sound(place);
+        if sound {
+            self.checks.notified(self.now, place, &notice);
+            self.stopwatch.notified(self.now, place, &notice);
+        }
         match notice {
             Notice::Finalized { height, view, hash, transactions, .. } => {
                 self.note(Kind::Finalized, place, view.0);

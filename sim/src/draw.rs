@@ -1,0 +1,126 @@
+//! Draws the configuration of a run from its seed, as a swarm does.
+
+use bitcraps_protocol::rng::Rng;
+
+use crate::adversary;
+use crate::config::{Config, DiceKeySource, Faults, root};
+use crate::latency::Latency;
+use crate::topology::Topology;
+
+impl Config {
+    /// Draws a configuration from a seed, as a swarm does: size, topology, faults, hostile
+    /// validators and workload.
+    pub fn drawn(seed: u64) -> Self {
+        let mut rng = root(seed).fork("configuration");
+        let mut base = Self { seed, ..Self::default() };
+        base.nodes = match rng.below(20) {
+            0..16 => 4 + rng.below(4),
+            16..19 => 8 + rng.below(9),
+            _ => 17 + rng.below(8),
+        } as u16;
+        base.players = rng.below(4) as u16;
+        let scheme = rng.fork("scheme").below(8) as usize;
+        base.scheme = adversary::Scheme::ALL.get(scheme).copied();
+        base.topology = match rng.below(8) {
+            0 => Topology::Star,
+            1 => Topology::Ring,
+            2 => Topology::SmallWorld { neighbours: 2, rewired_ppm: 200_000 },
+            3 => Topology::Radio { radius: 300 },
+            4 => Topology::Islands { count: 2 },
+            _ => Topology::Full,
+        };
+        base.link.latency = match rng.below(4) {
+            0 => Latency::Constant { micros: 5_000 },
+            1 => Latency::Uniform { least: 100, most: 20_000 },
+            2 => Latency::LogNormal { median: 30_000 },
+            _ => Latency::LogNormal { median: 3_000 },
+        };
+        base.link.datagram = rng.below(2) == 0;
+        base.link.clear = rng.below(4) > 0;
+        base.link.kilobits_per_second = if rng.below(4) == 0 { 4_000 } else { 0 };
+        base.disk = match rng.below(3) {
+            0 => Latency::Constant { micros: 500 },
+            1 => Latency::Uniform { least: 100, most: 10_000 },
+            _ => Latency::LogNormal { median: 8_000 },
+        };
+        base.faults = Faults::drawn(&mut rng, base.nodes);
+        let tolerated = base.tolerated();
+        let spent = base.faults.liars + base.faults.wipes;
+        base.byzantine = match rng.below(2) {
+            0 => tolerated - spent,
+            _ => 0,
+        };
+        let playable: Vec<_> = adversary::playable().collect();
+        for _ in 0..1 + rng.below(3) {
+            let strategy = playable[rng.below(playable.len() as u64) as usize];
+            base.strategies.push(strategy.name.to_owned());
+        }
+        if base.byzantine == 0 {
+            base.strategies.clear();
+        }
+        base.workload.every_ms = 20 + rng.below(100);
+        base.workload.tables = 1 + rng.below(6) as u16;
+        base.workload.mix = [0; 5].map(|_| rng.below(6) as u8);
+        base.workload.mix[2] += 1;
+        base.faulty_ms = 4_000 + rng.below(8_000);
+        base.stabilises_ms = base.faulty_ms * (5 + rng.below(6)) / 10;
+        base.draw_more(&mut rng.fork("more"));
+        let mut rng = rng.fork("snapshots");
+        base.snapshot_blocks = [0, 8, 24, 64][rng.below(4) as usize];
+        base.private = rng.fork("private").below(4) == 0;
+        let mut rng = rng.fork("changes");
+        if rng.below(3) == 0 {
+            base.changes = 1 + rng.below(3) as u16;
+            base.players += 1 + rng.below(3) as u16;
+        }
+        let gathers = |name: &String| adversary::named(name).is_some_and(|it| it.gathers());
+        if rng.fork("gathering").below(4) == 0 || base.strategies.iter().any(gathers) {
+            base.gathers_from = Some(1);
+        }
+        adversary::draw(&mut base, &mut rng.fork("adversary"));
+        base
+    }
+
+    fn draw_more(&mut self, rng: &mut Rng) {
+        self.faults.unreadable_disks = rng.below(2) as u16;
+        let spent = self.byzantine + self.faults.liars + self.faults.wipes;
+        if spent < self.tolerated() && rng.below(4) == 0 {
+            self.faults.rotten = 1;
+        }
+        let deals = |name: &String| adversary::named(name).is_some_and(|it| it.makes_keys());
+        if rng.below(3) == 0 || self.strategies.iter().any(deals) {
+            self.dice_key = DiceKeySource::Chain;
+        }
+    }
+}
+
+impl Faults {
+    /// Enables each kind of fault with probability one half, and draws its rate.
+    fn drawn(rng: &mut Rng, nodes: u16) -> Self {
+        let mut some = |most: u64| if rng.below(2) == 0 { 0 } else { 1 + rng.below(most) };
+        let mut faults = Self {
+            loss_ppm: some(50_000) as u32,
+            burst_ppm: some(5_000) as u32,
+            duplicate_ppm: some(50_000) as u32,
+            delay_ppm: some(30_000) as u32,
+            delay_most_ms: 0,
+            cuts: some(4) as u16,
+            crashes: some(6) as u16,
+            liars: some(1) as u16,
+            wipes: some(1) as u16,
+            full_disks: some(1) as u16,
+            unreadable_disks: 0,
+            rotten: 0,
+            clock_jumps: some(3) as u16,
+            drift_ppm: some(50_000) as u32,
+        };
+        faults.delay_most_ms = some(1_500);
+        let tolerated = nodes.saturating_sub(1) / 3;
+        faults.liars = faults.liars.min(tolerated);
+        faults.wipes = faults.wipes.min(tolerated - faults.liars);
+        if faults.delay_most_ms == 0 {
+            faults.delay_ppm = 0;
+        }
+        faults
+    }
+}
