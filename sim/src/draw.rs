@@ -77,6 +77,7 @@ impl Config {
         if rng.fork("gathering").below(4) == 0 || base.strategies.iter().any(gathers) {
             base.gathers_from = Some(1);
         }
+        crate::workload::draw(&mut base, &mut rng.fork("workload"));
         adversary::draw(&mut base, &mut rng.fork("adversary"));
         base
     }

@@ -240,7 +240,8 @@ fn panicked(now: Time, panic: &(dyn std::any::Any + Send)) -> Violation {
 
 fn phases(world: &mut World) -> (Option<Liveness>, Result<(), Violation>) {
     let faulty = Time::from_micros(world.config.faulty_ms * 1_000);
-    if let Err(violation) = world.run_until(faulty) {
+    if let Err(violation) = world.run_until(faulty).and_then(|()| crate::workload::complete(world))
+    {
         return (None, Err(violation));
     }
     let core = heal(world);

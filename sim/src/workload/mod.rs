@@ -1,8 +1,14 @@
-//! Simulated players. They open tables, take seats, make bets of all kinds, roll, leave, transfer
-//! chips, and try to spend more than they have. For players who know the game, see
-//! [`Workload::lively`].
+//! Simulated honest players. Casual ones open tables, take seats, make bets of all kinds, roll, leave,
+//! transfer chips, and try to spend more than they have. [`Workload`] can add regulars, who keep the
+//! dice rolling, operations at the limits of the rules, and a crowd of accounts.
 
-use std::collections::BTreeMap;
+mod bets;
+mod crowd;
+mod edges;
+mod house;
+mod regulars;
+
+use std::time::Duration;
 
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::chain::{Operation, TableEntry, TableId};
@@ -11,18 +17,32 @@ use bitcraps_protocol::event::Command;
 use bitcraps_protocol::rng::Rng;
 use bitcraps_protocol::wire::Text;
 
+use crate::adversary;
+use crate::checks::{Check, Violation};
 use crate::config::{Config, Workload};
 use crate::world::World;
-use crate::{adversary, sometimes};
+use bets::Bets;
+use crowd::Crowd;
+pub use crowd::MAX_CROWD;
+use regulars::Regulars;
+
+/// Simulated time without a roll after which a run stops waiting for [`Workload::rolls`].
+const ROLL_TIMEOUT: Duration = Duration::from_secs(1_800);
+
+/// Simulated time after which a run stops waiting for its [`Workload::crowd`].
+const CROWD_TIMEOUT: Duration = Duration::from_secs(60);
+
+/// Simulated time between two checks of whether the workload is complete.
+const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
 /// The players of all nodes.
 #[derive(Debug, Default)]
 pub struct Player {
     workload: Option<Workload>,
     rng: Option<Rng>,
-    bets: Vec<Bet>,
-    /// The same by kind.
-    kinds: Vec<Vec<Bet>>,
+    bets: Bets,
+    regulars: Option<Regulars>,
+    crowd: Crowd,
     asked: u32,
 }
 
@@ -41,14 +61,11 @@ const KINDS: [Kind; 5] = [Kind::Transfer, Kind::Bet, Kind::Roll, Kind::Seat, Kin
 impl Player {
     /// Creates the players of a network.
     pub(crate) fn new(config: &Config, rng: &Rng) -> Self {
-        let mut kinds = BTreeMap::<String, Vec<Bet>>::new();
-        Bet::all().for_each(|bet| kinds.entry(sometimes::kind(bet)).or_default().push(bet));
         Self {
-            kinds: kinds.into_values().collect(),
             workload: Some(config.workload),
             rng: Some(rng.fork("workload")),
-            bets: Bet::all().collect(),
-            asked: 0,
+            bets: Bets::new(),
+            ..Self::default()
         }
     }
 
@@ -64,6 +81,15 @@ impl Player {
         // stay the same when a crash is removed from a run.
         let mut rng = rng.fork(&self.asked.to_string());
         self.asked += 1;
+        if workload.crowd > 0 {
+            let payer = (0..world.places.len()).find(|place| !world.roles.is_faulty(*place));
+            self.crowd.grow(world, payer.unwrap_or(0), workload.crowd);
+        }
+        let has_regulars = workload.regulars || workload.rolls > 0;
+        if has_regulars {
+            let regulars = self.regulars.get_or_insert_with(|| Regulars::new(world));
+            regulars.play(world, &self.bets, &workload, &rng);
+        }
         if world.state_seen_by(place).is_none() {
             return wait;
         }
@@ -73,6 +99,14 @@ impl Player {
         }
         if world.config.private && rng.fork("keys").below(12) == 0 {
             change_keys(world, place, &mut rng);
+            return wait;
+        }
+        if workload.varied && rng.fork("edges").below(3) == 0 {
+            let operations = edges::operations(world, place, &mut rng);
+            operations.into_iter().flatten().for_each(|operation| ask(world, place, operation));
+            return wait;
+        }
+        if has_regulars && rng.fork("casual").below(3) > 0 {
             return wait;
         }
         if workload.lively {
@@ -118,56 +152,13 @@ impl Player {
             1 => own.map(|table| Operation::Draw { table, amount: Chips(1 + rng.below(2_000)) }),
             2..12 if !seated.is_empty() => {
                 let (id, entry) = seated[rng.below(seated.len() as u64) as usize];
-                self.game(*id, &entry.table, craps::Player(me.0), rng)
+                self.bets.at(*id, &entry.table, craps::Player(me.0), workload.varied, rng)
             }
             _ => self.operation(world, place, workload, rng),
         };
         if let Some(operation) = operation {
             ask(world, place, operation);
         }
-    }
-
-    /// Chooses an operation that the table accepts: make a bet, turn one on or off, or take one
-    /// down.
-    fn game(
-        &self,
-        id: TableId,
-        table: &Table,
-        me: craps::Player,
-        rng: &mut Rng,
-    ) -> Option<Operation> {
-        let Phase::Betting { opened } = table.phase() else { return None };
-        let round = table.round();
-        let mine: Vec<Bet> =
-            table.bets().filter(|(of, ..)| *of == me).map(|(_, bet, _)| bet).collect();
-        if !mine.is_empty() && rng.below(6) == 0 {
-            let bet = mine[rng.below(mine.len() as u64) as usize];
-            let on = rng.below(2) == 0;
-            let amount = (rng.below(3) == 0).then(|| Chips(1 + rng.below(10)));
-            return Some(match rng.below(2) {
-                0 => Operation::SetWorking { table: id, round, bet, on },
-                _ => Operation::TakeDown { table: id, round, bet, amount },
-            });
-        }
-        // Odds need the right bet to stand behind, which chance alone hardly ever finds.
-        if !mine.is_empty() && rng.fork("odds").below(2) == 0 {
-            let mut odds = self.bets.iter().filter(|bet| bet.flat().is_some());
-            if let Some(choice) = odds.find_map(|bet| table.choice_of(me, *bet, Chips(0)).ok()) {
-                return Some(Operation::Bet {
-                    table: id,
-                    round,
-                    bet: choice.bet,
-                    amount: choice.minimum,
-                });
-            }
-        }
-        (0..TRIES).find_map(|_| {
-            let kind = &self.kinds[rng.below(self.kinds.len() as u64) as usize];
-            let bet = kind[rng.below(kind.len() as u64) as usize];
-            let amount = Chips(5 * (1 + rng.below(12)));
-            let takes = table.clone().bet(me, round, bet, amount, opened).is_ok();
-            takes.then_some(Operation::Bet { table: id, round, bet, amount })
-        })
     }
 
     fn operation(
@@ -182,8 +173,11 @@ impl Player {
         let account = state.account(&me)?;
         let open = state.tables().count();
         if open < usize::from(workload.tables) && rng.below(2) == 0 {
+            if workload.varied {
+                return Some(regulars::open(account.balance, true, 0, rng));
+            }
             let crapless = workload.lively && rng.below(3) == 0;
-            let rules = Rules { window_ms: 0, shooter_ms: 3_000, crapless, ..Rules::default() };
+            let rules = Rules { crapless, ..house::quick() };
             let name = Text::new("craps").ok()?;
             let bank = Chips(1 + account.balance.0 / 4);
             return Some(Operation::OpenTable { name, rules, bank });
@@ -201,14 +195,49 @@ impl Player {
             (kind, Some((id, entry))) => {
                 let table = &entry.table;
                 let seated = table.seats().iter().any(|seat| seat.player.0 == me.0);
-                Some(at_table(kind, id, table, seated, entry.owner == me, &self.bets, rng))
+                Some(at_table(kind, id, table, seated, entry.owner == me, &self.bets.all, rng))
             }
         }
     }
 }
 
-/// Number of bets that a player tries before giving up.
-const TRIES: u32 = 24;
+/// Adds regulars, varied rules or a crowd to a drawn configuration.
+pub(crate) fn draw(config: &mut Config, rng: &mut Rng) {
+    let workload = &mut config.workload;
+    workload.varied = rng.below(4) > 0;
+    // Each roll costs CPU time in proportion to the square of the number of validators.
+    workload.regulars = config.nodes <= 7 && rng.below(3) == 0;
+}
+
+/// Continues a run until its rolls are made and its crowd is paid.
+pub(crate) fn complete(world: &mut World) -> Result<(), Violation> {
+    let Workload { rolls: wanted, crowd, .. } = world.config.workload;
+    let start = world.now;
+    while !world.player.crowd.is_complete(crowd) && world.now - start < CROWD_TIMEOUT {
+        world.run_until(world.now + POLL_INTERVAL)?;
+    }
+    let rolls = |world: &World| world.checks.tally.rolls.iter().sum::<u64>();
+    let (mut made, mut since) = (rolls(world), world.now);
+    while made < u64::from(wanted) {
+        if world.now - since > ROLL_TIMEOUT {
+            let message = format!(
+                "only {made} of {wanted} rolls were made, and none in the last {} simulated seconds",
+                ROLL_TIMEOUT.as_secs()
+            );
+            let at = world.now.as_micros();
+            return Err(Violation { at, check: Check::Vacuous, place: None, message });
+        }
+        world.run_until(world.now + POLL_INTERVAL)?;
+        if rolls(world) > made {
+            (made, since) = (rolls(world), world.now);
+        }
+    }
+    Ok(())
+}
+
+fn pick<T: Copy>(items: &[T], rng: &mut Rng) -> T {
+    items[rng.below(items.len() as u64) as usize]
+}
 
 /// Lets a validator propose a new network key, or approve one that is pending.
 fn change_keys(world: &mut World, place: usize, rng: &mut Rng) {
