@@ -1,14 +1,30 @@
 //! Records a run: as a trace, to compare it with another, or as a timeline, to draw it.
+//!
+//! A timeline's memory is bounded. Its overview covers the whole run. Of events and frames it keeps
+//! the last ones or, if it was given a window of time, those in the window.
 
+mod frames;
+mod overview;
+
+use std::collections::{BTreeMap, VecDeque};
 use std::fs::File;
 use std::io::{BufWriter, Write as _};
 
-use bitcraps_protocol::block::BlockHash;
+use bitcraps_protocol::block::{BlockHash, Height};
 use bitcraps_protocol::consensus::{Statement, Vote};
+use bitcraps_protocol::event::Notice;
 use bitcraps_protocol::time::Time;
+use bytes::Bytes;
 
 use crate::decision::TimedFault;
 use crate::digest::Digest;
+use crate::network::{Fate, Network};
+use crate::timing::Stopwatch;
+pub use frames::Channel;
+use frames::Frames;
+pub(crate) use frames::{Delays, Delivery, Frame};
+use overview::Overview;
+pub(crate) use overview::{Column, Series};
 
 /// Kinds of events.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -123,7 +139,7 @@ pub enum VoteKind {
     Finalize,
 }
 
-/// The recorded events of a run, for a drawing.
+/// The recorded events of a run, for a drawing. Its lists are bounded.
 #[derive(Clone, Debug, Default)]
 pub struct Timeline {
     /// Events, in order.
@@ -138,7 +154,30 @@ pub struct Timeline {
     pub said: Vec<(u64, u16, String)>,
     /// Time span whose frames are kept, in microseconds.
     pub span: (u64, u64),
+    /// The time in which no event was dropped, in microseconds; `None` if that is the whole run.
+    pub complete: Option<(u64, u64)>,
+    /// When the faults ended, in microseconds.
+    pub healed: Option<u64>,
+    /// Starts and stops of processes, which are kept longer than other events.
+    pub(crate) processes: Vec<Happening>,
+    pub(crate) frames: Frames,
+    pub(crate) overview: Overview,
+    /// The last votes of each node.
+    recent_votes: BTreeMap<u16, VecDeque<SaidVote>>,
 }
+
+/// Maximum lengths of the lists in a timeline.
+const MAX_HAPPENINGS: usize = 60_000;
+const MAX_VOTES: usize = 40_000;
+const MAX_FLIGHTS: usize = 250_000;
+const MAX_FAULTS: usize = 10_000;
+const MAX_NOTES: usize = 5_000;
+
+/// Maximum number of characters of a note.
+const MAX_NOTE_CHARS: usize = 240;
+
+/// Number of a node's votes among which a repeated one is recognised.
+const RECENT_VOTES: usize = 64;
 
 /// A vote that is repeated within this time is shown only once.
 const REPEATED_US: u64 = 10_000_000;
@@ -204,14 +243,19 @@ impl Recorder {
         if let Some(trace) = &mut self.trace {
             trace.write(&happening);
         }
-        if let Some(timeline) = &mut self.timeline {
+        if let Some(Timeline { happenings, processes, span, complete, .. }) = &mut self.timeline {
+            if matches!(kind, Kind::Start | Kind::Stop) {
+                push(processes, happening, |it| it.at, MAX_FAULTS, *span, complete);
+            }
             match kind {
                 Kind::Start
                 | Kind::Stop
                 | Kind::LinkDown
                 | Kind::Entered
                 | Kind::Finalized
-                | Kind::Rolled => timeline.happenings.push(happening),
+                | Kind::Rolled => {
+                    push(happenings, happening, |it| it.at, MAX_HAPPENINGS, *span, complete);
+                }
                 Kind::LinkUp
                 | Kind::Close
                 | Kind::Received
@@ -226,8 +270,16 @@ impl Recorder {
     }
 
     pub(crate) fn say(&mut self, now: Time, place: usize, what: impl FnOnce() -> String) {
-        if let Some(timeline) = &mut self.timeline {
-            timeline.said.push((now.as_micros(), place as u16, what()));
+        if let Some(Timeline { said, span, complete, .. }) = &mut self.timeline {
+            let text = what().chars().take(MAX_NOTE_CHARS).collect();
+            push(
+                said,
+                (now.as_micros(), place as u16, text),
+                |it| it.0,
+                MAX_NOTES,
+                *span,
+                complete,
+            );
         }
     }
 
@@ -241,16 +293,27 @@ impl Recorder {
         };
         let (at, place, view) = (now.as_micros(), place as u16, vote.view().0);
         let said = SaidVote { at, place, kind, view, block };
-        let recent = timeline.votes.iter().rev().take_while(|it| it.at + REPEATED_US > at);
-        let again = recent.into_iter().any(|it| SaidVote { at, ..*it } == said);
-        if !again {
-            timeline.votes.push(said);
+        let Timeline { votes, recent_votes, overview, span, complete, .. } = timeline;
+        let recent = recent_votes.entry(place).or_default();
+        if recent.iter().any(|it| it.at + REPEATED_US > at && SaidVote { at, ..*it } == said) {
+            return;
         }
+        if recent.len() == RECENT_VOTES {
+            recent.pop_front();
+        }
+        recent.push_back(said);
+        if let Some(block) = block {
+            overview.voted(at, block);
+        }
+        push(votes, said, |it| it.at, MAX_VOTES, *span, complete);
     }
 
     pub(crate) fn inflict(&mut self, now: Time, fault: &TimedFault) {
-        if let Some(timeline) = &mut self.timeline {
-            timeline.faults.push((now.as_micros(), fault.clone()));
+        if let Some(Timeline { faults, overview, span, complete, .. }) = &mut self.timeline {
+            if let TimedFault::Wipe { place } = fault {
+                overview.reached(now.as_micros(), usize::from(*place), 0);
+            }
+            push(faults, (now.as_micros(), fault.clone()), |it| it.0, MAX_FAULTS, *span, complete);
         }
     }
 
@@ -259,10 +322,111 @@ impl Recorder {
             let (sent, arrives) = (sent.as_micros(), arrives.as_micros());
             if (timeline.span.0..timeline.span.1).contains(&sent) {
                 let (from, to) = (from as u16, to as u16);
-                timeline.flights.push(Flight { sent, arrives, from, to });
+                let (flight, span) = (Flight { sent, arrives, from, to }, timeline.span);
+                push(&mut timeline.flights, flight, |it| it.sent, MAX_FLIGHTS, span, &mut None);
             }
         }
     }
+
+    /// Records a frame right after the network has decided its fate.
+    pub fn sent(&mut self, now: Time, network: &Network, edge: usize, bytes: &Bytes, fate: &Fate) {
+        let Some(timeline) = &mut self.timeline else { return };
+        let column = timeline.overview.advance(now.as_micros());
+        column.sent += 1;
+        column.undelivered += u64::from(fate.arrives.is_none());
+        let frame = Frame {
+            sent: now.as_micros(),
+            from: network.sender(edge) as u16,
+            to: network.receiver(edge) as u16,
+            channel: Channel { edge, generation: network.pair(edge / 2).generation },
+            bytes: bytes.clone(),
+            delivery: Delivery::Lost,
+            delays: Delays::default(),
+        };
+        timeline.frames.sent(timeline.span, frame, fate, &network.traffic);
+    }
+
+    /// Records that a frame reaches its receiver, or would if its link were still up.
+    pub fn arrived(
+        &mut self,
+        now: Time,
+        network: &Network,
+        edge: usize,
+        generation: u32,
+        bytes: &Bytes,
+    ) {
+        if let Some(timeline) = &mut self.timeline {
+            let is_up = network.is_up(edge, generation);
+            timeline.frames.arrived(now.as_micros(), Channel { edge, generation }, bytes, is_up);
+        }
+    }
+
+    /// Records the final blocks and settled rolls among the notices of a node.
+    pub fn notified(&mut self, now: Time, place: usize, notice: &Notice) {
+        let Some(Timeline { overview, .. }) = &mut self.timeline else { return };
+        if let Notice::Finalized { height, hash, .. } = notice {
+            overview.finalized(now.as_micros(), place, height.0, *hash);
+        } else if let Notice::Settled { table, round, dice } = notice
+            && overview.settle(*table, *round)
+        {
+            let (table, round, (first, second)) = (table.0, round.0, dice.faces());
+            self.say(now, place, || {
+                format!("settles round {round} at table {table}: dice {first} and {second}")
+            });
+        }
+    }
+
+    /// Records the final height of a node that reports no notices, such as a light node.
+    pub fn reached(&mut self, now: Time, place: usize, height: Height) {
+        if let Some(timeline) = &mut self.timeline {
+            timeline.overview.reached(now.as_micros(), place, height.0);
+        }
+    }
+
+    /// Records that the faults have ended.
+    pub fn healed(&mut self, now: Time) {
+        if let Some(timeline) = &mut self.timeline {
+            timeline.healed.get_or_insert(now.as_micros());
+        }
+    }
+
+    /// Records the latencies of commands, at the end of a run.
+    pub fn measured(&mut self, stopwatch: &Stopwatch) {
+        if let Some(Timeline { overview, .. }) = &mut self.timeline {
+            stopwatch.to_final.iter().for_each(|sample| overview.to_final.push(*sample));
+            stopwatch.to_dice.iter().for_each(|sample| overview.to_dice.push(*sample));
+        }
+    }
+}
+
+/// Whether a span selects a part of a run, rather than all of it or nothing.
+pub(crate) fn is_window(span: (u64, u64)) -> bool {
+    span.0 < span.1 && span != (0, u64::MAX)
+}
+
+/// Appends to a list of at most `max` entries in the order of time. A full list drops its oldest
+/// quarter, but nothing from the start of a window on: then it drops the new entry. `complete` is
+/// narrowed to the time in which nothing was dropped.
+fn push<T>(
+    list: &mut Vec<T>,
+    entry: T,
+    time: fn(&T) -> u64,
+    max: usize,
+    span: (u64, u64),
+    complete: &mut Option<(u64, u64)>,
+) {
+    if list.len() >= max {
+        let (from, to) = complete.get_or_insert((0, u64::MAX));
+        let oldest = &list[..max / 4];
+        let dropped = oldest.partition_point(|it| !is_window(span) || time(it) < span.0);
+        if dropped == 0 {
+            *to = time(&entry).min(*to);
+            return;
+        }
+        list.drain(..dropped);
+        *from = time(&list[0]).max(*from);
+    }
+    list.push(entry);
 }
 
 impl Happening {
@@ -320,6 +484,17 @@ impl Trace {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_full_list_keeps_the_window_or_else_the_end() {
+        let kept = |span| {
+            let (mut list, mut complete) = (Vec::new(), None);
+            (0..100).for_each(|at| push(&mut list, at, |at| *at, 8, span, &mut complete));
+            (list, complete)
+        };
+        assert_eq!(kept((0, u64::MAX)), ((92..100).collect(), Some((92, u64::MAX))));
+        assert_eq!(kept((41, 45)), ((41..49).collect(), Some((41, 49))));
+    }
 
     #[test]
     fn entries_survive_the_file() {

@@ -1,0 +1,188 @@
+//! Summaries of a whole run whose size does not depend on its length: the height of every node and
+//! the traffic at regular times, and series of latencies.
+
+use std::collections::{BTreeMap, VecDeque};
+
+use bitcraps_protocol::block::BlockHash;
+use bitcraps_protocol::chain::TableId;
+use bitcraps_protocol::craps::Round;
+
+use crate::timing::Sample;
+
+/// Maximum number of columns. When it is reached, their interval doubles.
+const MAX_COLUMNS: usize = 1_024;
+
+/// The interval between columns at the start, in microseconds.
+const FIRST_INTERVAL_US: u64 = 250;
+
+/// Maximum number of samples in a series.
+const MAX_SAMPLES: usize = 4_096;
+
+/// Number of proposals that are remembered until their block is final.
+const MAX_PROPOSALS: usize = 256;
+
+/// The state of the network at one time.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Column {
+    /// The final height of each node. Nodes beyond the end are at height 0.
+    pub(crate) heights: Vec<u64>,
+    /// The highest final height that any node has had.
+    pub(crate) best: u64,
+    /// Frames sent so far.
+    pub(crate) sent: u64,
+    /// Frames so far that were dropped or held back.
+    pub(crate) undelivered: u64,
+}
+
+/// Latencies in the order of time. A long series keeps the slowest of each `group` samples.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Series {
+    pub(crate) samples: Vec<Sample>,
+    pub(crate) group: u64,
+    count: u64,
+}
+
+/// The summaries of a run.
+#[derive(Clone, Debug)]
+pub(crate) struct Overview {
+    /// Column `i` is the state at `(i + 1) * interval_us`.
+    pub(crate) columns: Vec<Column>,
+    pub(crate) interval_us: u64,
+    /// The state after the last event.
+    pub(crate) current: Column,
+    /// From the first vote for a block until it is final at the first node.
+    pub(crate) blocks: Series,
+    /// See [`Timing::to_final`](crate::timing::Timing::to_final).
+    pub(crate) to_final: Series,
+    /// See [`Timing::to_dice`](crate::timing::Timing::to_dice).
+    pub(crate) to_dice: Series,
+    /// Number of rolls that were settled on the chain.
+    pub(crate) settled: u64,
+    last_settled: BTreeMap<TableId, Round>,
+    proposals: VecDeque<(BlockHash, u64)>,
+}
+
+impl Default for Overview {
+    fn default() -> Self {
+        Self {
+            columns: Vec::new(),
+            interval_us: FIRST_INTERVAL_US,
+            current: Column::default(),
+            blocks: Series::default(),
+            to_final: Series::default(),
+            to_dice: Series::default(),
+            settled: 0,
+            last_settled: BTreeMap::new(),
+            proposals: VecDeque::new(),
+        }
+    }
+}
+
+impl Overview {
+    /// Adds the columns before `now`, and returns the current state for a change at that time.
+    pub(crate) fn advance(&mut self, now: u64) -> &mut Column {
+        while (self.columns.len() as u64 + 1) * self.interval_us < now {
+            self.columns.push(self.current.clone());
+            if self.columns.len() == MAX_COLUMNS {
+                self.columns = self.columns.drain(..).skip(1).step_by(2).collect();
+                self.interval_us *= 2;
+            }
+        }
+        &mut self.current
+    }
+
+    /// Records the final height of a node.
+    pub(super) fn reached(&mut self, now: u64, place: usize, height: u64) {
+        let current = self.advance(now);
+        if current.heights.len() <= place {
+            current.heights.resize(place + 1, 0);
+        }
+        current.heights[place] = height;
+        current.best = current.best.max(height);
+    }
+
+    /// Records a vote for a block. The first one is its proposal.
+    pub(super) fn voted(&mut self, now: u64, block: BlockHash) {
+        if self.proposals.iter().rev().any(|(known, _)| *known == block) {
+            return;
+        }
+        if self.proposals.len() == MAX_PROPOSALS {
+            self.proposals.pop_front();
+        }
+        self.proposals.push_back((block, now));
+    }
+
+    /// Records that a block is final at a node.
+    pub(super) fn finalized(&mut self, now: u64, place: usize, height: u64, block: BlockHash) {
+        if height > self.current.best
+            && let Some((_, proposed)) = self.proposals.iter().find(|(known, _)| *known == block)
+        {
+            self.blocks.push(Sample { at: now, latency_us: now - proposed });
+        }
+        self.reached(now, place, height);
+    }
+
+    /// Records that a roll is settled at a node. Returns whether no node has reported it before.
+    pub(super) fn settle(&mut self, table: TableId, round: Round) -> bool {
+        let is_new = self.last_settled.get(&table).is_none_or(|last| round > *last);
+        if is_new {
+            self.last_settled.insert(table, round);
+            self.settled += 1;
+        }
+        is_new
+    }
+}
+
+impl Default for Series {
+    fn default() -> Self {
+        Self { samples: Vec::new(), group: 1, count: 0 }
+    }
+}
+
+impl Series {
+    pub(super) fn push(&mut self, sample: Sample) {
+        let slower = |one: Sample, other: Sample| {
+            if other.latency_us > one.latency_us { other } else { one }
+        };
+        let starts_group = self.count.is_multiple_of(self.group);
+        self.count += 1;
+        if let Some(last) = self.samples.last_mut().filter(|_| !starts_group) {
+            *last = slower(*last, sample);
+            return;
+        }
+        if self.samples.len() == MAX_SAMPLES {
+            self.samples = self.samples.chunks(2).map(|pair| slower(pair[0], pair[1])).collect();
+            self.group *= 2;
+        }
+        self.samples.push(sample);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn columns_of_a_long_run_are_bounded_and_keep_their_times() {
+        let mut overview = Overview::default();
+        for second in 1..=36_000 {
+            overview.reached(second * 1_000_000, 1, second);
+        }
+        assert!((MAX_COLUMNS / 2..MAX_COLUMNS).contains(&overview.columns.len()));
+        for (index, column) in overview.columns.iter().enumerate() {
+            let second = (index as u64 + 1) * overview.interval_us / 1_000_000;
+            assert_eq!(column.heights, [0, second]);
+        }
+    }
+
+    #[test]
+    fn a_long_series_keeps_its_spikes() {
+        let mut series = Series::default();
+        for at in 0..100_000 {
+            series.push(Sample { at, latency_us: if at % 30_001 == 7 { 900 } else { 10 } });
+        }
+        assert_eq!((series.group, series.samples.len()), (32, 3_125));
+        let spikes = series.samples.iter().filter(|it| it.latency_us == 900).map(|it| it.at);
+        assert_eq!(spikes.collect::<Vec<_>>(), [7, 30_008, 60_009, 90_010]);
+    }
+}

@@ -1,0 +1,282 @@
+//! The data of a page, as `page/src/types.js` declares it. Times are in microseconds. Long lists are
+//! tuples, to keep the page small.
+
+use std::collections::BTreeMap;
+
+use serde::Serialize;
+
+use super::decode::Decoder;
+use super::describe::{self, Content};
+use super::header::Header;
+use crate::checks::Violation;
+use crate::config::{Config, root};
+use crate::decision::TimedFault;
+use crate::plan::Roles;
+use crate::recorder::{Column, Delays, Delivery, Kind, Series, Timeline, VoteKind, is_window};
+use crate::run::Report;
+
+/// Maximum number of bytes of the fields of all messages. The latest messages keep theirs.
+const MAX_FIELD_BYTES: usize = 4 << 20;
+
+/// Maximum number of partitions in a page.
+const MAX_PARTITIONS: usize = 1_000;
+
+#[derive(Serialize)]
+pub(super) struct Data<'a> {
+    header: Header,
+    end: u64,
+    /// When the faults ended.
+    healed: Option<u64>,
+    /// The time to show first.
+    pub(super) focus: Option<(u64, u64)>,
+    violation: Option<&'a Violation>,
+    nodes: Vec<Node>,
+    overview: Overview,
+    latencies: [Latencies; 3],
+    /// Node, start and end.
+    outages: Vec<(u16, u64, u64)>,
+    partitions: Vec<Partition<'a>>,
+    /// Time, node and description.
+    faults: Vec<(u64, Option<u16>, String)>,
+    /// Time, node, kind and view.
+    steps: Vec<(u64, u16, &'static str, u64)>,
+    /// Time, node, kind, view and block.
+    votes: Vec<(u64, u16, &'static str, u64, String)>,
+    notes: &'a [(u64, u16, String)],
+    /// The time in which no event was left out, unless that is the whole run.
+    complete: Option<(u64, u64)>,
+    pub(super) messages: Messages,
+}
+
+#[derive(Serialize)]
+struct Node {
+    role: &'static str,
+    hostile: bool,
+}
+
+#[derive(Serialize)]
+struct Overview {
+    interval: u64,
+    /// For each column: the highest final height, and the frames sent and not delivered so far.
+    columns: Vec<(u64, u64, u64)>,
+    /// For each node: how many blocks it is behind, and for how many columns.
+    lags: Vec<Vec<(u64, u32)>>,
+}
+
+#[derive(Serialize)]
+struct Latencies {
+    group: u64,
+    samples: Vec<(u64, u64)>,
+}
+
+#[derive(Serialize)]
+struct Partition<'a> {
+    from: u64,
+    to: u64,
+    /// The smaller side.
+    nodes: &'a [u16],
+}
+
+/// Time of sending, sender, receiver, bytes, delivery, transit time, delays, content and envelope.
+type Row = (u64, u16, u16, usize, u8, u64, u8, usize, usize);
+
+#[derive(Serialize)]
+pub(super) struct Messages {
+    /// The time in which no frame was left out.
+    span: (u64, u64),
+    /// Frames of the whole run.
+    total: u64,
+    /// Number of contents whose fields were left out.
+    abridged: usize,
+    pub(super) rows: Vec<Row>,
+    pub(super) contents: Vec<Content>,
+    envelopes: Vec<String>,
+}
+
+impl<'a> Data<'a> {
+    pub(super) fn new(header: Header, report: &'a Report, timeline: &'a Timeline) -> Self {
+        let end = report.simulated_us.max(1);
+        let nodes = nodes(&report.config);
+        let overview = &timeline.overview;
+        let (from, to) = timeline.span;
+        let fault = |(at, fault): &(u64, TimedFault)| {
+            let (place, text) = describe::fault(fault);
+            (*at, place, text)
+        };
+        Self {
+            header,
+            end,
+            healed: timeline.healed,
+            focus: (is_window(timeline.span) && from < end).then_some((from, to.min(end))),
+            violation: report.violation.as_ref(),
+            overview: Overview::new(timeline, nodes.len(), end),
+            nodes,
+            latencies: [&overview.blocks, &overview.to_final, &overview.to_dice].map(latencies),
+            outages: outages(timeline, end),
+            partitions: partitions(timeline, end),
+            faults: timeline.faults.iter().map(fault).collect(),
+            steps: steps(timeline),
+            votes: votes(timeline),
+            notes: &timeline.said,
+            complete: timeline.complete.map(|(from, to)| (from, to.min(end))),
+            messages: Messages::new(report, timeline, end),
+        }
+    }
+}
+
+fn nodes(config: &Config) -> Vec<Node> {
+    let roles = Roles::drawn(config, &root(config.seed));
+    let full = config.players.saturating_sub(config.light);
+    let groups = [
+        ("validator", config.nodes),
+        ("player", full),
+        ("light", config.players - full),
+        ("relay", config.relays),
+    ];
+    let names = groups.into_iter().flat_map(|(role, count)| (0..count).map(move |_| role));
+    let node = |(place, role)| Node { role, hostile: roles.byzantine.contains(&place) };
+    names.enumerate().map(node).collect()
+}
+
+impl Overview {
+    fn new(timeline: &Timeline, places: usize, end: u64) -> Self {
+        let mut overview = timeline.overview.clone();
+        let last = overview.advance(end).clone();
+        overview.columns.push(last);
+        let lags = |place: usize| {
+            let mut runs: Vec<(u64, u32)> = Vec::new();
+            for Column { heights, best, .. } in &overview.columns {
+                let lag = best - heights.get(place).copied().unwrap_or(0);
+                match runs.last_mut() {
+                    Some((last, count)) if *last == lag => *count += 1,
+                    _ => runs.push((lag, 1)),
+                }
+            }
+            runs
+        };
+        Self {
+            interval: overview.interval_us,
+            columns: overview.columns.iter().map(|it| (it.best, it.sent, it.undelivered)).collect(),
+            lags: (0..places).map(lags).collect(),
+        }
+    }
+}
+
+fn latencies(series: &Series) -> Latencies {
+    let samples = series.samples.iter().map(|it| (it.at, it.latency_us)).collect();
+    Latencies { group: series.group, samples }
+}
+
+fn outages(timeline: &Timeline, end: u64) -> Vec<(u16, u64, u64)> {
+    let (mut outages, mut down) = (Vec::new(), BTreeMap::new());
+    for it in &timeline.processes {
+        if it.kind == Kind::Stop {
+            down.insert(it.place, it.at);
+        } else if let Some(since) = down.remove(&it.place) {
+            outages.push((it.place, since, it.at));
+        }
+    }
+    outages.extend(down.into_iter().map(|(place, since)| (place, since, end)));
+    outages
+}
+
+fn partitions(timeline: &Timeline, end: u64) -> Vec<Partition<'_>> {
+    let (mut partitions, mut active) = (Vec::<Partition<'_>>::new(), BTreeMap::new());
+    for (at, fault) in &timeline.faults {
+        if let TimedFault::Cut { id, .. } | TimedFault::Heal { id } = fault
+            && let Some(index) = active.remove(id)
+        {
+            let partition: &mut Partition<'_> = &mut partitions[index];
+            partition.to = *at;
+        }
+        if let TimedFault::Cut { id, left, right, .. } = fault {
+            active.insert(*id, partitions.len());
+            let nodes = if left.len() <= right.len() { left } else { right };
+            partitions.push(Partition { from: *at, to: timeline.healed.unwrap_or(end), nodes });
+        }
+    }
+    partitions.split_off(partitions.len().saturating_sub(MAX_PARTITIONS))
+}
+
+fn steps(timeline: &Timeline) -> Vec<(u64, u16, &'static str, u64)> {
+    let names = [
+        (Kind::Start, "start"),
+        (Kind::Stop, "stop"),
+        (Kind::Entered, "entered"),
+        (Kind::Finalized, "finalized"),
+        (Kind::Rolled, "rolled"),
+    ];
+    let steps = timeline.happenings.iter().filter_map(|it| {
+        let (_, name) = names.iter().find(|(kind, _)| *kind == it.kind)?;
+        Some((it.at, it.place, *name, it.what))
+    });
+    steps.collect()
+}
+
+fn votes(timeline: &Timeline) -> Vec<(u64, u16, &'static str, u64, String)> {
+    let votes = timeline.votes.iter().map(|vote| {
+        let kind = match vote.kind {
+            VoteKind::Propose => "propose",
+            VoteKind::Notarize => "notarize",
+            VoteKind::Nullify => "nullify",
+            VoteKind::Finalize => "finalize",
+        };
+        let block = vote.block.map(|block| block.short()).unwrap_or_default();
+        (vote.at, vote.place, kind, vote.view, block)
+    });
+    votes.collect()
+}
+
+impl Messages {
+    fn new(report: &Report, timeline: &Timeline, end: u64) -> Self {
+        let frames = &timeline.frames;
+        let first = frames.list.front().filter(|_| frames.evicted > 0);
+        let from = first.map_or(timeline.span.0, |frame| frame.sent);
+        let to = frames.full_at.unwrap_or(timeline.span.1);
+        let mut messages = Self {
+            span: (from.min(end), to.min(end)),
+            total: report.traffic.sent + report.traffic.duplicated,
+            abridged: 0,
+            rows: Vec::new(),
+            contents: Vec::new(),
+            envelopes: Vec::new(),
+        };
+        let mut decoder = Decoder::new(&report.config.link, frames.list.iter());
+        let (mut contents, mut envelopes) = (BTreeMap::new(), BTreeMap::new());
+        let mut field_bytes = 0;
+        for frame in frames.list.iter().rev() {
+            let (payload, envelope) = decoder.unwrap(frame);
+            let content = *contents.entry(payload).or_insert_with_key(|payload| {
+                let mut content = payload.content();
+                field_bytes += content.fields.len();
+                if field_bytes > MAX_FIELD_BYTES && !content.fields.is_empty() {
+                    content.fields = String::new();
+                    messages.abridged += 1;
+                }
+                messages.contents.push(content);
+                messages.contents.len() - 1
+            });
+            let envelope = *envelopes.entry(envelope).or_insert_with_key(|envelope| {
+                messages.envelopes.push(envelope.clone());
+                messages.envelopes.len() - 1
+            });
+            let (delivery, at) = match frame.delivery {
+                Delivery::Delivered(at) => (0, at),
+                Delivery::InFlight(at) => (1, at),
+                Delivery::LinkDown(at) => (2, at),
+                Delivery::Held => (3, frame.sent),
+                Delivery::Lost => (4, frame.sent),
+                Delivery::Overflowed => (5, frame.sent),
+                Delivery::Cut => (6, frame.sent),
+            };
+            let Delays { duplicate, retransmitted, delayed, held } = frame.delays;
+            let bits = [held, delayed, retransmitted, duplicate];
+            let delays = bits.into_iter().fold(0, |sum, bit| sum << 1 | u8::from(bit));
+            let (sent, from, to, size) = (frame.sent, frame.from, frame.to, frame.bytes.len());
+            let row = (sent, from, to, size, delivery, at - sent, delays, content, envelope);
+            messages.rows.push(row);
+        }
+        messages.rows.reverse();
+        messages
+    }
+}

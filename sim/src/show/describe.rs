@@ -1,0 +1,223 @@
+//! Describes the messages of nodes and the timed faults in words.
+
+use std::fmt::{self, Debug, Write as _};
+
+use bitcraps_protocol::block::Header;
+use bitcraps_protocol::chain::{Body, SignedTransaction};
+use bitcraps_protocol::consensus::{Block, Message, Quorum, Statement, Vote};
+use bitcraps_protocol::simulation::{Agreement, Packet};
+use serde::Serialize;
+
+use crate::decision::TimedFault;
+
+/// Maximum number of bytes of a message's fields as text.
+const MAX_FIELD_BYTES: usize = 2_000;
+
+/// The kinds of messages, which the page draws in different colours.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub(super) enum Topic {
+    Proposal,
+    Notarize,
+    Finalize,
+    Nullify,
+    Dice,
+    Transaction,
+    Sync,
+    Link,
+    Encrypted,
+    Other,
+}
+
+/// The description of a frame's contents.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub(super) struct Content {
+    pub(super) topic: Topic,
+    /// One line.
+    pub(super) summary: String,
+    /// All fields in Rust's debug format, cut off at [`MAX_FIELD_BYTES`].
+    pub(super) fields: String,
+}
+
+/// Describes a message.
+pub(super) fn packet(packet: &Packet) -> Content {
+    let (topic, summary) = summary(packet);
+    let fields = match packet.clone().into_agreement() {
+        Ok((_, Agreement::Consensus(Message::Proposal(proposal)))) => block(&proposal.block),
+        Ok((_, Agreement::Consensus(Message::Block(it)))) => block(&it),
+        Ok((_, Agreement::Consensus(message))) => debug(&message),
+        Err(Packet::Transaction(signed)) if signed.read().is_ok() => debug(&Readable(&signed)),
+        Ok(_) | Err(_) => debug(packet),
+    };
+    Content { topic, summary, fields }
+}
+
+fn summary(packet: &Packet) -> (Topic, String) {
+    let plain = |topic, text: &str| (topic, text.to_owned());
+    match packet {
+        Packet::Consensus(message) => consensus(message),
+        Packet::Finalize { vote, .. } => with_share(vote),
+        Packet::Compact(compact) => proposal("Compact proposal", &compact.headline.header),
+        Packet::InEpoch { epoch, agreement } => {
+            let (topic, text) = match agreement {
+                Agreement::Consensus(message) => consensus(message),
+                Agreement::Finalize { vote, .. } => with_share(vote),
+                Agreement::Compact(it) => proposal("Compact proposal", &it.headline.header),
+            };
+            (topic, format!("{text}, epoch {}", epoch.0))
+        }
+        Packet::Share { view, index, .. } => {
+            (Topic::Dice, format!("Dice share of validator {}, view {}", index.0, view.0))
+        }
+        Packet::AskShares { view, .. } => {
+            (Topic::Dice, format!("Request for dice shares, view {}", view.0))
+        }
+        Packet::KeyGeneration(_) => plain(Topic::Dice, "Dice key generation"),
+        Packet::Transaction(signed) => {
+            let text = signed.read().map_or_else(
+                |_| "Malformed transaction".to_owned(),
+                |it| format!("Transaction: {} by {:?}", variant(&it.operation), it.sender.peer),
+            );
+            (Topic::Transaction, text)
+        }
+        Packet::Reaction { .. } => plain(Topic::Transaction, "Response to a transaction"),
+        Packet::AskGenesis => plain(Topic::Sync, "Request for the genesis"),
+        Packet::Genesis(_) => plain(Topic::Sync, "Genesis"),
+        Packet::AskSnapshot => plain(Topic::Sync, "Request for a snapshot"),
+        Packet::Snapshot(it) => (Topic::Sync, format!("Snapshot at height {}", it.header.height.0)),
+        Packet::AskPart { .. } => plain(Topic::Sync, "Request for a part of a snapshot"),
+        Packet::Part { .. } => plain(Topic::Sync, "Part of a snapshot"),
+        Packet::AskLight(it) => (Topic::Sync, format!("Light node's request: {}", variant(it))),
+        Packet::Light(_) => plain(Topic::Sync, "Response to a light node"),
+        Packet::AskEnds(_) => plain(Topic::Sync, "Request for the last blocks of epochs"),
+        Packet::Ends(_) => plain(Topic::Sync, "Last blocks of epochs"),
+        Packet::Hello => plain(Topic::Link, "Proof of membership"),
+        Packet::Rotation(_) => plain(Topic::Other, "New network key"),
+        Packet::AskRotation => plain(Topic::Other, "Request for the network key"),
+        Packet::Chat(_) => plain(Topic::Other, "Chat"),
+        Packet::Letter(_) => plain(Topic::Encrypted, "Direct message, encrypted end to end"),
+        Packet::Sealed { .. } => plain(Topic::Encrypted, "Encrypted with the network key"),
+        Packet::Relayed { .. } => plain(Topic::Encrypted, "Encrypted message through a relay"),
+    }
+}
+
+fn consensus(message: &Message) -> (Topic, String) {
+    let text = match message {
+        Message::Proposal(it) => return proposal("Proposal", &it.block.header),
+        Message::Vote(it) => return vote(it),
+        Message::Gathered(gathered) => {
+            let is_notarization = matches!(gathered.quorum, Quorum::Notarization(_));
+            let topic = if is_notarization { Topic::Notarize } else { Topic::Finalize };
+            let (what, by) = (variant(&gathered.quorum), gathered.by.0);
+            return (topic, format!("{what} gathered by validator {by}"));
+        }
+        Message::Certificate(it) => format!("{} of view {}", variant(it), it.view().0),
+        Message::Status(it) => format!("Status: view {}, height {}", it.view.0, it.finalized.0),
+        Message::Request(it) => format!("Request: {}", variant(it)),
+        Message::Block(it) => format!("Block at height {}", it.header.height.0),
+        Message::Decided(it) => format!("Final blocks ({})", it.len()),
+        Message::Holdings(_) => "List of votes held".to_owned(),
+        Message::Inquiry(_) => "Request for the current view, after a lost journal".to_owned(),
+        Message::Testimony(_) | Message::Answer(_) => "Response with the current view".to_owned(),
+    };
+    (Topic::Sync, text)
+}
+
+fn proposal(what: &str, header: &Header) -> (Topic, String) {
+    let (view, height, block) = (header.view.0, header.height.0, header.hash().short());
+    (Topic::Proposal, format!("{what}, view {view}, height {height}, block {block}"))
+}
+
+fn vote(vote: &Vote) -> (Topic, String) {
+    let (topic, name, block) = match vote.statement {
+        Statement::Notarize { block, .. } => (Topic::Notarize, "Notarize", Some(block)),
+        Statement::Nullify { .. } => (Topic::Nullify, "Nullify", None),
+        Statement::Finalize { block, .. } => (Topic::Finalize, "Finalize", Some(block)),
+    };
+    let block = block.map(|block| format!(", block {}", block.short())).unwrap_or_default();
+    (topic, format!("{name} vote of validator {}, view {}{block}", vote.voter.0, vote.view().0))
+}
+
+fn with_share(finalize: &Vote) -> (Topic, String) {
+    let (topic, text) = vote(finalize);
+    (topic, text + ", with dice share")
+}
+
+/// Formats a block with its transactions decoded.
+fn block(block: &Block) -> String {
+    let Ok(body) = Body::decode(&block.body) else { return debug(block) };
+    let transactions: Vec<Readable<'_>> = body.transactions.iter().map(Readable).collect();
+    debug(&format_args!(
+        "Block {{ header: {:?}, rolls: {:?}, transactions: {transactions:?} }}",
+        block.header, body.rolls
+    ))
+}
+
+/// Formats a transaction by its fields instead of its bytes.
+struct Readable<'a>(&'a SignedTransaction);
+
+impl Debug for Readable<'_> {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.0.read() {
+            Ok(transaction) => transaction.fmt(formatter),
+            Err(_) => self.0.fmt(formatter),
+        }
+    }
+}
+
+/// Returns the name of an enum's variant.
+fn variant(value: &dyn Debug) -> String {
+    debug(value).chars().take_while(char::is_ascii_alphanumeric).collect()
+}
+
+fn debug(value: &dyn Debug) -> String {
+    let mut text = Limited(String::new());
+    if write!(text, "{value:?}").is_err() {
+        text.0.push('…');
+    }
+    text.0
+}
+
+/// A writer that fails at [`MAX_FIELD_BYTES`], so that large messages are not formatted in full.
+struct Limited(String);
+
+impl fmt::Write for Limited {
+    fn write_str(&mut self, text: &str) -> fmt::Result {
+        if self.0.len() + text.len() > MAX_FIELD_BYTES {
+            return Err(fmt::Error);
+        }
+        self.0.write_str(text)
+    }
+}
+
+/// Describes a timed fault, and returns the node that it concerns.
+pub(super) fn fault(fault: &TimedFault) -> (Option<u16>, String) {
+    let (place, text) = match fault {
+        TimedFault::Crash { place, lied: 0, .. } => (place, "Crash".to_owned()),
+        TimedFault::Crash { place, lied, .. } => {
+            (place, format!("Crash; the disk loses up to {lied} durable records"))
+        }
+        TimedFault::Wipe { place } => (place, "Crash; the disk is lost".to_owned()),
+        TimedFault::Full { place } => (place, "Disk full".to_owned()),
+        TimedFault::Unreadable { place } => (place, "Disk unreadable".to_owned()),
+        TimedFault::Rot { place, .. } => (place, "A journal record is corrupted".to_owned()),
+        TimedFault::Restart { place } => (place, "Restart".to_owned()),
+        TimedFault::Jump { place, by_ms } => (place, format!("Wall clock jumps by {by_ms} ms")),
+        TimedFault::Heal { id } => return (None, format!("Partition {id} heals")),
+        TimedFault::Cut { id, left, right, one_way, breaks } => {
+            let (left, right) = (nodes(left), nodes(right));
+            let sides = if *one_way {
+                format!("no frames from {left} to {right}")
+            } else {
+                format!("{left} cut off from {right}")
+            };
+            let links = if *breaks { "go down" } else { "stay up" };
+            return (None, format!("Partition {id}: {sides}; links {links}"));
+        }
+    };
+    (Some(*place), text)
+}
+
+fn nodes(side: &[u16]) -> String {
+    if side.len() > 12 { format!("{} nodes", side.len()) } else { format!("{side:?}") }
+}

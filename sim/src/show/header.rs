@@ -1,0 +1,144 @@
+//! The header of a page: the configuration in words, the totals, and how to repeat the run.
+
+use serde::Serialize;
+
+use crate::config::Config;
+use crate::failure::Failure;
+use crate::recorder::Timeline;
+use crate::run::Report;
+use crate::swarm::vacuous;
+use crate::timing::Timing;
+
+/// Maximum number of decisions of a failed run that a page offers as a file.
+const MAX_DECISIONS: usize = 20_000;
+
+/// Largest network whose links `run` encrypts without `--sealed`.
+const SEALED_PLACES: usize = 64;
+
+#[derive(Serialize)]
+pub(super) struct Header {
+    /// As text, since JavaScript's numbers have only 53 bits.
+    seed: String,
+    digest: String,
+    /// The configuration in short phrases.
+    setup: Vec<String>,
+    /// The configuration as JSON.
+    config: String,
+    /// Whether a timeline was recorded.
+    recorded: bool,
+    clear: bool,
+    height: u64,
+    nullified: u64,
+    settled: u64,
+    bets: u64,
+    timing: Timing,
+    /// Enabled faults that never happened.
+    vacuous: Vec<String>,
+    repeat: Repeat,
+}
+
+/// How to repeat a run.
+#[derive(Debug, PartialEq, Eq, Serialize)]
+struct Repeat {
+    command: String,
+    /// The name and the text of the file that the command reads.
+    file: Option<(String, String)>,
+}
+
+impl Header {
+    pub(super) fn new(
+        report: &Report,
+        timeline: Option<&Timeline>,
+        failure: Option<&Failure>,
+    ) -> Self {
+        let Report { config, tally, .. } = report;
+        let passed = std::slice::from_ref(report);
+        let vacuous = if report.violation.is_none() { vacuous(passed) } else { Vec::new() };
+        Self {
+            seed: config.seed.to_string(),
+            digest: report.digest.clone(),
+            setup: setup(config),
+            config: json(config),
+            recorded: timeline.is_some(),
+            clear: config.link.clear,
+            height: tally.height,
+            nullified: tally.nullified,
+            settled: timeline.map_or_else(|| tally.rolls.iter().sum(), |it| it.overview.settled),
+            bets: tally.bets.values().sum(),
+            timing: report.timing,
+            vacuous,
+            repeat: Repeat::new(config, failure),
+        }
+    }
+}
+
+impl Repeat {
+    /// A failure is repeated from its decisions, since a shrunk run does not follow from its seed.
+    fn new(config: &Config, failure: Option<&Failure>) -> Self {
+        let seed = config.seed;
+        if let Some(failure) = failure.filter(|it| it.decisions.len() <= MAX_DECISIONS) {
+            let name = format!("fail-{seed}.sim");
+            let text = serde_json::to_string(failure).expect("a failure has only string keys");
+            return Self {
+                command: format!("bitcraps-sim replay {name}"),
+                file: Some((name, text)),
+            };
+        }
+        if *config == Config::drawn(seed) {
+            return Self { command: format!("bitcraps-sim run --draw --seed {seed}"), file: None };
+        }
+        let name = format!("run-{seed}.json");
+        let is_sealed = !config.link.clear && config.places() > SEALED_PLACES;
+        let sealed = if is_sealed { " --sealed" } else { "" };
+        let command = format!("bitcraps-sim run --config {name} --seed {seed}{sealed}");
+        Self { command, file: Some((name, json(config))) }
+    }
+}
+
+fn json(config: &Config) -> String {
+    serde_json::to_string_pretty(config).expect("a configuration has only string keys")
+}
+
+fn setup(config: &Config) -> Vec<String> {
+    let count = |count: u16, one: &str, many: &str| {
+        (count > 0).then(|| format!("{count} {}", if count == 1 { one } else { many }))
+    };
+    let hostile = |text: String, hostile: u16| {
+        if hostile == 0 { text } else { format!("{text} ({hostile} hostile)") }
+    };
+    let list = |what: &str, names: &[String]| {
+        let mut names = names.to_vec();
+        names.sort();
+        names.dedup();
+        match names.len() {
+            0 => None,
+            1..=4 => Some(format!("{what}: {}", names.join(", "))),
+            many => Some(format!("{many} {what}")),
+        }
+    };
+    let (link, faults) = (&config.link, &config.faults);
+    let topology = format!("{:?}", config.topology).to_lowercase();
+    let full = config.players.saturating_sub(config.light);
+    let phrases = [
+        count(config.nodes, "validator", "validators").map(|it| hostile(it, config.byzantine)),
+        count(full, "player", "players").map(|it| hostile(it, config.hostile_players)),
+        count(config.light, "light node", "light nodes"),
+        count(config.relays, "relay", "relays"),
+        topology.split(' ').next().map(|name| format!("{name} topology")),
+        Some(format!(
+            "{} {} links, {} ms",
+            if link.clear { "unencrypted" } else { "encrypted" },
+            if link.datagram { "datagram" } else { "stream" },
+            link.latency.typical() as f64 / 1e3
+        )),
+        (faults.loss_ppm > 0).then(|| format!("{} % loss", f64::from(faults.loss_ppm) / 1e4)),
+        count(faults.cuts, "partition", "partitions"),
+        count(faults.crashes, "crash", "crashes"),
+        count(config.changes, "validator change", "validator changes"),
+        (!config.timeline.is_empty()).then(|| "scripted faults".to_owned()),
+        config.private.then(|| "private network".to_owned()),
+        list("strategies", &config.strategies),
+        list("flaws", &config.flaws),
+    ];
+    phrases.into_iter().flatten().collect()
+}
