@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::fs::File;
 use std::io::{BufWriter, Write as _};
 
-use bitcraps_protocol::block::{BlockHash, Height};
+use bitcraps_protocol::block::BlockHash;
 use bitcraps_protocol::consensus::{Statement, Vote};
 use bitcraps_protocol::event::Notice;
 use bitcraps_protocol::time::Time;
@@ -158,6 +158,8 @@ pub struct Timeline {
     pub complete: Option<(u64, u64)>,
     /// When the faults ended, in microseconds.
     pub healed: Option<u64>,
+    /// Whether the decisions of the run came from a list instead of its seed.
+    pub replayed: bool,
     /// Starts and stops of processes, which are kept longer than other events.
     pub(crate) processes: Vec<Happening>,
     pub(crate) frames: Frames,
@@ -376,13 +378,6 @@ impl Recorder {
         }
     }
 
-    /// Records the final height of a node that reports no notices, such as a light node.
-    pub fn reached(&mut self, now: Time, place: usize, height: Height) {
-        if let Some(timeline) = &mut self.timeline {
-            timeline.overview.reached(now.as_micros(), place, height.0);
-        }
-    }
-
     /// Records that the faults have ended.
     pub fn healed(&mut self, now: Time) {
         if let Some(timeline) = &mut self.timeline {
@@ -390,9 +385,10 @@ impl Recorder {
         }
     }
 
-    /// Records the latencies of commands, at the end of a run.
-    pub fn measured(&mut self, stopwatch: &Stopwatch) {
-        if let Some(Timeline { overview, .. }) = &mut self.timeline {
+    /// Records the end of a run: the latencies of its commands, and whether it was a replay.
+    pub fn ended(&mut self, stopwatch: &Stopwatch, is_replay: bool) {
+        if let Some(Timeline { overview, replayed, .. }) = &mut self.timeline {
+            *replayed = is_replay;
             stopwatch.to_final.iter().for_each(|sample| overview.to_final.push(*sample));
             stopwatch.to_dice.iter().for_each(|sample| overview.to_dice.push(*sample));
         }

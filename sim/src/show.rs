@@ -40,7 +40,7 @@ pub fn html(outcome: &Outcome) -> String {
 
 /// Returns the page of a run, which opens at the recorded window of frames or else at `view`.
 ///
-/// Prefer [`html`]: without the decisions of the run, the page can repeat it only from its seed.
+/// Prefer [`html`]: without the decisions of the run, the page cannot offer a `.sim` file.
 pub fn page(report: &Report, timeline: &Timeline, view: Option<u64>) -> String {
     let mut data = Data::new(Header::new(report, Some(timeline), None), report, timeline);
     if !is_window(timeline.span) {

@@ -55,6 +55,7 @@ function showRepeat({ header }) {
   const { command, file } = header.repeat;
   byId('command').textContent = command;
   byId('digest').textContent = header.digest && `digest ${header.digest}`;
+  if (command.endsWith('FILE')) byId('command').after('with the file from which this page was made');
   if (!file) return;
   const link = element('a', '', `Download ${file[0]}`);
   link.download = file[0];
@@ -81,7 +82,8 @@ function omissions({ header, messages, complete, end, latencies }) {
     sentences.push(`The fields of the oldest ${plural(messages.abridged, 'message')} are left out.`);
   }
   if (sentences.length > 0) {
-    sentences.push('For another window, repeat the run with --html FILE --messages FIRST..LAST (in ms).');
+    sentences.push('For another window, save the run with --save run.sim, then: '
+      + 'bitcraps-sim show run.sim --messages FIRST..LAST (in ms).');
   }
   const group = Math.max(...latencies.map((it) => it.group));
   if (group > 1) sentences.push(`Each latency point is the slowest of up to ${group}.`);
@@ -111,9 +113,9 @@ export function symbol(kind) {
  * @param {() => void} onChange
  */
 export function showLegend(run, hidden, onChange) {
-  /** @type {(background: string, label: string) => HTMLElement} */
-  const swatch = (background, label) => {
-    const box = element('i', 'swatch');
+  /** @type {(background: string, label: string, shape?: string) => HTMLElement} */
+  const swatch = (background, label, shape = '') => {
+    const box = element('i', `swatch ${shape}`);
     box.style.background = background;
     return element('span', '', box, label);
   };
@@ -129,10 +131,10 @@ export function showLegend(run, hidden, onChange) {
   addGroup('Lanes', [
     element('span', '', 'Blocks behind:'), ...lags,
     swatch(`repeating-linear-gradient(135deg, ${COLOURS.partition} 0 1.5px, #fff 0 5px)`, 'partitioned'),
-    swatch(COLOURS.down, 'down'),
+    swatch(COLOURS.down, 'down', 'flat'),
     ...Object.entries(ROLE_COLOURS).filter(([role]) => roles.has(role))
-      .map(([role, colour]) => swatch(colour, role)),
-    swatch(COLOURS.danger, 'hostile'),
+      .map(([role, colour]) => swatch(colour, role, 'upright')),
+    swatch(COLOURS.danger, 'hostile', 'upright'),
   ]);
 
   /** @type {[HTMLInputElement, string[]][]} */

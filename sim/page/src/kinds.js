@@ -11,7 +11,7 @@ export const COLOURS = {
   grid: '#e2e6ec',
   danger: '#d11a2a',
   partition: '#e08a00',
-  down: '#4b5563',
+  down: '#111827',
   accent: '#2456d6',
 };
 
@@ -21,7 +21,7 @@ export const COLOURS = {
  * @type {[lag: number, colour: string][]}
  */
 export const HEAT = [
-  [0, '#f7f9fc'], [1, '#d3e3f6'], [2, '#9cc0ea'], [4, '#5e93d6'], [8, '#3a5fbf'], [32, '#35277f'],
+  [0, '#f7f9fc'], [1, '#bcd6f3'], [2, '#8ab4e8'], [4, '#5a8dd5'], [8, '#3a5fbf'], [32, '#35277f'],
 ];
 
 /** @type {[group: string, kinds: [key: string, label: string, colour: string, shape: Shape][]][]} */

@@ -14,10 +14,15 @@ import { LANES_TOP, LEFT } from './viewport.js';
 const MAX_ARROWS = 1500;
 const MAX_MARKS = 5000;
 
+/** The events that are still drawn when there is no room for all. */
+const MAJOR_EVENTS = new Set(['propose', 'nullify', 'rolled', 'fault']);
+
 /** The lowest row that has its own label, in pixels. */
 const LABELLED_ROW = 11;
 
-export const ROLE_COLOURS = { validator: '#475569', player: '#3b82f6', 'light node': '#22b8a6', relay: '#b9a06b' };
+export const ROLE_COLOURS = {
+  validator: '#7c8aa0', player: '#2fa463', 'light node': '#22c3d6', relay: '#b9a06b',
+};
 
 /**
  * Renders the heat map once, with a pixel for each node and column.
@@ -63,18 +68,20 @@ export function drawLanes(scene, heat) {
   const lanes = scene.node === null ? viewport.visibleRows : 1;
   const room = Math.min(MAX_MARKS, (lanes * (viewport.right - LEFT)) / 7);
   const hasArrows = messages.length <= MAX_ARROWS;
-  const hasMarks = events.length <= room && (viewport.rowHeight >= 6 || scene.node !== null);
+  const hasRoom = viewport.rowHeight >= 6 || scene.node !== null;
+  const choices = hasRoom ? [events, events.filter((it) => MAJOR_EVENTS.has(it.kind))] : [];
+  const marks = choices.find((it) => it.length <= room) ?? [];
   clipped(scene, { top: LANES_TOP, bottom: viewport.bottom }, () => {
     drawBackground(scene, heat, hasArrows && messages.length > 0);
-    context.globalAlpha = selected?.row ? 0.45 : 0.75;
+    context.globalAlpha = (selected?.row ? 0.6 : 1) * clamp(250 / messages.length, 0.3, 0.8);
     if (hasArrows) messages.forEach((item) => drawMessage(scene, item));
     context.globalAlpha = 1;
-    if (hasMarks) events.forEach((item) => drawEvent(scene, item));
+    marks.forEach((item) => drawEvent(scene, item));
     if (selected && inView.includes(selected)) (selected.row ? drawMessage : drawEvent)(scene, selected);
   });
   drawLabels(scene);
   const omitted = [
-    !hasMarks && events.length > 0 && plural(events.length, 'event'),
+    marks.length < events.length && plural(events.length - marks.length, 'more event'),
     !hasArrows && plural(messages.length, 'message'),
   ].filter(Boolean);
   if (omitted.length > 0) return `Zoom in or click a node's name to draw ${omitted.join(' and ')}.`;
@@ -91,15 +98,18 @@ function drawBackground(scene, heat, isFaint) {
   const { context, viewport, run } = scene;
   const { rowHeight } = viewport;
   const { interval } = run.data.overview;
-  // Only the visible columns are scaled: at a deep zoom all of them would be too wide for a canvas.
-  const [first, last] = [run.columnAt(viewport.from), run.columnAt(viewport.to) + 1];
-  const edges = last - first <= 2 ? [viewport.from, viewport.to] : [0, Infinity];
-  const left = viewport.x(Math.max(first * interval, edges[0] ?? 0));
-  const right = viewport.x(Math.min(last * interval, edges[1] ?? 0));
+  const [first, end] = [run.columnAt(viewport.from), run.columnAt(viewport.to) + 1];
   context.globalAlpha = isFaint ? 0.4 : 1;
   context.imageSmoothingEnabled = rowHeight < 1;
-  context.drawImage(heat, first, 0, last - first, heat.height,
-    left, viewport.y(0), right - left, heat.height * rowHeight);
+  // At a deep zoom a column is too wide for a canvas, so each is cut to the visible time.
+  const count = end - first > 4 ? end - first : 1;
+  for (let column = first; column < end; column += count) {
+    const margin = count > 1 ? interval : 0;
+    const left = viewport.x(Math.max(column * interval, viewport.from - margin));
+    const right = viewport.x(Math.min((column + count) * interval, viewport.to + margin));
+    context.drawImage(heat, column, 0, count, heat.height,
+      left, viewport.y(0), right - left, heat.height * rowHeight);
+  }
   context.globalAlpha = 1;
   if (rowHeight >= LABELLED_ROW) {
     for (let row = Math.floor(viewport.firstRow); viewport.y(row) < viewport.bottom; row++) {
@@ -109,7 +119,7 @@ function drawBackground(scene, heat, isFaint) {
       drawLine(context, colour, [LEFT, middle, viewport.right, middle]);
     }
   }
-  context.fillStyle = stripes(context);
+  context.fillStyle = rowHeight < 3 ? `${COLOURS.partition}90` : stripes(context);
   context.globalAlpha = isFaint ? 0.35 : 0.8;
   for (const { from, to, nodes } of run.data.partitions) {
     for (const node of nodes) fillSpan(scene, from, to, viewport.y(run.rowOf(node)), rowHeight);
@@ -195,7 +205,8 @@ function drawLabels({ context, viewport, run, node: selected }) {
     if (!isEach && isLike) last.count += 1;
     else groups.push({ node, first: row, count: 1 });
   });
-  let labelled = -Infinity;
+  /** @type {{ name: string, y: number, colour: string, bold: boolean }[]} */
+  const labels = [];
   for (const { node, first, count } of groups) {
     const top = Math.max(viewport.y(first), LANES_TOP);
     const bottom = Math.min(viewport.y(first + count), viewport.bottom);
@@ -206,12 +217,17 @@ function drawLabels({ context, viewport, run, node: selected }) {
     context.fillRect(4, top, LEFT - 8, Math.max(1, bottom - top - 1));
     context.fillStyle = isHostile ? COLOURS.danger : ROLE_COLOURS[role];
     context.fillRect(LEFT - 8, top, 5, Math.max(1, bottom - top - 1));
-    const middle = (top + bottom) / 2;
-    if (middle - labelled < 10 || (isEach && bottom - top < 8)) continue;
-    labelled = middle;
+    if (isEach && bottom - top < 8) continue;
     const name = isEach ? `${isHostile ? 'hostile ' : ''}${role} ${node}`
       : plural(count, `${isHostile ? 'hostile ' : ''}${role}`);
     const colour = isHostile ? COLOURS.danger : COLOURS.text;
-    drawText(context, name, 8, middle, { colour, bold: isEach && node === selected });
+    // The names of small groups move aside, so that they do not overlap.
+    const y = Math.max((top + bottom) / 2, (labels.at(-1)?.y ?? 0) + LABELLED_ROW);
+    labels.push({ name, y, colour, bold: isEach && node === selected });
+  }
+  let lowest = viewport.bottom;
+  for (const { name, y, ...style } of labels.reverse()) {
+    drawText(context, name, 8, Math.min(y, lowest), style);
+    lowest = Math.min(y, lowest) - LABELLED_ROW;
   }
 }

@@ -265,7 +265,11 @@ function listenToKeys(app) {
   document.addEventListener('keydown', (event) => {
     if (event.target === app.search) {
       if (event.key === 'Enter') app.step(event.shiftKey ? -1 : 1);
-      if (event.key === 'Escape') app.search.blur();
+      if (event.key === 'Escape') {
+        // The browser would clear the text.
+        event.preventDefault();
+        app.search.blur();
+      }
     } else if (event.key in actions && !event.ctrlKey && !event.metaKey && !event.altKey) {
       event.preventDefault();
       act(event.key);

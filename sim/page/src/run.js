@@ -9,7 +9,7 @@ const UNGROUPED_NODES = 40;
 
 const ROLE_NAMES = { validator: 'validator', player: 'player', light: 'light node', relay: 'relay' };
 
-/** The values of a message's `delivery` below which it has a time of arrival. */
+/** Values of a message's `delivery`. Higher ones are the reasons why it was lost. */
 export const DELIVERED = 0;
 export const IN_FLIGHT = 1;
 

@@ -3,7 +3,7 @@
 import { clamp } from './format.js';
 
 /** The left edge of all plots. Labels are to the left of it. */
-export const LEFT = 132;
+export const LEFT = 140;
 const RIGHT_MARGIN = 14;
 
 /** The plots above the lanes. */

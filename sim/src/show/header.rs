@@ -67,14 +67,14 @@ impl Header {
             bets: tally.bets.values().sum(),
             timing: report.timing,
             vacuous,
-            repeat: Repeat::new(config, failure),
+            repeat: Repeat::new(config, failure, timeline.is_some_and(|it| it.replayed)),
         }
     }
 }
 
 impl Repeat {
-    /// A failure is repeated from its decisions, since a shrunk run does not follow from its seed.
-    fn new(config: &Config, failure: Option<&Failure>) -> Self {
+    /// Failures and replays are repeated from their decisions, which need not follow from the seed.
+    fn new(config: &Config, failure: Option<&Failure>, is_replay: bool) -> Self {
         let seed = config.seed;
         if let Some(failure) = failure.filter(|it| it.decisions.len() <= MAX_DECISIONS) {
             let name = format!("fail-{seed}.sim");
@@ -83,6 +83,9 @@ impl Repeat {
                 command: format!("bitcraps-sim replay {name}"),
                 file: Some((name, text)),
             };
+        }
+        if is_replay {
+            return Self { command: "bitcraps-sim replay FILE".to_owned(), file: None };
         }
         if *config == Config::drawn(seed) {
             return Self { command: format!("bitcraps-sim run --draw --seed {seed}"), file: None };

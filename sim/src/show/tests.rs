@@ -136,3 +136,21 @@ fn the_page_of_a_view_starts_at_that_view_and_has_only_its_messages() {
     assert!(!rows.is_empty());
     assert!(rows.iter().all(|row| (span.0..span.1).contains(&row[0].as_u64().unwrap())));
 }
+
+#[test]
+fn the_offered_file_repeats_a_passed_run_and_a_replay_is_not_repeated_from_its_seed() {
+    let mut config = Config { seed: u64::MAX, faulty_ms: 200, stabilises_ms: 200, ..config() };
+    config.faults.loss_ppm = 50_000;
+    let outcome = recorded(&config);
+    let repeat = data_in(&html(&outcome))["header"]["repeat"].take();
+    let seed = u64::MAX;
+    assert_eq!(
+        repeat["command"],
+        format!("bitcraps-sim run --config run-{seed}.json --seed {seed}")
+    );
+    let offered = Config::from_json(repeat["file"][1].as_str().unwrap()).unwrap();
+    assert_eq!(run(&offered, None, Watch::default()).report.digest, outcome.report.digest);
+
+    let replay = run(&config, Some(&[]), Watch { timeline: Some((0, 0)), ..Watch::default() });
+    assert_eq!(data_in(&html(&replay))["header"]["repeat"]["command"], "bitcraps-sim replay FILE");
+}
