@@ -186,6 +186,7 @@ pub fn run(config: &Config, listed: Option<&[Decision]>, watch: Watch<'_>) -> Ou
         timing: world.stopwatch.timing(),
         config: config.clone(),
     };
+    world.recorder.ended(&world.stopwatch, listed.is_some());
     let timeline = world.recorder.take_timeline();
     Outcome { report, decisions: world.decisions.made().to_vec(), timeline }
 }

@@ -134,6 +134,7 @@ impl World {
     }
 
     pub(super) fn on_notice(&mut self, place: usize, notice: Notice) {
+        self.recorder.notified(self.now, place, &notice);
         let sound = self.is_sound(place);
         if sound {
             self.checks.notified(self.now, place, &notice);
