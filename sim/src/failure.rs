@@ -1,5 +1,5 @@
-//! A failed run as a file: configuration, decisions, what failed, and the digest. It can be
-//! replayed even after a change of the program that draws something else from the same seed.
+//! A run as a file: configuration, decisions, what failed, and the digest. It can be replayed even
+//! after a change of the program that draws something else from the same seed.
 
 use std::fs;
 use std::path::Path;
@@ -7,7 +7,7 @@ use std::path::Path;
 use anyhow::{Context as _, ensure};
 use serde::{Deserialize, Serialize};
 
-use crate::checks::{Check, Violation};
+use crate::checks::Check;
 use crate::config::Config;
 use crate::decision::Decision;
 use crate::run::{self, Outcome, Watch};
@@ -37,6 +37,28 @@ pub struct Failure {
     pub decisions: Vec<Decision>,
 }
 
+/// A run that passed or failed. If it failed, its file is that of a [`Failure`].
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct SavedRun {
+    /// Version of the file format.
+    pub format: u32,
+    /// Commit of the program, if `BITCRAPS_COMMIT` was set when it was built.
+    pub commit: String,
+    /// Version of the wire protocol.
+    pub protocol: u16,
+    /// The configuration.
+    pub config: Config,
+    /// The failed check; `None` if the run passed.
+    pub check: Option<Check>,
+    /// How it failed; empty if it passed.
+    pub message: String,
+    /// Digest of the run.
+    pub digest: String,
+    /// All decisions made against the network.
+    pub decisions: Vec<Decision>,
+}
+
 /// The result of a replay.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Replayed {
@@ -51,38 +73,18 @@ pub enum Replayed {
 impl Failure {
     /// Returns the failure of a run, or `None` if it passed.
     pub fn of(outcome: &Outcome) -> Option<Self> {
-        let Violation { check, message, .. } = outcome.report.violation.clone()?;
-        Some(Self {
-            format: FORMAT,
-            commit: option_env!("BITCRAPS_COMMIT").unwrap_or("unknown").to_owned(),
-            protocol: bitcraps_protocol::wire::VERSION,
-            config: outcome.report.config.clone(),
-            check,
-            message,
-            digest: outcome.report.digest.clone(),
-            decisions: outcome.decisions.clone(),
-        })
+        outcome.report.violation.as_ref().and_then(|_| SavedRun::of(outcome).into_failure())
     }
 
     /// Reads a failed run from a file.
     pub fn read(path: &Path) -> anyhow::Result<Self> {
-        let text =
-            fs::read_to_string(path).with_context(|| format!("reading {}", path.display()))?;
-        let failure: Self = serde_json::from_str(&text)
-            .with_context(|| format!("{} is not a saved run", path.display()))?;
-        ensure!(failure.format == FORMAT, "unknown file format {}", failure.format);
-        failure.config.check()?;
-        Ok(failure)
+        let failure = SavedRun::read(path)?.into_failure();
+        failure.with_context(|| format!("the run in {} passed: it has no failure", path.display()))
     }
 
     /// Writes the run to a file, and creates its directory if needed.
     pub fn write(&self, path: &Path) -> anyhow::Result<()> {
-        let text = serde_json::to_string_pretty(self)?;
-        if let Some(directory) = path.parent() {
-            let context = || format!("creating {}", directory.display());
-            fs::create_dir_all(directory).with_context(context)?;
-        }
-        fs::write(path, text).with_context(|| format!("writing {}", path.display()))
+        write(self, path)
     }
 
     /// Repeats the run.
@@ -96,4 +98,63 @@ impl Failure {
         };
         (replayed, outcome)
     }
+}
+
+impl SavedRun {
+    /// Returns what is needed to repeat a run.
+    pub fn of(outcome: &Outcome) -> Self {
+        let violation = outcome.report.violation.as_ref();
+        Self {
+            format: FORMAT,
+            commit: option_env!("BITCRAPS_COMMIT").unwrap_or("unknown").to_owned(),
+            protocol: bitcraps_protocol::wire::VERSION,
+            config: outcome.report.config.clone(),
+            check: violation.map(|violation| violation.check),
+            message: violation.map(|violation| violation.message.clone()).unwrap_or_default(),
+            digest: outcome.report.digest.clone(),
+            decisions: outcome.decisions.clone(),
+        }
+    }
+
+    /// Reads a run from a file.
+    pub fn read(path: &Path) -> anyhow::Result<Self> {
+        let text =
+            fs::read_to_string(path).with_context(|| format!("reading {}", path.display()))?;
+        let saved: Self = serde_json::from_str(&text)
+            .with_context(|| format!("{} is not a saved run", path.display()))?;
+        ensure!(saved.format == FORMAT, "unknown file format {}", saved.format);
+        saved.config.check_basics()?;
+        for decision in &saved.decisions {
+            if let Decision::Timed { at, fault } = decision {
+                saved.config.check_timed(*at, fault)?;
+            }
+        }
+        Ok(saved)
+    }
+
+    /// Writes the run to a file, and creates its directory if needed.
+    pub fn write(&self, path: &Path) -> anyhow::Result<()> {
+        write(self, path)
+    }
+
+    /// Repeats the run.
+    pub fn replay(&self, watch: Watch<'_>) -> Outcome {
+        run::run(&self.config, Some(&self.decisions), watch)
+    }
+
+    /// Returns the failure, or `None` if the run passed.
+    pub fn into_failure(self) -> Option<Failure> {
+        let Self { format, commit, protocol, config, check, message, digest, decisions } = self;
+        let check = check?;
+        Some(Failure { format, commit, protocol, config, check, message, digest, decisions })
+    }
+}
+
+fn write(run: &impl Serialize, path: &Path) -> anyhow::Result<()> {
+    let text = serde_json::to_string_pretty(run)?;
+    if let Some(directory) = path.parent() {
+        let context = || format!("creating {}", directory.display());
+        fs::create_dir_all(directory).with_context(context)?;
+    }
+    fs::write(path, text).with_context(|| format!("writing {}", path.display()))
 }

@@ -5,20 +5,23 @@ use std::collections::BTreeMap;
 use std::fs::File;
 use std::io::{BufRead as _, BufReader};
 use std::path::Path;
-use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::mpsc;
+use std::sync::{Mutex, mpsc};
 use std::time::{Duration, Instant};
 
 use anyhow::Context as _;
 use serde::{Deserialize, Serialize};
 
 use crate::checks::{Check, Tally, add_faces, is_fair};
-use crate::config::Config;
+use crate::config::{Config, Faults};
 use crate::digest::Digest;
 use crate::failure::Failure;
 use crate::network::Traffic;
 use crate::run::{self, Report, Watch};
 use crate::sometimes;
+use crate::verdict::{self, Requested};
+
+/// Number of hexadecimal digits in the short form of an id.
+const ID_DIGITS: usize = 8;
 
 /// Seeds to run, and how to run them.
 #[derive(Clone, Debug)]
@@ -62,13 +65,28 @@ pub struct Summary {
     pub failed: BTreeMap<u64, Check>,
     /// Enabled faults that never happened, and rare states that were never reached.
     pub vacuous: Vec<String>,
+    /// Number of runs that passed without a bet or without a settled roll.
+    #[serde(default)]
+    pub without_workload: u64,
+    /// Number of runs with more faulty validators than the protocol tolerates.
+    #[serde(default)]
+    pub beyond_tolerance: u64,
 }
 
 impl Swarm {
     /// Returns the seeds of this shard.
     pub fn seeds(&self) -> impl Iterator<Item = u64> + use<> {
-        let (index, count) = self.shard;
-        (self.first..=self.last).filter(move |seed| seed % count.max(1) == index)
+        let (index, count, last) = (self.shard.0, self.shard.1.max(1), self.last);
+        let lowest = (self.first - self.first % count).checked_add(index).filter(|_| index < count);
+        let first = self.first;
+        let all = std::iter::successors(lowest, move |seed| seed.checked_add(count));
+        all.skip_while(move |seed| *seed < first).take_while(move |seed| *seed <= last)
+    }
+
+    /// Returns the number of seeds of this shard.
+    pub fn seed_count(&self) -> u64 {
+        let after = |lowest| (self.last - lowest) / self.shard.1.max(1);
+        self.seeds().next().map_or(0, |lowest: u64| u64::saturating_add(after(lowest), 1))
     }
 
     /// Runs all seeds of the shard with the configurations that `config` returns. Calls `seen`
@@ -78,40 +96,69 @@ impl Swarm {
         config: impl Fn(u64) -> Config + Sync,
         mut seen: impl FnMut(&Report, Option<&Failure>),
     ) -> Vec<Report> {
-        let seeds: Vec<u64> = self.seeds().collect();
-        let next = AtomicU64::new(0);
-        let (started, budget) = (Instant::now(), self.budget);
-        let (sender, receiver) = mpsc::channel();
-        let mut reports = Vec::new();
-        std::thread::scope(|scope| {
-            for _ in 0..self.jobs.max(1) {
-                let (sender, seeds, next, config) = (sender.clone(), &seeds, &next, &config);
-                scope.spawn(move || {
-                    while budget.is_none_or(|budget| started.elapsed() < budget) {
-                        let index = next.fetch_add(1, Ordering::Relaxed) as usize;
-                        let Some(seed) = seeds.get(index) else { return };
-                        let outcome = run::run(&config(*seed), None, Watch::default());
-                        let failure = Failure::of(&outcome);
-                        if sender.send((outcome.report, failure)).is_err() {
-                            return;
-                        }
-                    }
-                });
-            }
-            drop(sender);
-            for (report, failure) in receiver {
-                seen(&report, failure.as_ref());
-                reports.push(report);
-            }
-        });
-        reports.sort_by_key(|report| report.config.seed);
-        reports
+        let seen = |report: &Report, failure: Option<&Failure>| {
+            seen(report, failure);
+            Ok(())
+        };
+        self.try_run(|seed| Ok(config(seed)), seen).0
     }
+
+    /// Like [`Self::run`], but stops at the first error of `config` or `seen`, and returns it
+    /// beside the reports so far.
+    pub fn try_run(
+        &self,
+        config: impl Fn(u64) -> anyhow::Result<Config> + Sync,
+        mut seen: impl FnMut(&Report, Option<&Failure>) -> anyhow::Result<()>,
+    ) -> (Vec<Report>, anyhow::Result<()>) {
+        let (started, mut reports) = (Instant::now(), Vec::new());
+        let has_time = |_: &u64| self.budget.is_none_or(|budget| started.elapsed() < budget);
+        let run = |seed| {
+            let outcome = run::run(&config(seed)?, None, Watch::default());
+            Ok((Failure::of(&outcome), outcome.report))
+        };
+        let seeds = self.seeds().take_while(has_time);
+        let result = in_parallel(self.jobs, seeds, run, |(failure, report)| {
+            let result = seen(&report, failure.as_ref());
+            reports.push(report);
+            result
+        });
+        (merge(reports), result)
+    }
+}
+
+/// Applies `work` to all items on `jobs` threads, and passes each result to `done` on this thread.
+/// Stops at the first error.
+pub fn in_parallel<T, R: Send>(
+    jobs: usize,
+    items: impl Iterator<Item = T> + Send,
+    work: impl Fn(T) -> anyhow::Result<R> + Sync,
+    mut done: impl FnMut(R) -> anyhow::Result<()>,
+) -> anyhow::Result<()> {
+    let items = Mutex::new(items);
+    let next = || items.lock().ok()?.next();
+    std::thread::scope(|scope| {
+        let (sender, receiver) = mpsc::channel();
+        for _ in 0..jobs.max(1) {
+            let (sender, next, work) = (sender.clone(), &next, &work);
+            let worker =
+                move || while next().is_some_and(|item| sender.send(work(item)).is_ok()) {};
+            let thread = std::thread::Builder::new().spawn_scoped(scope, worker);
+            thread.context("cannot start a thread: lower --jobs")?;
+        }
+        drop(sender);
+        receiver.into_iter().try_for_each(|result| done(result?))
+    })
 }
 
 impl Summary {
     /// Summarises reports, which must be in the order of their seeds.
     pub fn of(reports: &[Report]) -> Self {
+        let among_drawn = reports.iter().all(is_drawn).then(Faults::default);
+        Self::with(reports, &Requested { among_drawn, ..Requested::default() })
+    }
+
+    /// Like [`Self::of`], for runs in which what was `requested` must have happened.
+    pub fn with(reports: &[Report], requested: &Requested) -> Self {
         let mut summary = Self::default();
         let mut digest = Digest::default();
         for report in reports {
@@ -126,8 +173,7 @@ impl Summary {
                 summary.failed.insert(u64::MAX, Check::FairDice);
             }
         }
-        summary.vacuous = vacuous(reports);
-        let is_drawn = |report: &Report| report.config == Config::drawn(report.config.seed);
+        summary.vacuous = requested.missing(reports);
         summary.vacuous.extend(sometimes::missed(reports, is_drawn));
         summary
     }
@@ -135,6 +181,9 @@ impl Summary {
     fn add(&mut self, report: &Report) {
         let seed = report.config.seed;
         self.runs += 1;
+        self.without_workload +=
+            u64::from(report.violation.is_none() && !verdict::workload_happened(report));
+        self.beyond_tolerance += u64::from(verdict::beyond_tolerance(&report.config).is_some());
         self.events += report.events;
         self.simulated_us += report.simulated_us;
         self.tally.add(&report.tally);
@@ -165,6 +214,10 @@ impl Summary {
     }
 }
 
+fn is_drawn(report: &Report) -> bool {
+    report.config == Config::drawn(report.config.seed)
+}
+
 /// Counts how often each of the 36 outcomes was thrown: in total, under honest and hostile leaders,
 /// and with each strategy. The dice must be fair in each group, since nobody may influence them.
 pub fn faces(reports: &[Report]) -> BTreeMap<String, Vec<u64>> {
@@ -190,70 +243,29 @@ pub fn faces(reports: &[Report]) -> BTreeMap<String, Vec<u64>> {
     faces
 }
 
-/// Replaces the numbers in a message, so that similar failures are counted together.
+/// Replaces the numbers, hexadecimal ids and lists of them in a message by `#`, so that equal
+/// failures are counted together.
 fn normal(message: &str) -> String {
     let mut normal = String::new();
-    for letter in message.chars().take(160) {
-        if !letter.is_ascii_digit() {
-            normal.push(letter);
-        } else if !normal.ends_with('#') {
-            normal.push('#');
+    for piece in message.split_inclusive(|letter: char| !letter.is_ascii_alphanumeric()) {
+        let word = piece.trim_end_matches(|letter: char| !letter.is_ascii_alphanumeric());
+        let is_id = word.len() >= ID_DIGITS && word.bytes().all(|it| it.is_ascii_hexdigit());
+        for (index, letter) in piece.char_indices() {
+            if !(letter.is_ascii_digit() || is_id && index < word.len()) {
+                normal.push(letter);
+            } else if normal.ends_with("#, ") {
+                normal.truncate(normal.len() - ", ".len());
+            } else if !normal.ends_with('#') {
+                normal.push('#');
+            }
         }
     }
-    normal
+    normal.chars().take(160).collect()
 }
-
-/// Expected number of faults from which on it is an error if none happened.
-const EXPECTED: u64 = 50;
-
-/// Computes a number from a report.
-type Measure = fn(&Report) -> u64;
 
 /// Returns the faults that were enabled and should have happened, but did not.
 pub fn vacuous(reports: &[Report]) -> Vec<String> {
-    let mut absent = Vec::new();
-    let count =
-        |name: &str| -> u64 { reports.iter().filter_map(|report| report.counters.get(name)).sum() };
-    // Timed faults always happen if they are enabled, unless a violation ended the run first.
-    let enabled = |of: fn(&Config) -> u16| reports.iter().any(|it| of(&it.config) > 0);
-    let ended = reports.iter().any(|report| report.violation.is_some());
-    for (name, of) in [
-        ("crash", (|config| config.faults.crashes) as fn(&Config) -> u16),
-        ("disk lied", |config| config.faults.liars),
-        ("disk wiped", |config| config.faults.wipes),
-        ("damaged journal refused", |config| config.faults.rotten),
-        ("wall clock jumped", |config| config.faults.clock_jumps),
-    ] {
-        if enabled(of) && !ended && count(name) == 0 {
-            absent.push(name.to_owned());
-        }
-    }
-    let cuts = count("partition") + count("one-way partition");
-    if enabled(|config| config.faults.cuts) && !ended && cuts == 0 {
-        absent.push("partition".to_owned());
-    }
-    let rates: [(&str, Measure, Measure); 4] = [
-        (
-            "frame lost",
-            |it| it.config.faults.loss_ppm.into(),
-            |it| it.traffic.lost + it.traffic.resent,
-        ),
-        ("burst of losses", |it| it.config.faults.burst_ppm.into(), |it| it.traffic.bursts),
-        (
-            "frame duplicated",
-            |it| u64::from(it.config.faults.duplicate_ppm) * u64::from(it.config.link.datagram),
-            |it| it.traffic.duplicated,
-        ),
-        ("frame delayed", |it| it.config.faults.delay_ppm.into(), |it| it.traffic.delayed),
-    ];
-    for (name, rate, happened) in rates {
-        let expected: u64 = reports.iter().map(|it| rate(it) * it.traffic.sent / 4_000_000).sum();
-        let happened: u64 = reports.iter().map(happened).sum();
-        if expected >= EXPECTED && happened == 0 {
-            absent.push(name.to_owned());
-        }
-    }
-    absent
+    Requested::default().missing(reports)
 }
 
 /// Reads a file of reports, one per line.
@@ -287,6 +299,9 @@ mod tests {
         let mut all: Vec<u64> = (0..4).flat_map(|index| shard(index).seeds()).collect();
         all.sort_unstable();
         assert_eq!(all, (10..=99).collect::<Vec<_>>());
+        assert_eq!([0, 1, 2, 3].map(|index| shard(index).seed_count()), [22, 22, 23, 23]);
+        let last = Swarm { first: u64::MAX - 1, last: u64::MAX, ..shard(3) };
+        assert_eq!(last.seeds().collect::<Vec<_>>(), [u64::MAX]);
     }
 
     #[test]
@@ -305,6 +320,13 @@ mod tests {
     #[test]
     fn messages_of_one_kind_are_one() {
         assert_eq!(normal("node 12 is at 3 of 45"), normal("node 7 is at 333 of 5"));
+        for id in ["12ab34c5", "abcdefab", "00000000"] {
+            assert_eq!(
+                normal(&format!("{id} uses nonce 3, a bad fee")),
+                "# uses nonce #, a bad fee"
+            );
+        }
+        assert_eq!(normal("nodes [1, 2, 3] waited 5ms"), "nodes [#] waited #ms");
     }
 
     #[test]

@@ -1,52 +1,57 @@
-//! Reports, summaries and progress as text.
+//! Reports and summaries as text.
 
-use std::cell::RefCell;
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
-use std::io::{self, IsTerminal as _, Write as _};
-use std::path::Path;
-use std::time::{Duration, Instant};
+use std::path::{Path, PathBuf};
 
 use bitcraps_protocol::craps::Bet;
 use bitcraps_protocol::mesh::Tally;
-use bitcraps_sim::checks;
+use bitcraps_sim::config::Config;
 use bitcraps_sim::failure::Failure;
 use bitcraps_sim::network::Traffic;
 use bitcraps_sim::owners::Changed;
 use bitcraps_sim::run::{Report, Views};
-use bitcraps_sim::sometimes;
-use bitcraps_sim::swarm::{Summary, vacuous};
+use bitcraps_sim::swarm::Summary;
+use bitcraps_sim::timing::Percentiles;
 use bitcraps_sim::topology::Topology;
-use bitcraps_sim::world::World;
+use bitcraps_sim::{sometimes, verdict};
 
-/// Formats the report of one run.
-pub(crate) fn report(report: &Report, kept: &Path) -> String {
+use super::files::replay_command;
+use super::resources::Resources;
+
+/// Formats the report of one run, which is saved at `kept` if it failed.
+pub(super) fn report(report: &Report, resources: Resources, kept: &Path) -> String {
     let Report { config, tally, traffic, .. } = report;
     let mut text = format!(
-        "seed {}: {} validators, {} of them hostile, {} other nodes; topology {}, {}\n",
+        "seed {}: {} validators, {} of them hostile, {}; topology {}, {}\n",
         config.seed,
         config.nodes,
         config.byzantine,
-        config.players,
+        others(config),
         topology(config.topology),
         if config.link.clear { "links not encrypted" } else { "links encrypted" }
     );
     let _ = writeln!(
         text,
-        "{} simulated in {} ({} times real time), {} events",
+        "{} simulated in {} ({} times real time), {} events{}",
         seconds(report.simulated_us),
         seconds(report.real_us),
         report.simulated_us / report.real_us.max(1),
-        report.events
+        report.events,
+        used(resources)
     );
     let _ = writeln!(
         text,
-        "height {}, view {}, {} views nullified, {} rolls, {} distinct votes",
-        tally.height,
-        tally.view,
-        tally.nullified,
-        tally.rolls.iter().sum::<u64>(),
-        tally.votes
+        "height {}, view {}, {} views nullified, {} distinct votes",
+        tally.height, tally.view, tally.nullified, tally.votes
+    );
+    let _ = writeln!(
+        text,
+        "{} settled rolls, {} bets; time to final {}; time to dice {}",
+        verdict::settled_rolls(report),
+        verdict::bets(report),
+        latency(report.timing.to_final),
+        latency(report.timing.to_dice)
     );
     let _ = writeln!(text, "{}", frames(traffic));
     if let Some(Views { least, most, diameter, connected }) = report.views {
@@ -78,22 +83,32 @@ pub(crate) fn report(report: &Report, kept: &Path) -> String {
         );
     }
     let _ = writeln!(text, "digest {}", report.digest);
-    match &report.violation {
-        Some(violation) => {
-            let _ = writeln!(text, "VIOLATED: {violation}");
-            let _ = writeln!(text, "  bitcraps-sim replay {}", kept.display());
-        }
-        None => {
-            for fault in vacuous(std::slice::from_ref(report)) {
-                let _ = writeln!(text, "VACUOUS: {fault} never happened");
-            }
-        }
+    if let Some(violation) = &report.violation {
+        let _ = writeln!(text, "VIOLATED: {violation}\n  {}", replay_command(kept));
+    }
+    for warning in verdict::warnings(report) {
+        let _ = writeln!(text, "WARNING: {warning}");
     }
     text
 }
 
-/// Formats the summary of a swarm.
-pub(crate) fn summary(summary: &Summary) -> String {
+/// Formats what should have happened and did not.
+pub(super) fn vacuous(summary: &Summary) -> String {
+    let mut text = String::new();
+    for missing in &summary.vacuous {
+        let _ = match missing.strip_prefix("strategy ") {
+            Some(name) => writeln!(text, "VACUOUS: strategy {name} was never followed"),
+            None => writeln!(text, "VACUOUS: {missing} never happened"),
+        };
+    }
+    if !text.is_empty() {
+        text.push_str("  That part was not tested. Try a longer --until or other seeds.\n");
+    }
+    text
+}
+
+/// Formats the summary of a swarm. `kept` returns the file of a failed seed.
+pub(super) fn summary(summary: &Summary, kept: impl Fn(u64) -> PathBuf) -> String {
     let mut text = format!(
         "{} runs, {} events, {} simulated\n",
         summary.runs,
@@ -135,23 +150,63 @@ pub(crate) fn summary(summary: &Summary) -> String {
     for (said, seeds) in &summary.failures {
         let _ = writeln!(text, "FAILED {} times: {said}", seeds.len());
         for seed in seeds.iter().take(3) {
-            let _ = writeln!(text, "  bitcraps-sim replay fail-{seed}.sim");
+            let _ = writeln!(text, "  {}", replay_command(&kept(*seed)));
         }
     }
-    for fault in &summary.vacuous {
-        let _ = writeln!(text, "VACUOUS: {fault} never happened");
+    let Summary { runs, without_workload, beyond_tolerance, .. } = summary;
+    if *without_workload > 0 {
+        let _ = writeln!(
+            text,
+            "WARNING: the workload never happened in {without_workload} of {runs} runs: no bet or \
+             no settled roll"
+        );
     }
+    if *beyond_tolerance > 0 {
+        let _ = writeln!(
+            text,
+            "WARNING: {beyond_tolerance} of {runs} runs have more faulty validators than the \
+             protocol tolerates. A violation in those is expected and is not a bug."
+        );
+    }
+    text += &vacuous(summary);
     let _ = writeln!(text, "{} failures; digest {}", summary.failed.len(), summary.digest);
     text
 }
 
 /// Lists what failed and the first 50 decisions of the run.
-pub(crate) fn decisions(failure: &Failure) -> String {
+pub(super) fn decisions(failure: &Failure) -> String {
     let mut text = format!("{}: {}\n", failure.check, failure.message);
     for decision in failure.decisions.iter().take(50) {
         let _ = writeln!(text, "  {decision:?}");
     }
     text
+}
+
+/// Formats the nodes that are not validators.
+fn others(config: &Config) -> String {
+    let total = config.places() - usize::from(config.nodes);
+    let kinds =
+        [(config.light, "light"), (config.hostile_players, "hostile"), (config.relays, "relaying")];
+    let kinds = kinds.iter().filter(|(count, _)| *count > 0);
+    let kinds: Vec<_> = kinds.map(|(count, kind)| format!("{count} {kind}")).collect();
+    match kinds.is_empty() {
+        true => format!("{total} other nodes"),
+        false => format!("{total} other nodes ({})", kinds.join(", ")),
+    }
+}
+
+fn used(resources: Resources) -> String {
+    let cpu = resources.cpu_us.map(|micros| format!("; CPU time {}", seconds(micros)));
+    let memory =
+        resources.peak_memory_bytes.map(|it| format!(", peak memory {} MB", it / 1_000_000));
+    cpu.into_iter().chain(memory).collect()
+}
+
+fn latency(Percentiles { count, p50_us, p90_us, .. }: Percentiles) -> String {
+    match count {
+        0 => "not measured".to_owned(),
+        _ => format!("{} ms (p90 {} ms)", p50_us / 1_000, p90_us / 1_000),
+    }
 }
 
 /// Formats a topology as `--topology` takes it.
@@ -204,105 +259,6 @@ fn counters<'a>(counters: impl Iterator<Item = (&'a String, &'a u64)>) -> String
     if parts.is_empty() { "no faults".to_owned() } else { parts.join(", ") }
 }
 
-fn seconds(micros: u64) -> String {
+pub(super) fn seconds(micros: u64) -> String {
     format!("{}.{:03} s", micros / 1_000_000, micros / 1_000 % 1_000)
-}
-
-thread_local! {
-    /// Progress of the run on this thread.
-    static RUN: RefCell<Progress> = RefCell::new(Progress::new(0));
-}
-
-/// Shows the progress of a run, from time to time.
-pub(crate) fn show_progress(world: &World) {
-    RUN.with(|run| run.borrow_mut().runs(world));
-}
-
-/// Removes the progress line when the run is over.
-pub(crate) fn clear_progress() {
-    RUN.with(|run| run.borrow().end());
-}
-
-/// The progress of a long command, on standard error: a line that is updated on a terminal,
-/// otherwise a new line every ten seconds.
-pub(crate) struct Progress {
-    total: u64,
-    done: u64,
-    failed: u64,
-    events: u64,
-    simulated_us: u64,
-    started: Instant,
-    said: Instant,
-    terminal: bool,
-}
-
-impl Progress {
-    pub(crate) fn new(total: u64) -> Self {
-        let (started, terminal) = (Instant::now(), io::stderr().is_terminal());
-        let (done, failed, events, simulated_us) = (0, 0, 0, 0);
-        Self { total, done, failed, events, simulated_us, started, said: started, terminal }
-    }
-
-    pub(crate) fn ran(&mut self, report: &Report) {
-        self.done += 1;
-        self.failed += u64::from(report.violation.is_some());
-        self.events += report.events;
-        self.simulated_us += report.simulated_us;
-        let real = self.started.elapsed().as_micros().max(1) as u64;
-        let left = real / self.done * self.total.saturating_sub(self.done);
-        self.print(&format!(
-            "seeds {}/{}  {} events/ms  {}x real time  {} failed  {} left",
-            self.done,
-            self.total,
-            self.events * 1_000 / real,
-            self.simulated_us / real,
-            self.failed,
-            seconds(left)
-        ));
-    }
-
-    fn runs(&mut self, world: &World) {
-        if !self.is_due() {
-            return;
-        }
-        let checks::Tally { height, view, .. } = world.checks.tally;
-        self.print(&format!(
-            "{} simulated  height {height}  view {view}  {} events  {} frames in flight",
-            seconds(world.now.as_micros()),
-            world.events,
-            world.in_flight()
-        ));
-    }
-
-    pub(crate) fn shrinks(&mut self, best: &Failure) {
-        self.print(&format!(
-            "{} decisions, {} ms of faults, {} operations",
-            best.decisions.len(),
-            best.config.faulty_ms,
-            best.config.workload.operations
-        ));
-    }
-
-    fn is_due(&self) -> bool {
-        let pause = if self.terminal { 100 } else { 10_000 };
-        self.said.elapsed() >= Duration::from_millis(pause)
-    }
-
-    fn print(&mut self, line: &str) {
-        if !self.is_due() {
-            return;
-        }
-        self.said = Instant::now();
-        // A command does not fail because its progress cannot be shown.
-        let _ = match self.terminal {
-            true => write!(io::stderr(), "\r\x1b[K{line}"),
-            false => writeln!(io::stderr(), "{line}"),
-        };
-    }
-
-    pub(crate) fn end(&self) {
-        if self.terminal {
-            let _ = write!(io::stderr(), "\r\x1b[K");
-        }
-    }
 }

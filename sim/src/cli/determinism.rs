@@ -1,0 +1,42 @@
+//! The commands `diff` and `check-determinism`.
+
+use std::path::Path;
+
+use anyhow::Context as _;
+use bitcraps_sim::checks::Check;
+use bitcraps_sim::{compare, determinism};
+
+use super::print_line;
+
+/// Prints the first event in which two traces differ. Returns the exit code.
+pub(super) fn diff(one: &Path, other: &Path) -> anyhow::Result<u8> {
+    let Some(text) = compare::describe(&compare::read(one)?, &compare::read(other)?) else {
+        return Ok(0);
+    };
+    print_line(&text)?;
+    Ok(Check::Determinism.exit_code())
+}
+
+/// Runs each seed twice with this build and with `other`. Returns the exit code.
+pub(super) fn check(
+    (first, last): (u64, u64),
+    other: Option<&Path>,
+    flags: &[String],
+) -> anyhow::Result<u8> {
+    let own = std::env::current_exe().context("finding this program")?;
+    // Each build twice, each time in a separate process.
+    let mut programs = vec![own.clone(), own];
+    programs.extend(other.into_iter().chain(other).map(Path::to_owned));
+    let mut code = 0;
+    for seed in first..=last {
+        if let Some(difference) = determinism::check(&programs, seed, flags)? {
+            print_line(&format!("seed {seed}: {}", difference.digests.join(", ")))?;
+            print_line(&difference.where_they_part)?;
+            code = Check::Determinism.exit_code();
+        }
+    }
+    let verdict = if code == 0 { "no difference" } else { "not deterministic" };
+    let builds = if other.is_some() { "two builds" } else { "one build" };
+    print_line(&format!("seeds {first}..{last}, two processes of {builds} each: {verdict}"))?;
+    Ok(code)
+}

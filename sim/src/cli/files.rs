@@ -1,0 +1,53 @@
+//! Output files. Their paths are checked before a run starts, so that a mistake costs no run.
+
+use std::fs::{self, OpenOptions};
+use std::path::Path;
+
+use anyhow::{Context as _, ensure};
+
+/// Checks that the outputs can be written, and that none is the input or another output. Creates
+/// their directories, and leaves existing files as they are.
+pub(super) fn check(input: Option<&Path>, outputs: &[Option<&Path>]) -> anyhow::Result<()> {
+    let mut taken: Vec<_> = input.and_then(|path| path.canonicalize().ok()).into_iter().collect();
+    for path in outputs.iter().flatten() {
+        // Opening a pipe or a device has side effects.
+        if path.metadata().is_ok_and(|it| !it.is_file() && !it.is_dir()) {
+            continue;
+        }
+        let context = || format!("cannot write {}", path.display());
+        let existed = path.exists();
+        if let Some(directory) = path.parent().filter(|directory| !directory.exists()) {
+            fs::create_dir_all(directory).with_context(context)?;
+        }
+        OpenOptions::new().append(true).create(true).open(path).with_context(context)?;
+        let real = path.canonicalize().with_context(context)?;
+        if !existed {
+            fs::remove_file(&real).with_context(context)?;
+        }
+        ensure!(!taken.contains(&real), "{} is used twice: choose another name", path.display());
+        taken.push(real);
+    }
+    Ok(())
+}
+
+/// Checks that files can be created in a directory. Creates it if needed.
+pub(super) fn check_directory(directory: Option<&Path>) -> anyhow::Result<()> {
+    let Some(directory) = directory else { return Ok(()) };
+    let context = || format!("cannot write to the directory {}", directory.display());
+    fs::create_dir_all(directory).with_context(context)?;
+    // Pods that share a volume have equal process ids, so another one may remove the file first.
+    let probe = directory.join(format!(".bitcraps-sim-{}", std::process::id()));
+    fs::write(&probe, "").with_context(context)?;
+    let _ = fs::remove_file(probe);
+    Ok(())
+}
+
+pub(super) fn write(path: &Path, contents: impl AsRef<[u8]>) -> anyhow::Result<()> {
+    fs::write(path, contents).with_context(|| format!("writing {}", path.display()))
+}
+
+/// Returns the command that replays a file, ready to paste into a shell.
+pub(super) fn replay_command(path: &Path) -> String {
+    let path = path.to_string_lossy();
+    format!("bitcraps-sim replay {}", shlex::try_quote(&path).unwrap_or(path.clone()))
+}

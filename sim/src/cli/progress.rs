@@ -1,0 +1,135 @@
+//! The progress of long commands, on standard error.
+
+use std::cell::RefCell;
+use std::io::{self, IsTerminal as _, Write as _};
+use std::time::{Duration, Instant};
+
+use bitcraps_sim::failure::Failure;
+use bitcraps_sim::run::Report;
+use bitcraps_sim::world::World;
+
+use super::print::seconds;
+
+thread_local! {
+    /// Progress of the run on this thread.
+    static RUN: RefCell<Progress> = RefCell::new(Progress::new(0));
+}
+
+/// Shows the progress of the run on this thread, from time to time.
+pub(super) fn show(world: &World) {
+    RUN.with(|run| run.borrow_mut().runs(world));
+}
+
+/// Removes the progress line when the run is over.
+pub(super) fn clear() {
+    RUN.with(|run| run.borrow().end());
+}
+
+/// The progress of a long command, on standard error: a line that is updated on a terminal,
+/// otherwise a new line every ten seconds.
+pub(super) struct Progress {
+    total: u64,
+    budget: Option<Duration>,
+    done: u64,
+    failed: u64,
+    events: u64,
+    simulated_us: u64,
+    started: Instant,
+    said: Instant,
+    terminal: bool,
+}
+
+impl Progress {
+    pub(super) fn new(total: u64) -> Self {
+        let (started, terminal) = (Instant::now(), io::stderr().is_terminal());
+        let (done, failed, events, simulated_us) = (0, 0, 0, 0);
+        Self {
+            total,
+            budget: None,
+            done,
+            failed,
+            events,
+            simulated_us,
+            started,
+            said: started,
+            terminal,
+        }
+    }
+
+    /// Caps the estimate of the remaining time at a budget.
+    pub(super) const fn within(self, budget: Option<Duration>) -> Self {
+        Self { budget, ..self }
+    }
+
+    pub(super) fn ran(&mut self, report: &Report) {
+        self.done += 1;
+        self.failed += u64::from(report.violation.is_some());
+        self.events += report.events;
+        self.simulated_us += report.simulated_us;
+        let real = self.started.elapsed().as_micros().max(1) as u64;
+        let left = (real / self.done).saturating_mul(self.total.saturating_sub(self.done));
+        let budget = self.budget.map_or(u64::MAX, |budget| budget.as_micros() as u64);
+        let left = left.min(budget.saturating_sub(real));
+        self.print(&format!(
+            "seeds {}/{}  {} events/ms  {}x real time  {} failed  {} left",
+            self.done,
+            self.total,
+            self.events * 1_000 / real,
+            self.simulated_us / real,
+            self.failed,
+            seconds(left)
+        ));
+    }
+
+    fn runs(&mut self, world: &World) {
+        if !self.is_due() {
+            return;
+        }
+        let (tally, config) = (&world.checks.tally, &world.config);
+        let (now, rolls) = (world.now.as_micros(), tally.rolls.iter().sum::<u64>());
+        let goal = match (config.workload.rolls, config.faulty_ms * 1_000) {
+            (0, end) if now <= end => format!("of {}  rolls {rolls}", seconds(end)),
+            (0, _) => format!("in recovery  rolls {rolls}"),
+            (goal, _) => format!("simulated  rolls {rolls}/{goal}"),
+        };
+        self.print(&format!(
+            "{} {goal}  height {}  view {}  {} events",
+            seconds(now),
+            tally.height,
+            tally.view,
+            world.events
+        ));
+    }
+
+    pub(super) fn shrinks(&mut self, best: &Failure) {
+        self.print(&format!(
+            "{} decisions, {} ms of faults, {} operations",
+            best.decisions.len(),
+            best.config.faulty_ms,
+            best.config.workload.operations
+        ));
+    }
+
+    fn is_due(&self) -> bool {
+        let pause = if self.terminal { 100 } else { 10_000 };
+        self.said.elapsed() >= Duration::from_millis(pause)
+    }
+
+    fn print(&mut self, line: &str) {
+        if !self.is_due() {
+            return;
+        }
+        self.said = Instant::now();
+        // A command does not fail because its progress cannot be shown.
+        let _ = match self.terminal {
+            true => write!(io::stderr(), "\r\x1b[K{line}"),
+            false => writeln!(io::stderr(), "{line}"),
+        };
+    }
+
+    pub(super) fn end(&self) {
+        if self.terminal {
+            let _ = write!(io::stderr(), "\r\x1b[K");
+        }
+    }
+}

@@ -1,0 +1,35 @@
+//! The CPU time and memory that this process has used.
+
+use serde::Serialize;
+
+/// Resource usage. A value is `None` where the operating system does not report it.
+#[derive(Clone, Copy, Debug, Serialize)]
+pub(super) struct Resources {
+    /// User and system time, in microseconds.
+    pub(super) cpu_us: Option<u64>,
+    /// Largest resident set size.
+    pub(super) peak_memory_bytes: Option<u64>,
+}
+
+impl Resources {
+    pub(super) fn used() -> Self {
+        Self { cpu_us: cpu_us(), peak_memory_bytes: peak_memory_bytes() }
+    }
+}
+
+#[cfg(any(target_os = "linux", target_os = "macos"))]
+fn cpu_us() -> Option<u64> {
+    let time = rustix::time::clock_gettime(rustix::time::ClockId::ProcessCPUTime);
+    u64::try_from(time.tv_sec * 1_000_000 + time.tv_nsec / 1_000).ok()
+}
+
+#[cfg(not(any(target_os = "linux", target_os = "macos")))]
+fn cpu_us() -> Option<u64> {
+    None
+}
+
+fn peak_memory_bytes() -> Option<u64> {
+    let status = std::fs::read_to_string("/proc/self/status").ok()?;
+    let line = status.lines().find_map(|line| line.strip_prefix("VmHWM:"))?;
+    Some(line.strip_suffix("kB")?.trim().parse::<u64>().ok()? * 1_024)
+}

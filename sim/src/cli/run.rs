@@ -1,0 +1,106 @@
+//! The command `run`.
+
+use std::path::{Path, PathBuf};
+
+use bitcraps_sim::failure::SavedRun;
+use bitcraps_sim::run::{self, Report, Watch};
+use bitcraps_sim::swarm::Summary;
+use bitcraps_sim::{show, verdict};
+use clap::Args;
+use serde::Serialize;
+
+use super::flags::RunFlags;
+use super::resources::Resources;
+use super::{files, print, print_line, progress};
+
+#[derive(Debug, Args)]
+pub(super) struct Run {
+    /// Scenario file; the same as --scenario
+    #[arg(value_name = "SCENARIO", conflicts_with_all = ["scenario", "config", "draw"])]
+    file: Option<PathBuf>,
+    /// Seed of everything random [default: that of the file, or 1]
+    #[arg(long)]
+    seed: Option<u64>,
+    /// Write a trace of every event to this file, for `diff`
+    #[arg(long, value_name = "FILE")]
+    trace: Option<PathBuf>,
+    /// File to save the run to if it fails, for `replay` [default: fail.sim, or that of --save]
+    #[arg(long, value_name = "FILE")]
+    out: Option<PathBuf>,
+    /// Save the run, passed or failed, to this file, for `replay`
+    #[arg(long, value_name = "FILE")]
+    save: Option<PathBuf>,
+    /// Save the run, passed or failed, as a self-contained HTML page
+    #[arg(long, value_name = "FILE")]
+    html: Option<PathBuf>,
+    /// Print the report as JSON
+    #[arg(long)]
+    json: bool,
+    #[command(flatten)]
+    flags: RunFlags,
+}
+
+/// A report in JSON, with what follows from it.
+#[derive(Serialize)]
+pub(super) struct Json<'a> {
+    #[serde(flatten)]
+    report: &'a Report,
+    settled_rolls: u64,
+    workload_happened: bool,
+    warnings: Vec<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    vacuous: Option<&'a [String]>,
+    #[serde(flatten)]
+    resources: Option<Resources>,
+}
+
+impl<'a> Json<'a> {
+    pub(super) fn of(report: &'a Report) -> Self {
+        Self {
+            report,
+            settled_rolls: verdict::settled_rolls(report),
+            workload_happened: verdict::workload_happened(report),
+            warnings: verdict::warnings(report),
+            vacuous: None,
+            resources: None,
+        }
+    }
+}
+
+impl Run {
+    pub(super) fn run(mut self) -> anyhow::Result<u8> {
+        self.flags.scenario = self.flags.scenario.or(self.file);
+        self.flags.options.seed = self.seed;
+        let options = self.flags.resolve()?;
+        let config = options.config(options.seed())?;
+        let [trace, out, save, html] =
+            [&self.trace, &self.out, &self.save, &self.html].map(Option::as_deref);
+        files::check(self.flags.file(), &[trace, out, save, html])?;
+
+        let outcome = run::run(&config, None, watch(trace, html));
+        progress::clear();
+        let (report, resources) = (&outcome.report, Resources::used());
+        let summary = Summary::with(std::slice::from_ref(report), &options.requested());
+        let out = out.or(save).unwrap_or(Path::new("fail.sim"));
+        let text = if self.json {
+            let (vacuous, resources) = (Some(&summary.vacuous[..]), Some(resources));
+            serde_json::to_string(&Json { vacuous, resources, ..Json::of(report) })?
+        } else {
+            // Unfair dice are found in the summary, and are no violation of the run.
+            let unfair = summary.failures.keys().filter(|_| report.violation.is_none());
+            let unfair: String = unfair.map(|message| format!("VIOLATED: {message}\n")).collect();
+            print::report(report, resources, out) + &unfair + &print::vacuous(&summary)
+        };
+        print_line(&text)?;
+
+        let failed = report.violation.as_ref().map(|_| out).filter(|out| Some(*out) != save);
+        failed.into_iter().chain(save).try_for_each(|path| SavedRun::of(&outcome).write(path))?;
+        html.map(|path| files::write(path, show::html(&outcome))).transpose()?;
+        Ok(summary.exit_code())
+    }
+}
+
+/// Returns what to record for these outputs. Long runs show their progress.
+pub(super) fn watch<'a>(trace: Option<&'a Path>, html: Option<&Path>) -> Watch<'a> {
+    Watch { trace, timeline: html.map(|_| (0, u64::MAX)), told: Some(progress::show) }
+}

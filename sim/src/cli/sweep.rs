@@ -1,0 +1,162 @@
+//! The command `sweep`.
+
+use std::fmt::Write as _;
+use std::path::PathBuf;
+
+use anyhow::ensure;
+use bitcraps_sim::failure::Failure;
+use bitcraps_sim::run::{self, Report, Watch};
+use bitcraps_sim::scenario::Options;
+use bitcraps_sim::swarm::Summary;
+use bitcraps_sim::sweep::{self, Parameter, Point, Spread};
+use bitcraps_sim::{swarm, verdict};
+use clap::Args;
+
+use super::flags::{RunFlags, seeds};
+use super::progress::Progress;
+use super::{files, print, print_line};
+
+#[derive(Debug, Args)]
+pub(super) struct Sweep {
+    /// The parameter to vary
+    #[arg(value_enum, ignore_case = true)]
+    parameter: Parameter,
+    /// Its values, separated by commas, such as 4,7,10 or 0%,10%,33% or 5ms,50ms
+    values: Option<String>,
+    /// Seeds to run with each value, as FIRST..LAST, both included
+    #[arg(long, value_parser = seeds, default_value = "1..5")]
+    seeds: (u64, u64),
+    /// Number of parallel runs
+    #[arg(long, default_value_t = 1)]
+    jobs: usize,
+    /// File to write the table to
+    #[arg(long, value_name = "FILE", default_value = "sweep.csv")]
+    csv: PathBuf,
+    /// File to write the plot to
+    #[arg(long, value_name = "FILE", default_value = "sweep.svg")]
+    svg: PathBuf,
+    /// Directory to save failed runs to [default: the current one]
+    #[arg(long, value_name = "DIRECTORY")]
+    keep: Option<PathBuf>,
+    /// Print the result as JSON
+    #[arg(long)]
+    json: bool,
+    #[command(flatten)]
+    flags: RunFlags,
+}
+
+impl Sweep {
+    pub(super) fn run(self) -> anyhow::Result<u8> {
+        let (parameter, name) = (self.parameter, self.parameter.name());
+        ensure!(!self.flags.options.draw, "--draw varies everything: use --profile or --scenario");
+        ensure!(
+            !parameter.is_set(&self.flags.options),
+            "the sweep varies {name}: remove the option that sets it"
+        );
+        let varied = parameter.vary(&self.flags.resolve()?, self.values.as_deref())?;
+        files::check(self.flags.file(), &[Some(&self.csv), Some(&self.svg)])?;
+        files::check_directory(self.keep.as_deref())?;
+
+        let reports = self.run_all(&varied)?;
+        let points = varied.iter().zip(&reports).map(|((value, _), it)| Point::of(*value, it));
+        let sweep = sweep::Sweep { parameter, points: points.collect() };
+        let summary = |((_, options), reports): (&(f64, Options), &Vec<Report>)| {
+            Summary::with(reports, &options.requested())
+        };
+        let summaries: Vec<Summary> = varied.iter().zip(&reports).map(summary).collect();
+        print_line(&match self.json {
+            true => serde_json::to_string(&sweep)?,
+            false => table(&sweep) + &self.notes(&sweep, &reports, &summaries),
+        })?;
+        files::write(&self.csv, sweep.csv()?)?;
+        files::write(&self.svg, sweep.svg())?;
+        // A violation has a lower exit code than a test that proved nothing.
+        Ok(summaries.iter().map(Summary::exit_code).filter(|code| *code > 0).min().unwrap_or(0))
+    }
+
+    /// Returns the reports of each value, in the order of their seeds.
+    fn run_all(&self, varied: &[(f64, Options)]) -> anyhow::Result<Vec<Vec<Report>>> {
+        let (first, last) = self.seeds;
+        let total = (last - first).saturating_add(1).saturating_mul(varied.len() as u64);
+        let (mut progress, mut reports) = (Progress::new(total), vec![Vec::new(); varied.len()]);
+        // Seed by seed, so that cheap and costly runs alternate and the estimated time is right.
+        let runs =
+            (first..=last).flat_map(|seed| (0..varied.len()).map(move |index| (index, seed)));
+        let run = |(index, seed): (usize, u64)| {
+            let outcome = run::run(&varied[index].1.config(seed)?, None, Watch::default());
+            if let Some(failure) = Failure::of(&outcome) {
+                failure.write(&self.kept(varied[index].0, seed))?;
+            }
+            Ok((index, outcome.report))
+        };
+        let result = swarm::in_parallel(self.jobs, runs, run, |(index, report)| {
+            progress.ran(&report);
+            reports[index].push(report);
+            Ok(())
+        });
+        progress.end();
+        result.map(|()| reports.into_iter().map(swarm::merge).collect())
+    }
+
+    fn kept(&self, value: f64, seed: u64) -> PathBuf {
+        let name = format!("fail-{}-{value}-{seed}.sim", self.parameter.name());
+        self.keep.clone().unwrap_or_default().join(name)
+    }
+
+    /// Formats warnings, the first failure of each value, and the names of the files.
+    fn notes(
+        &self,
+        sweep: &sweep::Sweep,
+        reports: &[Vec<Report>],
+        summaries: &[Summary],
+    ) -> String {
+        let mut text = String::new();
+        for ((point, reports), summary) in sweep.points.iter().zip(reports).zip(summaries) {
+            let at = format!("{} {}", self.parameter.column(), point.value);
+            if let Some(warning) =
+                reports.iter().find_map(|it| verdict::beyond_tolerance(&it.config))
+            {
+                let _ = writeln!(text, "WARNING: {at}: {warning}");
+            }
+            if point.without_workload > 0 {
+                let _ = writeln!(
+                    text,
+                    "WARNING: {at}: the workload never happened in {} of {} runs. Use --rolls 10.",
+                    point.without_workload, point.runs
+                );
+            }
+            text += &print::vacuous(summary).replace("VACUOUS:", &format!("VACUOUS: {at}:"));
+            let failed =
+                reports.iter().find_map(|it| Some((it.violation.as_ref()?, it.config.seed)));
+            if let Some((violation, seed)) = failed {
+                let replay = files::replay_command(&self.kept(point.value, seed));
+                let _ = writeln!(text, "FAILED: {at}: {violation}\n  {replay}");
+            }
+        }
+        text + &format!("wrote {} and {}", self.csv.display(), self.svg.display())
+    }
+}
+
+/// Formats the median and the range of each measurement.
+fn table(sweep: &sweep::Sweep) -> String {
+    let row = |[value, runs, failed, to_final, to_dice, bytes]: [&str; 6]| {
+        format!("{value:>15} {runs:>5} {failed:>6} {to_final:>20} {to_dice:>20} {bytes:>26}\n")
+    };
+    let (column, bytes) = (sweep.parameter.column(), "bytes per node and block");
+    let mut text = row([column, "runs", "failed", "to final (ms)", "to dice (ms)", bytes]);
+    let spread = |spread: Option<Spread>| match spread {
+        Some(Spread { median, min, max }) => format!("{median:.0} ({min:.0}-{max:.0})"),
+        None => "-".to_owned(),
+    };
+    for point in &sweep.points {
+        text += &row([
+            &point.value.to_string(),
+            &point.runs.to_string(),
+            &point.failed.to_string(),
+            &spread(point.to_final_ms),
+            &spread(point.to_dice_ms),
+            &spread(point.bytes_per_node_and_block),
+        ]);
+    }
+    text
+}

@@ -1,0 +1,156 @@
+//! Validation of a configuration. Each error says what to change.
+
+use anyhow::{bail, ensure};
+use bitcraps_protocol::beacon::generation::MEMBERS;
+
+use super::{Config, DiceKeySource, LONGEST_MS, MILLION};
+use crate::decision::{Decision, TimedFault};
+use crate::latency::Latency;
+use crate::{adversary, canary};
+
+/// Longest latency of a link or a disk, in microseconds: an hour.
+const LONGEST_LATENCY_US: u64 = 3_600_000_000;
+
+/// Most random partitions. Their ids must stay below those of scripted ones.
+const MOST_CUTS: u16 = 10_000;
+
+impl Config {
+    /// Returns an error if the configuration cannot be run.
+    pub fn check(&self) -> anyhow::Result<()> {
+        self.check_basics()?;
+        self.check_roles()?;
+        self.check_ranges()?;
+        self.timeline.iter().try_for_each(|(at, fault)| self.check_timed(*at, fault))
+    }
+
+    /// The checks that apply to saved runs too. Shrinking leaves options behind that no longer have
+    /// an effect, such as a timeline.
+    pub(crate) fn check_basics(&self) -> anyhow::Result<()> {
+        ensure!(self.nodes >= 1, "a network needs at least one validator");
+        ensure!(self.nodes <= 512, "a network has at most 512 validators");
+        ensure!(u16::try_from(self.places()).is_ok(), "a network has at most 65535 nodes");
+        for name in &self.strategies {
+            ensure!(
+                adversary::named(name).is_some(),
+                "there is no strategy {name:?}; list them with: bitcraps-sim strategies"
+            );
+        }
+        for name in &self.flaws {
+            ensure!(canary::flaw(name).is_some(), "there is no flaw {name:?}");
+        }
+        ensure!(
+            self.byzantine < self.nodes,
+            "at least one validator must be honest: lower --byzantine or raise --nodes"
+        );
+        ensure!(self.views.is_none_or(|most| most >= 2), "nodes need at least two links (--views)");
+        ensure!(
+            (256..=65_535).contains(&self.link.mtu),
+            "the largest frame must have 256 to 65535 bytes"
+        );
+        ensure!(
+            self.dice_key == DiceKeySource::Dealer || usize::from(self.nodes) <= MEMBERS,
+            "at most {MEMBERS} validators can make a dice key: use --dice-key dealer"
+        );
+        ensure!(self.faults.drift_ppm <= 500_000, "clocks may drift by at most 500000 ppm");
+        ensure!(
+            self.workload.mix.iter().any(|share| *share > 0),
+            "the workload's mix has no operation"
+        );
+        if let Latency::Uniform { least, most } = self.link.latency {
+            ensure!(least <= most, "the lowest latency is above the highest");
+        }
+        Ok(())
+    }
+
+    /// Returns an error if a fault names a node that does not exist.
+    pub(crate) fn check_timed(&self, at: u64, fault: &TimedFault) -> anyhow::Result<()> {
+        let decision = Decision::Timed { at, fault: fault.clone() };
+        let mut kept = decision.clone();
+        if !kept.is_among(self.places() as u16) || kept != decision {
+            let last = self.places() - 1;
+            bail!("{fault:?} names a node that does not exist: the nodes are 0 to {last}");
+        }
+        Ok(())
+    }
+
+    fn check_roles(&self) -> anyhow::Result<()> {
+        let Self { players, light, hostile_players: hostile, exclusions, .. } = *self;
+        let needed = u32::from(light) + u32::from(hostile) + u32::from(exclusions);
+        ensure!(
+            needed <= u32::from(players),
+            "{light} light, {hostile} hostile and {exclusions} excluded players do not fit among \
+             {players} players: raise --players to {needed}"
+        );
+        ensure!(
+            self.exclusions == 0 || self.private,
+            "only a private network can exclude members: add --private"
+        );
+        ensure!(
+            self.workload.rolls == 0 || self.workload.tables > 0,
+            "rolls need a table: raise --tables to at least 1"
+        );
+        ensure!(
+            self.faulty() <= self.nodes,
+            "{} validators cannot be faulty among {}: raise --nodes",
+            self.faulty(),
+            self.nodes
+        );
+        Ok(())
+    }
+
+    fn check_ranges(&self) -> anyhow::Result<()> {
+        let faults = &self.faults;
+        for (name, ppm) in [
+            ("lost", faults.loss_ppm),
+            ("the start of a burst of losses", faults.burst_ppm),
+            ("duplicated", faults.duplicate_ppm),
+            ("delayed", faults.delay_ppm),
+        ] {
+            ensure!(
+                ppm <= MILLION,
+                "{ppm} of a million frames cannot be {name}: use at most {MILLION} ppm"
+            );
+        }
+        for (name, ms) in [
+            ("an absence (--absent)", self.absent_ms),
+            ("the fault phase (--until)", self.faulty_ms),
+            ("the time between two actions (--every)", self.workload.every_ms),
+            ("the delay of a frame", faults.delay_most_ms),
+        ] {
+            ensure!(ms <= LONGEST_MS, "{name} must be at most a year");
+        }
+        for latency in [&self.link.latency, &self.disk] {
+            // The median first: the longest delay of a huge median overflows.
+            let is_short = |micros| micros <= LONGEST_LATENCY_US;
+            ensure!(
+                is_short(latency.typical()) && is_short(latency.most()),
+                "a latency must be at most an hour"
+            );
+        }
+        ensure!(self.blocks <= MILLION.into(), "--blocks must be at most {MILLION}");
+        ensure!(faults.cuts <= MOST_CUTS, "--cuts must be at most {MOST_CUTS}");
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn errors_say_what_to_change() {
+        for (json, advice) in [
+            (r#"{"faults": {"loss_ppm": 1000001}}"#, "use at most 1000000 ppm"),
+            (r#"{"faults": {"delay_ppm": 2000000}}"#, "use at most 1000000 ppm"),
+            (r#"{"players": 2, "light": 2, "hostile_players": 1}"#, "raise --players to 3"),
+            (r#"{"players": 2, "exclusions": 1}"#, "add --private"),
+            (r#"{"workload": {"rolls": 1, "tables": 0}}"#, "raise --tables to at least 1"),
+            (r#"{"faulty_ms": 18446744073709551615}"#, "must be at most a year"),
+            (r#"{"timeline": [[1, {"wipe": {"place": 4}}]]}"#, "the nodes are 0 to 3"),
+        ] {
+            let error = Config::from_json(json).unwrap_err().to_string();
+            assert!(error.ends_with(advice), "{json}: {error}");
+        }
+        Config::from_json(r#"{"faults": {"loss_ppm": 1000000}}"#).unwrap();
+    }
+}

@@ -1,0 +1,75 @@
+//! Configurations in JSON that name only what differs from the defaults.
+
+use anyhow::{Context as _, ensure};
+use serde::Deserialize as _;
+use serde_json::Value;
+
+use super::Config;
+
+/// The fields whose value is a struct. Other objects are variants of enums, which are replaced as a
+/// whole.
+const SECTIONS: [&str; 3] = ["link", "faults", "workload"];
+
+/// A configuration from a file, and which fields the file sets.
+#[derive(Clone, Debug)]
+pub struct Partial {
+    /// The configuration, with defaults for whatever the file leaves out.
+    pub config: Config,
+    given: Value,
+}
+
+impl Partial {
+    /// Parses a configuration, or a report or saved run that contains one. It is not checked.
+    pub fn from_json(text: &str) -> anyhow::Result<Self> {
+        let text = text.trim_start_matches('\u{feff}');
+        let mut given: Value = serde_json::from_str(text).context("this is not JSON")?;
+        if let Some(config) = given.get_mut("config") {
+            given = config.take();
+        }
+        ensure!(given.is_object(), "a configuration is a JSON object, such as {{\"nodes\": 7}}");
+        // A complete file from an earlier version must not get today's defaults for newer fields.
+        if let Ok(config) = Config::deserialize(&given) {
+            return Ok(Self { config, given });
+        }
+        let mut whole = serde_json::to_value(Config::default())?;
+        for (name, value) in given.as_object().into_iter().flatten() {
+            match value.as_object().filter(|_| SECTIONS.contains(&name.as_str())) {
+                Some(fields) => fields.iter().for_each(|(key, it)| whole[name][key] = it.clone()),
+                None => whole[name] = value.clone(),
+            }
+        }
+        if given.get("stabilises_ms").is_none() {
+            whole["stabilises_ms"] = whole["faulty_ms"].clone();
+        }
+        let config = serde_path_to_error::deserialize(whole).context("invalid configuration")?;
+        Ok(Self { config, given })
+    }
+
+    /// Whether the file sets the field at a JSON pointer, such as `/link/clear`.
+    pub fn sets(&self, pointer: &str) -> bool {
+        self.given.pointer(pointer).is_some()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::latency::Latency;
+
+    #[test]
+    fn nested_fields_keep_their_defaults() {
+        let text = r#"{"faulty_ms": 900, "link": {"latency": {"constant": {"micros": 7}}},
+                       "workload": {"tables": 9}}"#;
+        let mut expected = Config { faulty_ms: 900, stabilises_ms: 900, ..Config::default() };
+        (expected.link.latency, expected.workload.tables) = (Latency::Constant { micros: 7 }, 9);
+        assert_eq!(Config::from_json(text).unwrap(), expected);
+    }
+
+    #[test]
+    fn errors_name_the_field() {
+        let error = |text| format!("{:#}", Config::from_json(text).unwrap_err());
+        assert!(error(r#"{"link": {"mtu": "big"}}"#).contains("link.mtu: invalid type"));
+        assert!(error(r#"{"faults": {"los": 1}}"#).contains("unknown field `los`"));
+        assert!(error("[]").contains("a JSON object"));
+    }
+}

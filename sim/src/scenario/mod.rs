@@ -1,0 +1,252 @@
+//! Scenario files: a short description of a run in TOML. The keys are the [`Options`] of the
+//! command line, and whatever a file leaves out has its default.
+//!
+//! ```toml
+//! nodes = 4
+//! latency = "20ms"
+//! timeline = "at 2s partition 0,1 from 2,3; at 5s heal"
+//! ```
+
+mod options;
+mod timeline;
+pub mod units;
+
+use std::path::Path;
+
+use anyhow::{Context as _, anyhow, bail, ensure};
+use toml::Spanned;
+use toml::de::{DeTable, DeValue};
+
+pub use options::Options;
+pub use timeline::Timeline;
+
+/// A parsed scenario file.
+#[derive(Clone, Debug, Default)]
+pub struct Scenario {
+    /// In the order of the file.
+    entries: Vec<Entry>,
+    timeline: Option<Timeline>,
+}
+
+#[derive(Clone, Debug)]
+struct Entry {
+    line: usize,
+    key: String,
+    value: String,
+}
+
+impl Scenario {
+    /// Parses a scenario. Errors name the line.
+    pub fn parse(text: &str) -> anyhow::Result<Self> {
+        let text = plain(text);
+        let table = DeTable::parse(&text).map_err(|error| syntax_error(&text, &error))?;
+        let mut pairs: Vec<_> = table.get_ref().iter().collect();
+        pairs.sort_by_key(|(key, _)| key.span().start);
+        let (mut scenario, mut seen) = (Self::default(), Vec::new());
+        for (key, value) in pairs {
+            let line = line_at(&text, key.span().start);
+            let key = key.get_ref().trim().to_lowercase().replace('_', "-");
+            ensure!(!seen.contains(&key), "line {line}: {key} is set twice");
+            seen.push(key.clone());
+            if key == "timeline" {
+                scenario.timeline = Some(timeline(&text, value)?);
+                continue;
+            }
+            let items = items(value).iter().map(|item| scalar(item.get_ref()));
+            let items: anyhow::Result<Vec<_>> = items.collect();
+            let value = items.with_context(|| format!("line {line}: {key}"))?.join(",");
+            Options::default().fill(&key, &value).with_context(|| format!("line {line}: {key}"))?;
+            scenario.entries.push(Entry { line, key, value });
+        }
+        Ok(scenario)
+    }
+
+    /// Returns the options of the scenario. Those set in `flags` take precedence. Returns an error,
+    /// with the line that causes it, if the result cannot be run.
+    pub fn options(&self, flags: &Options) -> anyhow::Result<Options> {
+        let problem = |skipped| {
+            let options = self.filled(flags, skipped);
+            options.and_then(|it| it.config(it.seed())).err().map(|error| format!("{error:#}"))
+        };
+        if let Some(cause) = problem(None) {
+            // The line to blame is one without which the error changes or goes away.
+            let is_blamed = |entry: &&Entry| problem(Some(entry.line)).as_ref() != Some(&cause);
+            match self.entries.iter().rev().find(is_blamed) {
+                Some(Entry { line, key, .. }) => bail!("line {line}: {key}: {cause}"),
+                None => bail!(cause),
+            }
+        }
+        let mut options = self.filled(flags, None)?;
+        options.timeline = options.timeline.or_else(|| self.timeline.clone());
+        options.config(options.seed())?;
+        Ok(options)
+    }
+
+    fn filled(&self, flags: &Options, skipped_line: Option<usize>) -> anyhow::Result<Options> {
+        let mut options = flags.clone();
+        let mut entries = self.entries.iter().filter(|entry| Some(entry.line) != skipped_line);
+        entries.try_for_each(|entry| options.fill(&entry.key, &entry.value))?;
+        Ok(options)
+    }
+}
+
+/// Reads a text file in UTF-8, without its byte order mark.
+pub fn read_text(path: &Path) -> anyhow::Result<String> {
+    let name = path.display();
+    let bytes = std::fs::read(path).with_context(|| format!("reading {name}"))?;
+    let is_utf16 = matches!(bytes[..], [0xff, 0xfe, ..] | [0xfe, 0xff, ..]);
+    ensure!(!is_utf16, "{name} is encoded in UTF-16: save it as UTF-8");
+    let text = str::from_utf8(&bytes).map_err(|error| {
+        let line = 1 + bytes[..error.valid_up_to()].iter().filter(|it| **it == b'\n').count();
+        anyhow!("{name}: line {line} is not valid UTF-8: save the file as UTF-8")
+    })?;
+    Ok(text.trim_start_matches('\u{feff}').to_owned())
+}
+
+/// Undoes what word processors and web pages do to quotes, dashes and spaces.
+fn plain(text: &str) -> String {
+    let plain = |letter| match letter {
+        '\u{feff}' | '\u{200b}' => None,
+        '“' | '”' | '„' => Some('"'),
+        '‘' | '’' => Some('\''),
+        '–' | '—' | '−' => Some('-'),
+        '\u{a0}' | '\u{2009}' | '\u{202f}' => Some(' '),
+        '\r' => Some('\n'),
+        other => Some(other),
+    };
+    text.replace("\r\n", "\n").chars().filter_map(plain).collect()
+}
+
+fn line_at(text: &str, offset: usize) -> usize {
+    1 + text.bytes().take(offset).filter(|byte| *byte == b'\n').count()
+}
+
+fn syntax_error(text: &str, error: &toml::de::Error) -> anyhow::Error {
+    let last = text.trim_end().len();
+    let line = line_at(text, error.span().map_or(0, |span| span.start.min(last)));
+    let source = text.lines().nth(line - 1).unwrap_or_default().trim();
+    let code = source.split('#').next().unwrap_or_default();
+    let is_bare = |value: &str| {
+        !value.is_empty() && !value.contains(['"', '\'', '[']) && DeValue::parse(value).is_err()
+    };
+    let cause = match code.split_once('=').map(|(key, value)| (key.trim(), value.trim())) {
+        Some((key, value)) if is_bare(value) => {
+            format!("the value needs quotes: {key} = {value:?}")
+        }
+        None if code.to_lowercase().starts_with("at ") => {
+            format!("events belong in a timeline: timeline = {:?}", code.trim())
+        }
+        Some(_) | None => format!("{} in {source:?}", error.message().trim()),
+    };
+    anyhow!("line {line}: {cause}")
+}
+
+/// Returns the items of an array, or any other value alone.
+fn items<'a, 'i>(value: &'a Spanned<DeValue<'i>>) -> &'a [Spanned<DeValue<'i>>] {
+    value.get_ref().as_array().map_or(std::slice::from_ref(value), |array| &array[..])
+}
+
+/// Returns a value as it would be written on the command line.
+fn scalar(value: &DeValue<'_>) -> anyhow::Result<String> {
+    Ok(match value {
+        DeValue::String(text) => text.trim().to_lowercase(),
+        DeValue::Integer(number) => number.to_string(),
+        DeValue::Float(number) => number.to_string(),
+        DeValue::Boolean(switch) => switch.to_string(),
+        DeValue::Table(_) => bail!("a scenario has no sections: write only lines of key = value"),
+        DeValue::Datetime(_) | DeValue::Array(_) => bail!("expected a number or a text in quotes"),
+    })
+}
+
+/// Parses a timeline: one string, which may have several lines, or an array of strings.
+fn timeline(text: &str, value: &Spanned<DeValue<'_>>) -> anyhow::Result<Timeline> {
+    let mut timeline = Timeline::default();
+    for item in items(value) {
+        let span = item.span();
+        let (first, last) = (line_at(text, span.start), line_at(text, span.end));
+        let Some(lines) = item.get_ref().as_str() else {
+            bail!("line {first}: write the timeline as text, such as \"at 2s crash 1\"");
+        };
+        // TOML drops a line break right after the opening quotes.
+        let first =
+            first + usize::from(text[span].trim_start_matches(['"', '\'']).starts_with('\n'));
+        for (index, line) in lines.lines().enumerate() {
+            timeline.push_line(line, Some(last.min(first + index)))?;
+        }
+    }
+    Ok(timeline)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::config::{Config, Profile};
+
+    fn config_with(text: &str, flags: &Options) -> Result<Config, String> {
+        let options = Scenario::parse(text).and_then(|scenario| scenario.options(flags));
+        options.and_then(|it| it.config(it.seed())).map_err(|error| format!("{error:#}"))
+    }
+
+    fn config(text: &str) -> Result<Config, String> {
+        config_with(text, &Options::default())
+    }
+
+    #[test]
+    fn a_scenario_names_only_what_differs() {
+        assert_eq!(config(""), Ok(Config::default()));
+        let mut expected = Config { seed: 9, nodes: 7, ..Config::of(Profile::Wan) };
+        expected.faults.loss_ppm = 25_000;
+        assert_eq!(config("seed = 9\nprofile = 'wan'\nnodes = 7\nloss = '2.5%'"), Ok(expected));
+    }
+
+    #[test]
+    fn flags_take_precedence() {
+        let flags = Options { nodes: Some(5), loss_ppm: Some(7), ..Options::default() };
+        let config = config_with("nodes = 7\nplayers = 2\nloss = '1%'", &flags).unwrap();
+        assert_eq!((config.nodes, config.players, config.faults.loss_ppm), (5, 2, 7));
+    }
+
+    #[test]
+    fn text_from_other_editors_means_the_same() {
+        let clean =
+            "stand-in = true\nprofile = 'lan'\ntimeline = ['at 2s crash 0-1', 'at 3s wipe 2']";
+        let pasted = "\u{feff}  STAND_IN\u{a0}= “True” \r\nProfile=‘ LAN’\r\n\
+                      Timeline = “““\r\n AT 2 S  Crash 0–1;\r\nat 3s wipe 2\r\n”””\r\n";
+        assert_eq!(config(pasted).unwrap(), config(clean).unwrap());
+    }
+
+    #[test]
+    fn the_fault_phase_covers_the_timeline() {
+        let lasts = |text| config(text).map(|config| (config.faulty_ms, config.stabilises_ms));
+        assert_eq!(lasts("timeline = 'at 1s crash 0'"), Ok((5_000, 5_000)));
+        assert_eq!(lasts("timeline = 'at 5s crash 0'"), Ok((6_000, 6_000)));
+        assert_eq!(lasts("until = '1s'\ntimeline = 'at 1m crash 0 for 2s'"), Ok((63_000, 63_000)));
+    }
+
+    #[test]
+    fn errors_name_the_line_and_the_cause() {
+        for (text, error) in [
+            ("\nnodse = 4", "line 2: nodse: unknown key: did you mean nodes?"),
+            ("nodes = 4\nNodes = 5", "line 2: nodes is set twice"),
+            ("nodes = -4", "line 1: nodes: \"-4\" is not a whole number of 0 or more"),
+            ("#\n\nuntil = 5s # x", "line 3: the value needs quotes: until = \"5s\""),
+            ("loss = '200%'", "line 1: loss: 200% is more than 100%"),
+            ("at 2s heal", "line 1: events belong in a timeline: timeline = \"at 2s heal\""),
+            ("nodes = 600\nplayers = 1", "line 1: nodes: a network has at most 512 validators"),
+            (
+                "[link]\nmtu = 1",
+                "line 1: link: a scenario has no sections: write only lines of key = value",
+            ),
+            (
+                "nodes = 5\ntimeline = '''\nat 1s crash 1\n\nat 2s crash 5\n'''",
+                "line 5: \"at 2s crash 5\": there is no node 5: the nodes are 0 to 4",
+            ),
+            (
+                "timeline = [\n'at 1s crash 1',\n'at 2s wipe 1-0',\n]",
+                "line 3: \"at 2s wipe 1-0\": the range 1-0 is empty: write 0-1",
+            ),
+        ] {
+            assert_eq!(config(text), Err(error.to_owned()));
+        }
+    }
+}

@@ -1,0 +1,344 @@
+//! Scripted faults, such as `at 2s partition 0,1 from 2,3; at 5s heal`. A timeline is parsed
+//! without knowing the network, and compiled once the number of nodes is known.
+
+use std::collections::BTreeSet;
+
+use anyhow::{Context as _, anyhow, bail, ensure};
+
+use super::units;
+use crate::config::LONGEST_MS;
+use crate::decision::TimedFault;
+
+/// The events, for error messages.
+const EVENTS: &str = "partition, disconnect, heal, crash, restart, wipe, disk full or clock jump";
+
+/// A list of scripted faults.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Timeline {
+    statements: Vec<Statement>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+struct Statement {
+    /// The line and text of the statement, for error messages.
+    source: String,
+    at_us: u64,
+    event: Event,
+    /// Time after which the fault ends by itself.
+    for_us: Option<u64>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+enum Event {
+    Partition { left: Nodes, right: Option<Nodes>, one_way: bool, breaks: bool },
+    Heal,
+    Crash(Nodes),
+    Wipe(Nodes),
+    DiskFull(Nodes),
+    Restart(Nodes),
+    ClockJump { nodes: Nodes, by_ms: i64 },
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+enum Nodes {
+    All,
+    Listed(BTreeSet<u16>),
+}
+
+impl Timeline {
+    /// Parses statements that are separated by semicolons or line breaks.
+    pub fn parse(text: &str) -> anyhow::Result<Self> {
+        let mut timeline = Self::default();
+        text.lines().try_for_each(|line| timeline.push_line(line, None))?;
+        Ok(timeline)
+    }
+
+    /// Adds the statements of one line. Errors mention its `number`, if it has one.
+    pub(super) fn push_line(&mut self, line: &str, number: Option<usize>) -> anyhow::Result<()> {
+        let line = line.split_once('#').map_or(line, |(code, _comment)| code);
+        for text in line.split(';').map(str::trim).filter(|text| !text.is_empty()) {
+            let source = match number {
+                Some(number) => format!("line {number}: {text:?}"),
+                None => format!("{text:?}"),
+            };
+            let statement = Statement::parse(&text.to_lowercase(), source.clone());
+            self.statements.push(statement.context(source)?);
+        }
+        Ok(())
+    }
+
+    /// Returns the faults for a network of `places` nodes, sorted by their times in microseconds.
+    pub fn compile(&self, places: u16) -> anyhow::Result<Vec<(u64, TimedFault)>> {
+        let mut statements: Vec<&Statement> = self.statements.iter().collect();
+        statements.sort_by_key(|statement| statement.at_us);
+        // Random partitions are numbered from 0 up, so scripted ones count down.
+        let mut compiler = Compiler { places, next_id: u16::MAX, ..Compiler::default() };
+        for statement in statements {
+            compiler.add(statement).with_context(|| statement.source.clone())?;
+        }
+        compiler.faults.sort_by_key(|(at, _)| *at);
+        Ok(compiler.faults)
+    }
+}
+
+impl Statement {
+    fn parse(text: &str, source: String) -> anyhow::Result<Self> {
+        let words: Vec<&str> = text.split_whitespace().collect();
+        let ["at", words @ ..] = &words[..] else {
+            bail!("start with a time, as in \"at 2s crash 1\"");
+        };
+        ensure!(!words.contains(&"at"), "separate statements with a semicolon or a line break");
+        // A time may have a space before its unit.
+        let spaced = words.len() >= 2 && units::duration(&words[..2].concat()).is_ok();
+        let (at, words) = words.split_at(words.len().min(1 + usize::from(spaced)));
+        let at_us = micros(at)?;
+        let (words, lasts) = split(words, "for");
+        let (event, for_us) = (Event::parse(words)?, lasts.map(micros).transpose()?);
+        let can_end = !matches!(event, Event::Heal | Event::Restart(_) | Event::ClockJump { .. });
+        ensure!(can_end || for_us.is_none(), "this event has no duration: remove \"for\"");
+        Ok(Self { source, at_us, event, for_us })
+    }
+}
+
+impl Event {
+    fn parse(words: &[&str]) -> anyhow::Result<Self> {
+        Ok(match words {
+            [verb @ ("partition" | "disconnect"), words @ ..] => {
+                let (words, one_way) = match words {
+                    [words @ .., "one-way"] | [words @ .., "one", "way"] => (words, true),
+                    _ => (words, false),
+                };
+                let (left, right) = split(words, "from");
+                let right = right.filter(|right| !matches!(right, ["rest"] | ["the", "rest"]));
+                let (left, right) = (Nodes::parse(left)?, right.map(Nodes::parse).transpose()?);
+                Self::Partition { left, right, one_way, breaks: *verb == "disconnect" }
+            }
+            ["heal"] | ["heal", "all"] => Self::Heal,
+            ["heal", ..] => bail!("\"heal\" ends all partitions; to end one, give it \"for 3s\""),
+            ["crash", nodes @ ..] => Self::Crash(Nodes::parse(nodes)?),
+            ["wipe", nodes @ ..] => Self::Wipe(Nodes::parse(nodes)?),
+            ["restart", nodes @ ..] => Self::Restart(Nodes::parse(nodes)?),
+            ["disk", "full", nodes @ ..] => Self::DiskFull(Nodes::parse(nodes)?),
+            ["clock", "jump", words @ ..] => {
+                let (nodes, by) = split(words, "by");
+                let by = by.context("say how far, as in \"clock jump 1 by -30s\"")?.concat();
+                let ms = (micros(&[by.strip_prefix(['+', '-']).unwrap_or(&by)])? / 1_000) as i64;
+                let by_ms = if by.starts_with('-') { -ms } else { ms };
+                Self::ClockJump { nodes: Nodes::parse(nodes)?, by_ms }
+            }
+            [] => bail!("the event is missing: use {EVENTS}"),
+            [other, ..] => bail!("unknown event {other:?}: use {EVENTS}"),
+        })
+    }
+}
+
+impl Nodes {
+    fn parse(words: &[&str]) -> anyhow::Result<Self> {
+        let words = words.iter().filter(|word| !matches!(**word, "on" | "node" | "nodes"));
+        let text = words.copied().collect::<Vec<_>>().join(" ");
+        ensure!(!text.is_empty(), "the nodes are missing: write them as 1, 0,2, 0-3 or all");
+        if text == "all" {
+            return Ok(Self::All);
+        }
+        let wrong = || anyhow!("{text:?} is not a list of nodes such as 1, 0,2, 0-3 or all");
+        let number = |text: &str| text.trim().parse::<u16>().map_err(|_| wrong());
+        let mut nodes = BTreeSet::new();
+        for part in text.split(',') {
+            let (first, last) = part.split_once('-').unwrap_or((part, part));
+            let (first, last) = (number(first)?, number(last)?);
+            ensure!(first <= last, "the range {first}-{last} is empty: write {last}-{first}");
+            nodes.extend(first..=last);
+        }
+        Ok(Self::Listed(nodes))
+    }
+
+    fn among(&self, places: u16) -> anyhow::Result<Vec<u16>> {
+        let Self::Listed(nodes) = self else { return Ok((0..places).collect()) };
+        if let Some(node) = nodes.range(places..).next() {
+            bail!("there is no node {node}: the nodes are 0 to {}", places.saturating_sub(1));
+        }
+        Ok(nodes.iter().copied().collect())
+    }
+}
+
+/// Splits words at the first `keyword`.
+fn split<'a>(words: &'a [&'a str], keyword: &str) -> (&'a [&'a str], Option<&'a [&'a str]>) {
+    match words.iter().position(|word| *word == keyword) {
+        Some(index) => (&words[..index], Some(&words[index + 1..])),
+        None => (words, None),
+    }
+}
+
+fn micros(words: &[&str]) -> anyhow::Result<u64> {
+    let time = units::duration(&words.join(" "))?;
+    ensure!(time.as_millis() <= LONGEST_MS.into(), "a time must be at most a year");
+    Ok(time.as_micros() as u64)
+}
+
+/// Turns statements into faults, in the order of their times.
+#[derive(Default)]
+struct Compiler {
+    places: u16,
+    next_id: u16,
+    /// Faults that have begun, each as the fault that ends it and the time of that, if it has one.
+    open: Vec<(Option<u64>, TimedFault)>,
+    faults: Vec<(u64, TimedFault)>,
+}
+
+impl Compiler {
+    fn add(&mut self, statement: &Statement) -> anyhow::Result<()> {
+        let at = statement.at_us;
+        self.open.retain(|(ends, _)| ends.is_none_or(|ends| ends > at));
+        match &statement.event {
+            Event::Partition { left, right, one_way, breaks } => {
+                let (left, right) = self.sides(left, right.as_ref())?;
+                let (id, one_way, breaks) = (self.next_id, *one_way, *breaks);
+                self.next_id = id.checked_sub(1).context("there are too many partitions")?;
+                let cut = TimedFault::Cut { id, left, right, one_way, breaks };
+                self.begin(statement, cut, TimedFault::Heal { id });
+            }
+            Event::Heal => {
+                let healed = self.end(at, |end| matches!(end, TimedFault::Heal { .. }));
+                ensure!(healed, "there is no partition at that time; \"restart\" starts nodes");
+            }
+            Event::Crash(nodes) => {
+                let crash = |place| TimedFault::Crash { place, kept_permille: 0, lied: 0 };
+                self.stop(statement, nodes, crash)?;
+            }
+            Event::Wipe(nodes) => {
+                self.stop(statement, nodes, |place| TimedFault::Wipe { place })?
+            }
+            Event::DiskFull(nodes) => {
+                self.stop(statement, nodes, |place| TimedFault::Full { place })?;
+            }
+            Event::Restart(Nodes::All) => {
+                let restarted = self.end(at, |end| matches!(end, TimedFault::Restart { .. }));
+                ensure!(restarted, "no node is down at that time: crash one first");
+            }
+            Event::Restart(nodes) => {
+                for place in nodes.among(self.places)? {
+                    let restarted = self.end(at, |end| *end == TimedFault::Restart { place });
+                    ensure!(restarted, "node {place} is not down at that time: crash it first");
+                }
+            }
+            Event::ClockJump { nodes, by_ms } => {
+                let jump = |place| (at, TimedFault::Jump { place, by_ms: *by_ms });
+                self.faults.extend(nodes.among(self.places)?.into_iter().map(jump));
+            }
+        }
+        Ok(())
+    }
+
+    fn sides(&self, left: &Nodes, right: Option<&Nodes>) -> anyhow::Result<(Vec<u16>, Vec<u16>)> {
+        let left = left.among(self.places)?;
+        let right: Vec<u16> = match right {
+            Some(right @ Nodes::Listed(_)) => right.among(self.places)?,
+            Some(Nodes::All) | None => (0..self.places).filter(|it| !left.contains(it)).collect(),
+        };
+        ensure!(!right.is_empty(), "no node is left for the other side");
+        if let Some(node) = left.iter().find(|node| right.contains(node)) {
+            bail!("node {node} is on both sides");
+        }
+        Ok((left, right))
+    }
+
+    fn stop(
+        &mut self,
+        statement: &Statement,
+        nodes: &Nodes,
+        fault: fn(u16) -> TimedFault,
+    ) -> anyhow::Result<()> {
+        for place in nodes.among(self.places)? {
+            self.begin(statement, fault(place), TimedFault::Restart { place });
+        }
+        Ok(())
+    }
+
+    fn begin(&mut self, statement: &Statement, fault: TimedFault, end: TimedFault) {
+        let ends = statement.for_us.map(|lasts| statement.at_us + lasts);
+        self.faults.push((statement.at_us, fault));
+        self.faults.extend(ends.map(|at| (at, end.clone())));
+        self.open.push((ends, end));
+    }
+
+    /// Ends the open faults that `matches` selects, also those that would end later by themselves.
+    /// Returns whether there were any.
+    fn end(&mut self, at: u64, matches: impl Fn(&TimedFault) -> bool) -> bool {
+        let ended: Vec<_> = self.open.extract_if(.., |(_, end)| matches(end)).collect();
+        for (_, end) in &ended {
+            self.faults.retain(|(time, fault)| *time <= at || fault != end);
+            self.faults.push((at, end.clone()));
+        }
+        !ended.is_empty()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use TimedFault::*;
+
+    fn compile(text: &str) -> Result<Vec<(u64, TimedFault)>, String> {
+        let faults = Timeline::parse(text).and_then(|timeline| timeline.compile(4));
+        let in_ms = |faults: Vec<_>| faults.into_iter().map(|(at, it)| (at / 1_000, it)).collect();
+        faults.map(in_ms).map_err(|error| format!("{error:#}"))
+    }
+
+    #[test]
+    fn partitions_begin_and_heal() {
+        let cut = |id, left: &[u16], right: &[u16], one_way, breaks| {
+            let (left, right) = (left.to_vec(), right.to_vec());
+            Cut { id, left, right, one_way, breaks }
+        };
+        let (first, second) = (u16::MAX, u16::MAX - 1);
+        let text = "AT 5 s  Heal;; at 2s partition 0 , 1 from 2-3 # why\n\
+                    at 3s disconnect node 1 from the rest one-way for 1m";
+        let expected = vec![
+            (2_000, cut(first, &[0, 1], &[2, 3], false, false)),
+            (3_000, cut(second, &[1], &[0, 2, 3], true, true)),
+            (5_000, Heal { id: first }),
+            (5_000, Heal { id: second }),
+        ];
+        assert_eq!(compile(text), Ok(expected));
+    }
+
+    #[test]
+    fn nodes_stop_and_restart() {
+        let text = "at 1s crash 0 for 500ms; at 2s wipe 1; at 2s disk full on 2; \
+                    at 3s restart all; at 4s clock jump 2-3 by -1m";
+        let expected = vec![
+            (1_000, Crash { place: 0, kept_permille: 0, lied: 0 }),
+            (1_500, Restart { place: 0 }),
+            (2_000, Wipe { place: 1 }),
+            (2_000, Full { place: 2 }),
+            (3_000, Restart { place: 1 }),
+            (3_000, Restart { place: 2 }),
+            (4_000, Jump { place: 2, by_ms: -60_000 }),
+            (4_000, Jump { place: 3, by_ms: -60_000 }),
+        ];
+        assert_eq!(compile(text), Ok(expected));
+    }
+
+    #[test]
+    fn mistakes_are_explained() {
+        for (text, cause) in [
+            ("crash 1", "start with a time, as in \"at 2s crash 1\""),
+            ("at 2 crash 1", "\"2\" is not a time: write it as 500ms, 1.5s, 10m or 2h"),
+            ("at 2s", &format!("the event is missing: use {EVENTS}")),
+            ("at 2s burn 1", &format!("unknown event \"burn\": use {EVENTS}")),
+            ("at 2s crash 4", "there is no node 4: the nodes are 0 to 3"),
+            ("at 2s crash 3-1", "the range 3-1 is empty: write 1-3"),
+            ("at 2s crash 1 2", "\"1 2\" is not a list of nodes such as 1, 0,2, 0-3 or all"),
+            ("at 2s partition 0,1 from 1,2", "node 1 is on both sides"),
+            ("at 2s partition all", "no node is left for the other side"),
+            ("at 2s heal", "there is no partition at that time; \"restart\" starts nodes"),
+            ("at 2s restart 1", "node 1 is not down at that time: crash it first"),
+            ("at 2s clock jump 1", "say how far, as in \"clock jump 1 by -30s\""),
+            ("at 2s heal for 1s", "this event has no duration: remove \"for\""),
+            ("at 1s crash 1 at 2s heal", "separate statements with a semicolon or a line break"),
+            ("at 9000h crash 1", "a time must be at most a year"),
+        ] {
+            assert_eq!(compile(text), Err(format!("{text:?}: {cause}")));
+        }
+    }
+}

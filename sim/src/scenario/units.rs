@@ -1,0 +1,155 @@
+//! Parsers for the values of options: times, rates, counts and latencies with human units. They
+//! are case-insensitive, ignore spaces, and use integers only.
+
+use std::time::Duration;
+
+use anyhow::{Context as _, bail, ensure};
+
+use crate::config::MILLION;
+use crate::latency::Latency;
+
+/// A number of validators, absolute or relative to the size of the network.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Amount {
+    /// This many.
+    Count(u16),
+    /// This share, in parts per million.
+    Share(u32),
+}
+
+impl Amount {
+    /// Returns the number among `total` validators, rounded down.
+    pub fn of(self, total: u16) -> u16 {
+        match self {
+            Self::Count(count) => count,
+            Self::Share(ppm) => (u64::from(total) * u64::from(ppm) / u64::from(MILLION)) as u16,
+        }
+    }
+}
+
+/// Parses a time such as `500ms`, `1.5s`, `10m`, `2h` or `1h30m`.
+pub fn duration(text: &str) -> anyhow::Result<Duration> {
+    let micros = micros(&compact(text));
+    micros.map(Duration::from_micros).with_context(|| {
+        format!("{:?} is not a time: write it as 500ms, 1.5s, 10m or 2h", text.trim())
+    })
+}
+
+/// Parses a time like [`duration`], or a plain number of milliseconds.
+pub fn milliseconds(text: &str) -> anyhow::Result<Duration> {
+    scaled(&compact(text), 1_000).map_or_else(|| duration(text), |it| Ok(Duration::from_micros(it)))
+}
+
+/// Parses a latency: constant (`5ms`), uniform (`20ms..80ms`) or log-normal with a median
+/// (`~40ms`). A plain number is in milliseconds.
+pub fn latency(text: &str) -> anyhow::Result<Latency> {
+    let micros = |text| milliseconds(text).map(|time| time.as_micros() as u64);
+    if let Some(median) = text.trim().strip_prefix('~') {
+        return Ok(Latency::LogNormal { median: micros(median)? });
+    }
+    Ok(match text.split_once("..") {
+        Some((least, most)) => Latency::Uniform { least: micros(least)?, most: micros(most)? },
+        None => Latency::Constant { micros: micros(text)? },
+    })
+}
+
+/// Parses a rate such as `2%`, `0.5%` or `100ppm`, and returns it in parts per million.
+pub fn rate(text: &str) -> anyhow::Result<u32> {
+    let compact = compact(text);
+    let ppm = match (compact.strip_suffix('%'), compact.strip_suffix("ppm")) {
+        (Some(percent), _) => scaled(percent, 10_000),
+        (None, Some(ppm)) => scaled(ppm, 1),
+        (None, None) => (compact == "0").then_some(0),
+    };
+    let text = text.trim();
+    let ppm = ppm.with_context(|| format!("{text:?} is not a rate: write it as 2% or 100ppm"))?;
+    ensure!(ppm <= u64::from(MILLION), "{text} is more than 100%");
+    Ok(ppm as u32)
+}
+
+/// Parses a number of validators (`3`) or a share of them (`33%`).
+pub fn amount(text: &str) -> anyhow::Result<Amount> {
+    if text.contains('%') {
+        return rate(text).map(Amount::Share);
+    }
+    let count = text.trim().parse().ok().map(Amount::Count);
+    count.with_context(|| format!("{text:?} is neither a number such as 3 nor a share such as 33%"))
+}
+
+/// Parses a whole number that fits into `T`.
+pub fn number<T: TryFrom<u64>>(text: &str) -> anyhow::Result<T> {
+    let text = text.trim();
+    let Ok(number) = text.parse::<u64>() else {
+        bail!("{text:?} is not a whole number of 0 or more");
+    };
+    T::try_from(number).ok().with_context(|| format!("{number} is too large"))
+}
+
+fn compact(text: &str) -> String {
+    text.split_whitespace().collect::<String>().to_lowercase()
+}
+
+fn micros(mut text: &str) -> Option<u64> {
+    if text == "0" {
+        return Some(0);
+    }
+    let mut total = 0_u64;
+    loop {
+        let (number, rest) = text.split_at(text.find(char::is_alphabetic)?);
+        let (unit, rest) = rest.split_at(rest.find(char::is_numeric).unwrap_or(rest.len()));
+        let scale = match unit {
+            "us" | "µs" | "μs" => 1,
+            "ms" => 1_000,
+            "s" | "sec" | "second" | "seconds" => 1_000_000,
+            "m" | "min" | "minute" | "minutes" => 60_000_000,
+            "h" | "hour" | "hours" => 3_600_000_000,
+            _ => return None,
+        };
+        total = total.checked_add(scaled(number, scale)?)?;
+        if rest.is_empty() {
+            return Some(total);
+        }
+        text = rest;
+    }
+}
+
+/// Multiplies a decimal number by `scale`. Returns `None` unless the product is a whole number.
+fn scaled(number: &str, scale: u64) -> Option<u64> {
+    let (whole, fraction) = number.split_once('.').unwrap_or((number, ""));
+    let digits: u128 = format!("{whole}{fraction}").parse().ok()?;
+    let divisor = 10_u128.checked_pow(fraction.len() as u32)?;
+    let product = digits.checked_mul(scale.into())?;
+    product.is_multiple_of(divisor).then(|| u64::try_from(product / divisor).ok())?
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn times_have_units() {
+        let ms = |text| duration(text).ok().map(|time| time.as_millis());
+        let good = ["250ms", "1.5 S", "2m", "2h", "1h30m", "3 seconds", "0"];
+        let expected = [250, 1_500, 120_000, 7_200_000, 5_400_000, 3_000, 0];
+        assert_eq!(good.map(ms), expected.map(Some));
+        let bad = ["2", "", "s", "-1s", "1.2.3s", "2d", "1h30", "0.1us", "99999999999999999h"];
+        assert_eq!(bad.map(ms), [None; 9]);
+        assert_eq!(milliseconds("60").unwrap(), Duration::from_millis(60));
+    }
+
+    #[test]
+    fn rates_are_at_most_all() {
+        let ppm = |text| rate(text).ok();
+        let expected = [20_000, 5_000, 1_000_000, 7, 0];
+        assert_eq!(["2%", "0.5 %", "100%", "7PPM", "0"].map(ppm), expected.map(Some));
+        assert_eq!(["101%", "0.02", "2", "%", "1000001ppm"].map(ppm), [None; 5]);
+        assert_eq!([4, 7, 300].map(|nodes| amount("33%").unwrap().of(nodes)), [1, 2, 99]);
+    }
+
+    #[test]
+    fn latencies_have_three_forms() {
+        assert_eq!(latency("5").unwrap(), Latency::Constant { micros: 5_000 });
+        assert_eq!(latency("0.2ms..1s").unwrap(), Latency::Uniform { least: 200, most: 1_000_000 });
+        assert_eq!(latency("~40ms").unwrap(), Latency::LogNormal { median: 40_000 });
+    }
+}

@@ -1,0 +1,190 @@
+//! What runs prove besides their checks: whether what was asked for really happened, and whether a
+//! violation is to be expected.
+
+use crate::config::{Config, Faults};
+use crate::run::Report;
+
+/// Number of drawn runs from which on each kind of drawn fault must have happened. A single drawn
+/// fault may have no effect, such as the crash of a node that is down already.
+const DRAWN_RUNS: usize = 50;
+
+/// Expected number of faults of frames from which on it is an error if none happened.
+const EXPECTED: u64 = 50;
+
+/// What the user asked for. If it does not happen, the test proves nothing.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Requested {
+    /// If the configurations are drawn from seeds: the faults that were asked for besides.
+    /// Otherwise all faults of the configurations count as asked for.
+    pub among_drawn: Option<Faults>,
+    /// Strategies that must be followed.
+    pub strategies: Vec<String>,
+    /// Number of changes of the validators.
+    pub changes: u16,
+    /// Number of exclusions.
+    pub exclusions: u16,
+    /// Number of settled rolls.
+    pub rolls: u32,
+}
+
+/// Computes a number from a report.
+type Measure = fn(&Report) -> u64;
+
+impl Requested {
+    /// Returns what was asked for and happened in none of the runs. Each item names a fault,
+    /// a strategy, or the first change, exclusion or roll that is missing.
+    pub fn missing(&self, reports: &[Report]) -> Vec<String> {
+        let mut missing = Vec::new();
+        // A violation ends a run early.
+        if !reports.is_empty() && reports.iter().all(|report| report.violation.is_none()) {
+            missing.extend(self.missing_timed_faults(reports));
+            missing.extend(self.missing_play(reports));
+        }
+        if self.among_drawn.is_none() || reports.len() >= DRAWN_RUNS {
+            missing.extend(missing_frame_faults(reports));
+        }
+        missing
+    }
+
+    fn missing_timed_faults(&self, reports: &[Report]) -> Vec<String> {
+        let asked = self.among_drawn.filter(|_| reports.len() < DRAWN_RUNS);
+        let is_enabled = |of: fn(Faults) -> u16| {
+            reports.iter().any(|report| of(asked.unwrap_or(report.config.faults)) > 0)
+        };
+        let happened = |name: &&str| reports.iter().any(|it| it.counters.contains_key(*name));
+        let kinds = [
+            (&["crash"][..], (|faults| faults.crashes) as fn(Faults) -> u16),
+            (&["disk lied"], |faults| faults.liars),
+            (&["disk wiped"], |faults| faults.wipes),
+            (&["damaged journal refused"], |faults| faults.rotten),
+            (&["wall clock jumped"], |faults| faults.clock_jumps),
+            (&["partition", "one-way partition"], |faults| faults.cuts),
+        ];
+        let missing =
+            kinds.iter().filter(|(names, of)| is_enabled(*of) && !names.iter().any(happened));
+        missing.map(|(names, _)| names[0].to_owned()).collect()
+    }
+
+    fn missing_play(&self, reports: &[Report]) -> Vec<String> {
+        let is_idle = |name: &&String| !reports.iter().any(|it| it.followed.contains_key(*name));
+        let idle = self.strategies.iter().filter(is_idle);
+        let mut missing: Vec<_> = idle.map(|name| format!("strategy {name}")).collect();
+        let goals: [(&str, u64, Measure); 3] = [
+            ("validator change", self.changes.into(), |report| report.changed.len() as u64),
+            ("exclusion", self.exclusions.into(), |report| {
+                report.counters.get("member excluded").copied().unwrap_or(0)
+            }),
+            ("settled roll", self.rolls.into(), settled_rolls),
+        ];
+        for (name, asked, measure) in goals {
+            let most = reports.iter().map(measure).max().unwrap_or(0);
+            if most < asked {
+                missing.push(format!("{name} {} of the {asked} asked for", most + 1));
+            }
+        }
+        missing
+    }
+}
+
+fn missing_frame_faults(reports: &[Report]) -> Vec<String> {
+    let rates: [(&str, Measure, Measure); 4] = [
+        (
+            "frame lost",
+            |it| it.config.faults.loss_ppm.into(),
+            |it| it.traffic.lost + it.traffic.resent,
+        ),
+        ("burst of losses", |it| it.config.faults.burst_ppm.into(), |it| it.traffic.bursts),
+        (
+            "frame duplicated",
+            |it| u64::from(it.config.faults.duplicate_ppm) * u64::from(it.config.link.datagram),
+            |it| it.traffic.duplicated,
+        ),
+        ("frame delayed", |it| it.config.faults.delay_ppm.into(), |it| it.traffic.delayed),
+    ];
+    let missing = rates.into_iter().filter(|(_, rate, happened)| {
+        let expected: u64 = reports.iter().map(|it| rate(it) * it.traffic.sent / 4_000_000).sum();
+        expected >= EXPECTED && reports.iter().all(|report| happened(report) == 0)
+    });
+    missing.map(|(name, ..)| name.to_owned()).collect()
+}
+
+/// Returns the number of rolls in final blocks.
+pub fn settled_rolls(report: &Report) -> u64 {
+    report.tally.rolls.iter().sum()
+}
+
+/// Returns the number of bets in final blocks.
+pub fn bets(report: &Report) -> u64 {
+    report.tally.bets.values().sum()
+}
+
+/// Whether the game was played: at least one bet was made and one roll settled.
+pub fn workload_happened(report: &Report) -> bool {
+    bets(report) > 0 && settled_rolls(report) > 0
+}
+
+/// Returns a warning if more validators are faulty than the network tolerates.
+pub fn beyond_tolerance(config: &Config) -> Option<String> {
+    let (faulty, tolerated) = (config.faulty(), config.tolerated());
+    (faulty > tolerated).then(|| {
+        format!(
+            "too many faulty validators: {faulty} of {}, where the protocol tolerates {tolerated}. \
+             A violation is expected and is not a bug. Use --nodes {} to tolerate {faulty}.",
+            config.nodes,
+            3 * u32::from(faulty) + 1
+        )
+    })
+}
+
+/// Returns what a reader of the report must know before trusting it.
+pub fn warnings(report: &Report) -> Vec<String> {
+    let is_idle = report.violation.is_none() && !workload_happened(report);
+    let idle = is_idle.then(|| {
+        format!(
+            "the workload never happened: {} bets, {} settled rolls. The run says nothing about \
+             the game. Use --rolls 10 or a longer --until.",
+            bets(report),
+            settled_rolls(report)
+        )
+    });
+    beyond_tolerance(&report.config).into_iter().chain(idle).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::run::{Watch, run};
+
+    fn report() -> Report {
+        let config = Config { faulty_ms: 1, stabilises_ms: 1, blocks: 1, ..Config::default() };
+        run(&config, None, Watch::default()).report
+    }
+
+    #[test]
+    fn a_drawn_fault_must_happen_only_in_a_large_swarm() {
+        let mut report = report();
+        report.config.faults.crashes = 1;
+        let missing = |among_drawn, runs| {
+            Requested { among_drawn, ..Requested::default() }.missing(&vec![report.clone(); runs])
+        };
+        assert_eq!(missing(None, 1), ["crash"]);
+        assert_eq!(missing(Some(Faults::default()), 1), [""; 0]);
+        assert_eq!(missing(Some(Faults::default()), DRAWN_RUNS), ["crash"]);
+        assert_eq!(missing(Some(Faults { cuts: 1, ..Faults::default() }), 1), ["partition"]);
+    }
+
+    #[test]
+    fn strategies_changes_and_rolls_must_happen_as_asked() {
+        let mut report = report();
+        report.followed.insert("censor".to_owned(), 1);
+        report.tally.rolls = [0, 0, 0, 0, 0, 2, 0, 0, 0, 0, 0];
+        let strategies = vec!["censor".to_owned(), "deaf".to_owned()];
+        let requested = Requested { strategies, changes: 3, rolls: 5, ..Requested::default() };
+        let expected = [
+            "strategy deaf",
+            "validator change 1 of the 3 asked for",
+            "settled roll 3 of the 5 asked for",
+        ];
+        assert_eq!(requested.missing(&[report]), expected);
+    }
+}

@@ -1,0 +1,274 @@
+//! Tests the commands as a user runs them: output, files and exit codes.
+
+use std::fs;
+use std::path::Path;
+use std::process::{Child, Command, Stdio};
+use std::time::{Duration, Instant};
+
+use serde_json::{Value, json};
+use tempfile::TempDir;
+
+/// Options that make a run short.
+const SHORT: &str = "--until 200ms --blocks 1";
+
+/// A temporary directory in which the program runs.
+struct Shell(TempDir);
+
+struct Ran {
+    code: i32,
+    stdout: String,
+    stderr: String,
+}
+
+impl Shell {
+    fn new() -> Self {
+        Self(tempfile::tempdir().expect("there is a temporary directory"))
+    }
+
+    fn command(&self, line: &str) -> Command {
+        let mut command = Command::new(env!("CARGO_BIN_EXE_bitcraps-sim"));
+        command.current_dir(&self.0).args(shlex::split(line).expect("the quotes match"));
+        command
+    }
+
+    fn run(&self, line: &str) -> Ran {
+        let output = self.command(line).output().expect("it runs");
+        let text = |bytes| String::from_utf8(bytes).expect("the output is UTF-8");
+        let code = output.status.code().expect("it exits");
+        Ran { code, stdout: text(output.stdout), stderr: text(output.stderr) }
+    }
+
+    #[track_caller]
+    fn expect(&self, code: i32, line: &str) -> Ran {
+        let ran = self.run(line);
+        assert_eq!(ran.code, code, "{line}\n{}{}", ran.stdout, ran.stderr);
+        ran
+    }
+
+    fn spawn(&self, line: &str) -> Background {
+        Background(self.command(line).stdout(Stdio::null()).spawn().expect("it starts"))
+    }
+
+    fn write(&self, name: &str, contents: impl AsRef<[u8]>) {
+        fs::write(self.0.path().join(name), contents).expect("the file can be written");
+    }
+
+    fn read(&self, name: &str) -> String {
+        fs::read_to_string(self.0.path().join(name)).unwrap_or_default()
+    }
+}
+
+impl Ran {
+    fn json(&self) -> Value {
+        serde_json::from_str(&self.stdout).expect("the output is JSON")
+    }
+
+    #[track_caller]
+    fn says(&self, text: &str) -> &Self {
+        let Self { stdout, stderr, .. } = self;
+        assert!(stdout.contains(text) || stderr.contains(text), "no {text:?} in\n{stdout}{stderr}");
+        self
+    }
+}
+
+/// A process that is killed when the test ends.
+struct Background(Child);
+
+impl Drop for Background {
+    fn drop(&mut self) {
+        let _ = self.0.kill();
+        let _ = self.0.wait();
+    }
+}
+
+fn wait_until(mut condition: impl FnMut() -> bool) {
+    let started = Instant::now();
+    while !condition() {
+        assert!(started.elapsed() < Duration::from_secs(60), "timeout");
+        std::thread::sleep(Duration::from_millis(20));
+    }
+}
+
+#[test]
+fn a_swarm_with_a_budget_starts_at_once_whatever_its_range() {
+    let shell = Shell::new();
+    let seeds = format!("--seeds 1..{} --shard 1/1000000000000", u64::MAX);
+    let mut swarm = shell.spawn(&format!("swarm --profile lan {SHORT} {seeds} --budget 200ms"));
+    wait_until(|| swarm.0.try_wait().unwrap().is_some());
+    assert!(swarm.0.wait().unwrap().success());
+}
+
+#[test]
+fn a_killed_swarm_keeps_the_reports_of_its_finished_runs() {
+    let shell = Shell::new();
+    let swarm = shell.spawn(&format!("swarm --profile lan {SHORT} --seeds 1..999999 --json runs"));
+    wait_until(|| shell.read("runs").matches('\n').count() >= 2);
+    drop(swarm);
+    let summary = shell.expect(0, "merge --json runs").json();
+    assert_eq!(summary["runs"], shell.read("runs").lines().count());
+}
+
+#[test]
+fn a_swarm_prints_a_replay_command_that_works() {
+    let shell = Shell::new();
+    let swarm = "swarm --profile lan --seeds 1..1 --flaw share-on-notarize --keep 'my runs'";
+    let swarm = shell.expect(10, &format!("{swarm} --json 'my runs/0.jsonl'"));
+    for ran in [swarm, shell.expect(10, "merge 'my runs/0.jsonl'")] {
+        let hint = ran.stdout.lines().find_map(|line| line.strip_prefix("  bitcraps-sim "));
+        shell.expect(10, hint.unwrap()).says("The run fails as recorded.");
+    }
+}
+
+#[test]
+fn fewer_changes_than_asked_for_prove_nothing() {
+    let ran = Shell::new().run(&format!("run --players 2 --changes 3 {SHORT} --json"));
+    let report = ran.json();
+    let (code, vacuous) = match report["changed"].as_array().unwrap().len() {
+        3.. => (0, json!([])),
+        made => (14, json!([format!("validator change {} of the 3 asked for", made + 1)])),
+    };
+    assert_eq!((ran.code, &report["vacuous"]), (code, &vacuous));
+}
+
+#[test]
+fn a_named_strategy_is_followed_or_the_run_proves_nothing() {
+    let shell = Shell::new();
+    for name in ["bad-shares", "bad-gatherer"] {
+        let report = shell.expect(0, &format!("run --strategy {name} --until 1s --json")).json();
+        assert!(report["followed"][name].as_u64() > Some(0), "{name}");
+    }
+    let idle = shell.expect(14, &format!("run --strategy bad-shares --dice-key dealer {SHORT}"));
+    idle.says("VACUOUS: strategy bad-shares was never followed");
+}
+
+#[test]
+fn the_configuration_of_a_report_repeats_the_run_unless_a_seed_is_given() {
+    let shell = Shell::new();
+    let first = shell.expect(0, &format!("run --seed 42 {SHORT} --json")).json();
+    shell.write("config.json", first["config"].to_string());
+    let again = shell.expect(0, "run --config config.json --json").json();
+    assert_eq!(again["digest"], first["digest"]);
+    let other = shell.expect(0, "run --config config.json --seed 7 --json").json();
+    assert_eq!(other["config"]["seed"], 7);
+}
+
+#[test]
+fn a_configuration_names_only_what_differs() {
+    let shell = Shell::new();
+    shell.write("short.json", r#"{"nodes": 7, "byzantine": 2, "link": {"clear": true}}"#);
+    let ran = shell.expect(0, &format!("run --config short.json {SHORT}"));
+    ran.says("7 validators, 2 of them hostile").says("links not encrypted");
+}
+
+#[test]
+fn too_many_faulty_validators_are_pointed_out() {
+    let shell = Shell::new();
+    let warning = "WARNING: too many faulty validators: 2 of 4, where the protocol tolerates 1.";
+    shell.run(&format!("run --byzantine 2 --strategy censor {SHORT}")).says(warning);
+    let swarm = format!("swarm --profile lan --seeds 1..1 --byzantine 2 --strategy censor {SHORT}");
+    shell.run(&swarm).says("WARNING: 1 of 1 runs have more faulty validators");
+}
+
+#[test]
+fn a_run_without_bets_or_rolls_says_so() {
+    let shell = Shell::new();
+    let idle = format!("--profile lan --tables 0 {SHORT}");
+    shell.expect(0, &format!("run {idle}")).says("WARNING: the workload never happened: 0 bets");
+    assert_eq!(shell.expect(0, &format!("run {idle} --json")).json()["workload_happened"], false);
+    let swarm = shell.expect(0, &format!("swarm {idle} --seeds 1..2"));
+    swarm.says("WARNING: the workload never happened in 2 of 2 runs");
+}
+
+#[test]
+fn wrong_paths_and_values_are_usage_errors_before_the_run() {
+    let shell = Shell::new();
+    shell.write("file", "");
+    shell.write("wide.toml", b"\xff\xfen\0");
+    shell.write("latin.toml", b"nodes = 4\n# caf\xe9");
+    for (line, error) in [
+        ("run --trace file/trace", "cannot write file/trace"),
+        ("run --html file/page", "cannot write file/page"),
+        ("run --save .", "cannot write ."),
+        ("run --out file/fail.sim", "cannot write file/fail.sim"),
+        ("run --html same --save ./same", "same is used twice"),
+        ("run file --html file", "file is used twice"),
+        ("swarm --json file/runs", "cannot write file/runs"),
+        ("swarm --keep file", "cannot write to the directory file"),
+        ("sweep nodes --svg file/plot", "cannot write file/plot"),
+        ("sweep nodes --nodes 7", "the sweep varies nodes"),
+        ("sweep loss 1%,200%", "loss = 200%: 200% is more than 100%"),
+        ("run --loss-ppm 2000000", "use at most 1000000 ppm"),
+        ("run --players 1 --light 2", "raise --players to 2"),
+        ("run --timeline 'at 1s burn'", "unknown event \"burn\""),
+        ("run wide.toml", "wide.toml is encoded in UTF-16"),
+        ("run latin.toml", "latin.toml: line 2 is not valid UTF-8"),
+    ] {
+        assert_eq!(shell.expect(2, line).says(error).stdout, "", "{line}");
+    }
+    assert_eq!(fs::read_dir(&shell.0).unwrap().count(), 3, "no file is left behind");
+}
+
+#[test]
+fn a_passed_run_is_saved_replayed_and_drawn() {
+    let shell = Shell::new();
+    let run =
+        format!("run {SHORT} --seed 918273 --loss 2% --save runs/ok.sim --html run.html --json");
+    let report = shell.expect(0, &run).json();
+    assert!(!cfg!(target_os = "linux") || report["peak_memory_bytes"].as_u64() > Some(1_000_000));
+    assert!(!cfg!(target_os = "linux") || report["cpu_us"].as_u64() > Some(0));
+    shell.expect(0, "replay runs/ok.sim --html replay.html").says("The run passes as recorded.");
+    shell.expect(0, "show runs/ok.sim --html show.html");
+    for page in ["run.html", "replay.html", "show.html"] {
+        let html = shell.read(page);
+        assert!(html.contains("<title>") && html.contains("918273"), "{page}");
+    }
+    shell.expect(2, "shrink runs/ok.sim").says("it has no failure");
+}
+
+#[test]
+fn every_example_scenario_plays_and_has_its_scripted_faults() {
+    let expected = [
+        ("bad-disks", json!({"disk full": 1, "disk wiped": 1, "wall clock jumped": 1})),
+        ("bluetooth-table", json!({"partition": 1, "partition healed": 1})),
+        ("hostile-wan", json!({"one-way partition": 1, "partition healed": 1})),
+        ("partition", json!({"partition": 1, "partition healed": 1})),
+        ("rolling-restart", json!({"crash": 8, "restarted": 8})),
+    ];
+    let (shell, directory) =
+        (Shell::new(), Path::new(env!("CARGO_MANIFEST_DIR")).join("scenarios"));
+    assert_eq!(fs::read_dir(&directory).unwrap().count(), expected.len());
+    for (name, counters) in expected {
+        shell.write("example.toml", fs::read(directory.join(format!("{name}.toml"))).unwrap());
+        let report = shell.expect(0, "run example.toml --json").json();
+        assert_eq!(report["warnings"], json!([]), "{name}");
+        for (counter, count) in counters.as_object().unwrap() {
+            assert_eq!(&report["counters"][counter], count, "{name}: {counter}");
+        }
+    }
+}
+
+#[test]
+fn the_failure_of_a_scenario_replays_and_shrinks() {
+    let shell = Shell::new();
+    let scenario = "nodes = 5\nflaw = 'share-on-notarize'\ntimeline = 'at 10ms crash 4 for 9s'";
+    shell.write("flawed.toml", scenario);
+    shell.expect(10, "run flawed.toml").says("bitcraps-sim replay fail.sim");
+    shell.expect(10, "replay fail.sim").says("crash 1").says("The run fails as recorded.");
+    shell.expect(0, "shrink fail.sim --attempts 12").says("to 0 decisions");
+    shell.expect(10, "replay fail.sim").says("4 validators").says("The run fails as recorded.");
+}
+
+#[test]
+fn a_sweep_shows_that_latency_delays_finality() {
+    let shell = Shell::new();
+    let sweep = "sweep latency 40ms,2ms --seeds 1..2 --jobs 2 --until 1s --stand-in --clear --json";
+    let sweep = shell.expect(0, sweep).json();
+    let to_final = |point: usize, of| sweep["points"][point]["to_final_ms"][of].as_f64().unwrap();
+    // Finality takes three message delays.
+    assert!(to_final(0, "max") < 120.0 && to_final(1, "min") >= 120.0, "{sweep}");
+    let csv = shell.read("sweep.csv");
+    let rows: Vec<Vec<&str>> = csv.lines().map(|line| line.split(',').collect()).collect();
+    assert_eq!(rows.iter().map(|row| row[0]).collect::<Vec<_>>(), ["latency_ms", "2", "40"]);
+    assert_eq!((rows[0][4], rows[2][4].parse()), ("to_final_ms_median", Ok(to_final(1, "median"))));
+    assert!(shell.read("sweep.svg").contains("link latency (ms)"));
+}
