@@ -1,7 +1,9 @@
 # Runs a swarm as 64 pods. Pod i runs shard i, without coordination; `bitcraps-sim merge` combines the
-# results.
+# results. It needs the image of the Dockerfile beside it, and a ReadWriteMany volume claim
+# `bitcraps-swarm`.
 #
-#   kubectl apply -f kubernetes.yaml
+#   docker build -f sim/deploy/Dockerfile -t bitcraps-sim:latest .
+#   kubectl apply -f sim/deploy/kubernetes.yaml
 #   bitcraps-sim merge results/*.jsonl
 apiVersion: batch/v1
 kind: Job
@@ -28,9 +30,17 @@ spec:
   template:
     spec:
       restartPolicy: Never
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 65532
+        runAsGroup: 65532
+        fsGroup: 65532
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: { type: RuntimeDefault }
       containers:
         - name: swarm
           image: bitcraps-sim:latest
+          imagePullPolicy: IfNotPresent
           command: ["bitcraps-sim"]
           args:
             - swarm
@@ -49,6 +59,10 @@ spec:
             requests:
               cpu: "2"
               memory: 1Gi
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: { drop: [ALL] }
           volumeMounts:
             - name: results
               mountPath: /results

@@ -1,5 +1,5 @@
-//! Tests the manifests in `deploy/`: their commands work, and the shards of a swarm merge to the
-//! same result as a single run.
+//! Tests the manifests in `deploy/`: their commands work, the Job and the Dockerfile agree, and the
+//! shards of a swarm merge to the same result as a single run. The image is not built.
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
@@ -10,10 +10,20 @@ fn sim(arguments: &[&str]) -> Output {
     Command::new(env!("CARGO_BIN_EXE_bitcraps-sim")).args(arguments).output().expect("it runs")
 }
 
-fn read(name: &str) -> Value {
+fn text(name: &str) -> String {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("deploy").join(name);
-    let text = std::fs::read_to_string(path).expect("the manifest is there");
-    serde_norway::from_str(&text).expect("the manifest is YAML")
+    std::fs::read_to_string(path).expect("the file is there")
+}
+
+fn read(name: &str) -> Value {
+    serde_norway::from_str(&text(name)).expect("the manifest is YAML")
+}
+
+/// Returns the arguments of each instruction of one kind in the Dockerfile.
+fn instructions(kind: &str) -> Vec<String> {
+    let dockerfile = text("Dockerfile").replace("\\\n", " ");
+    let words = |line: &str| line.split_whitespace().collect::<Vec<_>>().join(" ");
+    dockerfile.lines().filter_map(|line| line.strip_prefix(kind)).map(words).collect()
 }
 
 /// Runs the command of a manifest with a shard number and a few seeds.
@@ -32,7 +42,68 @@ fn works(arguments: &[String], index: &str, directory: &Path) {
         .collect();
     let output = sim(&arguments.iter().map(String::as_str).collect::<Vec<_>>());
     let said = String::from_utf8_lossy(&output.stderr).into_owned();
-    assert_ne!(output.status.code(), Some(2), "{arguments:?}: {said}");
+    assert_eq!(output.status.code(), Some(0), "{arguments:?}: {said}");
+    let reports = bitcraps_sim::swarm::read(&directory.join("out.jsonl")).expect("it is written");
+    assert_eq!(reports.iter().map(|report| report.config.seed).collect::<Vec<_>>(), [1]);
+}
+
+#[test]
+fn the_dockerfile_builds_the_image_that_the_job_runs() {
+    let job = read("kubernetes.yaml");
+    let pod = &job["spec"]["template"]["spec"];
+    let container = &pod["containers"][0];
+    let build = format!("-f sim/deploy/Dockerfile -t {} .", container["image"].as_str().unwrap());
+    assert!(text("Dockerfile").contains(&build) && text("kubernetes.yaml").contains(&build));
+    // With the tag `latest`, the default is to pull the image from a registry.
+    assert_eq!(container["imagePullPolicy"], "IfNotPresent");
+
+    let program = container["command"][0].as_str().unwrap();
+    assert_eq!(Path::new(env!("CARGO_BIN_EXE_bitcraps-sim")).file_stem().unwrap(), program);
+    assert_eq!(instructions("ENTRYPOINT"), [format!("[\"/usr/local/bin/{program}\"]")]);
+    let security = &pod["securityContext"];
+    let (user, group) = (&security["runAsUser"], &security["runAsGroup"]);
+    assert_eq!(instructions("USER"), [format!("{user}:{group}")]);
+    assert_eq!(&security["fsGroup"], group);
+
+    let volume = container["volumeMounts"][0]["mountPath"].as_str().unwrap();
+    assert_eq!(instructions("VOLUME"), [volume]);
+    let steps = [
+        format!("cargo build --release --locked --package {}", env!("CARGO_PKG_NAME")),
+        format!("install -D -t /image/usr/local/bin target/release/{program}"),
+        format!("install -d -m 0700 -o {user} -g {group} /image{volume}"),
+    ];
+    assert_eq!(instructions("RUN"), [steps.join(" && ")]);
+    let copied = [
+        ". .",
+        &format!("--from=build --chown={user}:{group} /image{volume} {volume}"),
+        "--from=build /image/usr/local/bin/ /usr/local/bin/",
+    ];
+    assert_eq!(instructions("COPY"), copied);
+
+    // The root file system is read-only, so all output must go to the volume.
+    let arguments: Vec<String> = serde_json::from_value(container["args"].clone()).unwrap();
+    for option in ["--json=", "--keep="] {
+        let path = arguments.iter().find_map(|argument| argument.strip_prefix(option)).unwrap();
+        assert!(Path::new(path).starts_with(volume), "{option}{path}");
+    }
+}
+
+#[test]
+fn the_image_is_built_with_the_toolchain_and_sources_of_the_workspace() {
+    let toml = |name| text(name).parse::<toml::Table>().unwrap();
+    let toolchain = toml("../../rust-toolchain.toml");
+    let version = toolchain["toolchain"]["channel"].as_str().unwrap();
+    assert_eq!(instructions("FROM")[0], format!("rust:{version}-slim-bookworm AS build"));
+    assert_eq!(instructions("ENV"), [format!("RUSTUP_TOOLCHAIN={version}")]);
+    // Cargo reads the manifest of every member.
+    let workspace = toml("../../Cargo.toml");
+    let members = workspace["workspace"]["members"].as_array().unwrap();
+    let members = members.iter().map(|member| member.as_str().unwrap());
+    for needed in members.chain(["Cargo.toml", "Cargo.lock"]).map(Path::new) {
+        for ignored in text("Dockerfile.dockerignore").lines() {
+            assert!(!needed.starts_with(ignored), "{ignored} hides {}", needed.display());
+        }
+    }
 }
 
 #[test]
