@@ -5,6 +5,7 @@ use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
+use bitcraps_sim::config::Config;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
@@ -128,6 +129,16 @@ fn fewer_changes_than_asked_for_prove_nothing() {
         made => (14, json!([format!("validator change {} of the 3 asked for", made + 1)])),
     };
     assert_eq!((ran.code, &report["vacuous"]), (code, &vacuous));
+}
+
+#[test]
+fn a_drawn_fault_without_effect_does_not_fail_a_run() {
+    let is_suited = |config: &Config| config.faults.liars > 0 && config.places() <= 6;
+    let seed = (1..).map(Config::drawn).find(is_suited).unwrap().seed;
+    // So early, the disk has no durable record to lose.
+    let run = format!("run --draw --seed {seed} --until 0 --blocks 1 --json");
+    let report = Shell::new().expect(0, &run).json();
+    assert_eq!(report["counters"]["disk lied"], Value::Null);
 }
 
 #[test]

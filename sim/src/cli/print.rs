@@ -102,7 +102,9 @@ pub(super) fn vacuous(summary: &Summary) -> String {
         };
     }
     if !text.is_empty() {
-        text.push_str("  That part was not tested. Try a longer --until or other seeds.\n");
+        text.push_str(
+            "  That part was not tested. Unless an option rules it out, try a longer --until.\n",
+        );
     }
     text
 }

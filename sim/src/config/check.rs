@@ -90,8 +90,9 @@ impl Config {
             "rolls need a table: raise --tables to at least 1"
         );
         ensure!(
-            self.faulty() <= self.nodes,
-            "{} validators cannot be faulty among {}: raise --nodes",
+            self.faulty() < self.nodes,
+            "{} of {} validators are hostile or lose their disk, and none is left to recover: raise \
+             --nodes",
             self.faulty(),
             self.nodes
         );

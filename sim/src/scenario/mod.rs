@@ -122,6 +122,11 @@ fn line_at(text: &str, offset: usize) -> usize {
 }
 
 fn syntax_error(text: &str, error: &toml::de::Error) -> anyhow::Error {
+    for quotes in ["\"\"\"", "'''"] {
+        if let Some(offset) = text.rfind(quotes).filter(|_| text.matches(quotes).count() % 2 == 1) {
+            return anyhow!("line {}: this {quotes} is never closed", line_at(text, offset));
+        }
+    }
     let last = text.trim_end().len();
     let line = line_at(text, error.span().map_or(0, |span| span.start.min(last)));
     let source = text.lines().nth(line - 1).unwrap_or_default().trim();
@@ -136,7 +141,7 @@ fn syntax_error(text: &str, error: &toml::de::Error) -> anyhow::Error {
         None if code.to_lowercase().starts_with("at ") => {
             format!("events belong in a timeline: timeline = {:?}", code.trim())
         }
-        Some(_) | None => format!("{} in {source:?}", error.message().trim()),
+        Some(_) | None => format!("{} in: {source}", error.message().trim()),
     };
     anyhow!("line {line}: {cause}")
 }
@@ -230,6 +235,7 @@ mod tests {
             ("nodes = 4\nNodes = 5", "line 2: nodes is set twice"),
             ("nodes = -4", "line 1: nodes: \"-4\" is not a whole number of 0 or more"),
             ("#\n\nuntil = 5s # x", "line 3: the value needs quotes: until = \"5s\""),
+            ("\ntimeline = '''\nat 1s crash 1\n", "line 2: this ''' is never closed"),
             ("loss = '200%'", "line 1: loss: 200% is more than 100%"),
             ("at 2s heal", "line 1: events belong in a timeline: timeline = \"at 2s heal\""),
             ("nodes = 600\nplayers = 1", "line 1: nodes: a network has at most 512 validators"),

@@ -411,7 +411,7 @@ fn playable(name: &str) -> anyhow::Result<()> {
     match adversary::named(name).map(|strategy| strategy.how) {
         Some(How::Faults(by)) => bail!("no validator follows {name:?}; instead there are {by}"),
         Some(How::Absent(why)) => bail!("{name:?} is not simulated: {why}"),
-        Some(_) => Ok(()),
+        Some(How::Rules(_) | How::Twins) => Ok(()),
         None => bail!("there is no strategy {name:?}; list them with: bitcraps-sim strategies"),
     }
 }
