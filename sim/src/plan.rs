@@ -33,14 +33,15 @@ impl Roles {
         let hostile = players.filter(|_| is_hostile && strangers.below(3) == 0);
         let chosen = (usize::from(config.nodes)..).take(usize::from(config.hostile_players));
         let hostile: Vec<usize> = hostile.chain(chosen).collect();
-        let mut order = order.into_iter();
+        let scripted = config.scripted_wipes();
+        let mut order = order.into_iter().filter(|place| !scripted.contains(place));
         let mut take =
             |count: u16| -> BTreeSet<usize> { order.by_ref().take(usize::from(count)).collect() };
         let byzantine: BTreeSet<usize> = take(config.byzantine);
         Self {
             byzantine: byzantine.into_iter().chain(hostile).collect(),
             liars: take(config.faults.liars),
-            wiped: take(config.faults.wipes),
+            wiped: &take(config.faults.wipes) | &scripted,
             rotten: take(config.faults.rotten),
         }
     }
@@ -87,7 +88,7 @@ pub fn draw(config: &Config, roles: &Roles, rng: &Rng) -> Vec<(u64, TimedFault)>
         plan.push((at + liars.below(1_000_000), TimedFault::Restart { place }));
     }
     let mut wipes = rng.fork("wipes");
-    for place in &roles.wiped {
+    for place in roles.wiped.difference(&config.scripted_wipes()) {
         let (at, place) = (wipes.below(stable.max(1)), *place as u16);
         plan.push((at, TimedFault::Wipe { place }));
         plan.push((at + wipes.below(1_000_000), TimedFault::Restart { place }));
