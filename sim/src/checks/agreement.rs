@@ -128,7 +128,8 @@ impl Agreement {
         self.agree(closing.height, closing.last.view, closing.last.hash)
     }
 
-    fn agree(&mut self, height: Height, view: View, hash: BlockHash) -> Verdict {
+    /// Some node holds this block to be final.
+    pub(super) fn agree(&mut self, height: Height, view: View, hash: BlockHash) -> Verdict {
         let known = *self.blocks.entry(height).or_insert((view, hash));
         if known != (view, hash) {
             let message = format!(

@@ -4,11 +4,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use bitcraps_protocol::block::{ValidatorIndex, View};
-use bitcraps_protocol::consensus::{Statement, ValidatorSet, Vote};
+use bitcraps_protocol::consensus::{ValidatorSet, Vote};
 use bitcraps_protocol::identity::Context;
 use bitcraps_protocol::wire::Hash;
 
 use super::{Check, Verdict};
+use crate::oracle::contradict;
 
 /// The votes of faulty validators that sound nodes have received, and whom they accuse.
 #[derive(Debug, Default)]
@@ -86,32 +87,9 @@ impl Evidences {
     }
 }
 
-/// Whether two statements of one validator contradict each other (rules S1 to S3 in
-/// `protocol/docs/consensus.md`).
-fn contradict(one: &Statement, other: &Statement) -> bool {
-    use Statement::{Finalize, Notarize, Nullify};
-    let promised =
-        |view: View, highest: View, finalized: View| (highest.next()..=view).contains(&finalized);
-    match (*one, *other) {
-        (Notarize { view, .. }, Notarize { view: of, .. }) => view == of && one != other,
-        (Finalize { view, block }, Finalize { view: of, block: another })
-        | (Notarize { view, block, .. }, Finalize { view: of, block: another })
-        | (Finalize { view, block }, Notarize { view: of, block: another, .. }) => {
-            view == of && block != another
-        }
-        (Nullify { view, highest }, Nullify { view: of, highest: another }) => {
-            view == of && highest != another
-        }
-        (Nullify { view, highest }, Finalize { view: finalized, .. })
-        | (Finalize { view: finalized, .. }, Nullify { view, highest }) => {
-            promised(view, highest, finalized)
-        }
-        (Notarize { .. }, Nullify { .. }) | (Nullify { .. }, Notarize { .. }) => false,
-    }
-}
-
 #[cfg(test)]
 mod tests {
+    use bitcraps_protocol::consensus::Statement;
     use bitcraps_protocol::identity::{Epoch, Keypair};
     use bitcraps_protocol::time::BlockTime;
 

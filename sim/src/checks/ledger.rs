@@ -2,65 +2,27 @@
 //! of chips, and all nodes have the same state at the same height.
 
 use bitcraps_protocol::block::Height;
-use bitcraps_protocol::chain::{Body, Genesis, Nonce, Operation, State};
-use bitcraps_protocol::identity::{NetworkId, PeerId};
-use bitcraps_protocol::simulation::Signatures;
+use bitcraps_protocol::chain::{Genesis, State};
 use bitcraps_protocol::wire::Hash;
 
 use super::{Check, Known, Verdict};
 
-/// The supply, and the states and nonces seen so far.
+/// The supply, and the states seen so far.
 #[derive(Debug)]
 pub(super) struct Ledger {
-    network: NetworkId,
-    signatures: Signatures,
     supply: u128,
     roots: Known<Height, Hash>,
-    /// Last nonce of each account in the final blocks checked so far.
-    used: Known<PeerId, Nonce>,
 }
 
 impl Ledger {
-    pub(super) fn new(genesis: &Genesis, signatures: Signatures) -> Self {
+    pub(super) fn new(genesis: &Genesis) -> Self {
         let supply = genesis.allocations.iter().map(|(_, chips)| u128::from(chips.0)).sum();
-        let network = genesis.network();
-        Self { network, signatures, supply, roots: Known::new(), used: Known::new() }
+        Self { supply, roots: Known::new() }
     }
 
-    /// Checks that the transactions of a final block use no nonce twice. Returns their operations.
-    pub(super) fn body(
-        &mut self,
-        height: Height,
-        body: &Body,
-    ) -> Result<Vec<Operation>, (Check, String)> {
-        let mut operations = Vec::new();
-        for signed in body.transactions.iter() {
-            let Ok(verified) = signed.clone().verify_with(&self.signatures, self.network) else {
-                let message = format!(
-                    "the block of height {height} has a transaction with an invalid signature"
-                );
-                return Err((Check::Certificate, message));
-            };
-            let transaction = verified.transaction();
-            self.nonce(height, transaction.sender.peer, transaction.nonce)?;
-            operations.push(transaction.operation.clone());
-        }
-        Ok(operations)
-    }
-
-    fn nonce(&mut self, height: Height, sender: PeerId, nonce: Nonce) -> Verdict {
-        match self.used.insert(sender, nonce).filter(|used| *used >= nonce) {
-            None => Ok(()),
-            Some(used) => {
-                let message = format!(
-                    "{} uses nonce {} at height {height}, after nonce {}",
-                    sender.short(),
-                    nonce.0,
-                    used.0
-                );
-                Err((Check::DoubleSpend, message))
-            }
-        }
+    /// Whether a state with this root was checked at this height.
+    pub(super) fn knows(&self, height: Height, state: &State) -> bool {
+        self.roots.get(&height) == Some(&state.root())
     }
 
     /// Checks the state of a node after the block of this height.
@@ -95,9 +57,7 @@ mod tests {
     use super::*;
 
     fn ledger() -> Ledger {
-        let network = Hash::default();
-        let signatures = Signatures::Strict;
-        Ledger { network, signatures, supply: 100, roots: Known::new(), used: Known::new() }
+        Ledger { supply: 100, roots: Known::new() }
     }
 
     fn check(verdict: Verdict) -> Option<Check> {
@@ -109,17 +69,6 @@ mod tests {
         assert_eq!(check(ledger().money(Height(1), 100)), None);
         assert_eq!(check(ledger().money(Height(1), 99)), Some(Check::Conservation));
         assert_eq!(check(ledger().money(Height(1), 101)), Some(Check::Conservation));
-    }
-
-    #[test]
-    fn a_nonce_is_used_once_and_never_after_a_higher_one() {
-        let mut ledger = ledger();
-        let (one, other) = (PeerId([1; 32]), PeerId([2; 32]));
-        assert_eq!(check(ledger.nonce(Height(1), one, Nonce(1))), None);
-        assert_eq!(check(ledger.nonce(Height(1), other, Nonce(1))), None);
-        assert_eq!(check(ledger.nonce(Height(2), one, Nonce(3))), None);
-        assert_eq!(check(ledger.nonce(Height(3), one, Nonce(3))), Some(Check::DoubleSpend));
-        assert_eq!(check(ledger.nonce(Height(3), one, Nonce(2))), Some(Check::DoubleSpend));
     }
 
     #[test]

@@ -1,9 +1,11 @@
 //! The properties that must hold in every run, whatever faults happen. The checks see what sound
 //! nodes (honest, and without losing durable records) report, write and send. The first violation
-//! ends the run.
+//! ends the run. What final blocks do is judged by the [`oracle`](crate::oracle).
 
 mod agreement;
+mod clocks;
 mod dice;
+pub(crate) mod differential;
 mod evidence;
 mod keys;
 mod ledger;
@@ -26,11 +28,14 @@ use bitcraps_protocol::simulation::Signatures;
 use bitcraps_protocol::time::Time;
 use serde::{Deserialize, Serialize};
 
+use crate::oracle::{Oracle, Verifier};
 use crate::plan::Roles;
 use crate::world::Place;
 
 use agreement::Agreement;
+use clocks::Clocks;
 use dice::DiceTable;
+use differential::Differential;
 use evidence::Evidences;
 pub use evidence::Heard;
 use keys::AllKeys;
@@ -89,6 +94,22 @@ pub enum Check {
     Determinism,
     /// Every enabled fault happened, and a large swarm reached every rare state.
     Vacuous,
+    /// Every transaction in a final block is signed by its sender.
+    Signature,
+    /// Everything in a final block is legal.
+    Execution,
+    /// Accounts, tables and names are what the oracle predicts.
+    Prediction,
+    /// Proposals, marks and the validators of each epoch are what the oracle predicts.
+    Validators,
+    /// A block's time is the median of its parent's votes, and lies between honest clocks.
+    BlockTime,
+    /// Sound validators vote only for blocks that the leader of the view proposed.
+    Proposer,
+    /// What a node tells its client matches the chain.
+    Client,
+    /// The core and the oracle agree on drawn actions that continue from a final state.
+    Differential,
 }
 
 /// A violated check.
@@ -141,8 +162,13 @@ pub struct Checks {
     dice: DiceTable,
     evidences: Evidences,
     keys: AllKeys,
-    /// Newest final block whose transactions were checked.
-    looked_into: Height,
+    oracle: Oracle,
+    differential: Differential,
+    clocks: Clocks,
+    /// Nodes whose state comes from a snapshot, and has not been compared entry by entry since.
+    loaded: BTreeSet<usize>,
+    /// Whether the votes that nodes receive are reported, which they are not in large networks.
+    overhears: bool,
     /// When each block first became final, and the bytes of its body.
     finals: Known<Height, (Time, usize)>,
     /// How often each rare state was reached, by name.
@@ -170,24 +196,32 @@ impl Checks {
         let threshold =
             genesis.dealt().map_or_else(|| genesis.dice_threshold(), |dealt| dealt.key.threshold);
         let hostile = roles.byzantine.iter().map(|place| places[*place].keypair.peer());
+        let stand_in = match signatures {
+            Signatures::StandIn(secret) => Some(secret),
+            Signatures::Strict | Signatures::Remembered(_) => None,
+        };
         Self {
             terms: Terms::new(
-                genesis.network(),
+                Verifier { network: genesis.network(), stand_in },
                 founders,
                 usize::from(threshold),
                 peers(),
                 roles.faulty(),
-                signatures.clone(),
+                signatures,
             ),
             faulty,
             byzantine: roles.byzantine.clone(),
             agreement: Agreement::new(genesis.network(), places.len()),
-            ledger: Ledger::new(genesis, signatures),
+            ledger: Ledger::new(genesis),
             pace: Pace::new(),
             dice: DiceTable::new(genesis, places.iter().map(|place| &place.keypair)),
             evidences: Evidences::default(),
             keys: AllKeys::new(hostile.collect()),
-            looked_into: Height(0),
+            oracle: Oracle::new(genesis, stand_in),
+            differential: Differential::new(genesis, places),
+            clocks: Clocks::new(places),
+            loaded: BTreeSet::new(),
+            overhears: false,
             finals: Known::new(),
             reached: BTreeMap::new(),
             tally: Tally { faces: vec![0; 36], faces_of_hostile: vec![0; 36], ..Tally::default() },
@@ -213,11 +247,32 @@ impl Checks {
         }
     }
 
+    /// The reference model, with the final headers and balances.
+    pub const fn oracle(&self) -> &Oracle {
+        &self.oracle
+    }
+
     /// A sound node has accepted a command.
-    pub fn submitted(&mut self, _now: Time, _place: usize, _id: CommandId, _command: &Command) {}
+    pub fn submitted(&mut self, now: Time, place: usize, id: CommandId, command: &Command) {
+        let verdict = self.oracle.submitted(place, id, command);
+        self.judge(now, place, verdict);
+    }
 
     /// A sound node reports a notice.
-    pub fn notified(&mut self, _now: Time, _place: usize, _notice: &Notice) {}
+    pub fn notified(&mut self, now: Time, place: usize, notice: &Notice) {
+        // Two blocks at one height are a fork rather than a false notice.
+        if let Notice::Finalized { height, view, hash, .. } = *notice {
+            let verdict = self.agreement.agree(height, view, hash);
+            self.judge(now, place, verdict);
+        }
+        let verdict = self.oracle.notified(place, notice);
+        self.judge(now, place, verdict);
+    }
+
+    /// A node is told the time by its wall clock.
+    pub fn wall_clock(&mut self, now: Time, unix_ms: u64) {
+        self.clocks.read(now, unix_ms);
+    }
 
     /// A node reports a final block.
     pub fn finalized(
@@ -247,6 +302,7 @@ impl Checks {
             self.inherits(place);
         }
         self.agreement.restarted(place, height);
+        self.oracle.restarted(place, height);
         self.evidences.restarted(place);
     }
 
@@ -263,13 +319,14 @@ impl Checks {
     }
 
     fn inherits(&mut self, place: usize) {
+        self.loaded.insert(place);
         self.pace.refilled();
         self.terms.iter_mut().for_each(|term| term.shares.inherits(place));
     }
 
     /// A node has finished all actions of an event.
     pub fn came_to_rest(&mut self, now: Time, place: usize) {
-        let verdict = self.agreement.came_to_rest(place);
+        let verdict = self.agreement.came_to_rest(place).and(self.oracle.came_to_rest(place));
         self.judge(now, place, verdict);
     }
 
@@ -280,6 +337,32 @@ impl Checks {
 
     /// Checks the state of a node after the block of this height.
     pub fn state(&mut self, now: Time, place: usize, height: Height, state: &State) {
+        let is_new = !self.ledger.knows(height, state);
+        if is_new {
+            self.new_state(now, place, height, state);
+        }
+        let verdict = self.compare(place, height, state);
+        self.judge(now, place, verdict);
+    }
+
+    /// Compares a state with the oracle's prediction.
+    fn compare(&mut self, place: usize, height: Height, state: &State) -> Verdict {
+        // After a violation the oracle may have stopped in the middle of a block.
+        if self.violation.is_some()
+            || !self.oracle.state(place, height, state, self.loaded.contains(&place))?
+        {
+            return Ok(());
+        }
+        self.loaded.remove(&place);
+        let mut marked = state.council().into_iter().flat_map(|council| council.marks.keys());
+        if let Some(sound) = marked.find(|peer| !self.terms.is_faulty(peer)) {
+            return Err((Check::Accountability, format!("sound validator {sound:?} is marked")));
+        }
+        self.differential.state(&self.oracle, state)
+    }
+
+    /// Checks a state that no node has had before.
+    fn new_state(&mut self, now: Time, place: usize, height: Height, state: &State) {
         let verdict = self.ledger.state(height, state).and_then(|()| self.dice.state(state));
         self.judge(now, place, verdict);
         for generation in [state.generation(), state.next_generation()].into_iter().flatten() {
@@ -352,8 +435,10 @@ impl Checks {
 
     /// A node has received and handled a vote.
     pub fn heard(&mut self, now: Time, place: usize, heard: Heard) {
+        self.overhears = true;
         let term = self.terms.at(place);
         if term.place(heard.vote.voter).is_some_and(|voter| self.faulty.contains(&voter)) {
+            term.heard(&heard.vote);
             let verdict = self.evidences.heard(place, heard, &term.validators, &term.context);
             self.judge(now, place, verdict);
         }
@@ -445,6 +530,14 @@ impl Check {
             | Self::Deadline
             | Self::Accounting
             | Self::Recovery
+            | Self::Signature
+            | Self::Execution
+            | Self::Prediction
+            | Self::Validators
+            | Self::BlockTime
+            | Self::Proposer
+            | Self::Client
+            | Self::Differential
             | Self::Halted => 10,
         }
     }

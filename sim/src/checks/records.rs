@@ -2,10 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use bitcraps_protocol::block::{Height, ValidatorIndex};
+use bitcraps_protocol::block::{ValidatorIndex, View};
 use bitcraps_protocol::chain::{Body, Operation};
 use bitcraps_protocol::consensus::{
-    Certificate, Certified, Decided, Ended, Finalization, Justification, Notarization,
+    Block, Certificate, Certified, Decided, Ended, Finalization, Justification, Notarization,
     Nullification, Vote,
 };
 use bitcraps_protocol::identity::Epoch;
@@ -14,6 +14,11 @@ use bitcraps_protocol::time::Time;
 
 use super::{Check, Checks, Verdict};
 use crate::adversary;
+use crate::oracle::{self, Effects};
+
+/// Of the votes that sound validators sign themselves, those of every so many views are verified.
+/// All other votes are.
+const VERIFIED_VIEWS: u64 = 8;
 
 impl Checks {
     /// Checks a record that a node writes.
@@ -22,6 +27,8 @@ impl Checks {
         let verdict = match entry {
             Entry::Block(block) => {
                 self.evidences.justified(block.header.justification);
+                self.oracle.candidate(block);
+                self.clocks.stored(now, &block.header);
                 self.justification(epoch, &block.justification)
             }
             Entry::Certificate(certificate) => self.certificate(epoch, certificate),
@@ -37,9 +44,24 @@ impl Checks {
                 verdict.and_then(|()| self.ended(place, ended))
             }
             Entry::Snapshot(certified) => self.certified(certified),
-            Entry::Decided(decided) => self.decided(now, decided),
+            Entry::Decided(decided) => self.decided(decided),
         };
         self.judge(now, place, verdict);
+        self.follow(now, place);
+    }
+
+    /// Lets the oracle execute the final blocks that it can.
+    fn follow(&mut self, now: Time, place: usize) {
+        while self.violation.is_none() {
+            match self.oracle.advance() {
+                Ok(None) => return,
+                Ok(Some((block, effects))) => {
+                    let verdict = self.executed(now, &block, &effects);
+                    self.judge(now, place, verdict);
+                }
+                Err((culprit, finding)) => self.judge(now, culprit.unwrap_or(place), Err(finding)),
+            }
+        }
     }
 
     /// A node has the end of an epoch, and goes on to the next one.
@@ -68,21 +90,34 @@ impl Checks {
     /// A vote of a sound node has become durable and may be sent.
     pub fn promised(&mut self, now: Time, place: usize, vote: Vote) {
         let epoch = self.terms.epoch_of(place, &vote);
-        let verdict = self.terms.of_mut(epoch).map(|term| {
-            term.votes.durable(vote);
-            term.shares.promised(place, &vote);
-        });
-        let verdict = verdict.and_then(|()| self.vote(epoch, &vote));
+        let verdict = self.own_vote(place, epoch, &vote);
         self.judge(now, place, verdict);
     }
 
-    /// Checks a vote that a sound node sends or accepts.
+    fn own_vote(&mut self, place: usize, epoch: Epoch, vote: &Vote) -> Verdict {
+        let term = self.terms.of_mut(epoch)?;
+        term.votes.durable(*vote);
+        term.shares.promised(place, vote);
+        let view = vote.view();
+        let is_leader_sound = term.leader(view).is_some_and(|it| !self.faulty.contains(&it));
+        let proposer =
+            if is_leader_sound || self.overhears { term.follows_leader(vote) } else { Ok(()) };
+        let is_sampled = view.0.saturating_sub(term.base.0) % VERIFIED_VIEWS == 1;
+        let is_trusted = !is_sampled && term.place(vote.voter) == Some(place);
+        self.check_vote(epoch, vote, is_trusted).and(proposer)
+    }
+
+    /// Checks a vote that a sound node accepts.
     fn vote(&mut self, epoch: Epoch, vote: &Vote) -> Verdict {
+        self.check_vote(epoch, vote, false)
+    }
+
+    fn check_vote(&mut self, epoch: Epoch, vote: &Vote, is_trusted: bool) -> Verdict {
         let term = self.terms.of_mut(epoch)?;
         if term.votes.is_known(vote) {
             return Ok(());
         }
-        if vote.verify(&term.validators, &term.context).is_none() {
+        if !is_trusted && !term.is_signed(vote) {
             let message = format!("the signature of {vote:?} does not verify");
             return Err((Check::Certificate, message));
         }
@@ -102,7 +137,7 @@ impl Checks {
         if self.nullified.insert((epoch, nullification.view)) {
             self.tally.nullified += 1;
         }
-        self.agreement.nullified(epoch, nullification.view, nullification.highest())
+        self.agreement.nullified(epoch, nullification.view, View(oracle::highest(nullification)))
     }
 
     fn finalization(&mut self, epoch: Epoch, finalization: &Finalization) -> Verdict {
@@ -113,8 +148,7 @@ impl Checks {
 
     /// Checks the votes of a certificate, independently of the code of the nodes.
     fn quorum(&mut self, epoch: Epoch, votes: &[Vote], what: &str) -> Verdict {
-        let n = self.terms.of_mut(epoch)?.validators.len();
-        let quorum = n - n.saturating_sub(1) / 3;
+        let quorum = self.terms.of_mut(epoch)?.quorum();
         let voters: BTreeSet<ValidatorIndex> = votes.iter().map(|vote| vote.voter).collect();
         if voters.len() < quorum {
             let message = format!("a {what} has {} voters, and a quorum is {quorum}", voters.len());
@@ -130,12 +164,12 @@ impl Checks {
                 self.nullification(epoch, nullification)?;
                 let base = self.terms.of_mut(epoch)?.base;
                 let shown = highest.as_ref().map_or(base, |highest| highest.view);
-                if shown < nullification.highest() {
+                let held = oracle::highest(nullification);
+                if shown.0 < held {
                     let message = format!(
                         "the nullification of view {} is accepted with the notarization of view \
-                         {shown}, although its voters hold that of view {}",
-                        nullification.view,
-                        nullification.highest()
+                         {shown}, although its voters hold that of view {held}",
+                        nullification.view
                     );
                     return Err((Check::Certificate, message));
                 }
@@ -164,51 +198,59 @@ impl Checks {
             );
             return Err((Check::Certificate, message));
         }
+        if descendants
+            .iter()
+            .zip([header].into_iter().chain(descendants.iter()))
+            .any(|(child, parent)| child.parent.hash != parent.hash())
+        {
+            let message =
+                format!("the headers of the snapshot of height {} are no chain", header.height);
+            return Err((Check::Certificate, message));
+        }
         self.notarization(header.epoch, notarization)?;
-        self.finalization(header.epoch, finalization)
+        self.finalization(header.epoch, finalization)?;
+        self.oracle.finalized(header);
+        Ok(())
     }
 
-    fn decided(&mut self, now: Time, decided: &Decided) -> Verdict {
-        self.agreement.decided(&decided.block.header)?;
-        let header = &decided.block.header;
-        let (epoch, base) = (header.epoch, self.terms.of_mut(header.epoch)?.base);
-        if !decided.block.justification.allows_above(base, header.view, &header.parent) {
+    fn decided(&mut self, Decided { block, notarization, finalization }: &Decided) -> Verdict {
+        let (header, epoch) = (&block.header, block.header.epoch);
+        self.agreement.decided(header)?;
+        let own = (header.view, header.hash());
+        if (notarization.view, notarization.block) != own
+            || finalization.as_ref().is_some_and(|it| (it.view, it.block) != own)
+        {
             let message = format!(
-                "the justification of the final block of view {} does not allow its parent",
-                header.view
+                "the certificates of the block of height {} are for other blocks",
+                header.height
             );
-            return Err((Check::Linkage, message));
+            return Err((Check::Certificate, message));
         }
-        if header.height == self.looked_into.next() {
-            self.looked_into = header.height;
-            let skipped = header.view.0 - header.parent.view.0 - 1;
-            match skipped {
-                0 => {}
-                1 => self.reach("view skipped"),
-                _ => self.reach("several views skipped at once"),
-            }
-            if decided.finalization.is_none() {
-                self.reach("final by a descendant");
-            }
-            self.body(now, header.height, &decided.block.body)?;
+        if header.height > self.oracle.height() && finalization.is_none() {
+            self.reach("final by a descendant");
         }
-        self.justification(epoch, &decided.block.justification)?;
-        self.notarization(epoch, &decided.notarization)?;
-        decided.finalization.iter().try_for_each(|it| self.finalization(epoch, it))
+        self.justification(epoch, &block.justification)?;
+        self.notarization(epoch, notarization)?;
+        finalization.iter().try_for_each(|it| self.finalization(epoch, it))?;
+        self.oracle.candidate(block);
+        self.oracle.finalized(header);
+        Ok(())
     }
 
-    /// Checks the transactions of a final block, once.
-    fn body(&mut self, now: Time, height: Height, body: &[u8]) -> Verdict {
-        self.finals.entry(height).or_insert((now, 0)).1 = body.len();
-        let Ok(body) = Body::decode(body) else {
-            return Err((
-                Check::StateRoot,
-                format!("the body of the block of height {height} cannot be decoded"),
-            ));
-        };
+    /// Checks and counts what a final block has done, once.
+    fn executed(&mut self, now: Time, block: &Block, effects: &Effects) -> Verdict {
+        let header = &block.header;
+        match header.view.0 - header.parent.view.0 - 1 {
+            0 => {}
+            1 => self.reach("view skipped"),
+            _ => self.reach("several views skipped at once"),
+        }
+        self.finals.entry(header.height).or_insert((now, 0)).1 = block.body.len();
+        self.clocks.decided(now, block)?;
+        let body = Body::decode(&block.body).expect("the oracle has decoded it");
         self.pace.body(now, &body)?;
-        for operation in self.ledger.body(height, &body)? {
-            if let Operation::Bet { bet, .. } = operation {
+        for executed in &effects.executed {
+            if let Operation::Bet { bet, .. } = executed.transaction.operation {
                 *self.tally.bets.entry(bet.to_string()).or_default() += 1;
             }
         }
@@ -224,7 +266,6 @@ impl Checks {
 
 #[cfg(test)]
 mod tests {
-    use bitcraps_protocol::block::View;
     use bitcraps_protocol::consensus::Statement;
     use bitcraps_protocol::identity::Context;
     use bitcraps_protocol::time::BlockTime;

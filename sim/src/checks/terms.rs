@@ -2,20 +2,26 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use bitcraps_protocol::block::{Closing, ValidatorIndex, View};
-use bitcraps_protocol::consensus::{ValidatorSet, Vote};
-use bitcraps_protocol::identity::{Context, Epoch, NetworkId, PeerId};
+use bitcraps_protocol::block::{BlockHash, Closing, ValidatorIndex, View};
+use bitcraps_protocol::consensus::{Statement, ValidatorSet, Vote};
+use bitcraps_protocol::identity::{Context, Epoch, PeerId};
 use bitcraps_protocol::simulation::Signatures;
 
 use super::shares::Shares;
 use super::votes::Votes;
 use super::{Check, Verdict};
+use crate::oracle::{self, Verifier};
 
 /// One epoch.
 #[derive(Debug)]
 pub(super) struct Term {
     pub(super) validators: ValidatorSet,
     pub(super) context: Context,
+    verifier: Verifier,
+    peers: Vec<PeerId>,
+    leaders: Vec<ValidatorIndex>,
+    /// The blocks that the leaders of their views have signed.
+    proposed: BTreeSet<(View, BlockHash)>,
     /// The node of each validator.
     places: Vec<usize>,
     /// The view of the block on which the first one stands.
@@ -35,6 +41,7 @@ pub(super) struct Terms {
     places: BTreeMap<PeerId, usize>,
     faulty: BTreeSet<usize>,
     signatures: Signatures,
+    verifier: Verifier,
 }
 
 impl Term {
@@ -45,14 +52,55 @@ impl Term {
 
     /// The node that leads a view.
     pub(super) fn leader(&self, view: View) -> Option<usize> {
-        self.place(self.validators.leader(view))
+        self.place(self.leader_index(view))
+    }
+
+    fn leader_index(&self, view: View) -> ValidatorIndex {
+        self.leaders[(view.0 % self.leaders.len() as u64) as usize]
+    }
+
+    /// The size of a quorum.
+    pub(super) const fn quorum(&self) -> usize {
+        oracle::quorum(self.peers.len())
+    }
+
+    /// Verifies the signature of a vote, independently of the core.
+    pub(super) fn is_signed(&self, vote: &Vote) -> bool {
+        let peer = self.peers.get(usize::from(vote.voter.0));
+        peer.is_some_and(|peer| self.verifier.is_vote_of(peer, self.context.epoch, vote))
+    }
+
+    /// A node has received a vote of a faulty validator, which may sign a proposal.
+    pub(super) fn heard(&mut self, vote: &Vote) {
+        if let Statement::Notarize { view, block, .. } = vote.statement
+            && vote.voter == self.leader_index(view)
+            && !self.proposed.contains(&(view, block))
+            && self.is_signed(vote)
+        {
+            self.proposed.insert((view, block));
+        }
+    }
+
+    /// Checks that a sound validator votes only for a block that the leader has signed.
+    pub(super) fn follows_leader(&mut self, vote: &Vote) -> Verdict {
+        let Statement::Notarize { view, block, .. } = vote.statement else { return Ok(()) };
+        let leader = self.leader_index(view);
+        if vote.voter == leader {
+            self.proposed.insert((view, block));
+        } else if !self.proposed.contains(&(view, block)) {
+            let message = format!(
+                "it votes for block {block:?} in view {view}, which the leader {leader} has not proposed"
+            );
+            return Err((Check::Proposer, message));
+        }
+        Ok(())
     }
 }
 
 impl Terms {
     /// Epoch 0, with the nodes of all places. `threshold` shares make a coin.
     pub(super) fn new(
-        network: NetworkId,
+        verifier: Verifier,
         founders: Vec<PeerId>,
         threshold: usize,
         nodes: impl Iterator<Item = PeerId>,
@@ -61,8 +109,13 @@ impl Terms {
     ) -> Self {
         let places: BTreeMap<PeerId, usize> = nodes.zip(0..).collect();
         let present = vec![Epoch(0); places.len()];
-        let mut terms = Self { terms: Vec::new(), present, places, faulty, signatures };
-        terms.begin(Context { network, epoch: Epoch(0) }, founders, threshold, View(0));
+        let mut terms = Self { terms: Vec::new(), present, places, faulty, signatures, verifier };
+        terms.begin(
+            Context { network: verifier.network, epoch: Epoch(0) },
+            founders,
+            threshold,
+            View(0),
+        );
         terms
     }
 
@@ -70,9 +123,26 @@ impl Terms {
         let places: Vec<usize> = peers.iter().map(|peer| self.places[peer]).collect();
         let faulty = places.iter().filter(|place| self.faulty.contains(place)).count();
         let shares = Shares::new(places.len(), faulty, threshold);
-        let validators = ValidatorSet::new(peers, &context).checked_by(self.signatures.clone());
-        let (votes, closing) = (Votes::default(), None);
-        self.terms.push(Term { validators, context, places, base, closing, votes, shares });
+        let validators =
+            ValidatorSet::new(peers.clone(), &context).checked_by(self.signatures.clone());
+        self.terms.push(Term {
+            validators,
+            context,
+            verifier: self.verifier,
+            leaders: oracle::leaders(context.network, context.epoch, peers.len()),
+            peers,
+            proposed: BTreeSet::new(),
+            places,
+            base,
+            closing: None,
+            votes: Votes::default(),
+            shares,
+        });
+    }
+
+    /// Whether an identity belongs to a node that is hostile or loses durable records.
+    pub(super) fn is_faulty(&self, peer: &PeerId) -> bool {
+        self.places.get(peer).is_none_or(|place| self.faulty.contains(place))
     }
 
     /// Checks what an end says against the others of its epoch.
@@ -92,7 +162,7 @@ impl Terms {
         }
         let context = Context { network: term.context.network, epoch: closing.epoch };
         let peers = closing.validators.to_vec();
-        let quorum = peers.len() - peers.len().saturating_sub(1) / 3;
+        let quorum = oracle::quorum(peers.len());
         self.begin(context, peers, quorum, closing.last.view);
         Ok(())
     }

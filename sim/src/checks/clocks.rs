@@ -1,0 +1,75 @@
+//! Checks block times against the true time: the time of a block lies between the clocks of two
+//! honest validators (`protocol/docs/consensus.md`, "Block time").
+
+use std::collections::BTreeMap;
+
+use bitcraps_protocol::block::{BlockHash, Header, Height};
+use bitcraps_protocol::consensus::Block;
+use bitcraps_protocol::time::Time;
+
+use super::{Check, Verdict};
+use crate::clock::START_UNIX_MS;
+use crate::oracle::stated_times;
+use crate::world::Place;
+
+/// Allows for clocks that round to milliseconds.
+const ROUNDING_MS: i64 = 5;
+
+/// How wrong the clocks have been, and when blocks were proposed.
+#[derive(Debug)]
+pub(super) struct Clocks {
+    /// The largest drift of a clock, in either direction.
+    drift_ppm: i64,
+    /// The lowest and the highest error of a wall clock so far, in milliseconds.
+    errors: Option<(i64, i64)>,
+    /// When a sound node first stored each block that may still get a final child.
+    stored: BTreeMap<(Height, BlockHash), Time>,
+}
+
+impl Clocks {
+    pub(super) fn new(places: &[Place]) -> Self {
+        let drift_ppm = places.iter().map(|it| it.clock.drift_ppm.abs()).max().unwrap_or(0);
+        Self { drift_ppm, errors: None, stored: BTreeMap::new() }
+    }
+
+    /// A node is told that it is `unix_ms`.
+    pub(super) fn read(&mut self, now: Time, unix_ms: u64) {
+        let error = unix_ms as i64 - true_ms(now);
+        let (lowest, highest) = self.errors.unwrap_or((error, error));
+        self.errors = Some((lowest.min(error), highest.max(error)));
+    }
+
+    /// A sound node stores a block, which it does before it votes for it.
+    pub(super) fn stored(&mut self, now: Time, header: &Header) {
+        self.stored.entry((header.height, header.hash())).or_insert(now);
+    }
+
+    /// Checks the next final block.
+    pub(super) fn decided(&mut self, now: Time, block: &Block) -> Verdict {
+        let header = &block.header;
+        let voted = self.stored.get(&(Height(header.height.0 - 1), header.parent.hash)).copied();
+        self.stored = self.stored.split_off(&(header.height, BlockHash::default()));
+        let Some((lowest, highest)) = self.errors else { return Ok(()) };
+        let slack = ROUNDING_MS + (now.as_micros() / 1_000) as i64 * self.drift_ppm / 1_000_000;
+        // Each block is at least 1 ms after its parent, and the first one after the genesis.
+        let latest = true_ms(now) + highest.max(0) + slack + header.height.0 as i64;
+        // A validator that does not know the time yet states zero.
+        let parent = block.justification.parent.as_ref();
+        let voted =
+            voted.filter(|_| parent.is_some_and(|it| stated_times(it).all(|time| time.0 > 0)));
+        let earliest = voted.map_or(0, |voted| true_ms(voted) + lowest - slack);
+        if !i64::try_from(header.time.0).is_ok_and(|time| (earliest..=latest).contains(&time)) {
+            let message = format!(
+                "the final block of height {} has the time {}, but honest clocks showed {earliest} \
+                 to {latest}",
+                header.height, header.time.0
+            );
+            return Err((Check::BlockTime, message));
+        }
+        Ok(())
+    }
+}
+
+const fn true_ms(now: Time) -> i64 {
+    (START_UNIX_MS + now.as_micros() / 1_000) as i64
+}

@@ -1,0 +1,379 @@
+//! A chain of the core beside the model, without consensus: both judge drawn transactions and
+//! bodies, and the model follows the blocks that the core builds.
+
+use bitcraps_protocol::beacon::{CoinId, CoinProof, ShareSecret};
+use bitcraps_protocol::block::{
+    BlockHash, Commitments, Header, Height, Parent, ValidatorIndex, View,
+};
+use bitcraps_protocol::chain::{
+    Accusation, Body, Chain, Change, Genesis, Invalid, Nonce, Operation, SignedTransaction, Slot,
+    State, TableId, Transaction, ValidatorCard, VerifiedTransaction,
+};
+use bitcraps_protocol::consensus::{Evidence, Statement};
+use bitcraps_protocol::craps::{Chips, Player};
+use bitcraps_protocol::identity::{Address, Context, Epoch, Keypair, PeerId, ProofOfWork};
+use bitcraps_protocol::time::BlockTime;
+use bitcraps_protocol::wire::{Hash, List, Text, decode, encode};
+
+use super::{Draws, actions, agree, rules};
+use crate::checks::Check;
+use crate::oracle::{Comparison, Model, describe, same};
+
+const DAY_MS: u64 = 86_400_000;
+
+/// An identity that sends transactions.
+#[derive(Clone, Debug)]
+pub(crate) struct Actor {
+    pub(crate) keypair: Keypair,
+    pub(crate) address: Address,
+}
+
+/// A chain and a model that must stay equal.
+#[derive(Debug)]
+pub(crate) struct ChainPair<'a> {
+    chain: Chain,
+    pub(crate) model: Model,
+    comparison: Comparison,
+    actors: &'a [Actor],
+    /// A threshold of shares of the dice key. Without them, rolls stay pending.
+    secrets: &'a [ShareSecret],
+    work_bits: u8,
+    /// The next block.
+    slot: Slot,
+}
+
+impl Actor {
+    /// An actor with real signatures, whatever the simulation has done to `keypair`.
+    pub(crate) fn new(keypair: &Keypair, proof: ProofOfWork) -> Self {
+        let keypair = Keypair::from_seed(*keypair.seed());
+        Self { address: Address { peer: keypair.peer(), proof }, keypair }
+    }
+}
+
+impl<'a> ChainPair<'a> {
+    /// Continues from the block `tip`, after which `state` has matched the model.
+    pub(crate) fn new(
+        genesis: &Genesis,
+        tip: BlockHash,
+        state: State,
+        (mut model, comparison): (Model, Comparison),
+        actors: &'a [Actor],
+        secrets: &'a [ShareSecret],
+    ) -> Self {
+        let mut chain = Chain::new(genesis);
+        chain.adopt(tip, model.slot, state);
+        model.verifier.stand_in = None;
+        let (slot, work_bits) = (after(model.slot, 1), genesis.proof_of_work_bits);
+        Self { chain, model, comparison, actors, secrets, work_bits, slot }
+    }
+
+    /// Does one thing on both sides.
+    pub(crate) fn step(&mut self, draws: &mut Draws<'_>) -> Result<(), String> {
+        match draws.below(200) {
+            _ if self.model.must_close() => Ok(()),
+            0..150 => self.submit(draws),
+            150..189 => self.block(draws),
+            189..199 => self.forge(draws),
+            _ => self.burst(draws),
+        }
+    }
+
+    /// Lets the core build and finalize a block, and the model follow it.
+    pub(crate) fn block(&mut self, draws: &mut Draws<'_>) -> Result<(), String> {
+        if self.model.must_close() {
+            return Ok(());
+        }
+        let (tip, coins) = (self.chain.finalized().0, self.coins(draws));
+        let (body, commitments) =
+            self.chain.build(&tip, self.slot, coins, false).expect("the tip is known");
+        let header = self.header(&body, commitments);
+        if draws.rarely(8) {
+            let mut wrong = header;
+            let Commitments { state, validators, dice_key, transactions, has_rolls } =
+                &mut wrong.commitments;
+            match draws.any(
+                [Some(state), Some(validators), Some(dice_key), Some(transactions), None]
+                    .into_iter(),
+            ) {
+                Some(Some(hash)) => hash.0[31] ^= 1,
+                Some(None) | None => *has_rolls ^= true,
+            }
+            agree(
+                || "a block".into(),
+                self.chain.check(&wrong, &body),
+                Err::<(), _>("a commitment is wrong"),
+            )?;
+        }
+        self.chain
+            .check(&header, &body)
+            .map_err(|why| format!("the core refuses its own block: {why}"))?;
+        let actual = self.chain.finalize(&header.hash()).effects;
+        let predicted = self.model.execute(&header, &body).map_err(|(_, why)| why)?;
+        let compared = self.comparison.compare(&self.model, self.chain.state(), commitments.state);
+        compared.map_err(|(_, why)| why)?;
+
+        let executed =
+            predicted.executed.iter().map(|it| (it.id, it.transaction.sender.peer, it.opened));
+        same("the list of executed transactions", &actual.executed, &executed.collect())?;
+        let balances = predicted.executed.iter().map(|it| it.balance);
+        same("the list of balances", &actual.balances, &balances.collect())?;
+        let settled = predicted.settled.iter().map(|(roll, dice)| (roll.table, roll.round, *dice));
+        same("the list of settled rolls", &actual.settled, &settled.collect())?;
+
+        let pause = match draws.below(6) {
+            0..5 => draws.pick(&[1, 1_000, 3_000, 20_000, 60_000]),
+            _ => draws.pick(&[DAY_MS - 1, DAY_MS, 14 * DAY_MS, 14 * DAY_MS + 1]),
+        };
+        self.slot = after(self.slot, pause);
+        Ok(())
+    }
+
+    /// Compares the verdicts on a transaction, and submits it if it is legal.
+    fn submit(&mut self, draws: &mut Draws<'_>) -> Result<(), String> {
+        let signed = self.transaction(draws);
+        let transaction = signed.transaction();
+        // The core tries it after its sender's pending ones; then only the block is judged.
+        if self.chain.waiting_of(&transaction.sender.peer).next().is_none() {
+            let actual = self.chain.trial(&self.chain.finalized().0, self.slot.time, &signed);
+            let predicted = self.model.admits(self.slot, transaction);
+            if agree(|| describe(&transaction.operation), actual, predicted)?.is_none() {
+                return Ok(());
+            }
+        }
+        // Admission is local policy, which the model does not predict.
+        let _ = self.chain.submit(signed);
+        Ok(())
+    }
+
+    /// Compares the verdicts on a body that no honest leader would build.
+    fn forge(&mut self, draws: &mut Draws<'_>) -> Result<(), String> {
+        let transaction = self.transaction(draws);
+        // An approval that only voting policy refuses (C6) is valid in a block.
+        if matches!(transaction.transaction().operation, Operation::Approve { .. }) {
+            return Ok(());
+        }
+        let signed = transaction.signed().clone();
+        match draws.below(4) {
+            0 => self.judge("a body", vec![signed], Vec::new()),
+            1 => self.judge("a transaction twice", vec![signed.clone(), signed], Vec::new()),
+            2 => self.judge("a forged signature", vec![with_broken_signature(&signed)], Vec::new()),
+            _ => {
+                let table = draws.any(self.model.tables.keys().copied());
+                self.judge("a roll by the house", Vec::new(), vec![table.unwrap_or(TableId(1))])
+            }
+        }
+    }
+
+    /// Compares the verdicts on a body that reaches a limit of a block, or exceeds it by one.
+    fn burst(&mut self, draws: &mut Draws<'_>) -> Result<(), String> {
+        let (kind, excess) = (draws.below(3), draws.below(2));
+        let first = &self.actors[0];
+        let owned = self.model.accounts.get(&first.address.peer).map_or(0, |it| it.tables);
+        let count = excess + if kind == 0 { 16 - u64::from(owned) } else { 64 };
+        let transaction = |index: u64| {
+            let (amount, stranger) = (Chips(1), PeerId([index as u8; 32]));
+            let (actor, operation) = match kind {
+                0 => (
+                    first,
+                    Operation::OpenTable {
+                        name: Text::default(),
+                        rules: Default::default(),
+                        bank: amount,
+                    },
+                ),
+                1 => (first, Operation::Transfer { to: first.address, amount }),
+                _ => {
+                    let to = Address {
+                        peer: stranger,
+                        proof: ProofOfWork::mine(stranger, self.work_bits),
+                    };
+                    (
+                        &self.actors[index as usize % 2 % self.actors.len()],
+                        Operation::Transfer { to, amount },
+                    )
+                }
+            };
+            let nonce = Nonce(self.used_nonce(actor) + 1 + index);
+            let transaction =
+                Transaction { sender: actor.address, nonce, expires: self.slot.height, operation };
+            transaction.sign(&actor.keypair, self.chain.network()).signed().clone()
+        };
+        let transactions = (0..count).map(transaction).collect();
+        self.judge("a body at the limits", transactions, Vec::new())
+    }
+
+    /// Compares the verdicts on a body's content. Its header has no valid state root, so the best
+    /// verdict is that only the commitments are wrong.
+    fn judge(
+        &mut self,
+        what: &str,
+        transactions: Vec<SignedTransaction>,
+        rolls: Vec<TableId>,
+    ) -> Result<(), String> {
+        let (coins, key_generation) = (list(Vec::new()), list(Vec::new()));
+        let body =
+            Body { coins, key_generation, transactions: list(transactions), rolls: list(rolls) };
+        let bytes = body.encode();
+        let header = self
+            .header(&bytes, Commitments { transactions: body.root(), ..Commitments::default() });
+        let actual = match self.chain.check(&header, &bytes) {
+            Err(Invalid::WrongCommitments) => Ok(()),
+            Err(invalid) => Err(invalid),
+            Ok(()) => return Err("the core accepts a block with wrong commitments".into()),
+        };
+        let predicted = match self.model.clone().execute(&header, &bytes) {
+            Ok(_) | Err((Check::StateRoot, _)) => Ok(()),
+            Err((_, why)) => Err(why),
+        };
+        agree(|| what.into(), actual, predicted).map(|_| ())
+    }
+
+    fn header(&self, body: &[u8], commitments: Commitments) -> Header {
+        let (Slot { view, height, time }, (hash, parent)) = (self.slot, self.chain.finalized());
+        Header {
+            network: self.chain.network(),
+            epoch: self.model.epoch,
+            view,
+            height,
+            parent: Parent { view: parent.view, hash },
+            time,
+            body: Header::body_hash(body),
+            commitments,
+            justification: Hash::default(),
+        }
+    }
+
+    /// The coin of one pending roll, or none.
+    fn coins(&self, draws: &mut Draws<'_>) -> Vec<CoinProof> {
+        let roll = draws.any(self.model.pending.iter());
+        let proof = roll.filter(|_| !self.secrets.is_empty() && !draws.rarely(3)).map(|roll| {
+            let (epoch, key_version, view) = (roll.epoch, roll.key_version, roll.view);
+            let input = CoinId { network: self.chain.network(), epoch, key_version, view }.input();
+            let shares = self.secrets.iter().map(|it| (it.index(), it.coin_share(&input)));
+            CoinProof { view, shares: list(shares.collect()) }
+        });
+        proof.into_iter().collect()
+    }
+}
+
+/// Drawing transactions.
+impl<'a> ChainPair<'a> {
+    fn transaction(&self, draws: &mut Draws<'_>) -> VerifiedTransaction {
+        let (actor, operation) = self.operation(draws);
+        let next = self.chain.next_nonce(&actor.address.peer).map_or(1, |nonce| nonce.0);
+        let (mut nonce, mut expires) = (next, self.slot.height.0 + 1);
+        match draws.below(16) {
+            14 => nonce = self.used_nonce(actor) + draws.pick(&[0, 2, 64, 65]),
+            15 => expires = expires - 2 + draws.pick(&[0, 1, 100_001, 100_002]),
+            _ => {}
+        }
+        let (sender, nonce, expires) = (actor.address, Nonce(nonce), Height(expires));
+        Transaction { sender, nonce, expires, operation }.sign(&actor.keypair, self.chain.network())
+    }
+
+    fn operation(&self, draws: &mut Draws<'_>) -> (&'a Actor, Operation) {
+        let actor = self.actor(draws);
+        let balance = self.model.accounts.get(&actor.address.peer).map_or(0, |it| it.balance.0);
+        let amount = Chips(draws.pick(&[balance / 4, balance / 4, 1, 0, balance, balance + 1]));
+        let name = Text::new(draws.pick(&["ann", "bob"])).expect("it is short");
+        let table = draws.any(self.model.tables.iter());
+        let kinds = if self.model.council.is_some() { 32 } else { 18 };
+        let operation = match (draws.below(kinds), table) {
+            (0..12, Some((id, table))) => {
+                let players: Vec<_> =
+                    self.actors.iter().map(|it| Player(it.address.peer.0)).collect();
+                let id = if draws.rarely(40) { self.model.next_table } else { *id };
+                let (player, operation) = actions::at_table(draws, id, &table.game, &players);
+                return (self.actor_of(&PeerId(player.0)).unwrap_or(actor), operation);
+            }
+            (0..13, _) => {
+                let rules =
+                    if draws.rarely(3) { rules::doubtful(draws) } else { rules::valid(draws) };
+                Operation::OpenTable { name, rules, bank: amount }
+            }
+            (13 | 14, _) => Operation::Transfer { to: self.actor(draws).address, amount },
+            (15, _) => {
+                let (peer, proof) =
+                    (PeerId([draws.below(256) as u8; 32]), ProofOfWork(draws.below(4)));
+                Operation::Transfer { to: Address { peer, proof }, amount }
+            }
+            (16 | 18, _) => return (&self.actors[0], Operation::SetName { name }),
+            (17 | 19, _) => Operation::Propose { change: Box::new(self.change(draws)) },
+            (20..23, _) => self.accusation(draws),
+            (_, _) => match draws.any(self.model.proposals.iter()) {
+                Some((proposer, proposal)) => {
+                    let change =
+                        if draws.rarely(12) { Hash::default() } else { proposal.change.hash() };
+                    Operation::Approve { proposer: *proposer, change }
+                }
+                None => Operation::Propose { change: Box::new(self.change(draws)) },
+            },
+        };
+        (actor, operation)
+    }
+
+    fn change(&self, draws: &mut Draws<'_>) -> Change {
+        let leave =
+            (0..draws.pick(&[0, 1, 1, 2])).map(|_| self.actor(draws).address.peer).collect();
+        let join = (0..draws.pick(&[0, 0, 1])).map(|_| {
+            let actor = self.actor(draws);
+            let proof =
+                if draws.rarely(6) { ProofOfWork(draws.below(4)) } else { actor.address.proof };
+            let card = ValidatorCard::new(&actor.keypair, proof);
+            if draws.rarely(8) { with_broken_signature(&card) } else { card }
+        });
+        let join = join.collect();
+        Change {
+            leave: list(leave),
+            join: list(join),
+            rules: draws.rarely(6).then(|| 1 + draws.below(3) as u32),
+        }
+    }
+
+    fn accusation(&self, draws: &mut Draws<'_>) -> Operation {
+        let accused = self.actor(draws);
+        let epoch = Epoch((self.model.epoch.0 + 1).saturating_sub(draws.pick(&[1, 1, 2, 3, 0])));
+        let context = Context { network: self.chain.network(), epoch };
+        let mut vote = || {
+            let (view, block) = (View(draws.pick(&[5, 5, 5, 6])), Hash([draws.below(2) as u8; 32]));
+            let statement = match draws.below(3) {
+                0 => Statement::Notarize { view, block, time: BlockTime(draws.below(2)) },
+                1 => Statement::Finalize { view, block },
+                _ => Statement::Nullify { view, highest: View(view.0 - 1 - draws.below(2)) },
+            };
+            let signer = if draws.rarely(8) { self.actor(draws) } else { accused };
+            statement.sign(ValidatorIndex(0), &signer.keypair, &context).into_inner()
+        };
+        let votes = Box::new(Evidence { first: vote(), second: vote() });
+        let accusation = Box::new(Accusation::Votes { epoch, votes });
+        Operation::Accuse { validator: accused.address.peer, accusation }
+    }
+
+    fn actor(&self, draws: &mut Draws<'_>) -> &'a Actor {
+        &self.actors[draws.below(self.actors.len() as u64) as usize]
+    }
+
+    fn actor_of(&self, peer: &PeerId) -> Option<&'a Actor> {
+        self.actors.iter().find(|actor| actor.address.peer == *peer)
+    }
+
+    fn used_nonce(&self, actor: &Actor) -> u64 {
+        self.model.accounts.get(&actor.address.peer).map_or(0, |account| account.nonce.0)
+    }
+}
+
+const fn after(slot: Slot, millis: u64) -> Slot {
+    Slot { view: slot.view.next(), height: slot.height.next(), time: slot.time.plus_millis(millis) }
+}
+
+fn list<T, const MAX: usize>(items: Vec<T>) -> List<T, MAX> {
+    List::new(items).expect("only short lists are drawn")
+}
+
+/// Flips a bit of the signature with which a value's encoding ends.
+fn with_broken_signature<T: serde::Serialize + serde::de::DeserializeOwned>(value: &T) -> T {
+    let mut bytes = encode(value);
+    let first = bytes.len() - 64;
+    bytes[first] ^= 1;
+    decode(&bytes, usize::MAX).expect("any 64 bytes are a signature")
+}

@@ -1,0 +1,32 @@
+//! One table of the core beside the oracle's model of it.
+
+use bitcraps_protocol::fuzzing::Choices;
+
+use crate::checks::differential::{Draws, TablePair};
+
+/// More steps make inputs slower and find nothing that fewer do not.
+const STEPS: usize = 256;
+
+/// The bytes are house rules, a bank, what players do, and the dice. The core and the oracle must
+/// accept the same rules and actions, and agree on every price, payout and field of the table.
+pub fn craps(bytes: &[u8]) {
+    if let Err(difference) = play(&mut Choices::new(bytes)) {
+        panic!("{difference}");
+    }
+}
+
+fn play(choices: &mut Choices<'_>) -> Result<(), String> {
+    let mut tables = TablePair::open(&mut Draws(&mut |end| choices.below(end)))?;
+    for _ in 0..STEPS {
+        if choices.is_over() {
+            break;
+        }
+        tables.step(&mut Draws(&mut |end| choices.below(end)))?;
+    }
+    tables.compare()
+}
+
+/// Random games: any bytes make mostly legal actions.
+pub(super) fn seeds() -> Vec<Vec<u8>> {
+    super::random_inputs("craps", 1_024)
+}

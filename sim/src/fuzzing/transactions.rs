@@ -1,0 +1,78 @@
+//! A chain of the core beside the oracle's model, whose players send any transactions.
+
+use bitcraps_protocol::beacon::{SealingSecret, ShareSecret};
+use bitcraps_protocol::block::{BlockHash, ValidatorIndex};
+use bitcraps_protocol::chain::{Genesis, State};
+use bitcraps_protocol::fuzzing::Choices;
+
+use crate::checks::differential::{Actor, ChainPair, Draws};
+use crate::oracle::testing::Network;
+use crate::oracle::{Comparison, Model};
+
+/// More steps make inputs slower and find nothing that fewer do not.
+const STEPS: usize = 48;
+
+/// The state from which every input starts.
+struct Start {
+    genesis: Genesis,
+    actors: Vec<Actor>,
+    secrets: Vec<ShareSecret>,
+    tip: BlockHash,
+    state: State,
+    oracle: (Model, Comparison),
+}
+
+thread_local! {
+    static STARTS: [Start; 2] = [Start::playing(), Start::governing()];
+}
+
+/// The bytes choose a network, and are then transactions, forged bodies and blocks. The core and the
+/// oracle must agree on what is legal, and on the effects, state and root of every block.
+pub fn transactions(bytes: &[u8]) {
+    let mut choices = Choices::new(bytes);
+    if let Err(difference) = STARTS.with(|starts| play(&starts[choices.index(2)], &mut choices)) {
+        panic!("{difference}");
+    }
+}
+
+fn play(start: &Start, choices: &mut Choices<'_>) -> Result<(), String> {
+    let Start { genesis, actors, secrets, tip, state, oracle } = start;
+    let mut chains = ChainPair::new(genesis, *tip, state.clone(), oracle.clone(), actors, secrets);
+    for _ in 0..STEPS {
+        if choices.is_over() {
+            break;
+        }
+        chains.step(&mut Draws(&mut |end| choices.below(end)))?;
+    }
+    chains.block(&mut Draws(&mut |_| 0))
+}
+
+impl Start {
+    /// One validator, so that coins are cheap, and a table with a line bet.
+    fn playing() -> Self {
+        let mut network = Network::new(1);
+        network.open_table();
+        let dealt = network.genesis.dealt().expect("its key is dealt");
+        let secret =
+            dealt.open_share(ValidatorIndex(0), &SealingSecret::of(&network.actors[0].keypair));
+        Self::of(network, vec![secret.expect("the dealer is honest")])
+    }
+
+    /// Four validators under rules 2.
+    fn governing() -> Self {
+        let mut network = Network::new(4);
+        network.upgrade();
+        Self::of(network, Vec::new())
+    }
+
+    fn of(Network { genesis, actors, chain, oracle }: Network, secrets: Vec<ShareSecret>) -> Self {
+        let (tip, state) = (chain.finalized().0, chain.state().clone());
+        let oracle = (oracle.model().clone(), oracle.comparison().clone());
+        Self { genesis, actors, secrets, tip, state, oracle }
+    }
+}
+
+/// Random games: any bytes make mostly legal transactions.
+pub(super) fn seeds() -> Vec<Vec<u8>> {
+    super::random_inputs("transactions", 512)
+}

@@ -1,0 +1,241 @@
+//! Checks what nodes tell their clients against the chain. A notice about a height that the oracle
+//! has not reached waits until it has.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use bitcraps_protocol::block::{Height, View};
+use bitcraps_protocol::chain::{Operation, Rejection, TableId, TransactionId};
+use bitcraps_protocol::craps::{Dice, Round};
+use bitcraps_protocol::event::{Command, CommandId, Notice};
+use bitcraps_protocol::wire::Hash;
+
+use super::crypto::{hash, hash_bytes, unwrap_signed};
+use super::model::Effects;
+use super::{Final, same};
+
+/// A false or missing notice: the node, and what is wrong.
+pub(super) type Complaint = (usize, String);
+
+/// What the chain did, and what each node has said about it.
+#[derive(Debug, Default)]
+pub(super) struct Clients {
+    nodes: BTreeMap<usize, Client>,
+    included: BTreeMap<TransactionId, Included>,
+    rolls: BTreeMap<(TableId, Round), Roll>,
+    /// Transactions that a node has reported as failed.
+    failed: BTreeMap<TransactionId, (usize, Rejection)>,
+    waiting: BTreeMap<Height, Vec<(usize, Notice)>>,
+}
+
+/// The client of one process.
+#[derive(Debug, Default)]
+struct Client {
+    /// Whether the node executes blocks. A light node knows less, and may leave details out.
+    is_full: bool,
+    /// The newest height that it has reported.
+    height: Height,
+    /// Accepted commands without a result, each with the hash of its operation.
+    open: BTreeMap<CommandId, Option<Hash>>,
+    ended: BTreeSet<CommandId>,
+    /// Blocks with transactions that it has reported during the present event.
+    executed: Vec<Height>,
+}
+
+#[derive(Debug)]
+struct Included {
+    height: Height,
+    operation: Hash,
+    opened: Option<TableId>,
+}
+
+#[derive(Debug)]
+struct Roll {
+    view: View,
+    settled: Option<Dice>,
+    /// The first node that showed dice before the settlement.
+    shown: Option<(usize, Dice)>,
+}
+
+impl Clients {
+    /// Takes the effects of the newest of `blocks`.
+    pub(super) fn block(&mut self, blocks: &[Final], effects: &Effects) -> Result<(), Complaint> {
+        let height = Height(blocks.len() as u64);
+        for executed in &effects.executed {
+            let (id, operation) = (executed.id, fingerprint(&executed.transaction.operation));
+            self.included.insert(id, Included { height, operation, opened: executed.opened });
+            if let Some((place, rejection)) = self.failed.get(&id) {
+                return Err((*place, took_effect(id, rejection, height)));
+            }
+        }
+        for (roll, dice) in &effects.settled {
+            let known = self.rolls.get_mut(&(roll.table, roll.round)).expect("it was thrown");
+            known.settled = Some(*dice);
+            if let Some((place, shown)) = known.shown {
+                same("the roll that it showed", &shown, dice).map_err(|why| (place, why))?;
+            }
+        }
+        for roll in &effects.rolled {
+            let thrown = Roll { view: roll.view, settled: None, shown: None };
+            self.rolls.insert((roll.table, roll.round), thrown);
+        }
+        for (place, notice) in self.waiting.remove(&height).unwrap_or_default() {
+            self.verify(blocks, place, &notice).map_err(|why| (place, why))?;
+        }
+        Ok(())
+    }
+
+    /// A new process starts with a state of this height.
+    pub(super) fn restarted(&mut self, place: usize, height: Height) {
+        let client = self.nodes.entry(place).or_default();
+        *client = Client { is_full: client.is_full, height, ..Client::default() };
+    }
+
+    pub(super) fn has_state(&mut self, place: usize) {
+        self.nodes.entry(place).or_default().is_full = true;
+    }
+
+    pub(super) fn submitted(
+        &mut self,
+        place: usize,
+        id: CommandId,
+        command: &Command,
+    ) -> Result<(), String> {
+        let operation = match command {
+            Command::Operate(operation) => Some(fingerprint(operation)),
+            Command::Submit(signed) => {
+                same("a command's id", &id, &hash_bytes("transaction", &unwrap_signed(signed).0))?;
+                None
+            }
+            Command::Say { .. }
+            | Command::Rotate { .. }
+            | Command::Endorse { .. }
+            | Command::Upgrade => {
+                return Ok(());
+            }
+        };
+        // Signing the same operation with the same nonce again gives the same id.
+        if self.failed.get(&id).is_some_and(|(by, _)| *by == place) {
+            self.failed.remove(&id);
+        }
+        let client = self.nodes.entry(place).or_default();
+        client.ended.remove(&id);
+        client.open.insert(id, operation);
+        Ok(())
+    }
+
+    pub(super) fn notified(
+        &mut self,
+        blocks: &[Final],
+        place: usize,
+        notice: &Notice,
+    ) -> Result<(), String> {
+        let client = self.nodes.entry(place).or_default();
+        if let Notice::Done { id, .. } | Notice::Failed { id, .. } = notice
+            && !client.ended.insert(*id)
+        {
+            return Err(format!("the result of command {id:?} is reported twice"));
+        }
+        let height = match notice {
+            Notice::Finalized { height, transactions, .. } => {
+                client.height = *height;
+                client.executed.extend((*transactions > 0).then_some(*height));
+                *height
+            }
+            Notice::Done { height, .. } => *height,
+            Notice::Rolled { .. } | Notice::Settled { .. } => client.height,
+            Notice::Failed { id, rejection } => {
+                client.open.remove(id);
+                self.failed.insert(*id, (place, rejection.clone()));
+                return self
+                    .included
+                    .get(id)
+                    .map_or(Ok(()), |it| Err(took_effect(*id, rejection, it.height)));
+            }
+            _ => return Ok(()),
+        };
+        if height.0 > blocks.len() as u64 {
+            self.waiting.entry(height).or_default().push((place, notice.clone()));
+            return Ok(());
+        }
+        self.verify(blocks, place, notice)
+    }
+
+    /// A node has handled an event: it must have reported its commands in the blocks it executed.
+    pub(super) fn came_to_rest(&mut self, place: usize) -> Result<(), String> {
+        let Some(client) = self.nodes.get_mut(&place) else { return Ok(()) };
+        for height in std::mem::take(&mut client.executed) {
+            let is_in =
+                |id: &&CommandId| self.included.get(id).is_some_and(|it| it.height == height);
+            if let Some(id) = client.open.keys().filter(is_in).find(|id| !client.ended.contains(id))
+            {
+                return Err(format!(
+                    "command {id:?} is final at height {height}, but not reported"
+                ));
+            }
+        }
+        Ok(())
+    }
+
+    fn verify(&mut self, blocks: &[Final], place: usize, notice: &Notice) -> Result<(), String> {
+        let client = self.nodes.entry(place).or_default();
+        let unthrown = || format!("it reports {notice:?}, but no final block has that roll");
+        match *notice {
+            Notice::Finalized { height, view, hash, time, transactions } => {
+                let Some(block) = height.0.checked_sub(1).map(|it| &blocks[it as usize]) else {
+                    return Ok(());
+                };
+                let header = &block.header;
+                same(
+                    "a reported block",
+                    &(view, hash, time),
+                    &(header.view, block.hash, header.time),
+                )?;
+                // A node that has the block only from a header or a snapshot reports none.
+                if transactions > 0 {
+                    same(
+                        "the reported number of transactions",
+                        &transactions,
+                        &block.transactions,
+                    )?;
+                }
+                Ok(())
+            }
+            Notice::Done { id, height, table } => {
+                let missing =
+                    || format!("command {id:?} is reported done, but is in no final block");
+                let included = self.included.get(&id).ok_or_else(missing)?;
+                same("the reported height of a command", &height, &included.height)?;
+                if client.open.remove(&id).flatten().is_some_and(|it| it != included.operation) {
+                    return Err(format!("command {id:?} is done, but as another operation"));
+                }
+                if client.is_full || table.is_some() {
+                    same(
+                        "the table that a command is said to have opened",
+                        &table,
+                        &included.opened,
+                    )?;
+                }
+                Ok(())
+            }
+            Notice::Rolled { table, round, dice, view } => {
+                let roll = self.rolls.get_mut(&(table, round)).ok_or_else(unthrown)?;
+                same("the reported view of a roll", &view, &roll.view)?;
+                let (_, first) = *roll.shown.get_or_insert((place, dice));
+                same("a reported roll", &dice, &roll.settled.unwrap_or(first))
+            }
+            Notice::Settled { table, round, dice } => {
+                let roll = self.rolls.get(&(table, round)).ok_or_else(unthrown)?;
+                same("a reported settlement", &Some(dice), &roll.settled)
+            }
+            _ => Ok(()),
+        }
+    }
+}
+
+fn fingerprint(operation: &Operation) -> Hash {
+    hash("simulated command", operation)
+}
+
+fn took_effect(id: TransactionId, rejection: &Rejection, height: Height) -> String {
+    format!("command {id:?} is reported as failed ({rejection:?}), but is final at height {height}")
+}

@@ -1,0 +1,311 @@
+//! Changes of validators: proposals, approvals, preparation, accusations, and the opening of the next
+//! epoch. Comments cite the rules of `protocol/docs/epochs.md`.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use bitcraps_protocol::beacon::generation::{self, Stage};
+use bitcraps_protocol::block::{Closing, Header, Height, ValidatorIndex};
+use bitcraps_protocol::chain::{
+    Accusation, Change, Council, Offence, Preparation, Proposal, ValidatorCard,
+};
+use bitcraps_protocol::consensus::{Decided, Statement};
+use bitcraps_protocol::identity::{Epoch, PeerId};
+use bitcraps_protocol::wire::{Hash, List, decode};
+
+use super::crypto::{self, Verifier, hash, hash_bytes, quorum};
+use super::model::{Model, peers};
+use super::{Illegal, keygen, require, rules};
+
+const MOST_VALIDATORS: usize = 128;
+const PROPOSAL_MS: u64 = 14 * 86_400_000;
+
+/// Proposals (C1 to C6).
+impl Model {
+    pub(super) fn propose(&mut self, proposer: PeerId, change: &Change) -> Result<(), Illegal> {
+        let present = self.present_council()?.rules;
+        require(self.validates(&proposer), "the proposer is no validator")?;
+        require(change.rules.is_none_or(|rules| rules > present), "the rules are not newer")?;
+        require(change.join.iter().all(|card| self.is_valid_card(card)), "a card is invalid")?;
+        self.cards_after(change)?;
+        let proposal =
+            Proposal { change: change.clone(), approvals: [proposer].into(), made: self.slot.time };
+        self.proposals.insert(proposer, proposal);
+        self.prepare_if_approved(proposer)
+    }
+
+    pub(super) fn approve(
+        &mut self,
+        sender: PeerId,
+        proposer: PeerId,
+        change: Hash,
+    ) -> Result<(), Illegal> {
+        let proposal = self.proposals.get(&proposer).ok_or("there is no such proposal")?;
+        require(hash("change", &proposal.change) == change, "the proposal is for another change")?;
+        require(self.slot.time.0 <= proposal.made.0 + PROPOSAL_MS, "the proposal has expired")?;
+        let joins = peers(&proposal.change.join).contains(&sender);
+        require(joins || self.validates(&sender), "the sender neither validates nor joins")?;
+        require(!self.revives(proposal, &sender), "it revives a superseded change")?;
+        self.proposals.entry(proposer).and_modify(|it| _ = it.approvals.insert(sender));
+        self.prepare_if_approved(proposer)
+    }
+
+    /// C6. Honest validators do not vote for such an approval, so no quorum does.
+    fn revives(&self, proposal: &Proposal, sender: &PeerId) -> bool {
+        let Some(preparing) = self.preparing() else { return false };
+        let is_prepared = |it: &Proposal| hash("change", &it.change) == preparing.change;
+        if is_prepared(proposal) || !self.is_approved(proposal) {
+            return false;
+        }
+        match self.proposals.get(&preparing.proposer) {
+            Some(prepared) if is_prepared(prepared) && self.is_approved(prepared) => {
+                proposal.made <= prepared.made
+            }
+            Some(_) | None => self.validates(sender) && !peers(&preparing.cards).contains(sender),
+        }
+    }
+
+    /// C3, and V3 for a change that only removes marked validators.
+    fn is_approved(&self, Proposal { change, approvals, .. }: &Proposal) -> bool {
+        let only_removes_marked = change.join.is_empty()
+            && change.rules.is_none()
+            && change.leave.iter().all(|peer| self.is_marked(peer))
+            && self.preparing().is_none_or(|it| it.change == hash("change", change))
+            && self.cards_after(change).is_ok_and(|cards| cards.len() < self.cards.len());
+        let needed = if only_removes_marked { 1 } else { quorum(self.cards.len()) };
+        approvals.iter().filter(|peer| self.validates(peer)).count() >= needed
+            && change.join.iter().all(|card| approvals.contains(&card.address.peer))
+    }
+
+    /// C1, C4 and V3.
+    fn cards_after(&self, change: &Change) -> Result<Vec<ValidatorCard>, Illegal> {
+        require(change.leave.iter().all(|peer| self.validates(peer)), "a stranger is to leave")?;
+        let mut joining = change.join.iter().copied();
+        let keep = |card: &ValidatorCard| {
+            if change.leave.contains(&card.address.peer) { joining.next() } else { Some(*card) }
+        };
+        let mut cards: Vec<ValidatorCard> = self.cards.iter().filter_map(keep).collect();
+        cards.extend(joining);
+        require(
+            BTreeSet::from_iter(peers(&cards)).len() == cards.len(),
+            "a validator is named twice",
+        )?;
+        require((1..=MOST_VALIDATORS).contains(&cards.len()), "too few or too many validators")?;
+        let first = cards[0];
+        cards.retain(|card| !self.is_marked(&card.address.peer));
+        Ok(if cards.is_empty() { vec![first] } else { cards })
+    }
+
+    fn is_valid_card(&self, card: &ValidatorCard) -> bool {
+        let (bytes, signature) = crypto::split_signature(card);
+        let verifier = Verifier { network: Hash([0; 32]), stand_in: None };
+        crypto::has_work(&card.address, self.work_bits)
+            && verifier.verify(&card.address.peer, "card", Epoch(0), &bytes, &signature)
+    }
+
+    fn present_council(&mut self) -> Result<&mut Council, Illegal> {
+        self.council.as_mut().filter(|_| self.features.council).ok_or("these rules have no council")
+    }
+
+    fn validates(&self, peer: &PeerId) -> bool {
+        self.cards.iter().any(|card| card.address.peer == *peer)
+    }
+}
+
+/// Preparation (P1 to P5) and the end of an epoch (E1 to E6).
+impl Model {
+    fn prepare_if_approved(&mut self, proposer: PeerId) -> Result<(), Illegal> {
+        let proposal = &self.proposals[&proposer];
+        let (change, rules) = (hash("change", &proposal.change), proposal.change.rules);
+        if !self.is_approved(proposal) || self.preparing().is_some_and(|it| it.change == change) {
+            return Ok(());
+        }
+        let cards = List::new(self.cards_after(&proposal.change)?).expect("they were counted");
+        self.cancel_preparation();
+        let (next, since) = (self.next_epoch(), self.slot.height);
+        let council = self.present_council()?;
+        let run = keygen::begin(next, council.next_version, &cards, since);
+        let rules = rules.unwrap_or(council.rules);
+        council.preparing = Some(Preparation { proposer, change, rules, cards, since });
+        council.next_version += 1;
+        self.generations.insert(next, run);
+        Ok(())
+    }
+
+    /// P4, at the end of a block.
+    pub(super) fn lapse_preparation(&mut self) {
+        let until = self.preparing().map(|it| it.since.0 + 8 * (32 + it.cards.len() as u64));
+        if until.is_some_and(|until| self.slot.height.0 > until) && !self.is_next_epoch_ready() {
+            self.cancel_preparation();
+        }
+    }
+
+    /// P2: the versions of a cancelled preparation are not used again.
+    fn cancel_preparation(&mut self) {
+        let next = self.next_epoch();
+        let Some((run, council)) = self.generations.remove(&next).zip(self.council.as_mut()) else {
+            return;
+        };
+        (council.preparing, council.next_version) = (None, run.version + 1);
+        self.dice_keys.retain(|(epoch, _), _| *epoch != next);
+        self.deals.retain(|(epoch, ..), _| *epoch != next);
+    }
+
+    /// P3.
+    pub(super) fn is_next_epoch_ready(&self) -> bool {
+        self.generations.get(&self.next_epoch()).is_some_and(|run| {
+            let mut members = (0..).map(ValidatorIndex).zip(run.members.iter());
+            let has_share = |index| run.attested.contains(&index) && !run.excluded.contains(&index);
+            run.stage == Stage::Active
+                && run.attested.len() >= quorum(run.members.len())
+                && members.all(|(index, member)| has_share(index) || self.validates(&member.peer))
+        })
+    }
+
+    /// E1: whether no further ordinary block is valid in this epoch.
+    pub(crate) fn must_close(&self) -> bool {
+        self.pending.is_empty() && self.is_next_epoch_ready()
+    }
+
+    /// E6.
+    pub(super) fn open_epoch(&mut self, header: &Header, end: Decided) -> Result<(), Illegal> {
+        let (rules, cards) = match self.preparing() {
+            Some(preparing) if self.must_close() => (preparing.rules, preparing.cards.clone()),
+            None if !self.features.council && self.pending.is_empty() => {
+                (2, List::new(self.cards.to_vec()).map_err(|_| "there are too many validators")?)
+            }
+            Some(_) | None => return Err("the epoch before it is not over"),
+        };
+        let (epoch, validators) = (self.next_epoch(), peers(&cards));
+        let closing = Closing {
+            last: header.parent,
+            height: Height(header.height.0 - 1),
+            epoch,
+            rules,
+            validators: List::new(validators.clone()).expect("at most 128"),
+        };
+        self.check_end(&end, &closing)?;
+
+        self.features = rules::features(rules).ok_or("the oracle does not model its rules")?;
+        self.generations.remove(&self.epoch);
+        let first_run = || keygen::begin(epoch, 0, &cards, header.height);
+        let version = self.generations.entry(epoch).or_insert_with(first_run).version;
+        self.dice_key =
+            self.dice_keys.get(&(epoch, version)).map(|key| (version, hash("dice key", &**key)));
+        (self.epoch, self.cards) = (epoch, cards.to_vec().into());
+        self.validators = hash("validators", &validators);
+        let mut marks = self.council.take().map(|council| council.marks).unwrap_or_default();
+        marks.retain(|peer, _| validators.contains(peer));
+        self.council = Some(Council { rules, cards, preparing: None, next_version: 0, marks });
+        self.proposals.clear();
+        validators.into_iter().for_each(|peer| _ = self.account(peer));
+        self.ends.push(Arc::new(end));
+        Ok(())
+    }
+
+    /// E2 and E3.
+    fn check_end(&self, end: &Decided, expected: &Closing) -> Result<(), Illegal> {
+        let (header, body) = (&end.block.header, &end.block.body);
+        let closing = body.strip_prefix(&[127, 0]).and_then(|it| decode(it, usize::MAX).ok());
+        require(
+            closing.as_ref() == Some(expected),
+            "its end names another block, rules or validators",
+        )?;
+        let is_intact = header.body == hash_bytes("block body", body)
+            && header.justification == hash("justification", &end.block.justification);
+        require(is_intact && header.epoch == self.epoch, "its end has a wrong header")?;
+        let finalization = end.finalization.as_ref().ok_or("its end has no finalization")?;
+        let (block, validators) = ((header.view, hash("block header", header)), self.validators());
+        let is_certified = (finalization.view, finalization.block) == block
+            && (end.notarization.view, end.notarization.block) == block
+            && self.verifier.is_quorum(&validators, self.epoch, finalization.votes())
+            && self.verifier.is_quorum(&validators, self.epoch, end.notarization.votes());
+        require(is_certified, "no quorum has certified its end")
+    }
+
+    fn preparing(&self) -> Option<&Preparation> {
+        self.council.as_ref()?.preparing.as_ref()
+    }
+
+    pub(super) const fn next_epoch(&self) -> Epoch {
+        Epoch(self.epoch.0 + 1)
+    }
+}
+
+/// Evidence (V1 to V4).
+impl Model {
+    pub(super) fn accuse(
+        &mut self,
+        accused: PeerId,
+        accusation: &Accusation,
+    ) -> Result<(), Illegal> {
+        self.present_council()?;
+        require(self.validates(&accused), "the accused is no validator")?;
+        require(!self.is_marked(&accused), "the accused is marked already")?;
+        let deal_in = |signed| {
+            let record = self.record_by(&accused, signed);
+            let is_deal =
+                |it: &generation::Record| matches!(it.statement, generation::Statement::Deal(_));
+            record.filter(is_deal).ok_or("it shows no deal by the accused")
+        };
+        let (epoch, offence) = match accusation {
+            Accusation::Votes { epoch, votes } => {
+                let (first, second) = (votes.first, votes.second);
+                let is_signed = |vote| self.verifier.is_vote_of(&accused, *epoch, vote);
+                require(
+                    contradict(&first.statement, &second.statement),
+                    "the votes are consistent",
+                )?;
+                require(is_signed(&first) && is_signed(&second), "the accused did not sign both")?;
+                (*epoch, Offence::TwoVotes)
+            }
+            Accusation::TwoDeals { first, second } => {
+                let (first, second) = (deal_in(first)?, deal_in(second)?);
+                let is_one_run = (first.epoch, first.version) == (second.epoch, second.version);
+                require(
+                    is_one_run && first.statement != second.statement,
+                    "the deals are consistent",
+                )?;
+                (first.epoch, Offence::TwoDeals)
+            }
+            Accusation::BadDeal { deal } => (deal_in(deal)?.epoch, Offence::BadDeal),
+        };
+        let is_recent = self.epoch.0.checked_sub(epoch.0).is_some_and(|age| age <= 1);
+        require(is_recent, "the proof is not from this epoch or the last")?;
+        self.mark(accused, offence);
+        Ok(())
+    }
+
+    /// Marks a validator, once.
+    pub(super) fn mark(&mut self, guilty: PeerId, offence: Offence) {
+        if self.validates(&guilty)
+            && let Some(council) = &mut self.council
+        {
+            council.marks.entry(guilty).or_insert(offence);
+        }
+    }
+
+    fn is_marked(&self, peer: &PeerId) -> bool {
+        self.council.as_ref().is_some_and(|council| council.marks.contains_key(peer))
+    }
+}
+
+/// Whether two statements of one validator contradict each other (rules S1 to S3 in
+/// `protocol/docs/consensus.md`).
+pub(crate) fn contradict(one: &Statement, other: &Statement) -> bool {
+    use Statement::{Finalize, Notarize, Nullify};
+    match (*one, *other) {
+        (Notarize { view, .. }, Notarize { view: of, .. })
+        | (Nullify { view, .. }, Nullify { view: of, .. }) => view == of && one != other,
+        (Finalize { view, block }, Finalize { view: of, block: another })
+        | (Notarize { view, block, .. }, Finalize { view: of, block: another })
+        | (Finalize { view, block }, Notarize { view: of, block: another, .. }) => {
+            view == of && block != another
+        }
+        (Nullify { view, highest }, Finalize { view: finalized, .. })
+        | (Finalize { view: finalized, .. }, Nullify { view, highest }) => {
+            highest < finalized && finalized <= view
+        }
+        (Notarize { .. }, Nullify { .. }) | (Nullify { .. }, Notarize { .. }) => false,
+    }
+}

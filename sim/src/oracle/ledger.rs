@@ -1,0 +1,174 @@
+//! Transactions: nonces and expiry, transfers, names, and the chips that move between accounts and
+//! tables.
+
+use std::sync::Arc;
+
+use bitcraps_protocol::chain::{Name, Operation, PendingRoll, TableId, Transaction};
+use bitcraps_protocol::craps::{Chips, Player, RollTicket, Round, Rules};
+use bitcraps_protocol::identity::{Address, PeerId};
+use bitcraps_protocol::ledger::Account;
+use bitcraps_protocol::wire::Text;
+
+use super::craps::Table;
+use super::crypto::has_work;
+use super::model::{Model, OpenTable};
+use super::{Illegal, require};
+
+const NONCE_GAP: u64 = 64;
+const EXPIRY_BLOCKS: u64 = 100_000;
+const BLOCK_TRANSACTIONS_PER_ACCOUNT: usize = 64;
+const BLOCK_NEW_ACCOUNTS: usize = 64;
+const TABLES: usize = 4096;
+const TABLES_PER_ACCOUNT: u16 = 16;
+const PENDING_ROLLS: usize = 1024;
+const NAME_MS: u64 = 86_400_000;
+
+impl Model {
+    /// Executes a transaction. Returns the table that it opened.
+    pub(super) fn transaction(
+        &mut self,
+        transaction: &Transaction,
+    ) -> Result<Option<TableId>, Illegal> {
+        let Transaction { sender, nonce, expires, operation } = transaction;
+        let (sender, height) = (sender.peer, self.slot.height.0);
+        let used = self.accounts.get(&sender).ok_or("the sender has no account")?.nonce.0;
+        require(nonce.0 > used, "its nonce is used")?;
+        require(nonce.0 - used <= NONCE_GAP, "its nonce is too far ahead")?;
+        require(expires.0 >= height, "it has expired")?;
+        require(expires.0 - height <= EXPIRY_BLOCKS, "it expires too late")?;
+        let sent = self.effects.by_sender.entry(sender).or_default();
+        *sent += 1;
+        require(*sent <= BLOCK_TRANSACTIONS_PER_ACCOUNT, "its sender has too many in the block")?;
+
+        let next_table = self.next_table;
+        self.operate(sender, operation)?;
+        self.account(sender).nonce = *nonce;
+        Ok((self.next_table != next_table).then_some(next_table))
+    }
+
+    fn operate(&mut self, sender: PeerId, operation: &Operation) -> Result<(), Illegal> {
+        let (at, player) = (self.moment(), Player(sender.0));
+        let mut returned = Chips(0);
+        match *operation {
+            Operation::Transfer { to, amount } => self.transfer(sender, &to, amount)?,
+            Operation::OpenTable { ref name, ref rules, bank } => {
+                self.open(sender, name, rules, bank)?
+            }
+            Operation::CloseTable { table } => {
+                returned = self.table(table)?.close(player)?;
+                self.tables.remove(&table);
+                self.account(sender).tables -= 1;
+            }
+            Operation::Fund { table, amount } => {
+                self.debit(sender, amount)?;
+                self.table(table)?.fund(amount)?;
+            }
+            Operation::Draw { table, amount } => {
+                returned = self.table(table)?.draw(player, amount)?
+            }
+            Operation::Sit { table } => self.table(table)?.sit(player)?,
+            Operation::Stand { table } => returned = self.table(table)?.stand(player, at)?,
+            Operation::Bet { table, round, bet, amount } => {
+                let funds = self.accounts[&sender].balance;
+                let price = self.table(table)?.bet((player, round), bet, amount, funds, at)?;
+                self.debit(sender, price)?;
+            }
+            Operation::TakeDown { table, round, bet, amount } => {
+                returned = self.table(table)?.take_down((player, round), bet, amount)?;
+            }
+            Operation::SetWorking { table, round, bet, on } => {
+                self.table(table)?.call((player, round), bet, on)?;
+            }
+            Operation::Ready { table, round } => self.table(table)?.ready((player, round))?,
+            Operation::PassDice { table, round } => {
+                self.table(table)?.pass_dice((player, round), at)?
+            }
+            Operation::Roll { table, round } => self.roll(table, Some((player, round)))?,
+            Operation::SetName { ref name } => self.set_name(sender, name)?,
+            Operation::Propose { ref change } => self.propose(sender, change)?,
+            Operation::Approve { proposer, change } => self.approve(sender, proposer, change)?,
+            Operation::Accuse { validator, ref accusation } => {
+                self.accuse(validator, accusation)?
+            }
+        }
+        self.credit(sender, returned);
+        Ok(())
+    }
+
+    fn transfer(&mut self, from: PeerId, to: &Address, amount: Chips) -> Result<(), Illegal> {
+        require(amount.0 > 0, "it transfers nothing")?;
+        if !self.accounts.contains_key(&to.peer) {
+            require(has_work(to, self.work_bits), "the payee has too little proof of work")?;
+            self.effects.new_accounts += 1;
+            require(self.effects.new_accounts <= BLOCK_NEW_ACCOUNTS, "too many new accounts")?;
+        }
+        self.debit(from, amount)?;
+        self.credit(to.peer, amount);
+        Ok(())
+    }
+
+    fn open(
+        &mut self,
+        owner: PeerId,
+        name: &Text<64>,
+        rules: &Rules,
+        bank: Chips,
+    ) -> Result<(), Illegal> {
+        let has_room =
+            self.accounts[&owner].tables < TABLES_PER_ACCOUNT && self.tables.len() < TABLES;
+        require(has_room, "too many tables are open")?;
+        self.debit(owner, bank)?;
+        let game = Arc::new(Table::open(rules, Player(owner.0), bank, self.moment())?);
+        self.tables.insert(self.next_table, OpenTable { name: name.clone(), game });
+        self.next_table.0 += 1;
+        self.account(owner).tables += 1;
+        Ok(())
+    }
+
+    /// Throws the dice for the shooter, or for the house if `by` is `None`.
+    pub(super) fn roll(
+        &mut self,
+        table: TableId,
+        by: Option<(Player, Round)>,
+    ) -> Result<(), Illegal> {
+        require(!self.is_next_epoch_ready(), "the dice rest until the epoch ends")?;
+        let (key_version, _) = self.dice_key.ok_or("there is no dice key")?;
+        require(self.pending.len() < PENDING_ROLLS, "too many rolls are pending")?;
+        let (epoch, view, at) = (self.epoch, self.slot.view, self.moment());
+        let game = self.table(table)?;
+        game.roll(by, at, RollTicket { view, key_version })?;
+        let roll = PendingRoll { epoch, view, key_version, table, round: game.round };
+        self.pending.push(roll);
+        self.effects.rolled.push(roll);
+        Ok(())
+    }
+
+    fn set_name(&mut self, peer: PeerId, name: &Text<64>) -> Result<(), Illegal> {
+        require(self.features.names, "these rules have no names")?;
+        let since = self.slot.time;
+        let is_free = self.names.get(&peer).is_none_or(|old| since.0 >= old.since.0 + NAME_MS);
+        require(is_free, "a name is kept for a day")?;
+        self.names.insert(peer, Name { name: name.clone(), since });
+        Ok(())
+    }
+
+    pub(super) fn table(&mut self, id: TableId) -> Result<&mut Table, Illegal> {
+        Ok(Arc::make_mut(&mut self.tables.get_mut(&id).ok_or("there is no such table")?.game))
+    }
+
+    /// An account to change; it is created if necessary.
+    pub(super) fn account(&mut self, peer: PeerId) -> &mut Account {
+        self.effects.accounts.insert(peer);
+        self.accounts.entry(peer).or_default()
+    }
+
+    pub(super) fn credit(&mut self, peer: PeerId, amount: Chips) {
+        self.account(peer).balance.0 += amount.0;
+    }
+
+    fn debit(&mut self, peer: PeerId, amount: Chips) -> Result<(), Illegal> {
+        let balance = &mut self.account(peer).balance.0;
+        *balance = balance.checked_sub(amount.0).ok_or("it overdraws the account")?;
+        Ok(())
+    }
+}

@@ -1,0 +1,254 @@
+//! A reference model that follows the final blocks and predicts the whole state: accounts, tables,
+//! dice keys and validators (`sim/docs/oracle.md`).
+//!
+//! It is written from `protocol/docs`. Of the core it uses only plain data types, accessors and the
+//! encoding, never the code that it judges.
+//!
+//! `model` executes a block, with `ledger` for transactions, `craps` for tables, `keygen` for dice
+//! keys and `council` for validators; `rules` says what differs between rule versions. `headers`
+//! checks the linkage and time of blocks, `state` compares states and roots, and `clients` checks
+//! notices. `crypto` has hashes, signatures and coins.
+
+mod clients;
+mod council;
+mod craps;
+mod crypto;
+mod headers;
+mod keygen;
+mod ledger;
+mod model;
+mod rules;
+mod state;
+#[cfg(any(test, feature = "fuzzing"))]
+pub(crate) mod testing;
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeMap;
+use std::fmt::{Debug, Display};
+
+use bitcraps_protocol::block::{BlockHash, Header, Height, Parent};
+use bitcraps_protocol::chain::{Genesis, State};
+use bitcraps_protocol::consensus::Block;
+use bitcraps_protocol::craps::Chips;
+use bitcraps_protocol::event::{Command, CommandId, Notice};
+use bitcraps_protocol::identity::PeerId;
+use bitcraps_protocol::ledger::Account;
+
+use crate::checks::Check;
+use clients::Clients;
+pub(crate) use council::contradict;
+pub(crate) use craps::{Table, standard_rules};
+pub(crate) use crypto::{Verifier, quorum};
+pub(crate) use headers::{highest, leaders, stated_times};
+pub(crate) use model::{Effects, Model, describe};
+pub(crate) use state::Comparison;
+
+/// A failed check, and what happened.
+pub(crate) type Finding = (Check, String);
+
+/// Why an action is illegal.
+pub(crate) type Illegal = &'static str;
+
+/// The final chain, and the state that it must lead to.
+#[derive(Debug)]
+pub struct Oracle {
+    model: Model,
+    comparison: Comparison,
+    /// The newest height whose state was compared entry by entry.
+    compared: Option<Height>,
+    clients: Clients,
+    /// The final blocks, from height 1 on.
+    blocks: Vec<Final>,
+    /// Blocks above them, final or not.
+    candidates: BTreeMap<(Height, BlockHash), Block>,
+    /// Final blocks above them that wait for their ancestors.
+    ahead: BTreeMap<Height, BlockHash>,
+    /// Every version of every account.
+    history: BTreeMap<(PeerId, Height), Account>,
+}
+
+/// A final block.
+#[derive(Debug)]
+struct Final {
+    header: Header,
+    hash: BlockHash,
+    transactions: u32,
+}
+
+/// What the chain says.
+impl Oracle {
+    /// The height of the newest final block that the oracle has executed.
+    pub const fn height(&self) -> Height {
+        Height(self.blocks.len() as u64)
+    }
+
+    /// The header of a final block; `None` for genesis and above [`height`](Self::height).
+    pub fn header(&self, height: Height) -> Option<&Header> {
+        Some(&self.block(height)?.header)
+    }
+
+    /// The hash of a final block; for height 0, the network's id.
+    pub fn hash(&self, height: Height) -> Option<BlockHash> {
+        let genesis = (height == Height(0)).then_some(self.model.verifier.network);
+        genesis.or_else(|| Some(self.block(height)?.hash))
+    }
+
+    /// An account after the block of this height; `None` if it did not exist then, and above
+    /// [`height`](Self::height).
+    pub fn account(&self, peer: &PeerId, height: Height) -> Option<Account> {
+        let mut versions = self.history.range((*peer, Height(0))..=(*peer, height));
+        versions.next_back().map(|(_, account)| *account).filter(|_| height <= self.height())
+    }
+
+    /// The balance of an [`account`](Self::account).
+    pub fn balance(&self, peer: &PeerId, height: Height) -> Option<Chips> {
+        self.account(peer, height).map(|account| account.balance)
+    }
+
+    /// The validators of the newest final block, in the order of their indexes.
+    pub fn validators(&self) -> Vec<PeerId> {
+        self.model.validators()
+    }
+
+    fn block(&self, height: Height) -> Option<&Final> {
+        self.blocks.get(usize::try_from(height.0.checked_sub(1)?).ok()?)
+    }
+}
+
+/// What the checks tell it.
+impl Oracle {
+    /// `stand_in` is the secret of a run whose signatures are keyed hashes.
+    pub(crate) fn new(genesis: &Genesis, stand_in: Option<[u8; 32]>) -> Self {
+        let model = Model::new(genesis, stand_in);
+        Self {
+            history: model.accounts.iter().map(|(peer, it)| ((*peer, Height(0)), *it)).collect(),
+            model,
+            comparison: Comparison::new(),
+            compared: None,
+            clients: Clients::default(),
+            blocks: Vec::new(),
+            candidates: BTreeMap::new(),
+            ahead: BTreeMap::new(),
+        }
+    }
+
+    pub(crate) const fn model(&self) -> &Model {
+        &self.model
+    }
+
+    pub(crate) const fn comparison(&self) -> &Comparison {
+        &self.comparison
+    }
+
+    /// Keeps a block that may become final. It fills the gap if all sound nodes skip that block.
+    pub(crate) fn candidate(&mut self, block: &Block) {
+        if block.header.height > self.height() {
+            let id = (block.header.height, crypto::hash("block header", &block.header));
+            self.candidates.entry(id).or_insert_with(|| block.clone());
+        }
+    }
+
+    /// Learns that a block is final, and so are its ancestors.
+    pub(crate) fn finalized(&mut self, header: &Header) {
+        let (mut height, mut hash) = (header.height, crypto::hash("block header", header));
+        while height > self.height() {
+            self.ahead.insert(height, hash);
+            let Some(block) = self.candidates.get(&(height, hash)) else { return };
+            (height, hash) = (Height(height.0 - 1), block.header.parent.hash);
+        }
+    }
+
+    /// Executes the next final block, if it is known. An error names the node that is at fault if
+    /// that is not the one that reported the block.
+    pub(crate) fn advance(&mut self) -> Result<Option<(Block, Effects)>, (Option<usize>, Finding)> {
+        let height = self.height().next();
+        let Some(hash) = self.ahead.get(&height).copied() else { return Ok(None) };
+        let Some(block) = self.candidates.remove(&(height, hash)) else { return Ok(None) };
+        self.ahead.remove(&height);
+        self.candidates = self.candidates.split_off(&(height.next(), BlockHash::default()));
+
+        let (header, before) = (block.header, self.model.slot);
+        let parent = self.hash(self.height()).expect("it was executed");
+        let is_first = height == Height(1) || header.epoch != self.model.epoch;
+        let effects =
+            headers::check(&block, Parent { view: before.view, hash: parent }, before, is_first)
+                .and_then(|()| self.model.execute(&header, &block.body))
+                .map_err(|finding| (None, finding))?;
+        self.blocks.push(Final { header, hash, transactions: effects.executed.len() as u32 });
+        let written =
+            effects.accounts.iter().map(|peer| ((*peer, height), self.model.accounts[peer]));
+        self.history.extend(written);
+        let told = self.clients.block(&self.blocks, &effects);
+        told.map_err(|(place, why)| (Some(place), (Check::Client, why)))?;
+        Ok(Some((block, effects)))
+    }
+
+    /// Checks a node's state after a block. The first state of the newest height is compared entry
+    /// by entry, and so is one that `was_loaded` from a journal or snapshot; others only by their
+    /// root. Returns whether it was compared entry by entry.
+    pub(crate) fn state(
+        &mut self,
+        place: usize,
+        height: Height,
+        state: &State,
+        was_loaded: bool,
+    ) -> Result<bool, Finding> {
+        self.clients.has_state(place);
+        let Some(root) = self.header(height).map(|it| it.commitments.state) else {
+            return Ok(false);
+        };
+        if height == self.height() && (self.compared.replace(height) != Some(height) || was_loaded)
+        {
+            return self.comparison.compare(&self.model, state, root).map(|()| true);
+        }
+        let what = format_args!("the state root after height {height}");
+        same(what, &state.root(), &root).map(|()| false).map_err(|why| (Check::StateRoot, why))
+    }
+
+    pub(crate) fn restarted(&mut self, place: usize, height: Height) {
+        self.clients.restarted(place, height);
+    }
+
+    pub(crate) fn submitted(
+        &mut self,
+        place: usize,
+        id: CommandId,
+        command: &Command,
+    ) -> Result<(), Finding> {
+        self.clients.submitted(place, id, command).map_err(|why| (Check::Client, why))
+    }
+
+    pub(crate) fn notified(&mut self, place: usize, notice: &Notice) -> Result<(), Finding> {
+        self.clients.notified(&self.blocks, place, notice).map_err(|why| (Check::Client, why))
+    }
+
+    pub(crate) fn came_to_rest(&mut self, place: usize) -> Result<(), Finding> {
+        self.clients.came_to_rest(place).map_err(|why| (Check::Client, why))
+    }
+}
+
+const fn require(holds: bool, otherwise: Illegal) -> Result<(), Illegal> {
+    if holds { Ok(()) } else { Err(otherwise) }
+}
+
+/// Compares a value of the core with the oracle's.
+pub(crate) fn same<T: PartialEq + Debug + ?Sized>(
+    what: impl Display,
+    actual: &T,
+    predicted: &T,
+) -> Result<(), String> {
+    if actual == predicted {
+        return Ok(());
+    }
+    // Long values are cut to the part around their first difference.
+    let [actual, predicted] = [actual, predicted].map(|it| format!("{it:?}"));
+    let common =
+        actual.chars().zip(predicted.chars()).take_while(|(one, other)| one == other).count();
+    let skipped = common.saturating_sub(200);
+    let [actual, predicted] = [actual, predicted].map(|it| {
+        let cut: String = it.chars().skip(skipped).take(320).collect();
+        if skipped > 0 { format!("…{cut}") } else { cut }
+    });
+    Err(format!("{what} is {actual}, but the oracle predicts {predicted}"))
+}

@@ -1,0 +1,23 @@
+//! What differs between the numbered rules of a network. The model asks [`Features`], never the
+//! number, so new rules are one row here and one `if` where they apply.
+
+/// What the rules of an epoch allow.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Features {
+    /// Whether validators can be changed and accused.
+    pub(super) council: bool,
+    /// Whether players can choose names.
+    pub(super) names: bool,
+}
+
+/// The rules of epoch 0.
+pub(super) const FIRST: Features = Features { council: false, names: false };
+
+/// The features of the rules with this number; `None` if the oracle does not model them.
+pub(super) const fn features(rules: u32) -> Option<Features> {
+    match rules {
+        1 => Some(FIRST),
+        2 => Some(Features { council: true, names: true }),
+        _ => None,
+    }
+}

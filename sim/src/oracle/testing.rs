@@ -1,0 +1,141 @@
+//! A chain without consensus that an oracle follows, for tests and fuzz targets.
+
+use bitcraps_protocol::block::{Header, Height, Parent, ValidatorIndex};
+use bitcraps_protocol::chain::{
+    Chain, Genesis, Operation, Slot, TableId, Transaction, TransactionId, ValidatorCard,
+};
+use bitcraps_protocol::consensus::{
+    Block, Decided, Finalization, Justification, Notarization, Statement, Vote,
+};
+use bitcraps_protocol::craps::{Bet, Chips, Round, Rules};
+use bitcraps_protocol::identity::{Context, Epoch, Keypair, ProofOfWork};
+use bitcraps_protocol::rng::Rng;
+use bitcraps_protocol::time::BlockTime;
+use bitcraps_protocol::wire::Text;
+
+use super::{Finding, Oracle};
+use crate::checks::differential::Actor;
+
+const WORK_BITS: u8 = 1;
+
+/// Six actors, of whom the last has no account, on a chain with a dealt dice key.
+pub(crate) struct Network {
+    pub(crate) genesis: Genesis,
+    pub(crate) actors: Vec<Actor>,
+    pub(crate) chain: Chain,
+    pub(crate) oracle: Oracle,
+}
+
+impl Network {
+    pub(crate) fn new(validators: usize) -> Self {
+        let actor = |seed| {
+            let keypair = Keypair::from_seed([seed; 32]);
+            Actor::new(&keypair, ProofOfWork::mine(keypair.peer(), WORK_BITS))
+        };
+        let actors: Vec<Actor> = (1..=6).map(actor).collect();
+        let card = |actor: &Actor| ValidatorCard::new(&actor.keypair, actor.address.proof);
+        let cards = actors[..validators].iter().map(card).collect();
+        let chips = actors[..5].iter().map(|actor| (actor.address, Chips(100_000))).collect();
+        let rng = &mut Rng::new([0; 32]);
+        let genesis =
+            Genesis::insecure(Text::default(), cards, chips, BlockTime(1_000), WORK_BITS, rng);
+        let genesis = genesis.expect("it is valid");
+        Self { chain: Chain::new(&genesis), oracle: Oracle::new(&genesis, None), genesis, actors }
+    }
+
+    /// Adds a block in which actor 0 opens table 1, sits down and bets 10 on the pass line.
+    pub(crate) fn open_table(&mut self) {
+        let (table, rules) =
+            (TableId(1), Rules { window_ms: 0, shooter_ms: 3_000, ..Rules::default() });
+        self.submit(0, Operation::OpenTable { name: Text::default(), rules, bank: Chips(50_000) });
+        self.submit(0, Operation::Sit { table });
+        self.submit(
+            0,
+            Operation::Bet { table, round: Round(1), bet: Bet::Pass, amount: Chips(10) },
+        );
+        let block = self.build(Epoch(0));
+        self.finalize(&block);
+    }
+
+    /// Ends epoch 0 of a chain without blocks, and opens epoch 1 under rules 2.
+    pub(crate) fn upgrade(&mut self) {
+        self.chain.want_newest_start();
+        let block = self.build(Epoch(0));
+        let (view, hash) = (block.header.view, block.hash());
+        let votes = self.votes(Epoch(0), Statement::Finalize { view, block: hash });
+        let finalization = Finalization::forge(view, hash, &votes);
+        let notarization = self.notarize(&block.header);
+        self.chain.end_epoch(Decided { block, notarization, finalization });
+        let opening = self.build(Epoch(1));
+        self.finalize(&opening);
+    }
+
+    pub(crate) fn transaction(&self, actor: usize, operation: Operation) -> Transaction {
+        let sender = self.actors[actor].address;
+        let nonce = self.chain.next_nonce(&sender.peer).unwrap_or_default();
+        Transaction { sender, nonce, expires: Height(100), operation }
+    }
+
+    pub(crate) fn submit(&mut self, actor: usize, operation: Operation) -> TransactionId {
+        let transaction = self.transaction(actor, operation);
+        let signed = transaction.sign(&self.actors[actor].keypair, self.chain.network());
+        let id = signed.id();
+        self.chain.submit(signed).expect("it is admitted");
+        id
+    }
+
+    /// The next block, as an honest leader builds it.
+    pub(crate) fn build(&mut self, epoch: Epoch) -> Block {
+        let (hash, before) = self.chain.finalized();
+        let (view, height, time) =
+            (before.view.next(), before.height.next(), before.time.plus_millis(1));
+        let built = self.chain.build(&hash, Slot { view, height, time }, Vec::new(), false);
+        let (body, commitments) = built.expect("the tip is known");
+        let parent = self.oracle.header(before.height).map(|header| self.notarize(header));
+        let justification = Justification { parent, skipped: None };
+        let header = Header {
+            network: self.chain.network(),
+            epoch,
+            view,
+            height,
+            parent: Parent { view: before.view, hash },
+            time,
+            body: Header::body_hash(&body),
+            commitments,
+            justification: justification.hash(),
+        };
+        Block { header, body, justification }
+    }
+
+    /// Makes a valid block final.
+    pub(crate) fn finalize(&mut self, block: &Block) {
+        self.chain.check(&block.header, &block.body).expect("the block is valid");
+        self.chain.finalize(&block.hash());
+        self.show(block).expect("the oracle accepts the block");
+        let compared = self.oracle.state(0, block.header.height, self.chain.state(), false);
+        assert_eq!(compared, Ok(true));
+    }
+
+    /// Tells only the oracle that a block is final.
+    pub(crate) fn show(&mut self, block: &Block) -> Result<(), Finding> {
+        self.oracle.candidate(block);
+        self.oracle.finalized(&block.header);
+        self.oracle.advance().map(|_| ()).map_err(|(_, finding)| finding)
+    }
+
+    fn notarize(&self, header: &Header) -> Notarization {
+        let (view, block) = (header.view, header.hash());
+        let votes =
+            self.votes(header.epoch, Statement::Notarize { view, block, time: header.time });
+        Notarization::forge(view, block, &votes).expect("the votes are for one block")
+    }
+
+    fn votes(&self, epoch: Epoch, statement: Statement) -> Vec<Vote> {
+        let context = Context { network: self.chain.network(), epoch };
+        let voters = (0..).map(ValidatorIndex).zip(&self.actors);
+        let voters = voters.take(self.genesis.dice_threshold().into());
+        voters
+            .map(|(index, it)| statement.sign(index, &it.keypair, &context).into_inner())
+            .collect()
+    }
+}
