@@ -73,3 +73,29 @@ impl Clocks {
 const fn true_ms(now: Time) -> i64 {
     (START_UNIX_MS + now.as_micros() / 1_000) as i64
 }
+
+#[cfg(test)]
+mod tests {
+    use bitcraps_protocol::identity::Epoch;
+    use bitcraps_protocol::time::BlockTime;
+
+    use super::*;
+    use crate::oracle::testing::Network;
+
+    #[test]
+    fn a_block_time_lies_between_the_votes_for_its_parent_and_now() {
+        let mut network = Network::new(1);
+        network.open_table();
+        let (parent, mut block) =
+            (*network.oracle.header(Height(1)).unwrap(), network.build(Epoch(0)));
+        let second = |count: u64| Time::from_micros(count * 1_000_000);
+        for (millis, is_valid) in [(900, false), (1_000, true), (2_500, true), (2_600, false)] {
+            let mut clocks = Clocks::new(&[]);
+            clocks.read(Time::ZERO, START_UNIX_MS);
+            clocks.read(Time::ZERO, START_UNIX_MS + 500);
+            clocks.stored(second(1), &parent);
+            block.header.time = BlockTime(START_UNIX_MS + millis);
+            assert_eq!(clocks.decided(second(2), &block).is_ok(), is_valid, "at {millis} ms");
+        }
+    }
+}

@@ -307,6 +307,22 @@ mod tests {
     }
 
     #[test]
+    fn a_vote_for_a_block_that_the_leader_did_not_sign_is_detected() {
+        let mut world = world();
+        world.checks.overhears = true;
+        let leader = world.checks.leader(1, View(3)).expect("every view has a leader");
+        let proposal = vote(&world, leader as u16, leader, 7);
+        let forged = vote(&world, leader as u16, (leader + 1) % 4, 8);
+        [proposal, forged].iter().for_each(|vote| world.checks.terms.at(1).heard(vote));
+        let voters = (1..4).filter(|voter| *voter != leader);
+        for (voter, (block, expected)) in voters.zip([(7, None), (8, Some(Check::Proposer))]) {
+            let vote = vote(&world, voter as u16, voter, block);
+            world.checks.promised(Time::ZERO, voter, vote);
+            assert_eq!(caught(&mut world.checks), expected);
+        }
+    }
+
+    #[test]
     fn a_sound_vote_is_durable_before_it_is_anywhere_and_contradicts_none() {
         let mut world = world();
         let [first, second] = [7, 8].map(|block| vote(&world, 1, 1, block));

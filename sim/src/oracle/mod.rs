@@ -44,6 +44,9 @@ pub(crate) use headers::{highest, leaders, stated_times};
 pub(crate) use model::{Effects, Model, describe};
 pub(crate) use state::Comparison;
 
+/// How far a node may be ahead of the oracle, which cannot go on without every block.
+const MOST_LAG: u64 = 64;
+
 /// A failed check, and what happened.
 pub(crate) type Finding = (Check, String);
 
@@ -195,6 +198,11 @@ impl Oracle {
         was_loaded: bool,
     ) -> Result<bool, Finding> {
         self.clients.has_state(place);
+        if height.0 > self.height().0 + MOST_LAG {
+            let missing = self.height().next();
+            let message = format!("no sound node has stored the final block of height {missing}");
+            return Err((Check::Durability, message));
+        }
         let Some(root) = self.header(height).map(|it| it.commitments.state) else {
             return Ok(false);
         };
@@ -220,7 +228,9 @@ impl Oracle {
     }
 
     pub(crate) fn notified(&mut self, place: usize, notice: &Notice) -> Result<(), Finding> {
-        self.clients.notified(&self.blocks, place, notice).map_err(|why| (Check::Client, why))
+        let is_roll = matches!(notice, Notice::Rolled { .. } | Notice::Settled { .. });
+        let check = if is_roll { Check::Dice } else { Check::Client };
+        self.clients.notified(&self.blocks, place, notice).map_err(|why| (check, why))
     }
 
     pub(crate) fn came_to_rest(&mut self, place: usize) -> Result<(), Finding> {

@@ -217,7 +217,9 @@ fn a_false_missing_or_repeated_notice_is_detected() {
             after.iter().try_for_each(|notice| network.oracle.notified(0, notice))?;
             network.oracle.came_to_rest(0)
         };
-        let expected = if is_right { Ok(()) } else { Err(Check::Client) };
+        let is_roll = matches!(after.last(), Some(Notice::Rolled { .. } | Notice::Settled { .. }));
+        let check = if is_roll { Check::Dice } else { Check::Client };
+        let expected = if is_right { Ok(()) } else { Err(check) };
         assert_eq!(play().map_err(|(check, _)| check), expected, "{before:?}, then {after:?}");
     }
 }

@@ -1,13 +1,16 @@
 //! A chain of the core beside the model, without consensus: both judge drawn transactions and
 //! bodies, and the model follows the blocks that the core builds.
 
+use std::collections::BTreeMap;
+
 use bitcraps_protocol::beacon::{CoinId, CoinProof, ShareSecret};
 use bitcraps_protocol::block::{
     BlockHash, Commitments, Header, Height, Parent, ValidatorIndex, View,
 };
 use bitcraps_protocol::chain::{
-    Accusation, Body, Chain, Change, Genesis, Invalid, Nonce, Operation, SignedTransaction, Slot,
-    State, TableId, Transaction, ValidatorCard, VerifiedTransaction,
+    Accusation, Body, Chain, Change, Finalized, Genesis, Invalid, Nonce, Operation,
+    SignedTransaction, Slot, State, TableId, Transaction, TransactionId, ValidatorCard,
+    VerifiedTransaction,
 };
 use bitcraps_protocol::consensus::{Evidence, Statement};
 use bitcraps_protocol::craps::{Chips, Player};
@@ -38,6 +41,7 @@ pub(crate) struct ChainPair<'a> {
     /// A threshold of shares of the dice key. Without them, rolls stay pending.
     secrets: &'a [ShareSecret],
     work_bits: u8,
+    submitted: BTreeMap<TransactionId, Transaction>,
     /// The next block.
     slot: Slot,
 }
@@ -64,7 +68,16 @@ impl<'a> ChainPair<'a> {
         chain.adopt(tip, model.slot, state);
         model.verifier.stand_in = None;
         let (slot, work_bits) = (after(model.slot, 1), genesis.proof_of_work_bits);
-        Self { chain, model, comparison, actors, secrets, work_bits, slot }
+        Self {
+            chain,
+            model,
+            comparison,
+            actors,
+            secrets,
+            work_bits,
+            submitted: BTreeMap::new(),
+            slot,
+        }
     }
 
     /// Does one thing on both sides.
@@ -107,7 +120,7 @@ impl<'a> ChainPair<'a> {
         self.chain
             .check(&header, &body)
             .map_err(|why| format!("the core refuses its own block: {why}"))?;
-        let actual = self.chain.finalize(&header.hash()).effects;
+        let Finalized { effects: actual, dropped } = self.chain.finalize(&header.hash());
         let predicted = self.model.execute(&header, &body).map_err(|(_, why)| why)?;
         let compared = self.comparison.compare(&self.model, self.chain.state(), commitments.state);
         compared.map_err(|(_, why)| why)?;
@@ -125,6 +138,12 @@ impl<'a> ChainPair<'a> {
             _ => draws.pick(&[DAY_MS - 1, DAY_MS, 14 * DAY_MS, 14 * DAY_MS + 1]),
         };
         self.slot = after(self.slot, pause);
+        for (id, rejection) in dropped {
+            let transaction = &self.submitted[&id];
+            let predicted = self.model.admits(self.slot, transaction);
+            let what = || format!("to keep {}", describe(&transaction.operation));
+            agree(what, Err::<(), _>(rejection), predicted)?;
+        }
         Ok(())
     }
 
@@ -133,16 +152,21 @@ impl<'a> ChainPair<'a> {
         let signed = self.transaction(draws);
         let transaction = signed.transaction();
         // The core tries it after its sender's pending ones; then only the block is judged.
-        if self.chain.waiting_of(&transaction.sender.peer).next().is_none() {
+        let is_first = self.chain.waiting_of(&transaction.sender.peer).next().is_none();
+        if is_first {
             let actual = self.chain.trial(&self.chain.finalized().0, self.slot.time, &signed);
             let predicted = self.model.admits(self.slot, transaction);
             if agree(|| describe(&transaction.operation), actual, predicted)?.is_none() {
                 return Ok(());
             }
         }
-        // Admission is local policy, which the model does not predict.
-        let _ = self.chain.submit(signed);
-        Ok(())
+        self.submitted.insert(signed.id(), transaction.clone());
+        match self.chain.submit(signed) {
+            Err(why) if is_first => {
+                Err(format!("the mempool refuses a legal transaction: {why:?}"))
+            }
+            Err(_) | Ok(_) => Ok(()),
+        }
     }
 
     /// Compares the verdicts on a body that no honest leader would build.
