@@ -89,7 +89,7 @@ impl Term {
             self.proposed.insert((view, block));
         } else if !self.proposed.contains(&(view, block)) {
             let message = format!(
-                "it votes for block {block:?} in view {view}, which the leader {leader} has not proposed"
+                "it votes for block {block:?} in view {view}, which leader {leader} did not sign"
             );
             return Err((Check::Proposer, message));
         }

@@ -1,5 +1,5 @@
-//! Changes of validators: proposals, approvals, preparation, accusations, and the opening of the next
-//! epoch. Comments cite the rules of `protocol/docs/epochs.md`.
+//! Changes of validators: proposals, approvals, preparation, accusations, and the opening of the
+//! next epoch. Comments cite the rules of `protocol/docs/epochs.md`.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

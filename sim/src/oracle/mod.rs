@@ -50,6 +50,9 @@ const MOST_LAG: u64 = 64;
 /// A failed check, and what happened.
 pub(crate) type Finding = (Check, String);
 
+/// A finding, with the node at fault if that is not the one that reported the block.
+type Fault = (Option<usize>, Finding);
+
 /// Why an action is illegal.
 pub(crate) type Illegal = &'static str;
 
@@ -162,9 +165,8 @@ impl Oracle {
         }
     }
 
-    /// Executes the next final block, if it is known. An error names the node that is at fault if
-    /// that is not the one that reported the block.
-    pub(crate) fn advance(&mut self) -> Result<Option<(Block, Effects)>, (Option<usize>, Finding)> {
+    /// Executes the next final block, if it is known.
+    pub(crate) fn advance(&mut self) -> Result<Option<(Block, Effects)>, Fault> {
         let height = self.height().next();
         let Some(hash) = self.ahead.get(&height).copied() else { return Ok(None) };
         let Some(block) = self.candidates.remove(&(height, hash)) else { return Ok(None) };

@@ -1,5 +1,5 @@
-//! Draws house rules: valid ones that differ from the standard in many fields, and ones with a single
-//! field at or just beyond its bounds.
+//! Draws house rules: valid ones that differ from the standard in many fields, and ones with a
+//! single field at or just beyond its bounds.
 
 use bitcraps_protocol::craps::{
     Bar, Chips, Ladder, PerNumber, Ratio, Repeat, Rounding, Rules, TwiceOn, VigWhen,

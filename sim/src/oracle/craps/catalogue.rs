@@ -117,7 +117,6 @@ fn is_offered(bet: Bet, crapless: bool) -> bool {
 }
 
 /// The table of payouts, in the order of the documentation.
-#[rustfmt::skip]
 fn describe(bet: Bet, rules: &Rules) -> Entry {
     use Side::{Number as For, Seven as Against};
     use Step::{Point, Seven};
@@ -130,8 +129,10 @@ fn describe(bet: Bet, rules: &Rules) -> Entry {
         let opens = if number.is_some() { Opens::Always } else { Opens::PuckOn };
         Entry { on_come_out, ..Entry::new(Kind::Odds { side, number, flat }, opens, UNLIMITED) }
     };
-    let standing = |kind, limit, works, stays| {
-        Entry { on_come_out: Some(works), stays, ..Entry::new(kind, Opens::Always, limit) }
+    let standing = |kind, limit, works, stays| Entry {
+        on_come_out: Some(works),
+        stays,
+        ..Entry::new(kind, Opens::Always, limit)
     };
     let number = |side, number, pay| Kind::Number { side, number, pay, commission: false };
     let place = |side, on, pays: &PerNumber<Ratio>| {
@@ -144,7 +145,10 @@ fn describe(bet: Bet, rules: &Rules) -> Entry {
     let big = |on| standing(number(For, on, rules.big.into()), limits.place, works.big, stays.big);
     let yes_no = |side, on| {
         let kind = number(side, on, true_odds(side, on).less_two_percent());
-        Entry { rounds: !rules.exact_units, ..standing(kind, limits.own, works.yes_no, stays.yes_no) }
+        Entry {
+            rounds: !rules.exact_units,
+            ..standing(kind, limits.own, works.yes_no, stays.yes_no)
+        }
     };
 
     let on = |of: &[u8], pay: Ratio| Win { on: totals(of), shares: 1, pay: pay.into() };
@@ -152,7 +156,8 @@ fn describe(bet: Bet, rules: &Rules) -> Entry {
         Entry::new(Kind::OneRoll { shares, wins: wins.to_vec() }, Opens::Always, limits.props)
     };
     let prop = |of: &[u8], pay| split(1, &[on(of, pay)]);
-    let horn = |total| on(&[total], if total % 10 == 2 { props.two_twelve } else { props.three_eleven });
+    let horn =
+        |total| on(&[total], if total % 10 == 2 { props.two_twelve } else { props.three_eleven });
     let any_seven = on(&[7], props.any_seven);
     let hard_hops = Win { on: doubles(2..=5), shares: 1, pay: hops.hard.into() };
 
@@ -161,7 +166,10 @@ fn describe(bet: Bet, rules: &Rules) -> Entry {
         several(Opens::NewHand, SideBet::Scored { score, pays, until_seven_out: true, complete })
     };
     let to_seven = |score, pays, complete| {
-        several(Opens::AfterSeven, SideBet::Scored { score, pays, until_seven_out: false, complete })
+        several(
+            Opens::AfterSeven,
+            SideBet::Scored { score, pays, until_seven_out: false, complete },
+        )
     };
     let reach = |score, goal: usize, pay: Ratio| {
         to_seven(score, Ladder::from([(goal, pay.into())]), Some(goal))
@@ -249,7 +257,9 @@ fn describe(bet: Bet, rules: &Rules) -> Entry {
             Entry { limit: limits.own, rounds: !rules.exact_units, ..entry }
         }
 
-        Bet::Fire => of_hand(Score::PointsMade, ladder(&sides.fire.pays), sides.fire.at_once.then_some(6)),
+        Bet::Fire => {
+            of_hand(Score::PointsMade, ladder(&sides.fire.pays), sides.fire.at_once.then_some(6))
+        }
         Bet::RideTheLine => of_hand(Score::PassWins, ladder(&sides.ride_the_line), None),
         Bet::HotShooter => of_hand(Score::Rolls, ladder(&sides.hot_shooter), None),
         Bet::Replay => {
@@ -259,7 +269,9 @@ fn describe(bet: Bet, rules: &Rules) -> Entry {
         Bet::Small => collect(LOW, sides.small),
         Bet::Tall => collect(HIGH, sides.tall),
         Bet::All => collect(ALL_BUT_SEVEN, sides.all),
-        Bet::HotHand => to_seven(Score::DifferentTotals(ALL_BUT_SEVEN), ladder(&sides.hot_hand), Some(10)),
+        Bet::HotHand => {
+            to_seven(Score::DifferentTotals(ALL_BUT_SEVEN), ladder(&sides.hot_hand), Some(10))
+        }
         Bet::FlamingFour => collect(HORN, sides.flaming_four),
         Bet::SizzlingSix => collect(POINTS, sides.sizzling_six),
         Bet::Repeater(n) => {
@@ -271,7 +283,9 @@ fn describe(bet: Bet, rules: &Rules) -> Entry {
             2 => repeat(&[3, 11], sides.repeater_plus_2.times, sides.repeater_plus_2.pays),
             _ => repeat(HORN, sides.repeater_plus_3.times, sides.repeater_plus_3.pays),
         },
-        Bet::DifferentDoubles => to_seven(Score::DifferentDoubles, ladder(&sides.different_doubles), None),
+        Bet::DifferentDoubles => {
+            to_seven(Score::DifferentDoubles, ladder(&sides.different_doubles), None)
+        }
         Bet::HotRoller => to_seven(Score::PointsInAllWays, ladder(&sides.hot_roller), None),
         Bet::TwiceAsHard => {
             let score = match sides.twice_as_hard.on {
@@ -281,7 +295,9 @@ fn describe(bet: Bet, rules: &Rules) -> Entry {
             };
             reach(score, 2, sides.twice_as_hard.pays)
         }
-        Bet::Muggsy => sequence(&[(&[Seven], sides.muggsy.come_out), (&[Point, Seven], sides.muggsy.point)]),
+        Bet::Muggsy => {
+            sequence(&[(&[Seven], sides.muggsy.come_out), (&[Point, Seven], sides.muggsy.point)])
+        }
         Bet::PointSeven => sequence(&[(&[Point, Seven], sides.point_seven)]),
         Bet::SevenPoint => sequence(&[(&[Seven, Point], sides.seven_point)]),
         Bet::SevenPointSeven => sequence(&[(&[Seven, Point, Seven], sides.seven_point_seven)]),

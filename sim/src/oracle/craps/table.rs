@@ -245,7 +245,7 @@ impl Table {
         let amount = amount.map_or(wager.stake, |amount| amount.0.into());
         require((1..=wager.stake).contains(&amount), "the amount is not up")?;
         let rest = wager.stake - amount;
-        let can_stay = rest % terms.unit() == 0 && terms.is_enough(rest);
+        let can_stay = rest.is_multiple_of(terms.unit()) && terms.is_enough(rest);
         require(rest == 0 || can_stay, "the rest is no valid stake")?;
 
         let mut down = self.reduce(player, bet, rest);
