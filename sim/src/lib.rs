@@ -24,6 +24,7 @@ pub mod failure;
 pub mod fuzzing;
 pub mod latency;
 pub mod network;
+pub mod oracle;
 pub mod owners;
 pub mod plan;
 pub mod process;
