@@ -274,7 +274,8 @@ pub enum Notice {
         /// The table it opened, if it opened one.
         table: Option<TableId>,
     },
-    /// A command's transaction can no longer be included.
+    /// A command's transaction can no longer be included. It has had no effect, unless the reason is
+    /// [`Rejection::NonceUsed`] and the node has not executed the blocks that might hold it.
     Failed {
         /// The command.
         id: CommandId,

@@ -191,6 +191,22 @@ impl Chain {
         evicted.collect()
     }
 
+    /// Drops the transactions whose nonces were used in blocks that [`Chain::adopt`] skipped. They may
+    /// be in those blocks, so no other reason must be given for them.
+    pub(crate) fn drop_skipped(&mut self) -> Vec<(TransactionId, Rejection)> {
+        let skipped = |pending: &VerifiedTransaction| {
+            let Transaction { sender, nonce, .. } = pending.transaction();
+            let account = self.state().account(&sender.peer).filter(|it| *nonce <= it.nonce)?;
+            let next = self.mempool.next_nonce(&sender.peer, &account);
+            Some((pending.id(), Rejection::NonceUsed { next }))
+        };
+        let dropped: Vec<_> = self.mempool.iter().filter_map(skipped).collect();
+        for (id, _) in &dropped {
+            self.mempool.remove(id);
+        }
+        dropped
+    }
+
     /// Drops the transactions that can no longer be included after the finalized block.
     pub(super) fn drop_impossible(&mut self) -> Vec<(TransactionId, Rejection)> {
         let pending = self.mempool.iter();

@@ -18,7 +18,8 @@ use crate::wire::limits;
 pub enum Rejection {
     /// The sender has no account, because nobody has paid it yet.
     NoAccount,
-    /// This nonce or a later one is already used.
+    /// This nonce or a later one is already used. A node that has skipped blocks, or a light node
+    /// that gets no proof, cannot tell whether the transaction itself used it.
     NonceUsed {
         /// The next free nonce.
         next: Nonce,
@@ -181,9 +182,12 @@ impl fmt::Display for Rejection {
             Self::NoAccount => formatter.write_str(
                 "the sender has no account yet: it gets one when somebody pays its address",
             ),
-            Self::NonceUsed { next } => {
-                write!(formatter, "this nonce is already used: sign it again with nonce {}", next.0)
-            }
+            Self::NonceUsed { next } => write!(
+                formatter,
+                "this nonce is already used, perhaps by this transaction: check your balance before \
+                 you send it again with nonce {}",
+                next.0
+            ),
             Self::NonceTooFar => write!(
                 formatter,
                 "the nonce is more than {} above the last one used: use the next free one",

@@ -1,7 +1,7 @@
 //! What a light node's owner still wants to know of final transactions: the number of a table that
 //! was opened, and the dice of a roll. Proved tables tell both.
 
-use alloc::collections::BTreeMap;
+use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
 use crate::block::Height;
@@ -21,6 +21,10 @@ const ROLLS: usize = 64;
 pub(super) struct Aftermath {
     /// At most as many as transactions may be pending.
     openings: Vec<Opening>,
+    /// The transactions that open a table and have no result yet, with the table's owner and name.
+    expected: BTreeMap<TransactionId, (PeerId, Text<{ limits::NAME_BYTES }>)>,
+    /// Those of them whose table cannot be told from another one's. Its number is not reported.
+    ambiguous: BTreeSet<TransactionId>,
     /// Rolls that are not settled yet, each with the height at which the table was looked at.
     rolls: BTreeMap<(TableId, Round), Height>,
 }
@@ -46,6 +50,24 @@ impl Aftermath {
     /// How many tables are looked for.
     pub(super) const fn openings(&self) -> usize {
         self.openings.len()
+    }
+
+    /// A transaction that opens a table was signed. `is_sent` tells which others still wait for a block.
+    pub(super) fn expect(
+        &mut self,
+        id: TransactionId,
+        table: (PeerId, Text<{ limits::NAME_BYTES }>),
+        is_sent: impl Fn(&TransactionId) -> bool,
+    ) {
+        let is_open =
+            |id: &TransactionId| is_sent(id) || self.openings.iter().any(|it| it.id == *id);
+        self.expected.retain(|id, _| is_open(id));
+        self.ambiguous.retain(is_open);
+        for (other, _) in self.expected.iter().filter(|(other, it)| **other != id && **it == table)
+        {
+            self.ambiguous.extend([id, *other]);
+        }
+        self.expected.insert(id, table);
     }
 
     /// A table with this name was opened.
@@ -100,7 +122,8 @@ impl Aftermath {
             let is_over = found.is_some() || opening.left == 0 || opening.at == Some(TableId(0));
             if is_over {
                 let Opening { id, height, .. } = *opening;
-                notices.push(Notice::Done { id, height, table: found });
+                let table = found.filter(|_| !self.ambiguous.contains(&id));
+                notices.push(Notice::Done { id, height, table });
             }
             !is_over
         });

@@ -596,6 +596,10 @@ impl Outbox {
             is_sole &= *nonce > self.last_signed;
             self.last_signed = self.last_signed.max(*nonce);
         }
+        if let Operation::OpenTable { name, .. } = &transaction.transaction().operation {
+            let table = (sender.peer, name.clone());
+            self.aftermath.expect(transaction.id(), table, |id| self.sent.contains_key(id));
+        }
         let sent = Sent {
             submission: Some(submission),
             since: now,

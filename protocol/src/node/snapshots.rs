@@ -502,6 +502,10 @@ impl Node {
             time: header.time,
             transactions: 0,
         });
+        for (id, rejection) in self.chain.drop_skipped() {
+            let ids = [Some(id), self.withdrawn.remove(&id)].into_iter().flatten();
+            self.failed(ids.map(|id| (id, rejection.clone())));
+        }
     }
 }
 

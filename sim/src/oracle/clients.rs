@@ -34,6 +34,8 @@ struct Client {
     is_full: bool,
     /// The newest height that it has reported.
     height: Height,
+    /// Whether it came to that height without executing the blocks below.
+    has_skipped: bool,
     /// Accepted commands without a result, each with the hash of its operation.
     open: BTreeMap<CommandId, Option<Hash>>,
     ended: BTreeSet<CommandId>,
@@ -137,6 +139,7 @@ impl Clients {
         }
         let height = match notice {
             Notice::Finalized { height, transactions, .. } => {
+                client.has_skipped = *height > client.height.next();
                 client.height = *height;
                 client.executed.extend((*transactions > 0).then_some(*height));
                 *height
@@ -145,6 +148,10 @@ impl Clients {
             Notice::Rolled { .. } | Notice::Settled { .. } => client.height,
             Notice::Failed { id, rejection } => {
                 client.open.remove(id);
+                let cannot_know = client.has_skipped || !client.is_full;
+                if cannot_know && matches!(rejection, Rejection::NonceUsed { .. }) {
+                    return Ok(());
+                }
                 self.failed.insert(*id, (place, rejection.clone()));
                 return self
                     .included

@@ -253,3 +253,16 @@ fn a_transaction_under_another_signature_has_another_name() {
     assert_eq!(outline.transactions(), [leaf(net.transfer(0, 1, 1, 1).signed())]);
     assert_ne!(outline.transactions(), [leaf(&forged)]);
 }
+
+#[test]
+fn a_payment_in_skipped_blocks_is_not_reported_as_unaffordable() {
+    let net = Net::new(1, 2);
+    let (mut ahead, mut behind, mut tip) = (net.chain(), net.chain(), net.tip());
+    let (payment, later) = (net.transfer(0, 1, 1, CHIPS - 1), net.transfer(0, 2, 1, 1));
+    ahead.submit(payment.clone()).unwrap();
+    behind.submit(payment.clone()).unwrap();
+    behind.submit(later).unwrap();
+    net.advance(&mut ahead, &mut tip, 1000);
+    behind.adopt(tip.hash, tip.slot, ahead.state().clone());
+    assert_eq!(behind.drop_skipped(), [(payment.id(), Rejection::NonceUsed { next: Nonce(3) })]);
+}

@@ -176,6 +176,23 @@ fn a_table_that_a_light_node_opens_has_its_number() {
 }
 
 #[test]
+fn two_tables_with_one_name_are_not_reported_with_the_same_number() {
+    let mut world = World::with_light(500);
+    let name = Text::new("mine").unwrap();
+    let open =
+        |bank| Operation::OpenTable { name: name.clone(), rules: rules(), bank: Chips(bank) };
+    world.command(Command::Operate(open(100)));
+    let second = world.operate(open(200)).unwrap();
+    world.end(second);
+    world.run_until(Duration::from_secs(5), |_| false);
+    let opened = world.places[LIGHT].notices.iter().filter_map(|notice| match notice {
+        Notice::Done { table, .. } => Some(*table),
+        _ => None,
+    });
+    assert_eq!(opened.collect::<Vec<_>>(), [None, None]);
+}
+
+#[test]
 fn the_key_of_an_invitation_pays_through_a_light_node() {
     let mut world = World::with_light(1);
     let voucher = world.address(5);
