@@ -4,6 +4,8 @@
 //! not durable yet. A real disk may also keep a part of the next one, which drivers detect by its
 //! checksum and drop; here that is only counted. If a durable record is damaged, the journal is
 //! refused.
+//!
+//! A long journal is pruned at a checkpoint, so that runs of simulated hours need bounded memory.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,10 +13,16 @@ use bitcraps_protocol::event::{Label, Position, Record, RecordKey};
 use bitcraps_protocol::journal::Beginnings;
 use bytes::Bytes;
 
+/// Number of records that pruning keeps at least: more than those of the blocks that a node asks for
+/// before it fetches a snapshot instead.
+const KEPT_RECORDS: usize = 20_000;
+
 /// The disk of one node.
 #[derive(Clone, Debug, Default)]
 pub struct Disk {
+    /// The records from position `pruned` on.
     records: Vec<Record>,
+    pruned: usize,
     durable: usize,
     index: BTreeMap<RecordKey, usize>,
     /// Damaged records.
@@ -42,20 +50,24 @@ impl Disk {
     /// Writes a record, which is not durable yet. Returns the number of records, or `None` if the
     /// disk is full.
     pub fn append(&mut self, position: Position, record: Record) -> Option<usize> {
-        assert_eq!(position, Position(self.records.len() as u64), "positions are consecutive");
+        assert_eq!(position, Position(self.end() as u64), "positions are consecutive");
         if self.full {
             return None;
         }
         if let Label::Block(height) = record.label {
-            self.index.insert(RecordKey::Block(height), self.records.len());
+            self.index.insert(RecordKey::Block(height), self.end());
         }
+        let is_checkpoint = matches!(record.label, Label::Whole(_));
         self.records.push(record);
-        Some(self.records.len())
+        if is_checkpoint && self.records.len() >= KEPT_RECORDS * 3 / 2 {
+            self.prune();
+        }
+        Some(self.end())
     }
 
     /// Makes the first `count` records durable. Returns the last position if that changed anything.
     pub fn synced(&mut self, count: usize) -> Option<Position> {
-        if count > self.records.len() || count <= self.durable {
+        if count > self.end() || count <= self.durable {
             return None;
         }
         self.durable = count;
@@ -70,14 +82,14 @@ impl Disk {
     pub fn load(&self, key: &RecordKey) -> Result<Option<Bytes>, Damaged> {
         match self.index.get(key) {
             Some(place) if self.unreadable || self.damaged.contains(place) => Err(Damaged),
-            Some(place) => Ok(Some(self.records[*place].bytes.clone())),
+            Some(place) => Ok(Some(self.records[*place - self.pruned].bytes.clone())),
             None => Ok(None),
         }
     }
 
     /// Damages a durable record, if there is one. `permille` is the share of older records.
     pub fn rot(&mut self, permille: u32) {
-        let place = self.durable * permille.min(999) as usize / 1_000;
+        let place = self.pruned + (self.durable - self.pruned) * permille.min(999) as usize / 1_000;
         if place < self.durable {
             self.damaged.insert(place);
         }
@@ -85,9 +97,9 @@ impl Disk {
 
     /// Applies a crash. Returns how many records are lost that were not durable, and that were.
     pub fn crash(&mut self, crash: Crash) -> (usize, usize) {
-        let pending = self.records.len() - self.durable;
+        let pending = self.end() - self.durable;
         let kept = pending * crash.kept_permille.min(1_000) as usize / 1_000;
-        let lied = (crash.lied as usize).min(self.durable);
+        let lied = (crash.lied as usize).min(self.durable - self.pruned);
         let length = if lied > 0 { self.durable - lied } else { self.durable + kept };
         self.truncate(length);
         (pending - if lied > 0 { 0 } else { kept }, lied)
@@ -95,6 +107,7 @@ impl Disk {
 
     /// Deletes everything.
     pub fn wipe(&mut self) {
+        self.pruned = 0;
         self.truncate(0);
     }
 
@@ -106,19 +119,15 @@ impl Disk {
     /// If one of these records is damaged. A driver then refuses the whole journal, since a
     /// validator that has forgotten a vote might contradict it.
     pub fn image(&self) -> Result<(Position, Vec<Record>), Damaged> {
-        let mut beginnings = Beginnings::default();
-        for (position, record) in (0..).map(Position).zip(&self.records) {
-            beginnings.note(position, record.label);
-        }
-        let begins = beginnings.newest().unwrap_or_default();
+        let begins = self.newest_beginning(self.records.len()).unwrap_or_default();
         let first = begins.0 as usize;
         if self.damaged.range(first..).next().is_some() {
             return Err(Damaged);
         }
-        Ok((begins, self.records[first..].to_vec()))
+        Ok((begins, self.records[first - self.pruned..].to_vec()))
     }
 
-    /// Returns all records.
+    /// Returns all records that are not pruned.
     pub fn records(&self) -> &[Record] {
         &self.records
     }
@@ -128,8 +137,32 @@ impl Disk {
         self.durable
     }
 
+    /// Returns the position of the next record.
+    const fn end(&self) -> usize {
+        self.pruned + self.records.len()
+    }
+
+    /// Returns the newest complete checkpoint among the first `count` records that are not pruned.
+    fn newest_beginning(&self, count: usize) -> Option<Position> {
+        let mut beginnings = Beginnings::default();
+        for (position, record) in (self.pruned as u64..).map(Position).zip(&self.records[..count]) {
+            beginnings.note(position, record.label);
+        }
+        beginnings.newest()
+    }
+
+    /// Drops the records before the newest checkpoint that is followed by enough durable ones.
+    fn prune(&mut self) {
+        let old = (self.durable - self.pruned).saturating_sub(KEPT_RECORDS);
+        let Some(Position(first)) = self.newest_beginning(old) else { return };
+        self.records.drain(..first as usize - self.pruned);
+        self.pruned = first as usize;
+        self.index.retain(|_, place| *place >= self.pruned);
+        self.damaged.retain(|place| *place >= self.pruned);
+    }
+
     fn truncate(&mut self, length: usize) {
-        self.records.truncate(length);
+        self.records.truncate(length - self.pruned);
         self.durable = length;
         self.index.retain(|_, place| *place < length);
         self.damaged.retain(|place| *place < length);

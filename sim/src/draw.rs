@@ -7,6 +7,8 @@ use crate::config::{Config, DiceKeySource, Faults, root};
 use crate::latency::Latency;
 use crate::topology::Topology;
 
+const HOUR_MS: u64 = 3_600_000;
+
 impl Config {
     /// Draws a configuration from a seed, as a swarm does: size, topology, faults, hostile
     /// validators and workload.
@@ -77,8 +79,56 @@ impl Config {
         if rng.fork("gathering").below(4) == 0 || base.strategies.iter().any(gathers) {
             base.gathers_from = Some(1);
         }
+        base.draw_links(&mut root(seed).fork("drawn links"));
+        base.draw_members(&mut root(seed).fork("drawn members"));
+        base.draw_history(&mut root(seed).fork("drawn history"));
         adversary::draw(&mut base, &mut rng.fork("adversary"));
         base
+    }
+
+    /// Draws small frames and self-chosen links.
+    fn draw_links(&mut self, rng: &mut Rng) {
+        match rng.below(12) {
+            0 | 1 => self.link.mtu = 510,
+            2 => self.link.mtu = 256 + rng.below(1_200) as u32,
+            _ => {}
+        }
+        // Nodes can only find a connected set of links if the topology leaves them a choice.
+        if self.topology == Topology::Full && rng.below(3) == 0 {
+            self.views = Some(5 + rng.below(4) as u16);
+        }
+    }
+
+    /// Draws relays, exclusions and light nodes.
+    fn draw_members(&mut self, rng: &mut Rng) {
+        let is_planned = self.views.is_none();
+        if is_planned && rng.below(if self.private { 3 } else { 24 }) == 0 {
+            self.relays = 1 + u16::from(rng.below(4) == 0);
+        }
+        if is_planned && self.private && rng.below(2) == 0 {
+            self.exclusions = 1;
+            self.players += 1;
+        }
+        if rng.below(3) == 0 {
+            self.light = 1 + rng.below(3) as u16;
+            self.players += self.light;
+        }
+    }
+
+    /// Draws a long absence, or a quiet run of an hour or more.
+    fn draw_history(&mut self, rng: &mut Rng) {
+        if self.nodes <= 5 && self.byzantine == 0 && rng.below(12) == 0 {
+            self.faulty_ms = HOUR_MS + rng.below(HOUR_MS / 4);
+            self.stabilises_ms = self.faulty_ms * 9 / 10;
+            self.workload.every_ms = 20_000 + rng.below(40_000);
+            (self.scheme, self.link.clear) = (None, true);
+        }
+        if rng.below(if self.changes > 1 { 2 } else { 6 }) == 0 {
+            // A player is absent, so that the validators go on.
+            self.players += u16::from(self.players == self.light);
+            self.absent_ms = self.faulty_ms * (6 + rng.below(4)) / 10;
+            self.snapshot_blocks = [0, 4, 8, 8][rng.below(4) as usize];
+        }
     }
 
     fn draw_more(&mut self, rng: &mut Rng) {

@@ -4,8 +4,9 @@
 
 use std::collections::BTreeSet;
 
-use bitcraps_protocol::block::Height;
-use bitcraps_protocol::chain::{Change, Council, JOINING, Operation, ValidatorCard};
+use bitcraps_protocol::beacon::generation::MEMBERS;
+use bitcraps_protocol::block::{Closing, Height};
+use bitcraps_protocol::chain::{Change, Council, JOINING, Operation, State, ValidatorCard};
 use bitcraps_protocol::consensus::Decided;
 use bitcraps_protocol::craps::Chips;
 use bitcraps_protocol::event::Command;
@@ -14,8 +15,9 @@ use bitcraps_protocol::rng::Rng;
 use bitcraps_protocol::wire::{Hash, List};
 use serde::{Deserialize, Serialize};
 
+use crate::checks::Checks;
 use crate::config::Config;
-use crate::plan::shuffle;
+use crate::plan::{self, shuffle};
 use crate::world::World;
 
 /// How often owners look, in microseconds.
@@ -31,8 +33,16 @@ const WELCOME: Chips = Chips(1_000);
 #[derive(Debug, Default)]
 pub struct Owners {
     rng: Option<Rng>,
-    /// Changes that they have not begun yet.
-    left: u16,
+    /// The number of changes to make.
+    wanted: usize,
+    /// How often they may still abandon a change for another one.
+    whims: u16,
+    /// Whether the faults are over. Then only sound nodes that are running join.
+    is_finishing: bool,
+    /// The newest epoch of any sound node.
+    epoch: Epoch,
+    /// The block that began the newest preparation in that epoch.
+    since: Option<Height>,
     /// Whether the network begins with the newest rules, as one of today's programs does. Otherwise it
     /// goes on to them.
     pub(crate) begins_newest: bool,
@@ -50,8 +60,8 @@ struct Wish {
     epoch: Epoch,
     change: Change,
     hash: Hash,
-    /// The block that began its preparation, the newest if there were several.
-    since: Option<Height>,
+    /// Whether its preparation has begun at least once.
+    has_begun: bool,
 }
 
 /// A change that has come about.
@@ -71,28 +81,56 @@ impl Owners {
     pub(crate) fn new(config: &Config, rng: &Rng) -> Self {
         let mut rng = rng.fork("owners");
         let begins_newest = config.changes > 0 && rng.below(2) == 0;
-        Self { rng: Some(rng), left: config.changes, begins_newest, ..Self::default() }
+        let (wanted, whims) = (usize::from(config.changes), config.changes.div_ceil(2));
+        Self { rng: Some(rng), wanted, whims, begins_newest, ..Self::default() }
     }
 
     /// They begin nothing more.
     pub const fn rest(&mut self) {
-        self.left = 0;
+        self.wanted = 0;
     }
 
-    /// Whether a change is under way that must come to an end: everybody whom it needs is there.
+    /// The faults are over: they make the remaining changes without faulty or stopped nodes.
+    pub(crate) fn finish(&mut self) {
+        (self.is_finishing, self.whims) = (true, 0);
+        // A validator whose attempt to upgrade has failed waits ten minutes, unless it is asked again.
+        self.asked.clear();
+    }
+
+    /// Returns the newest epoch of any sound node.
+    pub(crate) const fn epoch(&self) -> Epoch {
+        self.epoch
+    }
+
+    /// Whether changes remain to be made.
     pub fn waits(&self, world: &World) -> bool {
-        let (Some(wish), Some(chief)) = (&self.wish, chief(world)) else { return false };
-        let state = world.node(chief).expect("it runs").state();
-        let is_there = |card: &ValidatorCard| {
-            let place = place_of(world, &card.address.peer);
-            place.is_some_and(|it| !world.roles.faulty().contains(&it) && world.node(it).is_some())
-        };
-        state.meta().epoch == wish.epoch && wish.change.join.iter().all(is_there)
+        self.changed.len() < self.wanted && usize::from(world.config.nodes) <= MEMBERS
+    }
+
+    /// Records the changes that a new final state of a sound node shows.
+    pub(crate) fn observe(&mut self, checks: &Checks, state: &State) {
+        let (Some(council), epoch) = (state.council(), state.meta().epoch) else { return };
+        // Epoch 0 ends with the upgrade, which changes no validator.
+        let is_new = |end: &Closing| end.epoch > self.epoch.max(Epoch(1));
+        let ends = state.ends().filter(|_| epoch > self.epoch).filter_map(Decided::as_end);
+        for end in ends.filter(is_new).collect::<Vec<_>>() {
+            let (since, first) = (self.since.take().unwrap_or(end.height), end.height.next());
+            let (time, bytes) = checks.span(since, first).unwrap_or_default();
+            let validators = end.validators.len() as u16;
+            let (blocks, ms) = (first.0 - since.0, time.as_millis() as u64);
+            self.changed.push(Changed { validators, blocks, ms, bytes: bytes as u64 });
+        }
+        self.epoch = self.epoch.max(epoch);
+        if epoch == self.epoch {
+            self.since = self.since.max(council.preparing.as_ref().map(|it| it.since));
+        }
     }
 
     /// What the change that is under way waits for.
     pub fn missing(&self, world: &World) -> String {
-        let (Some(wish), Some(chief)) = (&self.wish, chief(world)) else { return String::new() };
+        let (Some(wish), Some(chief)) = (&self.wish, chief(world)) else {
+            return "the network has not left the first rules".to_owned();
+        };
         let state = world.node(chief).expect("it runs").state();
         let place = |peer: &PeerId| place_of(world, peer);
         if let Some(next) = state.next_generation() {
@@ -129,29 +167,30 @@ impl Owners {
             return self.upgrade(world);
         };
         let epoch = state.meta().epoch;
-        let preparing = council.preparing.as_ref().map(|it| (it.change, it.since));
-        if let Some(wish) = self.wish.take_if(|wish| wish.epoch < epoch) {
-            let end = state.ends().last().and_then(Decided::as_end);
-            self.changed.extend(wish.since.zip(end).and_then(|(since, end)| {
-                let first = end.height.next();
-                let (time, bytes) = world.checks.span(since, first)?;
-                let validators = end.validators.len() as u16;
-                let (blocks, ms) = (first.0 - since.0, time.as_millis() as u64);
-                Some(Changed { validators, blocks, ms, bytes: bytes as u64 })
-            }));
+        if epoch < self.epoch {
+            return;
         }
+        let preparing = council.preparing.as_ref().map(|it| it.change);
+        let is_finishing = self.is_finishing;
+        self.wish.take_if(|wish| {
+            let mut joining =
+                wish.change.join.iter().map(|card| place_of(world, &card.address.peer));
+            let is_stuck =
+                is_finishing && !joining.all(|it| it.is_some_and(|it| is_there(world, it)));
+            wish.epoch < epoch || is_stuck
+        });
         // Now and then they change their minds.
-        let is_settled =
-            self.wish.as_ref().is_none_or(|_| preparing.is_some() && rng.below(8) == 0);
-        if is_settled && self.left > 0 {
-            self.left -= 1;
-            let change = draw(world, &council, rng);
+        if self.wish.is_some() && preparing.is_some() && self.whims > 0 && rng.below(8) == 0 {
+            (self.wish, self.whims) = (None, self.whims - 1);
+        }
+        if self.wish.is_none() && self.changed.len() < self.wanted {
+            let change = draw(world, &council, is_finishing, rng);
             let hash = change.hash();
-            self.wish = Some(Wish { epoch, change, hash, since: None });
+            self.wish = Some(Wish { epoch, change, hash, has_begun: false });
         }
         let Some(wish) = &mut self.wish else { return };
-        if let Some((_, since)) = preparing.filter(|(change, _)| *change == wish.hash) {
-            wish.since = Some(since);
+        if preparing == Some(wish.hash) {
+            wish.has_begun = true;
             return;
         }
         let wish = wish.clone();
@@ -182,7 +221,12 @@ fn chief(world: &World) -> Option<usize> {
 }
 
 fn place_of(world: &World, peer: &PeerId) -> Option<usize> {
-    world.places.iter().position(|place| place.keypair.peer() == *peer)
+    world.place_of_peer(peer)
+}
+
+/// Whether a node runs and is not faulty.
+fn is_there(world: &World, place: usize) -> bool {
+    world.node(place).is_some() && !world.roles.faulty().contains(&place)
 }
 
 /// What is still to be said for a change, and by whom.
@@ -190,8 +234,7 @@ fn asks(world: &World, council: &Council, wish: &Wish, chief: usize) -> Vec<(usi
     let state = world.node(chief).expect("it runs").state();
     let joining = wish.change.join.iter().map(|card| card.address.peer);
     let places = council.peers().chain(joining).filter_map(|peer| place_of(world, &peer));
-    let is_there = |place: &usize| world.node(*place).is_some();
-    let places: Vec<usize> = places.filter(is_there).collect();
+    let places: Vec<usize> = places.filter(|place| world.node(*place).is_some()).collect();
     let proposal = state.proposals().find(|(_, proposal)| proposal.change == wish.change);
     let Some((proposer, proposal)) = proposal else {
         let sound = places.into_iter().find(|place| {
@@ -207,7 +250,7 @@ fn asks(world: &World, council: &Council, wish: &Wish, chief: usize) -> Vec<(usi
             return Some((chief, Operation::Transfer { to, amount: WELCOME }));
         }
         // After a preparation in vain, whoever approves again begins it anew.
-        let again = wish.since.is_some() && world.is_sound(place);
+        let again = wish.has_begun && world.is_sound(place);
         (again || !proposal.approvals.contains(&peer))
             .then(|| (place, Operation::Approve { proposer, change: wish.hash }))
     };
@@ -215,13 +258,20 @@ fn asks(world: &World, council: &Council, wish: &Wish, chief: usize) -> Vec<(usi
 }
 
 /// Draws a change after which at most f validators are faulty.
-fn draw(world: &World, council: &Council, rng: &mut Rng) -> Change {
+fn draw(world: &World, council: &Council, is_finishing: bool, rng: &mut Rng) -> Change {
     let faulty = world.roles.faulty();
     let present: Vec<PeerId> = council.peers().collect();
-    let places: Vec<usize> = (0..world.places.len()).collect();
-    let (inside, outside): (Vec<usize>, Vec<usize>) = places
+    let places: Vec<usize> = (0..world.config.full_places()).collect();
+    let (inside, mut outside): (Vec<usize>, Vec<usize>) = places
         .into_iter()
         .partition(|place| present.contains(&world.places[*place].keypair.peer()));
+    let outcasts = plan::outcasts(&world.config, &world.roles);
+    let absentee = plan::absentee(&world.config, &world.roles);
+    outside.retain(|place| {
+        let is_available =
+            if is_finishing { is_there(world, *place) } else { Some(*place) != absentee };
+        is_available && !outcasts.contains(place)
+    });
     for _ in 0..TRIES {
         let (mut leave, mut join) = (inside.clone(), outside.clone());
         shuffle(&mut leave, rng);
@@ -231,7 +281,7 @@ fn draw(world: &World, council: &Council, rng: &mut Rng) -> Change {
         let stay = inside.iter().filter(|place| !leave.contains(place));
         let next: Vec<usize> = stay.chain(&join).copied().collect();
         let bad = next.iter().filter(|place| faulty.contains(place)).count();
-        if next.is_empty() || bad > (next.len() - 1) / 3 {
+        if next.is_empty() || leave.len() + join.len() == 0 || bad > (next.len() - 1) / 3 {
             continue;
         }
         let peer = |place: usize| world.places[place].keypair.peer();
@@ -260,7 +310,7 @@ mod tests {
         for seed in 1..=6 {
             let config = Config { seed, players: 3, changes: 2, ..Config::default() };
             let report = run(&config, None, Watch::default()).report;
-            assert_eq!(report.violation, None, "seed {seed}");
+            assert_eq!((&report.violation, report.changed.len()), (&None, 2), "seed {seed}");
             ended += report.counters.get("epoch ended").copied().unwrap_or_default();
         }
         assert!(ended > 6 * 7, "the first change is the upgrade, which all seven nodes see");

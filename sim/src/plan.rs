@@ -27,11 +27,11 @@ impl Roles {
         let mut order: Vec<usize> = (0..usize::from(config.nodes)).collect();
         shuffle(&mut order, &mut rng.fork("roles"));
         let mut strangers = rng.fork("hostile players");
-        let players = usize::from(config.nodes)..config.places();
+        let players = usize::from(config.nodes)..config.full_places();
         let is_hostile = config.changes > 0 && config.byzantine > 0;
         // They may become validators. The owners see to it that no more than f of those are faulty.
-        let hostile = players.filter(|_| is_hostile && strangers.below(3) == 0);
-        let chosen = (usize::from(config.nodes)..).take(usize::from(config.hostile_players));
+        let hostile = players.clone().filter(|_| is_hostile && strangers.below(3) == 0);
+        let chosen = players.take(usize::from(config.hostile_players));
         let hostile: Vec<usize> = hostile.chain(chosen).collect();
         let mut order = order.into_iter();
         let mut take =
@@ -57,14 +57,39 @@ impl Roles {
     }
 }
 
+/// Returns the players that will be excluded from a private network: the last honest ones with full
+/// nodes. There may be fewer than the configuration asks for.
+pub fn outcasts(config: &Config, roles: &Roles) -> BTreeSet<usize> {
+    let players = (usize::from(config.nodes)..config.full_places()).rev();
+    let honest = players.filter(|place| config.private && !roles.byzantine.contains(place));
+    honest.take(usize::from(config.exclusions)).collect()
+}
+
+/// Returns the node that is away for [`Config::absent_ms`]: the last full node that is not faulty.
+pub fn absentee(config: &Config, roles: &Roles) -> Option<usize> {
+    if config.absent_ms == 0 {
+        return None;
+    }
+    let faulty = roles.faulty();
+    (0..config.full_places()).rev().find(|place| !faulty.contains(place))
+}
+
 /// Draws the timed faults of a run, in the order of their times in microseconds.
 pub fn draw(config: &Config, roles: &Roles, rng: &Rng) -> Vec<(u64, TimedFault)> {
     let mut plan = Vec::new();
     let end = config.faulty_ms * 1_000;
     let stable = config.stabilises_ms.min(config.faulty_ms) * 1_000;
     let places = config.places() as u64;
-    let sound: Vec<usize> =
-        (0..config.places()).filter(|place| !roles.faulty().contains(place)).collect();
+    let (faulty, absentee) = (roles.faulty(), absentee(config, roles));
+    let is_sound = |place: &usize| !faulty.contains(place) && Some(*place) != absentee;
+    let sound: Vec<usize> = (0..config.places()).filter(is_sound).collect();
+    if let Some(place) = absentee {
+        // It leaves early, so that it misses as much as possible.
+        let latest = end.saturating_sub(config.absent_ms * 1_000).min(500_000);
+        let (at, place) = (rng.fork("absence").below(latest), place as u16);
+        plan.push((at, TimedFault::Crash { place, kept_permille: 1_000, lied: 0 }));
+        plan.push((at + config.absent_ms * 1_000, TimedFault::Restart { place }));
+    }
 
     let mut crashes = rng.fork("crashes");
     for _ in 0..config.faults.crashes {
@@ -156,7 +181,8 @@ fn draw_cut(id: u16, stable: u64, places: u16, rng: &mut Rng, plan: &mut Vec<(u6
     }
 }
 
-fn pick(from: &[usize], rng: &mut Rng) -> usize {
+/// Returns a random element, or 0 if there is none.
+pub(crate) fn pick(from: &[usize], rng: &mut Rng) -> usize {
     from.get(rng.below(from.len() as u64) as usize).copied().unwrap_or(0)
 }
 

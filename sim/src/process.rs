@@ -1,7 +1,7 @@
-//! The process of one node, honest or hostile, behind one interface.
+//! The process of one node, of whatever kind, behind one interface.
 
 use bitcraps_protocol::event::{Action, Command, CommandId, Event, Refusal};
-use bitcraps_protocol::node::Node;
+use bitcraps_protocol::node::{LightNode, LightOutput, Node, Relay};
 use bitcraps_protocol::time::Time;
 
 use crate::adversary::Hostile;
@@ -14,6 +14,10 @@ pub enum Process {
     Honest(Box<Node>),
     /// A validator that follows hostile strategies.
     Hostile(Box<Hostile>),
+    /// The real light node.
+    Light(Box<LightNode>),
+    /// The real relay.
+    Relay(Box<Relay>),
 }
 
 impl Process {
@@ -22,14 +26,18 @@ impl Process {
         match self {
             Self::Honest(node) => node.handle(now, event),
             Self::Hostile(hostile) => hostile.handle(now, event, decisions),
+            Self::Light(node) => node.handle(now, event),
+            Self::Relay(relay) => relay.handle(now, event),
         }
     }
 
-    /// Returns the next action; see [`Node::poll`].
+    /// Returns the next action; see [`Node::poll`]. Other outputs of a light node are dropped.
     pub fn poll(&mut self) -> Option<Action> {
         match self {
             Self::Honest(node) => node.poll(),
             Self::Hostile(hostile) => hostile.poll(),
+            Self::Light(node) => std::iter::from_fn(|| node.poll_output()).find_map(action),
+            Self::Relay(relay) => std::iter::from_fn(|| relay.poll_output()).find_map(action),
         }
     }
 
@@ -38,10 +46,16 @@ impl Process {
         match self {
             Self::Honest(node) => node.deadline(),
             Self::Hostile(hostile) => hostile.deadline(),
+            Self::Light(node) => node.deadline(),
+            Self::Relay(relay) => relay.deadline(),
         }
     }
 
     /// Submits a command of the player; see [`Node::submit`].
+    ///
+    /// # Panics
+    ///
+    /// If this is not a full node. [`World::submit`](crate::world::World::submit) handles all kinds.
     pub fn submit(
         &mut self,
         now: Time,
@@ -51,14 +65,31 @@ impl Process {
         match self {
             Self::Honest(node) => node.submit(now, command),
             Self::Hostile(hostile) => hostile.submit(now, command, decisions),
+            Self::Light(_) | Self::Relay(_) => panic!("only full nodes answer commands at once"),
         }
     }
 
-    /// Returns the node, which for a hostile process is the honest one inside it.
+    /// Returns the full node, which for a hostile process is the honest one inside it.
     pub fn node(&self) -> Option<&Node> {
         match self {
             Self::Honest(node) => Some(node),
             Self::Hostile(hostile) => Some(hostile.node()),
+            Self::Light(_) | Self::Relay(_) => None,
         }
+    }
+
+    /// Returns the light node, if this is one.
+    pub fn light(&self) -> Option<&LightNode> {
+        match self {
+            Self::Light(node) => Some(node),
+            Self::Honest(_) | Self::Hostile(_) | Self::Relay(_) => None,
+        }
+    }
+}
+
+fn action(output: LightOutput) -> Option<Action> {
+    match output {
+        LightOutput::Action(action) => Some(action),
+        LightOutput::Answer { .. } | LightOutput::Submitted { .. } | LightOutput::Keep(_) => None,
     }
 }

@@ -16,7 +16,7 @@ pub const RUNS: u64 = 400;
 pub const RUNS_FOR_STRATEGIES: u64 = 1_000;
 
 /// The states, by their names in [`Report::counters`].
-pub const STATES: [&str; 37] = [
+pub const STATES: [&str; 52] = [
     // Views.
     "view skipped",
     "several views skipped at once",
@@ -43,7 +43,24 @@ pub const STATES: [&str; 37] = [
     "delivery schemed",
     "new key proposed",
     "network key changed",
+    "member excluded",
+    "excluded member kept sending",
+    "member missed an exclusion",
+    // Light nodes and relays.
+    "light node restarted",
+    "light node's command accepted",
+    "light node verified an entry",
+    "light node verified an absence",
+    "light node verified a receipt",
+    "light node saw its dice",
+    "relay forwarded",
+    "dial led to a link",
+    // After recovery.
+    "roll due after recovery",
+    "gossip probe passed",
+    "finality probe passed",
     // Epochs.
+    "restarted several epochs behind",
     "epoch ended",
     "epoch begun with votes forgotten",
     "preparation given up",

@@ -5,7 +5,7 @@ use bitcraps_protocol::event::{Action, Event, Notice};
 use bitcraps_protocol::keyring::Kept;
 use bitcraps_protocol::simulation::Observation;
 
-use super::{World, choice, links};
+use super::{NodeKind, World, choice, links};
 use crate::checks::{Check, Heard};
 use crate::disk::Crash;
 use crate::process::Process;
@@ -19,6 +19,10 @@ pub(super) const fn most(links: usize) -> usize {
 impl World {
     /// Executes the actions of a process, and checks it.
     pub(super) fn carry_out(&mut self, place: usize) {
+        if self.light_node(place).is_some() {
+            self.carry_out_light(place);
+            return self.rearm(place);
+        }
         let mut actions = 0;
         let before = self.places[place].height;
         while let Some(action) = self.places[place].process.as_mut().and_then(Process::poll) {
@@ -37,6 +41,11 @@ impl World {
             && let Some(node) = self.places[place].process.as_ref().and_then(Process::node)
         {
             self.checks.state(self.now, place, self.places[place].height, node.state());
+            self.owners.observe(&self.checks, node.state());
+            if self.config.light > 0 {
+                self.beliefs.executed(self.places[place].height, node.state());
+                self.check_beliefs();
+            }
         }
         self.rearm(place);
     }
@@ -84,11 +93,11 @@ impl World {
                     }
                 }
             }
-            None => {}
+            Some(Process::Light(_) | Process::Relay(_)) | None => {}
         }
     }
 
-    fn execute(&mut self, place: usize, action: Action) {
+    pub(super) fn execute(&mut self, place: usize, action: Action) {
         match action {
             Action::Send { link, frame } => self.send(place, link, frame),
             Action::Persist { position, record } => self.persist(place, position, record),
@@ -135,11 +144,21 @@ impl World {
 
     pub(super) fn on_notice(&mut self, place: usize, notice: Notice) {
         let sound = self.is_sound(place);
-        if sound {
+        let is_light = self.config.node_kind(place) == NodeKind::Light;
+        if is_light {
+            self.believe_notice(place, &notice);
+        } else if sound {
             self.checks.notified(self.now, place, &notice);
+        }
+        if sound {
             self.stopwatch.notified(self.now, place, &notice);
         }
         match notice {
+            Notice::Finalized { view, .. } if is_light => {
+                self.note(Kind::Finalized, place, view.0);
+                self.count("light node followed the chain");
+            }
+            Notice::Settled { .. } if is_light => self.count("light node saw its dice"),
             Notice::Finalized { height, view, hash, transactions, .. } => {
                 self.note(Kind::Finalized, place, view.0);
                 self.digest.bytes(&hash.0);
@@ -147,6 +166,9 @@ impl World {
                 if sound {
                     self.checks.finalized(self.now, place, height, view, hash);
                     self.checks.tally.transactions += u64::from(transactions);
+                    if self.config.light > 0 {
+                        self.beliefs.finalized(height, hash);
+                    }
                 }
             }
             Notice::Entered { view } => {
@@ -213,9 +235,8 @@ impl World {
             Notice::Undelivered { .. } => self.count("letter not delivered"),
             Notice::RotationProposed { .. } => self.count("new key proposed"),
             Notice::KeyChanged { .. } => self.count("network key changed"),
-            // Nobody is left out in these runs.
             Notice::LeftOut => {
-                if sound {
+                if sound && !self.excluded.contains(&place) {
                     self.violate(Check::Bounds, place, "got no new network key".to_owned());
                 }
             }

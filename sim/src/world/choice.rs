@@ -7,7 +7,7 @@ use bitcraps_protocol::event::{CloseReason, Endpoint, Event};
 use bitcraps_protocol::time::Time;
 use bytes::Bytes;
 
-use super::{Step, World};
+use super::{NodeKind, Step, World};
 use crate::queue::Queue as _;
 use crate::run::Views;
 use crate::topology::{self, Links, Topology};
@@ -56,6 +56,7 @@ impl World {
         let pairs = self.network.pairs_of(place);
         let ends = pairs.iter().map(|pair| self.network.pair(*pair).ends);
         let mut others: Vec<usize> = ends.map(|[one, other]| one + other - place).collect();
+        others.retain(|other| self.config.node_kind(*other) != NodeKind::Light);
         if !matches!(self.config.topology, Topology::Radio { .. }) {
             let mut rng = self.seeds.fork(&format!("bootstrap {place}"));
             while others.len() > BOOTSTRAP {
@@ -75,6 +76,7 @@ impl World {
             up.map(|it| (it.ends[0].min(it.ends[1]), it.ends[0].max(it.ends[1]))).collect();
         let honest: BTreeSet<usize> = (0..self.places.len())
             .filter(|it| self.places[*it].process.is_some() && !self.roles.byzantine.contains(it))
+            .filter(|it| self.config.node_kind(*it) != NodeKind::Light)
             .collect();
         let count = |place: &usize| {
             let of_it = links.iter().filter(|(one, other)| one == place || other == place);

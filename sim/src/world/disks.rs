@@ -13,6 +13,9 @@ use crate::disk::Crash;
 use crate::queue::Queue as _;
 use crate::recorder::Kind;
 
+/// A crash that keeps less than this share of unsynced records also loses a light node's saved header.
+const LOSES_HEADER_PERMILLE: u32 = 250;
+
 impl World {
     pub(super) fn persist(&mut self, place: usize, position: Position, mut record: Record) {
         self.digest.word(position.0);
@@ -82,6 +85,9 @@ impl World {
             return;
         }
         self.count("crash");
+        if kept_permille < LOSES_HEADER_PERMILLE {
+            self.places[place].client.kept = None;
+        }
         let (lost, broken) = self.lose_unsynced(place, Crash { kept_permille, lied });
         if lost > 0 {
             self.count("records lost in a crash");
@@ -111,7 +117,7 @@ impl World {
         let newest = |place: &usize| self.places[*place].keys.keys.first().cloned();
         let newest = members.iter().filter_map(newest).max_by_key(NetworkKey::version);
         let Some(newest) = newest.filter(|_| self.config.changes > 0) else { return };
-        for place in members {
+        for place in members.range(..self.config.member_places()) {
             let keys = self.places[*place].keys.clone();
             let version = keys.keys.first().map(NetworkKey::version);
             if version < Some(newest.version()) {
@@ -127,6 +133,7 @@ impl World {
         self.places[place].disk.wipe();
         // The member still has its invitation.
         self.places[place].keys = super::keys(&self.config);
+        self.places[place].client.kept = None;
         self.places[place].promises.clear();
         self.places[place].lost = true;
     }

@@ -31,6 +31,7 @@ struct Cause {
     seed: u64,
     nodes: u16,
     players: u16,
+    relays: u16,
     lively: bool,
     dice_key: DiceKeySource,
     too_low: bool,
@@ -45,8 +46,9 @@ thread_local! {
 /// Returns the genesis and the identities of a configuration. `rng` is the stream of its seed.
 pub(super) fn found(config: &Config, rng: &Rng) -> Rc<Founded> {
     let too_low = config.flaws.iter().any(|it| canary::flaw(it) == Some(Flaw::ThresholdTooLow));
-    let Config { seed, nodes, players, dice_key, .. } = *config;
-    let cause = Cause { seed, nodes, players, lively: config.workload.lively, dice_key, too_low };
+    let Config { seed, nodes, players, relays, dice_key, .. } = *config;
+    let cause =
+        Cause { seed, nodes, players, relays, lively: config.workload.lively, dice_key, too_low };
     LAST.with_borrow_mut(|last| match last {
         Some((of, founded)) if *of == cause => founded.clone(),
         Some(_) | None => {
@@ -76,7 +78,7 @@ fn found_anew(config: &Config, too_low: bool, rng: &Rng) -> Founded {
     // Every other lively player starts without chips, and joins when it is paid.
     let owners = identities.iter().enumerate().filter(|(place, _)| {
         let newcomer = config.workload.lively && *place >= members.len() && place % 2 == 1;
-        !newcomer
+        !newcomer && *place < config.member_places()
     });
     let allocations = owners.map(|(_, identity)| of(identity)).collect();
     let genesis = match config.dice_key {

@@ -66,6 +66,7 @@ impl World {
                     self.inflict(fault);
                 }
             }
+            Step::Play if !self.is_playing => {}
             Step::Play => {
                 let wait = self.play();
                 let at = Time::from_micros(self.now.as_micros() + wait);

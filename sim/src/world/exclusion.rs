@@ -1,0 +1,238 @@
+//! Excludes members of a private network, after it has recovered.
+//!
+//! The validators rotate the network key without one player, whose node keeps running with the old
+//! key. After the grace period none of its transactions and chat lines may be accepted, and it may
+//! learn no new block. All others must stay in, including one that was away the whole time.
+
+use std::collections::BTreeSet;
+
+use bitcraps_protocol::chain::{Operation, TableId};
+use bitcraps_protocol::chat::{Room, Words};
+use bitcraps_protocol::craps::{Chips, Rules};
+use bitcraps_protocol::event::Command;
+use bitcraps_protocol::identity::{Address, Keypair, PeerId, ProofOfWork};
+use bitcraps_protocol::keyring::{GRACE, NetworkKey};
+use bitcraps_protocol::wire::{Hash, Text};
+
+use super::deadline::Deadline;
+use super::probes::may_chat;
+use super::{World, layout};
+use crate::checks::{Check, Violation};
+use crate::plan;
+
+/// Time after which a rotation that has not taken effect is proposed again.
+const RETRY_US: u64 = 12_000_000;
+
+/// Number of times that the excluded member tries to get through, and the pause after each.
+const ATTEMPTS: u32 = 3;
+const PAUSE_US: u64 = 1_000_000;
+
+/// Chips that a member gets before it is excluded, so that its transactions are valid.
+const POCKET_MONEY: Chips = Chips(1_000);
+
+/// Excludes the members that the configuration asks for, one after the other, and removes them from
+/// the core.
+pub(super) fn run(world: &mut World, core: &mut BTreeSet<usize>) -> Result<(), Violation> {
+    for outcast in plan::outcasts(&world.config, &world.roles) {
+        let table = prepare(world, core, outcast)?;
+        core.remove(&outcast);
+        world.excluded.insert(outcast);
+        let away = dispensable(world, core);
+        let mut present = core.clone();
+        if let Some(away) = away {
+            present.remove(&away);
+            world.stop(away);
+        }
+        let versions = (0..world.places.len()).map(|place| key_version(world, place));
+        let version = versions.max().unwrap_or(0) + 1;
+        rotate(world, &present, version)?;
+        // A hostile node that got the key only now would still be in its own grace period.
+        for place in world.roles.byzantine.clone() {
+            if key_version(world, place) < version {
+                world.stop(place);
+            }
+        }
+        let slowest_clock = 1_000_000 - u64::from(world.config.faults.drift_ppm);
+        world.run_for(GRACE.as_secs() * 1_000_000 * 1_000_000 / slowest_clock + PAUSE_US)?;
+        require_shut_out(world, &present, outcast, table)?;
+        if let Some(away) = away {
+            world.start(away);
+            world.count("member missed an exclusion");
+        }
+        require_members(world, core, version)?;
+        world.count("member excluded");
+    }
+    Ok(())
+}
+
+/// Gives the member chips and a table to chat at. Returns the table, if it has one.
+fn prepare(
+    world: &mut World,
+    core: &BTreeSet<usize>,
+    outcast: usize,
+) -> Result<Option<TableId>, Violation> {
+    let to = world.address(outcast);
+    pay(world, core, outcast, POCKET_MONEY)?;
+    let name = Text::new("last table").expect("a short name");
+    let open = Operation::OpenTable { name, rules: Rules::default(), bank: Chips(100) };
+    if let Some(Ok(id)) = world.submit(outcast, Command::Operate(open)) {
+        Deadline::new(world, core, 0).wait(world, core, |world| {
+            let is_open = world.places[outcast].commands.contains_key(&id);
+            is_open.then(|| format!("node {outcast} waits for its table"))
+        })?;
+    }
+    let tables = world.node(outcast).into_iter().flat_map(|node| node.state().tables());
+    Ok(tables.filter(|(_, entry)| may_chat(entry, to.peer)).map(|(id, _)| id).last())
+}
+
+/// Lets the richest full node pay `to`, and waits until every node of the core has a newer block.
+fn pay(
+    world: &mut World,
+    core: &BTreeSet<usize>,
+    to: usize,
+    amount: Chips,
+) -> Result<(), Violation> {
+    let balance = |place: &usize| {
+        Some(world.node(*place)?.state().account(&world.address(*place).peer)?.balance)
+    };
+    let Some(payer) = core.iter().copied().max_by_key(balance) else { return Ok(()) };
+    let transfer = Command::Operate(Operation::Transfer { to: world.address(to), amount });
+    let id = world.submit(payer, transfer).and_then(Result::ok);
+    let mut goal = None;
+    Deadline::new(world, core, 0).wait(world, core, |world| {
+        if id.is_some_and(|id| world.places[payer].commands.contains_key(&id)) {
+            return Some(format!("a new transfer of node {payer} is not final"));
+        }
+        let goal = *goal.get_or_insert(world.places[payer].height);
+        let mut full = core.range(..world.config.full_places());
+        let behind = full.find(|place| world.places[**place].height < goal)?;
+        let why = world.node(*behind).map(|node| node.waiting_for()).unwrap_or_default();
+        Some(format!("member {behind} does not reach height {goal}: {why}"))
+    })
+}
+
+/// Returns a member that neither validates nor connects others.
+fn dispensable(world: &World, core: &BTreeSet<usize>) -> Option<usize> {
+    core.range(..world.config.member_places()).copied().find(|place| {
+        let rest = core - &BTreeSet::from([*place]);
+        !world.checks.validating().contains(place)
+            && layout::is_connected(&world.config, &world.links, &rest)
+    })
+}
+
+/// Lets the validators propose and approve a key without the excluded members, until every full node
+/// in `present` has it.
+fn rotate(world: &mut World, present: &BTreeSet<usize>, version: u32) -> Result<(), Violation> {
+    let validators: Vec<usize> =
+        world.checks.validating().iter().copied().filter(|it| present.contains(it)).collect();
+    let (mut proposal, mut retry_us, mut proposals) = (None::<Hash>, 0, 0);
+    let mut approved = BTreeSet::new();
+    Deadline::new(world, present, 2 * RETRY_US).wait(world, present, |world| {
+        let mut full = present.range(..world.config.full_places());
+        let lacking = *full.find(|place| key_version(world, **place) < version)?;
+        let is_in_force = validators.iter().any(|place| key_version(world, *place) >= version);
+        if !is_in_force && world.now.as_micros() >= retry_us {
+            let proposer = *validators.get(proposals % validators.len().max(1))?;
+            proposal = world.submit(proposer, rotation(world, proposer)).and_then(Result::ok);
+            (retry_us, proposals) = (world.now.as_micros() + RETRY_US, proposals + 1);
+            approved = BTreeSet::from([proposer]);
+        }
+        for place in &validators {
+            if let Some(rotation) = proposal.filter(|_| !approved.contains(place))
+                && let Some(Ok(_)) = world.submit(*place, Command::Endorse { rotation })
+            {
+                approved.insert(*place);
+            }
+        }
+        Some(format!("member {lacking} does not have the new network key"))
+    })
+}
+
+/// Returns the command for a key that all members get except the excluded ones. It decides on every
+/// account, because a node that started from a snapshot cannot tell who is a member.
+fn rotation(world: &World, proposer: usize) -> Command {
+    let members = (0..world.config.member_places()).filter(|it| !world.excluded.contains(it));
+    let with: Vec<PeerId> = members.map(|place| world.address(place).peer).collect();
+    let accounts = world.node(proposer).into_iter().flat_map(|node| node.state().accounts());
+    let excluded = world.excluded.iter().map(|place| world.address(*place).peer);
+    let without = accounts.map(|(peer, _)| peer).chain(excluded).filter(|it| !with.contains(it));
+    Command::Rotate { without: without.collect(), with }
+}
+
+/// Returns the version of the newest network key that a node has saved.
+fn key_version(world: &World, place: usize) -> u32 {
+    world.places[place].keys.keys.first().map_or(0, NetworkKey::version)
+}
+
+/// Requires that nothing of the excluded member is accepted, and that it learns no new block.
+fn require_shut_out(
+    world: &mut World,
+    members: &BTreeSet<usize>,
+    outcast: usize,
+    table: Option<TableId>,
+) -> Result<(), Violation> {
+    let (peer, height) = (world.address(outcast).peer, world.checks.tally.height);
+    let words = Words::new("let me in").expect("a short line");
+    // This account exists only if one of the transfers is executed.
+    let payee = Keypair::from_seed(peer.0).peer();
+    let proof = ProofOfWork::mine(payee, world.genesis.proof_of_work_bits);
+    let (to, mut sent) = (Address { peer: payee, proof }, Vec::new());
+    for attempt in 0..ATTEMPTS {
+        if attempt == ATTEMPTS - 1 {
+            // New links begin with a greeting and an exchange of heights.
+            world.leave(outcast);
+            world.run_for(PAUSE_US)?;
+        }
+        let transfer = Operation::Transfer { to, amount: Chips(1) };
+        sent.extend(world.submit(outcast, Command::Operate(transfer)).and_then(Result::ok));
+        if let Some(table) = table {
+            world.submit(outcast, Command::Say { room: Room::Table(table), words: words.clone() });
+        }
+        pay(world, members, 0, Chips(1))?;
+        world.run_for(PAUSE_US)?;
+    }
+    if !sent.is_empty() && table.is_some() {
+        world.count("excluded member kept sending");
+    }
+    let nodes = || members.iter().filter_map(|place| world.node(*place));
+    let lines =
+        nodes().flat_map(|node| table.into_iter().flat_map(|it| node.lines(Room::Table(it))));
+    let broken = [
+        (
+            nodes().any(|node| node.state().account(&payee).is_some()),
+            "a transaction of an excluded member became final",
+        ),
+        (
+            nodes().any(|node| sent.iter().any(|id| node.is_waiting(id))),
+            "a member accepted a transaction of an excluded member",
+        ),
+        (
+            { lines }.any(|line| line.from == peer && line.words == words),
+            "a member shows a chat line of an excluded member",
+        ),
+        (world.places[outcast].height.0 > height, "an excluded member learned a new block"),
+    ];
+    match broken.into_iter().find(|(is_broken, _)| *is_broken) {
+        Some((_, what)) => {
+            let message = format!("{what} after the grace period");
+            Err(world.failure(Check::Bounds, Some(outcast), message))
+        }
+        None => Ok(()),
+    }
+}
+
+/// Requires that all remaining members have the new key and follow the chain.
+fn require_members(
+    world: &mut World,
+    core: &BTreeSet<usize>,
+    version: u32,
+) -> Result<(), Violation> {
+    let goal = world.checks.tally.height;
+    Deadline::new(world, core, GRACE.as_micros() as u64).wait(world, core, |world| {
+        let is_out = |place: &&usize| {
+            key_version(world, **place) < version || world.places[**place].height.0 < goal
+        };
+        let place = core.range(..world.config.member_places()).find(is_out)?;
+        Some(format!("member {place} does not follow the chain after an exclusion"))
+    })
+}

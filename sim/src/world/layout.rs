@@ -1,0 +1,135 @@
+//! The kind of node at each place, and the links of light nodes and relays.
+//!
+//! Places are numbered in this order: validators, players with full nodes, players with light nodes,
+//! relays.
+
+use std::collections::BTreeSet;
+
+use bitcraps_protocol::rng::Rng;
+
+use crate::config::Config;
+use crate::plan::{self, Roles, shuffle};
+use crate::topology::{self, Links};
+
+/// Number of full nodes that a light node is linked to.
+pub(super) const LIGHT_LINKS: usize = 3;
+
+/// The kind of node at a place.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum NodeKind {
+    /// A validator or a player that executes every block.
+    Full,
+    /// A player that follows headers and verifies proofs.
+    Light,
+    /// A node without an account or a network key that forwards messages.
+    Relay,
+}
+
+impl Config {
+    /// Returns the number of full nodes. They have the first places.
+    pub fn full_places(&self) -> usize {
+        usize::from(self.nodes) + usize::from(self.players.saturating_sub(self.light))
+    }
+
+    /// Returns the number of validators and players. Only relays have higher places.
+    pub fn member_places(&self) -> usize {
+        usize::from(self.nodes) + usize::from(self.players)
+    }
+
+    /// Returns the kind of node at a place.
+    pub fn node_kind(&self, place: usize) -> NodeKind {
+        if place < self.full_places() {
+            NodeKind::Full
+        } else if place < self.member_places() {
+            NodeKind::Light
+        } else {
+            NodeKind::Relay
+        }
+    }
+}
+
+/// Draws all links. The honest nodes are connected without hostile nodes and without the members
+/// that will be excluded.
+pub(super) fn links(config: &Config, roles: &Roles, rng: &Rng) -> Links {
+    let outcasts = plan::outcasts(config, roles);
+    let is_honest = |place: &usize| !roles.byzantine.contains(place) && !outcasts.contains(place);
+    let honest: BTreeSet<usize> = (0..config.full_places()).filter(is_honest).collect();
+    let mut links = config.topology.links(config.full_places(), &honest, &mut rng.fork("topology"));
+    let anchors: Vec<usize> = honest.difference(&roles.faulty()).copied().collect();
+    let mut rng = rng.fork("layout");
+    for outcast in outcasts {
+        let anchor = plan::pick(&anchors, &mut rng);
+        links.insert((anchor.min(outcast), anchor.max(outcast)));
+    }
+    for relay in config.member_places()..config.places() {
+        insert_relay(config, &mut links, relay, &mut rng);
+    }
+    for light in config.full_places()..config.member_places() {
+        let mut neighbours = BTreeSet::from([plan::pick(&anchors, &mut rng)]);
+        while neighbours.len() < LIGHT_LINKS.min(config.full_places()) {
+            neighbours.insert(rng.below(config.full_places() as u64) as usize);
+        }
+        links.extend(neighbours.into_iter().map(|full| (full, light)));
+    }
+    links
+}
+
+/// Splits the full nodes in two groups and links a relay to both ends of every link between them. In
+/// a private network the relay replaces those links. In an open one they stay, because a relay
+/// forwards only sealed gossip.
+fn insert_relay(config: &Config, links: &mut Links, relay: usize, rng: &mut Rng) {
+    let full = config.full_places();
+    let mut behind: Vec<usize> = (0..full).collect();
+    shuffle(&mut behind, rng);
+    behind.truncate(1 + rng.below(full as u64 / 2) as usize);
+    let crosses = |(one, other): &(usize, usize)| {
+        *other < full && behind.contains(one) != behind.contains(other)
+    };
+    for (one, other) in links.iter().copied().filter(crosses).collect::<Vec<_>>() {
+        if config.private {
+            links.remove(&(one, other));
+        }
+        links.extend([(one, relay), (other, relay)]);
+    }
+}
+
+/// Returns those of `places` that forward gossip.
+pub(super) fn backbone(config: &Config, places: &BTreeSet<usize>) -> BTreeSet<usize> {
+    let forwards = |place: &usize| match config.node_kind(*place) {
+        NodeKind::Full => true,
+        NodeKind::Light => false,
+        NodeKind::Relay => config.private,
+    };
+    places.iter().copied().filter(forwards).collect()
+}
+
+/// Whether the full nodes among `places` are connected, and each light node is linked to one of them.
+pub(super) fn is_connected(config: &Config, links: &Links, places: &BTreeSet<usize>) -> bool {
+    let mut backbone = backbone(config, places);
+    let served: BTreeSet<usize> =
+        links.iter().filter(|(one, _)| backbone.contains(one)).map(|(_, other)| *other).collect();
+    backbone.retain(|place| config.node_kind(*place) == NodeKind::Full || served.contains(place));
+    let mut lights = places.iter().filter(|place| config.node_kind(**place) == NodeKind::Light);
+    lights.all(|light| served.contains(light)) && topology::connected(links, &backbone)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::config::root;
+
+    #[test]
+    fn a_relay_is_the_only_path_and_light_nodes_have_a_sound_neighbour() {
+        for seed in 0..50 {
+            let (players, light, relays) = (5, 3, 1);
+            let config = Config { seed, players, light, relays, ..Config::default() };
+            let config = Config { private: true, byzantine: 1, ..config };
+            let roles = Roles::drawn(&config, &root(seed));
+            let links = links(&config, &roles, &root(seed));
+            let sound = |places: usize| (0..places).filter(|it| !roles.is_faulty(*it)).collect();
+            assert!(is_connected(&config, &links, &sound(config.places())), "seed {seed}");
+            let members = (0..config.member_places()).collect();
+            assert!(!is_connected(&config, &links, &members), "seed {seed}");
+        }
+    }
+}

@@ -1,0 +1,165 @@
+//! Drives light nodes: submits their players' commands, asks for proofs as a client does, and passes
+//! everything that they believe to [`Beliefs`](super::beliefs::Beliefs).
+
+use std::collections::BTreeMap;
+
+use bitcraps_protocol::block::Height;
+use bitcraps_protocol::chain::{Operation, StateKey};
+use bitcraps_protocol::craps::Round;
+use bitcraps_protocol::event::{Command, CommandId, Notice, Refusal};
+use bitcraps_protocol::identity::PeerId;
+use bitcraps_protocol::light::{Proven, Subject};
+use bitcraps_protocol::node::{LightNode, LightOutput, NotTaken, QuestionId, SubmissionId};
+use bytes::Bytes;
+
+use super::World;
+use super::beliefs::Belief;
+use crate::process::Process;
+use crate::recorder::Kind;
+
+/// Largest number of light nodes that ask a question with every command. With more, they take turns.
+const CURIOUS: u64 = 8;
+
+/// The driver's state for one light node.
+#[derive(Debug, Default)]
+pub(super) struct Client {
+    /// The newest header that the node has saved.
+    pub(super) kept: Option<Bytes>,
+    /// Commands of the present process that are neither accepted nor refused yet.
+    pub(super) submissions: BTreeMap<SubmissionId, Command>,
+    /// Unanswered questions of the present process.
+    pub(super) questions: BTreeMap<QuestionId, Subject>,
+}
+
+impl World {
+    /// Returns the running light node of a place.
+    pub fn light_node(&self, place: usize) -> Option<&LightNode> {
+        self.places[place].process.as_ref().and_then(Process::light)
+    }
+
+    /// Submits a command at a light node. Returns the refusal, if it is refused at once.
+    pub(super) fn submit_light(&mut self, place: usize, command: Command) -> Option<Refusal> {
+        let subject = self.subject_for(place, &command);
+        let it = &mut self.places[place];
+        let now = it.clock.local(self.now);
+        let Some(Process::Light(node)) = &mut it.process else { return None };
+        let outcome = node.submit(now, command.clone());
+        if let Ok(submission) = outcome {
+            it.client.submissions.insert(submission, command);
+        }
+        if let Some(subject) = subject
+            && let Ok(question) = node.ask(now, subject)
+        {
+            it.client.questions.insert(question, subject);
+        }
+        self.note(Kind::Submit, place, u64::from(outcome.is_ok()));
+        self.carry_out(place);
+        outcome.err()
+    }
+
+    /// Chooses what a client looks up along with a command.
+    fn subject_for(&mut self, place: usize, command: &Command) -> Option<Subject> {
+        let rng = &mut self.curiosity;
+        if rng.below(u64::from(self.config.light)) >= CURIOUS {
+            return None;
+        }
+        let own = self.places[place].keypair.peer();
+        let tables: Vec<_> = self.beliefs.newest_state()?.tables().collect();
+        let table = tables.get(rng.below(tables.len() as u64) as usize);
+        Some(match (rng.below(8), table, command) {
+            (0, ..) => Subject::Entry(StateKey::Account(PeerId(rng.bytes32()))),
+            (1, _, Command::Operate(Operation::Transfer { to, .. })) => {
+                Subject::Entry(StateKey::Account(to.peer))
+            }
+            // Receipts are verified with real signatures only.
+            (2, Some((table, entry)), _) if !self.config.stand_in => {
+                let round = Round(entry.table.round().0.saturating_sub(1));
+                Subject::Receipt { table: *table, round, player: None }
+            }
+            (2..6, Some((table, _)), _) => Subject::Entry(StateKey::Table(*table)),
+            _ => Subject::Entry(StateKey::Account(own)),
+        })
+    }
+
+    /// Executes the outputs of a light node.
+    pub(super) fn carry_out_light(&mut self, place: usize) {
+        self.believe_headers(place);
+        while let Some(Process::Light(node)) = &mut self.places[place].process
+            && let Some(output) = node.poll_output()
+        {
+            match output {
+                LightOutput::Action(action) => self.execute(place, action),
+                LightOutput::Keep(bytes) => self.places[place].client.kept = Some(bytes),
+                LightOutput::Submitted { submission, answer } => {
+                    self.on_submitted(place, submission, answer);
+                }
+                LightOutput::Answer { question, answer } => {
+                    let subject = self.places[place].client.questions.remove(&question);
+                    match subject.zip(answer.ok()) {
+                        Some((subject, proven)) => self.on_proven(place, subject, proven),
+                        None => self.count("light node got no proof"),
+                    }
+                }
+            }
+        }
+    }
+
+    /// Checks the headers that a light node has accepted since the last call.
+    fn believe_headers(&mut self, place: usize) {
+        let Some(follower) = self.light_node(place).map(LightNode::follower) else { return };
+        let (before, height) = (self.places[place].height, follower.height());
+        let new = (before.0.saturating_add(1)..=height.0).rev().map(Height);
+        let headers: Vec<_> = new.map_while(|height| follower.header(height).copied()).collect();
+        self.places[place].height = height;
+        for header in headers {
+            self.believe(place, header.height, Belief::Block(header.hash()));
+        }
+    }
+
+    fn on_submitted(
+        &mut self,
+        place: usize,
+        submission: SubmissionId,
+        answer: Result<CommandId, NotTaken>,
+    ) {
+        let command = self.places[place].client.submissions.remove(&submission);
+        match command.zip(answer.ok()) {
+            Some((command, id)) => {
+                self.count("operation accepted");
+                self.count("light node's command accepted");
+                self.accepted(place, id, &command);
+            }
+            None => self.count("operation refused"),
+        }
+    }
+
+    fn on_proven(&mut self, place: usize, subject: Subject, proven: Proven) {
+        match (proven, subject) {
+            (Proven::Entry(header, entry), Subject::Entry(key)) => {
+                self.believe(place, header.height, Belief::Block(header.hash()));
+                self.believe(place, header.height, Belief::Entry(key, entry));
+            }
+            (Proven::Receipt(_, proven), Subject::Receipt { table, round, .. }) => {
+                let (header, dice) = (proven.header, proven.settlement.dice);
+                self.count("light node verified a receipt");
+                self.believe(place, header.height, Belief::Block(header.hash()));
+                self.believe(place, header.height, Belief::Dice(table, round, dice));
+            }
+            (proven, subject) => {
+                let message = format!("a light node answers {subject:?} with {proven:?}");
+                self.violate(crate::checks::Check::Agreement, place, message);
+            }
+        }
+    }
+
+    /// Passes a light node's notice to the checks, once they know the blocks that it knows.
+    pub(super) fn believe_notice(&mut self, place: usize, notice: &Notice) {
+        let height = self.places[place].height;
+        self.believe(place, height, Belief::Notice(notice.clone()));
+        if let Notice::Settled { table, round, dice } | Notice::Rolled { table, round, dice, .. } =
+            *notice
+        {
+            self.believe(place, height, Belief::Dice(table, round, dice));
+        }
+    }
+}

@@ -1,0 +1,203 @@
+//! Measures a network that has recovered and is otherwise quiet. Recovery times vary too much to show a
+//! slowdown in one run, but a single transaction or gossip message has a predictable path.
+
+use std::collections::BTreeSet;
+
+use bitcraps_protocol::chain::{Operation, TableEntry, TableId};
+use bitcraps_protocol::chat::{Room, Words};
+use bitcraps_protocol::craps::Chips;
+use bitcraps_protocol::event::Command;
+use bitcraps_protocol::identity::PeerId;
+use bitcraps_protocol::node::Node;
+
+use super::World;
+use super::deadline::{Deadline, LOOK_EVERY_US};
+use crate::checks::{Check, Violation};
+
+/// Largest number of full nodes for which the probes are worth their CPU time.
+const PROBED_PLACES: usize = 64;
+
+/// Number of transfers of which one must be final in time. Faulty leaders delay some of them.
+const TRANSFERS: u32 = 32;
+
+/// Lowest balance of a probing account, so that its allowance does not delay it.
+const PROBING_CHIPS: u64 = 10_000;
+
+/// Messages in a row until a transaction is final: the transaction, the rest of the present view, the
+/// proposal, and two rounds of votes. Each but the first waits for a disk.
+const MESSAGES: u64 = 6;
+
+/// Delay of one hop if a message is announced and has to be requested.
+const REQUEST_US: u64 = 500_000;
+
+/// Largest number of players that send a chat line at once. Their lines use different trees.
+const SPEAKERS: usize = 6;
+
+/// Time allowed for each hop of a chat line. After congestion, nodes wait for seconds before they
+/// request an announced message.
+const GOSSIP_HOP_US: u64 = 4_000_000;
+
+/// Number of chat lines in a row that must be lost for a violation. One may meet a change of seats or
+/// of the network key.
+const LINES: u32 = 3;
+
+/// Runs all probes.
+pub(super) fn run(world: &mut World, core: &BTreeSet<usize>) -> Result<(), Violation> {
+    // Radios share the air, so their delays depend on all other traffic.
+    if world.config.full_places() > PROBED_PLACES || world.config.link.channels.is_some() {
+        return Ok(());
+    }
+    require_gossip(world, core)?;
+    require_finality(world, core)
+}
+
+/// Requires that chat lines reach every full node. Nothing but gossip carries them, so no block or
+/// retry hides a broken broadcast tree.
+fn require_gossip(world: &mut World, core: &BTreeSet<usize>) -> Result<(), Violation> {
+    let hop_us = GOSSIP_HOP_US + 3 * world.config.link.latency.most();
+    let allowed_us = u64::from(world.diameter(core).max(1)) * hop_us;
+    let mut lost = None;
+    for attempt in 0..LINES {
+        let words = Words::new(&format!("probe {attempt}")).expect("a short line");
+        let mut lines = speakers(world, core);
+        lines.retain(|(place, table)| {
+            let say = Command::Say { room: Room::Table(*table), words: words.clone() };
+            matches!(world.submit(*place, say), Some(Ok(_)))
+        });
+        if lines.is_empty() {
+            return Ok(());
+        }
+        for _ in 0..allowed_us / LOOK_EVERY_US {
+            world.run_for(LOOK_EVERY_US)?;
+            lost = lines.iter().find_map(|(from, table)| {
+                let (author, room) = (world.address(*from).peer, Room::Table(*table));
+                let lacks = |node: &Node| {
+                    !node.lines(room).any(|line| line.from == author && line.words == words)
+                };
+                Some((*from, *core.iter().find(|to| world.node(**to).is_some_and(lacks))?))
+            });
+            if lost.is_none() {
+                world.count("gossip probe passed");
+                return Ok(());
+            }
+        }
+        world.count("gossip probe repeated");
+    }
+    let (from, to) = lost.expect("otherwise the probe has passed");
+    let message = format!(
+        "gossip of node {from} does not arrive within {} ms, in {LINES} attempts",
+        allowed_us / 1_000
+    );
+    Err(world.failure(Check::Liveness, Some(to), message))
+}
+
+/// Returns full nodes with a table at which all nodes let them chat.
+fn speakers(world: &World, core: &BTreeSet<usize>) -> Vec<(usize, TableId)> {
+    let states = || core.iter().filter_map(|place| world.node(*place)).map(Node::state);
+    let table_of = |place: &usize| {
+        let peer = world.address(*place).peer;
+        let mut tables = world.node(*place)?.state().tables().map(|(id, _)| id);
+        let is_open = |id: &TableId| {
+            states().all(|state| state.table(*id).is_some_and(|entry| may_chat(entry, peer)))
+        };
+        Some((*place, tables.find(is_open)?))
+    };
+    core.iter().filter_map(table_of).take(SPEAKERS).collect()
+}
+
+/// Whether a player owns a table or has a seat there.
+pub(super) fn may_chat(entry: &TableEntry, peer: PeerId) -> bool {
+    entry.owner == peer || entry.table.seats().iter().any(|seat| seat.player.0 == peer.0)
+}
+
+/// Requires that at least one of several transfers is final as fast as links and disks allow.
+fn require_finality(world: &mut World, core: &BTreeSet<usize>) -> Result<(), Violation> {
+    let allowed_us = finality_us(world, core);
+    for attempt in 0..TRANSFERS as usize {
+        let can_pay = |place: &usize| {
+            let own = world.address(*place).peer;
+            let account = world.node(*place).and_then(|node| node.state().account(&own));
+            let is_free = world.places[*place].commands.is_empty();
+            is_free && account.is_some_and(|account| account.balance.0 >= PROBING_CHIPS)
+        };
+        let payers: Vec<usize> = core.iter().copied().filter(can_pay).collect();
+        let Some(&place) = payers.get(attempt % payers.len().max(1)) else { return Ok(()) };
+        let to = world.address((place + 1) % usize::from(world.config.nodes));
+        let transfer = Command::Operate(Operation::Transfer { to, amount: Chips(1) });
+        let Some(Ok(id)) = world.submit(place, transfer) else { return Ok(()) };
+        let is_open = |world: &World| world.places[place].commands.contains_key(&id);
+        let end_us = world.now.as_micros() + allowed_us;
+        while is_open(world) && world.now.as_micros() < end_us {
+            world.run_for(LOOK_EVERY_US.min(end_us - world.now.as_micros()))?;
+        }
+        if !is_open(world) {
+            world.count("finality probe passed");
+            return Ok(());
+        }
+        world.count("finality probe repeated");
+        Deadline::new(world, core, 0).wait(world, core, |world| {
+            is_open(world).then(|| format!("a new transfer of node {place} is not final"))
+        })?;
+    }
+    let message = format!(
+        "none of {TRANSFERS} transfers in the recovered network is final within {} ms",
+        allowed_us / 1_000
+    );
+    Err(world.failure(Check::Liveness, None, message))
+}
+
+/// Returns the time to finality with sound leaders and the slowest links and disks, plus a quarter.
+pub(super) fn finality_us(world: &World, core: &BTreeSet<usize>) -> u64 {
+    let (link, diameter) = (&world.config.link, u64::from(world.diameter(core).max(1)));
+    let gathers = world.checks.validating().len() >= world.settings.consensus.gathers_from;
+    let messages = MESSAGES + 3 * u64::from(gathers);
+    let is_direct = diameter == 1 && !world.nodes_choose();
+    let is_plain = link.kilobits_per_second == 0 && link.mtu == u32::from(u16::MAX);
+    let hop_us = link.latency.most() + if is_direct && is_plain { 0 } else { REQUEST_US };
+    (messages * diameter * hop_us + (MESSAGES - 1) * world.config.disk.most()) * 5 / 4 + 1_000
+}
+
+#[cfg(test)]
+mod tests {
+    use bitcraps_protocol::time::Time;
+
+    use super::*;
+    use crate::config::Config;
+    use crate::latency::Latency;
+
+    /// Probes a network whose links and disks are `factor` times slower than the probe assumes.
+    fn probe(factor: u64) -> Result<(), Check> {
+        let config = |factor: u64| {
+            let mut config = Config::default();
+            config.link.latency = Latency::Constant { micros: 5_000 * factor };
+            Config { disk: Latency::Constant { micros: 0 }, ..config }
+        };
+        let mut world = World::new(config(factor), None);
+        assert_eq!(world.run_until(Time::from_micros(500_000)), Ok(()));
+        (world.config, world.is_playing) = (config(1), false);
+        require_finality(&mut world, &(0..4).collect()).map_err(|violation| violation.check)
+    }
+
+    #[test]
+    fn a_threefold_slowdown_is_caught() {
+        assert_eq!(probe(1), Ok(()));
+        assert_eq!(probe(3), Err(Check::Liveness));
+    }
+
+    #[test]
+    fn gossip_that_does_not_arrive_is_caught() {
+        let mut world = World::new(Config::default(), None);
+        assert_eq!(world.run_until(Time::from_micros(1_500_000)), Ok(()));
+        world.is_playing = false;
+        let core = (0..4).collect();
+        assert_eq!(require_gossip(&mut world, &core), Ok(()));
+        assert_eq!(world.counters.get("gossip probe passed"), Some(&1));
+        let (left, right) = (vec![0, 1, 2], vec![3]);
+        // Lines of the first probe are known everywhere, so the node that is cut off restarts.
+        world.cut(0, crate::network::Cut { left, right, one_way: false, breaks: true });
+        world.stop(3);
+        world.start(3);
+        let violation = require_gossip(&mut world, &core).unwrap_err();
+        assert!(violation.message.starts_with("gossip of node"), "{violation}");
+    }
+}

@@ -1,0 +1,149 @@
+//! Starts and stops the processes of full nodes, light nodes and relays.
+
+use bitcraps_protocol::block::Height;
+use bitcraps_protocol::event::Position;
+use bitcraps_protocol::identity::Epoch;
+use bitcraps_protocol::node::{
+    CannotStart, LightNode, LightSetup, Node, Past, Relay, RelaySetup, Setup,
+};
+
+use super::{NodeKind, Step, World};
+use crate::adversary::{Hostile, Part};
+use crate::checks::Check;
+use crate::process::Process;
+use crate::queue::Queue as _;
+use crate::recorder::Kind;
+
+impl World {
+    /// Repairs the disk of a node, and starts a process from its journal unless one is running.
+    pub fn start(&mut self, place: usize) {
+        let it = &mut self.places[place];
+        (it.disk.full, it.disk.unreadable) = (false, false);
+        if it.process.is_some() || it.gone {
+            return;
+        }
+        it.life += 1;
+        (it.height, it.synced_at) = (Height(0), self.now);
+        let (life, kind) = (it.life, self.config.node_kind(place));
+        let seed = self.seeds.fork(&format!("{place} {life}")).bytes32();
+        let process = match kind {
+            NodeKind::Full => self.new_full_node(place, seed),
+            NodeKind::Light => Ok(self.new_light_node(place, seed)),
+            NodeKind::Relay => Ok(self.new_relay(place, seed)),
+        };
+        match process {
+            Ok(process) => self.places[place].process = Some(process),
+            Err(reason) => return self.violate(Check::Recovery, place, reason.to_string()),
+        }
+        if life > 1 {
+            self.count("restarted");
+            match kind {
+                NodeKind::Full => {}
+                NodeKind::Light => self.count("light node restarted"),
+                NodeKind::Relay => self.count("relay restarted"),
+            }
+        }
+        self.note(Kind::Start, place, u64::from(life));
+        self.carry_out(place);
+        self.queue.push(self.now, Step::WallClock { place: place as u32, life });
+        if self.nodes_choose() && kind != NodeKind::Light {
+            self.advertise(place);
+        }
+        for pair in self.network.pairs_of(place).to_vec() {
+            self.dial(pair);
+        }
+    }
+
+    fn new_full_node(&mut self, place: usize, seed: [u8; 32]) -> Result<Process, CannotStart> {
+        let it = &mut self.places[place];
+        let (begins, records) = it.disk.image().unwrap_or_else(|_| {
+            // A driver refuses the journal. An operator then removes it and declares it lost.
+            *self.counters.entry("damaged journal refused").or_default() += 1;
+            it.disk.wipe();
+            it.lost = true;
+            (Position(0), Vec::new())
+        });
+        let (life, local) = (it.life, it.clock.local(self.now));
+        let setup = || Setup {
+            genesis: self.genesis.clone(),
+            keypair: it.keypair.clone(),
+            proof: it.proof,
+            seed,
+            config: self.settings.clone(),
+            past: if it.lost { Past::Lost } else { Past::Known },
+            begins,
+            keys: it.keys.clone(),
+        };
+        let process = if self.roles.byzantine.contains(&place) {
+            let nth = self.roles.byzantine.range(..place).count();
+            let part = Part::of(&self.config, place, nth);
+            let rng = self.seeds.fork(&format!("hostile {place} {life}"));
+            let hostile = Hostile::new(part, setup, &self.simulation, rng, local, records)?;
+            Process::Hostile(Box::new(hostile))
+        } else {
+            let mut node = Node::simulated(setup(), &self.simulation, local, records)?;
+            if self.owners.begins_newest {
+                node.begin_with_newest_rules();
+            }
+            Process::Honest(Box::new(node))
+        };
+        it.height = process.node().map(|node| node.status().height).unwrap_or_default();
+        let height = it.height;
+        let epoch = process.node().map_or(Epoch(0), |node| node.validators().1.epoch);
+        if begins > Position(0) {
+            self.count("restarted from a base");
+        }
+        let newest = self.owners.epoch();
+        if life > 1 && self.is_sound(place) && epoch.0 + 2 <= newest.0 {
+            self.count("restarted several epochs behind");
+        }
+        self.checks.restarted(place, height, begins > Position(0));
+        self.checks.began_in(place, epoch);
+        Ok(process)
+    }
+
+    fn new_light_node(&self, place: usize, seed: [u8; 32]) -> Process {
+        let it = &self.places[place];
+        let setup = LightSetup {
+            mesh: self.settings.mesh.clone(),
+            kept: it.client.kept.clone(),
+            keys: it.keys.clone(),
+            ..LightSetup::new(self.genesis.clone(), it.keypair.clone(), it.proof, seed)
+        };
+        let node = LightNode::simulated(setup, &self.simulation, it.clock.local(self.now));
+        Process::Light(Box::new(node))
+    }
+
+    fn new_relay(&self, place: usize, seed: [u8; 32]) -> Process {
+        let it = &self.places[place];
+        let setup = RelaySetup {
+            network: self.genesis.network(),
+            work_bits: self.genesis.proof_of_work_bits,
+            keypair: it.keypair.clone(),
+            proof: it.proof,
+            seed,
+            mesh: self.settings.mesh.clone(),
+        };
+        Process::Relay(Box::new(Relay::simulated(
+            setup,
+            &self.simulation,
+            it.clock.local(self.now),
+        )))
+    }
+
+    /// Stops the process of a node. Its links go down.
+    pub fn stop(&mut self, place: usize) {
+        self.count_relayed_by(place);
+        let it = &mut self.places[place];
+        if it.process.take().is_none() {
+            return;
+        }
+        it.commands.clear();
+        it.client.submissions.clear();
+        it.client.questions.clear();
+        self.note(Kind::Stop, place, 0);
+        for pair in self.network.pairs_of(place).to_vec() {
+            self.disconnect(pair, Some(place));
+        }
+    }
+}

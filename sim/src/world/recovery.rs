@@ -1,0 +1,389 @@
+//! The second phase of a run: all faults end, and the network must recover in time.
+//!
+//! The *core* is the set of nodes that must recover: n − f sound validators, and all sound players and
+//! relays.
+
+use std::collections::BTreeSet;
+
+use bitcraps_protocol::block::ValidatorIndex;
+use bitcraps_protocol::craps::{Phase, Table};
+use bitcraps_protocol::event::CommandId;
+use bitcraps_protocol::node::Node;
+
+use super::deadline::{Deadline, LOOK_EVERY_US};
+use super::layout::{self, LIGHT_LINKS};
+use super::{World, exclusion, probes};
+use crate::checks::{Check, Violation};
+use crate::config::Config;
+use crate::plan::{self, Roles};
+use crate::run::Liveness;
+use crate::topology::Links;
+
+/// The most transactions that may be pending at the end: twice what a node keeps of stuck senders.
+const MOST_PENDING: u32 = 2048;
+
+/// Blocks that a run of the key generation waits in each of its stages, besides one for every
+/// member.
+const KEY_PATIENCE_BLOCKS: u64 = 32;
+
+/// Longest period, in looks, with which the states of honest nodes are recognised as repeating.
+const LASSO_LOOKS: usize = 64;
+
+/// Longest pause of a light node between two requests for headers. It asks its neighbours in turn.
+const LIGHT_POLL_US: u64 = 16_000_000;
+
+/// How far ahead a throw by the house may be for the run to wait for it.
+const DUE_SOON_MS: u64 = 6_000;
+
+/// Ends all faults and checks that the network recovers.
+pub(crate) fn recover(world: &mut World) -> (Liveness, Result<(), Violation>) {
+    let core = heal(world);
+    let (liveness, result) = require_progress(world, &core);
+    (liveness, result.and_then(|()| require_rest(world, core)))
+}
+
+fn require_rest(world: &mut World, mut core: BTreeSet<usize>) -> Result<(), Violation> {
+    require_changes(world, &core)?;
+    require_key(world, &core)?;
+    require_room(world, &core)?;
+    world.is_playing = false;
+    require_dice(world, &core)?;
+    require_light_nodes(world, &core)?;
+    probes::run(world, &core)?;
+    exclusion::run(world, &mut core)
+}
+
+/// Ends all faults, restarts the core, and stops the other honest validators for good. Hostile nodes
+/// go on.
+fn heal(world: &mut World) -> BTreeSet<usize> {
+    let core = choose_core(&world.config, &world.roles, &world.links);
+    for place in 0..world.places.len() {
+        if !core.contains(&place) && !world.roles.byzantine.contains(&place) {
+            world.stop(place);
+            world.places[place].gone = true;
+        }
+    }
+    world.heal_links();
+    world.owners.finish();
+    world.invite_again(&core);
+    core.iter().for_each(|place| world.start(*place));
+    core
+}
+
+/// Chooses n − f sound validators and all players and relays, such that they are connected without
+/// hostile nodes. If validators change, all sound nodes.
+///
+/// A validator that lost its disk is added only if it is needed to connect them. It does not replace
+/// one of the n − f: it is faulty until it has recovered, and it cannot recover before the others
+/// make progress without it.
+fn choose_core(config: &Config, roles: &Roles, links: &Links) -> BTreeSet<usize> {
+    let (faulty, outcasts) = (roles.faulty(), plan::outcasts(config, roles));
+    let is_connected = |core: &BTreeSet<usize>| {
+        layout::is_connected(config, links, core)
+            && (outcasts.is_empty() || layout::is_connected(config, links, &(core - &outcasts)))
+    };
+    let mut core: BTreeSet<usize> =
+        (0..config.places()).filter(|place| !faulty.contains(place)).collect();
+    let nodes = usize::from(config.nodes);
+    let quorum = nodes - usize::from(config.tolerated());
+    if !is_connected(&core) {
+        core.extend((0..config.places()).filter(|it| !roles.byzantine.contains(it)));
+    }
+    if config.changes > 0 {
+        // Everybody may be needed in some epoch.
+        return core;
+    }
+    let absentee = plan::absentee(config, roles);
+    for victim in (0..nodes).rev().filter(|victim| Some(*victim) != absentee) {
+        let sound = core.iter().filter(|it| **it < nodes && !faulty.contains(it)).count();
+        let needed = !faulty.contains(&victim) && sound <= quorum;
+        if needed || !core.remove(&victim) {
+            continue;
+        }
+        if !is_connected(&core) {
+            core.insert(victim);
+        }
+    }
+    core
+}
+
+/// Requires that the full nodes of the core finalize enough blocks and all pending transfers in time.
+fn require_progress(
+    world: &mut World,
+    core: &BTreeSet<usize>,
+) -> (Liveness, Result<(), Violation>) {
+    let full: BTreeSet<usize> = core.range(..world.config.full_places()).copied().collect();
+    let goal = world.checks.tally.height + world.config.blocks;
+    let pending = transfers(world, &full);
+    let mut deadline = Deadline::new(world, core, 0);
+    let mut seen = Vec::new();
+    let result = loop {
+        let is_over = match deadline.advance(world, core) {
+            Ok(is_over) => is_over,
+            Err(violation) => break Err(violation),
+        };
+        if is_done(world, &full, goal, &pending) {
+            break Ok(());
+        }
+        let elapsed_us = deadline.elapsed_us(world);
+        if elapsed_us + LASSO_LOOKS as u64 * 4 * LOOK_EVERY_US > deadline.allowed_us() {
+            seen.push(condition(world, &full));
+        }
+        if is_over {
+            let missing = missing(world, &full, goal, &pending).join("; ");
+            let message = format!("after {} ms, {}: {missing}", elapsed_us / 1_000, lasso(&seen));
+            break Err(world.failure(Check::Liveness, None, message));
+        }
+    };
+    let liveness = Liveness {
+        core: full.len() as u32,
+        diameter: world.diameter(core),
+        bound_us: deadline.allowed_us(),
+        needed_us: deadline.elapsed_us(world),
+        waited_us: deadline.extension_us,
+    };
+    (liveness, result)
+}
+
+/// Requires that the remaining changes of the validators are made, each within as many blocks as two
+/// preparations may take: the one that was under way may have been in vain.
+fn require_changes(world: &mut World, core: &BTreeSet<usize>) -> Result<(), Violation> {
+    let (mut start, mut made) = (world.checks.tally.height, world.owners.changed.len());
+    while world.owners.waits(world) {
+        let height = world.checks.tally.height;
+        if world.owners.changed.len() > made {
+            (start, made) = (height, world.owners.changed.len());
+        }
+        let blocks = 2 * 8 * (KEY_PATIENCE_BLOCKS + world.checks.most_validators() as u64 + 1);
+        if height > start + blocks {
+            let missing = world.owners.missing(world);
+            let message =
+                format!("after {blocks} blocks a change of the validators is not over: {missing}");
+            return Err(world.failure(Check::Liveness, None, message));
+        }
+        Deadline::new(world, core, 0).wait(world, core, |world| {
+            let is_stuck = world.checks.tally.height == height && world.owners.waits(world);
+            is_stuck.then(|| "no block is made while the validators change".to_owned())
+        })?;
+    }
+    Ok(())
+}
+
+/// Requires that every full node of the core has a share of a dice key, within as many blocks as the
+/// key generation may take: one run of two stages for each of f bad dealers, a good one, and the one
+/// that was under way.
+fn require_key(world: &mut World, core: &BTreeSet<usize>) -> Result<(), Violation> {
+    let start = world.checks.tally.height;
+    let n = world.checks.most_validators() as u64;
+    let f = n.saturating_sub(1) / 3;
+    let blocks = (f + 2) * 2 * (KEY_PATIENCE_BLOCKS + n + 1);
+    let missing = |world: &World| {
+        let full = core.range(..world.config.full_places()).copied();
+        let lacking: Vec<usize> = full.filter(|place| !has_share(world, *place)).collect();
+        let node = world.node(*lacking.first()?);
+        let stage = node.and_then(|node| node.state().generation()).map(|it| it.stage);
+        Some(format!("nodes {lacking:?} have no share of a dice key; stage {stage:?}"))
+    };
+    while let Some(what) = missing(world) {
+        let height = world.checks.tally.height;
+        if height > start + blocks {
+            let message = format!("after {} blocks, {what}", height - start);
+            return Err(world.failure(Check::Liveness, None, message));
+        }
+        Deadline::new(world, core, 0).wait(world, core, |world| {
+            missing(world).filter(|_| world.checks.tally.height == height)
+        })?;
+    }
+    Ok(())
+}
+
+/// Whether a node knows an active dice key and, if it is a validator, the chain says that it has a
+/// share.
+fn has_share(world: &World, place: usize) -> bool {
+    let Some(state) = world.node(place).map(Node::state) else { return false };
+    let Some(generation) = state.generation() else { return true };
+    let own = world.places[place].keypair.peer();
+    let index = generation.members.iter().position(|member| member.peer == own);
+    let has_share = |index: usize| generation.attested.contains(&ValidatorIndex(index as u16));
+    state.meta().dice_key.is_some() && index.is_none_or(has_share)
+}
+
+/// Requires that no node of the core is left with a crowded mempool.
+fn require_room(world: &World, core: &BTreeSet<usize>) -> Result<(), Violation> {
+    let pending = |place: &usize| Some((world.node(*place)?.status().waiting_transactions, *place));
+    match core.iter().filter_map(pending).max() {
+        Some((count, place)) if count > MOST_PENDING => {
+            let message = format!("{count} transactions stay pending");
+            Err(world.failure(Check::Bounds, Some(place), message))
+        }
+        Some(_) | None => Ok(()),
+    }
+}
+
+/// Requires that the rolls that are due are settled in time: those that wait for their dice, and those
+/// that the house has to throw within [`DUE_SOON_MS`].
+fn require_dice(world: &mut World, core: &BTreeSet<usize>) -> Result<(), Violation> {
+    let nodes = core.iter().filter_map(|place| world.node(*place));
+    let Some(front) = nodes.max_by_key(|node| node.header().height) else { return Ok(()) };
+    let (height, soon) = (front.header().height, front.header().time.plus_millis(DUE_SOON_MS));
+    let is_rolling = |table: &Table| matches!(table.phase(), Phase::Rolling { .. });
+    let tables = front.state().tables().map(|(id, entry)| (id, &entry.table));
+    let due: Vec<_> = tables
+        .filter(|(_, table)| is_rolling(table) || table.deadline().is_some_and(|at| at <= soon))
+        .map(|(id, table)| (id, table.round(), table.deadline()))
+        .collect();
+    if due.is_empty() {
+        return Ok(());
+    }
+    world.count("roll due after recovery");
+    Deadline::new(world, core, DUE_SOON_MS * 1_000).wait(world, core, |world| {
+        core.iter().find_map(|place| {
+            let node = world.node(*place)?;
+            let (table, round, _) = due.iter().find(|(id, round, deadline)| {
+                // Players may still move the deadline, or take their bets down.
+                let waits = |table: &Table| {
+                    table.round() == *round && (is_rolling(table) || table.deadline() == *deadline)
+                };
+                node.header().height < height
+                    || node.state().table(*id).is_some_and(|entry| waits(&entry.table))
+            })?;
+            Some(format!("node {place} has not settled round {} at table {}", round.0, table.0))
+        })
+    })
+}
+
+/// Requires that every light node catches up, and answers its commands and questions in time.
+fn require_light_nodes(world: &mut World, core: &BTreeSet<usize>) -> Result<(), Violation> {
+    let lights: BTreeSet<usize> =
+        core.range(world.config.full_places()..world.config.member_places()).copied().collect();
+    if lights.is_empty() {
+        return Ok(());
+    }
+    let goal = world.checks.tally.height;
+    let pending = transfers(world, &lights);
+    let ahead = world.beliefs.first_ahead();
+    let deadline = Deadline::new(world, core, LIGHT_LINKS as u64 * LIGHT_POLL_US);
+    deadline.wait(world, core, |world| {
+        let behind = lights.iter().find_map(|place| light_node_lacks(world, *place, goal));
+        let open = pending.iter().find(|(place, id)| must_end(world, *place, id));
+        let open = open.map(|(place, id)| format!("light node {place} waits for {}", id.short()));
+        behind.or(open)
+    })?;
+    let Some((height, place)) = ahead else { return Ok(()) };
+    let message = format!("a light node believes a header of height {height} that is not final");
+    let result = Deadline::new(world, core, 0)
+        .wait(world, core, |world| (world.checks.tally.height < height.0).then(|| message.clone()));
+    result.map_err(|violation| match violation.message.ends_with(&message) {
+        true => world.failure(Check::Agreement, Some(place), message),
+        false => violation,
+    })
+}
+
+fn light_node_lacks(world: &World, place: usize, goal: u64) -> Option<String> {
+    let (height, client) = (world.places[place].height.0, &world.places[place].client);
+    if height < goal {
+        let why = world.light_node(place).map(|node| node.status().waiting_for).unwrap_or_default();
+        return Some(format!("light node {place} is at height {height} of {goal}: {why}"));
+    }
+    let open = client.submissions.len() + client.questions.len();
+    (open > 0).then(|| format!("light node {place} has not answered {open} commands and questions"))
+}
+
+/// Whether a light node's transaction is open and must end. A hostile neighbour can claim to hold one
+/// that all others refuse, and the light node cannot tell before it expires.
+fn must_end(world: &World, place: usize, id: &CommandId) -> bool {
+    let pairs = world.network.pairs_of(place).iter();
+    let neighbours = pairs.map(|pair| world.network.pair(*pair).ends[0]);
+    let (sound, others): (Vec<_>, Vec<_>) = neighbours.partition(|it| world.is_sound(*it));
+    let is_held = sound.iter().filter_map(|it| world.node(*it)).any(|node| node.is_waiting(id));
+    world.places[place].commands.contains_key(id) && (others.is_empty() || is_held)
+}
+
+/// Returns the transfers that these nodes have accepted and not yet finalized.
+fn transfers(world: &World, places: &BTreeSet<usize>) -> Vec<(usize, CommandId)> {
+    let of = |place: &usize| {
+        let pending = world.places[*place].commands.iter().filter(|(_, transfer)| **transfer);
+        pending.map(|(id, _)| (*place, *id)).collect::<Vec<_>>()
+    };
+    places.iter().flat_map(of).collect()
+}
+
+/// Whether every node of the core has finalized enough blocks, and no transfer is pending.
+fn is_done(
+    world: &World,
+    core: &BTreeSet<usize>,
+    goal: u64,
+    pending: &[(usize, CommandId)],
+) -> bool {
+    core.iter().all(|place| world.places[*place].height.0 >= goal)
+        && pending.iter().all(|(place, id)| !world.places[*place].commands.contains_key(id))
+}
+
+/// Describes what is missing.
+fn missing(
+    world: &World,
+    core: &BTreeSet<usize>,
+    goal: u64,
+    pending: &[(usize, CommandId)],
+) -> Vec<String> {
+    let mut missing = Vec::new();
+    for place in core {
+        let height = world.places[*place].height.0;
+        if height < goal {
+            let why = world.node(*place).map(|node| node.waiting_for()).unwrap_or_default();
+            missing.push(format!("node {place} is at height {height} of {goal}: {why}"));
+        }
+    }
+    let open = pending.iter().filter(|(place, id)| world.places[*place].commands.contains_key(id));
+    missing.extend(open.map(|(place, id)| format!("node {place} waits for {}", id.short())));
+    missing
+}
+
+/// Returns a digest of the states of the core, without view numbers.
+fn condition(world: &World, core: &BTreeSet<usize>) -> u64 {
+    let mut digest = crate::digest::Digest::default();
+    for place in core {
+        digest.word(world.places[*place].height.0);
+        let why = world.node(*place).map(|node| node.waiting_for()).unwrap_or_default();
+        let words: String = why.chars().filter(|letter| !letter.is_ascii_digit()).collect();
+        digest.bytes(words.as_bytes());
+    }
+    digest.value()
+}
+
+/// Tells a livelock, in which the last states repeat, from slow progress.
+fn lasso(seen: &[u64]) -> String {
+    let tail = &seen[seen.len().saturating_sub(4 * LASSO_LOOKS)..];
+    let period = (1..=LASSO_LOOKS).find(|period| {
+        tail.len() >= 2 * period && tail.windows(period + 1).all(|it| it[0] == it[*period])
+    });
+    match period {
+        Some(period) => {
+            format!("livelock with period {} ms", period as u64 * LOOK_EVERY_US / 1_000)
+        }
+        None => "slow".to_owned(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_hub_that_lost_its_disk_joins_n_minus_f_others() {
+        let config = Config { nodes: 5, players: 1, ..Config::default() };
+        let star = (1..6).map(|node| (0, node)).collect();
+        let roles = |wiped| Roles { wiped: [wiped].into(), ..Roles::default() };
+        assert_eq!(choose_core(&config, &roles(0), &star), (0..6).collect());
+        assert_eq!(choose_core(&config, &roles(4), &star), [0, 1, 2, 3, 5].into());
+        assert_eq!(choose_core(&config, &Roles::default(), &star), [0, 1, 2, 3, 5].into());
+    }
+
+    #[test]
+    fn a_lasso_is_told_from_slow_progress() {
+        let turning: Vec<u64> = (0..400).map(|look| look % 3).collect();
+        assert_eq!(lasso(&turning), "livelock with period 150 ms");
+        let growing: Vec<u64> = (0..400).collect();
+        assert_eq!(lasso(&growing), "slow");
+    }
+}
