@@ -13,8 +13,8 @@ use bitcraps_protocol::event::{Label, Position, Record, RecordKey};
 use bitcraps_protocol::journal::Beginnings;
 use bytes::Bytes;
 
-/// Number of records that pruning keeps at least: more than those of the blocks that a node asks for
-/// before it fetches a snapshot instead.
+/// Number of records that pruning keeps by default: those of more blocks than a node fetches before it
+/// prefers a snapshot.
 const KEPT_RECORDS: usize = 20_000;
 
 /// The disk of one node.
@@ -23,6 +23,8 @@ pub struct Disk {
     /// The records from position `pruned` on.
     records: Vec<Record>,
     pruned: usize,
+    /// Number of records that pruning keeps at least, if not the default.
+    kept: Option<usize>,
     durable: usize,
     index: BTreeMap<RecordKey, usize>,
     /// Damaged records.
@@ -47,6 +49,12 @@ pub struct Crash {
 }
 
 impl Disk {
+    /// Creates an empty disk that is pruned early: it keeps at least this many records, from a
+    /// checkpoint on.
+    pub fn keeping(records: usize) -> Self {
+        Self { kept: Some(records), ..Self::default() }
+    }
+
     /// Writes a record, which is not durable yet. Returns the number of records, or `None` if the
     /// disk is full.
     pub fn append(&mut self, position: Position, record: Record) -> Option<usize> {
@@ -59,8 +67,9 @@ impl Disk {
         }
         let is_checkpoint = matches!(record.label, Label::Whole(_));
         self.records.push(record);
-        if is_checkpoint && self.records.len() >= KEPT_RECORDS * 3 / 2 {
-            self.prune();
+        let kept = self.kept.unwrap_or(KEPT_RECORDS);
+        if is_checkpoint && self.records.len() >= kept * 3 / 2 {
+            self.prune(kept);
         }
         Some(self.end())
     }
@@ -151,9 +160,9 @@ impl Disk {
         beginnings.newest()
     }
 
-    /// Drops the records before the newest checkpoint that is followed by enough durable ones.
-    fn prune(&mut self) {
-        let old = (self.durable - self.pruned).saturating_sub(KEPT_RECORDS);
+    /// Drops the records before the newest checkpoint that is followed by `kept` durable ones.
+    fn prune(&mut self, kept: usize) {
+        let old = (self.durable - self.pruned).saturating_sub(kept);
         let Some(Position(first)) = self.newest_beginning(old) else { return };
         self.records.drain(..first as usize - self.pruned);
         self.pruned = first as usize;
@@ -188,6 +197,29 @@ mod tests {
         let mut disk = disk(10, 4);
         assert_eq!(disk.crash(Crash { kept_permille: 500, lied: 0 }), (3, 0));
         assert_eq!((disk.records().len(), disk.durable()), (7, 7));
+    }
+
+    #[test]
+    fn a_long_journal_is_pruned_at_checkpoints() {
+        use bitcraps_protocol::block::Height;
+        let mut disk = Disk::keeping(20);
+        for position in 0..1_000 {
+            let label = match position % 10 {
+                0 => Label::Base { height: Height(position), follows: true },
+                1 => Label::Whole(Height(position - 1)),
+                _ => Label::Block(Height(position)),
+            };
+            let record = Record { label, bytes: Bytes::from(position.to_string()) };
+            let count = disk.append(Position(position), record).expect("it has room");
+            disk.synced(count);
+            assert!(disk.records().len() <= 50);
+        }
+        assert_eq!(
+            disk.image().map(|(begins, rest)| (begins, rest.len())),
+            Ok((Position(990), 10))
+        );
+        assert_eq!(disk.load(&RecordKey::Block(Height(975))), Ok(Some(Bytes::from("975"))));
+        assert_eq!(disk.load(&RecordKey::Block(Height(5))), Ok(None));
     }
 
     #[test]

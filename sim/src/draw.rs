@@ -9,6 +9,9 @@ use crate::topology::Topology;
 
 const HOUR_MS: u64 = 3_600_000;
 
+/// Largest number of validators for which features are drawn that multiply the CPU time of a run.
+const SMALL_NODES: u16 = 10;
+
 impl Config {
     /// Draws a configuration from a seed, as a swarm does: size, topology, faults, hostile
     /// validators and workload.
@@ -72,7 +75,7 @@ impl Config {
         base.private = rng.fork("private").below(4) == 0;
         let mut rng = rng.fork("changes");
         if rng.below(3) == 0 {
-            base.changes = 1 + rng.below(3) as u16;
+            base.changes = 1 + rng.below(if base.nodes <= SMALL_NODES { 3 } else { 1 }) as u16;
             base.players += 1 + rng.below(3) as u16;
         }
         let gathers = |name: &String| adversary::named(name).is_some_and(|it| it.gathers());
@@ -81,14 +84,16 @@ impl Config {
         }
         base.draw_links(&mut root(seed).fork("drawn links"));
         base.draw_members(&mut root(seed).fork("drawn members"));
-        base.draw_history(&mut root(seed).fork("drawn history"));
+        base.draw_absence(&mut root(seed).fork("drawn absence"));
         adversary::draw(&mut base, &mut rng.fork("adversary"));
+        base.draw_quiet_hour(&mut root(seed).fork("drawn hour"));
         base
     }
 
     /// Draws small frames and self-chosen links.
     fn draw_links(&mut self, rng: &mut Rng) {
         match rng.below(12) {
+            _ if self.nodes > SMALL_NODES => {}
             0 | 1 => self.link.mtu = 510,
             2 => self.link.mtu = 256 + rng.below(1_200) as u32,
             _ => {}
@@ -105,7 +110,7 @@ impl Config {
         if is_planned && rng.below(if self.private { 3 } else { 24 }) == 0 {
             self.relays = 1 + u16::from(rng.below(4) == 0);
         }
-        if is_planned && self.private && rng.below(2) == 0 {
+        if is_planned && self.private && self.nodes <= SMALL_NODES && rng.below(2) == 0 {
             self.exclusions = 1;
             self.players += 1;
         }
@@ -115,20 +120,30 @@ impl Config {
         }
     }
 
-    /// Draws a long absence, or a quiet run of an hour or more.
-    fn draw_history(&mut self, rng: &mut Rng) {
-        if self.nodes <= 5 && self.byzantine == 0 && rng.below(12) == 0 {
-            self.faulty_ms = HOUR_MS + rng.below(HOUR_MS / 4);
-            self.stabilises_ms = self.faulty_ms * 9 / 10;
-            self.workload.every_ms = 20_000 + rng.below(40_000);
-            (self.scheme, self.link.clear) = (None, true);
-        }
+    /// Draws a node that is away for most of the run.
+    fn draw_absence(&mut self, rng: &mut Rng) {
         if rng.below(if self.changes > 1 { 2 } else { 6 }) == 0 {
             // A player is absent, so that the validators go on.
             self.players += u16::from(self.players == self.light);
             self.absent_ms = self.faulty_ms * (6 + rng.below(4)) / 10;
-            self.snapshot_blocks = [0, 4, 8, 8][rng.below(4) as usize];
+            self.snapshot_blocks = [0, 8, 8, 8][rng.below(4) as usize];
         }
+    }
+
+    /// Turns a few small runs into quiet ones of an hour or more. It must be drawn last, because it
+    /// removes whatever would keep the network busy.
+    fn draw_quiet_hour(&mut self, rng: &mut Rng) {
+        if self.nodes > 5 || self.workload.crowd > 0 || rng.below(20) > 0 {
+            return;
+        }
+        let stretch = (HOUR_MS + rng.below(HOUR_MS / 4)).div_ceil(self.faulty_ms);
+        for time in [&mut self.faulty_ms, &mut self.stabilises_ms, &mut self.absent_ms] {
+            *time *= stretch;
+        }
+        (self.workload.every_ms, self.workload.regulars) = (30_000 + rng.below(60_000), false);
+        (self.byzantine, self.hostile_players, self.scheme) = (0, 0, None);
+        self.strategies.clear();
+        self.link.clear = true;
     }
 
     fn draw_more(&mut self, rng: &mut Rng) {
@@ -172,5 +187,31 @@ impl Faults {
             faults.delay_ppm = 0;
         }
         faults
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::plan::{self, Roles};
+
+    #[test]
+    fn every_feature_is_drawn_and_has_the_nodes_that_it_needs() {
+        let drawn: Vec<Config> = (0..600).map(Config::drawn).collect();
+        for config in &drawn {
+            let roles = Roles::drawn(config, &root(config.seed));
+            assert!(config.light + config.hostile_players + config.exclusions <= config.players);
+            assert!(roles.faulty().iter().all(|place| *place < config.full_places()));
+            let outcasts = plan::outcasts(config, &roles);
+            assert_eq!(outcasts.len(), usize::from(config.exclusions), "seed {}", config.seed);
+        }
+        let count = |has: fn(&Config) -> bool| drawn.iter().filter(|config| has(config)).count();
+        assert!((150..250).contains(&count(|it| it.light > 0)));
+        assert!(count(|it| it.relays > 0 && it.private) >= 20);
+        assert!(count(|it| it.exclusions > 0) >= 20);
+        assert!(count(|it| it.link.mtu <= 510) >= 20);
+        assert!(count(|it| it.views.is_some()) >= 20);
+        assert!(count(|it| it.absent_ms > 0 && it.changes > 1) >= 20);
+        assert!(count(|it| it.faulty_ms >= HOUR_MS) >= 3);
     }
 }

@@ -30,7 +30,9 @@ impl Roles {
         let players = usize::from(config.nodes)..config.full_places();
         let is_hostile = config.changes > 0 && config.byzantine > 0;
         // They may become validators. The owners see to it that no more than f of those are faulty.
-        let hostile = players.clone().filter(|_| is_hostile && strangers.below(3) == 0);
+        // The last ones stay honest, to be excluded.
+        let spared = players.end.saturating_sub(usize::from(config.exclusions));
+        let hostile = (players.start..spared).filter(|_| is_hostile && strangers.below(3) == 0);
         let chosen = players.take(usize::from(config.hostile_players));
         let hostile: Vec<usize> = hostile.chain(chosen).collect();
         let mut order = order.into_iter();

@@ -144,6 +144,24 @@ pub struct Views {
     pub connected: bool,
 }
 
+/// Number of drawn runs from which on their median recovery time is checked.
+const RUNS_FOR_MEDIAN: usize = 200;
+
+/// Highest median recovery time of drawn runs. It is two to three times the usual one.
+const MOST_MEDIAN_US: u64 = 2_000_000;
+
+/// Returns a complaint if many drawn runs, taken together, recover too slowly. The deadline of a single
+/// run has to allow for bad luck, but the median is stable.
+pub fn slow_recovery<'a>(drawn: impl Iterator<Item = &'a Report>) -> Option<String> {
+    let mut times: Vec<u64> = drawn.filter_map(|it| Some(it.liveness?.needed_us)).collect();
+    times.sort_unstable();
+    let median = *times.get(times.len() / 2).filter(|_| times.len() >= RUNS_FOR_MEDIAN)?;
+    (median > MOST_MEDIAN_US).then(|| {
+        let (median, most) = (median / 1_000, MOST_MEDIAN_US / 1_000);
+        format!("the median recovery takes {median} ms; at most {most} ms are allowed")
+    })
+}
+
 /// Runs a configuration, with decisions drawn from its seed or exactly those in `listed`.
 pub fn run(config: &Config, listed: Option<&[Decision]>, watch: Watch<'_>) -> Outcome {
     let started = Instant::now();
@@ -277,6 +295,21 @@ fn balance(traffic: &Traffic, in_flight: u64) -> Result<(), String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_swarm_whose_median_recovery_triples_is_caught() {
+        let report = not_started(&Config::default(), Instant::now(), None).report;
+        let swarm = |runs: u64, median_us: u64| -> Vec<Report> {
+            let liveness = |run| {
+                let needed_us = 2 * median_us * run / runs;
+                Some(Liveness { core: 3, diameter: 1, bound_us: 0, needed_us, waited_us: 0 })
+            };
+            (0..runs).map(|run| Report { liveness: liveness(run), ..report.clone() }).collect()
+        };
+        assert_eq!(slow_recovery(swarm(200, 800_000).iter()), None);
+        assert!(slow_recovery(swarm(200, 2_400_000).iter()).is_some());
+        assert_eq!(slow_recovery(swarm(20, 2_400_000).iter()), None, "too few to tell");
+    }
 
     #[test]
     fn a_frame_that_is_nowhere_or_in_two_places_is_noticed() {

@@ -147,7 +147,7 @@ fn require_finality(world: &mut World, core: &BTreeSet<usize>) -> Result<(), Vio
 }
 
 /// Returns the time to finality with sound leaders and the slowest links and disks, plus a quarter.
-pub(super) fn finality_us(world: &World, core: &BTreeSet<usize>) -> u64 {
+fn finality_us(world: &World, core: &BTreeSet<usize>) -> u64 {
     let (link, diameter) = (&world.config.link, u64::from(world.diameter(core).max(1)));
     let gathers = world.checks.validating().len() >= world.settings.consensus.gathers_from;
     let messages = MESSAGES + 3 * u64::from(gathers);

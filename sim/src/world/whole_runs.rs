@@ -1,0 +1,67 @@
+//! Whole runs with light nodes, relays, exclusions, an absent node and changes of the validators.
+
+use crate::config::{Config, Faults};
+use crate::run::{Report, Watch, run};
+
+/// Runs four validators, changed by `change`. The run must pass and do everything that it asks for.
+fn passed(change: impl FnOnce(&mut Config)) -> Report {
+    let mut config = Config { faulty_ms: 3_000, stabilises_ms: 3_000, ..Config::default() };
+    config.link.clear = true;
+    change(&mut config);
+    let report = run(&config, None, Watch::default()).report;
+    assert_eq!((&report.violation, report.unmet()), (&None, Vec::new()));
+    report
+}
+
+fn assert_reached(report: &Report, states: &[&str]) {
+    for state in states {
+        assert!(report.counters.contains_key(*state), "no {state:?} in {:?}", report.counters);
+    }
+}
+
+#[test]
+fn light_nodes_play_and_verify_proofs_across_crashes_and_epochs() {
+    let report = passed(|config| {
+        (config.players, config.light, config.changes, config.byzantine) = (5, 4, 1, 1);
+        config.strategies = vec!["equivocate".to_owned()];
+        config.faults = Faults { crashes: 6, ..Faults::default() };
+        config.workload.every_ms = 30;
+    });
+    let states =
+        ["light node restarted", "light node's command accepted", "light node verified an entry"];
+    assert_reached(&report, &states);
+}
+
+#[test]
+fn light_nodes_work_with_stand_in_signatures() {
+    let report = passed(|config| (config.players, config.light, config.stand_in) = (2, 2, true));
+    assert_reached(&report, &["light node's command accepted"]);
+}
+
+#[test]
+fn a_member_is_excluded_from_a_private_network_with_a_relay() {
+    let report = passed(|config| {
+        (config.players, config.light, config.relays) = (3, 1, 1);
+        (config.private, config.exclusions) = (true, 1);
+    });
+    let states = ["relay forwarded", "excluded member kept sending", "member missed an exclusion"];
+    assert_reached(&report, &states);
+}
+
+#[test]
+fn an_absent_node_catches_up_over_several_epochs_from_a_snapshot() {
+    let report = passed(|config| {
+        (config.players, config.changes, config.snapshot_blocks) = (2, 3, 8);
+        (config.absent_ms, config.faulty_ms) = (5_000, 6_000);
+    });
+    assert_reached(&report, &["restarted several epochs behind", "state fetched"]);
+}
+
+#[test]
+fn changes_are_made_even_if_the_faults_end_first() {
+    let mut report =
+        passed(|config| (config.players, config.changes, config.faulty_ms) = (2, 3, 10));
+    assert_eq!(report.changed.len(), 3);
+    report.changed.pop();
+    assert_eq!(report.unmet(), ["1 of 3 validator changes"]);
+}
