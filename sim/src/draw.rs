@@ -126,7 +126,9 @@ impl Config {
             // A player is absent, so that the validators go on.
             self.players += u16::from(self.players == self.light);
             self.absent_ms = self.faulty_ms * (6 + rng.below(4)) / 10;
-            self.snapshot_blocks = [0, 8, 8, 8][rng.below(4) as usize];
+            // The others must get far enough ahead.
+            self.stabilises_ms = self.stabilises_ms.min(self.absent_ms / 2);
+            self.snapshot_blocks = if rng.below(5) == 0 { 0 } else { 8 };
         }
     }
 

@@ -58,7 +58,7 @@ fn require_gossip(world: &mut World, core: &BTreeSet<usize>) -> Result<(), Viola
     let allowed_us = u64::from(world.diameter(core).max(1)) * hop_us;
     let mut lost = None;
     for attempt in 0..LINES {
-        let words = Words::new(&format!("probe {attempt}")).expect("a short line");
+        let words = Words::new(format!("probe {attempt}")).expect("a short line");
         let mut lines = speakers(world, core);
         lines.retain(|(place, table)| {
             let say = Command::Say { room: Room::Table(*table), words: words.clone() };
