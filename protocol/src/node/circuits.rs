@@ -190,8 +190,12 @@ impl Node {
         }
         let place = Place::Between { from: peer, to: self.address.peer };
         let opened = unseal(self.privacy.keyring(), self.now, place, message);
+        if let Unsealed::Open { key: Some(key), .. } | Unsealed::Late { key, .. } = opened {
+            // A member with an old key may send nothing else that would show it.
+            self.remind_of_rotation(key);
+        }
         let Unsealed::Open { message, key: Some(key) } = opened else {
-            // The relay cannot check it. Who has an old key is reminded by gossip.
+            // The relay cannot check it.
             return;
         };
         // Charged only now, so that somebody without the key cannot use up a member's budget.

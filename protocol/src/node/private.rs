@@ -196,21 +196,34 @@ impl Node {
             }
         }
         let Some(attempt) = gossip else { return self.give_rotation(link) };
-        let Some(newest) = self.privacy.keyring.newest().cloned() else { return };
-        if !self.privacy.reminders.take(self.now, REMINDER_COSTS) {
-            return;
+        if !matches!(Packet::decode(said), Ok(Packet::Rotation(_))) {
+            return self.remind_of_rotation(key);
         }
-        let packet = Packet::Rotation(newest);
-        let lane = packet.traits().lane;
-        if matches!(Packet::decode(said), Ok(Packet::Rotation(_))) {
-            // Others that were away may be reachable only through those that were not.
-            let (author, serial, message, from) = (None, None, message.clone(), Some(link));
-            let input = mesh::Input::Broadcast { lane, author, serial, attempt, message, from };
-            return self.mesh.handle(self.now, input);
+        let Some(packet) = self.take_reminder() else { return };
+        // Others that were away may be reachable only through those that were not.
+        let (lane, author, serial) = (packet.traits().lane, None, None);
+        let (message, from) = (message.clone(), Some(link));
+        let input = mesh::Input::Broadcast { lane, author, serial, attempt, message, from };
+        self.mesh.handle(self.now, input);
+    }
+
+    /// Broadcasts the newest rotation to those who still use `key`, unless that is the newest key.
+    pub(super) fn remind_of_rotation(&mut self, key: KeyId) {
+        let newest = self.privacy.keyring.key().map(|key| key.id(self.chain.network()));
+        if newest != Some(key)
+            && let Some(packet) = self.take_reminder()
+        {
+            self.privacy.reminded = self.privacy.reminded.next();
+            let attempt = self.privacy.reminded;
+            self.broadcast_under(Some(key), packet.traits().lane, attempt, packet.encode());
         }
-        self.privacy.reminded = self.privacy.reminded.next();
-        let attempt = self.privacy.reminded;
-        self.broadcast_under(Some(key), lane, attempt, packet.encode());
+    }
+
+    /// The newest rotation, if there is one and the rate limit allows another reminder.
+    fn take_reminder(&mut self) -> Option<Packet> {
+        let Privacy { keyring, reminders, .. } = &mut self.privacy;
+        let newest = keyring.newest()?;
+        reminders.take(self.now, REMINDER_COSTS).then(|| Packet::Rotation(newest.clone()))
     }
 
     /// Sends a neighbour the newest rotation, if it is a member. The rotation is encrypted for its
