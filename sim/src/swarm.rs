@@ -128,6 +128,10 @@ impl Summary {
         }
         summary.vacuous = vacuous(reports);
         let is_drawn = |report: &Report| report.config == Config::drawn(report.config.seed);
+        if let Some(slow) = run::slow_recovery(reports.iter().filter(|it| is_drawn(it))) {
+            summary.failures.entry(format!("{}: {slow}", Check::Liveness)).or_default();
+            summary.failed.entry(u64::MAX).or_insert(Check::Liveness);
+        }
         summary.vacuous.extend(sometimes::missed(reports, is_drawn));
         summary
     }

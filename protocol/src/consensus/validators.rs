@@ -53,7 +53,7 @@ impl ValidatorSet {
         self.with_hooks(Hooks { signatures, ..Hooks::default() })
     }
 
-    pub(super) const fn hooks(&self) -> &Hooks {
+    pub(crate) const fn hooks(&self) -> &Hooks {
         &self.hooks
     }
 

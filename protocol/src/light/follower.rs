@@ -10,6 +10,7 @@ use super::{Found, Lack, LightAnswer, Subject, Trail};
 use crate::block::{Commitments, Header, Height, Milestone};
 use crate::chain::{Genesis, StateEntry, StateKey, is_closing_header};
 use crate::consensus::{Decided, Finalization, ValidatorSet};
+use crate::hooks::Hooks;
 use crate::identity::{Context, Epoch};
 use crate::link::Fault;
 use crate::receipt::{self, Asked, Receipt, Trust};
@@ -105,6 +106,11 @@ impl Follower {
             headers: VecDeque::new(),
             finalization: None,
         }
+    }
+
+    /// The same follower with a simulation's hooks.
+    pub(crate) fn with_hooks(self, hooks: Hooks) -> Self {
+        Self { validators: self.validators.with_hooks(hooks), ..self }
     }
 
     /// The network is known to have come to this epoch in this way. Headers of earlier epochs are old
@@ -217,7 +223,9 @@ impl Follower {
             return Err(Lie::Contradiction(milestone.contradiction()));
         }
         let context = Context { network: self.context.network, epoch: closing.epoch };
-        self.validators = ValidatorSet::new(closing.validators.to_vec(), &context);
+        let hooks = self.validators.hooks().clone();
+        self.validators =
+            ValidatorSet::new(closing.validators.to_vec(), &context).with_hooks(hooks);
         self.validators_hash = Commitments::hash_of_validators(&closing.validators);
         self.context = context;
         self.lacks_end = false;

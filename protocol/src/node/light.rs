@@ -139,17 +139,28 @@ pub struct LightNode {
 impl LightNode {
     /// A light node without links.
     pub fn new(setup: LightSetup, now: Time) -> Self {
+        let LightSetup { genesis, keypair, proof, .. } = &setup;
+        let identity =
+            LocalIdentity::new(keypair, *proof, genesis.network(), genesis.proof_of_work_bits);
+        Self::assemble(setup, identity, Hooks::default(), now)
+    }
+
+    pub(super) fn assemble(
+        setup: LightSetup,
+        identity: LocalIdentity,
+        hooks: Hooks,
+        now: Time,
+    ) -> Self {
         let LightSetup { genesis, keypair, proof, seed, mesh, kept, keys } = setup;
         let rng = Rng::new(seed);
         let bits = genesis.proof_of_work_bits;
-        let identity = LocalIdentity::new(&keypair, proof, genesis.network(), bits);
         let peers: Vec<PeerId> = genesis.validators.iter().map(|card| card.address.peer).collect();
         let mut mesh = Mesh::new(identity, rng.fork("mesh"), mesh);
         let validators = mesh::Input::Validators { peers: peers.iter().copied().collect() };
         mesh.handle(now, validators);
         let context = Context { network: genesis.network(), epoch: Epoch(0) };
         let genesis_root = genesis.state_root();
-        let mut follower = Follower::new(genesis);
+        let mut follower = Follower::new(genesis).with_hooks(hooks);
         let faults = follower.validators().faults();
         if let Some(bytes) = kept {
             follower.resume(&bytes);
@@ -503,7 +514,7 @@ impl LightNode {
         if self.keyring.wants_end_of().is_none() || ends.is_empty() {
             return;
         }
-        match learn_ends(&mut self.keyring, self.now, ends, &Hooks::default()) {
+        match learn_ends(&mut self.keyring, self.now, ends, self.follower.validators().hooks()) {
             Ok(Some((_, heard))) => self.on_rotation(link, Ok(heard)),
             // There may be more of them.
             Ok(None) => self.on_rotation(link, Err(Fault::BadSignature)),

@@ -39,6 +39,8 @@ mod setup;
 mod show;
 #[cfg(feature = "simulation")]
 mod simulated;
+#[cfg(feature = "simulation")]
+mod simulated_peers;
 mod snapshots;
 mod standing;
 mod status;

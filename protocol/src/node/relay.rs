@@ -74,9 +74,14 @@ pub struct Relay {
 impl Relay {
     /// A relay without links.
     pub fn new(setup: RelaySetup, now: Time) -> Self {
+        let RelaySetup { network, work_bits, keypair, proof, .. } = &setup;
+        let identity = LocalIdentity::new(keypair, *proof, *network, *work_bits);
+        Self::assemble(setup, identity, now)
+    }
+
+    pub(super) fn assemble(setup: RelaySetup, identity: LocalIdentity, now: Time) -> Self {
         let RelaySetup { network, work_bits, keypair, proof, seed, mesh } = setup;
         let rng = Rng::new(seed);
-        let identity = LocalIdentity::new(&keypair, proof, network, work_bits);
         let address = Address { peer: keypair.peer(), proof };
         let author = direct::Author { keypair, address, network, work_bits };
         let mut mesh = Mesh::new(identity, rng.fork("mesh"), mesh);
