@@ -3,9 +3,10 @@
 use bitcraps_protocol::rng::Rng;
 
 use crate::adversary;
-use crate::config::{Config, DiceKeySource, Faults, root};
+use crate::config::{Config, DiceKeySource, Faults, Workload, root};
 use crate::latency::Latency;
 use crate::topology::Topology;
+use crate::workload::MAX_CROWD;
 
 const HOUR_MS: u64 = 3_600_000;
 
@@ -88,7 +89,22 @@ impl Config {
         crate::workload::draw(&mut base, &mut rng.fork("workload"));
         adversary::draw(&mut base, &mut rng.fork("adversary"));
         base.draw_quiet_hour(&mut root(seed).fork("drawn hour"));
+        if root(seed).fork("drawn crowd").below(100) == 0 {
+            return Self::crowded(seed);
+        }
         base
+    }
+
+    /// Returns a run in which one bucket of the state outgrows a message, and an absent node has to
+    /// fetch it. So many transactions leave no CPU time for other faults.
+    fn crowded(seed: u64) -> Self {
+        let mut config = Self { seed, players: 1, stand_in: true, ..Self::default() };
+        config.link.clear = true;
+        config.link.latency = Latency::Constant { micros: 2_000 };
+        config.workload = Workload { every_ms: 10, crowd: MAX_CROWD, ..config.workload };
+        (config.snapshot_blocks, config.blocks) = (32, 40);
+        (config.faulty_ms, config.stabilises_ms, config.absent_ms) = (1_000, 1_000, 3_600_000);
+        config
     }
 
     /// Draws small frames and self-chosen links.
@@ -136,7 +152,7 @@ impl Config {
     /// Turns a few small runs into quiet ones of an hour or more. It must be drawn last, because it
     /// removes whatever would keep the network busy.
     fn draw_quiet_hour(&mut self, rng: &mut Rng) {
-        if self.nodes > 5 || self.workload.crowd > 0 || rng.below(20) > 0 {
+        if self.nodes > 5 || rng.below(20) > 0 {
             return;
         }
         let stretch = (HOUR_MS + rng.below(HOUR_MS / 4)).div_ceil(self.faulty_ms);

@@ -70,30 +70,6 @@ pub struct Report {
     pub timing: Timing,
 }
 
-impl Report {
-    /// Returns what the configuration asked for and the run never did. It is empty if a violation
-    /// ended the run.
-    pub fn unmet(&self) -> Vec<String> {
-        let config = &self.config;
-        let count = |name: &str| self.counters.get(name).copied().unwrap_or(0);
-        let of = |made: u64, asked: u16, what: &str| {
-            (made < u64::from(asked))
-                .then(|| format!("{} of {asked} {what}", u64::from(asked) - made))
-        };
-        let never = |is_asked: bool, name: &str, what: &str| {
-            (is_asked && count(name) == 0).then(|| what.to_owned())
-        };
-        let unmet = [
-            of(self.changed.len() as u64, config.changes, "validator changes"),
-            of(count("member excluded"), config.exclusions, "exclusions"),
-            never(config.light > 0, "light node followed the chain", "a header at a light node"),
-            never(config.relays > 0 && config.private, "relay forwarded", "a relayed message"),
-            never(config.absent_ms > 0, "restarted", "the return of the absent node"),
-        ];
-        unmet.into_iter().flatten().filter(|_| self.violation.is_none()).collect()
-    }
-}
-
 /// How long recovery took, and how long it was allowed to take.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Liveness {

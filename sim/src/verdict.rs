@@ -76,6 +76,16 @@ impl Requested {
             }),
             ("settled roll", self.rolls.into(), settled_rolls),
         ];
+        let features: [(&str, fn(&Config) -> bool); 2] = [
+            ("light node followed the chain", |config| config.light > 0),
+            ("relay forwarded", |config| config.relays > 0 && config.private),
+        ];
+        for (name, is_enabled) in features.into_iter().filter(|_| self.among_drawn.is_none()) {
+            let happened = reports.iter().any(|report| report.counters.contains_key(name));
+            if !happened && reports.iter().any(|report| is_enabled(&report.config)) {
+                missing.push(name.to_owned());
+            }
+        }
         for (name, asked, measure) in goals {
             let most = reports.iter().map(measure).max().unwrap_or(0);
             if most < asked {

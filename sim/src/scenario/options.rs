@@ -22,12 +22,19 @@ use crate::verdict::Requested;
 /// and a message must be encrypted again for each link.
 const SEALED_PLACES: usize = 64;
 
+/// Smallest network whose votes are gathered by default. A real one of this size gathers them from its
+/// first seconds on, whereas a simulated one stays in epoch 0.
+const GATHERING_NODES: u16 = 64;
+
 /// Largest network with the default duration of faults. The cost of a simulated second grows with
 /// the square of the number of nodes, so larger networks get less.
 const LASTING_PLACES: u64 = 100;
 
 /// Shortest default duration of faults, in milliseconds: several views.
 const SHORTEST_MS: u64 = 1_000;
+
+/// The same in a large run that lasts until its rolls are made.
+const ROLLING_MS: u64 = 200;
 
 /// Mean time between two player actions in radio networks. The radios share the air, and more
 /// traffic from hundreds of players would leave no room for votes.
@@ -115,7 +122,7 @@ pub struct Options {
     /// How often the validators change; players join and leave them
     #[arg(long)]
     pub changes: Option<u16>,
-    /// Let the next leader gather the votes from this many validators on
+    /// Let the next leader gather the votes from this many validators on [default: 64]
     #[arg(long, value_name = "VALIDATORS")]
     pub gathers_from: Option<u16>,
     /// Simulated time during which faults happen, such as 60s, 5m or 2h [default: 5s; less with
@@ -271,6 +278,9 @@ impl Options {
         set(&mut config.dice_key, self.dice_key);
         set(&mut config.changes, self.changes);
         config.gathers_from = self.gathers_from.or(config.gathers_from);
+        if config.nodes >= GATHERING_NODES && !self.is_predefined() {
+            config.gathers_from = config.gathers_from.or(Some(GATHERING_NODES));
+        }
         let byzantine = self.byzantine.map(|amount| amount.of(config.nodes));
         set(&mut config.byzantine, byzantine);
         let least = byzantine.unwrap_or(u16::from(!self.strategies.is_empty()));
@@ -390,6 +400,10 @@ impl Options {
             let lasts = config.faulty_ms * LASTING_PLACES.pow(2) / places.pow(2);
             config.faulty_ms = lasts.max(SHORTEST_MS);
             config.stabilises_ms = config.faulty_ms;
+        }
+        if self.rolls.is_some() && places > LASTING_PLACES && !self.is_predefined() {
+            // The rolls decide how long the run lasts.
+            config.faulty_ms = ROLLING_MS;
         }
         if let Some(until) = self.until {
             config.faulty_ms = millis(until)?;

@@ -26,7 +26,7 @@ impl Crowd {
     /// Lets the player at a place pay for as many new accounts as a block may create, unless it
     /// waits for commands.
     pub(super) fn grow(&mut self, world: &mut World, place: usize, size: u32) {
-        if world.node(place).is_none() || !world.places[place].commands.is_empty() {
+        if world.node(place).is_none() || world.is_waiting(place) {
             return;
         }
         let bits = world.genesis().proof_of_work_bits;

@@ -15,7 +15,7 @@ pub(super) fn operations(world: &World, place: usize, rng: &mut Rng) -> Option<V
     let state = world.state_seen_by(place)?;
     let me = world.address(place);
     let balance = state.account(&me.peer)?.balance;
-    let other = world.address(rng.below(world.places.len() as u64) as usize);
+    let other = world.address(rng.below(world.config.member_places() as u64) as usize);
     let tables: Vec<_> = state.tables().collect();
     if tables.is_empty() || rng.below(4) == 0 {
         return Some(vec![match rng.below(8) {

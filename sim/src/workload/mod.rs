@@ -76,7 +76,7 @@ impl Player {
         if workload.operations > 0 && self.asked >= workload.operations {
             return wait;
         }
-        let place = rng.below(world.places.len() as u64) as usize;
+        let place = rng.below(world.config.member_places() as u64) as usize;
         // The same numbers are drawn whether or not the node is up, so that the actions of others
         // stay the same when a crash is removed from a run.
         let mut rng = rng.fork(&self.asked.to_string());
@@ -84,6 +84,10 @@ impl Player {
         if workload.crowd > 0 {
             let payer = (0..world.places.len()).find(|place| !world.roles.is_faulty(*place));
             self.crowd.grow(world, payer.unwrap_or(0), workload.crowd);
+            // The others act less often, which keeps the run short.
+            if rng.fork("crowd").below(8) > 0 {
+                return wait;
+            }
         }
         let has_regulars = workload.regulars || workload.rolls > 0;
         if has_regulars {
@@ -135,10 +139,12 @@ impl Player {
         if state.account(&me).is_none() {
             return;
         }
-        let newcomer = world.places.iter().enumerate().find_map(|(other, it)| {
-            let unknown = state.account(&it.keypair.peer()).is_none();
-            unknown.then(|| world.address(other))
-        });
+        let newcomer = world.places[..world.config.member_places()].iter().enumerate().find_map(
+            |(other, it)| {
+                let unknown = state.account(&it.keypair.peer()).is_none();
+                unknown.then(|| world.address(other))
+            },
+        );
         if let Some(to) = newcomer.filter(|_| rng.below(4) == 0) {
             world.count("newcomer joined");
             return ask(world, place, Operation::Transfer { to, amount: Chips(5_000) });
@@ -182,7 +188,7 @@ impl Player {
             let bank = Chips(1 + account.balance.0 / 4);
             return Some(Operation::OpenTable { name, rules, bank });
         }
-        let to = world.address(rng.below(world.places.len() as u64) as usize);
+        let to = world.address(rng.below(world.config.member_places() as u64) as usize);
         let kind = draw_kind(workload, rng);
         let choice = state.tables().nth(rng.below(open as u64) as usize);
         match (kind, choice) {
@@ -201,7 +207,7 @@ impl Player {
     }
 }
 
-/// Adds regulars, varied rules or a crowd to a drawn configuration.
+/// Adds regulars and varied rules to a drawn configuration.
 pub(crate) fn draw(config: &mut Config, rng: &mut Rng) {
     let workload = &mut config.workload;
     workload.varied = rng.below(4) > 0;
@@ -264,7 +270,7 @@ fn ask(world: &mut World, place: usize, operation: Operation) {
 /// Lets the shooter of a random table throw the dice, after a line bet if one is needed, or let the
 /// time run out.
 fn throw(world: &mut World, rng: &mut Rng) {
-    let places = world.places.len();
+    let places = world.config.member_places();
     let looks = rng.below(places as u64) as usize;
     let Some(state) = world.state_seen_by(looks) else { return };
     let waiting = |(id, entry): (TableId, &TableEntry)| {

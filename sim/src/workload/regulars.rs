@@ -27,7 +27,7 @@ pub(super) struct Regulars {
 impl Regulars {
     pub(super) fn new(world: &World) -> Self {
         let honest = |place: &usize| !world.roles.byzantine.contains(place);
-        let players = usize::from(world.config.nodes) + usize::from(world.config.players);
+        let players = world.config.member_places();
         Self { places: (0..players).filter(honest).collect(), acted: BTreeMap::new() }
     }
 
@@ -36,7 +36,7 @@ impl Regulars {
         let mut rng = rng.fork("regulars");
         for nth in 0..self.places.len() {
             let place = self.places[nth];
-            if !world.places[place].commands.is_empty() {
+            if world.is_waiting(place) {
                 continue;
             }
             for operation in self.turn(world, nth, bets, workload, &mut rng) {

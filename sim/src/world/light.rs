@@ -37,6 +37,12 @@ impl World {
         self.places[place].process.as_ref().and_then(Process::light)
     }
 
+    /// Whether the player at a place waits for the result of a command.
+    pub(crate) fn is_waiting(&self, place: usize) -> bool {
+        let it = &self.places[place];
+        !(it.commands.is_empty() && it.client.submissions.is_empty())
+    }
+
     /// Submits a command at a light node. Returns the refusal, if it is refused at once.
     pub(super) fn submit_light(&mut self, place: usize, command: Command) -> Option<Refusal> {
         let subject = self.subject_for(place, &command);

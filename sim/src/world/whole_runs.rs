@@ -9,7 +9,7 @@ fn passed(change: impl FnOnce(&mut Config)) -> Report {
     config.link.clear = true;
     change(&mut config);
     let report = run(&config, None, Watch::default()).report;
-    assert_eq!((&report.violation, report.unmet()), (&None, Vec::new()));
+    assert_eq!((&report.violation, unmet(&report)), (&None, Vec::new()));
     report
 }
 
@@ -63,5 +63,11 @@ fn changes_are_made_even_if_the_faults_end_first() {
         passed(|config| (config.players, config.changes, config.faulty_ms) = (2, 3, 10));
     assert_eq!(report.changed.len(), 3);
     report.changed.pop();
-    assert_eq!(report.unmet(), ["1 of 3 validator changes"]);
+    assert_eq!(unmet(&report), ["validator change 3 of the 3 asked for"]);
+}
+
+fn unmet(report: &crate::run::Report) -> Vec<String> {
+    let (changes, exclusions) = (report.config.changes, report.config.exclusions);
+    let requested = crate::verdict::Requested { changes, exclusions, ..Default::default() };
+    requested.missing(std::slice::from_ref(report))
 }
