@@ -1,13 +1,78 @@
-//! Which rejections and faults of the core the runs of a swarm have triggered.
+//! Which variants of the core's rejection and fault enums honest nodes have reported. A guard that no
+//! run triggers could be missing without any run failing.
+//!
+//! Nodes count the variants themselves, with exhaustive matches. Each variant is a counter of the
+//! run, under a name such as `Rejection::NoAccount`.
 
 use std::collections::BTreeMap;
 
+use bitcraps_protocol::simulation::counted_variants;
+
 use crate::world::World;
 
+/// The variants that drawn runs cannot trigger, each with the reason.
+pub const UNREACHABLE: &[(&str, &str)] = &[];
+
 /// Adds the rejections and faults of a finished run to its counters.
-pub(crate) fn collect(_world: &mut World) {}
+pub(crate) fn collect(world: &mut World) {
+    // All honest nodes share one set of counters, which outlives their processes.
+    let honest = (0..world.places.len()).filter(|place| !world.roles.byzantine.contains(place));
+    let node = honest.filter_map(|place| world.node(place)).next();
+    for (name, count) in node.map(|node| node.coverage().take()).unwrap_or_default() {
+        *world.counters.entry(name).or_default() += count;
+    }
+}
+
+/// Whether a counter of a run counts a variant.
+pub fn is_variant(counter: &str) -> bool {
+    counter.contains("::")
+}
+
+/// Returns the variants that these counters lack, although runs can trigger them.
+pub fn missed(counters: &BTreeMap<String, u64>) -> Vec<&'static str> {
+    let is_reachable = |name: &&str| UNREACHABLE.iter().all(|(listed, _)| listed != name);
+    let variants = counted_variants().into_iter().filter(is_reachable);
+    variants.filter(|name| !counters.contains_key(*name)).collect()
+}
 
 /// Returns the lines that say which rejections and faults these counters lack.
-pub fn summary(_counters: &BTreeMap<String, u64>) -> Vec<String> {
-    Vec::new()
+pub fn summary(counters: &BTreeMap<String, u64>) -> Vec<String> {
+    let variants = counted_variants();
+    let reached = variants.iter().filter(|name| counters.contains_key(**name)).count();
+    let mut lines =
+        vec![format!("rejections and faults: {reached} of {} triggered", variants.len())];
+    let missed = missed(counters);
+    if !missed.is_empty() {
+        lines.push(format!("  not triggered in these runs: {}", missed.join(", ")));
+    }
+    let unreachable = UNREACHABLE.iter().filter(|(name, _)| !counters.contains_key(*name));
+    lines.extend(unreachable.map(|(name, reason)| format!("  out of reach: {name} ({reason})")));
+    lines
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_variants_that_exist_are_listed_as_unreachable() {
+        let variants = counted_variants();
+        assert!(variants.iter().all(|name| is_variant(name)));
+        for (name, _) in UNREACHABLE {
+            assert!(variants.contains(name), "{name}");
+        }
+    }
+
+    #[test]
+    fn the_summary_names_what_is_missing() {
+        let variants = counted_variants();
+        let triggered = variants.iter().filter(|name| **name != "Fault::BadShare");
+        let counters = triggered.map(|name| ((*name).to_owned(), 1)).collect();
+        let (all, reached) = (variants.len(), variants.len() - 1);
+        let expected = [
+            format!("rejections and faults: {reached} of {all} triggered"),
+            "  not triggered in these runs: Fault::BadShare".to_owned(),
+        ];
+        assert_eq!(summary(&counters), expected);
+    }
 }

@@ -2,12 +2,16 @@
 //! whose every answer is a constant: no flaw, and signatures are checked by [`PeerId::verify`].
 
 #[cfg(feature = "simulation")]
+mod coverage;
+#[cfg(feature = "simulation")]
 mod flaws;
 #[cfg(feature = "simulation")]
 mod shared;
 #[cfg(feature = "simulation")]
 mod signatures;
 
+#[cfg(feature = "simulation")]
+pub use coverage::Coverage;
 #[cfg(feature = "simulation")]
 pub use flaws::Flaws;
 #[cfg(feature = "simulation")]
@@ -34,6 +38,9 @@ pub(crate) struct Hooks {
     /// What other nodes have found out for it.
     #[cfg(feature = "simulation")]
     pub(crate) shared: Shared,
+    /// Where it counts rejections and faults.
+    #[cfg(feature = "simulation")]
+    pub(crate) coverage: Coverage,
 }
 
 /// A way in which a simulated node is broken on purpose, to see whether the simulator notices. Each
@@ -133,6 +140,8 @@ pub struct Simulation {
     pub signatures: Signatures,
     /// What nodes find out once for all who have clones of one value, be it in several worlds.
     pub shared: Shared,
+    /// Where it counts rejections and faults, together with all nodes that have a clone of it.
+    pub coverage: Coverage,
     /// Whether its links run without Noise: both sides name themselves and are believed, and
     /// records are plain text. All nodes of one world must agree.
     pub clear_links: bool,

@@ -13,7 +13,7 @@ use bytes::Bytes;
 use super::forge::{Forger, proposals};
 
 /// The prefix of an opening's body.
-const OPENING: [u8; 2] = [127, 1];
+pub(super) const OPENING: [u8; 2] = [127, 1];
 
 impl Forger {
     /// Returns a body of a random kind for the position of `block`, with the commitments that are
@@ -53,7 +53,7 @@ impl Forger {
 }
 
 /// Returns the end that an opening carries.
-fn end_in(block: &Block) -> Option<Decided> {
+pub(super) fn end_in(block: &Block) -> Option<Decided> {
     let bytes = block.body.strip_prefix(&OPENING)?;
     decode::<(Decided, Body)>(bytes, limits::BODY_BYTES).ok().map(|(end, _)| end)
 }

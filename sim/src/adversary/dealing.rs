@@ -1,20 +1,24 @@
 //! Forged messages about the making of a dice key, signed with the hostile validator's own key.
 
 use bitcraps_protocol::beacon::generation::{
-    Attest, Deal, Generation, Kind, RECORD_BYTES, Record, SignedRecord, Statement,
+    Attest, Deal, Generation, Kind, Participant, RECORD_BYTES, Record, SignedRecord, Statement,
+    Step,
 };
 use bitcraps_protocol::beacon::{SealedShare, SealingSecret};
 use bitcraps_protocol::block::ValidatorIndex;
 use bitcraps_protocol::chain::State;
-use bitcraps_protocol::identity::{Domain, Keypair, Signature};
+use bitcraps_protocol::identity::{Domain, Epoch, Keypair, Signature};
 use bitcraps_protocol::rng::Rng;
-use bitcraps_protocol::simulation::Packet;
+use bitcraps_protocol::simulation::{Outgoing, Packet, To};
+use bitcraps_protocol::time::Time;
 use bitcraps_protocol::wire::{Hash, List, decode, encode};
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
 use super::forge::Forger;
-use super::strategies::Mutation;
+use super::rules::Mutation;
+use super::{Hostile, pick};
+use crate::decision::Decisions;
 
 /// A record as it is sent.
 #[derive(Serialize, Deserialize)]
@@ -59,6 +63,48 @@ pub(super) fn kind_of(packet: &Packet) -> Option<Kind> {
         | Packet::Reaction { .. }
         | Packet::InEpoch { .. }
         | Packet::Compact(_) => None,
+    }
+}
+
+impl Hostile {
+    /// Sends its messages about the dice keys of this epoch and the next one, repeatedly until they are
+    /// on the chain.
+    pub(super) fn work_on_keys(&mut self, now: Time, decisions: &mut Decisions) {
+        let state = self.inner[0].state();
+        let generations = [state.generation(), state.next_generation()].into_iter().flatten();
+        let epochs: Vec<Epoch> = generations.map(|generation| generation.epoch).collect();
+        self.participants.retain(|epoch, _| epochs.contains(epoch));
+        epochs.into_iter().for_each(|epoch| self.work_on_key(now, epoch, decisions));
+    }
+
+    fn work_on_key(&mut self, now: Time, epoch: Epoch, decisions: &mut Decisions) {
+        let state = self.inner[0].state();
+        let generations = [state.generation(), state.next_generation()];
+        let is_it = |generation: &&Generation| generation.epoch == epoch;
+        let Some(generation) = generations.into_iter().flatten().find(is_it) else { return };
+        let keypair = self.makes_keys.as_ref().expect("asked before");
+        let own = keypair.peer();
+        let Some(index) = generation.members.iter().position(|member| member.peer == own) else {
+            return;
+        };
+        let index = ValidatorIndex(index as u16);
+        let new = || Participant::new(self.forger.context.network, index, keypair);
+        let participant = self.participants.entry(epoch).or_insert_with(new);
+        if participant.index() != index {
+            *participant = new();
+        }
+        let said = loop {
+            let deals = |version, dealer| state.deal_in(epoch, version, dealer);
+            match participant.step(generation, &deals, |_| false) {
+                Step::Say(signed) => break signed,
+                Step::Opened | Step::Share(..) => {}
+                Step::Idle => return,
+            }
+        };
+        self.attempt = self.attempt.next();
+        let to = To::Everybody { attempt: self.attempt };
+        let outgoing = Outgoing::new(to, &Packet::KeyGeneration(said));
+        self.say(now, 0, outgoing, decisions);
     }
 }
 
@@ -203,10 +249,6 @@ impl Forger {
         };
         others.filter_map(of).collect()
     }
-}
-
-fn pick<'a, T>(from: &'a [T], rng: &mut Rng) -> Option<&'a T> {
-    from.get(rng.below(from.len().max(1) as u64) as usize)
 }
 
 /// Makes the shares of some receivers invalid, at least one, but not the dealer's own.

@@ -13,7 +13,7 @@ use bitcraps_protocol::time::BlockTime;
 use bitcraps_protocol::wire::{Hash, List, decode, encode};
 use bytes::Bytes;
 
-use super::strategies::Mutation;
+use super::rules::Mutation;
 
 /// The identity with which messages are forged.
 #[derive(Debug)]
@@ -123,7 +123,7 @@ impl Forger {
         Some(self.encode(packet))
     }
 
-    fn sign(&self, statement: Statement) -> Vote {
+    pub(super) fn sign(&self, statement: Statement) -> Vote {
         statement.sign(self.index(), &self.keypair, &self.context).into_inner()
     }
 

@@ -10,7 +10,7 @@ use bitcraps_protocol::simulation::{Outgoing, Packet, To};
 use bitcraps_protocol::time::Time;
 
 use super::Hostile;
-use super::strategies::Audience;
+use super::rules::Audience;
 
 impl Hostile {
     /// Sends two transfers with the same nonce, each to some of the peers.
@@ -45,8 +45,8 @@ impl Hostile {
         let Some(nonce) = self.next_nonce() else { return };
         let pending = self.inner[0].state().meta().pending.iter().last().copied();
         let Some(roll) = pending else { return };
-        let bet = ["pass", "field", "any_seven"][rng.below(3) as usize].parse();
-        let Ok(bet) = bet else { return };
+        let bet = ["pass", "field", "any7"][rng.below(3) as usize];
+        let bet = bet.parse().expect("the key of a bet");
         let sender = self.inner[0].address();
         let expires = Height(self.inner[0].status().height.0 + 100);
         let operation =

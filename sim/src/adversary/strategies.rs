@@ -1,6 +1,7 @@
 //! The strategies of hostile validators, by name. Most are rules that change what an honest node in
-//! the same place would send. Triggers and actions follow Malachite, small mutations of messages
-//! ByzzFuzz.
+//! the same place would send.
+
+use super::rules::{self, Act, Audience, Mutation, On, Rule};
 
 /// A strategy.
 #[derive(Debug)]
@@ -28,172 +29,12 @@ pub enum How {
     Absent(&'static str),
 }
 
-/// With some probability, changes what a node does with matching messages.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Rule {
-    /// Messages to which the rule applies.
-    pub on: On,
-    /// Probability, in thousandths.
-    pub permille: u16,
-    /// What is done with them.
-    pub act: Act,
-}
-
-/// Messages that a node wants to send, or has received.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum On {
-    /// Its own proposal.
-    Proposal,
-    /// Its own notarize vote.
-    Notarize,
-    /// Its own nullify vote.
-    Nullify,
-    /// Its own finalize vote, perhaps with its share of a coin.
-    Finalize,
-    /// Any vote of its own, and its proposals.
-    Vote,
-    /// Its own finalize vote with a share, or its share alone.
-    Share,
-    /// Its deal for a dice key.
-    Deal,
-    /// Its confirmation of the deals for a dice key.
-    Attest,
-    /// A certificate.
-    Certificate,
-    /// What the votes add up to that it gathered.
-    Gathered,
-    /// Its status: present view and final height.
-    Status,
-    /// An answer to a peer's request.
-    Answer,
-    /// A transaction of its own, or one that it repeats.
-    Transaction,
-    /// A message that it relays.
-    Relay,
-    /// A received message.
-    Heard,
-    /// A received transaction.
-    HeardTransaction,
-}
-
-/// What is done with a message.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Act {
-    /// It is dropped.
-    Drop,
-    /// It is sent late.
-    Late {
-        /// Shortest delay.
-        least_ms: u32,
-        /// Longest delay.
-        most_ms: u32,
-    },
-    /// It is sent several times.
-    Repeat,
-    /// It is sent to some peers only.
-    OnlyTo(Audience),
-    /// A forged version is sent instead.
-    Instead(Mutation),
-    /// It is sent, and so is a forged version.
-    Also(Mutation),
-    /// Some peers get it, the others a forged version.
-    Split(Mutation),
-    /// Every peer gets a different forged version.
-    EachItsOwn(Mutation),
-    /// It is sent, and so are some old messages.
-    Replay {
-        /// Number of old messages.
-        count: u8,
-    },
-    /// It is sent, and so are random bytes.
-    Garbage,
-    /// It is sent, and so are two conflicting transactions, to different peers.
-    DoubleSpend,
-    /// It is sent, and so is a bet on a roll that has already been thrown.
-    LateBet,
-    /// It is sent, and so are many transfers that their sender cannot pay.
-    UnpayableFlood,
-    /// It is sent, and so are many valid transfers from an account with one chip.
-    PaymentFlood,
-}
-
-/// Peers that get a message.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Audience {
-    /// One peer.
-    One,
-    /// A random number of peers.
-    Some,
-    /// So many that a quorum lacks one vote.
-    QuorumLessOne,
-    /// All but the leader of the next view.
-    AllButNextLeader,
-}
-
-/// Forgeries of a message, signed with the node's own key.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Mutation {
-    /// Another view, one up or down.
-    View,
-    /// A view far ahead.
-    FarView,
-    /// Another block, known or invented.
-    Block,
-    /// Another of the three kinds of vote.
-    Kind,
-    /// A nullify vote for the same view that claims a lower notarization.
-    Nullify,
-    /// A finalize vote for the same view.
-    Finalize,
-    /// Another time.
-    Time,
-    /// A proposal on another parent, or with another justification.
-    Parent,
-    /// A proposal with another body, state root, epoch or network.
-    Payload,
-    /// The same statement in the name of another validator.
-    Voter,
-    /// A proposal for a view that another validator leads.
-    Usurped,
-    /// A signature for another epoch or network.
-    Context,
-    /// A signature that careless verifiers accept: S above the order of the group, or a small-order
-    /// point.
-    Signature,
-    /// A certificate with too few, repeated or unrelated votes.
-    Certificate,
-    /// Another encoding of the same message.
-    Encoding,
-    /// The share of a coin is missing.
-    NoShare,
-    /// The share of a coin is wrong.
-    Share,
-    /// A false status, or a changed answer.
-    Lie,
-    /// A deal with wrong shares for some.
-    Shares,
-    /// A deal with a polynomial of another degree.
-    Degree,
-    /// A deal with the one-time key of another dealer.
-    CopiedKey,
-    /// A deal whose secret depends on another dealer's.
-    RogueKey,
-    /// A deal with an invalid one-time key.
-    NoKey,
-    /// A second valid deal.
-    SecondDeal,
-    /// A confirmation with complaints about good deals.
-    FalseComplaint,
-    /// A confirmation of deals that nobody made.
-    OtherDeals,
-    /// A deal for the next version of the key, which may have other members.
-    EarlyDeal,
-    /// A proposal with a closing, opening or ordinary body, regardless of its position.
-    BodyKind,
-}
-
 const fn rule(on: On, permille: u16, act: Act) -> Rule {
     Rule { on, permille, act }
+}
+
+const fn attack(on: On, permille: u16, attack: rules::Attack) -> Rule {
+    rule(on, permille, Attack(attack))
 }
 
 const fn strategy(number: u8, name: &'static str, what: &'static str, how: How) -> Strategy {
@@ -201,10 +42,11 @@ const fn strategy(number: u8, name: &'static str, what: &'static str, how: How) 
 }
 
 use Act::*;
+use rules::Attack::{DamageFrame, Fork, IllegalEntry, Mutate, Stuff, Usurp, WeakCertificate};
 use How::*;
 
 /// All strategies, by number.
-pub const STRATEGIES: [Strategy; 52] = [
+pub const STRATEGIES: [Strategy; 58] = [
     strategy(1, "equivocate", "proposes two valid blocks in one view, and votes for both", Twins),
     strategy(
         2,
@@ -576,6 +418,60 @@ pub const STRATEGIES: [Strategy; 52] = [
             rule(On::Gathered, 500, Instead(Mutation::Certificate)),
         ]),
     ),
+    strategy(
+        42,
+        "mutate",
+        "changes one field of any message, or replays it in another epoch, and signs it properly",
+        Rules(&[
+            attack(On::Proposal, 220, Mutate),
+            attack(On::Share, 100, Mutate),
+            attack(On::Vote, 15, Mutate),
+            attack(On::Gathered, 100, Mutate),
+            attack(On::Key, 200, Mutate),
+            attack(On::Proof, 200, Mutate),
+            attack(On::Response, 50, Mutate),
+            attack(On::View, 200, Mutate),
+            attack(On::View, 60, rules::Attack::Replay),
+        ]),
+    ),
+    strategy(
+        42,
+        "weak-certificates",
+        "sends certificates with a missing, repeated or wrongly signed vote, wherever they occur",
+        Rules(&[
+            attack(On::Proposal, 120, WeakCertificate),
+            attack(On::Gathered, 150, WeakCertificate),
+            attack(On::Response, 150, WeakCertificate),
+            attack(On::View, 80, WeakCertificate),
+        ]),
+    ),
+    strategy(
+        42,
+        "illegal-blocks",
+        "proposes well-formed blocks with illegal transactions, coins, rolls and commitments",
+        Rules(&[
+            attack(On::Block, 850, Stuff),
+            attack(On::Proposal, 330, IllegalEntry),
+        ]),
+    ),
+    strategy(
+        42,
+        "usurp",
+        "proposes valid blocks in the views of other leaders",
+        Rules(&[attack(On::View, 60, Usurp)]),
+    ),
+    strategy(
+        42,
+        "forged-answers",
+        "answers lagging nodes and light nodes with forks, snapshots and proofs that are not final",
+        Rules(&[attack(On::Proof, 400, Fork), attack(On::View, 150, Fork)]),
+    ),
+    strategy(
+        42,
+        "damaged-frames",
+        "changes, truncates and replays frames, also in handshakes",
+        Rules(&[attack(On::View, 80, DamageFrame)]),
+    ),
 ];
 
 /// Returns the strategy with this name.
@@ -592,6 +488,11 @@ impl Strategy {
     /// Whether it attacks the gathering of votes, and does nothing if they are not gathered.
     pub const fn gathers(&self) -> bool {
         self.number == 41
+    }
+
+    /// Whether it is one of the generic adversaries, which every hostile node of a run follows.
+    pub const fn is_generic(&self) -> bool {
+        self.number == 42
     }
 }
 
@@ -610,9 +511,6 @@ mod tests {
 
     #[test]
     fn no_strategy_of_one_harms_four_and_each_is_followed() {
-        let told = ["heard nothing", "kept silent", "spoke late", "repeated itself"];
-        let did = ["spoke to some", "forged", "replayed", "spoke nonsense", "spent twice"];
-        let others = ["spoke as twins", "bet late", "flooded transactions"];
         for strategy in playable() {
             let workload = Workload { every_ms: 40, mix: [2, 4, 5, 3, 0], ..Workload::default() };
             let strategies = vec![strategy.name.to_owned()];
@@ -626,19 +524,20 @@ mod tests {
             let follows = |seed| {
                 let report = run(&Config { seed, ..config.clone() }, None, Watch::default()).report;
                 assert_eq!(report.violation, None, "{}, seed {seed}", strategy.name);
-                let names = told.iter().chain(&did).chain(&others);
-                names.map(|name| report.counters.get(*name).copied().unwrap_or(0)).sum::<u64>() > 0
+                // Funding puppets only prepares a flood.
+                let prepared = report.counters.get("funded puppets").copied().unwrap_or(0);
+                report.followed.get(strategy.name).is_some_and(|times| *times > prepared)
             };
             assert!((1..=8).any(follows), "{} was never followed", strategy.name);
         }
     }
 
     #[test]
-    fn all_forty_one_are_listed_in_order() {
+    fn all_forty_two_are_listed_in_order() {
         let mut numbers: Vec<u8> = STRATEGIES.iter().map(|strategy| strategy.number).collect();
         assert!(numbers.is_sorted());
         numbers.dedup();
-        assert_eq!(numbers, (1..=41).collect::<Vec<u8>>());
+        assert_eq!(numbers, (1..=42).collect::<Vec<u8>>());
         let names: BTreeSet<_> = STRATEGIES.iter().map(|strategy| strategy.name).collect();
         assert_eq!(names.len(), STRATEGIES.len());
         assert!(STRATEGIES.iter().all(|strategy| named(strategy.name).is_some()));

@@ -1,0 +1,20 @@
+//! Counters for the rejections and faults that simulated nodes report.
+
+use alloc::collections::BTreeMap;
+use alloc::sync::Arc;
+use std::sync::{Mutex, PoisonError};
+
+/// Counters by name, which all clones share. They never influence a node.
+#[derive(Clone, Debug, Default)]
+pub struct Coverage(Arc<Mutex<BTreeMap<&'static str, u64>>>);
+
+impl Coverage {
+    /// Returns and resets the counts.
+    pub fn take(&self) -> BTreeMap<&'static str, u64> {
+        core::mem::take(&mut self.0.lock().unwrap_or_else(PoisonError::into_inner))
+    }
+
+    pub(crate) fn count(&self, name: &'static str) {
+        *self.0.lock().unwrap_or_else(PoisonError::into_inner).entry(name).or_default() += 1;
+    }
+}

@@ -1,0 +1,91 @@
+//! The variants of the rejection and fault enums, by the names under which a simulation counts them.
+
+use alloc::vec::Vec;
+
+use crate::beacon::generation::{BadRecord, Untrue};
+use crate::chain::{BadChange, Invalid, Rejection};
+use crate::craps::{self, RulesRefusal};
+use crate::event::{Fault, Notice, Refusal, Suspicion};
+use crate::hooks::Coverage;
+
+/// The names of all variants that nodes count, such as `Rejection::NoAccount`.
+pub fn counted_variants() -> Vec<&'static str> {
+    NAMES.concat()
+}
+
+/// An enum whose variants are counted.
+pub(in crate::node) trait Variant {
+    /// Counts this variant, and those that it contains.
+    fn count(&self, coverage: &Coverage);
+}
+
+/// Counts the variant that a notice carries, if any.
+pub(in crate::node) fn count_notice(notice: &Notice, coverage: &Coverage) {
+    if let Notice::Misbehaved { fault, .. } = notice {
+        fault.count(coverage);
+    } else if let Notice::Suspicious { suspicion, .. } = notice {
+        suspicion.count(coverage);
+    } else if let Notice::Failed { rejection, .. } = notice {
+        rejection.count(coverage);
+    }
+}
+
+/// Lists the variants of enums, each with the field that holds another such enum. The matches are
+/// exhaustive, so a new variant breaks the build.
+macro_rules! variants {
+    ($($label:literal = $type:ty { $($variant:ident $(($field:tt))?),* $(,)? })*) => {
+        const NAMES: &[&[&str]] = &[$(&[$(concat!($label, "::", stringify!($variant))),*]),*];
+
+        $(impl Variant for $type {
+            fn count(&self, coverage: &Coverage) {
+                match self {
+                    $(Self::$variant { $($field: inner,)? .. } => {
+                        coverage.count(concat!($label, "::", stringify!($variant)));
+                        $(let _ = stringify!($field); inner.count(coverage);)?
+                    })*
+                }
+            }
+        })*
+    };
+}
+
+variants! {
+    "Invalid" = Invalid {
+        UnknownParent, WrongBody, WrongNetwork, OutOfOrder, NoPendingRoll, BadCoin, Untrue(why),
+        BadRecord(why), NotAuthentic, Rejected(why), SystemRoll(why), WrongCommitments,
+        EpochIsOver, NotOver, BadEnd,
+    }
+    "Rejection" = Rejection {
+        NoAccount, NonceUsed, NonceTooFar, Expired, ExpiryTooFar, NoRoom, NothingToTransfer,
+        InsufficientFunds, TooLittleWork, NoSuchTable, NotOwner, TooManyTables, NoDiceKey,
+        Withdrawn, Table(0), OldRules, NotAValidator, NoSuchProposal, BadChange(0), DiceRest,
+        NameKept, NothingToProve, NotProved,
+    }
+    "craps::Refusal" = craps::Refusal {
+        Rules(0), EmptyBank, TooManyChips, TableFull, AlreadySeated, NotSeated, Rolling, WrongRound,
+        PuckOn, PuckOff, NotOffered, HandUnderway, NoSevenBefore, OnlyTravels, NoFlatBet,
+        NotAMultiple, OverOddsCap, UnderMinimum, OverMaximum, OverMaximumPayout,
+        OverMaximumPayoutOfAll, TooManyBets, BankCannotCover, NoSuchBet, MoreThanIsUp, ContractBet,
+        AlwaysOn, Reserved, NoChips, NotTheShooter, NobodyElse, ShooterNeedsLineBet, BettingOpen,
+        ShooterHasTime, NothingToRoll, NotTheOwner, BetsUp,
+    }
+    "RulesRefusal" = RulesRefusal {
+        PlayerEdge, Limit, Table, Vig, Odds, WindowBlocks, WindowMillis, ShooterMillis, Seats, Bets,
+    }
+    "BadChange" = BadChange { NotThere, There, Card, Count, OldRules }
+    "Untrue" = Untrue { Malformed, Epoch, NotAMember, BadSignature, BadDeal }
+    "BadRecord" = BadRecord {
+        NoGeneration, Early, Late, Excluded, Repeated, OtherDeals, NoSuchDeal, FalseComplaint,
+        NoRoom,
+    }
+    "Refusal" = Refusal {
+        Rejected(0), MempoolFull, TooManyTables, NotAtTable, TooMuchTalk, TooManyLetters,
+        ToOneself, NoRotation, NotAuthentic, Halted,
+    }
+    "Fault" = Fault {
+        Malformed, Handshake, WrongNetwork, TooLittleWork, WrongIdentity, Decryption, TooLarge,
+        BadSignature, BadCertificate, BadShare, BadBlock, NotAValidator, Unsolicited, Flooding,
+        Replay, ForgedTransaction, Unsealed,
+    }
+    "Suspicion" = Suspicion { ProposalBurst, Equivocation, UnauthorizedTransfer, Replay, Flooding }
+}

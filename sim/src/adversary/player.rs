@@ -1,0 +1,161 @@
+//! The player at a hostile node. It sits down and bets like anybody, and it bets on dice that it
+//! knows, stalls as the shooter, floods, leaves, and sends what [`Cheats`] makes up.
+
+use bitcraps_protocol::chain::{Nonce, Operation, SignedTransaction, TableId, Transaction};
+use bitcraps_protocol::chat::{Room, Words};
+use bitcraps_protocol::craps::{Bet, Chips, Dice, Phase, Round};
+use bitcraps_protocol::event::Command;
+use bitcraps_protocol::mesh::Attempt;
+use bitcraps_protocol::rng::Rng;
+use bitcraps_protocol::simulation::{Draft, Outgoing, Packet, To};
+use bitcraps_protocol::time::Time;
+use bitcraps_protocol::wire::limits;
+
+use super::cheats::Cheats;
+use super::{Hostile, pick};
+use crate::process::Process;
+use crate::world::World;
+
+/// Transactions in one flood.
+const FLOOD: usize = 24;
+
+/// Doubtful transactions that are tried for one move.
+const ATTEMPTS: usize = 3;
+
+/// The dice of a roll that is not settled yet.
+pub(super) type KnownDice = (TableId, Round, Dice);
+
+/// Lets the player at a hostile node act.
+pub(crate) fn play(world: &mut World, place: usize, rng: &mut Rng) {
+    let validators = world.checks.validating().to_vec();
+    if !validators.contains(&place) && rng.below(60) == 0 {
+        world.leave(place);
+        return world.count("hostile player left the network");
+    }
+    let Some(Process::Hostile(hostile)) = &mut world.places[place].process else { return };
+    let Some((what, transactions)) = hostile.next_move(rng) else { return };
+    world.count(what);
+    for signed in transactions {
+        // It is also a client of honest nodes.
+        let server = pick(&validators, rng).copied().filter(|it| world.is_sound(*it));
+        if let Some(server) = server.filter(|_| what == CHEATED) {
+            world.submit(server, Command::Submit(signed.clone()));
+        }
+        world.submit(place, Command::Submit(signed));
+    }
+    if rng.below(16) == 0 {
+        let room = Room::Table(TableId(1 + rng.below(3) as u32));
+        let words = Words::new("seven out").expect("a short line");
+        world.submit(place, Command::Say { room, words });
+    }
+}
+
+const CHEATED: &str = "hostile player cheated";
+
+impl Hostile {
+    /// Chooses transactions and queues them, so that they leave even if the node inside refuses them.
+    fn next_move(&mut self, rng: &mut Rng) -> Option<(&'static str, Vec<SignedTransaction>)> {
+        if self.is_silent {
+            return None;
+        }
+        let cheats = self.cheats();
+        let draft = self.inner[0].next_draft()?;
+        let own = &cheats.actors[0];
+        let used = own.account(&draft)?.nonce.0;
+        let (what, operations) = choose(&cheats, &draft, self.dice, rng)?;
+        let mut transactions = Vec::new();
+        for operation in operations {
+            // Its earlier transactions may be pending for ever, so it does not reuse their nonces.
+            let is_open = (used..used + limits::NONCE_GAP).contains(&self.nonce.0);
+            self.nonce = Nonce(if is_open { self.nonce.0 } else { used } + 1);
+            let transaction =
+                Transaction { nonce: self.nonce, ..own.transaction(&draft, operation) };
+            transactions.extend(match what {
+                CHEATED => cheats.distort(&draft, own, transaction, rng),
+                _ => cheats.sign(own, &transaction),
+            });
+        }
+        transactions.retain(|it| !(self.is_private && cheats.sponsors_stranger(&draft, it)));
+        for signed in &transactions {
+            let network = self.forger.context.network;
+            let is_authentic = signed.clone().verify_with(&self.signatures, network).is_ok();
+            let attempt = Attempt::default();
+            let to = match self.any_link(rng) {
+                _ if is_authentic => To::Everybody { attempt },
+                // A ban would end its other strategies.
+                Some(link) if self.is_never_banned => To::Whisper { link, attempt },
+                Some(_) | None => continue,
+            };
+            self.sequence += 1;
+            let outgoing = Outgoing::new(to, &Packet::Transaction(signed.clone()));
+            self.waiting.insert((Time::ZERO, self.sequence), outgoing);
+        }
+        Some((what, transactions))
+    }
+}
+
+fn choose(
+    cheats: &Cheats,
+    draft: &Draft<'_>,
+    dice: Option<KnownDice>,
+    rng: &mut Rng,
+) -> Option<(&'static str, Vec<Operation>)> {
+    let own = &cheats.actors[0];
+    let tables: Vec<_> = draft.tables().map(|(id, entry)| (id, &entry.table)).collect();
+    let seated = tables.iter().copied().filter(|(_, table)| {
+        table.seats().iter().any(|seat| seat.player == own.player() && !seat.leaving)
+    });
+    let seated: Vec<_> = seated.collect();
+    for (table, game) in seated.iter().copied() {
+        let (round, amount) = (game.round(), Chips(30));
+        if matches!(game.phase(), Phase::Rolling { .. }) {
+            let known = dice.filter(|(at, of, _)| (*at, *of) == (table, round));
+            let bet = winning_bet(known.map(|(.., dice)| dice))?;
+            return Some((
+                "hostile player bet late",
+                vec![Operation::Bet { table, round, bet, amount }],
+            ));
+        }
+        if game.shooter() == Some(own.player()) && rng.below(4) > 0 {
+            let line = Operation::Bet { table, round, bet: Bet::Pass, amount };
+            return Some(match rng.below(8) {
+                0 => ("hostile shooter stalled", Vec::new()),
+                1..4 => ("hostile player played", vec![Operation::PassDice { table, round }]),
+                _ => ("hostile player played", vec![line, Operation::Roll { table, round }]),
+            });
+        }
+    }
+    let own_table = pick(&seated, rng).map(|(id, game)| (*id, game.round()));
+    let any_table = pick(&tables, rng).map(|(id, _)| *id);
+    Some(match (rng.below(32), own_table, any_table) {
+        (0, ..) => {
+            let payment = Operation::Transfer { to: own.address, amount: Chips(1) };
+            ("hostile player flooded", vec![payment; FLOOD])
+        }
+        (1..3, Some((table, _)), _) => {
+            ("hostile player stood up", vec![Operation::Stand { table }])
+        }
+        (3..10, Some((table, round)), _) => {
+            let bet = *pick(&[Bet::Pass, Bet::DontPass, Bet::Come, Bet::Field], rng)?;
+            ("hostile player played", vec![Operation::Bet { table, round, bet, amount: Chips(10) }])
+        }
+        (1..16, None, Some(table)) => ("hostile player sat down", vec![Operation::Sit { table }]),
+        _ => {
+            let table = own_table.map(|(id, _)| id).filter(|_| rng.below(4) > 0).or(any_table);
+            let operations = (0..ATTEMPTS).filter_map(|_| cheats.operation(draft, own, table, rng));
+            // Nobody would close its tables.
+            let keeps = |operation: &Operation| !matches!(operation, Operation::OpenTable { rules, .. } if rules.validate().is_ok());
+            (CHEATED, operations.filter(keeps).collect())
+        }
+    })
+}
+
+/// Returns a bet that these dice win, or any bet if they are not known.
+fn winning_bet(dice: Option<Dice>) -> Option<Bet> {
+    let name = match dice.map(Dice::total) {
+        Some(7) => "any7".to_owned(),
+        Some(total @ (5 | 6 | 8)) => format!("place:{total}"),
+        Some(_) | None => "field".to_owned(),
+    };
+    name.parse().ok()
+}
