@@ -21,8 +21,9 @@ use crate::decision::Decisions;
 /// Time between two unsolicited forgeries.
 const PAUSE: Duration = Duration::from_millis(200);
 
-/// The most unsolicited forgeries of one process, which keeps long runs cheap.
+/// The most forgeries and stuffed blocks of one process, which keeps long runs cheap.
 const FORGERIES: u32 = 200;
+const STUFFED_BLOCKS: u32 = 60;
 
 /// How the next frame is damaged.
 #[derive(Debug)]
@@ -37,9 +38,11 @@ pub(super) struct Damage {
 impl Hostile {
     /// Proposes the block that the node has built, or a more doubtful one.
     pub(super) fn lead(&mut self, now: Time, block: Block, decisions: &mut Decisions) {
-        let chosen = self.chance(|on| on == On::Block, decisions);
+        let may_stuff = self.stuffed_blocks < STUFFED_BLOCKS;
+        let chosen = self.chance(|on| may_stuff && on == On::Block, decisions);
         let stuffed = chosen.and_then(|(_, mut rng)| self.stuffed(&block, &mut rng));
         if stuffed.is_some() {
+            self.stuffed_blocks += 1;
             self.followed("stuffed a block");
         }
         self.inner[0].propose(now, stuffed.unwrap_or(block));
@@ -58,6 +61,10 @@ impl Hostile {
         let (rng, mut epoch) = (&mut rng, self.forger.context.epoch);
         let Some(link) = self.any_link(rng) else { return };
         let packets = match attack {
+            Attack::Mutate if self.is_private && rng.below(4) == 0 => {
+                let version = self.inner[0].status().private.map_or(0, |it| it.version);
+                Vec::from_iter(self.forger.rotation(version + 1, rng).map(Packet::Rotation))
+            }
             Attack::Mutate => {
                 Vec::from_iter(self.samples.draw(rng).and_then(|it| self.mutant(&it, rng)))
             }
@@ -108,6 +115,7 @@ impl Hostile {
         };
         let is_answer = matches!(outgoing.to, To::Link(_));
         let forged = match attack {
+            _ if self.forgeries >= FORGERIES => None,
             _ if proposal.is_none() && !is_answer && !self.may_forge(now) => None,
             Attack::Mutate => self.mutant(packet, rng),
             Attack::WeakCertificate => self.weakened(packet, rng),
@@ -155,7 +163,8 @@ impl Hostile {
         match (damage.previous.take(), rng.below(4)) {
             (Some((to, previous)), _) if to == *link => bytes = previous.to_vec(),
             (Some(other), _) => {
-                return damage.previous = Some(other).filter(|it| self.links.contains_key(&it.0));
+                damage.previous = Some(other).filter(|(link, _)| self.links.contains_key(link));
+                return;
             }
             (None, 0) => return damage.previous = Some((*link, frame.clone())),
             (None, 1) => bytes.truncate(at + 1),

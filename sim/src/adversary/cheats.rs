@@ -183,7 +183,14 @@ impl Cheats {
                 1 => open_table(too_much, rng),
                 _ => {
                     let valid = open_table(Chips(50), rng);
-                    mutate_where(&valid, |path| path.contains(&"rules"), rng)?.0
+                    // Payouts have many more fields than the limits on time, seats and bets.
+                    let depth = [3, 4, usize::MAX][rng.below(3) as usize];
+                    mutate_where(
+                        &valid,
+                        |path| path.contains(&"rules") && path.len() <= depth,
+                        rng,
+                    )?
+                    .0
                 }
             },
             (1, _) => self.governance(draft, actor, rng)?,
@@ -245,20 +252,22 @@ impl Cheats {
                 Operation::TakeDown { table: id, round, bet, amount }
             }
             _ => {
-                let odds = self.bets.iter().filter(|bet| {
-                    bet.flat().is_some_and(|flat| table.is_working(player, flat).is_some())
-                });
-                let bet = match (rng.below(6), up) {
-                    (0, _) => Bet::Pass,
-                    (1, Some((_, bet, _))) => bet,
-                    (2, _) => {
-                        *pick(&odds.copied().collect::<Vec<_>>(), rng).unwrap_or(&Bet::DontPass)
-                    }
+                let is_up = |flat: Bet| table.is_working(player, flat).is_some();
+                let odds = self.bets.iter().copied().filter(|bet| bet.flat().is_some());
+                let (open, others): (Vec<Bet>, Vec<Bet>) =
+                    odds.partition(|bet| bet.flat().is_some_and(is_up));
+                let bet = match (rng.below(8), up, pick(&open, rng)) {
+                    (0, ..) => Bet::Pass,
+                    (1, Some((_, bet, _)), _) => bet,
+                    (2..5, _, Some(odds)) if table.point().is_some() => *odds,
+                    // Odds need a flat bet first.
+                    (2..5, ..) if table.point().is_some() => pick(&others, rng)?.flat()?,
                     _ => *pick(&self.bets, rng)?,
                 };
                 let amount = match table.choice_of(player, bet, balance) {
                     Err(_) => Chips(*pick(&[1, 30, 60], rng)?),
-                    Ok(choice) => Chips(match rng.below(8) {
+                    Ok(choice) => Chips(match rng.below(9) {
+                        8 => u64::MAX,
                         0 => choice.minimum.0.saturating_sub(choice.unit.0),
                         1 => choice.minimum.0 + 1,
                         2..5 => choice.maximum.0 + choice.unit.0,

@@ -10,6 +10,9 @@ use crate::config::{Config, Faults};
 const SMALL_NODES: u16 = 7;
 const SHORT_MS: u64 = 15_000;
 
+/// How long a flood lasts at most.
+const FLOOD_MS: u64 = 6_000;
+
 /// Adds attacks to a drawn configuration. Runs that have hostile validators keep their strategies.
 pub(crate) fn draw(config: &mut Config, rng: &mut Rng) {
     if rng.fork("players").below(4) == 0 {
@@ -24,17 +27,20 @@ pub(crate) fn draw(config: &mut Config, rng: &mut Rng) {
         && config.link.kilobits_per_second == 0;
     match rng.below(100) {
         _ if config.byzantine > 0 => {}
-        0..6 if is_small => flood(config, "unpayable-flood"),
-        6..12 if is_small => flood(config, "payment-flood"),
-        12..28 if is_small => {
+        0..6 if is_small && !config.private => flood(config, "unpayable-flood"),
+        6..12 if is_small && !config.private => flood(config, "payment-flood"),
+        12..26 if is_small => {
             follow(config, &["misplaced-body", "early-deal"]);
             config.byzantine = 1;
             config.players = config.players.max(config.light + config.hostile_players + 3);
             config.changes = config.changes.max(5);
         }
         40.. => {
-            let generic = playable().filter(|strategy| strategy.is_generic());
-            let names: Vec<_> = generic.map(|it| it.name).filter(|_| rng.below(6) > 0).collect();
+            // Each forgery costs a link for a while, so fewer strategies get more attempts each.
+            let generic = playable().filter(|it| it.is_generic()).map(|it| it.name);
+            let share =
+                |name: &str| if ["mutate", "illegal-blocks"].contains(&name) { 4 } else { 3 };
+            let names: Vec<_> = generic.filter(|name| rng.below(5) < share(name)).collect();
             follow(config, if names.is_empty() { &["mutate"] } else { &names });
         }
         _ => {}
@@ -55,10 +61,12 @@ pub(super) fn never_bans(config: &Config) -> bool {
     is_player_only || config.strategies.iter().any(is_generic)
 }
 
-/// A flood has to last, and restarts would refill allowances and empty mempools.
+/// Floods a calm network: restarts would empty mempools, and snapshots refill allowances.
 fn flood(config: &mut Config, name: &str) {
     config.faults = Faults { drift_ppm: config.faults.drift_ppm, ..Faults::default() };
-    config.scheme = None;
+    (config.scheme, config.absent_ms, config.snapshot_blocks) = (None, 0, 0);
+    config.faulty_ms = config.faulty_ms.min(FLOOD_MS);
+    config.stabilises_ms = config.stabilises_ms.min(FLOOD_MS);
     follow(config, &[name]);
 }
 

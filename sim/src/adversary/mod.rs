@@ -164,6 +164,7 @@ pub struct Hostile {
     /// When it may send the next unsolicited forgery, and how many it has sent.
     forges_at: Time,
     forgeries: u32,
+    stuffed_blocks: u32,
     /// Why the illegal blocks that it has proposed are invalid.
     tried: BTreeSet<String>,
     /// A coin that is on the chain already.
@@ -255,6 +256,7 @@ impl Hostile {
             view,
             forges_at: now,
             forgeries: 0,
+            stuffed_blocks: 0,
             tried: BTreeSet::new(),
             old_coin: None,
             offered: None,

@@ -1,6 +1,7 @@
 //! The generic adversary: any message with one field changed. Hashes and the node's own signatures
 //! are then computed again, so that only the guard for that field can reject the message.
 
+use std::collections::BTreeSet;
 use std::mem::{Discriminant, discriminant};
 
 use bitcraps_protocol::beacon::generation::{Record, SignedRecord};
@@ -68,9 +69,6 @@ impl Hostile {
             }
             Packet::Transaction(signed) => Packet::Transaction(forger.transaction(signed, rng)?),
             Packet::KeyGeneration(signed) => Packet::KeyGeneration(forger.record(signed, rng)?),
-            Packet::Rotation(endorsed) if rng.below(4) > 0 => {
-                Packet::Rotation(forger.rotation(endorsed, rng)?)
-            }
             // Most parts of a small state are empty, and the first bad one ends the download.
             Packet::Part { answer: PartAnswer::Part(part), .. } if part.is_empty() => return None,
             _ => {
@@ -127,9 +125,6 @@ pub(super) fn sign_bytes(
     recast(&(Bytes::from(bytes), signature))
 }
 
-/// The fields of a key rotation: version, one-time key, and each member's copy of the new key.
-type Rotation = (u32, [u8; 32], Vec<(PeerId, [u8; 32], [u8; 16])>);
-
 impl Forger {
     /// Replaces the signature in a message with this node's, under its own index unless that is the
     /// changed field.
@@ -185,14 +180,16 @@ impl Forger {
         Some(record.sign(&self.keypair, self.context.network))
     }
 
-    /// Returns a rotation to the next version, whose key nobody can decrypt. Only this node endorses
-    /// it: once, repeatedly, or under every validator's index.
-    fn rotation(&self, endorsed: &Endorsed, rng: &mut Rng) -> Option<Endorsed> {
-        let (mut rotation, _): (Rotation, Vec<(ValidatorIndex, Signature)>) = recast(endorsed)?;
-        rotation.0 = rotation.0.checked_add(1)?;
+    /// Returns a rotation to a network key of this version that nobody can decrypt. Only this node
+    /// endorses it: once, repeatedly, or under every validator's index.
+    pub(super) fn rotation(&self, version: u32, rng: &mut Rng) -> Option<Endorsed> {
+        let members = self.validators.indexes().filter_map(|index| self.validators.peer(index));
+        let members: BTreeSet<PeerId> = members.collect();
+        let copies: Vec<_> = members.into_iter().map(|it| (it, [0_u8; 32], [0_u8; 16])).collect();
+        let rotation = (version, rng.bytes32(), copies);
         let id = Hash::of("bitcraps 2026 network key rotation id", &rotation);
         let signature = self.keypair.sign(Domain::Rotation, &self.context, &encode(&id));
-        let signers: Vec<ValidatorIndex> = match rng.below(3) {
+        let signers: Vec<ValidatorIndex> = match rng.below(4) {
             0 => vec![self.index()],
             1 => vec![self.index(); self.validators.len()],
             _ => self.validators.indexes().collect(),

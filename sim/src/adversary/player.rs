@@ -22,6 +22,12 @@ const FLOOD: usize = 24;
 /// Doubtful transactions that are tried for one move.
 const ATTEMPTS: usize = 3;
 
+/// Doubtful transactions that are tried in order to submit the illegal ones to an honest node.
+const SUBMISSIONS: usize = 10;
+
+/// Lines of chat at once: more than a node sends.
+const LINES: usize = 10;
+
 /// The dice of a roll that is not settled yet.
 pub(super) type KnownDice = (TableId, Round, Dice);
 
@@ -33,33 +39,56 @@ pub(crate) fn play(world: &mut World, place: usize, rng: &mut Rng) {
         return world.count("hostile player left the network");
     }
     let Some(Process::Hostile(hostile)) = &mut world.places[place].process else { return };
-    let Some((what, transactions)) = hostile.next_move(rng) else { return };
+    let Some(Move { what, transactions, illegal }) = hostile.next_move(rng) else { return };
     world.count(what);
     for signed in transactions {
-        // It is also a client of honest nodes.
-        let server = pick(&validators, rng).copied().filter(|it| world.is_sound(*it));
-        if let Some(server) = server.filter(|_| what == CHEATED) {
-            world.submit(server, Command::Submit(signed.clone()));
-        }
         world.submit(place, Command::Submit(signed));
     }
-    if rng.below(16) == 0 {
-        let room = Room::Table(TableId(1 + rng.below(3) as u32));
+    // It is also a client of an honest node's API.
+    let Some(server) = pick(&validators, rng).copied().filter(|it| world.is_sound(*it)) else {
+        return;
+    };
+    for signed in illegal {
+        world.submit(server, Command::Submit(signed));
+    }
+    if rng.below(24) == 0 {
+        chat(world, [place, server], rng);
+    }
+}
+
+/// Says too much at once, at a table or to a node.
+fn chat(world: &mut World, places: [usize; 2], rng: &mut Rng) {
+    let [speaker, listener] = [(); 2].map(|()| places[rng.below(2) as usize]);
+    let room = match rng.below(2) {
+        0 => Room::Table(TableId(1 + rng.below(3) as u32)),
+        _ => Room::Peer(world.address(listener).peer),
+    };
+    for _ in 0..LINES {
         let words = Words::new("seven out").expect("a short line");
-        world.submit(place, Command::Say { room, words });
+        world.submit(speaker, Command::Say { room, words });
     }
 }
 
 const CHEATED: &str = "hostile player cheated";
 
+/// What a hostile player does at one time.
+struct Move {
+    /// The name of its counter.
+    what: &'static str,
+    /// For all nodes.
+    transactions: Vec<SignedTransaction>,
+    /// Transactions that its own executor rejects.
+    illegal: Vec<SignedTransaction>,
+}
+
 impl Hostile {
     /// Chooses transactions and queues them, so that they leave even if the node inside refuses them.
-    fn next_move(&mut self, rng: &mut Rng) -> Option<(&'static str, Vec<SignedTransaction>)> {
+    fn next_move(&mut self, rng: &mut Rng) -> Option<Move> {
         if self.is_silent {
             return None;
         }
         let cheats = self.cheats();
-        let draft = self.inner[0].next_draft()?;
+        let mut draft = self.inner[0].next_draft()?;
         let own = &cheats.actors[0];
         let used = own.account(&draft)?.nonce.0;
         let (what, operations) = choose(&cheats, &draft, self.dice, rng)?;
@@ -76,6 +105,14 @@ impl Hostile {
             });
         }
         transactions.retain(|it| !(self.is_private && cheats.sponsors_stranger(&draft, it)));
+        let mut illegal = Vec::new();
+        for _ in 0..if what == CHEATED { SUBMISSIONS } else { 0 } {
+            let tables: Vec<TableId> = draft.tables().map(|(id, _)| id).collect();
+            let operation = cheats.operation(&draft, own, pick(&tables, rng).copied(), rng);
+            let transaction = operation.map(|operation| own.transaction(&draft, operation));
+            let signed = transaction.and_then(|it| cheats.distort(&draft, own, it, rng));
+            illegal.extend(signed.filter(|signed| draft.transaction(signed).is_err()));
+        }
         for signed in &transactions {
             let network = self.forger.context.network;
             let is_authentic = signed.clone().verify_with(&self.signatures, network).is_ok();
@@ -90,7 +127,7 @@ impl Hostile {
             let outgoing = Outgoing::new(to, &Packet::Transaction(signed.clone()));
             self.waiting.insert((Time::ZERO, self.sequence), outgoing);
         }
-        Some((what, transactions))
+        Some(Move { what, transactions, illegal })
     }
 }
 
@@ -144,7 +181,10 @@ fn choose(
             let table = own_table.map(|(id, _)| id).filter(|_| rng.below(4) > 0).or(any_table);
             let operations = (0..ATTEMPTS).filter_map(|_| cheats.operation(draft, own, table, rng));
             // Nobody would close its tables.
-            let keeps = |operation: &Operation| !matches!(operation, Operation::OpenTable { rules, .. } if rules.validate().is_ok());
+            let keeps = |operation: &Operation| match operation {
+                Operation::OpenTable { rules, .. } => rules.validate().is_err(),
+                _ => true,
+            };
             (CHEATED, operations.filter(keeps).collect())
         }
     })

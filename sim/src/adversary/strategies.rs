@@ -42,8 +42,8 @@ const fn strategy(number: u8, name: &'static str, what: &'static str, how: How) 
 }
 
 use Act::*;
-use rules::Attack::{DamageFrame, Fork, IllegalEntry, Mutate, Stuff, Usurp, WeakCertificate};
 use How::*;
+use rules::Attack::{DamageFrame, Fork, IllegalEntry, Mutate, Stuff, Usurp, WeakCertificate};
 
 /// All strategies, by number.
 pub const STRATEGIES: [Strategy; 58] = [
@@ -441,6 +441,7 @@ pub const STRATEGIES: [Strategy; 58] = [
         Rules(&[
             attack(On::Proposal, 120, WeakCertificate),
             attack(On::Gathered, 150, WeakCertificate),
+            attack(On::Proof, 300, WeakCertificate),
             attack(On::Response, 150, WeakCertificate),
             attack(On::View, 80, WeakCertificate),
         ]),
@@ -449,16 +450,13 @@ pub const STRATEGIES: [Strategy; 58] = [
         42,
         "illegal-blocks",
         "proposes well-formed blocks with illegal transactions, coins, rolls and commitments",
-        Rules(&[
-            attack(On::Block, 850, Stuff),
-            attack(On::Proposal, 330, IllegalEntry),
-        ]),
+        Rules(&[attack(On::Block, 850, Stuff), attack(On::Proposal, 330, IllegalEntry)]),
     ),
     strategy(
         42,
         "usurp",
         "proposes valid blocks in the views of other leaders",
-        Rules(&[attack(On::View, 60, Usurp)]),
+        Rules(&[attack(On::View, 120, Usurp)]),
     ),
     strategy(
         42,
@@ -470,7 +468,7 @@ pub const STRATEGIES: [Strategy; 58] = [
         42,
         "damaged-frames",
         "changes, truncates and replays frames, also in handshakes",
-        Rules(&[attack(On::View, 80, DamageFrame)]),
+        Rules(&[attack(On::View, 150, DamageFrame)]),
     ),
 ];
 

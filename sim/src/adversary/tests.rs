@@ -1,1 +1,108 @@
+//! Tests of the generic adversaries: the core survives them, and a core without a guard does not.
 
+use bitcraps_protocol::block::{Height, ValidatorIndex};
+use bitcraps_protocol::chain::StateKey;
+use bitcraps_protocol::consensus::{Finalization, Statement};
+use bitcraps_protocol::light::{Follower, Found, Judged, LightAnswer, Subject, Trail};
+use bitcraps_protocol::wire::List;
+
+use super::*;
+use crate::checks::Check;
+use crate::run::{Report, Watch, run};
+use crate::world::World;
+
+fn hostile(strategies: &[&str]) -> Config {
+    let strategies = strategies.iter().map(|name| (*name).to_owned()).collect();
+    let mut config = Config { byzantine: 1, strategies, ..Config::default() };
+    config.link.clear = true;
+    config
+}
+
+fn report(config: &Config, seed: u64) -> Report {
+    run(&Config { seed, ..config.clone() }, None, Watch::default()).report
+}
+
+#[test]
+fn the_core_survives_all_generic_adversaries_and_reports_what_it_rejects() {
+    let generic: Vec<_> = playable().filter(|it| it.is_generic()).map(|it| it.name).collect();
+    let config = Config { players: 2, hostile_players: 1, changes: 1, ..hostile(&generic) };
+    let reports = [1, 2].map(|seed| report(&config, seed));
+    assert_eq!(reports.each_ref().map(|it| it.violation.clone()), [None, None]);
+    for name in generic {
+        assert!(reports.iter().any(|it| it.followed.contains_key(name)), "{name}");
+    }
+    for name in ["Invalid::Rejected", "Fault::BadBlock", "Fault::BadCertificate"] {
+        assert!(reports.iter().any(|it| it.counters.contains_key(name)), "{name}");
+    }
+}
+
+#[test]
+fn a_hostile_player_plays_without_hostile_validators() {
+    let config = Config { byzantine: 0, players: 1, hostile_players: 1, ..hostile(&[]) };
+    let report = report(&config, 1);
+    assert_eq!(report.violation, None);
+    for name in ["hostile player sat down", "hostile player cheated", "Refusal::Rejected"] {
+        assert!(report.counters.contains_key(name), "{name}");
+    }
+}
+
+#[test]
+fn a_missing_guard_lets_a_forgery_through() {
+    let cases = [
+        ("voters-repeated", "weak-certificates", Check::Certificate),
+        ("voters-repeated", "forged-answers", Check::Certificate),
+        ("gathered-unchecked", "weak-certificates", Check::Certificate),
+    ];
+    for (flaw, strategy, check) in cases {
+        let config = Config { flaws: vec![flaw.to_owned()], ..hostile(&[strategy]) };
+        let is_caught = |seed| report(&config, seed).violation.is_some_and(|it| it.check == check);
+        assert!((1..=12).any(is_caught), "{strategy} did not expose {flaw}");
+    }
+}
+
+#[test]
+fn a_light_node_believes_the_real_answer_and_no_forged_one() {
+    let mut world = World::new(Config::default(), None);
+    world.run_until(Time::from_micros(500_000)).unwrap();
+    let node = world.node(0).unwrap();
+    let (header, state, (validators, context)) = (*node.header(), node.state(), node.validators());
+    let statement = Statement::Finalize { view: header.view, block: header.hash() };
+    let sign = |place: u16| {
+        let keypair = &world.places[usize::from(place)].keypair;
+        statement.sign(ValidatorIndex(place), keypair, &context).into_inner()
+    };
+    let finalization = Finalization::forge(header.view, header.hash(), &[0, 1, 2].map(sign));
+    let trail =
+        Trail { headers: List::new(vec![header]).unwrap(), finalization: finalization.unwrap() };
+    let key = StateKey::Account(world.address(1).peer);
+    let (entry, proof) = state.prove(&key).unwrap();
+    let (subject, found) = (Subject::Entry(key), Found::Entry(Box::new(entry.clone()), proof));
+    let real = LightAnswer { subject, trail: Some(trail), found };
+    let judge = |answer| Follower::new(world.genesis().clone()).judge(&subject, Height(0), answer);
+    assert!(matches!(judge(real.clone()), Ok(Judged::Proven(_))));
+
+    let forger = Forger::new(world.places[3].keypair.clone(), validators.clone(), context);
+    let mut rng = Rng::new([1; 32]);
+    let forged = (0..100).filter_map(|_| forger.light_answer(&real, state, &mut rng));
+    let forged: Vec<LightAnswer> = forged.collect();
+    assert!(forged.iter().any(|it| it.trail != real.trail));
+    assert!(forged.iter().any(|it| matches!(it.found, Found::Absent(_))));
+    assert!(forged.iter().any(|it| matches!(it.found, Found::Entry(..)) && it.found != real.found));
+    for answer in forged {
+        assert!(judge(answer.clone()).is_err(), "{answer:?}");
+    }
+}
+
+#[test]
+fn drawn_runs_have_generic_adversaries_often_and_the_others_now_and_then() {
+    let drawn: Vec<Config> = (1..=200).map(Config::drawn).collect();
+    let runs = |wanted: &dyn Fn(&Strategy) -> bool| {
+        let follows = |it: &&Config| it.strategies.iter().filter_map(|it| named(it)).any(wanted);
+        drawn.iter().filter(follows).count()
+    };
+    assert!((80..=120).contains(&runs(&Strategy::is_generic)));
+    for name in ["misplaced-body", "early-deal", "unpayable-flood", "payment-flood"] {
+        assert!(runs(&|strategy| strategy.name == name) >= 2, "{name}");
+    }
+    assert!(drawn.iter().filter(|config| config.hostile_players > 0).count() >= 30);
+}
