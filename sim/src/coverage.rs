@@ -11,7 +11,14 @@ use bitcraps_protocol::simulation::counted_variants;
 use crate::world::World;
 
 /// The variants that drawn runs cannot trigger, each with the reason.
-pub const UNREACHABLE: &[(&str, &str)] = &[];
+pub const UNREACHABLE: &[(&str, &str)] = &[
+    ("Invalid::UnknownParent", "consensus executes a block's ancestors first"),
+    ("Invalid::OutOfOrder", "consensus checks height, view and time before the chain does"),
+    ("BadRecord::NoRoom", "a body with more records cannot be decoded"),
+    ("Refusal::TooManyLetters", "the rate limit of chat applies first in a burst"),
+    ("Refusal::Halted", "a run ends when an honest node halts"),
+    ("Fault::WrongIdentity", "no adversary completes a Noise handshake under another identity"),
+];
 
 /// Adds the rejections and faults of a finished run to its counters.
 pub(crate) fn collect(world: &mut World) {
@@ -74,5 +81,6 @@ mod tests {
             "  not triggered in these runs: Fault::BadShare".to_owned(),
         ];
         assert_eq!(summary(&counters), expected);
+        assert_eq!(summary(&BTreeMap::new()).len(), 2 + UNREACHABLE.len());
     }
 }

@@ -5,7 +5,8 @@
 
 use std::time::Duration;
 
-use bitcraps_protocol::consensus::{Block, Message};
+use bitcraps_protocol::block::Header;
+use bitcraps_protocol::consensus::{Block, Message, Proposal, Statement};
 use bitcraps_protocol::event::{Action, LinkId};
 use bitcraps_protocol::identity::Epoch;
 use bitcraps_protocol::rng::Rng;
@@ -14,6 +15,7 @@ use bitcraps_protocol::time::Time;
 use bitcraps_protocol::wire::encode;
 use bytes::Bytes;
 
+use super::bodies::OPENING;
 use super::rules::{Act, Attack, Mutation, On, Rule};
 use super::{Hostile, pick};
 use crate::decision::Decisions;
@@ -24,6 +26,12 @@ const PAUSE: Duration = Duration::from_millis(200);
 /// The most forgeries and stuffed blocks of one process, which keeps long runs cheap.
 const FORGERIES: u32 = 200;
 const STUFFED_BLOCKS: u32 = 60;
+
+/// Votes for one view in a burst. A quarter of them are proposals.
+const VOTE_BURST: u64 = 16;
+
+/// Costly requests in a burst.
+const REQUEST_BURST: usize = 128;
 
 /// How the next frame is damaged.
 #[derive(Debug)]
@@ -68,6 +76,11 @@ impl Hostile {
             Attack::Mutate => {
                 Vec::from_iter(self.samples.draw(rng).and_then(|it| self.mutant(&it, rng)))
             }
+            Attack::Replay if self.is_private && rng.below(3) == 0 => {
+                self.inner[0].send_unsealed(now, link, Packet::AskSnapshot.encode());
+                return self.note_forgery(now, attack);
+            }
+            Attack::Burst => vec![Packet::AskGenesis; REQUEST_BURST],
             Attack::Replay => {
                 epoch = Epoch((epoch.0 + rng.below(3)).saturating_sub(1));
                 Vec::from_iter(self.samples.draw(rng))
@@ -113,6 +126,7 @@ impl Hostile {
             Packet::Consensus(Message::Proposal(proposal)) => Some(proposal),
             _ => None,
         };
+        let opens_epoch = proposal.is_some_and(|it| it.block.body.starts_with(&OPENING));
         let is_answer = matches!(outgoing.to, To::Link(_));
         let forged = match attack {
             _ if self.forgeries >= FORGERIES => None,
@@ -120,7 +134,11 @@ impl Hostile {
             Attack::Mutate => self.mutant(packet, rng),
             Attack::WeakCertificate => self.weakened(packet, rng),
             Attack::Fork => self.forked(packet, rng),
-            Attack::IllegalEntry if rng.below(8) == 0 => {
+            Attack::Burst => {
+                proposal.into_iter().for_each(|proposal| self.burst(now, proposal, rng));
+                None
+            }
+            Attack::IllegalEntry if rng.below(if opens_epoch { 2 } else { 8 }) == 0 => {
                 let misplaced = self.mutate(packet, Mutation::BodyKind, rng);
                 misplaced.and_then(|bytes| Packet::decode(&bytes).ok()).map(super::forge::plain)
             }
@@ -145,6 +163,22 @@ impl Hostile {
             self.send_to(now, link, encode_in(&forged, epoch), true);
         }
         self.inner[0].release(now, outgoing);
+    }
+
+    /// Sends one peer the same block with many different votes.
+    fn burst(&mut self, now: Time, proposal: &Proposal, rng: &mut Rng) {
+        let Some(link) = self.any_link(rng) else { return };
+        let Header { view, time, .. } = proposal.block.header;
+        for nth in 0..VOTE_BURST {
+            let (block, time) = (proposal.block.hash(), time.plus_millis(nth));
+            let vote = self.forger.sign(Statement::Notarize { view, block, time });
+            let message = match nth < VOTE_BURST / 4 {
+                true => Message::Proposal(Proposal { vote, ..proposal.clone() }),
+                false => Message::Vote(vote),
+            };
+            self.whisper(now, link, self.forger.encode(Packet::Consensus(message)));
+        }
+        self.note_forgery(now, Attack::Burst);
     }
 
     /// Damages a frame if an attack waits for one: flips a bit, cuts it short, or replays the frame
@@ -208,6 +242,7 @@ impl Hostile {
             Attack::Stuff => "stuffed a block",
             Attack::IllegalEntry => "proposed an illegal block",
             Attack::DamageFrame => "damaged a frame",
+            Attack::Burst => "sent a burst",
         });
     }
 }

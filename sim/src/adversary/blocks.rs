@@ -31,7 +31,8 @@ impl Hostile {
         Some(block)
     }
 
-    /// Returns a proposal that ends with an entry which this node's executor rejects.
+    /// Returns a proposal that ends with an entry which this node's executor rejects, for the reason
+    /// that it has met least often.
     pub(super) fn with_illegal_entry(&mut self, block: &Block, rng: &mut Rng) -> Option<Proposal> {
         if block.is_closing() {
             // Play goes on although the epoch is over.
@@ -39,10 +40,11 @@ impl Hostile {
             return Some(self.repaired(with_body(block, &empty, None)));
         }
         let filling = self.fill(block, rng)?;
-        let untried = filling.rejected.iter().filter(|(why, _)| !self.tried.contains(*why));
-        let untried: Vec<_> = untried.collect();
-        let (why, (at, entry)) = pick(&untried, rng).copied().or(filling.rejected.iter().next())?;
-        self.tried.insert(why.clone());
+        let chances = |why: &String| self.chances.get(why).copied();
+        let fewest = filling.rejected.keys().map(chances).min()?;
+        let rarest: Vec<_> = filling.rejected.iter().filter(|it| chances(it.0) == fewest).collect();
+        let (why, (at, entry)) = *pick(&rarest, rng)?;
+        self.chances.insert(why.clone(), u32::MAX);
         let [legal, illegal] = filling.around(*at, entry.clone())?;
         // These are the right commitments for an executor that skips the entry.
         let skipping = self.inner[0].commitments(&with_body(block, &legal, end_in(block)))?;

@@ -31,7 +31,10 @@ impl Forger {
         let before = parent.map_or(header.commitments, |it| it.block.header.commitments);
         let unchanged = Commitments { transactions: empty.root(), has_rolls: false, ..before };
         let end = end_in(block).or_else(|| state.ends().last().cloned());
-        match rng.below(4) {
+        let kind = rng.below(4);
+        // The previous closing body can only be executed in place of an opening, which is rare.
+        let repeats = block.body.starts_with(&OPENING) && rng.below(4) > 0;
+        match if repeats { 0 } else { kind } {
             0 => end.map(|end| (end.block.body, end.block.header.commitments)),
             1 => Some((self.closing_at(block)?.to_body(), unchanged)),
             2 => Some(([&OPENING[..], &encode(&(end?, empty))].concat().into(), unchanged)),

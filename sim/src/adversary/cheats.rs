@@ -25,6 +25,9 @@ const LIFETIME: u64 = 40;
 /// Rules that no network has. A change that asks for them never equals one that honest owners want.
 const UNKNOWN_RULES: u32 = 1_000;
 
+/// Bets with tight limits at a hostile table, and one for the beginning of a hand.
+const LIMITED_BETS: [&str; 4] = ["dont_pass", "place:6", "any7", "fire"];
+
 /// An account whose key a hostile node has.
 #[derive(Clone, Debug)]
 pub(super) struct Actor {
@@ -131,6 +134,10 @@ impl Cheats {
                 let stranger = Actor::new(Keypair::from_seed(rng.bytes32()), 0);
                 transaction.sender = stranger.address;
                 return self.sign(&stranger, &transaction);
+            }
+            20 if rng.below(8) == 0 => {
+                let bytes = vec![0; limits::ACCUSATION_BYTES + 1];
+                return sign_bytes(bytes, &actor.keypair, self.context.network);
             }
             11..20 if may_mutate(&transaction.operation) => {
                 transaction.operation = mutate(&transaction.operation, rng)?.0;
@@ -261,7 +268,12 @@ impl Cheats {
                     (1, Some((_, bet, _)), _) => bet,
                     (2..5, _, Some(odds)) if table.point().is_some() => *odds,
                     // Odds need a flat bet first.
-                    (2..5, ..) if table.point().is_some() => pick(&others, rng)?.flat()?,
+                    (2..5, ..) if table.point().is_some() => {
+                        let flats = others.iter().filter_map(|odds| odds.flat());
+                        let is_open = |flat: &Bet| table.choice_of(player, *flat, Chips(0)).is_ok();
+                        *pick(&flats.filter(is_open).collect::<Vec<_>>(), rng)?
+                    }
+                    (5, ..) => pick(&LIMITED_BETS, rng)?.parse().expect("the key of a bet"),
                     _ => *pick(&self.bets, rng)?,
                 };
                 let amount = match table.choice_of(player, bet, balance) {

@@ -6,14 +6,10 @@ use bitcraps_protocol::rng::Rng;
 use super::strategies::{named, playable};
 use crate::config::{Config, Faults};
 
-/// The most validators, and the longest phase with faults, of a run that gets a costly attack.
-const SMALL_NODES: u16 = 7;
+/// The longest phase with faults of a run that gets a costly attack.
 const SHORT_MS: u64 = 15_000;
 
-/// How long a flood lasts at most.
-const FLOOD_MS: u64 = 6_000;
-
-/// Adds attacks to a drawn configuration. Runs that have hostile validators keep their strategies.
+/// Adds attacks to a drawn configuration.
 pub(crate) fn draw(config: &mut Config, rng: &mut Rng) {
     if rng.fork("players").below(4) == 0 {
         config.players += 1;
@@ -22,20 +18,26 @@ pub(crate) fn draw(config: &mut Config, rng: &mut Rng) {
     if config.tolerated() == 0 {
         return;
     }
-    let is_small = config.nodes <= SMALL_NODES
-        && config.faulty_ms <= SHORT_MS
-        && config.link.kilobits_per_second == 0;
+    let is_short = config.faulty_ms <= SHORT_MS;
     match rng.below(100) {
-        _ if config.byzantine > 0 => {}
-        0..6 if is_small && !config.private => flood(config, "unpayable-flood"),
-        6..12 if is_small && !config.private => flood(config, "payment-flood"),
-        12..26 if is_small => {
-            follow(config, &["misplaced-body", "early-deal"]);
-            config.byzantine = 1;
-            config.players = config.players.max(config.light + config.hostile_players + 3);
-            config.changes = config.changes.max(5);
+        0..4 if is_short && !config.private => {
+            follow_in_calm_network(config, &["unpayable-flood"], 4_000)
         }
-        40.. => {
+        4..8 if is_short && !config.private => {
+            follow_in_calm_network(config, &["payment-flood"], 7_000)
+        }
+        8..14 if is_short => {
+            follow_in_calm_network(config, &["misplaced-body", "early-deal"], 4_000);
+            config.players = config.players.max(config.light + config.hostile_players + 3);
+            config.changes = config.changes.max(8);
+        }
+        // It has to lead the first view of an epoch, so many short runs are better than a few long ones.
+        14..24 if is_short => {
+            follow_in_calm_network(config, &["misplaced-body"], 2_000);
+            config.changes = config.changes.max(2);
+        }
+        _ if config.byzantine > 0 || config.faults.rotten > 0 => {}
+        37.. => {
             // Each forgery costs a link for a while, so fewer strategies get more attempts each.
             let generic = playable().filter(|it| it.is_generic()).map(|it| it.name);
             let share =
@@ -61,13 +63,16 @@ pub(super) fn never_bans(config: &Config) -> bool {
     is_player_only || config.strategies.iter().any(is_generic)
 }
 
-/// Floods a calm network: restarts would empty mempools, and snapshots refill allowances.
-fn flood(config: &mut Config, name: &str) {
-    config.faults = Faults { drift_ppm: config.faults.drift_ppm, ..Faults::default() };
+/// For attacks that need many blocks and many turns as the leader: a small, fast network without
+/// faults. Restarts would also empty mempools, and snapshots refill allowances.
+fn follow_in_calm_network(config: &mut Config, names: &[&str], faulty_ms: u64) {
+    let calm = Config::default();
+    (config.nodes, config.topology, config.disk) = (calm.nodes, calm.topology, calm.disk);
+    (config.link.latency, config.link.kilobits_per_second) = (calm.link.latency, 0);
+    config.faults = Faults { drift_ppm: config.faults.drift_ppm, ..calm.faults };
     (config.scheme, config.absent_ms, config.snapshot_blocks) = (None, 0, 0);
-    config.faulty_ms = config.faulty_ms.min(FLOOD_MS);
-    config.stabilises_ms = config.stabilises_ms.min(FLOOD_MS);
-    follow(config, &[name]);
+    (config.faulty_ms, config.stabilises_ms) = (faulty_ms, faulty_ms);
+    follow(config, names);
 }
 
 /// Makes validators hostile. If no more may be faulty, one takes the place of a failing disk.

@@ -10,21 +10,22 @@ use bitcraps_protocol::chain::{
     Body, Invalid, OPEN_TABLES_PER_ACCOUNT, Operation, SignedTransaction, TableId,
 };
 use bitcraps_protocol::consensus::Block;
-use bitcraps_protocol::craps::Chips;
+use bitcraps_protocol::craps::{Chips, Table};
 use bitcraps_protocol::identity::Keypair;
 use bitcraps_protocol::rng::Rng;
 use bitcraps_protocol::simulation::{Draft, Packet};
 use bitcraps_protocol::wire::{List, limits};
 
-use super::cheats::{Actor, Cheats, open_table};
+use super::cheats::{Actor, Cheats, open_table, table_at};
 use super::fields::mutate;
 use super::{Hostile, pick};
 
-/// Doubtful transactions that are tried for one block.
-const ATTEMPTS: usize = 48;
+/// Visits to tables in one block, and doubtful transactions that are tried during each.
+const VISITS: usize = 3;
+const ATTEMPTS: usize = 40;
 
-/// Mutants that are tried before each real coin.
-const COIN_ATTEMPTS: usize = 3;
+/// Mutants that are tried of each coin, and of the key generation records.
+const MUTANTS: usize = 3;
 
 /// The chips that an accomplice gets, and those in a hostile table's bank.
 const STAKE: Chips = Chips(1_500);
@@ -107,7 +108,8 @@ impl Hostile {
             _ => None,
         });
         let seen: Vec<_> = seen.chain(honest.key_generation.iter().cloned()).collect();
-        let mutant = pick(&seen, rng).and_then(|signed| self.forger.record(signed, rng));
+        let mutants = (0..MUTANTS).filter_map(|_| self.forger.record(pick(&seen, rng)?, rng));
+        let mutants: Vec<_> = mutants.collect();
         let replayed = pick(&seen, rng).cloned();
         let old_coin = self.old_coin.clone();
         self.old_coin = honest.coins.first().cloned().or(old_coin.clone());
@@ -118,19 +120,23 @@ impl Hostile {
         // Without its coin a roll stays in the air, although the leader knows the dice.
         let withholds = rng.below(4) == 0;
         for coin in honest.coins.iter() {
-            let mutants = (0..COIN_ATTEMPTS).filter_map(|_| mutate(coin, rng));
+            let mutants = (0..MUTANTS).filter_map(|_| mutate(coin, rng));
             mutants.for_each(|(mutant, _)| session.coin("wrong coin", mutant));
             if !withholds {
                 session.coin("coin", coin.clone());
             }
         }
         old_coin.into_iter().for_each(|coin| session.coin("old coin", coin));
-        mutant.into_iter().for_each(|it| session.record("wrong record", it));
+        mutants.into_iter().for_each(|it| session.record("wrong record", it));
         honest.key_generation.iter().for_each(|it| session.record("record", it.clone()));
         replayed.into_iter().for_each(|it| session.record("old record", it));
         honest.transactions.iter().for_each(|it| session.transaction(it.clone()));
         session.cheat(rng);
         session.roll_everywhere();
+        for why in session.filling.rejected.keys() {
+            let chances = self.chances.entry(why.clone()).or_default();
+            *chances = chances.saturating_add(1);
+        }
         Some(session.filling)
     }
 }
@@ -152,22 +158,7 @@ impl Session<'_> {
         if self.tables_of(&own).is_empty() && rng.below(2) == 0 {
             self.operate(&own, open_table(STAKE, rng));
         }
-        let tables: Vec<TableId> = self.draft.tables().map(|(id, _)| id).collect();
-        let rigged = self.tables_of(&own).first().copied().filter(|_| rng.below(3) > 0);
-        let table = rigged.or(pick(&tables, rng).copied());
-        for actor in [&own, &accomplice] {
-            if let Some(table) = table.filter(|_| rng.below(6) > 0) {
-                self.operate(actor, Operation::Sit { table });
-            }
-        }
-        for _ in 0..ATTEMPTS {
-            let actor = if rng.below(3) == 0 { &accomplice } else { &own };
-            let operation = self.cheats.operation(&self.draft, actor, table, rng);
-            let transaction = operation.map(|it| actor.transaction(&self.draft, it));
-            let signed =
-                transaction.and_then(|it| self.cheats.distort(&self.draft, actor, it, rng));
-            signed.into_iter().for_each(|signed| self.transaction(signed));
-        }
+        (0..VISITS).for_each(|_| self.visit([&own, &accomplice], rng));
         let excess = rng.below(24);
         if excess == 0 {
             for _ in 0..=OPEN_TABLES_PER_ACCOUNT {
@@ -187,6 +178,32 @@ impl Session<'_> {
                 self.operate(payer, Operation::Transfer { to, amount: Chips(1) });
             }),
             _ => {}
+        }
+    }
+
+    /// Sits down at a table and tries transactions there.
+    fn visit(&mut self, [own, accomplice]: [&Actor; 2], rng: &mut Rng) {
+        let tables: Vec<TableId> = self.draft.tables().map(|(id, _)| id).collect();
+        let has_point =
+            |id: &&TableId| table_at(&self.draft, **id).and_then(Table::point).is_some();
+        let preferred = match rng.below(3) {
+            0 => self.tables_of(own),
+            1 => tables.iter().filter(has_point).copied().collect(),
+            _ => Vec::new(),
+        };
+        let table = pick(&preferred, rng).or(pick(&tables, rng)).copied();
+        for actor in [own, accomplice] {
+            if let Some(table) = table.filter(|_| rng.below(6) > 0) {
+                self.operate(actor, Operation::Sit { table });
+            }
+        }
+        for _ in 0..ATTEMPTS {
+            let actor = if rng.below(3) == 0 { accomplice } else { own };
+            let operation = self.cheats.operation(&self.draft, actor, table, rng);
+            let transaction = operation.map(|it| actor.transaction(&self.draft, it));
+            let signed =
+                transaction.and_then(|it| self.cheats.distort(&self.draft, actor, it, rng));
+            signed.into_iter().for_each(|signed| self.transaction(signed));
         }
     }
 

@@ -28,7 +28,7 @@ mod tests;
 mod twin_nodes;
 mod twins;
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
 use bitcraps_protocol::beacon::CoinProof;
@@ -165,8 +165,9 @@ pub struct Hostile {
     forges_at: Time,
     forgeries: u32,
     stuffed_blocks: u32,
-    /// Why the illegal blocks that it has proposed are invalid.
-    tried: BTreeSet<String>,
+    /// In how many blocks its executor has rejected an entry, by reason; the maximum once it has
+    /// proposed such a block.
+    chances: BTreeMap<String, u32>,
     /// A coin that is on the chain already.
     old_coin: Option<CoinProof>,
     /// The forged snapshot that it has offered.
@@ -257,7 +258,7 @@ impl Hostile {
             forges_at: now,
             forgeries: 0,
             stuffed_blocks: 0,
-            tried: BTreeSet::new(),
+            chances: BTreeMap::new(),
             old_coin: None,
             offered: None,
             damage: None,

@@ -3,7 +3,7 @@
 
 use bitcraps_protocol::chain::{Nonce, Operation, SignedTransaction, TableId, Transaction};
 use bitcraps_protocol::chat::{Room, Words};
-use bitcraps_protocol::craps::{Bet, Chips, Dice, Phase, Round};
+use bitcraps_protocol::craps::{Bet, Chips, Dice, Phase, Round, Table};
 use bitcraps_protocol::event::Command;
 use bitcraps_protocol::mesh::Attempt;
 use bitcraps_protocol::rng::Rng;
@@ -107,7 +107,9 @@ impl Hostile {
         transactions.retain(|it| !(self.is_private && cheats.sponsors_stranger(&draft, it)));
         let mut illegal = Vec::new();
         for _ in 0..if what == CHEATED { SUBMISSIONS } else { 0 } {
-            let tables: Vec<TableId> = draft.tables().map(|(id, _)| id).collect();
+            let sits = |table: &Table| table.seats().iter().any(|it| it.player == own.player());
+            let wanted = draft.tables().filter(|(_, it)| sits(&it.table) || rng.below(4) == 0);
+            let tables: Vec<TableId> = wanted.map(|(id, _)| id).collect();
             let operation = cheats.operation(&draft, own, pick(&tables, rng).copied(), rng);
             let transaction = operation.map(|operation| own.transaction(&draft, operation));
             let signed = transaction.and_then(|it| cheats.distort(&draft, own, it, rng));

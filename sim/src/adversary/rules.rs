@@ -127,6 +127,8 @@ pub enum Attack {
     IllegalEntry,
     /// A frame on a link is changed, cut short or replayed.
     DamageFrame,
+    /// One peer gets more proposals, votes or requests than its limits allow.
+    Burst,
 }
 
 /// Peers that get a message.

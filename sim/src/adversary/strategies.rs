@@ -43,7 +43,9 @@ const fn strategy(number: u8, name: &'static str, what: &'static str, how: How) 
 
 use Act::*;
 use How::*;
-use rules::Attack::{DamageFrame, Fork, IllegalEntry, Mutate, Stuff, Usurp, WeakCertificate};
+use rules::Attack::{
+    Burst, DamageFrame, Fork, IllegalEntry, Mutate, Stuff, Usurp, WeakCertificate,
+};
 
 /// All strategies, by number.
 pub const STRATEGIES: [Strategy; 58] = [
@@ -432,6 +434,8 @@ pub const STRATEGIES: [Strategy; 58] = [
             attack(On::Response, 50, Mutate),
             attack(On::View, 200, Mutate),
             attack(On::View, 60, rules::Attack::Replay),
+            attack(On::Proposal, 30, Burst),
+            attack(On::View, 10, Burst),
         ]),
     ),
     strategy(

@@ -102,7 +102,7 @@ fn drawn_runs_have_generic_adversaries_often_and_the_others_now_and_then() {
     };
     assert!((80..=120).contains(&runs(&Strategy::is_generic)));
     for name in ["misplaced-body", "early-deal", "unpayable-flood", "payment-flood"] {
-        assert!(runs(&|strategy| strategy.name == name) >= 2, "{name}");
+        assert!(runs(&|strategy| strategy.name == name) >= 3, "{name}");
     }
     assert!(drawn.iter().filter(|config| config.hostile_players > 0).count() >= 30);
 }

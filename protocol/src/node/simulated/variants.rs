@@ -3,7 +3,7 @@
 use alloc::vec::Vec;
 
 use crate::beacon::generation::{BadRecord, Untrue};
-use crate::chain::{BadChange, Invalid, Rejection};
+use crate::chain::{BadChange, Invalid, RecordRefusal, Rejection};
 use crate::craps::{self, RulesRefusal};
 use crate::event::{Fault, Notice, Refusal, Suspicion};
 use crate::hooks::Coverage;
@@ -28,6 +28,11 @@ pub(in crate::node) fn count_notice(notice: &Notice, coverage: &Coverage) {
     } else if let Notice::Failed { rejection, .. } = notice {
         rejection.count(coverage);
     }
+}
+
+/// Counts why a key generation record of a neighbour was refused, if it was.
+pub(in crate::node) fn count_record(outcome: &Result<(), RecordRefusal>, coverage: &Coverage) {
+    outcome.as_ref().err().into_iter().for_each(|why| why.count(coverage));
 }
 
 /// Lists the variants of enums, each with the field that holds another such enum. The matches are
@@ -78,6 +83,7 @@ variants! {
         NoGeneration, Early, Late, Excluded, Repeated, OtherDeals, NoSuchDeal, FalseComplaint,
         NoRoom,
     }
+    "RecordRefusal" = RecordRefusal { Known, Untrue(0), Bad(0), Occupied, Evidence }
     "Refusal" = Refusal {
         Rejected(0), MempoolFull, TooManyTables, NotAtTable, TooMuchTalk, TooManyLetters,
         ToOneself, NoRotation, NotAuthentic, Halted,
