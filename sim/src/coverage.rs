@@ -1,5 +1,5 @@
-//! Which variants of the core's rejection and fault enums honest nodes have reported. A guard that no
-//! run triggers could be missing without any run failing.
+//! Which variants of the core's rejection and fault enums honest nodes have reported. A guard that
+//! no run triggers could be missing without any run failing.
 //!
 //! Nodes count the variants themselves, with exhaustive matches. Each variant is a counter of the
 //! run, under a name such as `Rejection::NoAccount`.

@@ -1,5 +1,5 @@
-//! Forged answers for nodes that catch up and for light nodes. Each is consistent in itself, so that
-//! a node that skips one verification believes it.
+//! Forged answers for nodes that catch up and for light nodes. Each is consistent in itself, so
+//! that a node that skips one verification believes it.
 
 use bitcraps_protocol::block::{Closing, Header, Height, Parent, View};
 use bitcraps_protocol::chain::{Body, PartAnswer, PartId, State, StateEntry, StateKey, TableId};
@@ -118,8 +118,8 @@ impl Hostile {
 }
 
 impl Forger {
-    /// Cuts final blocks off at one that gets a forged certificate, or is replaced by a sibling that
-    /// executes in the same way.
+    /// Cuts final blocks off at one that gets a forged certificate, or is replaced by a sibling
+    /// that executes in the same way.
     fn fork(&self, real: &[Decided], heard: &[Packet], rng: &mut Rng) -> Option<Vec<Decided>> {
         let mut blocks = real.get(..=rng.below(real.len() as u64) as usize)?.to_vec();
         let last = blocks.last_mut()?;

@@ -106,9 +106,10 @@ impl Hostile {
         if !packets.is_empty() {
             self.note_forgery(now, attack);
         }
+        // Now and then, messages travel in the wrong way: as gossip, or not.
+        let is_misrouted = rng.below(24) == 0;
         for packet in packets {
-            // Now and then, a message travels in the wrong way: as gossip, or not.
-            let as_gossip = packet.is_gossip() != (rng.below(24) == 0);
+            let as_gossip = packet.is_gossip() != is_misrouted;
             self.send_to(now, link, encode_in(&packet, epoch), as_gossip);
         }
     }

@@ -1,5 +1,5 @@
-//! Blocks of hostile leaders, and of validators that pretend to lead. Their commitments come from the
-//! hostile node's own executor wherever it accepts the body.
+//! Blocks of hostile leaders, and of validators that pretend to lead. Their commitments come from
+//! the hostile node's own executor wherever it accepts the body.
 
 use bitcraps_protocol::block::{Closing, Commitments, Header};
 use bitcraps_protocol::chain::Body;
@@ -31,8 +31,8 @@ impl Hostile {
         Some(block)
     }
 
-    /// Returns a proposal that ends with an entry which this node's executor rejects, for the reason
-    /// that it has met least often.
+    /// Returns a proposal that ends with an entry which this node's executor rejects, for the
+    /// reason that it has met least often.
     pub(super) fn with_illegal_entry(&mut self, block: &Block, rng: &mut Rng) -> Option<Proposal> {
         if block.is_closing() {
             // Play goes on although the epoch is over.

@@ -52,8 +52,8 @@ impl Forger {
         Nullification::forge(view, &self.false_quorum(statement, heard, rng))
     }
 
-    /// Returns the real votes for `statement`, at most one fewer than a quorum, and fills the gap in
-    /// a way that one check of certificates must notice.
+    /// Returns the real votes for `statement`, at most one fewer than a quorum, and fills the gap
+    /// in a way that one check of certificates must notice.
     fn false_quorum(&self, statement: Statement, heard: &[Packet], rng: &mut Rng) -> Vec<Vote> {
         let (quorum, own) = (self.validators.quorum(), self.sign(statement));
         let heard: Vec<Vote> = heard.iter().filter_map(vote_of).collect();

@@ -1,5 +1,5 @@
-//! Transactions at and beyond the limits of the rules. Nothing here decides what is legal: the caller
-//! tries each one on its own executor, which has the same bugs as those of the honest nodes.
+//! Transactions at and beyond the limits of the rules. Nothing here decides what is legal: the
+//! caller tries each one on its own executor, which has the same bugs as those of the honest nodes.
 
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::chain::{

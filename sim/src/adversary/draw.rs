@@ -31,7 +31,8 @@ pub(crate) fn draw(config: &mut Config, rng: &mut Rng) {
             config.players = config.players.max(config.light + config.hostile_players + 3);
             config.changes = config.changes.max(8);
         }
-        // It has to lead the first view of an epoch, so many short runs are better than a few long ones.
+        // It has to lead the first view of an epoch, so many short runs are better than a few long
+        // ones.
         14..24 if is_short => {
             follow_in_calm_network(config, &["misplaced-body"], 2_000);
             config.changes = config.changes.max(2);
@@ -49,8 +50,8 @@ pub(crate) fn draw(config: &mut Config, rng: &mut Rng) {
     }
 }
 
-/// Returns the allow list of all nodes. With generic adversaries nobody is banned, only disconnected:
-/// otherwise each could try two forgeries on a neighbour in a whole run.
+/// Returns the allow list of all nodes. With generic adversaries nobody is banned, only
+/// disconnected: otherwise each could try two forgeries on a neighbour in a whole run.
 pub(crate) fn access(config: &Config) -> Access {
     let everybody = ["peer:*", "address:*"].into_iter().filter(|_| never_bans(config));
     let allow = everybody.map(|pattern| pattern.parse().expect("a valid pattern")).collect();

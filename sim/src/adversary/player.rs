@@ -82,7 +82,8 @@ struct Move {
 }
 
 impl Hostile {
-    /// Chooses transactions and queues them, so that they leave even if the node inside refuses them.
+    /// Chooses transactions and queues them, so that they leave even if the node inside refuses
+    /// them.
     fn next_move(&mut self, rng: &mut Rng) -> Option<Move> {
         if self.is_silent {
             return None;

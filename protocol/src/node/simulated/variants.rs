@@ -1,4 +1,5 @@
-//! The variants of the rejection and fault enums, by the names under which a simulation counts them.
+//! The variants of the rejection and fault enums, by the names under which a simulation counts
+//! them.
 
 use alloc::vec::Vec;
 
