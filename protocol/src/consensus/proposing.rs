@@ -150,7 +150,7 @@ impl Consensus {
     }
 
     /// The justification for a block of this view on the tip, as S4 demands.
-    fn justification(&self) -> Option<Justification> {
+    pub(crate) fn justification(&self) -> Option<Justification> {
         let skipped = if self.tip().view.next() == self.view {
             None
         } else {

@@ -249,6 +249,8 @@ impl Node {
     pub(super) fn on_record(&mut self, link: LinkId, signed: SignedRecord) {
         let cost = verification_cost(&signed);
         let outcome = self.chain.submit_record(signed);
+        #[cfg(feature = "simulation")]
+        super::simulated::count_record(&outcome, &self.hooks.coverage);
         if !matches!(outcome, Ok(()) | Err(RecordRefusal::Known)) {
             self.spend(link, cost);
         }

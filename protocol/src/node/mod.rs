@@ -93,7 +93,9 @@ use receive::Gossip;
 pub use relay::{Relay, RelaySetup};
 pub use setup::{CannotStart, Config, Setup};
 #[cfg(feature = "simulation")]
-pub use simulated::{Heard, Incoming, Outgoing, To};
+use simulated::Variant as _;
+#[cfg(feature = "simulation")]
+pub use simulated::{Heard, Incoming, Outgoing, To, counted_variants};
 pub use snapshots::SnapshotConfig;
 use snapshots::Snapshots;
 pub use standing::{Leaving, Marked, Standing};
@@ -333,6 +335,13 @@ impl Node {
     ///
     /// The [`Refusal`] says why, as judged after all that is pending already.
     pub fn submit(&mut self, now: Time, command: Command) -> Result<CommandId, Refusal> {
+        let result = self.run_command(now, command);
+        #[cfg(feature = "simulation")]
+        result.as_ref().err().into_iter().for_each(|why| why.count(&self.hooks.coverage));
+        result
+    }
+
+    fn run_command(&mut self, now: Time, command: Command) -> Result<CommandId, Refusal> {
         self.now = now;
         if self.halted.is_some() {
             return Err(Refusal::Halted);
@@ -357,6 +366,10 @@ impl Node {
 
     /// The next thing for the driver to do.
     pub fn poll(&mut self) -> Option<Action> {
+        #[cfg(feature = "simulation")]
+        if let Some(Action::Notify(notice)) = self.actions.front() {
+            simulated::count_notice(notice, &self.hooks.coverage);
+        }
         self.actions.pop_front()
     }
 

@@ -6,6 +6,8 @@ use alloc::vec::Vec;
 use core::time::Duration;
 
 use super::packet::{self, Agreement, Packet};
+#[cfg(feature = "simulation")]
+use super::simulated::Variant as _;
 use super::{Node, OFFER_INTERVAL};
 use crate::beacon::{self, Coin, CoinProof, DiceKeyId};
 use crate::block::{BlockHash, Header, View};
@@ -55,6 +57,8 @@ impl Node {
                 let built = self.chain.build(&parent, slot, coins, empty);
                 let (body, commitments) = built.expect("consensus builds on what was executed");
                 let input = consensus::Input::Built { parent, body, commitments };
+                #[cfg(feature = "simulation")]
+                let Some(input) = self.hold_block(view, input) else { return };
                 self.consensus.handle(self.now, input);
             }
             consensus::Output::Validate(block) => self.validate(&block),
@@ -92,6 +96,8 @@ impl Node {
     fn validate(&mut self, block: &Block) {
         let hash = block.hash();
         let verdict = self.chain.check(&block.header, &block.body);
+        #[cfg(feature = "simulation")]
+        verdict.as_ref().err().into_iter().for_each(|why| why.count(&self.hooks.coverage));
         self.learn_coins();
         match &verdict {
             Ok(()) if !self.chain.supports(block) => {

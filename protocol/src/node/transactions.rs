@@ -3,6 +3,8 @@
 use alloc::vec::Vec;
 
 use super::packet::Packet;
+#[cfg(feature = "simulation")]
+use super::simulated::Variant as _;
 use super::{Config, EXPIRES_AFTER_BLOCKS, Node, OFFER_INTERVAL};
 use crate::block::Height;
 use crate::chain::{
@@ -216,6 +218,8 @@ impl Node {
     /// Tells light nodes of evicted transactions, and lets the mesh deliver them again later.
     pub(super) fn report_evicted(&mut self, evicted: Vec<Evicted>) {
         for Evicted { transaction, rejection } in evicted {
+            #[cfg(feature = "simulation")]
+            rejection.iter().for_each(|why| why.count(&self.hooks.coverage));
             // Released light nodes ignore `MempoolFull` for a transaction that was accepted.
             let objection = Objection::Rejected(rejection.unwrap_or(Rejection::NoRoom));
             self.report_dropped(&transaction.id(), &objection);

@@ -1,0 +1,106 @@
+//! The executor, exposed to a simulation's hostile nodes. They try content on it step by step, so
+//! that they can propose whatever it accepts.
+
+use super::council::Revival;
+use super::execute::{Execution, Slot};
+use super::memo::Memo;
+use super::mempool::Mempool;
+use super::{Body, Chain, Invalid, SignedTransaction, StateEntry, StateKey, TableEntry, TableId};
+use crate::beacon::CoinProof;
+use crate::beacon::generation::SignedRecord;
+use crate::block::{Commitments, Header};
+use crate::time::BlockTime;
+
+/// A block that is being executed, one entry at a time. Nothing of it is kept.
+pub struct Draft<'a> {
+    block: Execution<'a>,
+    mempool: &'a Mempool,
+    memo: &'a mut Memo,
+}
+
+impl Draft<'_> {
+    /// The block's view, height and time.
+    pub const fn slot(&self) -> Slot {
+        self.block.slot()
+    }
+
+    /// A state entry, after everything that was executed so far.
+    pub fn entry(&self, key: &StateKey) -> Option<&StateEntry> {
+        self.block.writes.entry(key)
+    }
+
+    /// The open tables, after everything that was executed so far.
+    pub fn tables(&self) -> impl Iterator<Item = (TableId, &TableEntry)> {
+        let writes = &self.block.writes;
+        let opened = self.block.below.meta().next_table.0..writes.meta().next_table.0;
+        let ids = self.block.below.tables().into_keys().chain(opened.map(TableId));
+        ids.filter_map(|id| Some((id, writes.table(id)?)))
+    }
+
+    /// Records a coin. Returns whether it is valid.
+    pub fn coin(&mut self, proof: &CoinProof) -> bool {
+        self.block.record(proof, self.memo).is_ok()
+    }
+
+    /// Executes a key generation record. Returns whether it is valid.
+    pub fn record(&mut self, signed: &SignedRecord) -> bool {
+        let generations = [self.block.writes.generation(), self.block.writes.next_generation()];
+        let verified = self.memo.record_of(signed, self.block.terms.network, generations);
+        verified.is_some_and(|it| it.is_ok_and(|it| self.block.key_generation(&it).is_ok()))
+    }
+
+    /// Verifies and executes a transaction.
+    ///
+    /// # Errors
+    ///
+    /// Why a block with it would be invalid. The index is always 0.
+    pub fn transaction(&mut self, signed: &SignedTransaction) -> Result<(), Invalid> {
+        let verified = self.memo.transaction(signed, self.block.terms.network, self.mempool);
+        let verified = verified.map_err(|why| Invalid::NotAuthentic { index: 0, why })?;
+        self.block.transaction(verified).map_err(|why| Invalid::Rejected { index: 0, why })
+    }
+
+    /// Throws the dice of a table for the house. Returns whether that is allowed.
+    pub fn roll(&mut self, table: TableId) -> bool {
+        self.block.roll(table, None).is_ok()
+    }
+}
+
+impl Chain {
+    /// Begins to execute a block with this header. If `body` opens an epoch, its end is applied
+    /// without verifying the votes. `None` if the parent is unknown or cannot be followed by that
+    /// end.
+    pub(crate) fn draft(&mut self, header: &Header, body: &[u8]) -> Option<Draft<'_>> {
+        let Header { view, height, time, parent, .. } = *header;
+        let opened = match Body::after_end(body).ok()? {
+            None => None,
+            Some((end, _)) => {
+                let expected = self.closing_on(&parent.hash)?;
+                Some((end.as_end().filter(|closing| *closing == expected)?, end))
+            }
+        };
+        let slot = Slot { view, height, time };
+        let mut block = Execution::new(&self.terms, slot, self.blocks.overlay(&parent.hash)?);
+        if let Some((closing, end)) = opened {
+            block.open_epoch(&closing, end);
+        }
+        block.revival = Revival::Refused;
+        Some(Draft { block, mempool: &self.mempool, memo: &mut self.memo })
+    }
+
+    /// Begins to execute a child of the finalized block at `time`.
+    pub(crate) fn next_draft(&mut self, time: BlockTime) -> Option<Draft<'_>> {
+        let (tip, before) = self.finalized();
+        let time = time.max(before.time.plus_millis(1));
+        let slot = Slot { view: before.view.next(), height: before.height.next(), time };
+        let block = Execution::new(&self.terms, slot, self.blocks.overlay(&tip)?);
+        Some(Draft { block, mempool: &self.mempool, memo: &mut self.memo })
+    }
+
+    /// The commitments that executing `body` gives; `None` if it cannot be executed.
+    pub(crate) fn commitments(&mut self, header: &Header, body: &[u8]) -> Option<Commitments> {
+        let content = Body::decode(body).ok()?;
+        let Draft { block, mempool, memo } = self.draft(header, body)?;
+        Some(block.run(&content, mempool, memo).ok()?.commitments)
+    }
+}
