@@ -13,7 +13,7 @@ use bytes::Bytes;
 use super::forge::{Forger, proposals};
 
 /// The prefix of an opening's body.
-const OPENING: [u8; 2] = [127, 1];
+pub(super) const OPENING: [u8; 2] = [127, 1];
 
 impl Forger {
     /// Returns a body of a random kind for the position of `block`, with the commitments that are
@@ -31,7 +31,10 @@ impl Forger {
         let before = parent.map_or(header.commitments, |it| it.block.header.commitments);
         let unchanged = Commitments { transactions: empty.root(), has_rolls: false, ..before };
         let end = end_in(block).or_else(|| state.ends().last().cloned());
-        match rng.below(4) {
+        let kind = rng.below(4);
+        // The previous closing body can only be executed in place of an opening, which is rare.
+        let repeats = block.body.starts_with(&OPENING) && rng.below(4) > 0;
+        match if repeats { 0 } else { kind } {
             0 => end.map(|end| (end.block.body, end.block.header.commitments)),
             1 => Some((self.closing_at(block)?.to_body(), unchanged)),
             2 => Some(([&OPENING[..], &encode(&(end?, empty))].concat().into(), unchanged)),
@@ -53,7 +56,7 @@ impl Forger {
 }
 
 /// Returns the end that an opening carries.
-fn end_in(block: &Block) -> Option<Decided> {
+pub(super) fn end_in(block: &Block) -> Option<Decided> {
     let bytes = block.body.strip_prefix(&OPENING)?;
     decode::<(Decided, Body)>(bytes, limits::BODY_BYTES).ok().map(|(end, _)| end)
 }

@@ -1,0 +1,90 @@
+//! Adds attacks to drawn configurations.
+
+use bitcraps_protocol::mesh::Access;
+use bitcraps_protocol::rng::Rng;
+
+use super::strategies::{named, playable};
+use crate::config::{Config, Faults};
+
+/// The longest phase with faults of a run that gets a costly attack.
+const SHORT_MS: u64 = 15_000;
+
+/// Adds attacks to a drawn configuration.
+pub(crate) fn draw(config: &mut Config, rng: &mut Rng) {
+    if rng.fork("players").below(4) == 0 {
+        config.players += 1;
+        config.hostile_players += 1;
+    }
+    if config.tolerated() == 0 {
+        return;
+    }
+    let is_short = config.faulty_ms <= SHORT_MS;
+    match rng.below(100) {
+        0..4 if is_short && !config.private => {
+            follow_in_calm_network(config, &["unpayable-flood"], 4_000)
+        }
+        4..8 if is_short && !config.private => {
+            follow_in_calm_network(config, &["payment-flood"], 7_000)
+        }
+        8..14 if is_short => {
+            follow_in_calm_network(config, &["misplaced-body", "early-deal"], 4_000);
+            config.players = config.players.max(config.light + config.hostile_players + 3);
+            config.changes = config.changes.max(8);
+        }
+        // It has to lead the first view of an epoch, so many short runs are better than a few long
+        // ones.
+        14..24 if is_short => {
+            follow_in_calm_network(config, &["misplaced-body"], 2_000);
+            config.changes = config.changes.max(2);
+        }
+        _ if config.byzantine > 0 || config.faults.rotten > 0 => {}
+        37.. => {
+            // Each forgery costs a link for a while, so fewer strategies get more attempts each.
+            let generic = playable().filter(|it| it.is_generic()).map(|it| it.name);
+            let share =
+                |name: &str| if ["mutate", "illegal-blocks"].contains(&name) { 4 } else { 3 };
+            let names: Vec<_> = generic.filter(|name| rng.below(5) < share(name)).collect();
+            follow(config, if names.is_empty() { &["mutate"] } else { &names });
+        }
+        _ => {}
+    }
+}
+
+/// Returns the allow list of all nodes. With generic adversaries nobody is banned, only
+/// disconnected: otherwise each could try two forgeries on a neighbour in a whole run.
+pub(crate) fn access(config: &Config) -> Access {
+    let everybody = ["peer:*", "address:*"].into_iter().filter(|_| never_bans(config));
+    let allow = everybody.map(|pattern| pattern.parse().expect("a valid pattern")).collect();
+    Access { allow, deny: Vec::new() }
+}
+
+pub(super) fn never_bans(config: &Config) -> bool {
+    let is_generic = |name: &String| named(name).is_some_and(|it| it.is_generic());
+    let is_player_only = config.hostile_players > 0 && config.byzantine == 0;
+    is_player_only || config.strategies.iter().any(is_generic)
+}
+
+/// For attacks that need many blocks and many turns as the leader: a small, fast network without
+/// faults. Restarts would also empty mempools, and snapshots refill allowances.
+fn follow_in_calm_network(config: &mut Config, names: &[&str], faulty_ms: u64) {
+    let calm = Config::default();
+    (config.nodes, config.topology, config.disk) = (calm.nodes, calm.topology, calm.disk);
+    (config.link.latency, config.link.kilobits_per_second) = (calm.link.latency, 0);
+    config.faults = Faults { drift_ppm: config.faults.drift_ppm, ..calm.faults };
+    (config.scheme, config.absent_ms, config.snapshot_blocks) = (None, 0, 0);
+    (config.faulty_ms, config.stabilises_ms) = (faulty_ms, faulty_ms);
+    follow(config, names);
+}
+
+/// Makes validators hostile. If no more may be faulty, one takes the place of a failing disk.
+fn follow(config: &mut Config, names: &[&str]) {
+    let tolerated = config.tolerated();
+    let Faults { liars, wipes, rotten, .. } = &mut config.faults;
+    let mut room = tolerated - 1;
+    for count in [wipes, liars, rotten] {
+        *count = (*count).min(room);
+        room -= *count;
+    }
+    config.byzantine = 1 + room;
+    config.strategies = names.iter().map(|name| (*name).to_owned()).collect();
+}
