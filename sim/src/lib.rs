@@ -19,6 +19,7 @@ pub mod determinism;
 pub mod digest;
 pub mod disk;
 mod draw;
+pub mod extension;
 pub mod failure;
 #[cfg(any(test, feature = "fuzzing"))]
 pub mod fuzzing;

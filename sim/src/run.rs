@@ -13,6 +13,7 @@ use serde::{Deserialize, Serialize};
 use crate::checks::{Check, Tally, Violation};
 use crate::config::Config;
 use crate::decision::Decision;
+use crate::extension::Extensions;
 use crate::network::Traffic;
 use crate::owners::Changed;
 use crate::recorder::Timeline;
@@ -140,10 +141,20 @@ pub fn slow_recovery<'a>(drawn: impl Iterator<Item = &'a Report>) -> Option<Stri
 
 /// Runs a configuration, with decisions drawn from its seed or exactly those in `listed`.
 pub fn run(config: &Config, listed: Option<&[Decision]>, watch: Watch<'_>) -> Outcome {
+    run_with(config, listed, watch, &Extensions::default())
+}
+
+/// The same with a custom strategy and custom checks.
+pub fn run_with(
+    config: &Config,
+    listed: Option<&[Decision]>,
+    watch: Watch<'_>,
+    extensions: &Extensions,
+) -> Outcome {
     let started = Instant::now();
     let mut slot = None;
     let result = catch_unwind(AssertUnwindSafe(|| {
-        let world = slot.insert(World::new(config.clone(), listed));
+        let world = slot.insert(World::with(config.clone(), listed, extensions.clone()));
         world.told = watch.told;
         if let Some(path) = watch.trace {
             let file = File::create(path).expect("the trace file can be created");

@@ -17,7 +17,17 @@ impl LightNode {
         let identity = identity(simulation, &setup.keypair, setup.proof, network, bits);
         setup.keypair = simulation.signatures.equip(&setup.keypair);
         let (signatures, shared) = (simulation.signatures.clone(), simulation.shared.clone());
-        Self::assemble(setup, identity, Hooks { flaws: simulation.flaws, signatures, shared }, now)
+        Self::assemble(
+            setup,
+            identity,
+            Hooks {
+                flaws: simulation.flaws,
+                signatures,
+                shared,
+                coverage: simulation.coverage.clone(),
+            },
+            now,
+        )
     }
 }
 

@@ -183,7 +183,7 @@ impl Hostile {
         self.inner[0].release(now, Outgoing { to, message });
     }
 
-    fn wait(&mut self, now: Time, delay: Duration, outgoing: Outgoing) {
+    pub(super) fn wait(&mut self, now: Time, delay: Duration, outgoing: Outgoing) {
         if self.waiting.len() >= WAITING {
             return self.inner[0].release(now, outgoing);
         }

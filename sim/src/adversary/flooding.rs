@@ -20,6 +20,11 @@ pub(crate) const PAYING_PUPPETS: u64 = 4;
 /// The most floods of one process, which keeps a run short.
 const FLOODS: u64 = 2 * PUPPETS;
 
+/// Every node relays a flood over many links, so larger networks get fewer.
+fn max_floods(validators: usize) -> u64 {
+    (FLOODS * 50 / (validators as u64).pow(2).max(1)).clamp(1, FLOODS)
+}
+
 /// Returns the key of a puppet. All hostile validators share them.
 pub(crate) fn puppet(index: u64) -> Keypair {
     Keypair::from_seed(Hash::of("bitcraps-sim 2026 puppet", &index).0)
@@ -29,7 +34,7 @@ impl Hostile {
     /// Has the next of the first `puppets` pay itself `amount` as often as its nonces allow. More than
     /// one chip can never be executed.
     pub(super) fn flood(&mut self, now: Time, puppets: u64, amount: Chips) {
-        if self.floods >= FLOODS {
+        if self.floods >= max_floods(self.forger.validators.len()) {
             return;
         }
         let keypair = puppet(self.floods % puppets);

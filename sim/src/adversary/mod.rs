@@ -11,6 +11,7 @@ mod blocks;
 mod bodies;
 mod certificates;
 mod cheats;
+mod custom;
 mod dealing;
 mod draw;
 mod fields;
@@ -49,8 +50,10 @@ use bitcraps_protocol::time::Time;
 
 use crate::config::Config;
 use crate::decision::Decisions;
+use crate::extension::{Extensions, Original};
 use attacks::Damage;
 use cheats::Actor;
+pub use custom::Attacker;
 pub use dealing::read;
 pub(crate) use draw::{access, draw};
 pub(crate) use flooding::{PAYING_PUPPETS, puppet};
@@ -173,6 +176,9 @@ pub struct Hostile {
     /// The forged snapshot that it has offered.
     offered: Option<(BlockHash, State)>,
     damage: Option<Damage>,
+    extensions: Extensions,
+    /// The random stream of a custom strategy. Replays do not draw from `rng`.
+    custom_rng: Rng,
     /// The strategy behind the present action.
     following: &'static str,
     /// Number of hostile actions, by strategy and kind.
@@ -237,6 +243,8 @@ impl Hostile {
             is_silent: strategies.is_empty() && scenario.is_none() && !is_player,
             scenario,
             rounds: BTreeMap::new(),
+            extensions: Extensions::default(),
+            custom_rng: rng.fork("custom"),
             rng,
             links: BTreeMap::new(),
             history: VecDeque::new(),
@@ -405,6 +413,9 @@ impl Hostile {
             return self.followed("kept silent");
         }
         let Ok(packet) = outgoing.packet().map(forge::plain) else { return };
+        if self.ask_custom(now, &packet) == Original::Drop {
+            return;
+        }
         let own = matches!(outgoing.to, To::Everybody { .. } | To::Reminder { .. });
         if own {
             self.remember(packet.clone());

@@ -110,6 +110,8 @@ pub enum Check {
     Client,
     /// The core and the oracle agree on drawn actions that continue from a final state.
     Differential,
+    /// A [check from another crate](crate::extension::CustomCheck).
+    Custom,
 }
 
 /// A violated check.
@@ -538,6 +540,7 @@ impl Check {
             | Self::Proposer
             | Self::Client
             | Self::Differential
+            | Self::Custom
             | Self::Halted => 10,
         }
     }

@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use bitcraps_protocol::craps::Bet;
 use bitcraps_protocol::mesh::Tally;
 use bitcraps_sim::config::Config;
+use bitcraps_sim::coverage::{self, is_variant};
 use bitcraps_sim::failure::Failure;
 use bitcraps_sim::network::Traffic;
 use bitcraps_sim::owners::Changed;
@@ -60,7 +61,7 @@ pub(super) fn report(report: &Report, resources: Resources, kept: &Path) -> Stri
     }
     let _ = writeln!(text, "{}", gossip(&report.gossip));
     let _ = writeln!(text, "{}", bytes(report));
-    let _ = writeln!(text, "{}", counters(report.counters.iter()));
+    let _ = writeln!(text, "{}", counters(report.counters.iter().filter(|it| !is_variant(it.0))));
     if !report.followed.is_empty() {
         let _ = writeln!(text, "strategies: {}", counters(report.followed.iter()));
     }
@@ -137,13 +138,13 @@ pub(super) fn summary(summary: &Summary, kept: impl Fn(u64) -> PathBuf) -> Strin
         kinds.len(),
         sometimes::kinds().len()
     );
-    for (name, count) in &summary.counters {
+    for (name, count) in summary.counters.iter().filter(|it| !is_variant(it.0)) {
         let _ = writeln!(text, "  {name:<40} {count:>10}");
     }
     for (name, count) in &summary.followed {
         let _ = writeln!(text, "  strategy {name:<31} {count:>10}");
     }
-    for line in bitcraps_sim::coverage::summary(&summary.counters) {
+    for line in coverage::summary(&summary.counters) {
         let _ = writeln!(text, "{line}");
     }
     if let Some((permille, seed)) = summary.slowest {

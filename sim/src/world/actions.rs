@@ -153,6 +153,7 @@ impl World {
         }
         if sound {
             self.stopwatch.notified(self.now, place, &notice);
+            crate::extension::notified(self, place, &notice);
         }
         match notice {
             Notice::Finalized { view, .. } if is_light => {

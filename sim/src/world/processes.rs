@@ -78,7 +78,8 @@ impl World {
             let nth = self.roles.byzantine.range(..place).count();
             let part = Part::of(&self.config, place, nth);
             let rng = self.seeds.fork(&format!("hostile {place} {life}"));
-            let hostile = Hostile::new(part, setup, &self.simulation, rng, local, records)?;
+            let mut hostile = Hostile::new(part, setup, &self.simulation, rng, local, records)?;
+            hostile.extend(&self.extensions);
             Process::Hostile(Box::new(hostile))
         } else {
             let mut node = Node::simulated(setup(), &self.simulation, local, records)?;

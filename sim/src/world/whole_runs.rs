@@ -66,7 +66,7 @@ fn changes_are_made_even_if_the_faults_end_first() {
     assert_eq!(unmet(&report), ["validator change 3 of the 3 asked for"]);
 }
 
-fn unmet(report: &crate::run::Report) -> Vec<String> {
+fn unmet(report: &Report) -> Vec<String> {
     let (changes, exclusions) = (report.config.changes, report.config.exclusions);
     let requested = crate::verdict::Requested { changes, exclusions, ..Default::default() };
     requested.missing(std::slice::from_ref(report))
