@@ -15,7 +15,7 @@ use bitcraps_host::api::{
 use bitcraps_host::audit::Auditor;
 use smol::Async;
 use smol::future::or;
-use smol::io::AsyncReadExt as _;
+use smol::io::{AsyncRead, AsyncReadExt as _, AsyncWrite};
 use smol::net::unix::{UnixListener, UnixStream};
 
 use crate::http::{NoRequest, Request, refuse};
@@ -139,9 +139,10 @@ async fn converse(mut stream: UnixStream, slot: &Connection, service: &Service) 
     request.answer(&mut stream, answer).await
 }
 
-async fn question(
+/// Routes a request and reads its body.
+pub(crate) async fn question(
     request: &mut Request,
-    stream: &mut UnixStream,
+    stream: &mut (impl AsyncRead + AsyncWrite + Unpin),
     slot: &Connection,
 ) -> Result<(Route, Vec<u8>, ActiveRequest), Answer> {
     let route = Route::of(&request.method, &request.target)?;

@@ -12,7 +12,7 @@ use smol::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
 use crate::tasks::within;
 
 /// The most bytes of a request's head.
-const HEAD_BYTES: usize = 16 * 1024;
+pub(crate) const HEAD_BYTES: usize = 16 * 1024;
 /// The most headers of a request.
 const HEADERS: usize = 64;
 
@@ -54,7 +54,8 @@ impl Request {
         let mut head = Vec::new();
         let mut piece = [0; 1024];
         loop {
-            let count = stream.read(&mut piece).await.map_err(|_| NoRequest::Gone)?;
+            let room = piece.len().min(HEAD_BYTES - head.len());
+            let count = stream.read(&mut piece[..room]).await.map_err(|_| NoRequest::Gone)?;
             if count == 0 {
                 return Err(NoRequest::Gone);
             }
@@ -129,7 +130,7 @@ fn parse(head: &[u8]) -> Result<Option<Request>, Failure> {
         let mut values = parsed.headers.iter().filter(|it| it.name.eq_ignore_ascii_case(name));
         let first = values.next().map(|it| std::str::from_utf8(it.value));
         match (first.transpose(), values.next()) {
-            (Ok(value), None) => Ok(value.map(str::trim)),
+            (Ok(value), None) => Ok(value.map(str::trim_ascii)),
             (Ok(_) | Err(_), _) => Err(bad(format!("the header {name} is invalid"))),
         }
     };

@@ -5,6 +5,8 @@
 //! not wait for a socket. This crate only transfers frames, requests and answers.
 
 pub mod api;
+#[cfg(any(test, feature = "fuzzing"))]
+pub mod fuzzing;
 mod http;
 pub mod runtime;
 mod tasks;

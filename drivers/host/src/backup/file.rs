@@ -135,6 +135,13 @@ impl<'a> Writer<'a> {
         if self.items.len() >= FRAME_BYTES { self.frame(false) } else { Ok(()) }
     }
 
+    /// Appends bytes that need not be a whole item, and ends the frame.
+    #[cfg(any(test, feature = "fuzzing"))]
+    pub(super) fn end_frame_with(&mut self, bytes: &[u8]) -> Result<(), BackupError> {
+        self.items.extend_from_slice(bytes);
+        self.frame(false)
+    }
+
     fn frame(&mut self, is_last: bool) -> Result<(), BackupError> {
         let payload = Payload { msg: &self.items, aad: &self.header };
         let sealed = self.cipher.encrypt(&nonce(self.number, is_last).into(), payload);

@@ -10,6 +10,8 @@
 //! name.
 
 mod file;
+#[cfg(any(test, feature = "fuzzing"))]
+pub(crate) mod fuzzing;
 mod target;
 
 use std::collections::BTreeSet;
@@ -243,7 +245,8 @@ pub fn chain(backups: &[Backup], last: &Backup) -> Result<Vec<Backup>, BackupErr
             it.origin == first.origin
                 && it.newest == first.after
                 && it.created <= first.created
-                && it.name != first.name
+                // Backups without a new block can follow each other in either order.
+                && chain.iter().all(|later| later.name != it.name)
         };
         let before = backups.iter().rev().find(fits).cloned();
         let (name, height) = (first.name.clone(), first.after);
@@ -331,6 +334,9 @@ impl<'a> Records<'a> {
                     if is_first {
                         return Ok(None);
                     }
+                }
+                Some((RECORD, _)) if self.genesis.is_none() => {
+                    return Err(damaged("it does not begin with a genesis"));
                 }
                 Some((RECORD, bytes)) => {
                     let entry = Entry::from_bytes(&bytes)
@@ -531,6 +537,17 @@ mod tests {
         assert_eq!(obsolete(&all, 5), [one.clone(), two]);
         assert_eq!(obsolete(&all, 2), []);
         assert_eq!(obsolete(&[one], 100), [], "the newest stays");
+    }
+
+    #[test]
+    fn a_chain_passes_backups_of_one_second_without_new_blocks() {
+        let origin = Origin { network: NETWORK, peer: keypair().peer() };
+        let backup = |name: &str, after| {
+            let (name, after) = (name.to_owned(), Height(after));
+            Backup { name, origin, created: 1, after, newest: Height(10), bytes: 1 }
+        };
+        let all = [backup("full", 0), backup("a", 10), backup("b", 10)];
+        assert_eq!(chain(&all, &all[2]).unwrap(), all);
     }
 
     #[test]

@@ -79,6 +79,15 @@ pub fn explain(
     flags: Flags,
     environment: impl IntoIterator<Item = (String, String)>,
 ) -> (Result<Loaded, Problems>, Vec<Choice>) {
+    explain_with(flags, environment, &|path| std::fs::read_to_string(path))
+}
+
+/// Like [`explain`], with `read` instead of the file system.
+pub(super) fn explain_with(
+    flags: Flags,
+    environment: impl IntoIterator<Item = (String, String)>,
+    read: &dyn Fn(&Path) -> std::io::Result<String>,
+) -> (Result<Loaded, Problems>, Vec<Choice>) {
     let mut problems = Vec::new();
     let environment = Environment::read(environment);
     let data_dir = first([
@@ -105,8 +114,8 @@ pub fn explain(
     });
     let from_file = match &file {
         file if file.value.as_os_str().is_empty() => Layer::default(),
-        Sourced { value, source: Source::Default } => read_file(value, None, &mut problems),
-        Sourced { value, source } => read_file(value, Some(source.clone()), &mut problems),
+        Sourced { value, source: Source::Default } => read_file(read, value, None, &mut problems),
+        Sourced { value, source } => read_file(read, value, Some(source.clone()), &mut problems),
     };
     let path = |name: &'static str, path: &Sourced<PathBuf>| Chosen {
         name,
@@ -129,17 +138,29 @@ pub fn explain(
         expand_backup(&mut config.backup, home, &mut problems);
         config
     });
-    let warnings = environment.warnings;
+    let warnings = printable(&environment.warnings);
     let loaded = match checked {
         Ok(config) if problems.is_empty() => Ok(Loaded { config, warnings }),
-        Ok(_) => Err(Problems { problems, warnings }),
+        Ok(_) => Err(Problems { problems: printable(&problems), warnings }),
         Err(mut more) => {
             more.iter_mut().for_each(|problem| name_variable(problem, &environment.names));
             problems.extend(more);
-            Err(Problems { problems, warnings })
+            Err(Problems { problems: printable(&problems), warnings })
         }
     };
     (loaded, choices)
+}
+
+/// Replaces the control characters that messages quote, which a terminal would interpret. Keeps
+/// lines and columns, because TOML errors point at one.
+fn printable(messages: &[String]) -> Vec<String> {
+    let replace = |symbol: char| match symbol {
+        '\n' => symbol,
+        '\t' | '\r' => ' ',
+        _ if symbol.is_control() => char::REPLACEMENT_CHARACTER,
+        _ => symbol,
+    };
+    messages.iter().map(|message| message.chars().map(replace).collect()).collect()
 }
 
 /// Adds the variable to a problem with a setting that was set by another name.
@@ -327,9 +348,14 @@ fn default_data_dir(environment: &Environment) -> Option<PathBuf> {
 }
 
 /// Reads a configuration file. One without a source of its name may be missing.
-fn read_file(path: &Path, named: Option<Source>, problems: &mut Vec<String>) -> Layer {
+fn read_file(
+    read: &dyn Fn(&Path) -> std::io::Result<String>,
+    path: &Path,
+    named: Option<Source>,
+    problems: &mut Vec<String>,
+) -> Layer {
     let mut layer = Layer::default();
-    let text = match std::fs::read_to_string(path) {
+    let text = match read(path) {
         Ok(text) => text,
         Err(error) if error.kind() == std::io::ErrorKind::NotFound && named.is_none() => {
             return layer;

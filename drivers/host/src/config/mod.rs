@@ -5,6 +5,8 @@
 //! and its source. A program that embeds a node starts from [`Config::embedded`].
 
 mod check;
+#[cfg(any(test, feature = "fuzzing"))]
+pub(crate) mod fuzzing;
 mod layer;
 mod load;
 mod plugin;

@@ -18,6 +18,8 @@
 //! The sum distinguishes a damaged file from a wrong passphrase. Version 1, which has neither `key`
 //! nor `sum` and is never sealed, can still be read.
 
+#[cfg(any(test, feature = "fuzzing"))]
+pub(crate) mod fuzzing;
 mod given;
 mod seal;
 mod text;
@@ -149,7 +151,15 @@ impl Identity {
         passphrase: Option<&Passphrase>,
     ) -> Result<Option<Self>, IdentityError> {
         let path = data_dir.join(FILE);
-        let Some(stored) = read(&path)? else { return Ok(None) };
+        read(&path)?.map(|stored| Self::open(&stored, passphrase, path)).transpose()
+    }
+
+    /// Decrypts and checks the content of the file at `path`.
+    fn open(
+        stored: &Stored,
+        passphrase: Option<&Passphrase>,
+        path: PathBuf,
+    ) -> Result<Self, IdentityError> {
         let seed = match &stored.secret {
             Secret::Open(seed) => seed.clone(),
             Secret::Sealed(sealed) => {
@@ -169,7 +179,7 @@ impl Identity {
         if !stored.is_of(keypair.peer()) {
             return Err(IdentityError::Tampered { path });
         }
-        Ok(Some(Self { keypair, proof: stored.proof }))
+        Ok(Self { keypair, proof: stored.proof })
     }
 
     /// Reads the part of the identity file in `data_dir` that needs no passphrase, if there is one.

@@ -142,7 +142,7 @@ fn hex<const N: usize>(digits: &str) -> Option<[u8; N]> {
     (is_whole && HEXLOWER.decode_mut(digits.as_bytes(), &mut bytes).is_ok()).then_some(bytes)
 }
 
-fn sum(text: &str) -> [u8; SUM_BYTES] {
+pub(super) fn sum(text: &str) -> [u8; SUM_BYTES] {
     let Hash(hash) = Hash::of_bytes("bitcraps 2026 identity file", text.as_bytes());
     hash[..SUM_BYTES].try_into().expect("a hash is longer than that")
 }

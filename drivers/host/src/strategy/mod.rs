@@ -11,6 +11,8 @@
 //! table, and [`Strategy::next`] what to do with the view of a seat. [`simulation`] plays many hands by
 //! one. The format is described in `protocol/docs/craps.md`, "Strategies".
 
+#[cfg(any(test, feature = "fuzzing"))]
+pub(crate) mod fuzzing;
 mod read;
 pub mod simulation;
 

@@ -35,7 +35,8 @@ pub(super) fn strategy(file: &[u8]) -> Result<Strategy, BadLine> {
     for (number, line) in (1..).zip(text.lines()) {
         let (line, comment) = line.split_once('#').unwrap_or((line, ""));
         if strategy.about.is_empty() && strategy.parts.is_empty() {
-            strategy.about = comment.trim().to_owned();
+            // It is printed as a title.
+            strategy.about = comment.replace(char::is_control, " ").trim().to_owned();
         }
         // Lists are written with these, too.
         let line = line.trim().trim_start_matches(['-', '*', '•']).trim_start();

@@ -1,5 +1,4 @@
-//! The fuzz target `api`, for texts that come from programs and people. See
-//! [`bitcraps_protocol::fuzzing`] for how targets work.
+//! The fuzz target `api`, for texts that come from programs and people.
 
 use std::fmt::Debug;
 
@@ -11,16 +10,12 @@ use crate::api::{
 use bitcraps_protocol::chain::Operation;
 use bitcraps_protocol::craps::Rules;
 use bitcraps_protocol::event::Command;
-pub use bitcraps_protocol::fuzzing::Target;
 use bitcraps_protocol::wire::{decode, encode};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use crate::hands;
 use crate::ticket::Invitation;
-
-/// The target of this crate.
-pub const TARGETS: [Target; 1] = [Target { name: "api", body: api, seeds }];
 
 /// The kinds of input, chosen by the first byte.
 const KINDS: [fn(&[u8]); 20] = [
@@ -144,7 +139,7 @@ fn blocks(bytes: &[u8]) {
 }
 
 /// Every request, a file of hands, and answers.
-fn seeds() -> Vec<Vec<u8>> {
+pub(super) fn seeds() -> Vec<Vec<u8>> {
     let (table, round) = (1, 2);
     let bet = || "place:6".to_owned();
     let operations = [
@@ -192,14 +187,4 @@ const SCRIPT: &[u8] = br#"{"bankroll":100,"steps":[{"do":[{"op":"bet","bet":"pas
 fn json(kind: u8, value: &impl Serialize) -> Vec<u8> {
     let text = serde_json::to_vec(value).expect("plain data has a JSON form");
     [vec![kind], text].concat()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn texts_of_the_corpus_mean_one_thing() {
-        assert!(TARGETS[0].replay() > 0);
-    }
 }
