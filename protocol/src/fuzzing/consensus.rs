@@ -5,9 +5,9 @@ use alloc::vec::Vec;
 use core::cell::RefCell;
 use core::time::Duration;
 
-use crate::block::{BlockHash, Height, ValidatorIndex, View};
+use crate::block::{BlockHash, Height, View};
 use crate::choices::{Choices, Decisions};
-use crate::consensus::world::{World, context, key};
+use crate::consensus::world::{World, key};
 use crate::consensus::{Message, Statement};
 use crate::time::BlockTime;
 use crate::wire::Hash;
@@ -32,7 +32,7 @@ pub fn consensus(bytes: &[u8]) {
     let has_twin = n >= 4 && choices.rarely(2);
     let twins: &[usize] = if has_twin { &[TWIN] } else { &[] };
     let choices = RefCell::new(choices);
-    let mut world = World::new(n, twins, 1);
+    let mut world = network(n, twins);
     if n == 1 {
         // It waits for nothing else, and would make thousands of blocks in a minute.
         world.disk = 5 * HOP;
@@ -51,6 +51,17 @@ pub fn consensus(bytes: &[u8]) {
     let accused: Vec<_> = world.accused.iter().collect();
     assert!(accused.iter().all(|peer| has_twin && **peer == key(TWIN).peer()), "{accused:?}");
     assert!(goes_on, "nothing is decided above {height}");
+}
+
+/// Starts validators that use stand-in signatures: Ed25519 would take most of the time.
+#[cfg(feature = "simulation")]
+fn network<'a>(n: usize, twins: &[usize]) -> World<'a> {
+    World::signed(n, twins, 1, crate::hooks::Signatures::StandIn([7; 32]))
+}
+
+#[cfg(not(feature = "simulation"))]
+fn network<'a>(n: usize, twins: &[usize]) -> World<'a> {
+    World::new(n, twins, 1)
 }
 
 /// What becomes of one message.
@@ -82,8 +93,8 @@ fn step(world: &mut World<'_>, choices: &RefCell<Choices<'_>>, n: usize, has_twi
                 }
                 return;
             }
-            let vote = statement.sign(ValidatorIndex(TWIN as u16), &key(TWIN), &context());
-            world.hear(TWIN, to, Message::Vote(vote.into_inner()));
+            let vote = world.sign(TWIN, statement);
+            world.hear(TWIN, to, Message::Vote(vote));
         }
         5 if !has_twin => {
             // At most f at a time lose their journals: of four or five, one, once.

@@ -18,7 +18,7 @@ use bitcraps_protocol::keyring::{Kept, NetworkKey};
 use bitcraps_protocol::mesh;
 use bitcraps_protocol::node::{CannotStart, Config, Node, Past, Setup, SnapshotConfig};
 use bitcraps_protocol::rng::Rng;
-use bitcraps_protocol::simulation::{Observation, Outgoing, Signatures, Simulation};
+use bitcraps_protocol::simulation::{Observation, Outgoing, Shared, Signatures, Simulation};
 use bitcraps_protocol::time::{BlockTime, Time};
 use bitcraps_protocol::wire::Text;
 use bitcraps_protocol::wire::limits::MESSAGE_BYTES;
@@ -51,6 +51,9 @@ pub(super) static PRIVATE: LazyLock<Founded> = LazyLock::new(|| {
     let key = Some(NetworkKey::first(&mut Rng::new([8; 32])));
     Founded { key, ..Founded::new(4) }
 });
+
+/// Caches the peers' cryptography across inputs. The node under test computes everything itself.
+static SHARED: LazyLock<Shared> = LazyLock::new(Shared::new);
 
 /// A node and the state of its driver, and a second node that gets the same events.
 #[derive(Debug)]
@@ -140,6 +143,7 @@ impl Driver {
         let (keypair, proof) = &founded.identities[index];
         let simulation = Simulation {
             signatures: SIGNATURES,
+            shared: if checked { Shared::default() } else { SHARED.clone() },
             clear_links: true,
             observed: checked,
             holds_outgoing: !checked,

@@ -37,6 +37,10 @@ const HELD: usize = 4 << 20;
 /// Of four validators, two sign anything: more than may, and still no quorum.
 const HOSTILE: u16 = 2;
 
+/// The four validators and a stranger. Cached, because deriving a public key is slow.
+static PEERS: LazyLock<[PeerId; 5]> =
+    LazyLock::new(|| [0, 1, 2, 3, 4].map(|it| keypair(it).peer()));
+
 /// A network after one of its blocks.
 struct Moment {
     header: Header,
@@ -94,7 +98,7 @@ fn record(is_false: bool, headers: &mut BTreeSet<Hash>) -> (Net, Vec<Moment>) {
         let newest = recent.above(net.tip.1.height).expect("every block is signed");
         let mut receipts = BTreeMap::new();
         for round in rounds.iter().copied() {
-            for player in [None, Some(keypair(1).peer()), Some(keypair(2).peer())] {
+            for player in [None, Some(PEERS[1]), Some(PEERS[2])] {
                 let material = net.rolls.material(TABLE, round);
                 let receipt = material.and_then(|it| it.receipt(player)).map(|mut receipt| {
                     let last = receipt.trail.last().copied().unwrap_or(receipt.header);
@@ -360,7 +364,7 @@ impl Play {
         self.honest.insert(link);
         self.world.asked.retain(|(asked, _)| *asked == link);
         let round = newest.receipts.keys().next().expect("there was a roll").0;
-        let key = StateKey::Account(keypair(2).peer());
+        let key = StateKey::Account(PEERS[2]);
         let receipt = Subject::Receipt { table: TABLE, round, player: None };
         for subject in [Subject::Entry(key), receipt] {
             let id = self.world.ask(subject).expect("there is room");
@@ -386,8 +390,8 @@ fn any_moment(choices: &mut Choices<'_>) -> &'static Moment {
 
 fn key(choices: &mut Choices<'_>) -> StateKey {
     match choices.below(6) {
-        0 | 1 => StateKey::Account(keypair(2).peer()),
-        2 => StateKey::Account(keypair(choices.below(5) as u16).peer()),
+        0 | 1 => StateKey::Account(PEERS[2]),
+        2 => StateKey::Account(PEERS[choices.index(PEERS.len())]),
         3 => StateKey::Table(TABLE),
         4 => StateKey::Table(TableId(2)),
         _ => StateKey::Meta,
@@ -399,7 +403,7 @@ fn subject(choices: &mut Choices<'_>) -> Subject {
         0 => Subject::Headers,
         1..=3 => Subject::Entry(key(choices)),
         _ => {
-            let player = choices.pick(&[None, Some(keypair(2).peer()), Some(keypair(3).peer())]);
+            let player = choices.pick(&[None, Some(PEERS[2]), Some(PEERS[3])]);
             Subject::Receipt { table: TABLE, round: Round(choices.below(5)), player }
         }
     }
@@ -520,7 +524,7 @@ fn enrich(found: &mut Found, choices: &mut Choices<'_>) {
             let mut payouts = receipt.claim.payouts.to_vec();
             match payouts.first_mut() {
                 Some((_, paid)) => *paid = chips,
-                None => payouts.push((keypair(2).peer(), chips)),
+                None => payouts.push((PEERS[2], chips)),
             }
             receipt.claim.payouts = List::new(payouts).expect("no more than players");
         }
