@@ -1,2 +1,4 @@
 #![no_main]
-libfuzzer_sys::fuzz_target!(|bytes: &[u8]| bitcraps_protocol::fuzzing::keyring(bytes));
+use bitcraps_protocol::fuzzing::keyring;
+// Fills caches first, so that their coverage is not credited to an input.
+libfuzzer_sys::fuzz_target!(init: keyring(&[]), |bytes: &[u8]| keyring(bytes));

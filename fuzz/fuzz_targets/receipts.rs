@@ -1,2 +1,4 @@
 #![no_main]
-libfuzzer_sys::fuzz_target!(|bytes: &[u8]| bitcraps_protocol::fuzzing::receipts(bytes));
+use bitcraps_protocol::fuzzing::receipts;
+// Fills caches first, so that their coverage is not credited to an input.
+libfuzzer_sys::fuzz_target!(init: receipts(&[]), |bytes: &[u8]| receipts(bytes));

@@ -1,2 +1,4 @@
 #![no_main]
-libfuzzer_sys::fuzz_target!(|bytes: &[u8]| bitcraps_sim::fuzzing::recovery(bytes));
+use bitcraps_sim::fuzzing::recovery;
+// Fills caches first, so that their coverage is not credited to an input.
+libfuzzer_sys::fuzz_target!(init: recovery(&[]), |bytes: &[u8]| recovery(bytes));

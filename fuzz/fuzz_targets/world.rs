@@ -1,2 +1,4 @@
 #![no_main]
-libfuzzer_sys::fuzz_target!(|bytes: &[u8]| bitcraps_sim::fuzzing::world(bytes));
+use bitcraps_sim::fuzzing::world;
+// Fills caches first, so that their coverage is not credited to an input.
+libfuzzer_sys::fuzz_target!(init: world(&[]), |bytes: &[u8]| world(bytes));

@@ -7,7 +7,9 @@ use bitcraps_protocol::fuzzing::Target;
 pub fn targets() -> impl Iterator<Item = Target> {
     let targets = bitcraps_protocol::fuzzing::TARGETS.into_iter();
     #[cfg(feature = "drivers")]
-    let targets =
-        targets.chain(bitcraps_sim::fuzzing::TARGETS).chain(bitcraps_host::fuzzing::TARGETS);
+    let targets = targets
+        .chain(bitcraps_sim::fuzzing::TARGETS)
+        .chain(bitcraps_host::fuzzing::TARGETS)
+        .chain(bitcraps_smol::fuzzing::TARGETS);
     targets
 }
