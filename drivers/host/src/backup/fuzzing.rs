@@ -284,3 +284,20 @@ pub(crate) fn seeds() -> Vec<Vec<u8>> {
     };
     vec![seed(&[(0, 10)]), seed(&[(0, 4), (4, 10)])]
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_seeds_are_chains_that_can_be_restored() {
+        for seed in seeds() {
+            let (store, mut choices) = (Memory::default(), Choices::new(&seed));
+            for index in 0..=choices.below(MAX_BACKUPS) {
+                write(&store, index as u8, &mut choices);
+            }
+            let chain = list(&store).unwrap().backups;
+            assert_eq!(Records::open(&store, &chain, &KEYPAIR).finish().unwrap(), Height(10));
+        }
+    }
+}
