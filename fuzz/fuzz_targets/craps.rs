@@ -1,2 +1,4 @@
 #![no_main]
-libfuzzer_sys::fuzz_target!(|bytes: &[u8]| bitcraps_protocol::fuzzing::craps(bytes));
+use bitcraps_sim::fuzzing::craps;
+// Fills caches first, so that their coverage is not credited to an input.
+libfuzzer_sys::fuzz_target!(init: craps(&[]), |bytes: &[u8]| craps(bytes));

@@ -1,2 +1,4 @@
 #![no_main]
-libfuzzer_sys::fuzz_target!(|bytes: &[u8]| bitcraps_protocol::fuzzing::transactions(bytes));
+use bitcraps_sim::fuzzing::transactions;
+// Fills caches first, so that their coverage is not credited to an input.
+libfuzzer_sys::fuzz_target!(init: transactions(&[]), |bytes: &[u8]| transactions(bytes));
