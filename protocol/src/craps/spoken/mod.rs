@@ -76,7 +76,7 @@ pub fn stake(text: &str) -> Result<(Typed, Chips), Misread> {
     match (bet(&name), chips(amount), bet(text)) {
         (Ok(typed), Ok(amount), _) => Ok((typed, amount)),
         (Err(_), Ok(amount), Ok(whole)) => Err(Misread(format!(
-            "this could be {whole} without an amount, or {amount} chips on \"{name}\" without a \
+            "this could be {whole} without an amount, or {amount} chips on {name:?} without a \
              number: say both, such as \"{whole} 12\""
         ))),
         (_, Err(_), Ok(whole)) => {
