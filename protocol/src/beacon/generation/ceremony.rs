@@ -104,17 +104,13 @@ impl Ceremony {
 
     /// Everybody who is awake does all there is to do.
     pub(crate) fn work(&mut self) {
-        for number in 0..self.participants.len() {
+        let mut participants = core::mem::take(&mut self.participants);
+        for (number, participant) in participants.iter_mut().enumerate() {
             let who = index(number);
             while !self.asleep.contains(&who) {
-                let mut participant = core::mem::replace(
-                    &mut self.participants[number],
-                    Participant::new(NETWORK, who, &keypair(number)),
-                );
                 let deals = |version, dealer| self.deals.get(&(version, dealer));
                 let step =
                     participant.step(&self.generation, &deals, |kind| self.is_said(who, kind));
-                self.participants[number] = participant;
                 match step {
                     Step::Idle => break,
                     Step::Opened => {}
@@ -128,6 +124,7 @@ impl Ceremony {
                 }
             }
         }
+        self.participants = participants;
     }
 
     pub(crate) fn tamper(&self, who: ValidatorIndex, said: VerifiedRecord) -> VerifiedRecord {
