@@ -269,7 +269,8 @@ pub enum Notice {
     Done {
         /// The command.
         id: CommandId,
-        /// The block that holds it.
+        /// The block that holds it. A light node may name a later one, in whose state it found the
+        /// nonce used.
         height: Height,
         /// The table it opened, if it opened one.
         table: Option<TableId>,

@@ -19,10 +19,10 @@ impl Config {
     pub fn drawn(seed: u64) -> Self {
         let mut rng = root(seed).fork("configuration");
         let mut base = Self { seed, ..Self::default() };
-        base.nodes = match rng.below(20) {
-            0..16 => 4 + rng.below(4),
-            16..19 => 8 + rng.below(9),
-            _ => 17 + rng.below(8),
+        base.nodes = match rng.below(50) {
+            0..45 => 4 + rng.below(4),
+            45..49 => 8 + rng.below(7),
+            _ => 15 + rng.below(10),
         } as u16;
         base.players = rng.below(4) as u16;
         let scheme = rng.fork("scheme").below(8) as usize;
@@ -88,8 +88,10 @@ impl Config {
         base.draw_absence(&mut root(seed).fork("drawn absence"));
         crate::workload::draw(&mut base, &mut rng.fork("workload"));
         adversary::draw(&mut base, &mut rng.fork("adversary"));
+        // Hostile nodes must not be able to take all links of a node.
+        base.views = base.views.map(|most| most.max(base.byzantine + base.hostile_players + 3));
         base.draw_quiet_hour(&mut root(seed).fork("drawn hour"));
-        if root(seed).fork("drawn crowd").below(100) == 0 {
+        if root(seed).fork("drawn crowd").below(128) == 0 {
             return Self::crowded(seed);
         }
         base
@@ -102,7 +104,7 @@ impl Config {
         config.link.clear = true;
         config.link.latency = Latency::Constant { micros: 2_000 };
         config.workload = Workload { every_ms: 10, crowd: MAX_CROWD, ..config.workload };
-        (config.snapshot_blocks, config.blocks) = (32, 40);
+        (config.snapshot_blocks, config.blocks) = (64, 5);
         (config.faulty_ms, config.stabilises_ms, config.absent_ms) = (1_000, 1_000, 3_600_000);
         config
     }

@@ -161,11 +161,13 @@ pub struct Timeline {
     /// Whether the decisions of the run came from a list instead of its seed.
     pub replayed: bool,
     /// Starts and stops of processes, which are kept longer than other events.
-    pub(crate) processes: Vec<Happening>,
-    pub(crate) frames: Frames,
-    pub(crate) overview: Overview,
+    pub processes: Vec<Happening>,
+    /// The frames that a page can show.
+    pub frames: Frames,
+    /// The summary of the whole run.
+    pub overview: Overview,
     /// The last votes of each node.
-    recent_votes: BTreeMap<u16, VecDeque<SaidVote>>,
+    pub recent_votes: BTreeMap<u16, VecDeque<SaidVote>>,
 }
 
 /// Maximum lengths of the lists in a timeline.

@@ -154,7 +154,18 @@ impl Summary {
     /// Summarises reports, which must be in the order of their seeds.
     pub fn of(reports: &[Report]) -> Self {
         let among_drawn = reports.iter().all(is_drawn).then(Faults::default);
-        Self::with(reports, &Requested { among_drawn, ..Requested::default() })
+        let mut requested = Requested { among_drawn, ..Requested::default() };
+        // What all runs have in common was not drawn.
+        if let Some((first, rest)) = reports.split_first().filter(|_| among_drawn.is_none()) {
+            let common = |of: fn(&Config) -> u32| {
+                let is_common = rest.iter().all(|it| of(&it.config) == of(&first.config));
+                if is_common { of(&first.config) } else { 0 }
+            };
+            requested.rolls = common(|config| config.workload.rolls);
+            requested.changes = common(|config| config.changes.into()) as u16;
+            requested.exclusions = common(|config| config.exclusions.into()) as u16;
+        }
+        Self::with(reports, &requested)
     }
 
     /// Like [`Self::of`], for runs in which what was `requested` must have happened.

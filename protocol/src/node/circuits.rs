@@ -190,7 +190,9 @@ impl Node {
         }
         let place = Place::Between { from: peer, to: self.address.peer };
         let opened = unseal(self.privacy.keyring(), self.now, place, message);
-        if let Unsealed::Open { key: Some(key), .. } | Unsealed::Late { key, .. } = opened {
+        if let Unsealed::Open { key: Some(key), .. } | Unsealed::Late { key, .. } = opened
+            && self.privacy.keyring().newest().is_some_and(|rotation| rotation.is_for(&peer))
+        {
             // A member with an old key may send nothing else that would show it.
             self.remind_of_rotation(key);
         }

@@ -3,7 +3,6 @@
 use core::time::Duration;
 
 use super::{LightNode, LightSetup, Node, Relay, RelaySetup};
-use crate::block::View;
 use crate::hooks::{Hooks, Simulation};
 use crate::identity::{Address, Keypair, NetworkId, ProofOfWork};
 use crate::session::LocalIdentity;
@@ -41,11 +40,6 @@ impl Relay {
 }
 
 impl Node {
-    /// The view that this node is in.
-    pub const fn view(&self) -> View {
-        self.consensus.view()
-    }
-
     /// The present timeout of a view.
     pub fn view_timeout(&self) -> Duration {
         self.consensus.view_timeout()

@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use bitcraps_protocol::block::{ValidatorIndex, View};
-use bitcraps_protocol::consensus::{ValidatorSet, Vote};
+use bitcraps_protocol::consensus::{Statement, ValidatorSet, Vote};
 use bitcraps_protocol::identity::Context;
 use bitcraps_protocol::wire::Hash;
 
@@ -63,7 +63,9 @@ impl Evidences {
         let refused = justification.is_some_and(|hash| {
             !self.justified.contains(&hash) || validators.leader(vote.view()) != vote.voter
         });
-        if !kept || refused || self.accused.contains(&key) {
+        let is_malformed =
+            matches!(vote.statement, Statement::Nullify { view, highest } if highest >= view);
+        if !kept || refused || is_malformed || self.accused.contains(&key) {
             return Ok(());
         }
         let known = self.heard.entry(key).or_default();

@@ -110,6 +110,8 @@ pub enum Check {
     Client,
     /// The core and the oracle agree on drawn actions that continue from a final state.
     Differential,
+    /// After the grace period, an excluded member is not heard and learns nothing.
+    Exclusion,
     /// A [check from another crate](crate::extension::CustomCheck).
     Custom,
 }
@@ -180,6 +182,9 @@ pub struct Checks {
     nullified: BTreeSet<(Epoch, View)>,
     violation: Option<Violation>,
 }
+
+/// Largest number of accounts whose chips are added up at every node, not only once for each state.
+const AUDITED_ACCOUNTS: usize = 128;
 
 /// The result of a check.
 type Verdict = Result<(), (Check, String)>;
@@ -342,6 +347,10 @@ impl Checks {
         let is_new = !self.ledger.knows(height, state);
         if is_new {
             self.new_state(now, place, height, state);
+        } else if state.accounts().nth(AUDITED_ACCOUNTS).is_none() {
+            // The root might be stale.
+            let verdict = self.ledger.state(height, state);
+            self.judge(now, place, verdict);
         }
         let verdict = self.compare(place, height, state);
         self.judge(now, place, verdict);
@@ -540,6 +549,7 @@ impl Check {
             | Self::Proposer
             | Self::Client
             | Self::Differential
+            | Self::Exclusion
             | Self::Custom
             | Self::Halted => 10,
         }

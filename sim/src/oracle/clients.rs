@@ -92,6 +92,10 @@ impl Clients {
         *client = Client { is_full: client.is_full, height, ..Client::default() };
     }
 
+    pub(super) fn is_included(&self, id: &TransactionId) -> bool {
+        self.included.contains_key(id)
+    }
+
     pub(super) fn has_state(&mut self, place: usize) {
         self.nodes.entry(place).or_default().is_full = true;
     }
@@ -211,7 +215,10 @@ impl Clients {
                 let missing =
                     || format!("command {id:?} is reported done, but is in no final block");
                 let included = self.included.get(&id).ok_or_else(missing)?;
-                same("the reported height of a command", &height, &included.height)?;
+                // A light node that has no proof of the block reports where it saw the nonce used.
+                if client.is_full || height < included.height {
+                    same("the reported height of a command", &height, &included.height)?;
+                }
                 if client.open.remove(&id).flatten().is_some_and(|it| it != included.operation) {
                     return Err(format!("command {id:?} is done, but as another operation"));
                 }

@@ -107,6 +107,11 @@ impl Oracle {
         versions.next_back().map(|(_, account)| *account).filter(|_| height <= self.height())
     }
 
+    /// Whether a final block has this transaction.
+    pub fn has_executed(&self, id: &bitcraps_protocol::chain::TransactionId) -> bool {
+        self.clients.is_included(id)
+    }
+
     /// The balance of an [`account`](Self::account).
     pub fn balance(&self, peer: &PeerId, height: Height) -> Option<Chips> {
         self.account(peer, height).map(|account| account.balance)

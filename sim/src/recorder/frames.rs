@@ -66,7 +66,7 @@ pub(crate) struct Frame {
 
 /// The recorded frames, in the order in which they were sent.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Frames {
+pub struct Frames {
     pub(crate) list: VecDeque<Frame>,
     /// Number of frames that were removed from the front of the list.
     pub(crate) evicted: u64,

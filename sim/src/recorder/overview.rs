@@ -44,7 +44,7 @@ pub(crate) struct Series {
 
 /// The summaries of a run.
 #[derive(Clone, Debug)]
-pub(crate) struct Overview {
+pub struct Overview {
     /// Column `i` is the state at `(i + 1) * interval_us`.
     pub(crate) columns: Vec<Column>,
     pub(crate) interval_us: u64,

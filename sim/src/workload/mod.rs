@@ -12,6 +12,7 @@ use std::time::Duration;
 
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::chain::{Operation, TableEntry, TableId};
+use bitcraps_protocol::chat::{Room, Words};
 use bitcraps_protocol::craps::{self, Bet, Chips, Phase, Round, Rules, Table};
 use bitcraps_protocol::event::Command;
 use bitcraps_protocol::rng::Rng;
@@ -103,6 +104,10 @@ impl Player {
         }
         if world.config.private && rng.fork("keys").below(12) == 0 {
             change_keys(world, place, &mut rng);
+            return wait;
+        }
+        if workload.varied && rng.fork("chat").below(24) == 0 {
+            chat(world, place, self.asked, &mut rng);
             return wait;
         }
         if workload.varied && rng.fork("edges").below(3) == 0 {
@@ -257,6 +262,15 @@ fn change_keys(world: &mut World, place: usize, rng: &mut Rng) {
         }
     };
     world.submit(place, command);
+}
+
+/// Lets a player write at a random table, whether or not it sits there.
+fn chat(world: &mut World, place: usize, number: u32, rng: &mut Rng) {
+    let tables = world.state_seen_by(place).into_iter().flat_map(|state| state.tables());
+    let tables: Vec<TableId> = tables.map(|(id, _)| id).collect();
+    if let (false, Ok(words)) = (tables.is_empty(), Words::new(format!("line {number}"))) {
+        world.submit(place, Command::Say { room: Room::Table(pick(&tables, rng)), words });
+    }
 }
 
 fn ask(world: &mut World, place: usize, operation: Operation) {

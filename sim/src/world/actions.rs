@@ -232,7 +232,7 @@ impl World {
                     self.violate(Check::Halted, place, reason);
                 }
             }
-            Notice::Said { .. } => self.count("line of chat"),
+            Notice::Said { line, .. } => self.check_chat(place, &line),
             Notice::Delivered { .. } => self.count("letter delivered"),
             Notice::Undelivered { .. } => self.count("letter not delivered"),
             Notice::RotationProposed { .. } => self.count("new key proposed"),

@@ -127,7 +127,7 @@ impl Deadline {
 
     fn extend(&mut self, world: &World, core: &BTreeSet<usize>) {
         let nodes = || core.iter().filter_map(|place| world.node(*place));
-        let position = |node: &Node| (node.validators().1.epoch, node.view());
+        let position = |node: &Node| (node.validators().1.epoch, node.current_view());
         let Some(front) = nodes().max_by_key(|node| position(node)) else { return };
         if self.view.replace(position(front)) != self.view {
             self.views += 1;
@@ -147,7 +147,7 @@ impl Deadline {
 /// Whether a faulty or stopped validator leads the view of `node`, has led the one before, or gathers
 /// its votes.
 fn depends_on_faulty(world: &World, node: &Node) -> bool {
-    let (validators, View(view)) = (node.validators().0, node.view());
+    let (validators, View(view)) = (node.validators().0, node.current_view());
     let gathers = validators.len() >= world.settings.consensus.gathers_from;
     let faulty = world.roles.faulty();
     (view.saturating_sub(1)..=view + u64::from(gathers)).any(|view| {

@@ -215,7 +215,7 @@ fn require_shut_out(
     match broken.into_iter().find(|(is_broken, _)| *is_broken) {
         Some((_, what)) => {
             let message = format!("{what} after the grace period");
-            Err(world.failure(Check::Bounds, Some(outcast), message))
+            Err(world.failure(Check::Exclusion, Some(outcast), message))
         }
         None => Ok(()),
     }

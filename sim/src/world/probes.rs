@@ -54,6 +54,11 @@ pub(super) fn run(world: &mut World, core: &BTreeSet<usize>) -> Result<(), Viola
 /// Requires that chat lines reach every full node. Nothing but gossip carries them, so no block or
 /// retry hides a broken broadcast tree.
 fn require_gossip(world: &mut World, core: &BTreeSet<usize>) -> Result<(), Violation> {
+    // Nodes that choose their links may end up behind hostile ones, which need not relay.
+    if world.views().is_some_and(|views| !views.connected) {
+        world.count("gossip probe skipped");
+        return Ok(());
+    }
     let hop_us = GOSSIP_HOP_US + 3 * world.config.link.latency.most();
     let allowed_us = u64::from(world.diameter(core).max(1)) * hop_us;
     let mut lost = None;
@@ -65,6 +70,7 @@ fn require_gossip(world: &mut World, core: &BTreeSet<usize>) -> Result<(), Viola
             matches!(world.submit(*place, say), Some(Ok(_)))
         });
         if lines.is_empty() {
+            world.count("gossip probe skipped");
             return Ok(());
         }
         for _ in 0..allowed_us / LOOK_EVERY_US {
@@ -121,16 +127,19 @@ fn require_finality(world: &mut World, core: &BTreeSet<usize>) -> Result<(), Vio
             is_free && account.is_some_and(|account| account.balance.0 >= PROBING_CHIPS)
         };
         let payers: Vec<usize> = core.iter().copied().filter(can_pay).collect();
-        let Some(&place) = payers.get(attempt % payers.len().max(1)) else { return Ok(()) };
+        let Some(&place) = payers.get(attempt % payers.len().max(1)) else {
+            world.count("finality probe skipped");
+            return Ok(());
+        };
         let to = world.address((place + 1) % usize::from(world.config.nodes));
         let transfer = Command::Operate(Operation::Transfer { to, amount: Chips(1) });
-        let Some(Ok(id)) = world.submit(place, transfer) else { return Ok(()) };
+        let Some(Ok(id)) = world.submit(place, transfer) else { continue };
         let is_open = |world: &World| world.places[place].commands.contains_key(&id);
         let end_us = world.now.as_micros() + allowed_us;
         while is_open(world) && world.now.as_micros() < end_us {
             world.run_for(LOOK_EVERY_US.min(end_us - world.now.as_micros()))?;
         }
-        if !is_open(world) {
+        if !is_open(world) && world.checks.oracle().has_executed(&id) {
             world.count("finality probe passed");
             return Ok(());
         }
