@@ -61,7 +61,13 @@ pub(crate) fn access(config: &Config) -> Access {
 pub(super) fn never_bans(config: &Config) -> bool {
     let is_generic = |name: &String| named(name).is_some_and(|it| it.is_generic());
     let is_player_only = config.hostile_players > 0 && config.byzantine == 0;
-    is_player_only || config.strategies.iter().any(is_generic)
+    is_small(config) && (is_player_only || config.strategies.iter().any(is_generic))
+}
+
+/// Whether the network can afford that every forgery costs a reconnect: each one makes both nodes
+/// announce all their neighbours to all their neighbours.
+pub(super) fn is_small(config: &Config) -> bool {
+    config.full_places() <= 64
 }
 
 /// For attacks that need many blocks and many turns as the leader: a small, fast network without

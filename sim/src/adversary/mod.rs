@@ -91,12 +91,13 @@ pub struct Part {
 
 impl Part {
     /// Assigns strategies to the `nth` hostile node. With more strategies than hostile nodes, each
-    /// node gets several, otherwise one each in turn. All get the generic ones, and hostile players
+    /// node gets several, otherwise one each in turn. In a small network all get the generic ones, and hostile players
     /// follow all of those unless they would be banned for it. A validator without any strategy sends
     /// nothing.
     pub fn of(config: &Config, place: usize, nth: usize) -> Self {
         let all = config.strategies.iter().filter_map(|name| named(name));
-        let (mut generic, specific): (Vec<_>, Vec<_>) = all.partition(|it| it.is_generic());
+        let (mut generic, specific): (Vec<_>, Vec<_>) =
+            all.partition(|it| it.is_generic() && draw::is_small(config));
         let hostile = usize::from(config.byzantine).max(1);
         let mine = |index: usize| match specific.len() > hostile {
             true => index % hostile == nth % hostile,

@@ -90,7 +90,10 @@ impl Progress {
         let goal = match (config.workload.rolls, config.faulty_ms * 1_000) {
             (0, end) if now <= end => format!("of {}  rolls {rolls}", seconds(end)),
             (0, _) => format!("in recovery  rolls {rolls}"),
-            (goal, _) => format!("simulated  rolls {rolls}/{goal}"),
+            (goal, _) => format!(
+                "simulated  bets {}  rolls {rolls}/{goal}",
+                tally.bets.values().sum::<u64>()
+            ),
         };
         self.print(&format!(
             "{} {goal}  height {}  view {}  {} events",

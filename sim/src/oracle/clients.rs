@@ -152,8 +152,13 @@ impl Clients {
             Notice::Rolled { .. } | Notice::Settled { .. } => client.height,
             Notice::Failed { id, rejection } => {
                 client.open.remove(id);
-                let cannot_know = client.has_skipped || !client.is_full;
-                if cannot_know && matches!(rejection, Rejection::NonceUsed { .. }) {
+                let is_definite = match rejection {
+                    Rejection::Expired { .. } | Rejection::Withdrawn => true,
+                    Rejection::NonceUsed { .. } => client.is_full && !client.has_skipped,
+                    // A light node repeats its neighbours' refusals, which nobody can prove.
+                    _ => client.is_full,
+                };
+                if !is_definite {
                     return Ok(());
                 }
                 self.failed.insert(*id, (place, rejection.clone()));
