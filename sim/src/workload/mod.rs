@@ -36,6 +36,9 @@ const CROWD_TIMEOUT: Duration = Duration::from_secs(60);
 /// Simulated time between two checks of whether the workload is complete.
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
+/// Messages in a row until a new link carries transactions.
+const HANDSHAKE_HOPS: u64 = 5;
+
 /// The players of all nodes.
 #[derive(Debug, Default)]
 pub struct Player {
@@ -76,6 +79,13 @@ impl Player {
         let wait = 1 + rng.below(2 * workload.every_ms.max(1) * 1_000);
         if workload.operations > 0 && self.asked >= workload.operations {
             return wait;
+        }
+        // A transaction that is sent before the links are up waits for a retry.
+        let handshake_us = HANDSHAKE_HOPS * world.config.link.latency.most();
+        if let (true, Some(left @ 1..)) =
+            (workload.rolls > 0, handshake_us.checked_sub(world.now.as_micros()))
+        {
+            return left;
         }
         let place = rng.below(world.config.member_places() as u64) as usize;
         // The same numbers are drawn whether or not the node is up, so that the actions of others

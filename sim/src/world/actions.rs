@@ -122,7 +122,7 @@ impl World {
                 let pair = links::edge_of(link) / 2;
                 if self.network.is_up(links::edge_of(link), links::generation_of(link)) {
                     self.disconnect(pair, Some(place));
-                    self.dial_later(pair);
+                    self.dial_after_close(pair, reason);
                 }
             }
             Action::KeepKeys(keys) => {
