@@ -33,9 +33,6 @@ const LASTING_PLACES: u64 = 100;
 /// Shortest default duration of faults, in milliseconds: several views.
 const SHORTEST_MS: u64 = 1_000;
 
-/// The same in a large run that lasts until its rolls are made.
-const ROLLING_MS: u64 = 200;
-
 /// Mean time between two player actions in radio networks. The radios share the air, and more
 /// traffic from hundreds of players would leave no room for votes.
 const RADIO_EVERY_MS: u64 = 500;
@@ -400,10 +397,6 @@ impl Options {
             let lasts = config.faulty_ms * LASTING_PLACES.pow(2) / places.pow(2);
             config.faulty_ms = lasts.max(SHORTEST_MS);
             config.stabilises_ms = config.faulty_ms;
-        }
-        if self.rolls.is_some() && places > LASTING_PLACES && !self.is_predefined() {
-            // The rolls decide how long the run lasts.
-            config.faulty_ms = ROLLING_MS;
         }
         if let Some(until) = self.until {
             config.faulty_ms = millis(until)?;

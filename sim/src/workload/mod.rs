@@ -36,8 +36,12 @@ const CROWD_TIMEOUT: Duration = Duration::from_secs(60);
 /// Simulated time between two checks of whether the workload is complete.
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
-/// Messages in a row until a new link carries transactions.
-const HANDSHAKE_HOPS: u64 = 5;
+/// Largest number of full nodes among which regulars start at once.
+const SMALL_PLACES: usize = 64;
+
+/// How long they wait otherwise. Until nodes have announced their neighbours, everybody relays every
+/// vote, which makes n³ frames.
+const WARM_UP_US: u64 = 1_000_000;
 
 /// The players of all nodes.
 #[derive(Debug, Default)]
@@ -80,12 +84,9 @@ impl Player {
         if workload.operations > 0 && self.asked >= workload.operations {
             return wait;
         }
-        // A transaction that is sent before the links are up waits for a retry.
-        let handshake_us = HANDSHAKE_HOPS * world.config.link.latency.most();
-        if let (true, Some(left @ 1..)) =
-            (workload.rolls > 0, handshake_us.checked_sub(world.now.as_micros()))
-        {
-            return left;
+        let is_large = world.config.full_places() > SMALL_PLACES;
+        if is_large && workload.rolls > 0 && world.now.as_micros() < WARM_UP_US {
+            return WARM_UP_US - world.now.as_micros();
         }
         let place = rng.below(world.config.member_places() as u64) as usize;
         // The same numbers are drawn whether or not the node is up, so that the actions of others
