@@ -88,6 +88,7 @@ impl Config {
         base.draw_absence(&mut root(seed).fork("drawn absence"));
         crate::workload::draw(&mut base, &mut rng.fork("workload"));
         adversary::draw(&mut base, &mut rng.fork("adversary"));
+        base.faults.restarts_at_milestones = root(seed).fork("drawn restarts").below(4) == 0;
         // Hostile nodes must not be able to take all links of a node.
         base.views = base.views.map(|most| most.max(base.byzantine + base.hostile_players + 3));
         base.draw_quiet_hour(&mut root(seed).fork("drawn hour"));
@@ -199,6 +200,7 @@ impl Faults {
             rotten: 0,
             clock_jumps: some(3) as u16,
             drift_ppm: some(50_000) as u32,
+            restarts_at_milestones: false,
         };
         faults.delay_most_ms = some(1_500);
         let tolerated = nodes.saturating_sub(1) / 3;

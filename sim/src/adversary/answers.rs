@@ -156,6 +156,8 @@ impl Forger {
             (_, Found::Receipt(_) | Found::Absent(_)) if rng.below(3) > 0 => {
                 answer.found = mutate(&real.found, rng)?.0;
             }
+            // A light node distrusts a liar, so most lies are saved for its rarer questions.
+            (Subject::Headers, _) if rng.below(4) > 0 => return None,
             _ => answer.trail = Some(self.false_trail(real.trail.as_ref()?, rng)?),
         }
         Some(answer)

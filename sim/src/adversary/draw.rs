@@ -37,8 +37,13 @@ pub(crate) fn draw(config: &mut Config, rng: &mut Rng) {
             follow_in_calm_network(config, &["misplaced-body"], 2_000);
             config.changes = config.changes.max(2);
         }
+        24..34 if is_short => {
+            let name = ["forged-answers", "forged-answers", "sync-lies", "stonewall"];
+            follow_in_calm_network(config, &[name[rng.below(4) as usize]], 4_000);
+            add_dependants(config, rng);
+        }
         _ if config.byzantine > 0 || config.faults.rotten > 0 => {}
-        37.. => {
+        42.. => {
             // Each forgery costs a link for a while, so fewer strategies get more attempts each.
             let generic = playable().filter(|it| it.is_generic()).map(|it| it.name);
             let share =
@@ -80,6 +85,15 @@ fn follow_in_calm_network(config: &mut Config, names: &[&str], faulty_ms: u64) {
     (config.scheme, config.absent_ms, config.snapshot_blocks) = (None, 0, 0);
     (config.faulty_ms, config.stabilises_ms) = (faulty_ms, faulty_ms);
     follow(config, names);
+}
+
+/// Adds nodes that depend on their neighbours' answers: light nodes, and one that has to catch up.
+fn add_dependants(config: &mut Config, rng: &mut Rng) {
+    config.players += 5 - config.light.min(4);
+    config.light = config.light.max(4);
+    (config.absent_ms, config.snapshot_blocks) = (2_500, [0, 0, 8][rng.below(3) as usize]);
+    (config.faults.crashes, config.stabilises_ms) = (4, 3_500);
+    config.workload.every_ms = 20;
 }
 
 /// Makes validators hostile. If no more may be faulty, one takes the place of a failing disk.

@@ -48,7 +48,7 @@ use rules::Attack::{
 };
 
 /// All strategies, by number.
-pub const STRATEGIES: [Strategy; 58] = [
+pub const STRATEGIES: [Strategy; 59] = [
     strategy(1, "equivocate", "proposes two valid blocks in one view, and votes for both", Twins),
     strategy(
         2,
@@ -232,6 +232,12 @@ pub const STRATEGIES: [Strategy; 58] = [
             rule(On::Answer, 400, Drop),
             rule(On::Answer, 300, Late { least_ms: 100, most_ms: 3_000 }),
         ]),
+    ),
+    strategy(
+        24,
+        "stonewall",
+        "sends false statuses, so that lagging nodes ask it, and never answers",
+        Rules(&[rule(On::Status, 1_000, Instead(Mutation::Lie)), rule(On::Answer, 1_000, Drop)]),
     ),
     strategy(
         25,

@@ -134,6 +134,12 @@ impl Checks {
     fn nullification(&mut self, epoch: Epoch, nullification: &Nullification) -> Verdict {
         let votes: Vec<Vote> = nullification.votes().collect();
         self.quorum(epoch, &votes, "nullification")?;
+        // A wrong value shows only if a hostile leader builds on an old block in just that view.
+        let (stated, held) = (nullification.highest().0, oracle::highest(nullification));
+        if stated != held {
+            let message = format!("a nullification is said to hold view {stated}, not {held}");
+            return Err((Check::Certificate, message));
+        }
         if self.nullified.insert((epoch, nullification.view)) {
             self.tally.nullified += 1;
         }

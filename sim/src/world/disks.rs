@@ -21,6 +21,7 @@ impl World {
         self.digest.word(position.0);
         self.digest.bytes(&record.bytes);
         let mut vote = None;
+        let mut is_milestone = matches!(record.label, Label::Base { follows: false, .. });
         let known = self.written.find(&record.bytes);
         if let Some(known) = known {
             // All disks share one copy in memory.
@@ -31,6 +32,7 @@ impl World {
                 Ok(Entry::Vote(written)) => vote = Some(written),
                 Ok(entry) => {
                     self.checks.written(self.now, place, &entry);
+                    is_milestone |= matches!(entry, Entry::Ended(_));
                     // What says in which epoch the node is, is read each time, too.
                     if !matches!(entry, Entry::Ended(_) | Entry::BaseInEpoch { .. }) {
                         self.written.insert(record.bytes.clone());
@@ -56,7 +58,22 @@ impl World {
         let at = Time::from_micros(self.now.as_micros() + delay).max(it.synced_at);
         it.synced_at = at;
         let (life, count) = (it.life, count as u32);
+        if is_milestone && self.config.faults.restarts_at_milestones {
+            // A few milliseconds later, so that the others have got what they need for the same step.
+            let at = Time::from_micros(at.as_micros() + self.config.link.latency.typical());
+            self.queue.push(at, Step::Restart { place: place as u32, life });
+        }
         self.queue.push(at, Step::Synced { place: place as u32, life, count });
+    }
+
+    /// Kills a process and starts the next one at once, unless the faults are over.
+    pub(super) fn restart(&mut self, place: usize, life: u32) {
+        let it = &self.places[place];
+        if self.network.faulty && it.life == life && it.process.is_some() {
+            self.count("restarted at a milestone");
+            self.crash(place, 1_000, 0);
+            self.start(place);
+        }
     }
 
     pub(super) fn synced(&mut self, place: usize, life: u32, count: u32) {

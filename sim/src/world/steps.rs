@@ -20,6 +20,7 @@ pub(super) enum Step {
     Deliver { edge: u32, generation: u32, frame: Bytes },
     Sent { edge: u32, generation: u32 },
     Synced { place: u32, life: u32, count: u32 },
+    Restart { place: u32, life: u32 },
     Wake { place: u32 },
     Dial { pair: u32 },
     Dialled { place: u32, life: u32, endpoint: Endpoint },
@@ -45,6 +46,7 @@ impl World {
                 }
             }
             Step::Synced { place, life, count } => self.synced(place as usize, life, count),
+            Step::Restart { place, life } => self.restart(place as usize, life),
             Step::Wake { place } => self.wake(place as usize),
             Step::Dial { pair } => self.dial(pair as usize),
             Step::Dialled { place, life, endpoint } => {
