@@ -74,6 +74,9 @@ pub(super) struct Overflow;
 /// Bytes that a queued message counts for beside its own, which bounds the number of small ones.
 const MESSAGE_COST_BYTES: usize = 64;
 
+/// The most slots that an empty lane keeps. Otherwise every link would hold on to its largest burst.
+const IDLE_CAPACITY: usize = 8;
+
 /// A queued packet.
 #[derive(Clone, Debug)]
 pub(super) struct Waiting {
@@ -199,6 +202,9 @@ impl Queue {
     fn pop(&mut self) -> Option<Waiting> {
         let message = self.messages.pop_front()?;
         self.bytes -= message.packet.len() + MESSAGE_COST_BYTES;
+        if self.messages.is_empty() && self.messages.capacity() > IDLE_CAPACITY {
+            self.messages = VecDeque::new();
+        }
         Some(message)
     }
 }

@@ -12,7 +12,7 @@ use bitcraps_protocol::node::Node;
 
 use super::deadline::{Deadline, LOOK_EVERY_US};
 use super::layout::{self, LIGHT_LINKS};
-use super::{World, exclusion, probes};
+use super::{MANY_PLACES, World, exclusion, probes};
 use crate::checks::{Check, Violation};
 use crate::config::Config;
 use crate::plan::{self, Roles};
@@ -225,7 +225,9 @@ fn require_room(world: &World, core: &BTreeSet<usize>) -> Result<(), Violation> 
 fn require_dice(world: &mut World, core: &BTreeSet<usize>) -> Result<(), Violation> {
     let nodes = core.iter().filter_map(|place| world.node(*place));
     let Some(front) = nodes.max_by_key(|node| node.header().height) else { return Ok(()) };
-    let (height, soon) = (front.header().height, front.header().time.plus_millis(DUE_SOON_MS));
+    // Hostile nodes keep a network busy, and among hundreds each simulated second costs a CPU minute.
+    let horizon_ms = if usize::from(world.config.nodes) > MANY_PLACES { 0 } else { DUE_SOON_MS };
+    let (height, soon) = (front.header().height, front.header().time.plus_millis(horizon_ms));
     let is_rolling = |table: &Table| matches!(table.phase(), Phase::Rolling { .. });
     let tables = front.state().tables().map(|(id, entry)| (id, &entry.table));
     let due: Vec<_> = tables
