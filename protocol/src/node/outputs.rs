@@ -49,7 +49,7 @@ impl Node {
             }
             consensus::Output::Ended(end) => self.on_ended(*end),
             consensus::Output::Relay => self.relay(),
-            consensus::Output::Blame { link, fault } => self.penalise(link, fault),
+            consensus::Output::Blame { link, fault } => self.penalise_member(link, fault),
             consensus::Output::Build { parent, view, height, time, empty } => {
                 let coins = self.coins.values().map(|(_, proof)| proof.clone()).collect();
                 let slot = Slot { view, height, time };
@@ -168,7 +168,7 @@ impl Node {
                 self.chain.learn_coin(key, proof.view, coin);
                 self.take_coin(proof, coin);
             }
-            beacon::Output::Blame { link, fault } => self.penalise(link, fault),
+            beacon::Output::Blame { link, fault } => self.penalise_member(link, fault),
             beacon::Output::Ask { view, times } => {
                 let held = self.known_shares(key, view).into_iter().map(|(index, _)| index);
                 let held = Voters::of(held);

@@ -56,6 +56,8 @@ pub(super) struct Privacy {
     reminded: Attempt,
     /// Whether neighbours use a key that this node does not have.
     hears_sealed: bool,
+    /// The relay that brought the latest message, if it was sealed gossip, which a relay cannot check.
+    pub(super) forwarded_by: Option<LinkId>,
 }
 
 impl Privacy {
@@ -93,6 +95,7 @@ impl Privacy {
             questions: Buckets::new(REMINDERS, LINKS),
             reminded: Attempt(0),
             hears_sealed: false,
+            forwarded_by: None,
         }
     }
 
@@ -129,6 +132,7 @@ impl Node {
 
     fn open_message(&mut self, delivery: Delivery) -> Option<Delivery> {
         let Delivery { link, peer, ref message, gossip, .. } = delivery;
+        self.privacy.forwarded_by = None;
         let place = match gossip {
             Some(_) => Place::Everywhere,
             None => Place::Between { from: peer, to: self.address.peer },

@@ -147,6 +147,8 @@ impl Node {
     /// Decodes a message and applies its row in the table.
     fn receive(&mut self, delivery: Delivery) {
         let Delivery { link, message, gossip, key, .. } = delivery;
+        let is_forwarded = gossip.is_some() && key.is_some() && self.privacy.is_stranger(link);
+        self.privacy.forwarded_by = is_forwarded.then_some(link);
         let whole = self.whole(&message).map(Ok);
         let packet = match whole.unwrap_or_else(|| Packet::decode(&message)) {
             Ok(packet) => packet,
@@ -263,9 +265,19 @@ impl Node {
     }
 
     /// Counts a fault against a link. Who is at the other end of a circuit is ignored for a while.
+    ///
+    /// A relay is not blamed for the content of sealed gossip, or one member could get it banned by all.
     pub(super) fn penalise(&mut self, link: LinkId, fault: Fault) {
-        if !self.circuits.charge(self.now, link, u64::MAX) {
+        let is_excused = self.privacy.forwarded_by == Some(link);
+        if !is_excused && !self.circuits.charge(self.now, link, u64::MAX) {
             self.mesh.handle(self.now, mesh::Input::Penalise { link, fault });
+        }
+    }
+
+    /// The same for a block, vote or share that may have arrived earlier. These are always sealed.
+    pub(super) fn penalise_member(&mut self, link: LinkId, fault: Fault) {
+        if !self.privacy.is_stranger(link) {
+            self.penalise(link, fault);
         }
     }
 }
