@@ -1,7 +1,7 @@
 //! What a light node's owner still wants to know of final transactions: the number of a table that
 //! was opened, and the dice of a roll. Proved tables tell both.
 
-use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 use crate::block::Height;
@@ -21,12 +21,20 @@ const ROLLS: usize = 64;
 pub(super) struct Aftermath {
     /// At most as many as transactions may be pending.
     openings: Vec<Opening>,
-    /// The transactions that open a table and have no result yet, with the table's owner and name.
-    expected: BTreeMap<TransactionId, (PeerId, Text<{ limits::NAME_BYTES }>)>,
-    /// Those of them whose table cannot be told from another one's. Its number is not reported.
-    ambiguous: BTreeSet<TransactionId>,
+    /// The transactions that open a table and have no result yet.
+    expected: Vec<Expected>,
     /// Rolls that are not settled yet, each with the height at which the table was looked at.
     rolls: BTreeMap<(TableId, Round), Height>,
+}
+
+/// A transaction that will open a table, or has.
+#[derive(Debug)]
+struct Expected {
+    id: TransactionId,
+    /// The table's owner and name.
+    table: (PeerId, Text<{ limits::NAME_BYTES }>),
+    /// Whether its table cannot be told from another one's, so that no number is reported.
+    is_ambiguous: bool,
 }
 
 /// A transaction that opened a table.
@@ -59,15 +67,13 @@ impl Aftermath {
         table: (PeerId, Text<{ limits::NAME_BYTES }>),
         is_sent: impl Fn(&TransactionId) -> bool,
     ) {
-        let is_open =
-            |id: &TransactionId| is_sent(id) || self.openings.iter().any(|it| it.id == *id);
-        self.expected.retain(|id, _| is_open(id));
-        self.ambiguous.retain(is_open);
-        for (other, _) in self.expected.iter().filter(|(other, it)| **other != id && **it == table)
-        {
-            self.ambiguous.extend([id, *other]);
+        let is_open = |id| is_sent(&id) || self.openings.iter().any(|it| it.id == id);
+        self.expected.retain(|it| it.id != id && is_open(it.id));
+        let mut is_ambiguous = false;
+        for other in self.expected.iter_mut().filter(|other| other.table == table) {
+            (other.is_ambiguous, is_ambiguous) = (true, true);
         }
-        self.expected.insert(id, table);
+        self.expected.push(Expected { id, table, is_ambiguous });
     }
 
     /// A table with this name was opened.
@@ -122,7 +128,8 @@ impl Aftermath {
             let is_over = found.is_some() || opening.left == 0 || opening.at == Some(TableId(0));
             if is_over {
                 let Opening { id, height, .. } = *opening;
-                let table = found.filter(|_| !self.ambiguous.contains(&id));
+                let is_ambiguous = self.expected.iter().any(|it| it.id == id && it.is_ambiguous);
+                let table = found.filter(|_| !is_ambiguous);
                 notices.push(Notice::Done { id, height, table });
             }
             !is_over
