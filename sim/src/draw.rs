@@ -148,7 +148,9 @@ impl Config {
             self.absent_ms = self.faulty_ms * (6 + rng.below(4)) / 10;
             // The others must get far enough ahead.
             self.stabilises_ms = self.stabilises_ms.min(self.absent_ms / 2);
-            self.snapshot_blocks = if rng.below(5) == 0 { 0 } else { 8 };
+            // A download from a single neighbour takes about 30 blocks, and the journals are pruned.
+            let interval = if self.topology == Topology::Star { 40 } else { 8 };
+            self.snapshot_blocks = if rng.below(5) == 0 { 0 } else { interval };
         }
     }
 

@@ -94,6 +94,9 @@ pub(super) struct Outbox {
     nonce_gap: u64,
     /// The highest nonce that was signed here.
     last_signed: Nonce,
+    /// The highest nonce that the process before this one may have left pending; known from the first
+    /// own transaction on.
+    inherited: Option<Nonce>,
     /// The highest one whose transaction was given up. It is not used again: without a neighbour's
     /// proof, nothing would tell which of two transactions had it.
     given_up: Nonce,
@@ -164,6 +167,7 @@ impl Outbox {
             headers_at: now,
             nonce_gap,
             last_signed: Nonce(0),
+            inherited: None,
             given_up: Nonce(0),
             #[cfg(test)]
             is_deaf: false,
@@ -397,7 +401,8 @@ impl Outbox {
                 continue;
             }
             let is_last = used == nonce && sent.is_sole;
-            if is_last && sent.found.is_empty() {
+            let may_collide = sender.peer == self.address.peer && Some(nonce) <= self.inherited;
+            if is_last && sent.found.is_empty() && !may_collide {
                 self.finish(&id, height);
                 continue;
             }
@@ -409,7 +414,7 @@ impl Outbox {
             if self.now < passed + SILENCE {
                 continue;
             }
-            if is_last {
+            if is_last && !(may_collide && sent.objection().is_some()) {
                 self.finish(&id, height);
             } else {
                 self.fail(&id, Rejection::NonceUsed { next: Nonce(used.0.saturating_add(1)) });
@@ -550,6 +555,7 @@ impl Outbox {
                 self.outputs.push_back(Output::Submitted(submission, answer));
                 continue;
             };
+            self.inherited.get_or_insert(Nonce(account.nonce.0.saturating_add(limits::NONCE_GAP)));
             let expires = Height(follower.height().0.saturating_add(EXPIRES_AFTER_BLOCKS));
             let transaction = self.sign_with(operation, self.next_nonce(account.nonce), expires);
             self.send(self.now, follower.height(), submission, transaction);
