@@ -11,12 +11,16 @@ use bitcraps_sim::extension::{Attacker, CustomCheck, CustomStrategy, Extensions,
 use bitcraps_sim::run::{Report, Watch, run_with};
 use bitcraps_sim::world::World;
 
-/// Sends a vote to skip the view in place of each vote for a block.
+/// Sends a vote to skip the view in place of each proposal and each vote for a block.
 struct Naysayer;
 
 impl CustomStrategy for Naysayer {
     fn on_send(&mut self, attacker: &mut Attacker<'_>, packet: &Packet) -> Original {
-        let Packet::Consensus(Message::Vote(vote)) = packet else { return Original::Send };
+        let vote = match packet {
+            Packet::Consensus(Message::Vote(vote)) => vote,
+            Packet::Consensus(Message::Proposal(proposal)) => &proposal.vote,
+            _ => return Original::Send,
+        };
         let Statement::Notarize { view, .. } = vote.statement else { return Original::Send };
         let nullify = attacker.sign(Statement::Nullify { view, highest: View(0) });
         attacker.broadcast(Packet::Consensus(Message::Vote(nullify)), Duration::ZERO);

@@ -151,12 +151,13 @@ impl Clients {
             Notice::Done { height, .. } => *height,
             Notice::Rolled { .. } | Notice::Settled { .. } => client.height,
             Notice::Failed { id, rejection } => {
-                client.open.remove(id);
+                let is_foreign = client.open.remove(id) == Some(None);
                 let is_definite = match rejection {
                     Rejection::Expired { .. } | Rejection::Withdrawn => true,
                     Rejection::NonceUsed { .. } => client.is_full && !client.has_skipped,
                     // A light node repeats its neighbours' refusals, which nobody can prove.
-                    _ => client.is_full,
+                    // Whoever signs for itself may have sent a rival with the same nonce.
+                    _ => client.is_full && !is_foreign,
                 };
                 if !is_definite {
                     return Ok(());
