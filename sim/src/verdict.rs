@@ -76,8 +76,8 @@ impl Requested {
             }),
             ("settled roll", self.rolls.into(), settled_rolls),
         ];
-        let features: [(&str, fn(&Config) -> bool); 2] = [
-            ("light node followed the chain", |config| config.light > 0),
+        let features = [
+            ("light node followed the chain", (|config| config.light > 0) as fn(&Config) -> bool),
             ("relay forwarded", |config| config.relays > 0 && config.private),
         ];
         for (name, is_enabled) in features.into_iter().filter(|_| self.among_drawn.is_none()) {
