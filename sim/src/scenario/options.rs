@@ -86,8 +86,8 @@ pub struct Options {
     /// Break the core of every node in this way; see `canary`
     #[arg(long = "flaw", value_name = "NAME")]
     pub flaws: Vec<String>,
-    /// Which nodes can have links: full, star, ring, small-world[:NEIGHBOURS], radio[:RADIUS] or
-    /// islands[:COUNT]
+    /// Which nodes can have links: full, star, ring, `small-world[:NEIGHBOURS]`, `radio[:RADIUS]` or
+    /// `islands[:COUNT]`
     #[arg(long, value_parser = parse_topology)]
     pub topology: Option<Topology>,
     /// Let nodes choose their links themselves, at most this many each
