@@ -35,7 +35,7 @@ pub(super) struct Actor {
     pub(super) address: Address,
 }
 
-/// What a hostile node knows when it makes up transactions.
+/// The context in which a hostile node generates transactions.
 pub(super) struct Cheats {
     /// The node's own account, then its accomplice.
     pub(super) actors: [Actor; 2],

@@ -1,4 +1,4 @@
-//! What a [custom strategy](crate::extension::CustomStrategy) can do with a hostile node.
+//! The API through which a [custom strategy](crate::extension::CustomStrategy) controls a hostile node.
 
 use std::time::Duration;
 

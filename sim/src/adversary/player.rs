@@ -71,7 +71,7 @@ fn chat(world: &mut World, places: [usize; 2], rng: &mut Rng) {
 
 const CHEATED: &str = "hostile player cheated";
 
-/// What a hostile player does at one time.
+/// One move of a hostile player.
 struct Move {
     /// The name of its counter.
     what: &'static str,

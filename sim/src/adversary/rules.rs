@@ -14,7 +14,7 @@ pub struct Rule {
     pub on: On,
     /// Probability, in thousandths.
     pub permille: u16,
-    /// What is done with them.
+    /// The action applied to them.
     pub act: Act,
 }
 
@@ -39,7 +39,7 @@ pub enum On {
     Attest,
     /// A certificate.
     Certificate,
-    /// What the votes add up to that it gathered.
+    /// A certificate of the votes that it gathered.
     Gathered,
     /// Its status: present view and final height.
     Status,
@@ -65,7 +65,7 @@ pub enum On {
     View,
 }
 
-/// What is done with a message.
+/// An action applied to a message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Act {
     /// It is dropped.

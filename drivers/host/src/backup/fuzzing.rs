@@ -31,7 +31,7 @@ const HEIGHTS: u64 = 12;
 const TIMES: u64 = 4;
 
 static KEYPAIR: LazyLock<Keypair> = LazyLock::new(|| Keypair::from_seed([3; 32]));
-/// What a full backup of a lone validator holds: 10 blocks, and a snapshot at height 8.
+/// The records of a single validator's full backup: 10 blocks, and a snapshot at height 8.
 static GENUINE: LazyLock<Vec<Record>> = LazyLock::new(genuine_records);
 
 /// Fuzzes the listing and reading of backups.
@@ -67,7 +67,7 @@ pub fn backup(bytes: &[u8]) {
     }
 }
 
-/// What was written into a backup.
+/// The contents of a backup.
 #[derive(Default)]
 struct Written {
     items: Vec<(u8, Vec<u8>)>,
