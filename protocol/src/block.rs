@@ -1,6 +1,6 @@
-//! The vocabulary that consensus and chain share: views, heights, validators and headers.
-//! Consensus orders headers without knowing what a body means; the chain executes bodies without
-//! knowing how they were agreed on.
+//! Types shared by consensus and the chain: views, heights, validator indexes and headers.
+//! Consensus orders headers and treats bodies as opaque; the chain executes bodies without knowing
+//! how they were ordered.
 
 use alloc::collections::BTreeSet;
 use alloc::format;
@@ -15,7 +15,7 @@ use crate::identity::{Epoch, NetworkId, PeerId};
 use crate::time::BlockTime;
 use crate::wire::{Hash, List, Malformed, decode, encode, limits};
 
-/// A round of consensus with one leader. Views are counted over all epochs; 0 is that of genesis.
+/// A consensus round with one leader. Numbering continues across epochs; genesis has view 0.
 #[derive(
     Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
 )]
@@ -27,7 +27,7 @@ pub struct View(pub u64);
 )]
 pub struct Height(pub u64);
 
-/// A validator's place in its epoch's set, counted from 0.
+/// A validator's zero-based index in its epoch's validator set.
 #[derive(
     Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
 )]
@@ -37,14 +37,14 @@ pub struct ValidatorIndex(pub u16);
 pub type BlockHash = Hash;
 
 impl View {
-    /// The view after this one.
+    /// Returns the next view.
     pub const fn next(self) -> Self {
         Self(self.0.saturating_add(1))
     }
 }
 
 impl Height {
-    /// The height after this one.
+    /// Returns the next height.
     pub const fn next(self) -> Self {
         Self(self.0.saturating_add(1))
     }
@@ -68,7 +68,7 @@ impl fmt::Display for ValidatorIndex {
     }
 }
 
-/// The block on which another one stands.
+/// A reference to a block's parent.
 #[derive(
     Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
 )]
@@ -79,10 +79,10 @@ pub struct Parent {
     pub hash: BlockHash,
 }
 
-/// What a closing block says. A quorum that finalizes one ends its epoch (`docs/epochs.md`). It is no
-/// part of the chain: the next epoch's first block stands on the epoch's last one.
+/// The contents of a closing block, whose finalization ends the epoch (`docs/epochs.md`). Closing
+/// blocks are not part of the chain: the next epoch builds on this epoch's last ordinary block.
 ///
-/// It is the same for every closing block above that last one, and this format never changes.
+/// All closing blocks above that block have the same contents. This format never changes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Closing {
     /// The epoch's last block.
@@ -91,22 +91,22 @@ pub struct Closing {
     pub height: Height,
     /// The next epoch.
     pub epoch: Epoch,
-    /// The rules by which its blocks are executed.
+    /// The version of the execution rules for the next epoch.
     pub rules: u32,
-    /// Its validators, in the order of their indexes.
+    /// The next epoch's validators, in index order.
     pub validators: List<PeerId, { limits::VALIDATORS }>,
 }
 
-/// How an epoch began, in few bytes: whoever comes to that epoch in another way is in another network.
+/// A compact commitment to the start of an epoch. A node with a different one is on a fork.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Milestone {
     /// The epoch.
     pub epoch: Epoch,
-    /// The hash of the body of the [closing block](Closing) that began it.
+    /// The body hash of the [closing block](Closing) that started it.
     pub closing: Hash,
 }
 
-/// What the chain says of a block's body and of the state after it.
+/// The chain's commitments to a block's body and to the resulting state.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Commitments {
     /// Merkle root over the body's entries.
@@ -117,11 +117,11 @@ pub struct Commitments {
     pub validators: Hash,
     /// Hash of the dice key in force after this block.
     pub dice_key: Hash,
-    /// Whether the body rolls dice: then this view's coin is released.
+    /// Whether the body rolls dice, in which case this view's coin is released.
     pub has_rolls: bool,
 }
 
-/// Everything that a vote for a block vouches for.
+/// A block header: everything that a vote for the block commits to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Header {
     /// The network this block belongs to.
@@ -132,36 +132,36 @@ pub struct Header {
     pub view: View,
     /// Its distance from genesis.
     pub height: Height,
-    /// The block it stands on.
+    /// The parent block.
     pub parent: Parent,
-    /// The agreed time: after the parent's, the median of what the parent's voters stated.
+    /// The agreed time: the median of the parent's vote timestamps, but later than the parent's.
     pub time: BlockTime,
-    /// Hash of the body's bytes, so that whoever serves a body cannot serve another one.
+    /// Hash of the encoded body, so that a peer cannot substitute another body.
     pub body: Hash,
-    /// What the chain says of the body.
+    /// The chain's commitments to the body and state.
     pub commitments: Commitments,
-    /// Hash of the certificates that allow this parent; they travel with the block.
+    /// Hash of the certificates that justify the parent, which are sent with the block.
     pub justification: Hash,
 }
 
 impl Commitments {
-    /// What [`validators`](Self::validators) is for these.
+    /// Computes the [`validators`](Self::validators) commitment for `peers`.
     pub fn hash_of_validators(peers: &[PeerId]) -> Hash {
         Hash::of("bitcraps 2026 validators", &peers)
     }
 }
 
 impl Milestone {
-    /// Whether this begins the same epoch in another way.
+    /// Whether `closing` starts the same epoch with different contents.
     pub fn contradicts(&self, closing: &Closing) -> bool {
         closing.epoch == self.epoch && closing.milestone() != *self
     }
 
-    /// What to tell people then.
+    /// The error message for a closing block that contradicts this milestone.
     pub(crate) fn contradiction(&self) -> String {
         format!(
-            "epoch {} began in another way than the ticket says: somebody holds the keys of former \
-             validators, and nothing here can be believed. Ask a friend in the network for a new \
+            "the start of epoch {} contradicts the ticket: somebody holds the keys of former \
+             validators, so this chain cannot be trusted. Ask a friend in the network for a new \
              ticket, and join with another --data-dir",
             self.epoch.0
         )
@@ -169,20 +169,20 @@ impl Milestone {
 }
 
 impl Closing {
-    /// The first bytes of its body. No ordinary body begins like this: it would hold 127 coins.
+    /// The body prefix of a closing block. An ordinary body with this prefix would hold 127 coins.
     const MARK: [u8; 2] = [127, 0];
 
-    /// The body of a closing block.
+    /// Encodes this as the body of a closing block.
     pub fn to_body(&self) -> Bytes {
         [&Self::MARK[..], &encode(self)].concat().into()
     }
 
-    /// By what it can be told that the next epoch began with this.
+    /// Returns the milestone that identifies this closing block.
     pub fn milestone(&self) -> Milestone {
         Milestone { epoch: self.epoch, closing: Header::body_hash(&self.to_body()) }
     }
 
-    /// Reads the body of a closing block; `None` if it is another one, or names no set of validators.
+    /// Decodes a closing body; `None` for other bodies, or if the validator set is invalid.
     pub fn of_body(body: &[u8]) -> Option<Self> {
         let bytes = body.strip_prefix(&Self::MARK)?;
         let closing: Self = decode(bytes, limits::BODY_BYTES).ok()?;
@@ -191,31 +191,31 @@ impl Closing {
         is_a_set.then_some(closing)
     }
 
-    /// Whether this is the body of a closing block, or pretends to be.
+    /// Whether `body` has the prefix of a closing block. The rest is not validated.
     pub fn is_body(body: &[u8]) -> bool {
         body.starts_with(&Self::MARK)
     }
 }
 
 impl Header {
-    /// Bytes of the longest one: eight hashes, five numbers of up to ten bytes, and a flag.
+    /// Maximum encoded size: eight hashes, five varints of up to ten bytes, and a flag.
     const MOST_BYTES: usize = 8 * 32 + 5 * 10 + 1;
 
-    /// The header's bytes, which its [hash](Self::hash) covers.
+    /// Returns the encoded header, which its [hash](Self::hash) covers.
     pub fn encode(&self) -> Vec<u8> {
         encode(self)
     }
 
-    /// Reads a header. That it is one says nothing of whether a quorum signed it.
+    /// Decodes a header. This does not verify that a quorum signed it.
     ///
     /// # Errors
     ///
-    /// If the bytes are not the one encoding of a header.
+    /// If the bytes are not the canonical encoding of a header.
     pub fn decode(bytes: &[u8]) -> Result<Self, Malformed> {
         decode(bytes, Self::MOST_BYTES)
     }
 
-    /// What [`Header::body`] must be for these bytes.
+    /// Computes [`Header::body`] for an encoded body.
     pub fn body_hash(body: &[u8]) -> Hash {
         Hash::of_bytes("bitcraps 2026 block body", body)
     }

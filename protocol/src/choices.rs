@@ -1,74 +1,74 @@
-//! Bytes as decisions.
+//! Turns fuzzer input into a sequence of choices.
 
 use alloc::vec::Vec;
 use core::time::Duration;
 
 use arbitrary::Unstructured;
 
-/// Decisions read from bytes, one or two of them each. When they run out, every decision is the
-/// first there is to choose from.
+/// A sequence of choices read from bytes, one or two bytes each. Once the input is exhausted, every
+/// choice is the first option.
 #[derive(Debug)]
 pub struct Choices<'a>(Unstructured<'a>);
 
 impl<'a> Choices<'a> {
-    /// The decisions that these bytes stand for.
+    /// Creates a sequence that reads from `bytes`.
     pub fn new(bytes: &'a [u8]) -> Self {
         Self(Unstructured::new(bytes))
     }
 
-    /// Whether all decisions have been made.
+    /// Whether the input is exhausted.
     pub fn is_over(&self) -> bool {
         self.0.is_empty()
     }
 
-    /// A number less than `end`, which is not 0. Takes as many bytes as `end - 1` has.
+    /// Returns a number below `end`, which must not be 0. Consumes as many bytes as `end - 1` has.
     pub fn below(&mut self, end: u64) -> u64 {
         self.0.int_in_range(0..=end - 1).unwrap_or(0)
     }
 
-    /// An index into something of `length`, which is not 0.
+    /// Returns an index below `length`, which must not be 0.
     pub fn index(&mut self, length: usize) -> usize {
         self.below(length as u64) as usize
     }
 
-    /// A byte.
+    /// Returns a byte.
     pub fn byte(&mut self) -> u8 {
         self.below(1 << 8) as u8
     }
 
-    /// Yes one time out of `often`; no when the bytes have run out.
+    /// Returns `true` one time in `often`, and `false` once the input is exhausted.
     pub fn rarely(&mut self, often: u64) -> bool {
         self.below(often) == often - 1
     }
 
-    /// One of these, the first when the bytes have run out.
+    /// Picks one of `items`, or the first once the input is exhausted.
     pub fn pick<T: Clone>(&mut self, items: &[T]) -> T {
         items[self.index(items.len())].clone()
     }
 
-    /// So many milliseconds less than `end`.
+    /// Returns a duration of less than `end` milliseconds.
     pub fn millis(&mut self, end: u64) -> Duration {
         Duration::from_millis(self.below(end))
     }
 
-    /// At most `most` bytes: a length and what follows it.
+    /// Reads a length-prefixed string of at most `most` bytes.
     pub fn bytes(&mut self, most: usize) -> Vec<u8> {
         let length = self.index(most + 1).min(self.0.len());
         self.0.bytes(length).map(<[u8]>::to_vec).unwrap_or_default()
     }
 
-    /// All that is left.
+    /// Returns the remaining input.
     pub fn rest(self) -> &'a [u8] {
         self.0.take_rest()
     }
 }
 
-/// The inverse: writes decisions that [`Choices`] reads back, for seeds.
+/// The inverse of [`Choices`]: encodes choices, to build seed inputs.
 #[derive(Clone, Debug, Default)]
 pub struct Decisions(Vec<u8>);
 
 impl Decisions {
-    /// Has [`Choices::below`] return `value`, asked for less than `end`.
+    /// Appends bytes that make [`Choices::below`] return `value` for the bound `end`.
     pub fn put(&mut self, value: u64, end: u64) -> &mut Self {
         assert!(value < end, "{value} is not below {end}");
         let bytes = (64 - (end - 1).leading_zeros()).div_ceil(8) as usize;
@@ -76,13 +76,13 @@ impl Decisions {
         self
     }
 
-    /// The first choice, so many times, where there are at most 256.
+    /// Appends `count` choices of the first option, each among at most 256 options.
     pub fn zeros(&mut self, count: usize) -> &mut Self {
         self.0.resize(self.0.len() + count, 0);
         self
     }
 
-    /// What was decided.
+    /// Returns the encoded choices.
     pub fn into_bytes(self) -> Vec<u8> {
         self.0
     }

@@ -1,13 +1,13 @@
 //! The write-ahead journal: what must be durable before a vote is sent.
 //!
-//! Records form one total order: when a record is durable, so is every earlier one. A vote is
-//! appended after the block and the certificates it rests on, and is sent once its own position is
-//! durable; writing ahead takes no more than that. Recovery is a fold over the records.
+//! Records are totally ordered: when a record is durable, so is every earlier one. A vote is
+//! appended after the block and certificates that it depends on, and is sent once its own position
+//! is durable. Recovery is a fold over the records.
 //!
-//! Reading may also begin at a checkpoint: an [`Entry::Base`] names the newest final block, the
-//! records after it repeat what was promised above that block, and the snapshot of its state follows,
-//! soon but among other records. What comes before a checkpoint whose snapshot is complete is only
-//! history.
+//! Replay may also start at a checkpoint: an [`Entry::Base`] names the latest finalized block, the
+//! following records repeat the promises made above that block, and its state snapshot follows soon
+//! after, interleaved with other records. Records before a checkpoint with a complete snapshot are
+//! only needed as history.
 
 use alloc::boxed::Box;
 use alloc::vec::Vec;
@@ -22,58 +22,58 @@ pub use crate::record::Journal;
 use crate::record::{Label, Position, Record};
 use crate::wire::{Malformed, decode, encode_exact, limits};
 
-/// What a record says.
+/// A decoded journal record.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Entry {
     /// A block this node voted for or proposed.
     Block(Block),
-    /// A certificate by which it entered a view, or the highest notarization it holds.
+    /// The certificate by which this node entered a view, or its highest notarization.
     Certificate(Certificate),
-    /// A vote of its own: a promise.
+    /// One of this node's own votes, which binds it after a restart.
     Vote(Vote),
-    /// A final block.
+    /// A finalized block.
     Decided(Decided),
-    /// After a lost journal: nothing is voted for up to the view after this one.
+    /// After journal loss: the validator does not vote in views up to `maximum + 1`.
     Barred {
-        /// The highest view that the others had reached.
+        /// The highest view that the other validators had reached.
         maximum: View,
     },
-    /// After a lost journal: a human has decided that this validator votes all the same.
+    /// After journal loss: the operator has allowed this validator to vote anyway.
     Overridden,
-    /// A part of a snapshot: of the state after a final block.
+    /// One part of the state snapshot at a finalized block.
     Part {
         /// The block.
         block: BlockHash,
         /// Some of the state's entries.
         part: Part,
     },
-    /// The parts of this block's state are all before this.
+    /// Completes a snapshot: all parts of this block's state precede this record.
     Snapshot(Certified),
-    /// A checkpoint: the newest final block, where reading may begin.
+    /// A checkpoint at the latest finalized block, where replay may start.
     Base {
         /// Its header.
         header: Header,
-        /// Whether its record is the last one of a block before this; otherwise its state was
-        /// fetched.
+        /// Whether the block is the last one journaled before this record. If not, its state was
+        /// downloaded.
         follows: bool,
     },
-    /// Follows a checkpoint: everything promised about views above its block.
+    /// Follows a checkpoint: all promises for the views above its block.
     Promises(Promises),
-    /// The epoch of the blocks before this is over.
+    /// Ends the epoch of the preceding blocks.
     Ended(Box<Ended>),
-    /// A checkpoint in a later epoch than 0.
+    /// A checkpoint in epoch 1 or later.
     BaseInEpoch {
         /// As in [`Base`](Self::Base).
         header: Header,
         /// As in [`Base`](Self::Base).
         follows: bool,
-        /// How the epoch before the block's ended.
+        /// The end of the previous epoch.
         ended: Box<Ended>,
     },
 }
 
 impl Entry {
-    /// The record to persist.
+    /// Encodes the entry as a record.
     pub fn to_record(&self) -> Record {
         let label = match self {
             Self::Decided(decided) => Label::Block(decided.block.header.height),
@@ -93,12 +93,12 @@ impl Entry {
         Record { label, bytes: encode_exact(self) }
     }
 
-    /// Whether it proves itself, so that it may come from a backup, without the promises that were
-    /// made beside it.
+    /// Whether the entry is self-authenticating, so that it can be restored from a backup without
+    /// the promises that were journaled with it.
     pub const fn proves_itself(&self) -> bool {
         match self {
             Self::Decided(_) | Self::Part { .. } | Self::Snapshot(_) | Self::Ended(_) => true,
-            // Its header is that of a snapshot or of a block, which are compared with it.
+            // The header is checked against that of a snapshot or block.
             Self::Base { .. } | Self::BaseInEpoch { .. } => true,
             Self::Block(_)
             | Self::Certificate(_)
@@ -109,7 +109,7 @@ impl Entry {
         }
     }
 
-    /// What it says in a journal that was restored or repaired, where the votes around it are missing.
+    /// Adapts the entry for a restored or repaired journal, in which votes are missing.
     #[must_use]
     pub fn without_votes(self) -> Self {
         match self {
@@ -125,12 +125,12 @@ impl Entry {
         }
     }
 
-    /// Reads a record back.
+    /// Decodes the bytes of a record.
     pub fn from_bytes(bytes: &[u8]) -> Result<Self, Malformed> {
         decode(bytes, limits::RECORD_BYTES)
     }
 
-    /// What consensus has to restore of it: nothing of a part of a snapshot.
+    /// Converts to the entry that consensus replays; `None` for a snapshot part.
     pub fn into_consensus(self) -> Option<consensus::Entry> {
         Some(match self {
             Self::Block(block) => consensus::Entry::Block(block),
@@ -152,7 +152,7 @@ impl Entry {
 }
 
 impl From<consensus::Entry> for Record {
-    /// The record to persist.
+    /// Encodes the entry as a record.
     fn from(entry: consensus::Entry) -> Self {
         let entry = match entry {
             consensus::Entry::Block(block) => Entry::Block(block),
@@ -174,13 +174,13 @@ impl From<consensus::Entry> for Record {
     }
 }
 
-/// Whether a record can be read only by programs that know epochs: it ends one, or is a checkpoint in a
-/// later one than 0.
+/// Whether only releases with epoch support can read the record: it ends an epoch, or is a
+/// checkpoint in epoch 1 or later.
 pub fn needs_epochs(record: &Record) -> bool {
     record.bytes.first().is_some_and(|variant| *variant >= 10)
 }
 
-/// Finds where reading a journal may begin: told all labels, oldest first, from anywhere on.
+/// Finds the checkpoint at which replay may start, given the labels of a journal suffix in order.
 #[derive(Clone, Debug, Default)]
 pub struct Beginnings {
     /// Checkpoints whose snapshots are not complete yet.
@@ -189,11 +189,11 @@ pub struct Beginnings {
 }
 
 impl Beginnings {
-    /// The record at `position` has this label.
+    /// Records the label at `position`.
     pub fn note(&mut self, position: Position, label: Label) {
         match label {
             Label::Base { height, .. } => {
-                // What a crash interrupted was begun again.
+                // A checkpoint that a crash interrupted has been restarted.
                 self.open.retain(|(_, of)| *of != height);
                 self.open.push((position, height));
             }

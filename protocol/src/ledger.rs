@@ -1,5 +1,5 @@
-//! Accounts and transfers between them. No chip is ever made or lost: every debit here is credited
-//! somewhere else in the same step, and the chain asserts the total after every block.
+//! Accounts and transfers. Chips are never created or destroyed: every debit is credited elsewhere
+//! in the same step, and the chain asserts the total after every block.
 
 use core::fmt;
 
@@ -9,7 +9,7 @@ use crate::craps::Chips;
 #[cfg(doc)]
 use crate::wire::limits;
 
-/// The number of a sender's transaction: strictly increasing, with gaps of up to
+/// A sender's transaction sequence number: strictly increasing, with gaps of up to
 /// [`limits::NONCE_GAP`].
 #[derive(
     Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
@@ -23,21 +23,21 @@ pub struct Account {
     pub balance: Chips,
     /// The highest nonce used so far.
     pub nonce: Nonce,
-    /// How many open tables it owns.
+    /// The number of open tables that it owns.
     pub tables: u16,
 }
 
-/// The balance does not cover an amount.
+/// The error returned when a balance does not cover an amount.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Insufficient {
-    /// The balance.
+    /// The available balance.
     pub have: Chips,
-    /// The amount.
+    /// The required amount.
     pub need: Chips,
 }
 
 impl Account {
-    /// A new account that holds `balance`.
+    /// Creates an account with the given balance.
     pub fn holding(balance: Chips) -> Self {
         Self { balance, ..Self::default() }
     }
@@ -50,7 +50,7 @@ impl Account {
         Ok(())
     }
 
-    /// Takes `amount` out of the account. Nothing changes if the balance does not cover it.
+    /// Subtracts `amount`. Nothing changes if the balance does not cover it.
     pub fn debit(&mut self, amount: Chips) -> Result<(), Insufficient> {
         self.covers(amount)?;
         self.balance = Chips(self.balance.0 - amount.0);
@@ -60,7 +60,7 @@ impl Account {
     /// Adds `amount`, which must come from another account or from a table.
     pub fn credit(&mut self, amount: Chips) {
         let balance = self.balance.0.checked_add(amount.0);
-        self.balance = Chips(balance.expect("all chips together fit into 64 bits"));
+        self.balance = Chips(balance.expect("the total supply fits in 64 bits"));
     }
 }
 

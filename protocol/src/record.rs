@@ -1,49 +1,49 @@
-//! Records of the journal as their keeper sees them, and how far they are durable.
+//! Journal records as the storage layer sees them, and tracking of their durability.
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
 use crate::block::Height;
 
-/// A record's place in the journal: one total order, counted from 0.
+/// A record's zero-based position in the journal.
 #[derive(
     Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
 )]
 pub struct Position(pub u64);
 
-/// What a node must still know after a crash.
+/// Data that must survive a crash.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Record {
-    /// What its keeper must know of it.
+    /// Metadata for the journal's index.
     pub label: Label,
-    /// Its content, in the core's own encoding.
+    /// The payload, opaque to the driver.
     pub bytes: Bytes,
 }
 
-/// What the keeper of a journal must know of a record without reading it.
+/// Record metadata for the journal's index.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Label {
-    /// Nothing.
+    /// A record that is not indexed.
     Plain,
-    /// It is the decided block at this height, which will be asked for under [`RecordKey::Block`].
+    /// The finalized block at this height, looked up by [`RecordKey::Block`].
     Block(Height),
-    /// A start may begin to read here, without what is before, once the snapshot of this height is
-    /// whole. Blocks that are before are still asked for.
+    /// A checkpoint: replay may start here once the snapshot at this height is complete. Earlier
+    /// blocks may still be requested.
     Base {
-        /// The height of the newest final block at this place.
+        /// The height of the latest finalized block at this position.
         height: Height,
-        /// Whether that block is the last one before this record; otherwise its state was fetched,
-        /// and the blocks below it may not be here.
+        /// Whether that block is the last one before this record. If not, its state was downloaded,
+        /// and earlier blocks may be missing.
         follows: bool,
     },
     /// The last record of the snapshot of the state at this height.
     Whole(Height),
 }
 
-/// What the driver must be able to find again in its journal without holding it in memory.
+/// The key by which the driver looks up a record in the journal on disk.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum RecordKey {
-    /// The decided block at this height.
+    /// The finalized block at this height.
     Block(Height),
 }
 
@@ -51,7 +51,7 @@ pub enum RecordKey {
 #[deprecated(note = "use `RecordKey`")]
 pub type Key = RecordKey;
 
-/// Hands out positions and remembers how far the journal is durable.
+/// Assigns record positions and tracks which of them are durable.
 #[derive(Debug, Default)]
 pub struct Journal {
     next: u64,
@@ -59,21 +59,21 @@ pub struct Journal {
 }
 
 impl Journal {
-    /// A journal that already holds `records` records, all durable.
+    /// Creates a tracker for a journal that already holds `records` durable records.
     pub const fn holding(records: u64) -> Self {
         Self { next: records, durable: records }
     }
 
-    /// The position of the next record.
+    /// Assigns the position of the next record.
     pub const fn append(&mut self) -> Position {
         let position = Position(self.next);
         self.next += 1;
         position
     }
 
-    /// Everything up to `position` is durable. What was never appended cannot be.
+    /// Marks all records up to `position` as durable. Panics if `position` was never assigned.
     pub fn persisted(&mut self, position: Position) {
-        assert!(position.0 < self.next, "only what was appended becomes durable");
+        assert!(position.0 < self.next, "the position was never appended");
         self.durable = self.durable.max(position.0 + 1);
     }
 

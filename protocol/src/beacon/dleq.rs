@@ -1,5 +1,5 @@
-//! A proof that two elements were made with one secret: `public = s·G` and `image = s·base`
-//! (Chaum & Pedersen 1992, made non-interactive after Fiat & Shamir).
+//! Proofs of discrete logarithm equality (DLEQ): `public = s·G` and `image = s·base` for the same
+//! secret (Chaum & Pedersen 1992, made non-interactive with the Fiat–Shamir transform).
 
 use curve25519_dalek::ristretto::RistrettoPoint;
 use curve25519_dalek::scalar::Scalar;
@@ -10,17 +10,17 @@ use zeroize::Zeroizing;
 use super::group::{Element, scalar, scalar_from_hash};
 use crate::wire::{Digest, Hash};
 
-/// A proof that two discrete logarithms are equal: 64 bytes, believed only when they verify.
+/// A proof that two discrete logarithms are equal: 64 bytes, untrusted until verified.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Dleq {
     challenge: [u8; 32],
     response: [u8; 32],
 }
 
-/// What is claimed: the secret behind `public` turned `base` into `image`.
+/// The claim that the secret key of `public` maps `base` to `image`.
 #[derive(Clone, Copy)]
 pub(super) struct Statement<'a> {
-    /// What the proof is for; a proof for one purpose says nothing for another.
+    /// The domain separator: a proof for one purpose is invalid for any other.
     pub(super) purpose: Digest,
     pub(super) public: &'a Element,
     pub(super) base: &'a Element,
@@ -28,8 +28,8 @@ pub(super) struct Statement<'a> {
 }
 
 impl Dleq {
-    /// Proves `statement`, which `secret` makes true. The same call gives the same proof: the nonce
-    /// is derived from the secret and the statement, so no bad randomness can reveal the secret.
+    /// Proves `statement` with the witness `secret`. The proof is deterministic: the nonce is
+    /// derived from the secret and the statement, so bad randomness cannot leak the secret.
     pub(super) fn prove(statement: Statement<'_>, secret: &Scalar) -> Self {
         let nonce = Zeroizing::new(scalar_from_hash(
             Hash::hasher("bitcraps 2026 equality proof nonce")
@@ -43,7 +43,7 @@ impl Dleq {
         Self { challenge: challenge.to_bytes(), response: response.to_bytes() }
     }
 
-    /// Whether this proves `statement`; scalars that are not in canonical form prove nothing.
+    /// Whether this proves `statement`. Non-canonical scalars are rejected.
     pub(super) fn proves(&self, statement: Statement<'_>) -> bool {
         let (Some(challenge), Some(response)) = (scalar(&self.challenge), scalar(&self.response))
         else {

@@ -18,7 +18,7 @@ pub(super) fn sealing_secret(index: u8) -> SealingSecret {
     SealingSecret::of(&keypair(index))
 }
 
-/// What the dealer gives `n` validators.
+/// A dealt key for `n` validators.
 pub(super) fn dealt(n: u8) -> Dealt {
     let members: Vec<(PeerId, SealingKey)> =
         (0..n).map(|i| (keypair(i).peer(), sealing_secret(i).public())).collect();

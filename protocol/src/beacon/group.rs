@@ -1,5 +1,5 @@
-//! Ristretto255 as the beacon uses it: group elements that came through their canonical encoding,
-//! scalars drawn from hashes, and nothing that could be the identity or have two encodings.
+//! Ristretto255 helpers for the beacon: canonically encoded group elements, and scalars derived
+//! from hashes. The identity and non-canonical encodings are rejected.
 
 use curve25519_dalek::ristretto::{CompressedRistretto, RistrettoPoint};
 use curve25519_dalek::scalar::Scalar;
@@ -8,7 +8,7 @@ use zeroize::{Zeroize, Zeroizing};
 
 use crate::wire::Hasher;
 
-/// A group element other than the identity, with the only bytes that encode it.
+/// A group element other than the identity, with its canonical encoding.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Element {
     point: RistrettoPoint,
@@ -16,18 +16,18 @@ pub(super) struct Element {
 }
 
 impl Element {
-    /// Reads an element from its canonical encoding; refuses every other one, and the identity.
+    /// Decodes an element, rejecting non-canonical encodings and the identity.
     pub(super) fn decode(bytes: &[u8; 32]) -> Option<Self> {
         let point = CompressedRistretto(*bytes).decompress()?;
         (!point.is_identity()).then_some(Self { point, bytes: *bytes })
     }
 
-    /// `point`, which is not the identity but with negligible probability.
+    /// Wraps `point`, which must not be the identity except with negligible probability.
     pub(super) fn new(point: RistrettoPoint) -> Self {
         Self { point, bytes: point.compress().to_bytes() }
     }
 
-    /// The element whose discrete logarithm is `secret`; takes the same time for every secret.
+    /// The element whose discrete logarithm is `secret`. Constant-time.
     pub(super) fn of_secret(secret: &Scalar) -> Self {
         Self::new(RistrettoPoint::mul_base(secret))
     }
@@ -37,12 +37,12 @@ impl Element {
         Self::new(RistrettoPoint::from_uniform_bytes(&wide_output(hasher)))
     }
 
-    /// This element multiplied by `secret`; takes the same time for every secret.
+    /// This element multiplied by `secret`. Constant-time.
     pub(super) fn times(&self, secret: &Scalar) -> Self {
         Self::new(secret * self.point)
     }
 
-    /// The point, to calculate with.
+    /// The curve point.
     pub(super) const fn point(&self) -> &RistrettoPoint {
         &self.point
     }
@@ -60,7 +60,7 @@ impl Zeroize for Element {
     }
 }
 
-/// Reads a scalar below the group's order; refuses everything else.
+/// Decodes a canonical scalar, which is below the group order.
 pub(super) fn scalar(bytes: &[u8; 32]) -> Option<Scalar> {
     Option::from(Scalar::from_canonical_bytes(*bytes))
 }

@@ -1,10 +1,10 @@
-//! Shares on their way from a dealer to one validator: sealed to a key of the receiver's, so that
-//! they can be published and nobody else can read them.
+//! Encryption ("sealing") of shares from a dealer to one validator, so that they can be published
+//! without anybody else being able to read them.
 //!
-//! A seal is hashed ElGamal. The dealer holds a one-time secret `r` and publishes `R = r·G`; the
-//! receiver holds `e` and published `E = e·G` with a [`Possession`], both know `r·E = e·R`, and the
-//! share travels under ChaCha20-Poly1305 with a key derived from that and from what the share is.
-//! `R` is itself a [`SealingKey`], so that one type refuses every degenerate key.
+//! The scheme is hashed ElGamal. The dealer holds a one-time secret `r` and publishes `R = r·G`;
+//! the receiver holds `e` and has published `E = e·G` with a [`Possession`]. Both know `r·E = e·R`,
+//! and the share is encrypted with ChaCha20-Poly1305 under a key derived from that and the share's
+//! context. `R` is itself a [`SealingKey`], so that one type rejects every degenerate key.
 
 use core::fmt;
 
@@ -21,24 +21,24 @@ use crate::block::ValidatorIndex;
 use crate::identity::{Keypair, PeerId};
 use crate::wire::{Digest, Hash, Hasher, encode};
 
-/// A key to which shares are sealed: a Ristretto255 element, never the identity, in its only
-/// encoding.
+/// A public key to which shares are encrypted: a canonically encoded Ristretto255 element other
+/// than the identity.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(try_from = "[u8; 32]", into = "[u8; 32]")]
 pub struct SealingKey([u8; 32]);
 
-/// Bytes that are not a sealing key: the identity, or no canonical encoding of anything.
+/// The error returned for an invalid sealing key: the identity, or a non-canonical encoding.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct BadSealingKey;
 
-/// The secret half of a [`SealingKey`]; wiped when dropped.
+/// The secret half of a [`SealingKey`], zeroized on drop.
 pub struct SealingSecret {
     secret: Zeroizing<Scalar>,
     public: Element,
 }
 
-/// A proof by the holder of an identity that it knows the secret behind a sealing key (Schnorr):
-/// 64 bytes, believed only when they verify.
+/// A Schnorr proof of possession of a sealing key's secret, bound to an identity: 64 bytes,
+/// untrusted until verified.
 ///
 /// Without it a validator could register somebody else's key, or one that depends on others'.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -47,29 +47,29 @@ pub struct Possession {
     response: [u8; 32],
 }
 
-/// A possession that does not hold for this key and this identity.
+/// The error returned when a proof of possession is invalid for the key and identity.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct BadPossession;
 
-/// Which share of which deal is sealed; a seal for one place does not open in another.
+/// The context of an encrypted share. A share cannot be decrypted in any other context.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 pub(super) struct Letter {
     /// The deal.
     pub(super) deal: Hash,
-    /// Who dealt: a validator, or nobody of the set.
+    /// The dealer: a validator, or `None` for the insecure dealer.
     pub(super) dealer: Option<ValidatorIndex>,
-    /// Whose share it is.
+    /// The member that receives the share.
     pub(super) receiver: ValidatorIndex,
 }
 
-/// One scalar that only the holder of one sealing key can read: 48 bytes.
+/// A scalar encrypted to one sealing key: 48 bytes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SealedShare {
     ciphertext: [u8; 32],
     tag: [u8; 16],
 }
 
-/// A seal that was not made for this key and this letter, or was tampered with, or holds no scalar.
+/// A decryption error: wrong key or context, tampered ciphertext, or a non-canonical scalar.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct BadSeal;
 
@@ -86,13 +86,13 @@ impl SealingKey {
 }
 
 impl SealingSecret {
-    /// The secret that `keypair`'s holder uses in epoch 0, the same after every restart.
+    /// Derives the secret that `keypair`'s holder uses in epoch 0. It is stable across restarts.
     pub fn of(keypair: &Keypair) -> Self {
         let seed = keypair.derive("bitcraps 2026 sealing key epoch 0");
         Self::from_hash(Hash::hasher("bitcraps 2026 sealing secret").update(seed.as_slice()))
     }
 
-    /// A secret for one deal, from `entropy` that nobody else knows and that is used only once.
+    /// Derives a secret for one deal from `entropy`, which must be secret and used only once.
     pub(super) fn one_time(entropy: &[u8; 32]) -> Self {
         Self::from_hash(Hash::hasher("bitcraps 2026 one-time sealing secret").update(entropy))
     }
@@ -108,18 +108,18 @@ impl SealingSecret {
         SealingKey(*self.public.bytes())
     }
 
-    /// Proves, in `peer`'s name, that this secret is known. The same call gives the same proof.
+    /// Creates a deterministic proof of possession of this secret, bound to `peer`.
     pub fn possession(&self, peer: PeerId) -> Possession {
         self.prove(CARD, &peer.0)
     }
 
-    /// Proves for `purpose` that this secret is known, bound to whatever `bound` is the hash of.
+    /// Proves possession of this secret for `purpose`, bound to the hash `bound`.
     pub(super) fn prove(&self, purpose: Purpose, bound: &[u8; 32]) -> Possession {
         Possession::prove(&self.secret, &self.public, purpose, bound)
     }
 
-    /// What the dealer with the one-time key `dealer` and the holder of this secret both know, with
-    /// the proof that it is that. Opens what was sealed between these two keys, and nothing else.
+    /// Reveals the Diffie–Hellman secret shared with the one-time key `dealer`, with a proof of
+    /// correctness. It decrypts only what was encrypted between these two keys.
     pub(super) fn reveal(&self, dealer: SealingKey) -> (Element, Dleq) {
         let base = dealer.element();
         let image = base.times(&self.secret);
@@ -127,8 +127,8 @@ impl SealingSecret {
         (image, proof)
     }
 
-    /// Seals `share` to `receiver`. This secret must be a one-time secret of the dealer's, and no
-    /// two shares may be sealed under the same letter with it.
+    /// Encrypts `share` to `receiver`. This must be the dealer's one-time secret, and it must not
+    /// be used for two shares with the same `letter`.
     pub(super) fn seal(
         &self,
         receiver: SealingKey,
@@ -144,7 +144,7 @@ impl SealingSecret {
         SealedShare { ciphertext: *ciphertext, tag: tag.into() }
     }
 
-    /// Opens what a dealer with the one-time key `dealer` sealed to this secret's public half.
+    /// Decrypts a share that the dealer with the one-time key `dealer` encrypted to this key.
     pub(super) fn open(
         &self,
         dealer: SealingKey,
@@ -157,7 +157,7 @@ impl SealingSecret {
 }
 
 impl SealedShare {
-    /// Opens this with what the dealer and the receiver share, whoever revealed it.
+    /// Decrypts this with the secret that dealer and receiver share, whichever of them revealed it.
     pub(super) fn open(
         &self,
         shared: &Element,
@@ -178,7 +178,7 @@ impl SealedShare {
     }
 }
 
-/// The statement that `image` is what the holders of `receiver` and of `dealer` share.
+/// The statement that `image` is the Diffie–Hellman secret of `receiver` and `dealer`.
 pub(super) const fn reveals<'a>(
     receiver: &'a Element,
     dealer: &'a Element,
@@ -188,7 +188,7 @@ pub(super) const fn reveals<'a>(
     Statement { purpose: PURPOSE, public: receiver, base: dealer, image }
 }
 
-/// What a possession is proved for: two purposes share neither challenges nor nonces.
+/// The domain separators of a proof of possession, for its challenge and its nonce.
 #[derive(Clone, Copy)]
 pub(super) struct Purpose {
     pub(super) challenge: Digest,
@@ -201,13 +201,13 @@ const CARD: Purpose = Purpose {
 };
 
 impl Possession {
-    /// Checks that whoever made this knew the secret behind `key` and spoke for `peer`.
+    /// Verifies that the prover knew the secret of `key` and bound the proof to `peer`.
     pub fn verify(&self, key: SealingKey, peer: PeerId) -> Result<(), BadPossession> {
         let right = self.proves(&key.element(), CARD, &peer.0);
         if right { Ok(()) } else { Err(BadPossession) }
     }
 
-    /// Proves that `secret`, whose public half is `public`, is known.
+    /// Proves possession of `secret`, whose public key is `public`.
     pub(super) fn prove(
         secret: &Scalar,
         public: &Element,
@@ -222,7 +222,7 @@ impl Possession {
         Self { challenge: challenge.to_bytes(), response: response.to_bytes() }
     }
 
-    /// Whether whoever made this knew the secret behind `public`.
+    /// Whether the prover knew the secret of `public`.
     pub(super) fn proves(&self, public: &Element, purpose: Purpose, bound: &[u8; 32]) -> bool {
         let (Some(challenge), Some(response)) = (scalar(&self.challenge), scalar(&self.response))
         else {
@@ -248,7 +248,7 @@ impl Purpose {
     }
 }
 
-/// The cipher's key serves one message only, so its nonce may be constant.
+/// Each cipher key encrypts only one message, so the nonce can be constant.
 const NONCE: [u8; 12] = *b"sealed share";
 
 fn cipher(

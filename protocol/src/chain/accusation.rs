@@ -1,7 +1,7 @@
-//! Proof that a validator broke the rules, and what follows (`docs/epochs.md`, V1 to V4).
+//! Proofs of validator misbehaviour, and their consequences (`docs/epochs.md`, V1 to V4).
 //!
-//! Whatever proves that is signed by the validator itself, in words that no honest one says in any
-//! state. So a proof can be judged by itself.
+//! A proof consists of statements that the validator signed and that no honest validator signs in
+//! any state, so it can be verified without context.
 
 use alloc::boxed::Box;
 
@@ -34,7 +34,7 @@ pub enum Accusation {
         /// The other one.
         second: SignedRecord,
     },
-    /// A deal of a dice key that is invalid by itself.
+    /// A DKG deal that is invalid regardless of context.
     BadDeal {
         /// The signed deal.
         deal: SignedRecord,
@@ -42,7 +42,7 @@ pub enum Accusation {
 }
 
 impl Accusation {
-    /// The epoch in which the rules were broken; `None` if a deal cannot be read.
+    /// The epoch of the offence; `None` if a deal cannot be decoded.
     pub fn epoch(&self) -> Option<Epoch> {
         match self {
             Self::Votes { epoch, .. } => Some(*epoch),
@@ -52,7 +52,7 @@ impl Accusation {
         }
     }
 
-    /// What it proves against `accused`, if anything.
+    /// The offence that it proves against `accused`, if any.
     fn proves(&self, terms: &Terms, accused: &PeerId) -> Option<Offence> {
         match self {
             Self::Votes { epoch, votes } => {
@@ -86,8 +86,8 @@ impl Accusation {
     }
 }
 
-/// Whether a deal is invalid, whatever the run that it is for. Only the run's members could tell whether
-/// it is made for as many as there are, so that proves nothing.
+/// Whether a deal is invalid in any run. Checking its number of shares would require the run's
+/// member list, so a wrong number proves nothing.
 fn is_bad_deal(terms: &Terms, record: &Record) -> bool {
     let Record { epoch, version, author, statement } = record;
     let Said::Deal(deal) = statement else { return false };
@@ -98,7 +98,7 @@ fn is_bad_deal(terms: &Terms, record: &Record) -> bool {
 
 /// Whether no honest validator signs both statements in one epoch (`docs/consensus.md`, S1 to S3).
 ///
-/// As long as these rules last this stays the same, whatever consensus comes to notice.
+/// This is fixed for these rules, even if consensus learns to detect more.
 fn contradict(first: &Statement, second: &Statement) -> bool {
     use Statement::{Finalize, Notarize, Nullify};
     match (*first, *second) {
@@ -120,17 +120,17 @@ fn contradict(first: &Statement, second: &Statement) -> bool {
 }
 
 impl Council {
-    /// For what a validator is marked, if it is.
+    /// The offence for which a validator is marked, if any.
     pub fn mark(&self, validator: &PeerId) -> Option<Offence> {
         self.marks.get(validator).copied()
     }
 
-    /// Whether it would change anything to prove something against this identity.
+    /// Whether `accused` is a validator that is not marked yet.
     pub(super) fn can_mark(&self, accused: &PeerId) -> bool {
         self.has(accused) && !self.marks.contains_key(accused)
     }
 
-    /// What an accusation proves in this epoch.
+    /// Verifies an accusation in the `present` epoch, and returns the offence that it proves.
     pub(super) fn judge(
         &self,
         terms: &Terms,
@@ -163,7 +163,7 @@ impl Execution<'_> {
         Ok(())
     }
 
-    /// Marks who is guilty, if it is a validator that is not marked yet.
+    /// Marks `guilty`, if it is a validator that is not marked yet.
     pub(super) fn mark(&mut self, guilty: PeerId, offence: Offence) {
         let Some(council) = self.writes.council().filter(|it| it.can_mark(&guilty)) else { return };
         let mut council = council.clone();

@@ -1,4 +1,4 @@
-//! Which transactions enter the mempool, and which leave it without being included.
+//! Mempool admission and eviction.
 
 use alloc::vec::Vec;
 
@@ -18,17 +18,17 @@ use crate::identity::PeerId;
 use crate::ledger::Account;
 use crate::time::BlockTime;
 
-/// After how many blocks a relayed transaction that cannot be executed is evicted.
+/// The number of blocks after which a relayed transaction that cannot execute is evicted.
 pub(super) const STUCK_BLOCKS: u64 = 32;
 
-/// The most weight of a sender that is executed to judge two transactions with the same nonce.
+/// Maximum weight of a sender's transactions that is executed to resolve a nonce conflict.
 const CONFLICT_WEIGHT: u64 = 32;
 
-/// A transaction that this node no longer holds. Others may, so it can still become final.
+/// A transaction evicted from the mempool. Other nodes may hold it, so it can still be finalized.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Evicted {
     pub(crate) transaction: VerifiedTransaction,
-    /// Why it cannot be executed; `None` if it was evicted for lack of room.
+    /// The reason why it cannot be executed; `None` if it was evicted for lack of room.
     pub(crate) rejection: Option<Rejection>,
 }
 
@@ -66,9 +66,9 @@ pub(super) fn weight(state: &State, transaction: &VerifiedTransaction) -> u64 {
 
 impl Chain {
     /// Checks whether a transaction would be valid in a block at `time` on `tip`, after its
-    /// sender's pending ones. This is for the local player, who should hear at once what is wrong.
-    /// A neighbour's transaction may depend on blocks that are not known here yet. If `tip` itself
-    /// is not known, the finalized block takes its place.
+    /// sender's pending ones. This gives the local player immediate feedback; it does not suit a
+    /// neighbour's transaction, which may depend on blocks that this node has not seen. If `tip` is
+    /// unknown, the finalized block is used instead.
     pub fn trial(
         &self,
         tip: &BlockHash,
@@ -114,7 +114,7 @@ impl Chain {
         self.mempool.evictions()
     }
 
-    /// Whether the mempool has room for a transaction. Cheap enough to ask before verifying it.
+    /// Whether the mempool has room for a transaction. Cheap enough to call before verifying it.
     pub(crate) fn has_room(&self, transaction: &Transaction) -> bool {
         self.is_nonce_pending(transaction) || self.mempool.has_room(&self.claim(transaction), 1)
     }
@@ -131,9 +131,9 @@ impl Chain {
         self.admit(transaction, false)
     }
 
-    /// As [`submit`](Self::submit), for a transaction from a node that may be some blocks ahead. Its
-    /// nonce is not too far if it follows a pending one: refusing it would leave a gap, and the next
-    /// one would overtake it.
+    /// Like [`submit`](Self::submit), for a transaction from a node that may be some blocks ahead.
+    /// The nonce gap limit is waived if it follows a pending transaction: rejecting it would leave
+    /// a gap, and the next one would overtake it.
     pub(crate) fn submit_relayed(
         &mut self,
         transaction: VerifiedTransaction,
@@ -143,7 +143,7 @@ impl Chain {
         self.admit(transaction, follows)
     }
 
-    /// Keeps a pending transaction until it is final or impossible, however full the mempool is.
+    /// Exempts a pending transaction from eviction until it is finalized or becomes impossible.
     pub(crate) fn pin(&mut self, id: &TransactionId) {
         self.mempool.pin(id);
     }
@@ -165,8 +165,8 @@ impl Chain {
         evicted
     }
 
-    /// Evicts the transactions that have been invalid for [`STUCK_BLOCKS`]. A sender keeps one that
-    /// is only early.
+    /// Evicts the transactions that have been invalid for [`STUCK_BLOCKS`], except one per sender
+    /// that is merely early.
     pub(crate) fn evict_stuck(&mut self) -> Vec<Evicted> {
         let (tip, slot) = self.finalized();
         let until = slot.height.0.checked_sub(STUCK_BLOCKS);
@@ -263,7 +263,7 @@ impl Chain {
     ) -> Result<Account, Rejection> {
         let Transaction { sender, nonce, operation, .. } = transaction.transaction();
         if self.state().council().is_none() && operation.needs_council() {
-            // Neighbours with an older program would take whoever relays it for a forger.
+            // Neighbours on an older release would blame the relaying node for a forgery.
             return Err(Rejection::OldRules);
         }
         let account = self.state().account(&sender.peer).ok_or(Rejection::NoAccount)?;
@@ -271,7 +271,7 @@ impl Chain {
         let height = self.finalized().1.height.next();
         check_envelope(&Account { nonce: used, ..account }, transaction.transaction(), height)?;
         if let Operation::Accuse { validator, accusation } = operation {
-            // It is expensive to check, so nobody keeps and relays a false one.
+            // Accusations are expensive to verify, so a false one must not be stored or relayed.
             self.judge(validator, accusation)?;
         }
         Ok(account)
@@ -296,10 +296,10 @@ impl Chain {
         Claim { peer, chips: state.account(&peer).unwrap_or_default().balance, is_validator }
     }
 
-    /// The pending transaction with the same nonce, if the new one may take its place: because the
-    /// finalized state rejects it but not the new one, so that an invalid transaction does not block
-    /// its sender until it expires; or because the new one does nothing, with which its sender takes
-    /// the other back. Nothing takes the place of that one, so this happens once for each nonce.
+    /// The pending transaction with the same nonce, if `new` may replace it. It may if the
+    /// finalized state rejects only the pending one, so that an invalid transaction does not block
+    /// its sender until it expires; or if `new` is a no-op that withdraws the pending one. A no-op
+    /// is never replaced, so this happens once per nonce.
     fn replaced(&self, new: &VerifiedTransaction, account: &Account) -> Replaced {
         let Transaction { sender, nonce, operation, .. } = new.transaction();
         let pending = self.mempool.at(&sender.peer, *nonce)?;

@@ -1,8 +1,8 @@
-//! Allowances: how fast each account may make every node's journal grow.
+//! Allowances: per-account rate limits on the growth of every node's journal.
 //!
-//! Each chip in an account earns [`CHIP_RATE`] bytes a second, for up to [`SAVED_MS`]. An account that
-//! has run out uses one small allowance that all accounts share. Income is linear in chips, and unspent
-//! bytes move with transferred chips, so more accounts gain nothing.
+//! Each chip in an account earns [`CHIP_RATE`] bytes per second, accumulating for up to
+//! [`SAVED_MS`]. An exhausted account falls back to a small shared allowance. Income is linear in
+//! chips, and unspent bytes move with transferred chips, so more accounts gain nothing.
 //!
 //! This is a leader's policy, not a rule: it delays transactions, and makes no block invalid. Nodes
 //! derive allowances from the blocks and their times, so they nearly agree. A restart refills them.
@@ -16,40 +16,40 @@ use crate::craps::Chips;
 use crate::identity::PeerId;
 use crate::time::BlockTime;
 
-/// The bytes a second that one chip earns.
+/// The bytes per second that one chip earns.
 pub(super) const CHIP_RATE: u64 = 4;
 
-/// For how long an account saves what it earns.
+/// The maximum time for which an allowance accumulates.
 pub(super) const SAVED_MS: u64 = 3_600_000;
 
-/// The bytes a second that all accounts share.
+/// The refill rate of the shared allowance, in bytes per second.
 pub(super) const SHARED_RATE: u64 = 1000;
 
-/// The most shared bytes that are saved.
+/// The capacity of the shared allowance, in bytes.
 pub(super) const SHARED_SAVED: i64 = 256_000;
 
-/// How far a leader's clock may refill allowances beyond the parent block's time: more than that
-/// time lags on an idle network.
+/// Maximum time beyond the parent block's for which a leader's clock may refill allowances. It
+/// exceeds the lag of block time on an idle network.
 pub(super) const REFILL_AHEAD_MS: u64 = 25_000;
 
-/// The most debt of the shared allowance, which leaders without this policy can cause. It outlasts
-/// [`REFILL_AHEAD_MS`], so that a leader whose clock is ahead sees it, too.
+/// Maximum debt of the shared allowance, which leaders without this policy can cause. It outlasts
+/// [`REFILL_AHEAD_MS`], so that a leader whose clock is ahead sees it too.
 const SHARED_DEBT: i64 = 32_000;
 
-/// By how many bytes one block's transactions may overdraw the shared allowance: a few senders' turns.
+/// The bytes by which one block may overdraw the shared allowance: a few senders' turns.
 const SHARED_OVERDRAFT: i64 = 600;
 
 /// The journal bytes of a block without transactions, with four validators.
 pub(super) const BLOCK_BYTES: u64 = 1200;
 
-/// The most empty blocks that are charged to the next block's senders: as many as a transaction can
+/// Maximum number of empty blocks charged to the next block's senders: as many as a transaction can
 /// cause by waiting for a nonce, for agreed time or for a coin.
 pub(super) const CHARGED_EMPTY_BLOCKS: u64 = 4;
 
-/// The shortest wait for an allowance, so that checks stay rare while time stands still.
+/// Minimum wait for an allowance, so that checks stay rare while time stands still.
 const LEAST_WAIT_MS: u64 = 20;
 
-/// The most accounts that are tracked. All others count as having saved the most.
+/// Maximum number of tracked accounts. All others are treated as having a full allowance.
 const TRACKED: usize = 16 * 1024;
 
 /// The allowances after the finalized block.
@@ -68,7 +68,7 @@ pub(super) struct Usage {
     pub(super) payment: Option<Payment>,
 }
 
-/// A transfer of chips, which takes its part of the payer's allowance along.
+/// A transfer of chips, which carries a proportional part of the payer's allowance.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Payment {
     pub(super) to: PeerId,
@@ -155,7 +155,7 @@ impl Allowances {
         self.shared = (shared, time.max(self.shared.1));
     }
 
-    /// Stops tracking the accounts that gain least by it, once there are too many.
+    /// Stops tracking the accounts closest to a full allowance, once there are too many.
     pub(super) fn trim(&mut self, state: &State, time: BlockTime) {
         if self.accounts.len() <= TRACKED {
             return;
@@ -170,7 +170,7 @@ impl Allowances {
         }
     }
 
-    /// An account's bytes. It keeps those that exceed its limit after it has put chips on a table.
+    /// An account's allowance in bytes. It may exceed the cap after chips have moved to a table.
     fn saved(&self, state: &State, peer: &PeerId, time: BlockTime) -> i64 {
         let chips = balance(state, peer);
         let most = earned(chips, SAVED_MS);
@@ -194,7 +194,8 @@ impl Allowances {
 }
 
 impl Budget<'_> {
-    /// How `payer` can pay for `bytes` and for a block of its own; `None` if it has to wait.
+    /// The allowance that can pay for `bytes` and a block of their own; `None` if `payer` must
+    /// wait.
     pub(super) fn funding(&self, payer: &PeerId, bytes: u64) -> Option<Funding> {
         if self.lacking(payer, bytes, 0) == 0 {
             return Some(Funding::Own);
@@ -208,7 +209,7 @@ impl Budget<'_> {
         self.funding(payer, bytes).is_some()
     }
 
-    /// In how many milliseconds `payer` will [afford](Self::affords) what it does not afford now.
+    /// The milliseconds until `payer` can [afford](Self::affords) `bytes`.
     pub(super) fn wait_ms(&self, payer: &PeerId, bytes: u64) -> u64 {
         let shared_ms = (self.shared().min(0).unsigned_abs() * 1000).div_ceil(SHARED_RATE);
         let lacking = self.lacking(payer, bytes, 0);
@@ -217,8 +218,8 @@ impl Budget<'_> {
         shared_ms.min(own_ms).max(LEAST_WAIT_MS)
     }
 
-    /// Charges `payer` for `bytes` and its part of the blocks. If a leader can have found its own
-    /// allowance sufficient, that pays for everything and may go into debt; otherwise the shared one does.
+    /// Charges `payer` for `bytes` and its part of the blocks. Its own allowance pays, and may go
+    /// into debt, if a leader could have found it sufficient; otherwise the shared one pays.
     pub(super) fn charge(&mut self, payer: PeerId, bytes: u64, blocks_bytes: u64) {
         if self.lacking(&payer, bytes, REFILL_AHEAD_MS) == 0 {
             *self.bill.own.entry(payer).or_default() += bytes + blocks_bytes;
@@ -227,7 +228,7 @@ impl Budget<'_> {
         }
     }
 
-    /// Charges for `usages` and, in equal parts, for so many `blocks`.
+    /// Charges for `usages`, splitting the cost of `blocks` blocks evenly between them.
     pub(super) fn into_bill(mut self, usages: &[Usage], blocks: u64) -> Bill {
         for Usage { payer, bytes, payment } in usages {
             self.charge(*payer, *bytes, blocks * BLOCK_BYTES / usages.len() as u64);
@@ -236,7 +237,7 @@ impl Budget<'_> {
         self.bill
     }
 
-    /// What the allowance of `payer` lacks, after `millis`, for `bytes` and a block.
+    /// The shortfall of `payer`'s allowance for `bytes` and a block, `millis` from now.
     fn lacking(&self, payer: &PeerId, bytes: u64, millis: u64) -> u64 {
         let bills = self.unpaid.iter().copied().chain([&self.bill]);
         let owed: u64 = bills.filter_map(|bill| bill.own.get(payer)).sum();

@@ -1,5 +1,5 @@
-//! The finalized state, and above it the tree of executed blocks that may still become final. Each
-//! of these is kept as a delta.
+//! The finalized state, and the tree of executed blocks above it that may still be finalized. Each
+//! of these is stored as a delta.
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
@@ -17,12 +17,12 @@ use crate::hooks::Hooks;
 use crate::identity::PeerId;
 use crate::time::BlockTime;
 
-/// Executed blocks kept above the finalized one. Beyond that the block of the lowest view without
-/// children is dropped; if it is needed after all, it is executed again. What then remains is a
-/// chain of notarized blocks, one a view.
+/// Maximum number of executed blocks above the finalized one. Beyond that, the childless block with
+/// the lowest view is evicted, and is executed again if needed. What then remains is a chain of
+/// notarized blocks, one per view.
 const UNFINALIZED: usize = 256;
 
-/// The pause between two blocks' times from which the network counts as idle.
+/// The gap between block times from which the network counts as idle.
 const IDLE_MS: u64 = 5000;
 
 /// How often validators without an allowance get a turn to change the validators.
@@ -35,8 +35,8 @@ pub(super) struct Blocks {
     tip: BlockHash,
     finalized: Place,
     executed: BTreeMap<BlockHash, Executed>,
-    /// Tables that were asleep, and when they woke. Their shooter's time was over long before, so the
-    /// leaders here leave them the same time once more. That is a courtesy and no rule.
+    /// The wake-up times of tables that were asleep. Their shooter's deadline passed long before,
+    /// so this node, as leader, grants the same time again. This is local policy, not a rule.
     woken: BTreeMap<TableId, BlockTime>,
 }
 
@@ -53,14 +53,14 @@ pub(super) struct Place {
     pub(super) opens_period: bool,
 }
 
-/// What the state after a block means for the timing of the next ones.
+/// The properties of a block's state that determine when the next blocks are needed.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Outlook {
-    /// When the house first has to throw at a table.
+    /// The earliest deadline for a house roll.
     pub(super) deadline: Option<BlockTime>,
-    /// When the next betting time ends that this block's time has not passed.
+    /// The earliest end of a betting window after this block's time.
     pub(super) betting_ends: Option<BlockTime>,
-    /// Who pays for an empty block, if a betting window needs one to end.
+    /// The account that pays for an empty block, if a betting window needs one to end.
     pub(super) window_payer: Option<PeerId>,
     /// Whether a roll waits for its coin.
     pub(super) pending: bool,
@@ -85,7 +85,7 @@ impl Blocks {
         Self { state, tip, finalized, executed, woken: BTreeMap::new() }
     }
 
-    /// The same in the memory of other nodes of a simulation.
+    /// Shares the state's memory with the other nodes of a simulation.
     pub(super) fn shared(self, hooks: &Hooks) -> Self {
         Self { state: self.state.shared(hooks), ..self }
     }
@@ -94,7 +94,7 @@ impl Blocks {
         &self.state
     }
 
-    /// The newest finalized block.
+    /// The latest finalized block.
     pub(super) const fn tip(&self) -> BlockHash {
         self.tip
     }
@@ -103,13 +103,13 @@ impl Blocks {
         &self.finalized
     }
 
-    /// How many executed blocks are kept above the finalized one.
+    /// The number of executed blocks above the finalized one.
     #[cfg(test)]
     pub(super) fn unfinalized(&self) -> usize {
         self.executed.len()
     }
 
-    /// The place of the finalized block or of one executed above it.
+    /// The slot and outlook of the finalized block or of one executed above it.
     pub(super) fn place(&self, block: &BlockHash) -> Option<&Place> {
         if *block == self.tip {
             return Some(&self.finalized);
@@ -131,13 +131,13 @@ impl Blocks {
         Some(Overlay { base: &self.state, deltas })
     }
 
-    /// The bills of a block and of its ancestors, as far as they are not final.
+    /// The bills of a block and its ancestors that are not finalized yet.
     pub(super) fn unpaid(&self, block: &BlockHash) -> Vec<&Bill> {
         let chain = successors(self.executed.get(block), |it| self.executed.get(&it.parent));
         chain.map(|executed| &executed.bill).collect()
     }
 
-    /// Keeps an executed block. Its parent is known.
+    /// Stores an executed block, whose parent must be known.
     pub(super) fn insert(
         &mut self,
         hash: BlockHash,
@@ -165,23 +165,23 @@ impl Blocks {
         self.make_room(&hash);
     }
 
-    /// Keeps a block that changes nothing.
+    /// Stores a closing block, which does not change the state.
     pub(super) fn insert_closing(&mut self, hash: BlockHash, parent: BlockHash, place: Place) {
         let (delta, effects, bill) = Default::default();
         self.executed.insert(hash, Executed { parent, place, delta, effects, bill });
         self.make_room(&hash);
     }
 
-    /// Makes a child of the finalized block the finalized one, and drops all blocks that do not
-    /// descend from it. Its bill is paid from `allowances`.
+    /// Finalizes a child of the latest finalized block, and drops all blocks that do not descend
+    /// from it. Its bill is paid from `allowances`.
     pub(super) fn finalize(
         &mut self,
         hash: &BlockHash,
         allowances: &mut Allowances,
         hooks: &Hooks,
     ) -> Effects {
-        let block = self.executed.remove(hash).expect("only an executed block becomes final");
-        assert_eq!(block.parent, self.tip, "blocks become final one after the other");
+        let block = self.executed.remove(hash).expect("only executed blocks are finalized");
+        assert_eq!(block.parent, self.tip, "blocks are finalized in order");
         self.note_woken(&block);
         allowances.pay(&block.bill, &self.state, &block.delta);
         self.state.apply(block.delta, hooks);
@@ -216,8 +216,7 @@ impl Blocks {
         }
     }
 
-    /// Until when the house leaves the shooter of a table more time than it must, because the table
-    /// was asleep a moment ago.
+    /// The end of the grace period before a house roll at a table that has just woken up.
     pub(super) fn spared_until(&self, id: TableId) -> Option<BlockTime> {
         let table = &self.state.table(id)?.table;
         if table.is_asleep() {

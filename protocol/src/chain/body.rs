@@ -1,6 +1,6 @@
-//! A block's body: coins for earlier rolls, records of the key generation, transactions, and rolls
-//! by the house. They are executed in this order. A dice key that the records make or retire
-//! changes from the next block on.
+//! Block bodies: coins for earlier rolls, DKG records, transactions and house rolls, executed in
+//! this order. When the records complete or retire a dice key, the change takes effect in the next
+//! block.
 
 use alloc::vec::Vec;
 
@@ -15,21 +15,21 @@ use crate::block::Header;
 use crate::consensus::Decided;
 use crate::wire::{Hash, List, Malformed, decode, encode, limits};
 
-/// Coins in one block.
+/// Maximum number of coins in a block.
 pub const BODY_COINS: usize = 16;
 
-/// Records of the key generation in one block.
+/// Maximum number of DKG records in a block.
 pub const BODY_RECORDS: usize = 64;
 
-/// Bytes of records of the key generation above which an honest leader adds no more: transactions
-/// get the other half of a block.
+/// The size of DKG records above which an honest leader adds no more, leaving the other half of the
+/// block to transactions.
 pub const BODY_RECORDS_TARGET_BYTES: usize = limits::BODY_TARGET_BYTES / 2;
 
-/// Rolls by the house in one block.
+/// Maximum number of house rolls in a block.
 pub const BODY_ROLLS: usize = 256;
 
-/// The first bytes of the body of a block that opens an epoch. No ordinary body begins like this: it
-/// would hold 127 coins.
+/// The body prefix of a block that opens an epoch. An ordinary body with this prefix would hold 127
+/// coins.
 const OPENING: [u8; 2] = [127, 1];
 
 /// The content of a block.
@@ -37,16 +37,16 @@ const OPENING: [u8; 2] = [127, 1];
 pub struct Body {
     /// Coins of earlier views. Their rolls are settled before anything else happens.
     pub coins: List<CoinProof, BODY_COINS>,
-    /// Records with which validators generate a dice key.
+    /// Records of the dice key generation (DKG).
     pub key_generation: List<SignedRecord, BODY_RECORDS>,
     /// Transactions of accounts.
     pub transactions: List<SignedTransaction, { limits::BLOCK_TRANSACTIONS }>,
-    /// Tables where the house throws. They need no signature: the state shows whether it may.
+    /// Tables at which the house rolls. These need no signature: the state shows if one is due.
     pub rolls: List<TableId, BODY_ROLLS>,
 }
 
-/// A body with the Merkle leaves of its transactions instead of the transactions. The header proves
-/// it, and whoever has the transactions can restore the body.
+/// A body with its transactions replaced by their Merkle leaves. It can be verified against the
+/// header, and a node that has the transactions can reconstruct the body.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Outline {
     coins: List<CoinProof, BODY_COINS>,
@@ -55,7 +55,7 @@ pub struct Outline {
     rolls: List<TableId, BODY_ROLLS>,
 }
 
-/// The Merkle leaves of a body's entries. They prove its transactions without the body.
+/// The Merkle tree of a body's entries, for proving inclusion without the body.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Leaves {
     count: usize,
@@ -68,7 +68,7 @@ pub struct Leaves {
 pub enum Item<'a> {
     /// A coin.
     Coin(&'a CoinProof),
-    /// A record of the key generation.
+    /// A DKG record.
     KeyGeneration(&'a SignedRecord),
     /// A transaction.
     Transaction(&'a SignedTransaction),
@@ -77,13 +77,13 @@ pub enum Item<'a> {
 }
 
 impl Body {
-    /// The encoded body.
+    /// Encodes the body.
     pub fn encode(&self) -> Bytes {
         Bytes::from(encode(self))
     }
 
-    /// Decodes a body of at most [`limits::BODY_BYTES`] bytes. That of a block that opens an epoch
-    /// comes without the end that it begins with.
+    /// Decodes a body of at most [`limits::BODY_BYTES`] bytes. If the block opens an epoch, the
+    /// previous epoch's end, which precedes the body, is discarded.
     pub fn decode(bytes: &[u8]) -> Result<Self, Malformed> {
         match Self::after_end(bytes)? {
             Some((_, body)) => Ok(body),
@@ -91,13 +91,13 @@ impl Body {
         }
     }
 
-    /// The encoded body of a block that opens an epoch, which shows how the one before ended.
+    /// Encodes the body of a block that opens an epoch, preceded by the previous epoch's `end`.
     pub(super) fn encode_after(&self, end: &Decided) -> Bytes {
         [&OPENING[..], &encode(&(end, self))].concat().into()
     }
 
-    /// The body of a block that opens an epoch, with the end that it shows; `None` if the block opens
-    /// none.
+    /// Decodes the body of a block that opens an epoch, with the previous epoch's end; `None` for
+    /// any other block.
     pub(super) fn after_end(bytes: &[u8]) -> Result<Option<(Decided, Self)>, Malformed> {
         let rest = bytes.strip_prefix(&OPENING);
         rest.map(|rest| decode(rest, limits::BODY_BYTES)).transpose()
@@ -115,7 +115,7 @@ impl Body {
         (body.root() == header.commitments.transactions).then_some(body)
     }
 
-    /// Its entries: coins, then records of the key generation, then transactions, then rolls.
+    /// Iterates over the entries: coins, DKG records, transactions, then rolls.
     pub fn items(&self) -> impl Iterator<Item = Item<'_>> {
         let coins = self.coins.iter().map(Item::Coin);
         let records = self.key_generation.iter().map(Item::KeyGeneration);
@@ -156,7 +156,7 @@ impl Body {
 }
 
 impl Leaves {
-    /// How many entries the body has.
+    /// The number of entries in the body.
     pub const fn len(&self) -> usize {
         self.count
     }
@@ -192,7 +192,7 @@ impl Outline {
         merkle::root(&coins.chain(records).chain(named).chain(rolls).collect::<Vec<_>>())
     }
 
-    /// The body, if all its transactions are found and it is not too long.
+    /// Reconstructs the body, if all its transactions are found and it is within the size limit.
     pub(super) fn fill<'a>(
         &self,
         find: impl Fn(&Hash) -> Option<&'a SignedTransaction>,
@@ -213,7 +213,7 @@ impl Outline {
 }
 
 impl Item<'_> {
-    /// Whether `proof` shows this entry to be in the body behind `root`.
+    /// Whether `proof` shows that this entry is in the body with the Merkle root `root`.
     pub fn is_in(&self, root: &Hash, proof: &Proof) -> bool {
         proof.root(self.leaf()) == Some(*root)
     }

@@ -1,4 +1,4 @@
-//! Validator cards: what a future validator gives to whoever creates the network, as one word.
+//! Validator cards: the token that a prospective validator gives to the network's creator.
 
 use alloc::vec::Vec;
 use core::fmt;
@@ -12,11 +12,11 @@ use crate::wire::{BadText, Hash, armor, encode, read_armored};
 
 const PREFIX: &str = "card1";
 
-/// Bytes of the longest card, rounded up: two keys, a proof of work, a possession and a signature.
+/// Maximum encoded size, rounded up: two keys, proofs of work and possession, and a signature.
 const CARD_BYTES: usize = 512;
 
-/// An identity that offers to be a validator, with the key that its share of the dice key is
-/// encrypted to. Displays as one word that begins with `card1`.
+/// A prospective validator's identity, with the key to which its DKG shares are encrypted. It is
+/// displayed as a single token that begins with `card1`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ValidatorCard {
     /// The identity with its proof of work.
@@ -28,7 +28,7 @@ pub struct ValidatorCard {
     signature: Signature,
 }
 
-/// Why a card is invalid.
+/// The reason why a card is invalid.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum BadCard {
     /// Its proof of work has too few zero bits.
@@ -40,7 +40,7 @@ pub enum BadCard {
 }
 
 impl ValidatorCard {
-    /// The card of `keypair`, whose proof of work is `proof`.
+    /// Creates the card of `keypair`, whose proof of work is `proof`.
     pub fn new(keypair: &Keypair, proof: ProofOfWork) -> Self {
         let secret = SealingSecret::of(keypair);
         let peer = keypair.peer();
@@ -64,7 +64,7 @@ impl ValidatorCard {
     }
 }
 
-/// A card is made before there is a network.
+/// Cards are signed before the network exists.
 const CONTEXT: Context = Context { network: Hash([0; 32]), epoch: Epoch(0) };
 
 fn signed_bytes(address: &Address, sealing: &SealingKey, possession: &Possession) -> Vec<u8> {
@@ -89,8 +89,8 @@ impl fmt::Display for BadCard {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         formatter.write_str(match self {
             Self::TooLittleWork => "its address has too little proof of work",
-            Self::Possession => "it does not prove that its author knows the sealing key's secret",
-            Self::Signature => "its signature is wrong",
+            Self::Possession => "its proof of possession of the sealing key is invalid",
+            Self::Signature => "its signature is invalid",
         })
     }
 }

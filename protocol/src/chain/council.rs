@@ -1,7 +1,7 @@
-//! Who validates, by which rules, and how both change (`docs/epochs.md`, C1 to C5, P1 to P4, V3).
+//! Governance of the validator set and the rules (`docs/epochs.md`, C1 to C5, P1 to P4, V3).
 //!
-//! Validators approve a change by transactions. While play goes on, the next set makes its dice key on
-//! the chain, and so shows that it is there. Then the epoch ends; see `epochs`.
+//! Validators approve a change with transactions. While play continues, the next set generates its
+//! dice key on chain, which also shows that it is online. Then the epoch ends; see `epochs`.
 
 use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, BTreeSet};
@@ -22,10 +22,10 @@ use crate::identity::{Epoch, PeerId};
 use crate::time::BlockTime;
 use crate::wire::{Hash, List};
 
-/// Validators that can join in one change, so that it fits into a transaction.
+/// Maximum number of validators that join in one change, so that it fits in a transaction.
 pub const JOINING: usize = 32;
 
-/// How long a proposal can be approved: 14 days of block time.
+/// The lifetime of a proposal: 14 days of block time.
 pub const PROPOSAL_MS: u64 = 14 * 24 * 3_600_000;
 
 /// A change of the validators or the rules, to be approved by the validators.
@@ -33,32 +33,32 @@ pub const PROPOSAL_MS: u64 = 14 * 24 * 3_600_000;
 pub struct Change {
     /// Validators that leave.
     pub leave: List<PeerId, MEMBERS>,
-    /// Cards of those who join. They take the places of those who leave, in order; further ones
-    /// follow at the end.
+    /// The cards of joining validators. They take the indexes of leaving ones, in order; any
+    /// further ones are appended.
     pub join: List<ValidatorCard, JOINING>,
-    /// The number of the new rules, if they change.
+    /// The new rules version, if it changes.
     pub rules: Option<u32>,
 }
 
-/// Who validates and by which rules. In the state from rules 2 on.
+/// The current validators and rules. Part of the state from rules 2 on.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Council {
-    /// The rules by which the epoch's blocks are executed.
+    /// The version of the rules by which the epoch's blocks are executed.
     pub rules: u32,
-    /// The cards of the epoch's validators, in the order of their indexes.
+    /// The cards of the epoch's validators, in index order.
     pub cards: List<ValidatorCard, MEMBERS>,
     /// The change that is being prepared.
     pub preparing: Option<Preparation>,
     /// The first version of the next epoch's dice key that no preparation has used.
     pub next_version: u32,
-    /// Validators that provably broke the rules, and how. The next change leaves them out.
+    /// Validators with a proven offence. The next change removes them.
     pub marks: BTreeMap<PeerId, Offence>,
 }
 
-/// An approved change, whose validators are making their dice key.
+/// An approved change whose validators are generating their dice key.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Preparation {
-    /// Who proposed it.
+    /// The validator that proposed it.
     pub proposer: PeerId,
     /// The change's hash.
     pub change: Hash,
@@ -70,29 +70,29 @@ pub struct Preparation {
     pub since: Height,
 }
 
-/// A validator's newest proposal.
+/// A validator's latest proposal.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Proposal {
-    /// What is proposed.
+    /// The proposed change.
     pub change: Change,
-    /// Who has approved it, its proposer included.
+    /// The identities that have approved it, including its proposer.
     pub approvals: BTreeSet<PeerId>,
-    /// When it was made.
+    /// When it was proposed.
     pub made: BlockTime,
 }
 
-/// Why a change cannot be proposed.
+/// The reason why a change cannot be proposed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum BadChange {
-    /// Who is to leave is no validator.
+    /// A leaving identity is not a validator.
     NotThere(PeerId),
-    /// Who is to join is a validator and does not leave, or is named twice.
+    /// A joining identity is already a validator and does not leave, or is listed twice.
     There(PeerId),
-    /// The card of who is to join is invalid.
+    /// A joining identity's card is invalid.
     Card(PeerId, BadCard),
     /// There would be no validators left, or more than [`MEMBERS`].
     Count(u16),
-    /// The network has these rules already, or later ones.
+    /// The network already has this rules version or a later one.
     OldRules(u32),
 }
 
@@ -118,7 +118,7 @@ impl Change {
     ///
     /// # Errors
     ///
-    /// If the change does not fit the present ones. Cards are not checked.
+    /// If the change does not apply to the `present` validators. Cards are not verified.
     pub fn apply(&self, present: &[ValidatorCard]) -> Result<Vec<ValidatorCard>, BadChange> {
         let leaving: BTreeSet<PeerId> = self.leave.iter().copied().collect();
         let is_present = |peer: &PeerId| present.iter().any(|card| card.address.peer == *peer);
@@ -144,12 +144,12 @@ impl Change {
 }
 
 impl Council {
-    /// The epoch's validators, in the order of their indexes.
+    /// The epoch's validators, in index order.
     pub fn peers(&self) -> impl Iterator<Item = PeerId> + '_ {
         self.cards.iter().map(|card| card.address.peer)
     }
 
-    /// Whether this identity validates.
+    /// Whether `peer` is a validator.
     pub fn has(&self, peer: &PeerId) -> bool {
         self.peers().any(|validator| validator == *peer)
     }
@@ -158,7 +158,7 @@ impl Council {
     ///
     /// # Errors
     ///
-    /// If the change does not fit the present ones.
+    /// If the change does not apply to the current validators.
     pub fn after(&self, change: &Change) -> Result<Vec<ValidatorCard>, BadChange> {
         let mut cards = change.apply(&self.cards)?;
         let is_marked = |card: &ValidatorCard| self.marks.contains_key(&card.address.peer);
@@ -170,8 +170,8 @@ impl Council {
         Ok(cards)
     }
 
-    /// Whether a change does nothing but leave out marked validators, while no other is prepared. Nobody
-    /// need approve that: it never makes a quorum larger.
+    /// Whether a change only removes marked validators, while no other change is being prepared.
+    /// That needs no approval, since it never makes the quorum larger.
     fn only_leaves_out(&self, change: &Change) -> bool {
         let hash = change.hash();
         change.join.is_empty()
@@ -181,7 +181,7 @@ impl Council {
             && self.after(change).is_ok_and(|cards| cards.len() < self.cards.len())
     }
 
-    /// Whose approval a proposal still lacks: the number of validators, and those who would join.
+    /// The approvals that a proposal lacks: a number of validators, and a list of joiners.
     pub fn lacks(&self, proposal: &Proposal) -> (usize, Vec<PeerId>) {
         let is_free = self.only_leaves_out(&proposal.change);
         let quorum = if is_free { 1 } else { usize::from(threshold(self.cards.len())) };
@@ -191,8 +191,8 @@ impl Council {
         (quorum.saturating_sub(approved), silent.collect())
     }
 
-    /// Whether the next epoch can begin: its dice key is made, a quorum of its validators has its
-    /// shares, and so has everybody who joins.
+    /// Whether the next epoch can begin: its dice key is complete, and a quorum of its validators,
+    /// including all joiners, have their shares.
     pub fn is_ready(&self, next: Option<&Generation>) -> bool {
         let (Some(preparation), Some(next)) = (&self.preparing, next) else { return false };
         let cards = preparation.cards.iter().zip(0..).map(|(card, at)| (card, ValidatorIndex(at)));
@@ -310,7 +310,7 @@ impl Execution<'_> {
         self.writes.set(StateKey::Council, StateEntry::Council(Box::new(council)));
     }
 
-    /// At the end of a block: a preparation that takes too long lapses, and nothing has changed.
+    /// Runs at the end of a block: cancels a preparation that has timed out.
     pub(super) fn advance_preparation(&mut self) {
         let Some(council) = self.writes.council() else { return };
         let Some(preparation) = &council.preparing else { return };
@@ -323,8 +323,8 @@ impl Execution<'_> {
         self.writes.set(StateKey::Council, StateEntry::Council(Box::new(council)));
     }
 
-    /// Ends a preparation. Its versions are never used again: two sets that were dealt the same
-    /// secrets could open them together.
+    /// Ends a preparation. Its key versions are never reused: two sets that were dealt the same
+    /// secrets could combine their shares to recover them.
     fn drop_preparation(&mut self, council: &mut Council) {
         council.preparing = None;
         if let Some(next) = self.writes.next_generation().cloned() {
@@ -335,8 +335,8 @@ impl Execution<'_> {
         }
     }
 
-    /// Whether the next epoch is ready. Then dice rest until all coins are recorded and the epoch ends,
-    /// so that each roll is settled by those under whose key it was thrown.
+    /// Whether rolls are paused because the next epoch is ready. All coins are then recorded before
+    /// the epoch ends, so that each roll is settled by the validators that hold its key.
     pub(super) fn dice_rest(&self) -> bool {
         let council = self.writes.council();
         council.is_some_and(|council| council.is_ready(self.writes.next_generation()))
@@ -355,15 +355,15 @@ impl fmt::Display for BadChange {
             Self::NotThere(peer) => {
                 write!(formatter, "{} is not a validator, so it cannot leave", peer.short())
             }
-            Self::There(peer) => write!(formatter, "{} is a validator already", peer.short()),
+            Self::There(peer) => write!(formatter, "{} is already a validator", peer.short()),
             Self::Card(peer, bad) => write!(formatter, "the card of {}: {bad}", peer.short()),
             Self::Count(0) => formatter.write_str("no validator would be left"),
             Self::Count(count) => {
-                write!(formatter, "{count} validators are more than the {MEMBERS} there can be")
+                write!(formatter, "{count} validators exceed the limit of {MEMBERS}")
             }
             Self::OldRules(asked) => write!(
                 formatter,
-                "the network has rules {asked} already, or later ones; this program knows up to \
+                "the network already has rules {asked} or later; this release supports up to \
                  rules {}",
                 rules::NEWEST
             ),

@@ -1,5 +1,5 @@
-//! Whether there is anything to propose, and when that may change. Between those times a network
-//! sleeps, whatever bets are up.
+//! Block demand: whether there is anything to propose, and when that may change. In between, the
+//! network is idle, even with bets on the tables.
 
 use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
@@ -15,21 +15,21 @@ use crate::craps;
 use crate::identity::PeerId;
 use crate::time::BlockTime;
 
-/// The weight of one sender that is always tried.
+/// The transaction weight per sender that is always trial-executed.
 pub(super) const LIGHT_WEIGHT: u64 = 8;
 
-/// The weight that may be tried beyond that: at once, and then each millisecond (a fifth of a core).
+/// The budget for weight beyond that: its burst, and its refill per ms (a fifth of a core).
 const HEAVY_BURST: u64 = 4 * SENDER_WEIGHT;
 const HEAVY_PER_MS: u64 = 8;
 
-/// How long a sender's check is postponed when that is used up.
+/// How long a sender's check is postponed when that budget is exhausted.
 const HEAVY_RETRY_MS: u64 = 50;
 
 /// Senders that are checked on each parent even when content has been found, so that a busy network
 /// also notices those that are stuck.
 const SAMPLED_SENDERS: usize = 16;
 
-/// After how long without content a block's time, which comes from the last votes, counts as stale.
+/// The idle time after which a block's time, which derives from the last votes, counts as stale.
 const STALE_MS: u64 = 1000;
 
 /// The progress of the search for content on one parent.
@@ -40,12 +40,12 @@ pub(super) struct Search {
     open: BTreeSet<PeerId>,
     /// Senders to check again, and when.
     later: BTreeSet<(BlockTime, PeerId)>,
-    /// When to look at the tables again; `None` for never.
+    /// When to check the tables again; `None` for never.
     tables_at: Option<BlockTime>,
-    /// The last answer and its time. A yes stays valid at later times, because time only makes more
-    /// transactions valid.
+    /// The cached result and its time. `true` stays valid at later times, because the passage of
+    /// time only makes more transactions valid.
     answer: Option<(BlockTime, bool)>,
-    /// Since when there was no content, and when there was again.
+    /// The start and end of the period without content.
     idle: Option<(BlockTime, BlockTime)>,
     /// The heavy weight that was tried recently, and when.
     heavy: (u64, BlockTime),
@@ -68,7 +68,7 @@ impl Search {
         self.tables_at = Some(BlockTime(0));
     }
 
-    /// Whether the network slept on `parent`, so that the next block's time is out of date.
+    /// Whether the network was idle on `parent`, so that the next block's time is stale.
     pub(super) fn has_slept_on(&self, parent: &BlockHash) -> bool {
         let is_long = |(from, until): (BlockTime, BlockTime)| from.plus_millis(STALE_MS) < until;
         self.parent == *parent && self.idle.is_some_and(is_long)
@@ -76,10 +76,9 @@ impl Search {
 }
 
 impl Chain {
-    /// Whether a leader has anything to propose now, in a block at `time` on `parent`: records of
-    /// the dice key generation, pending transactions or rolls by the house. Also true if a valid
-    /// transaction waits for a missing nonce, because it is proposed without it after a few blocks.
-    /// False if `parent` is not known here.
+    /// Whether a leader has anything to propose in a block at `time` on `parent`: DKG records,
+    /// pending transactions or house rolls. Also true if a valid transaction waits for a missing
+    /// nonce, because the gap is skipped after a few blocks. False if `parent` is unknown.
     pub fn has_content(&mut self, parent: &BlockHash, time: BlockTime) -> bool {
         self.clock = time;
         let Some(outlook) = self.blocks.place(parent).map(|place| place.outlook) else {
@@ -102,15 +101,15 @@ impl Chain {
         }
     }
 
-    /// When time alone may next change the last answer of [`has_content`](Self::has_content).
+    /// When the result of [`has_content`](Self::has_content) may next change through time alone.
     pub(crate) fn next_check(&self, parent: &BlockHash) -> Option<BlockTime> {
         let Search { later, tables_at, .. } = &self.search;
         let next = later.first().map(|(time, _)| *time).into_iter().chain(*tables_at).min();
         next.filter(|_| self.search.parent == *parent)
     }
 
-    /// Whether blocks on `parent` are wanted soon even if nothing is to be ordered: a roll waits
-    /// for its coin, a betting window for blocks, or the dice key is being made.
+    /// Whether blocks on `parent` are needed soon even without content: a roll awaits its coin, a
+    /// betting window needs blocks, or a DKG is running.
     pub fn is_brisk(&self, parent: &BlockHash) -> bool {
         self.blocks.place(parent).is_some_and(|place| {
             // By the parent's time, because a view that turned brisk late would time out at once.
@@ -120,7 +119,7 @@ impl Chain {
         })
     }
 
-    /// When the house first has to throw at a table, on `parent`.
+    /// The earliest deadline for a house roll in the state after `parent`.
     pub fn next_deadline(&self, parent: &BlockHash) -> Option<BlockTime> {
         self.blocks.place(parent)?.outlook.deadline
     }
@@ -130,7 +129,7 @@ impl Chain {
         self.blocks.place(parent).is_some_and(|place| place.opens_period)
     }
 
-    /// The tables where the house throws in this block on `parent`.
+    /// The tables at which the house rolls in this block on `parent`.
     pub(super) fn due(&self, parent: &BlockHash, block: &Execution<'_>) -> Vec<TableId> {
         let time = block.slot().time;
         let budget = self.budget(parent, time.max(self.clock));
@@ -198,8 +197,8 @@ impl Chain {
         false
     }
 
-    /// When a table next needs a block: for a throw by the house, to end its betting time in agreed
-    /// time, or for a betting window whose blocks could not be paid for at once.
+    /// The next time a table needs a block: for a house roll, to advance agreed time past its
+    /// betting window, or for a betting window whose blocks could not be paid for at once.
     fn tables_need_block_at(
         &self,
         parent: &BlockHash,
@@ -257,8 +256,8 @@ impl Chain {
         content.is_some()
     }
 
-    /// Tries a sender's transactions as a leader does. The two must agree, or blocks would be made
-    /// for a transaction that never gets into them.
+    /// Trial-executes a sender's transactions as a leader would. The two must agree, or blocks
+    /// would be produced for a transaction that is never included.
     fn prospect(
         &self,
         parent: &BlockHash,

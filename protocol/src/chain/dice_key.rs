@@ -1,5 +1,5 @@
-//! The part of execution that generates the dice key: what its records and the end of each block
-//! change in the state.
+//! Execution of the dice key generation (DKG): the state changes made by its records and at the end
+//! of each block.
 
 use alloc::boxed::Box;
 use alloc::vec::Vec;
@@ -30,7 +30,7 @@ impl Execution<'_> {
         is_verified && self.key_generation(record).is_ok()
     }
 
-    /// Executes a record, or says why it cannot come next in this block.
+    /// Executes a record, or returns why it cannot come next in this block.
     pub(super) fn key_generation(&mut self, record: &VerifiedRecord) -> Result<(), BadRecord> {
         if self.records >= BODY_RECORDS {
             return Err(BadRecord::NoRoom);
@@ -61,7 +61,7 @@ impl Execution<'_> {
         Ok(())
     }
 
-    /// Where the state keeps the generation that a record is for: this epoch's, or the next one's.
+    /// The state key of the DKG that a record belongs to: this epoch's or the next one's.
     fn generation_of(&self, record: &VerifiedRecord) -> Option<StateKey> {
         let (epoch, present) = (record.record().epoch, self.writes.meta().epoch);
         if epoch == present {
@@ -107,7 +107,7 @@ impl Execution<'_> {
                 self.writes.set(StateKey::DiceKey(epoch, version), StateEntry::DiceKey(key));
             }
             Advance::Restarted(dealers) => self.forget_deals(&generation, version, dealers),
-            // Nothing was thrown under it.
+            // No roll has used this key.
             Advance::Retired if !in_force => {
                 self.writes.remove(StateKey::DiceKey(epoch, version));
             }
@@ -129,7 +129,7 @@ impl Execution<'_> {
         }
     }
 
-    /// Removes all deals of a generation whose shares nobody needs any more.
+    /// Removes all deals of a DKG whose shares are no longer needed.
     pub(super) fn forget_generation(&mut self, generation: &Generation) {
         let present = (generation.version, generation.deals.keys().copied().collect());
         let retired = generation.retired.clone();

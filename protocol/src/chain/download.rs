@@ -1,6 +1,6 @@
-//! Downloads a whole state from several neighbours at once. Every part is checked against a state
-//! root that a quorum has certified, so it does not matter who sends it. A neighbour that sends a
-//! bad part is blamed and not asked again.
+//! Downloads a state snapshot from several neighbours in parallel. Every part is verified against a
+//! state root that a quorum has certified, so senders need not be trusted. A neighbour that sends
+//! an invalid part is blamed and not used again.
 //!
 //! The caller verifies the certificates and reports only verified offers.
 
@@ -19,10 +19,10 @@ use crate::wire::Hash;
 /// The depth of the first requests: 64 parts.
 const DEPTH: u8 = 6;
 
-/// Requests to one neighbour at a time: two, so that it is never idle.
+/// Concurrent requests per neighbour: two, so that it is never idle.
 const ASKED_AT_ONCE: usize = 2;
 
-/// A state that a neighbour has, after a certified block.
+/// A snapshot that a neighbour offers, at a certified block.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Offer {
     /// The block.
@@ -33,7 +33,7 @@ pub struct Offer {
     pub root: Hash,
 }
 
-/// A neighbour's answer to a request for a part.
+/// A neighbour's response to a request for a part.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum PartAnswer {
     /// The part.
@@ -53,9 +53,9 @@ pub(crate) struct Download {
     /// The neighbours that sent a bad part. Bounded by the number of links.
     bad_sources: BTreeSet<LinkId>,
     target: Option<(Offer, Assembly)>,
-    /// The sources that have sent a slice. Others may be releases that cannot read a request for one.
+    /// The sources that have sent a slice. Others may be too old to decode slice requests.
     slicing: BTreeSet<LinkId>,
-    /// Open requests by the missing part.
+    /// Outstanding requests, by missing part.
     asked: BTreeMap<PartId, Request>,
     outputs: VecDeque<Output>,
 }
@@ -67,12 +67,12 @@ struct Request {
     expires: Time,
 }
 
-/// Something that happened.
+/// An input to a download.
 #[derive(Clone, Debug)]
 pub(crate) enum Input {
     /// A neighbour has a state; the offer was verified.
     Offered { link: LinkId, offer: Offer },
-    /// A neighbour answered.
+    /// A neighbour responded.
     Answered { link: LinkId, block: BlockHash, answer: PartAnswer },
     /// A link went down.
     LinkDown { link: LinkId },
@@ -80,7 +80,7 @@ pub(crate) enum Input {
     Tick,
 }
 
-/// Something to do.
+/// An action that a download requests.
 #[derive(Clone, Debug)]
 pub(crate) enum Output {
     /// Request a part from a neighbour.
@@ -92,7 +92,7 @@ pub(crate) enum Output {
 }
 
 impl Download {
-    /// A download in which each neighbour has this long to answer.
+    /// Creates a download in which requests time out after `patience`.
     pub(crate) fn new(patience: Duration) -> Self {
         Self {
             patience,
@@ -130,7 +130,7 @@ impl Download {
         self.complete();
     }
 
-    /// The next output.
+    /// Returns the next output.
     pub(crate) fn poll(&mut self) -> Option<Output> {
         self.outputs.pop_front()
     }
@@ -145,7 +145,7 @@ impl Download {
         self.deadline().is_some_and(|deadline| deadline <= now)
     }
 
-    /// Whether any neighbour has a state.
+    /// Whether any neighbour offers a snapshot.
     pub(crate) fn has_sources(&self) -> bool {
         !self.sources.is_empty()
     }
@@ -205,7 +205,7 @@ impl Download {
         }
     }
 
-    /// Sends each source as many requests as it may have.
+    /// Sends requests to each source, up to its concurrency limit.
     fn ask(&mut self, now: Time) {
         let Some((target, assembly)) = &self.target else { return };
         let mut open = assembly.missing().filter(|part| !self.asked.contains_key(part));

@@ -1,9 +1,9 @@
 //! The chain's part in ending an epoch and opening the next one (`docs/epochs.md`, E1 to E6).
 //!
-//! Once the next epoch is ready and no roll waits for its coin, only *closing blocks* are valid. They
-//! say who decides the next epoch and change nothing. A quorum that finalizes one ends the epoch. The
-//! *opening* is the next epoch's first block: it stands on the epoch's last ordinary block, shows the
-//! end, switches validators, rules and dice key, and goes on with an ordinary body.
+//! Once the next epoch is ready and no roll awaits its coin, only *closing blocks* are valid. They
+//! name the next epoch's validators and do not change the state. A quorum that finalizes one ends
+//! the epoch. The *opening* is the next epoch's first block: it extends the last ordinary block,
+//! contains the end, switches validators, rules and dice key, and continues with an ordinary body.
 
 use alloc::boxed::Box;
 use alloc::vec::Vec;
@@ -26,7 +26,7 @@ use crate::ledger::Account;
 use crate::time::BlockTime;
 use crate::wire::{Hash, List};
 
-/// How long to wait until the next attempt to leave the first rules.
+/// The delay between attempts to upgrade from rules 1.
 const UPGRADE_PAUSE_MS: u64 = 600_000;
 
 /// The encoding of an ordinary body without entries: the lengths of its four lists.
@@ -40,14 +40,13 @@ pub(super) struct Last {
 }
 
 impl Chain {
-    /// The owner of this node wants the network to leave the first rules: this node proposes that when
-    /// it leads, and votes for it.
+    /// Opts in to the upgrade from rules 1: this node proposes it when it leads, and votes for it.
     pub const fn want_upgrade(&mut self) {
         (self.wants_upgrade, self.tried_upgrade) = (true, None);
         self.search.invalidate();
     }
 
-    /// The same as long as the network has no blocks.
+    /// Opts in to the upgrade from rules 1, but only while the network has no blocks.
     pub const fn want_newest_start(&mut self) {
         self.wants_newest_start = true;
         self.search.invalidate();
@@ -57,8 +56,8 @@ impl Chain {
         self.wants_upgrade || self.wants_newest_start && *parent == self.terms.network
     }
 
-    /// Whether this node, if it leads at `time`, proposes to leave the first rules. An attempt that too
-    /// few support costs a view.
+    /// Whether this node, as leader at `time`, proposes the upgrade from rules 1. An attempt with
+    /// too little support costs a view.
     pub(super) fn tries_upgrade(&self, parent: &BlockHash, time: BlockTime) -> bool {
         let may_try = |at: BlockTime| time >= at.plus_millis(UPGRADE_PAUSE_MS);
         self.wants_upgrade_on(parent)
@@ -66,13 +65,13 @@ impl Chain {
             && self.tried_upgrade.is_none_or(may_try)
     }
 
-    /// The epoch has ended with this, and the next one's first block is to be built.
+    /// Records the end of the epoch, so that the next epoch's first block can be built.
     pub fn end_epoch(&mut self, end: Decided) {
         self.end = Some(end);
         self.search.invalidate();
     }
 
-    /// The validators who decide the block after this state.
+    /// The validators that decide the block after this state.
     fn cards(&self, overlay: &Overlay<'_>) -> Vec<ValidatorCard> {
         match overlay.council() {
             Some(council) => council.cards.to_vec(),
@@ -80,7 +79,7 @@ impl Chain {
         }
     }
 
-    /// What a closing block on this parent says; `None` if there can be none.
+    /// The contents of a closing block on `parent`; `None` if the epoch cannot end there.
     pub(super) fn closing_on(&self, parent: &BlockHash) -> Option<Closing> {
         let (place, overlay) = (self.blocks.place(parent)?, self.blocks.overlay(parent)?);
         let last = last_of(parent, place);
@@ -107,7 +106,7 @@ impl Chain {
         })
     }
 
-    /// Whether nothing but a closing block is valid on this parent.
+    /// Whether only a closing block is valid on `parent`.
     pub(super) fn must_close(&self, parent: &BlockHash) -> bool {
         let Some(place) = self.blocks.place(parent) else { return false };
         if place.last.is_some() && self.terms.hooks.has(Flaw::PlayAfterClosing) {
@@ -122,15 +121,15 @@ impl Chain {
         self.end.as_ref().and_then(|end| self.opening_stands_on(end)) == Some(*parent)
     }
 
-    /// The block on which an epoch's first one stands, after this end of the one before.
+    /// The parent of the first block after `end`.
     fn opening_stands_on(&self, end: &Decided) -> Option<BlockHash> {
         let closing = end.as_end()?;
         let is_flawed = self.terms.hooks.has(Flaw::OpeningOnClosing);
         Some(if is_flawed { end.block.hash() } else { closing.last.hash })
     }
 
-    /// Whether this node votes for a closing block on this parent. The first rules end only if the owners
-    /// of a quorum want that.
+    /// Whether this node votes for a closing block on `parent`. The upgrade from rules 1 happens
+    /// only if the operators of a quorum have opted in.
     pub fn may_close(&self, parent: &BlockHash) -> bool {
         self.wants_upgrade_on(parent) || self.must_close(parent)
     }
@@ -146,8 +145,8 @@ impl Chain {
 
     pub(super) fn check_closing(&mut self, header: &Header, body: &Bytes) -> Result<(), Invalid> {
         let closing = Closing::of_body(body).ok_or(Invalid::WrongBody)?;
-        // Of the closing blocks between the last ordinary one and a final one, some may be missing
-        // here. Nobody votes for such a block.
+        // Some closing blocks between the last ordinary block and a finalized one may be missing
+        // locally. Nobody votes for such a block.
         let parent = match self.blocks.place(&header.parent.hash) {
             Some(_) => header.parent.hash,
             None => closing.last.hash,
@@ -182,7 +181,7 @@ impl Chain {
         Commitments { transactions, state, validators, dice_key, has_rolls: false }
     }
 
-    /// Checks that this ends the epoch of `parent`, which it must name as the last block.
+    /// Checks that `end` ends the epoch of `parent` and names it as the last block.
     pub(super) fn check_end(&self, parent: &BlockHash, end: &Decided) -> Result<Closing, Invalid> {
         let closing = end.as_end().filter(|_| end.block.is_intact()).ok_or(Invalid::BadEnd)?;
         let overlay = self.blocks.overlay(parent).ok_or(Invalid::UnknownParent)?;
@@ -190,7 +189,7 @@ impl Chain {
         let peers = self.cards(&overlay).iter().map(|card| card.address.peer).collect();
         let validators = ValidatorSet::new(peers, &context).with_hooks(self.terms.hooks.clone());
         let is_known = self.end.as_ref() == Some(end);
-        // Nothing needs the notarization, but what is kept for ever is to be true.
+        // Nothing uses the notarization, but it is stored permanently and so must be valid.
         let (notarization, header) = (&end.notarization, &end.block.header);
         let is_own = (notarization.view, notarization.block) == (header.view, end.block.hash());
         let is_signed = || {
@@ -240,7 +239,7 @@ impl Execution<'_> {
                     let next = self.writes.next_generation().expect("it was ready").clone();
                     (preparation.cards.clone(), Some(next.version), next)
                 }
-                // The first rules know no preparation: the key is made in the epoch's first blocks.
+                // Rules 1 have no preparation: the key is generated in the epoch's first blocks.
                 None => {
                     let founders = &self.terms.founders;
                     let member = |card: &ValidatorCard| Member {
@@ -248,9 +247,9 @@ impl Execution<'_> {
                         sealing: card.sealing,
                     };
                     let members = List::new(founders.iter().map(member).collect());
-                    let members = members.expect("a closing block names no more");
+                    let members = members.expect("a closing block is within the member limit");
                     let next = Generation::open_from(closing.epoch, 0, members, self.slot.height);
-                    (List::new(founders.to_vec()).expect("as many"), None, next)
+                    (List::new(founders.to_vec()).expect("same limit"), None, next)
                 }
             };
         if self.terms.hooks.has(Flaw::DiceKeyKept) {
@@ -283,7 +282,7 @@ impl Execution<'_> {
         self.writes.set(StateKey::End(ended), StateEntry::End(Box::new(end)));
     }
 
-    /// The effect of [`Flaw::DiceKeyKept`].
+    /// Implements [`Flaw::DiceKeyKept`].
     fn keep_dice_key(&mut self, next: Epoch, version: Option<u32>) {
         let Meta { epoch, dice_key, .. } = *self.writes.meta();
         if let (Some(version), Some(kept)) = (version, dice_key) {

@@ -1,6 +1,6 @@
-//! Executes a block: a pure function of the parent's state, the block's slot and its body. Coins
-//! come first and settle their rolls, then records of the key generation, transactions, and rolls
-//! by the house. A rejected step changes nothing.
+//! Block execution: a pure function of the parent's state, the block's slot and its body. Coins
+//! come first and settle their rolls, followed by DKG records, transactions and house rolls. A
+//! rejected step changes nothing.
 
 use alloc::collections::BTreeMap;
 use alloc::sync::Arc;
@@ -30,7 +30,7 @@ use crate::ledger::{self, Account};
 use crate::time::BlockTime;
 use crate::wire::{Hash, List, Text, limits};
 
-/// How long a player keeps a name at least: a day of block time.
+/// The minimum time between a player's name changes: one day of block time.
 pub const NAME_MS: u64 = 24 * 3_600_000;
 
 /// The parts of a block's header that executing its body depends on.
@@ -44,18 +44,18 @@ pub struct Slot {
     pub time: BlockTime,
 }
 
-/// What a block did.
+/// The effects of executing a block.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Effects {
     /// Its transactions with their senders and the tables they opened, in order.
     pub executed: Vec<(TransactionId, PeerId, Option<TableId>)>,
-    /// The chips that each of these transactions left in its sender's account.
+    /// The sender's balance after each of these transactions.
     pub balances: Vec<Chips>,
     /// The rolls that wait for this view's coin.
     pub rolled: Vec<(TableId, Round)>,
     /// The earlier rolls that it settled.
     pub settled: Vec<(TableId, Round, Dice)>,
-    /// How each of them was settled, and the chips in the table's bank after it.
+    /// The settlement of each of them, and the table's bank after it.
     pub settlements: Vec<(Settlement, Chips)>,
     /// Whether the generation of the dice key advanced.
     pub key_generation: bool,
@@ -127,7 +127,7 @@ impl<'a> Execution<'a> {
                 false => *roll,
             };
             let pending = List::new(pending.iter().map(redrawn).collect());
-            self.writes.meta_mut().pending = pending.expect("as many as there were");
+            self.writes.meta_mut().pending = pending.expect("the length is unchanged");
         }
     }
 
@@ -140,7 +140,7 @@ impl<'a> Execution<'a> {
         self.writes.account(peer).map(|account| account.nonce)
     }
 
-    /// The tables where the house has to throw, by the state before this block.
+    /// The tables at which a house roll is due, according to the state before this block.
     pub(super) fn due(&self) -> Vec<TableId> {
         let meta = self.below.meta();
         if meta.dice_key.is_none() || meta.pending.len() >= PENDING_ROLLS || self.dice_rest() {
@@ -152,7 +152,7 @@ impl<'a> Execution<'a> {
         due.map(|(id, _)| *id).collect()
     }
 
-    /// Whether a transaction would start a betting time or a shooter's time at this block's time.
+    /// Whether a transaction would start a betting window or shooter timer at this block's time.
     pub(super) fn starts_timer(&self, transaction: &Transaction) -> bool {
         let place = transaction.operation.place();
         let Some(entry) = place.and_then(|(table, _)| self.writes.table(table)) else {
@@ -219,7 +219,7 @@ impl<'a> Execution<'a> {
                 first.epoch,
             )
             .map_err(|_| Invalid::BadCoin { view })?;
-        self.writes.meta_mut().pending = List::new(later).expect("fewer than there were");
+        self.writes.meta_mut().pending = List::new(later).expect("the list only shrank");
         for PendingRoll { table, round, .. } in due {
             let dice = Dice::from_bytes(coin.dice_bytes(table.0, round.0));
             self.settle(table, round, dice);
@@ -227,7 +227,7 @@ impl<'a> Execution<'a> {
         Ok(())
     }
 
-    /// Executes a transaction, or says why it cannot come next in this block.
+    /// Executes a transaction, or returns why it cannot come next in this block.
     pub(super) fn transaction(&mut self, signed: &VerifiedTransaction) -> Result<(), Rejection> {
         let Transaction { sender, nonce, operation, .. } = signed.transaction();
         let account = self.writes.account(&sender.peer).ok_or(Rejection::NoAccount)?;
@@ -260,7 +260,7 @@ impl<'a> Execution<'a> {
         Ok(())
     }
 
-    /// Throws a table's dice for its shooter or, if `by` is `None`, for the house.
+    /// Rolls a table's dice for its shooter or, if `by` is `None`, for the house.
     pub(super) fn roll(
         &mut self,
         table: TableId,
@@ -312,7 +312,7 @@ impl<'a> Execution<'a> {
         let balanced = delta.imbalance(&self.below) == 0;
         assert!(
             balanced || self.terms.hooks.has(Flaw::ChipsFromNothing),
-            "a block made or lost chips"
+            "a block created or destroyed chips"
         );
         let commitments = Commitments { transactions, state, validators, dice_key, has_rolls };
         let revives_change = self.revival == Revival::Executed;
@@ -501,8 +501,7 @@ impl<'a> Execution<'a> {
     }
 
     fn update(&mut self, peer: PeerId, change: impl FnOnce(&mut Account)) {
-        let mut account =
-            self.writes.account(&peer).expect("whoever acts or plays has an account for ever");
+        let mut account = self.writes.account(&peer).expect("senders and players have accounts");
         change(&mut account);
         self.writes.set_account(peer, account);
     }
@@ -510,7 +509,7 @@ impl<'a> Execution<'a> {
     pub(super) fn dice_key(&self, epoch: Epoch, version: u32) -> &DiceKey {
         match self.writes.entry(&StateKey::DiceKey(epoch, version)) {
             Some(StateEntry::DiceKey(key)) => key,
-            _ => unreachable!("a roll is bound to a key that the state keeps"),
+            _ => unreachable!("the state holds every pending roll's key"),
         }
     }
 

@@ -23,37 +23,37 @@ use crate::rng::Rng;
 use crate::time::BlockTime;
 use crate::wire::{Hash, List, Malformed, Text, decode, encode, limits};
 
-/// The start of a network.
+/// The initial configuration of a network.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Genesis {
-    /// The network's name, for people.
+    /// The network's display name.
     pub name: Text<{ limits::NAME_BYTES }>,
     /// When it was created, which is also the block time before the first block.
     pub time: BlockTime,
     /// Leading zero bits that an identity's proof of work must have.
     pub proof_of_work_bits: u8,
-    /// The validators of epoch 0, in the order of their indices.
+    /// The validators of epoch 0, in index order.
     pub validators: List<ValidatorCard, { limits::VALIDATORS }>,
-    /// The first accounts with their balances: all the chips that there will ever be.
+    /// The initial accounts and balances, which fix the total supply of chips.
     pub allocations: List<(Address, Chips), { limits::GENESIS_ALLOCATIONS }>,
-    /// Where the dice key of epoch 0 comes from.
+    /// The source of epoch 0's dice key.
     pub dice: DiceSetup,
     /// When validators release their shares of a coin.
     pub dice_release: DiceRelease,
 }
 
-/// Where the dice key of epoch 0 comes from.
+/// The source of epoch 0's dice key.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum DiceSetup {
-    /// Whoever created the genesis dealt it, and could know every roll. Only for development and
-    /// play money; clients show a warning.
+    /// The creator of the genesis dealt the key, and could predict every roll. Only for development
+    /// and play money; clients show a warning.
     InsecureDealer(Dealt),
-    /// The validators generate it together in the first blocks, so that nobody knows it. Until then
-    /// no dice can be rolled.
+    /// The validators run a distributed key generation (DKG) in the first blocks, so that nobody
+    /// knows the key. No dice can be rolled until it completes.
     OnChain,
 }
 
-/// Why a genesis is invalid.
+/// The reason why a genesis is invalid.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum GenesisRefusal {
     /// It has no validators.
@@ -69,18 +69,18 @@ pub enum GenesisRefusal {
     SameAccount(PeerId),
     /// An account's address has too little proof of work.
     TooLittleWork(PeerId),
-    /// All chips together exceed 64 bits.
+    /// The total supply overflows 64 bits.
     TooManyChips,
-    /// More validators than [`generation::MEMBERS`] cannot make a dice key together.
+    /// There are more than [`generation::MEMBERS`] validators, too many for a DKG.
     TooManyForKeyGeneration,
-    /// The dice key is not for these validators and their threshold.
+    /// The dice key does not match the number of validators or their threshold.
     DiceKeySize,
     /// The dice key is invalid.
     DiceKey(BadDiceKey),
 }
 
 impl Genesis {
-    /// A network whose validators generate the dice key together in its first blocks.
+    /// Creates a genesis whose validators generate the dice key by DKG in the first blocks.
     pub fn new(
         name: Text<{ limits::NAME_BYTES }>,
         cards: Vec<ValidatorCard>,
@@ -101,7 +101,7 @@ impl Genesis {
         Ok(genesis)
     }
 
-    /// A network whose dice key is dealt by this call, so that its caller could know every roll.
+    /// Creates a genesis with a dice key dealt by this call; the caller could predict every roll.
     pub fn insecure(
         name: Text<{ limits::NAME_BYTES }>,
         cards: Vec<ValidatorCard>,
@@ -132,8 +132,8 @@ impl Genesis {
         Ok(genesis)
     }
 
-    /// The same network with a dice key of another threshold, which [`check`](Self::check) refuses
-    /// unless it is n − f.
+    /// Deals a new dice key with the given threshold, which [`check`](Self::check) rejects unless
+    /// it is n − f.
     #[cfg(feature = "simulation")]
     #[must_use]
     pub fn with_dice_threshold(mut self, threshold: u16, rng: &mut Rng) -> Self {
@@ -144,7 +144,7 @@ impl Genesis {
         self
     }
 
-    /// Checks everything that could be wrong with a genesis from somebody else.
+    /// Fully validates an untrusted genesis.
     pub fn check(&self) -> Result<(), GenesisRefusal> {
         self.check_validators()?;
         self.check_allocations()?;
@@ -155,7 +155,7 @@ impl Genesis {
         Ok(())
     }
 
-    /// Whether somebody could know every roll, because the dice key was dealt.
+    /// Whether the dice key came from a dealer, who could predict every roll.
     pub const fn is_insecure(&self) -> bool {
         match self.dice {
             DiceSetup::InsecureDealer(_) => true,
@@ -168,7 +168,7 @@ impl Genesis {
         Hash::of("bitcraps 2026 genesis", self)
     }
 
-    /// The encoded genesis.
+    /// Encodes the genesis.
     pub fn encode(&self) -> Vec<u8> {
         encode(self)
     }
@@ -186,7 +186,7 @@ impl Genesis {
         }
     }
 
-    /// K = n − f, the number of shares that make a coin.
+    /// K = n − f, the number of shares needed for a coin.
     pub fn dice_threshold(&self) -> u16 {
         threshold(self.validators.len())
     }
@@ -215,7 +215,7 @@ impl Genesis {
             dice_key_hash: key.map(DiceKey::hash).unwrap_or_default(),
             next_table: TableId(1),
             open_tables: 0,
-            pending: List::new(Vec::new()).expect("nothing is not too much"),
+            pending: List::new(Vec::new()).expect("an empty list fits"),
         };
         let mut state = State::empty();
         let mut writes = Writes::new(Overlay { base: &state, deltas: Vec::new() });
@@ -241,7 +241,7 @@ impl Genesis {
         let member =
             |card: &ValidatorCard| Member { peer: card.address.peer, sealing: card.sealing };
         let members = List::new(self.validators.iter().map(member).collect());
-        let members = members.expect("a checked genesis has not more");
+        let members = members.expect("a checked genesis is within the member limit");
         Generation::open(Epoch(0), members, Height(0))
     }
 
@@ -316,14 +316,14 @@ impl fmt::Display for GenesisRefusal {
                 "the address of the account {} has too little proof of work",
                 peer.short()
             ),
-            Self::TooManyChips => formatter.write_str("all chips together exceed 64 bits"),
+            Self::TooManyChips => formatter.write_str("the total supply overflows 64 bits"),
             Self::TooManyForKeyGeneration => write!(
                 formatter,
                 "more than {} validators cannot generate a dice key together: use fewer, or an \
                  insecure dealer",
                 generation::MEMBERS
             ),
-            Self::DiceKeySize => formatter.write_str("the dice key is not for these validators"),
+            Self::DiceKeySize => formatter.write_str("the dice key does not match the validators"),
             Self::DiceKey(bad) => bad.fmt(formatter),
         }
     }

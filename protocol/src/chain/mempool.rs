@@ -1,8 +1,8 @@
-//! Pending transactions, by sender and nonce, and the order in which they are evicted.
+//! The mempool: pending transactions by sender and nonce, and their eviction order.
 //!
-//! Only final blocks remove included transactions, because other blocks may still be dropped. When
-//! the mempool is over a limit, the sender with the lowest [`Rank`] loses its highest nonce, so that
-//! eviction leaves no gap. The node's own commands and a validator's first few are never evicted.
+//! Included transactions are removed only on finalization, as other blocks may be dropped. When the
+//! mempool is over a limit, the sender with the lowest [`Rank`] loses its highest nonce, so that
+//! eviction leaves no gap. Local commands and a validator's first few are never evicted.
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
@@ -20,32 +20,32 @@ use crate::identity::PeerId;
 use crate::ledger::Account;
 use crate::wire::{Hash, limits};
 
-/// The most pending transactions.
+/// Maximum number of pending transactions.
 pub(super) const TRANSACTIONS: usize = 4096;
 
-/// The most total weight. A weight is at least a transaction's size in KiB, so this limits memory.
+/// Maximum total weight. This limits memory, as a transaction weighs at least its size in KiB.
 const WEIGHT: u64 = 16 * 1024;
 
-/// The most weight of senders that are not [`Readiness::Ready`]. Every block tries them again.
+/// Maximum weight of senders that are not [`Readiness::Ready`]. Every block retries them.
 pub(super) const DEFERRED_WEIGHT: u64 = 1024;
 
-/// The weight of one sender's transactions from which further ones are refused.
+/// The pending weight of one sender from which its further transactions are rejected.
 pub(super) const SENDER_WEIGHT: u64 = 1024;
 
-/// The most transactions of one sender: twice what its own node accepts, which may be a block ahead.
+/// Maximum transactions per sender: twice the limit of its own node, which may be a block ahead.
 const PER_SENDER: usize = 2 * limits::BLOCK_TRANSACTIONS_PER_ACCOUNT;
 
-/// The transactions of a validator for which there is always room.
+/// The number of mempool slots reserved for each validator.
 pub(super) const RESERVED: usize = 4;
 
-/// Executable transactions from which the network counts as congested: more than a full block.
+/// The number of executable transactions that counts as congestion: more than a full block.
 pub(crate) const CONGESTED: usize = 640;
 
-/// For how many blocks a transaction waits for a missing earlier nonce, which may still be on its
-/// way through the mesh.
+/// The number of blocks that a transaction waits for a missing earlier nonce, which may still be in
+/// transit.
 const GAP_BLOCKS: u64 = 4;
 
-/// Why a transaction was not added to the mempool. Nothing has changed.
+/// The reason why a transaction was not added to the mempool, which is left unchanged.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum SubmitRefusal {
     /// It is already pending.
@@ -81,7 +81,7 @@ pub(super) struct Claim {
     pub(super) is_validator: bool,
 }
 
-/// A sender's place in the eviction order, lowest first. Splitting a flood over many accounts
+/// A sender's position in the eviction order, lowest first. Splitting a flood over many accounts
 /// lowers the size of each, but also its chips.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 struct Rank {
@@ -106,13 +106,13 @@ struct Load {
 pub(super) struct Mempool {
     by_sender: BTreeMap<PeerId, Sender>,
     by_id: BTreeMap<TransactionId, (PeerId, Nonce)>,
-    /// By Merkle leaf, as outlines name them.
+    /// Transaction ids by Merkle leaf, for reconstructing bodies from outlines.
     by_leaf: BTreeMap<Hash, TransactionId>,
     /// The senders whose last transaction may be evicted.
     evictable: BTreeSet<(Rank, PeerId)>,
     load: Load,
     evictions: u64,
-    /// The last transactions that were offered again: a relayed one, and a pinned one.
+    /// The last relayed and the last pinned transaction that were re-announced.
     offered: [Option<TransactionId>; 2],
 }
 
@@ -132,7 +132,7 @@ struct Pending {
     since: Height,
     weight: u64,
     is_pinned: bool,
-    /// Whether blocks were wanted for it.
+    /// Whether it has caused demand for a block.
     was_content: bool,
 }
 
@@ -207,7 +207,7 @@ impl Mempool {
     }
 
     /// Adds a transaction with an unused nonce, for which there [is room](Self::has_room).
-    /// [`victim`](Self::victim) then names those that have to go for it.
+    /// [`victim`](Self::victim) then yields the transactions to evict for it.
     pub(super) fn insert(
         &mut self,
         transaction: VerifiedTransaction,
@@ -268,7 +268,7 @@ impl Mempool {
         });
     }
 
-    /// Notes that a block is wanted for a transaction.
+    /// Records that a transaction has caused demand for a block.
     pub(super) fn note_content(&mut self, peer: &PeerId, nonce: Nonce) {
         if let Some(pending) =
             self.by_sender.get_mut(peer).and_then(|it| it.pending.get_mut(&nonce))
@@ -277,7 +277,7 @@ impl Mempool {
         }
     }
 
-    /// The sender of a transaction for which blocks were wanted.
+    /// The sender of a transaction, if the transaction has caused demand for a block.
     pub(super) fn sender_if_content(&self, id: &TransactionId) -> Option<PeerId> {
         let (peer, nonce) = self.by_id.get(id)?;
         self.by_sender.get(peer)?.pending.get(nonce)?.was_content.then_some(*peer)
@@ -366,8 +366,8 @@ impl Mempool {
         pending.map(|pending| &pending.transaction)
     }
 
-    /// The next `count` transactions to offer to neighbours again, pinned ones first. Each call
-    /// continues after the last one. Those of blocked senders are left out unless they are pinned:
+    /// The next `count` transactions to re-announce to neighbours, pinned ones first. Each call
+    /// continues where the last one stopped. Those of blocked senders are omitted unless pinned:
     /// otherwise neighbours would keep restoring what the others evict.
     pub(super) fn offer(&mut self, count: usize) -> Vec<VerifiedTransaction> {
         let pinned = self.next_offers(true, count - count / 4);

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::wire::{Hash, List};
 
-/// Levels that a tree of at most 2^32 leaves can have.
+/// The depth of a tree with 2^32 leaves.
 const LEVELS: usize = 32;
 
 /// Proof that a leaf is in the list with a given root.
@@ -25,13 +25,13 @@ pub struct Proof {
 pub(super) struct RangeProof {
     /// The length of the whole list.
     pub(super) leaves: u32,
-    /// The nodes beside the range, from the bottom up, left before right.
+    /// The sibling nodes of the range, from the bottom up, left before right.
     siblings: List<Hash, { 2 * LEVELS }>,
 }
 
 impl Proof {
-    /// The proof for the leaf at `index` of a list whose length `leaves` is a power of two.
-    /// `beside` are the nodes beside its path, from the bottom up.
+    /// Builds the proof for the leaf at `index` of a list whose length `leaves` is a power of two.
+    /// `beside` are the siblings of its path, from the bottom up.
     pub(super) fn of(index: u16, leaves: u16, beside: Vec<Hash>) -> Self {
         let siblings = List::new(beside).expect("fewer than 2^32 leaves have at most 32 levels");
         Self { index: index.into(), leaves: leaves.into(), siblings }
@@ -145,7 +145,7 @@ pub(super) fn prove_in(levels: &[Vec<Hash>], index: usize) -> Option<Proof> {
     Some(Proof { index, leaves: count(leaves), siblings })
 }
 
-/// The node above two others.
+/// Hashes two nodes into their parent.
 pub(super) fn join(left: &Hash, right: &Hash) -> Hash {
     let mut hasher = Hash::hasher("bitcraps 2026 merkle node");
     Hash::from(hasher.update(&left.0).update(&right.0))

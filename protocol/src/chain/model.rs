@@ -1,7 +1,7 @@
 //! A small network for the chain's tests and the fuzz target `transactions`: keys, coins,
 //! consecutive blocks, and a world in which anybody sends any transaction.
 
-#![allow(clippy::unwrap_used, reason = "a panic in here is what is looked for")]
+#![allow(clippy::unwrap_used, reason = "tests and fuzzers look for panics")]
 
 use alloc::boxed::Box;
 use alloc::vec;
@@ -27,7 +27,7 @@ pub(super) struct Net {
     pub(super) players: Vec<Keypair>,
 }
 
-/// Where a block stands.
+/// A block's hash and slot.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Tip {
     pub(super) hash: BlockHash,
@@ -139,7 +139,7 @@ impl Net {
         }
     }
 
-    /// What a leader with this chain proposes on `parent`, with all coins that the dealt key gives.
+    /// Builds the block that a leader would propose on `parent`, with all coins of the dealt key.
     pub(super) fn propose(&self, chain: &mut Chain, parent: Tip, slot: Slot) -> (Header, Bytes) {
         let unrecorded = chain.unrecorded(&parent.hash).into_iter();
         let told = unrecorded.filter(|_| self.genesis.is_insecure());
@@ -376,7 +376,7 @@ pub(crate) fn operations() -> Vec<Operation> {
     ]
 }
 
-/// Of a validator that signed two votes.
+/// An accusation against a validator that signed two conflicting votes.
 fn accusation() -> Accusation {
     let (key, context) = (validator(0), Context { network: Hash([1; 32]), epoch: Epoch(1) });
     let vote = |highest| {

@@ -16,7 +16,7 @@ use crate::identity::{Epoch, PeerId};
 use crate::ledger::Account;
 use crate::wire::Hash;
 
-/// What one block changes: entries written or, where `None`, removed.
+/// The state changes of one block: entries written or, where `None`, removed.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Delta {
     pub(super) entries: BTreeMap<StateKey, Option<StateEntry>>,
@@ -47,7 +47,7 @@ impl<'a> Overlay<'a> {
     pub(super) fn meta(&self) -> &'a Meta {
         match self.entry(&StateKey::Meta) {
             Some(StateEntry::Meta(meta)) => meta,
-            _ => unreachable!("genesis writes the totals and nothing removes them"),
+            _ => unreachable!("genesis writes the metadata and nothing removes it"),
         }
     }
 
@@ -70,7 +70,7 @@ impl<'a> Overlay<'a> {
         self.entry(&StateKey::Account(*peer)).map_or(Chips::ZERO, StateEntry::chips)
     }
 
-    /// Whose allowance pays for the blocks that a table's bets cause: the richest player with one.
+    /// The account that pays for the blocks that a table's bets cause: its richest bettor.
     pub(super) fn table_payer(&self, id: TableId) -> Option<PeerId> {
         let StateEntry::Table(entry) = self.entry(&StateKey::Table(id))? else { return None };
         let players = entry.table.bettors().map(|player| PeerId(player.0));
@@ -129,7 +129,7 @@ impl<'a> Writes<'a> {
     pub(super) fn meta(&self) -> &Meta {
         match self.entry(&StateKey::Meta) {
             Some(StateEntry::Meta(meta)) => meta,
-            _ => unreachable!("genesis writes the totals and nothing removes them"),
+            _ => unreachable!("genesis writes the metadata and nothing removes it"),
         }
     }
 
@@ -166,7 +166,7 @@ impl<'a> Writes<'a> {
         }
     }
 
-    /// An open table to change. It is copied on the first access in a block.
+    /// Mutable access to an open table, which is copied on first access in a block.
     pub(super) fn table_mut(&mut self, id: TableId) -> Option<&mut TableEntry> {
         match self.entry_mut(StateKey::Table(id))? {
             StateEntry::Table(entry) => Some(entry),
@@ -174,11 +174,11 @@ impl<'a> Writes<'a> {
         }
     }
 
-    /// The totals to change.
+    /// Mutable access to the chain's metadata.
     pub(super) fn meta_mut(&mut self) -> &mut Meta {
         match self.entry_mut(StateKey::Meta) {
             Some(StateEntry::Meta(meta)) => meta,
-            _ => unreachable!("genesis writes the totals and nothing removes them"),
+            _ => unreachable!("genesis writes the metadata and nothing removes it"),
         }
     }
 
@@ -228,7 +228,7 @@ impl<'a> Writes<'a> {
 }
 
 impl Delta {
-    /// By how many chips this changes the sum of all entries; 0 in a correct block.
+    /// The net change in the total of chips; 0 in a correct block.
     pub(super) fn imbalance(&self, below: &Overlay<'_>) -> i128 {
         let held =
             |entry: Option<&StateEntry>| entry.map_or(0, |entry| i128::from(entry.chips().0));

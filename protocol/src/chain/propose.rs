@@ -1,4 +1,4 @@
-//! Builds the body that a leader proposes: valid content only, with senders taking turns.
+//! Builds the body that a leader proposes: valid content only, round-robin by sender.
 
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
@@ -17,30 +17,30 @@ use crate::block::{BlockHash, Commitments};
 use crate::identity::PeerId;
 use crate::wire::{List, encode, limits};
 
-/// Bytes of the lengths of a body's four lists, at most.
+/// Maximum size of the length prefixes of a body's four lists.
 const LENGTHS_BYTES: usize = 8;
 
-/// Bytes of the length of a transaction or a record in a body, at most.
+/// Maximum size of the length prefix of a transaction or record in a body.
 const LENGTH_BYTES: usize = 2;
 
-/// The most transactions that a leader tries for one block, rejected ones included.
+/// Maximum number of transactions that a leader tries per block, including rejected ones.
 const ATTEMPTS: usize = 2048;
 
-/// The most weight of heavy transactions that it tries: about 100 ms. Light ones do not count, so
-/// that a crowded table cannot displace them.
+/// Maximum weight of the heavy transactions that it tries: about 100 ms. Light ones do not count,
+/// so that a crowded table cannot displace them.
 pub(super) const HEAVY_WEIGHT: u64 = 4096;
 
-/// Everything but coins that waits for a block.
+/// The pending content for a block, except coins.
 pub(super) struct Content<'a> {
     pub(super) records: Vec<&'a VerifiedRecord>,
     pub(super) mempool: &'a Mempool,
     pub(super) budget: Budget<'a>,
-    /// Whether the block's time is out of date, because the network slept. Transactions that start a
+    /// Whether the block's time is stale because the network was idle. Transactions that start a
     /// timer then wait for the next block, so that players get their full time.
     pub(super) is_time_stale: bool,
     /// Whether each validator's first transaction is taken unpaid, if it changes the validators.
     pub(super) takes_urgent: bool,
-    /// The tables where the house has to throw.
+    /// The tables at which a house roll is due.
     pub(super) due: Vec<TableId>,
 }
 
@@ -90,8 +90,8 @@ fn record(
     (chosen, size)
 }
 
-/// Takes records of the key generation: always one, and more while there is room. The rest comes
-/// first in the next block.
+/// Selects DKG records: always one, and more while there is room. The rest come first in the next
+/// block.
 fn generate(
     block: &mut Execution<'_>,
     records: &[&VerifiedRecord],
@@ -165,7 +165,7 @@ fn fill(
     chosen
 }
 
-/// Throws the dice of the tables where the house has to.
+/// Executes the house rolls that are due.
 fn roll(block: &mut Execution<'_>, due: Vec<TableId>) -> Vec<TableId> {
     due.into_iter().filter(|table| block.roll(*table, None).is_ok()).take(BODY_ROLLS).collect()
 }

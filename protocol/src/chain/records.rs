@@ -1,5 +1,5 @@
-//! Pending records of the key generation: at most one deal and one attestation of each validator.
-//! The first one stays; a contradicting one is refused and is evidence.
+//! Pending DKG records: at most one deal and one attestation per validator. The first is retained;
+//! a conflicting one is rejected and serves as evidence.
 
 use alloc::collections::BTreeMap;
 use alloc::vec;
@@ -17,12 +17,12 @@ use crate::hooks::Flaw;
 use crate::identity::NetworkId;
 use crate::wire::Hash;
 
-/// Why a record was not added. Nothing has changed.
+/// The reason why a record was not added. Nothing has changed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum RecordRefusal {
     /// It is already pending.
     Known,
-    /// It is invalid by itself.
+    /// It is invalid regardless of the state.
     Untrue(Untrue),
     /// The finalized state does not allow it.
     Bad(BadRecord),
@@ -35,15 +35,15 @@ pub enum RecordRefusal {
 /// Proof that a validator broke the rules of the key generation.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Evidence {
-    /// Who.
+    /// The offending validator.
     pub author: ValidatorIndex,
-    /// How.
+    /// Its offence.
     pub offence: Offence,
     /// The signed proof: one record, or two that contradict each other.
     pub records: Vec<SignedRecord>,
 }
 
-/// How a validator broke the rules. The state names it by number: add new ones at the end.
+/// A validator's violation of the rules. Stored in the state by index: append new variants.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Offence {
     /// It sent an invalid deal.
@@ -52,7 +52,7 @@ pub enum Offence {
     TwoDeals,
     /// It complained about a valid deal.
     FalseComplaint,
-    /// It dealt a share that does not fit the rest of its deal.
+    /// It dealt a share that does not match its deal's commitments.
     WrongShare,
     /// It signed two votes that contradict each other.
     TwoVotes,
@@ -65,7 +65,7 @@ pub(super) struct Records {
 }
 
 impl Offence {
-    /// What the validator did, in words that follow its name.
+    /// A human-readable description of the offence, to follow the validator's name.
     pub const fn what(self) -> &'static str {
         match self {
             Self::BadDeal => "sent an invalid deal of the dice key",
@@ -78,7 +78,7 @@ impl Offence {
 }
 
 impl Chain {
-    /// Whether a record is too far ahead to be kept and relayed.
+    /// Whether a record is too far ahead to be stored and relayed.
     ///
     /// This epoch's members are fixed, so a record may be one version ahead. A later version of the
     /// next epoch's key may have other members, so its records cannot be verified yet.
@@ -121,7 +121,7 @@ impl Records {
         self.waiting.get(&(author, kind)).map(|(_, record)| record)
     }
 
-    /// Adds `record`; `judged` is what the finalized state says about it.
+    /// Adds `record`; `judged` is the result of checking it against the finalized state.
     pub(super) fn insert(
         &mut self,
         record: VerifiedRecord,
@@ -159,7 +159,7 @@ impl Records {
     }
 }
 
-/// Complaints are expensive to check, so they are checked on arrival and never kept for later.
+/// Complaints are expensive to verify, so they are verified on arrival and never deferred.
 fn complains(record: &VerifiedRecord) -> bool {
     match &record.record().statement {
         Statement::Deal(_) => false,
@@ -187,7 +187,7 @@ impl fmt::Display for RecordRefusal {
             Self::Known => formatter.write_str("it is already pending"),
             Self::Untrue(untrue) => untrue.fmt(formatter),
             Self::Bad(bad) => bad.fmt(formatter),
-            Self::Occupied => formatter.write_str("another record of its author is pending"),
+            Self::Occupied => formatter.write_str("its author already has a pending record"),
             Self::Evidence(evidence) => {
                 write!(formatter, "validator {} {}", evidence.author, evidence.offence.what())
             }

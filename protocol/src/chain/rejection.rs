@@ -1,4 +1,4 @@
-//! Why transactions are rejected, and why blocks are invalid.
+//! Errors for rejected transactions and invalid blocks.
 
 use core::fmt;
 
@@ -12,8 +12,8 @@ use crate::ledger::Insufficient;
 use crate::time::BlockTime;
 use crate::wire::limits;
 
-/// Why a transaction cannot be in the next block. Light nodes are told it by number: add new reasons
-/// at the end.
+/// The reason why a transaction cannot be in the next block. It is sent to light nodes by index:
+/// append new variants.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Rejection {
     /// The sender has no account, because nobody has paid it yet.
@@ -42,7 +42,7 @@ pub enum Rejection {
     InsufficientFunds {
         /// The balance.
         have: Chips,
-        /// What the operation costs.
+        /// The cost of the operation.
         need: Chips,
     },
     /// The payee has no account yet, and its address has too little proof of work for one.
@@ -61,35 +61,35 @@ pub enum Rejection {
     TooManyTables,
     /// There is no dice key yet: the validators are generating one.
     NoDiceKey,
-    /// Its sender put a transaction that does nothing in its place.
+    /// Its sender replaced it with a no-op transaction.
     Withdrawn,
-    /// The table refuses it.
+    /// The table rejects it.
     Table(craps::Refusal),
-    /// The network's rules do not have this operation.
+    /// The network's rules version does not support this operation.
     OldRules,
     /// Only validators may do this.
     NotAValidator,
-    /// There is no such proposal, or it is over.
+    /// The proposal does not exist or has expired.
     NoSuchProposal,
-    /// The change that is proposed cannot be made.
+    /// The proposed change is invalid.
     BadChange(BadChange),
-    /// The validators change, and no dice are thrown until they have.
+    /// Rolls are paused while the validator set changes.
     DiceRest,
-    /// A name is kept for a day.
+    /// The sender changed its name less than a day ago.
     NameKept {
-        /// Until then.
+        /// The earliest time of the next change.
         until: BlockTime,
     },
-    /// Whoever is accused is no validator, or is marked already.
+    /// The accused is not a validator, or is already marked.
     NothingToProve,
     /// The accusation does not prove that the validator broke the rules in this epoch or the last one.
     NotProved,
 }
 
-/// Why a block is invalid, so that no validator may vote for it.
+/// The reason why a block is invalid, so that no validator may vote for it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Invalid {
-    /// Its parent was not executed here, so the block cannot be checked.
+    /// Its parent has not been executed on this node, so the block cannot be checked.
     UnknownParent,
     /// The bytes are not the body that the header commits to. Another copy may be right.
     WrongBody,
@@ -102,53 +102,53 @@ pub enum Invalid {
         /// The coin's view.
         view: View,
     },
-    /// It records a coin whose shares do not prove it.
+    /// It records a coin with an invalid proof.
     BadCoin {
         /// The coin's view.
         view: View,
     },
-    /// A record of the key generation is invalid by itself.
+    /// A DKG record is invalid regardless of the state.
     Untrue {
-        /// Its index among them, from 0.
+        /// Its zero-based index among the records.
         index: usize,
-        /// Why.
+        /// The reason.
         why: Untrue,
     },
-    /// A record of the key generation is not allowed at this point.
+    /// A DKG record is not allowed at this point.
     BadRecord {
-        /// Its index among them, from 0.
+        /// Its zero-based index among the records.
         index: usize,
-        /// Why.
+        /// The reason.
         why: BadRecord,
     },
-    /// The sender of a transaction did not sign it.
+    /// A transaction is malformed or has an invalid signature.
     NotAuthentic {
-        /// Its index among the transactions, from 0.
+        /// Its zero-based index among the transactions.
         index: usize,
-        /// Why.
+        /// The reason.
         why: NotAuthentic,
     },
     /// A transaction is rejected at this point.
     Rejected {
-        /// Its index among the transactions, from 0.
+        /// Its zero-based index among the transactions.
         index: usize,
-        /// Why.
+        /// The reason.
         why: Rejection,
     },
-    /// The house throws the dice of a table where it may not.
+    /// It contains a house roll that is not allowed.
     SystemRoll {
         /// The table.
         table: TableId,
-        /// Why.
+        /// The reason.
         why: Rejection,
     },
-    /// The header's commitments are not what executing the body gives.
+    /// The header's commitments do not match the result of executing the body.
     WrongCommitments,
-    /// Only a block that closes the epoch may stand on this parent.
+    /// Only a closing block may extend this parent.
     EpochIsOver,
-    /// It closes an epoch that is not over, or says something else than it must.
+    /// It closes an epoch that is not over, or has the wrong closing contents.
     NotOver,
-    /// It opens an epoch without proving that the one before has ended.
+    /// It opens an epoch without proving that the previous one has ended.
     BadEnd,
 }
 
@@ -216,11 +216,11 @@ impl fmt::Display for Rejection {
             Self::NotOwner => formatter.write_str("only the table's owner may close it"),
             Self::TooManyTables => formatter.write_str("too many tables are open: close one first"),
             Self::NoDiceKey => formatter
-                .write_str("the validators are still making the dice key: roll again in a moment"),
-            Self::Withdrawn => formatter.write_str("its sender has taken it back"),
+                .write_str("the validators are still generating the dice key: roll again shortly"),
+            Self::Withdrawn => formatter.write_str("it was withdrawn by its sender"),
             Self::Table(refusal) => refusal.fmt(formatter),
             Self::OldRules => formatter.write_str(
-                "this network still has the first rules: its validators have to upgrade it first",
+                "this network still uses rules 1: its validators must upgrade it first",
             ),
             Self::NotAValidator => {
                 formatter.write_str("only validators of the network may do this")
@@ -229,12 +229,12 @@ impl fmt::Display for Rejection {
                 "there is no such proposal: it was replaced, or it is older than 14 days",
             ),
             Self::BadChange(bad) => bad.fmt(formatter),
-            Self::DiceRest => formatter.write_str("the validators change: roll again in a moment"),
+            Self::DiceRest => formatter.write_str("validators are changing: roll again shortly"),
             Self::NameKept { .. } => {
                 formatter.write_str("a name can be changed once a day: try again tomorrow")
             }
             Self::NothingToProve => formatter
-                .write_str("whoever is accused is no validator, or is marked for it already"),
+                .write_str("the accused is not a validator, or is already marked"),
             Self::NotProved => formatter.write_str(
                 "this does not prove that the validator broke the rules in this epoch or the last one",
             ),
@@ -247,8 +247,8 @@ impl core::error::Error for Rejection {}
 impl fmt::Display for Invalid {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::UnknownParent => formatter.write_str("its parent was not executed here"),
-            Self::WrongBody => formatter.write_str("its body is not the one in its header"),
+            Self::UnknownParent => formatter.write_str("its parent has not been executed"),
+            Self::WrongBody => formatter.write_str("its body does not match its header"),
             Self::WrongNetwork => formatter.write_str("it belongs to another network or epoch"),
             Self::OutOfOrder => {
                 formatter.write_str("its height, view or time does not follow its parent's")
@@ -257,7 +257,7 @@ impl fmt::Display for Invalid {
                 write!(formatter, "it records the coin of view {view}, but no roll waits for it")
             }
             Self::BadCoin { view } => {
-                write!(formatter, "its shares do not prove the coin of view {view}")
+                write!(formatter, "its proof for the coin of view {view} is invalid")
             }
             Self::Untrue { index, why } => {
                 write!(formatter, "its key generation record {index} is invalid: {why}")
@@ -276,7 +276,7 @@ impl fmt::Display for Invalid {
                 write!(formatter, "its transaction {index} is rejected: {why}")
             }
             Self::SystemRoll { table, why } => {
-                write!(formatter, "the house may not throw the dice of table {}: {why}", table.0)
+                write!(formatter, "the house roll at table {} is not allowed: {why}", table.0)
             }
             Self::WrongCommitments => {
                 formatter.write_str("its header's commitments do not match its body")
@@ -284,7 +284,7 @@ impl fmt::Display for Invalid {
             Self::EpochIsOver => formatter.write_str("its epoch is over"),
             Self::NotOver => formatter.write_str("it ends an epoch that is not over"),
             Self::BadEnd => {
-                formatter.write_str("it does not prove that the epoch before it has ended")
+                formatter.write_str("it does not prove that the previous epoch has ended")
             }
         }
     }

@@ -1,11 +1,11 @@
-//! The rules by number. An epoch's rules say what is valid in it, not the program that executes it:
-//! whatever changes a verdict, an encoding, a limit or a payout is a new number, and the old rules stay.
+//! Rules versions. Validity is defined by an epoch's rules, not by the release that executes them:
+//! any change to a verdict, encoding, limit or payout needs a new version, and old ones remain.
 
 /// The rules of epoch 0.
 pub const FIRST: u32 = 1;
 
-/// Validators can change. A network of rules 1 goes on with these once its validators agree.
+/// Adds validator changes. A network on rules 1 upgrades to these once its validators agree.
 pub const COUNCIL: u32 = 2;
 
-/// The newest rules that this program knows.
+/// The latest rules version that this release supports.
 pub const NEWEST: u32 = COUNCIL;

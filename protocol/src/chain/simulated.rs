@@ -11,7 +11,7 @@ use crate::beacon::generation::SignedRecord;
 use crate::block::{Commitments, Header};
 use crate::time::BlockTime;
 
-/// A block that is being executed, one entry at a time. Nothing of it is kept.
+/// A block that is executed one entry at a time. Its results are discarded.
 pub struct Draft<'a> {
     block: Execution<'a>,
     mempool: &'a Mempool,
@@ -53,14 +53,14 @@ impl Draft<'_> {
     ///
     /// # Errors
     ///
-    /// Why a block with it would be invalid. The index is always 0.
+    /// If a block containing it would be invalid. The index in the error is always 0.
     pub fn transaction(&mut self, signed: &SignedTransaction) -> Result<(), Invalid> {
         let verified = self.memo.transaction(signed, self.block.terms.network, self.mempool);
         let verified = verified.map_err(|why| Invalid::NotAuthentic { index: 0, why })?;
         self.block.transaction(verified).map_err(|why| Invalid::Rejected { index: 0, why })
     }
 
-    /// Throws the dice of a table for the house. Returns whether that is allowed.
+    /// Executes a house roll at a table. Returns whether it is allowed.
     pub fn roll(&mut self, table: TableId) -> bool {
         self.block.roll(table, None).is_ok()
     }

@@ -1,6 +1,6 @@
-//! The state of the chain: accounts, tables, dice keys and a few totals, each an entry under its
-//! own key, with one Merkle root over all of them. [`State`] is the finalized state. What
-//! unfinalized blocks change is kept in deltas (see `overlay`).
+//! The chain's state: accounts, tables, dice keys and metadata, each an entry under its own key,
+//! with one Merkle root over all of them. [`State`] is the finalized state. The changes of
+//! unfinalized blocks are stored as deltas (see `overlay`).
 
 use alloc::boxed::Box;
 use alloc::collections::BTreeMap;
@@ -24,19 +24,19 @@ use crate::ledger::Account;
 use crate::time::BlockTime;
 use crate::wire::{Hash, List, Text, limits};
 
-/// Rolls that can wait for their coins, over all tables. Beyond that no dice are thrown.
+/// Maximum number of rolls awaiting their coins, over all tables. Further rolls are rejected.
 pub const PENDING_ROLLS: usize = 1024;
 
-/// Tables that can be open at one time.
+/// Maximum number of open tables.
 pub const OPEN_TABLES: u32 = 4096;
 
-/// Tables that one account can have open at one time.
+/// Maximum number of open tables per account.
 pub const OPEN_TABLES_PER_ACCOUNT: u16 = 16;
 
 /// The key of an entry in the state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum StateKey {
-    /// The one [`Meta`].
+    /// The singleton [`Meta`].
     Meta,
     /// The progress of generating the epoch's dice key; none if a dealer made the key.
     Generation,
@@ -51,11 +51,11 @@ pub enum StateKey {
     Table(TableId),
     /// The [`Council`]; from rules 2 on.
     Council,
-    /// A validator's newest [`Proposal`].
+    /// A validator's latest [`Proposal`].
     Proposal(PeerId),
     /// The progress of generating the next epoch's dice key.
     NextGeneration,
-    /// How this epoch ended; kept for ever.
+    /// The end of this epoch; never removed.
     End(Epoch),
     /// A player's [`Name`]; from rules 2 on.
     Name(PeerId),
@@ -86,14 +86,14 @@ pub enum StateEntry {
     Name(Name),
 }
 
-/// The totals and everything else that concerns the whole chain.
+/// Chain-wide metadata and totals.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Meta {
-    /// All chips there are; fixed by genesis.
+    /// The total supply of chips, fixed at genesis.
     pub supply: Chips,
     /// The epoch whose validators decide the next block.
     pub epoch: Epoch,
-    /// Hash of those validators, in the order of their indices.
+    /// Hash of those validators, in index order.
     pub validators: Hash,
     /// The version of the dice key for rolls in the next block; `None` while there is no key and no
     /// dice can be rolled.
@@ -102,7 +102,7 @@ pub struct Meta {
     pub dice_key_hash: Hash,
     /// The number of the next table.
     pub next_table: TableId,
-    /// How many tables are open.
+    /// The number of open tables.
     pub open_tables: u32,
     /// Rolls that wait for their coins, oldest first.
     pub pending: List<PendingRoll, PENDING_ROLLS>,
@@ -111,11 +111,11 @@ pub struct Meta {
 /// A roll that waits for its coin.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PendingRoll {
-    /// The epoch of that view.
+    /// The epoch in which it was rolled.
     pub epoch: Epoch,
-    /// The view whose coin makes the dice.
+    /// The view whose coin determines the dice.
     pub view: View,
-    /// The version of the dice key that makes the coin.
+    /// The version of the dice key for that coin.
     pub key_version: u32,
     /// The table.
     pub table: TableId,
@@ -128,22 +128,22 @@ pub struct PendingRoll {
 pub struct TableEntry {
     /// The table's name.
     pub name: Text<{ limits::NAME_BYTES }>,
-    /// Who opened it and funds its bank.
+    /// The account that opened it and funds its bank.
     pub owner: PeerId,
     /// The game.
     pub table: Table,
 }
 
-/// What a player is called.
+/// A player's display name.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Name {
-    /// The name, which others may have, too.
+    /// The name, which need not be unique.
     pub name: Text<{ limits::NAME_BYTES }>,
     /// When it was chosen.
     pub since: BlockTime,
 }
 
-/// The state after the newest finalized block. Clones share their memory.
+/// The state after the latest finalized block. Clones share their memory.
 #[derive(Clone, Debug)]
 pub struct State {
     content: Arc<Content>,
@@ -194,12 +194,12 @@ impl StateEntry {
 }
 
 impl State {
-    /// The state before genesis: nothing at all.
+    /// The empty state before genesis.
     pub(super) fn empty() -> Self {
         Content { entries: BTreeMap::new(), tree: Tree::empty(), chips: Chips(0) }.into()
     }
 
-    /// The state of exactly these entries; `None` if they hold other chips than they say there are.
+    /// Builds a state from these entries; `None` if their chips do not add up to the supply.
     pub(super) fn from_entries(entries: BTreeMap<StateKey, StateEntry>) -> Option<Self> {
         let Some(StateEntry::Meta(meta)) = entries.get(&StateKey::Meta) else { return None };
         let chips = meta.supply;
@@ -270,17 +270,17 @@ impl State {
         self.content.entries.get(&StateKey::Generation)?.generation()
     }
 
-    /// Whether a dealer made the dice key and could know every roll.
+    /// Whether the dice key came from a dealer, who could predict every roll.
     pub fn is_dealt(&self) -> bool {
         self.generation().is_none()
     }
 
-    /// A deal of the epoch's run with this version, if it is still kept.
+    /// A deal of this epoch's DKG run with this version, if it is still stored.
     pub fn deal(&self, version: u32, dealer: ValidatorIndex) -> Option<&Deal> {
         self.deal_in(self.meta().epoch, version, dealer)
     }
 
-    /// A deal of any epoch, if it is still kept.
+    /// A deal of any epoch, if it is still stored.
     pub fn deal_in(&self, epoch: Epoch, version: u32, dealer: ValidatorIndex) -> Option<&Deal> {
         self.content.entries.get(&StateKey::Deal(epoch, version, dealer))?.deal()
     }
@@ -290,7 +290,7 @@ impl State {
         self.content.entries.get(&StateKey::NextGeneration)?.generation()
     }
 
-    /// Who validates, by which rules, and what comes next; `None` under the first rules.
+    /// The current validators, rules and prepared change; `None` under rules 1.
     pub fn council(&self) -> Option<&Council> {
         match self.content.entries.get(&StateKey::Council)? {
             StateEntry::Council(council) => Some(council),
@@ -298,7 +298,7 @@ impl State {
         }
     }
 
-    /// The number of the rules by which the next block is executed.
+    /// The rules version by which the next block is executed.
     pub fn rules(&self) -> u32 {
         self.council().map_or(rules::FIRST, |council| council.rules)
     }
@@ -314,7 +314,7 @@ impl State {
         })
     }
 
-    /// How the epochs before this one ended, oldest first.
+    /// The ends of all earlier epochs, oldest first.
     pub fn ends(&self) -> impl Iterator<Item = &Decided> + '_ {
         self.content.entries.range(StateKey::End(Epoch(0))..).map_while(|(_, entry)| match entry {
             StateEntry::End(end) => Some(&**end),
@@ -331,7 +331,7 @@ impl State {
         })
     }
 
-    /// What a player is called, if they chose a name.
+    /// A player's display name, if one is set.
     pub fn name(&self, peer: &PeerId) -> Option<&Name> {
         match self.content.entries.get(&StateKey::Name(*peer))? {
             StateEntry::Name(name) => Some(name),
@@ -339,15 +339,15 @@ impl State {
         }
     }
 
-    /// The totals.
+    /// The chain-wide metadata.
     pub fn meta(&self) -> &Meta {
         match self.content.entries.get(&StateKey::Meta) {
             Some(StateEntry::Meta(meta)) => meta,
-            _ => unreachable!("genesis writes the totals and nothing removes them"),
+            _ => unreachable!("genesis writes the metadata and nothing removes it"),
         }
     }
 
-    /// All chips on this chain.
+    /// The total supply of chips.
     pub fn supply(&self) -> Chips {
         self.meta().supply
     }
@@ -377,7 +377,7 @@ impl State {
         &self.content.tree
     }
 
-    /// Applies the changes of the next block. Nodes of a simulation do it once for all.
+    /// Applies the changes of the next block. In a simulation, nodes share the result.
     pub(super) fn apply(&mut self, delta: Delta, hooks: &Hooks) {
         let Some(root) = delta.tree.root() else { return };
         self.content = hooks.same(root, || {
@@ -386,7 +386,7 @@ impl State {
         });
     }
 
-    /// The same state, in the memory of other nodes of a simulation that have it.
+    /// Shares the state's memory with the nodes of a simulation that have the same state.
     pub(super) fn shared(self, hooks: &Hooks) -> Self {
         Self { content: hooks.same(self.root(), || self.content) }
     }
@@ -414,9 +414,9 @@ impl Content {
         }
         self.tree.apply(delta.tree);
         let Some(StateEntry::Meta(meta)) = self.entries.get(&StateKey::Meta) else {
-            unreachable!("genesis writes the totals and nothing removes them")
+            unreachable!("genesis writes the metadata and nothing removes it")
         };
-        assert_eq!(chips, i128::from(meta.supply.0), "a block made or lost chips");
+        assert_eq!(chips, i128::from(meta.supply.0), "a block created or destroyed chips");
         self.chips = meta.supply;
     }
 }

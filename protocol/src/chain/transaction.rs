@@ -27,7 +27,7 @@ pub struct TableId(pub u32);
 /// The hash of a transaction's signed bytes, without the signature.
 pub type TransactionId = Hash;
 
-/// What a transaction does.
+/// The operation that a transaction performs.
 #[expect(
     clippy::large_enum_variant,
     reason = "at most some ten thousand are pending, and few of them open tables"
@@ -133,15 +133,15 @@ pub enum Operation {
         /// The round of the next roll.
         round: Round,
     },
-    /// Proposes a change of the validators or the rules. Only for validators, whose newest proposal
-    /// replaces the one before. From rules 2 on, as all below.
+    /// Proposes a change of the validators or the rules, replacing the sender's previous proposal.
+    /// Only for validators. This and all later variants require rules 2.
     Propose {
         /// The change.
         change: Box<Change>,
     },
-    /// Approves a proposal: as a validator, or as somebody whom it lets join.
+    /// Approves a proposal, as a validator or as a joining validator.
     Approve {
-        /// Who proposed it.
+        /// The validator that proposed it.
         proposer: PeerId,
         /// The hash of the change.
         change: Hash,
@@ -165,11 +165,11 @@ pub enum Operation {
 pub struct Transaction {
     /// The account that acts and signs.
     pub sender: Address,
-    /// The sender's number for it, which protects against replay.
+    /// The sender's sequence number, which protects against replay.
     pub nonce: Nonce,
     /// The last height at which it may be included.
     pub expires: Height,
-    /// What it does.
+    /// The operation to perform.
     pub operation: Operation,
 }
 
@@ -188,7 +188,7 @@ pub struct VerifiedTransaction {
     transaction: Transaction,
 }
 
-/// Why a transaction could not be verified.
+/// The reason why a transaction could not be verified.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum NotAuthentic {
     /// The signed bytes are not a transaction.
@@ -198,7 +198,7 @@ pub enum NotAuthentic {
 }
 
 impl Operation {
-    /// Whether it exists from rules 2 on only. Programs that know the first rules alone cannot read it.
+    /// Whether it requires rules 2. Releases that only support rules 1 cannot decode it.
     pub const fn needs_council(&self) -> bool {
         matches!(
             self,
@@ -234,8 +234,8 @@ impl Operation {
 }
 
 impl Transaction {
-    /// Whether it only uses its nonce: a transfer to its own sender. With it a sender takes back a
-    /// pending transaction that has the same nonce.
+    /// Whether it is a no-op that only consumes its nonce: a transfer to the sender itself. A
+    /// sender uses one to withdraw a pending transaction with the same nonce.
     pub fn does_nothing(&self) -> bool {
         matches!(&self.operation, Operation::Transfer { to, .. } if to.peer == self.sender.peer)
     }
@@ -256,7 +256,7 @@ impl SignedTransaction {
         Hash::of_bytes("bitcraps 2026 transaction", &self.bytes)
     }
 
-    /// Bytes that it takes in a block, without the framing.
+    /// Its size in a block, in bytes, without framing.
     pub fn size(&self) -> usize {
         self.bytes.len() + 64
     }
@@ -278,11 +278,11 @@ impl SignedTransaction {
         self.verify_by(&Hooks::default(), network)
     }
 
-    /// As [`verify`](Self::verify), with the signatures of a simulation.
+    /// Like [`verify`](Self::verify), with a simulation's signature scheme.
     ///
     /// # Errors
     ///
-    /// As there.
+    /// If the transaction is malformed or its signature is invalid.
     #[cfg(feature = "simulation")]
     pub fn verify_with(
         self,
@@ -324,7 +324,7 @@ impl VerifiedTransaction {
     }
 }
 
-/// Transactions outlive epochs, so their signatures name none.
+/// Transactions outlive epochs, so their signatures are not bound to one.
 const fn context(network: NetworkId) -> Context {
     Context { network, epoch: Epoch(0) }
 }

@@ -30,7 +30,7 @@ pub(super) struct Tree {
     indexes: BTreeMap<u16, BucketIndex>,
 }
 
-/// What a block changes in a [`Tree`].
+/// A block's changes to a [`Tree`].
 #[derive(Clone, Debug, Default)]
 pub(super) struct TreeDelta {
     leaves: BTreeMap<u16, BTreeMap<StateKey, Option<Hash>>>,
@@ -95,7 +95,7 @@ impl Tree {
         self.buckets[usize::from(bucket)].keys()
     }
 
-    /// The nodes beside the path from `node` to the top, from the bottom up.
+    /// The siblings of the path from `node` to the top, from the bottom up.
     pub(super) fn beside(&self, node: u16) -> Vec<Hash> {
         let path = core::iter::successors(Some(node), |node| Some(node / 2));
         let below_top = path.take_while(|node| *node > TOP);

@@ -1,16 +1,16 @@
 //! Amnesia recovery: for a validator that does not know all its votes, because its journal was lost
 //! or restored from a backup, or because another process votes with its key.
 //!
-//! Until it has recovered it counts among the f faulty validators, and the others have a quorum
-//! without it. It asks every other validator which view it has reached. Among n − q + f answers at
-//! least one comes from an honest validator that has voted in the view before the last forgotten
-//! vote (`docs/consensus.md`, "Amnesia recovery"). An answer counts once this validator has entered
-//! the view in it, or a later one. Views are entered by certificates, so nobody can make it wait
-//! for a view that never comes, and answers need no certificate.
+//! Until it has recovered, it counts among the f faulty validators, and the others form a quorum
+//! without it. It asks every other validator for its current view. Among n − q + f responses, at
+//! least one comes from an honest validator that voted in the view before the last forgotten vote
+//! (`docs/consensus.md`, "Amnesia recovery"). A response counts once this validator has reached the
+//! view that it reports. Views are only entered by certificate, so nobody can make it wait for a
+//! view that never comes, and responses need no certificate.
 //!
-//! It journals the highest of these views and votes only in views above the one after it. It
-//! nullifies and answers others only once it holds a notarization from there. With f = 0 no answer
-//! can be trusted, and only the operator can decide.
+//! It journals the highest of these views as `maximum` and votes only above `maximum + 1`. It
+//! nullifies and answers inquiries only once it holds a notarization from such a view. With f = 0
+//! no response can be trusted, and only the operator can decide.
 
 use alloc::collections::BTreeMap;
 use core::time::Duration;
@@ -24,7 +24,7 @@ use crate::link::{Fault, LinkId};
 use crate::time::Time;
 use crate::wire::{Hash, encode};
 
-/// What the host knows about this node's journal.
+/// The state of this node's journal at startup, as reported by the host.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Past {
     /// The journal is complete, or the node is new.
@@ -32,31 +32,30 @@ pub enum Past {
     Known,
     /// An earlier journal was lost: this one is newer than the node's key.
     Lost,
-    /// An earlier journal was lost, and the operator has decided that the validator votes all the
-    /// same.
+    /// An earlier journal was lost, and the operator has allowed the validator to vote anyway.
     Overridden,
-    /// The journal looks complete. If it says that votes are missing from it, the operator has
-    /// decided that the validator votes all the same.
+    /// The journal looks complete. If it records that votes are missing, the operator has allowed
+    /// the validator to vote anyway.
     Accepted,
 }
 
-/// The journalled maximum of a validator that has found votes missing and has not recovered yet. A
-/// start that reads it asks again.
+/// The `maximum` journaled by a validator that has detected missing votes and not yet recovered.
+/// Replaying it restarts recovery.
 pub(super) const UNKNOWN: View = View(u64::MAX);
 
 /// Whether this validator knows its own votes, and so whether it may vote.
 #[derive(Debug, Default)]
 pub(super) enum Memory {
-    /// It knows them all.
+    /// It knows all its votes.
     #[default]
     Intact,
-    /// It asks the others for their views, and keeps the first answer of each.
+    /// It is querying the other validators' views, and stores the first response of each.
     Asking { nonce: Hash, answers: BTreeMap<ValidatorIndex, View>, ask_at: Time, attempt: u8 },
-    /// It may vote in views above the one after `maximum`.
+    /// It may vote in views above `maximum + 1`.
     Barred { maximum: View },
 }
 
-/// A recovering validator's question: which view have the others reached?
+/// A recovering validator's request for the other validators' current views.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Inquiry {
     pub(super) requester: ValidatorIndex,
@@ -64,7 +63,7 @@ pub struct Inquiry {
     signature: Signature,
 }
 
-/// A validator's signed answer: the view that it is in.
+/// A validator's signed response to an [`Inquiry`], stating its current view.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Testimony {
     pub(super) requester: ValidatorIndex,
@@ -74,15 +73,15 @@ pub struct Testimony {
     signature: Signature,
 }
 
-/// The most doublings of the pause between two questions, or between two answers to one validator.
+/// Maximum number of doublings of the delay between inquiries, or responses to one validator.
 const DOUBLINGS: u32 = 5;
 
-/// The pause after this many attempts, with exponential back-off.
+/// The delay after `times` attempts, with exponential backoff.
 pub(super) fn pause(first: Duration, times: u32) -> Duration {
     first * (1 << times.min(DOUBLINGS))
 }
 
-/// What inquiry and testimony sign, as [`Domain::Recovery`].
+/// The signed payload of an inquiry or testimony, in [`Domain::Recovery`].
 #[derive(Serialize)]
 enum Signed {
     Inquiry(ValidatorIndex, Hash),
@@ -102,7 +101,7 @@ impl Testimony {
 }
 
 impl Consensus {
-    /// Applies what the host knows about the journal, after that was replayed.
+    /// Applies the journal state that the host reported, after replay.
     pub(super) fn apply_past(&mut self, past: Past) {
         let lacks_votes = matches!(self.memory, Memory::Barred { maximum: UNKNOWN });
         let is_barred = matches!(self.memory, Memory::Barred { .. }) && !lacks_votes;
@@ -129,10 +128,10 @@ impl Consensus {
         self.persist(Entry::Overridden);
     }
 
-    /// Checks an own vote that came from elsewhere. Own votes are journalled and counted before
-    /// they are sent, so an unknown one was cast by another process or before the journal was lost,
-    /// and starts recovery. Votes that a known loss explains are ignored, and all are after an
-    /// operator's override.
+    /// Checks a received vote that is signed with this node's key. Own votes are journaled and
+    /// counted before they are sent, so an unknown one was cast by another process or before the
+    /// journal was lost, and starts recovery. Votes that a known loss explains are ignored, as are
+    /// all votes after an operator override.
     pub(super) fn check_own_vote(&mut self, vote: &Vote) {
         let mine = self.index() == Some(vote.voter);
         if mine && !self.overridden && self.may_vote_in(vote.view()) && !self.is_counted(vote) {
@@ -173,34 +172,34 @@ impl Consensus {
         }
     }
 
-    /// Why this validator does not vote, as text for people; `None` if it does.
+    /// A human-readable reason why this validator is not voting; `None` if it is.
     pub fn abstains(&self) -> Option<&'static str> {
         match self.memory {
             Memory::Intact => None,
             Memory::Asking { .. } if self.is_impersonated && self.validators.faults() == 0 => Some(
-                "there are votes with its key that it did not cast: another process has a copy of its \
-                 data directory, or this is an old copy. Stop the other one, then start this one with \
-                 --accept-lost-journal",
+                "there are votes with its key that it did not cast: another process uses a copy of \
+                 its data directory, or this copy is outdated. Stop the other process, then start \
+                 this one with --accept-lost-journal",
             ),
             Memory::Asking { .. } | Memory::Barred { .. }
                 if self.is_impersonated && !self.has_recovered() =>
             {
                 Some(
-                    "there are votes with its key that it did not cast: another process has a copy \
-                     of its data directory, or this is an old copy. Stop the other one; this one \
-                     asks the other validators when it may vote again",
+                    "there are votes with its key that it did not cast: another process uses a \
+                     copy of its data directory, or this copy is outdated. Stop the other process; \
+                     this one is asking the other validators when it may vote again",
                 )
             }
             Memory::Asking { .. } if self.validators.faults() == 0 => Some(
-                "its journal was lost, and a network this small has too few validators to recover \
-                 it: start it with --accept-lost-journal if no other process votes with its key",
+                "its journal was lost, and this network has too few validators for automatic \
+                 recovery: start it with --accept-lost-journal if no other process uses its key",
             ),
-            Memory::Asking { .. } => Some(
-                "its journal was lost, and it asks the other validators which view they have reached",
-            ),
+            Memory::Asking { .. } => {
+                Some("its journal was lost, and it is asking the other validators for their views")
+            }
             Memory::Barred { .. } if self.has_recovered() => None,
             Memory::Barred { .. } => {
-                Some("its journal was lost, and it waits for a view in which it cannot have voted")
+                Some("its journal was lost, and it is waiting for a view it cannot have voted in")
             }
         }
     }
@@ -212,7 +211,7 @@ impl Consensus {
         }
     }
 
-    /// Recovers once there are enough answers, and repeats the question when that is due.
+    /// Completes recovery if there are enough responses, or repeats the inquiry when it is due.
     pub(super) fn drive_recovery(&mut self) {
         self.try_to_recover();
         if self.next_inquiry_at().is_none_or(|at| at > self.now) {
@@ -234,7 +233,7 @@ impl Consensus {
         self.outputs.push_back(Output::Broadcast { message, attempt: sent });
     }
 
-    /// Another validator asks.
+    /// Handles another validator's inquiry.
     pub(super) fn on_inquiry(&mut self, link: LinkId, inquiry: Inquiry) {
         let Inquiry { requester, nonce, signature } = inquiry;
         let bytes = encode(&Signed::Inquiry(requester, nonce));
@@ -247,10 +246,10 @@ impl Consensus {
         self.answer_inquiry(link, &inquiry);
     }
 
-    /// This validator's answer, signed.
+    /// Signs this validator's response to an inquiry.
     pub(super) fn testify(&self, requester: ValidatorIndex, nonce: Hash) -> Option<Testimony> {
         let signer = self.signer.as_ref()?;
-        // Own votes are journalled and views are entered in order, so the current view is never
+        // Own votes are journaled and views are entered in order, so the current view is never
         // below that of the highest vote.
         let (voter, view) = (signer.index, self.view);
         let bytes = encode(&Signed::Testimony(requester, nonce, view));
@@ -258,7 +257,7 @@ impl Consensus {
         Some(Testimony { requester, nonce, voter, view, signature })
     }
 
-    /// Handles a broadcast answer.
+    /// Handles a broadcast response.
     pub(super) fn on_testimony(&mut self, link: LinkId, testimony: Testimony) {
         if self.is_signed_testimony(link, &testimony) {
             self.relay_answer(&testimony);
@@ -266,7 +265,7 @@ impl Consensus {
         }
     }
 
-    /// Handles an answer that neighbours forward to the validator that asked.
+    /// Handles a response that is forwarded hop by hop to the requester.
     pub(super) fn on_answer(&mut self, link: LinkId, testimony: Testimony) {
         if !self.is_signed_testimony(link, &testimony) {
             return;
@@ -284,7 +283,7 @@ impl Consensus {
         self.is_signed(link, *voter, &bytes, signature)
     }
 
-    /// Stores an answer to this validator's own question.
+    /// Stores a response to this validator's own inquiry.
     fn count_answer(&mut self, testimony: Testimony) {
         let Testimony { requester, nonce, voter, view, .. } = testimony;
         let mine = self.index() == Some(requester) && voter != requester;
@@ -296,7 +295,7 @@ impl Consensus {
         }
     }
 
-    /// Determines the views in which it may vote, once it has reached the views of enough answers.
+    /// Sets the views in which it may vote, once it has reached the views of enough responses.
     fn try_to_recover(&mut self) {
         let Memory::Asking { answers, .. } = &self.memory else { return };
         let enough = self.validators.len() - self.validators.quorum() + self.validators.faults();

@@ -1,4 +1,4 @@
-//! What this validator has voted, as far as it can forbid a later vote. The rules S1 to S3
+//! This validator's past votes, as far as they restrict later ones. The rules S1 to S3
 //! (`docs/consensus.md`) are checked here and nowhere else.
 
 use alloc::collections::BTreeMap;
@@ -16,7 +16,7 @@ pub(super) struct Ballot {
     hooks: Hooks,
 }
 
-/// The votes that a ballot remembers.
+/// The persistent state of a ballot.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Cast {
     notarized: Option<(View, BlockHash)>,
@@ -28,7 +28,7 @@ pub(super) struct Cast {
 }
 
 impl Ballot {
-    /// A ballot without a vote.
+    /// Creates an empty ballot.
     pub(super) fn new(hooks: Hooks) -> Self {
         Self { hooks, ..Self::default() }
     }
@@ -79,17 +79,17 @@ impl Ballot {
         }
     }
 
-    /// Restores what an earlier process remembered.
+    /// Restores the state from a checkpoint.
     pub(super) fn resume(&mut self, cast: Cast) {
         self.cast = cast;
     }
 
-    /// What this ballot remembers, for a checkpoint.
+    /// The state to store in a checkpoint.
     pub(super) const fn cast(&self) -> &Cast {
         &self.cast
     }
 
-    /// Drops promises that only concern views up to that of the newest final block.
+    /// Drops promises that only cover views up to that of the latest finalized block.
     pub(super) fn settle(&mut self, finalized: View) {
         self.cast.promises.retain(|_, last| *last > finalized);
     }

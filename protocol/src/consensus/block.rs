@@ -9,8 +9,8 @@ use crate::identity::Context;
 use crate::time::BlockTime;
 use crate::wire::{Hash, limits};
 
-/// Why a block may build on its parent: at most two certificates, however many views have failed in
-/// between.
+/// Proof that a block may extend its parent: at most two certificates, however many views have
+/// failed in between.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Justification {
     /// The parent's notarization; `None` if the parent is genesis or of an earlier epoch.
@@ -23,11 +23,11 @@ pub struct Justification {
 /// A header with the body and justification that it commits to.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Block {
-    /// The header, whose hash votes name.
+    /// The header, whose hash is what validators vote on.
     pub header: Header,
-    /// What is executed; opaque to consensus.
+    /// The payload to execute; opaque to consensus.
     pub body: Bytes,
-    /// Why it may build on its parent.
+    /// Proof that it may extend its parent.
     pub justification: Justification,
 }
 
@@ -44,22 +44,22 @@ pub struct Proposal {
 /// leader signed it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Headline {
-    /// The header, whose hash votes name.
+    /// The header, whose hash is what validators vote on.
     pub header: Header,
-    /// Why the block may build on its parent.
+    /// Proof that the block may extend its parent.
     pub justification: Justification,
     /// The leader's vote for it.
     pub vote: Vote,
 }
 
-/// A final block with its certificates, as journalled and as sent to nodes that catch up.
+/// A finalized block with its certificates, as journaled and as sent to nodes that catch up.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Decided {
     /// The block.
     pub block: Block,
     /// Its own notarization.
     pub notarization: Notarization,
-    /// Its own finalization, unless it became final as an ancestor.
+    /// Its own finalization; `None` if it was finalized through a descendant.
     pub finalization: Option<Finalization>,
 }
 
@@ -75,7 +75,7 @@ impl Justification {
         self.allows_above(View(0), view, parent)
     }
 
-    /// The same in any epoch, whose first block stands on one of view `base`.
+    /// Like `allows`, for an epoch whose first block has a parent of view `base`.
     pub fn allows_above(&self, base: View, view: View, parent: &Parent) -> bool {
         let parent_is_notarized = match &self.parent {
             Some(notarization) => {
@@ -119,7 +119,7 @@ impl Block {
         self.extends_above(View(0), parent, context)
     }
 
-    /// The same in any epoch, whose first block stands on one of view `base`.
+    /// Like `extends`, for an epoch whose first block has a parent of view `base`.
     pub fn extends_above(&self, base: View, parent: &Header, context: &Context) -> bool {
         let header = &self.header;
         header.network == context.network

@@ -20,33 +20,33 @@ use crate::link::{Fault, LinkId, Suspicion};
 use crate::record::{Position, Record};
 use crate::time::BlockTime;
 
-/// Timing, as local policy: nodes may differ in it.
+/// Consensus timing. This is local policy, which may differ between nodes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Config {
-    /// Δ, the view time-out, until views have been measured. One second suits the internet.
+    /// The view timeout Δ until views have been measured. One second suits the internet.
     pub timeout_initial: Duration,
     /// Minimum of Δ. Below this, scheduling noise and disk syncs look like failures.
     pub timeout_min: Duration,
-    /// Maximum of Δ, which also bounds the silence after an outage.
+    /// Maximum of Δ, which also bounds the stall after an outage.
     pub timeout_max: Duration,
-    /// How long a leader with nothing to order waits before it proposes an empty block, while
-    /// somebody waits for blocks ([`Demand::brisk`]).
+    /// How long an idle leader waits before proposing an empty block while something depends on new
+    /// blocks ([`Demand::brisk`]).
     pub idle_brisk: Duration,
-    /// The same while nobody waits for blocks.
+    /// How long an idle leader waits while nothing depends on new blocks.
     pub idle_quiet: Duration,
-    /// Longest pause between two rounds of re-sending one's own votes and asking neighbours for
-    /// theirs. Own votes are re-sent at most once every 100 ms for each validator in the set.
+    /// Maximum interval between retransmitting own votes and requesting those of neighbours. Own
+    /// votes are retransmitted at most once per n × 100 ms, for n validators.
     pub resend_max: Duration,
-    /// How often neighbours are sent this node's status, less often while all of them have the
-    /// same one.
+    /// The interval between status messages to neighbours. It grows while all of them report the
+    /// same status.
     pub status_interval: Duration,
-    /// How long neighbours have to answer a request before others are asked; up to eight times as
-    /// long where views take long.
+    /// The timeout of a request to a neighbour, after which others are tried. It grows up to
+    /// eightfold when views are slow.
     pub answer_timeout: Duration,
-    /// From how many validators on votes are gathered: n messages in place of n², for two more hops
-    /// to finality. All nodes of a network should agree on it.
+    /// The validator count from which votes are aggregated: n messages instead of n², at the cost
+    /// of two more hops to finality. All nodes of a network should use the same value.
     pub gathers_from: usize,
-    /// Whether votes are gathered in epoch 0 too. Programs may take part there that do not know it.
+    /// Whether votes are also aggregated in epoch 0, where older releases may not support it.
     pub gathers_early: bool,
 }
 
@@ -67,7 +67,7 @@ impl Default for Config {
     }
 }
 
-/// An event for the consensus machine.
+/// An input to the consensus state machine.
 #[derive(Clone, Debug)]
 pub enum Input {
     /// A link to a neighbour is ready.
@@ -77,7 +77,7 @@ pub enum Input {
         /// The neighbour.
         peer: PeerId,
     },
-    /// A link to a neighbour is gone.
+    /// A link to a neighbour has closed.
     LinkDown {
         /// The link.
         link: LinkId,
@@ -89,7 +89,7 @@ pub enum Input {
         /// The message, not verified.
         message: Message,
     },
-    /// A neighbour sent a message in another epoch than this node's.
+    /// A neighbour sent a message from a different epoch.
     ReceivedIn {
         /// The link.
         link: LinkId,
@@ -105,64 +105,63 @@ pub enum Input {
         /// The proposal without its body, not verified.
         headline: Headline,
     },
-    /// The journal is durable up to here.
+    /// The journal is durable up to this position.
     Persisted(Position),
-    /// What there is to order on the current tip changed.
+    /// The demand for a block on the current tip changed.
     Demand(Demand),
-    /// Answers [`Output::Build`].
+    /// The response to [`Output::Build`].
     Built {
         /// The parent it was built on.
         parent: BlockHash,
         /// The body.
         body: Bytes,
-        /// What the header will commit to.
+        /// The commitments for the header.
         commitments: Commitments,
     },
-    /// Answers [`Output::Validate`].
+    /// The response to [`Output::Validate`].
     Validated {
         /// The block.
         block: BlockHash,
-        /// Whether executing it gives what its header commits to.
+        /// Whether the result of executing it matches the header's commitments.
         valid: bool,
     },
-    /// This node does not vote for a block, although it is valid.
+    /// Do not vote for this block, although it is valid.
     Unwanted(BlockHash),
-    /// Answers [`Output::Load`].
+    /// The response to [`Output::Load`].
     Loaded {
-        /// The height asked for.
+        /// The requested height.
         height: Height,
         /// The block, if the journal holds it.
         decided: Option<Decided>,
     },
-    /// Journal a snapshot of a final block's state. If the block is ahead of this node's newest
-    /// final one, it replaces it. The caller verified it with [`Consensus::is_final`].
+    /// Journal a state snapshot. If its block is ahead of the latest finalized block, it replaces
+    /// that block. The caller must have verified it with [`Consensus::is_final`].
     Snapshot {
         /// The block.
         certified: Certified,
         /// Its state, encoded for the journal.
         parts: Vec<Record>,
     },
-    /// Write a checkpoint after the next block that becomes final, besides those that are due.
+    /// Write an extra checkpoint after the next finalized block.
     BaseWanted,
-    /// Whether a whole state is being fetched. Until it is here, this node does not fetch final
-    /// blocks.
+    /// Whether a snapshot download is in progress, which pauses the fetching of finalized blocks.
     Fetching(bool),
-    /// The wall clock, which notarize votes state.
+    /// The wall-clock time, used to timestamp notarize votes.
     WallClock(BlockTime),
     /// [`Consensus::deadline`] has passed.
     Tick,
 }
 
-/// What there is to order, which decides how long an idle leader waits.
+/// The demand for a new block, which determines how long an idle leader waits.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Demand {
     /// There is a transaction, a due roll or an unrecorded coin.
     pub content: bool,
-    /// Somebody waits for new blocks: a betting window, a deadline.
+    /// Something depends on new blocks, such as a betting window or a deadline.
     pub brisk: bool,
 }
 
-/// Something that the node must do for consensus.
+/// An action that the node must perform for consensus.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Output {
     /// Append to the journal.
@@ -170,7 +169,7 @@ pub enum Output {
     /// Broadcast to all nodes. The attempt number changes when the same message is sent again, so
     /// that gossip does not drop it as a duplicate.
     Broadcast {
-        /// What.
+        /// The message.
         message: Message,
         /// 0 the first time.
         attempt: u8,
@@ -179,10 +178,10 @@ pub enum Output {
     Send {
         /// The link.
         link: LinkId,
-        /// What.
+        /// The message.
         message: Message,
     },
-    /// Send an own vote to the neighbour that gathers it.
+    /// Send an own vote to the neighbour that aggregates it.
     Hand {
         /// The link.
         link: LinkId,
@@ -193,21 +192,21 @@ pub enum Output {
     SendIn {
         /// The link.
         link: LinkId,
-        /// That epoch.
+        /// The neighbour's epoch.
         epoch: Epoch,
-        /// What.
+        /// The message.
         message: Message,
     },
     /// The broadcast message being handled is valid: relay it.
     Relay,
-    /// The neighbour broke the protocol.
+    /// The neighbour violated the protocol.
     Blame {
         /// The link to it.
         link: LinkId,
-        /// How.
+        /// The violation.
         fault: Fault,
     },
-    /// Build a block body. Answered with [`Input::Built`].
+    /// Build a block body, and respond with [`Input::Built`].
     Build {
         /// The parent, whose state is known.
         parent: BlockHash,
@@ -217,25 +216,25 @@ pub enum Output {
         height: Height,
         /// The block's agreed time.
         time: BlockTime,
-        /// Leave transactions out, because too many blocks are not final yet, or because the
-        /// first block built for this view was invalid.
+        /// Omit transactions, because too many blocks are unfinalized or because the first block
+        /// built for this view was invalid.
         empty: bool,
     },
-    /// Execute a block whose parent's state is known. Answered with [`Input::Validated`].
+    /// Execute a block whose parent's state is known, and respond with [`Input::Validated`].
     Validate(Arc<Block>),
-    /// Read a final block from the journal. Answered with [`Input::Loaded`].
+    /// Read a finalized block from the journal, and respond with [`Input::Loaded`].
     Load(Height),
-    /// The block is final, and its parent was reported before it. Carries the block's own
-    /// finalization, unless it became final as an ancestor.
+    /// The block is finalized; its parent was reported earlier. Carries the block's own
+    /// finalization, unless it was finalized through a descendant.
     Decide(Arc<Block>, Option<Finalization>),
-    /// The epoch is over, and the next one has begun. Its last block was decided before. Messages
-    /// that were put out before this are of the old epoch.
+    /// The epoch has ended and the next has begun. Its last block was reported earlier. Messages
+    /// output before this belong to the old epoch.
     Ended(Box<Decided>),
     /// A validator equivocated; reported once for each validator.
     Accuse(Evidence),
-    /// A validator signed more messages about one view than are processed.
+    /// A validator exceeded the limit on signed messages for one view.
     Suspect {
-        /// Which.
+        /// The validator.
         validator: ValidatorIndex,
         /// The kind of suspicion.
         suspicion: Suspicion,
@@ -244,12 +243,12 @@ pub enum Output {
     Entered(View),
     /// This validator has lost track of its own votes and does not vote until that is safe.
     Forgotten,
-    /// Consensus cannot go on: more than f validators are faulty, or this program has a bug. The
-    /// text says what was seen.
+    /// Consensus cannot continue: more than f validators are faulty, or there is a bug. The string
+    /// describes the cause.
     Halt(String),
 }
 
-/// Something that this node did, recorded for simulations.
+/// An action of this node, recorded for the simulator.
 #[cfg(feature = "simulation")]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Observation {
@@ -272,15 +271,15 @@ pub struct Progress {
     pub leader: ValidatorIndex,
     /// Whether its proposal has arrived.
     pub proposed: bool,
-    /// Whose notarize votes have arrived.
+    /// The validators whose notarize votes have arrived.
     pub notarize: BTreeSet<ValidatorIndex>,
-    /// Whose nullify votes have arrived.
+    /// The validators whose nullify votes have arrived.
     pub nullify: BTreeSet<ValidatorIndex>,
-    /// Whose finalize votes for the newest notarized block have arrived; `None` if that block is
-    /// final.
+    /// The validators whose finalize votes for the highest notarized block have arrived; `None` if
+    /// that block is finalized.
     pub finalize: Option<BTreeSet<ValidatorIndex>>,
-    /// How many votes make a certificate.
+    /// The number of votes that a certificate needs.
     pub quorum: usize,
-    /// What there is to order.
+    /// The demand for a new block.
     pub demand: Demand,
 }

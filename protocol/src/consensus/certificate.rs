@@ -61,13 +61,13 @@ struct FinalizeSignature {
     signature: Signature,
 }
 
-/// The certificate is not valid.
+/// The error returned for an invalid certificate.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct BadCertificate;
 
 impl Notarization {
-    /// Makes a certificate from the first `quorum` of the `votes` for this block, which must come
-    /// in ascending order of their voters.
+    /// Builds a certificate from the first `quorum` of the `votes` for this block, which must be
+    /// sorted by voter.
     pub(super) fn assemble<'a>(
         view: View,
         block: BlockHash,
@@ -87,7 +87,7 @@ impl Notarization {
         Some(Self { view, block, votes: exactly(quorum, matching)? })
     }
 
-    /// The votes in it.
+    /// Iterates over the certificate's votes.
     pub fn votes(&self) -> impl Iterator<Item = Vote> + '_ {
         self.votes.iter().map(|vote| Vote {
             voter: vote.voter,
@@ -96,14 +96,14 @@ impl Notarization {
         })
     }
 
-    /// Makes a certificate of any number of `votes`, to test that it is refused.
+    /// Builds a certificate from any number of `votes`, to test that it is rejected.
     #[cfg(feature = "simulation")]
     pub fn forge(view: View, block: BlockHash, votes: &[Vote]) -> Option<Self> {
         Self::assemble(view, block, votes.iter(), votes.len())
     }
 
-    /// Checks the number of votes, their order and their signatures, except of votes that are
-    /// `known` to be good.
+    /// Verifies the number, order and signatures of the votes. Signature checks are skipped for
+    /// votes that are `known` to be valid.
     pub fn verify(
         &self,
         validators: &ValidatorSet,
@@ -113,7 +113,7 @@ impl Notarization {
         verify(self.votes(), validators, context, known)
     }
 
-    /// The effect of [`Flaw::EndNotFinal`]: its votes pass for votes to finalize.
+    /// Implements [`Flaw::EndNotFinal`]: treats the notarize votes as finalize votes.
     pub(super) fn taken_for_final(&self) -> Option<Finalization> {
         let taken = |vote: &NotarizeSignature| FinalizeSignature {
             voter: vote.voter,
@@ -123,8 +123,8 @@ impl Notarization {
         Some(Finalization { view: self.view, block: self.block, votes })
     }
 
-    /// The median of the times in its votes, the lower one of two. It lies between the clocks of
-    /// two honest validators.
+    /// The lower median of the votes' timestamps. It lies between the clocks of two honest
+    /// validators.
     pub fn median_time(&self) -> BlockTime {
         let mut times: Vec<_> = self.votes.iter().map(|vote| vote.time).collect();
         times.sort_unstable();
@@ -133,8 +133,8 @@ impl Notarization {
 }
 
 impl Nullification {
-    /// Makes a certificate from the first `quorum` of the nullify `votes` for this view, which must
-    /// come in ascending order of their voters.
+    /// Builds a certificate from the first `quorum` of the nullify `votes` for this view, which
+    /// must be sorted by voter.
     pub(super) fn assemble<'a>(
         view: View,
         votes: impl Iterator<Item = &'a Vote>,
@@ -151,7 +151,7 @@ impl Nullification {
         Some(Self { view, votes: exactly(quorum, matching)? })
     }
 
-    /// The votes in it.
+    /// Iterates over the certificate's votes.
     pub fn votes(&self) -> impl Iterator<Item = Vote> + '_ {
         self.votes.iter().map(|vote| Vote {
             voter: vote.voter,
@@ -160,14 +160,14 @@ impl Nullification {
         })
     }
 
-    /// Makes a certificate of any number of `votes`, to test that it is refused.
+    /// Builds a certificate from any number of `votes`, to test that it is rejected.
     #[cfg(feature = "simulation")]
     pub fn forge(view: View, votes: &[Vote]) -> Option<Self> {
         Self::assemble(view, votes.iter(), votes.len())
     }
 
-    /// Checks the number of votes, their order, their ranges and their signatures, except of votes
-    /// that are `known` to be good.
+    /// Verifies the number, order, ranges and signatures of the votes. Signature checks are skipped
+    /// for votes that are `known` to be valid.
     pub fn verify(
         &self,
         validators: &ValidatorSet,
@@ -188,8 +188,8 @@ impl Nullification {
 }
 
 impl Finalization {
-    /// Makes a certificate from the first `quorum` of the `votes` for this block, which must come
-    /// in ascending order of their voters.
+    /// Builds a certificate from the first `quorum` of the `votes` for this block, which must be
+    /// sorted by voter.
     pub(super) fn assemble<'a>(
         view: View,
         block: BlockHash,
@@ -209,7 +209,7 @@ impl Finalization {
         Some(Self { view, block, votes: exactly(quorum, matching)? })
     }
 
-    /// The votes in it.
+    /// Iterates over the certificate's votes.
     pub fn votes(&self) -> impl Iterator<Item = Vote> + '_ {
         self.votes.iter().map(|vote| Vote {
             voter: vote.voter,
@@ -218,14 +218,14 @@ impl Finalization {
         })
     }
 
-    /// Makes a certificate of any number of `votes`, to test that it is refused.
+    /// Builds a certificate from any number of `votes`, to test that it is rejected.
     #[cfg(feature = "simulation")]
     pub fn forge(view: View, block: BlockHash, votes: &[Vote]) -> Option<Self> {
         Self::assemble(view, block, votes.iter(), votes.len())
     }
 
-    /// Checks the number of votes, their order and their signatures, except of votes that are
-    /// `known` to be good.
+    /// Verifies the number, order and signatures of the votes. Signature checks are skipped for
+    /// votes that are `known` to be valid.
     pub fn verify(
         &self,
         validators: &ValidatorSet,

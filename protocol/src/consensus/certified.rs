@@ -1,4 +1,4 @@
-//! A final block that can be verified without the blocks before it, as the start of a snapshot.
+//! Finality proofs that can be verified without earlier blocks, used to anchor snapshots.
 
 use alloc::vec::Vec;
 
@@ -11,11 +11,11 @@ use crate::identity::Context;
 use crate::record::Record;
 use crate::wire::List;
 
-/// Most blocks between a final block and the finalization that covers it.
+/// Maximum number of blocks between a block and the finalization that covers it.
 const DESCENDANTS: usize = 64;
 
-/// A header with the proof that its block is final. Few blocks have a finalization of their own,
-/// but one of their descendants soon does.
+/// A header with a proof of finality. A block may lack a finalization of its own, but one of its
+/// descendants soon has one.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Certified {
     /// The block's header.
@@ -44,7 +44,7 @@ impl Certified {
             && (self.finalization.view, self.finalization.block) == (tip.view, tip.hash())
     }
 
-    /// Whether the proof is valid: a quorum of these validators made this block final.
+    /// Verifies that a quorum of `validators` finalized this block.
     pub fn is_by(&self, validators: &ValidatorSet, context: &Context) -> bool {
         let Self { header, notarization, finalization, .. } = self;
         let known = |_: &_| false;
@@ -56,20 +56,20 @@ impl Certified {
 }
 
 impl Consensus {
-    /// Whether the proof is valid: a quorum of this epoch's validators made this block final.
+    /// Verifies that a quorum of this epoch's validators finalized the block.
     pub fn is_final(&self, certified: &Certified) -> bool {
         certified.is_by(&self.validators, &self.context)
     }
 
-    /// The height of the highest final block that a neighbour claims to have, or of the own one if
-    /// none claims more.
+    /// The highest finalized height that any neighbour claims, or this node's own if that is
+    /// higher.
     pub fn finalized_elsewhere(&self) -> Height {
         let own = self.tree.root().height;
         self.sync.claimed().map_or(own, |claimed| claimed.max(own))
     }
 
-    /// Journals a snapshot: its `parts`, then the proof of its block. If the block is ahead of the
-    /// newest final one here, it replaces it. The caller has checked that it is final.
+    /// Journals a snapshot: its `parts`, then its finality proof, which the caller has verified. If
+    /// the block is ahead of the latest finalized block, it replaces that block.
     ///
     /// The promises in this validator's own votes stay in force.
     pub(super) fn take_snapshot(&mut self, certified: Certified, parts: Vec<Record>) {
@@ -89,7 +89,7 @@ impl Consensus {
         }
     }
 
-    /// Makes a certified block the newest final one. Returns the certificate that ended its view.
+    /// Adopts a certified block as the latest finalized one. Returns its notarization.
     pub(super) fn adopt(&mut self, certified: Certified) -> Certificate {
         let Certified { header, notarization, .. } = certified;
         self.tree.adopt(header);

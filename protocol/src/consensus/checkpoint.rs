@@ -1,6 +1,6 @@
-//! Checkpoints: places in the journal where replay may begin. A checkpoint repeats the votes and
-//! promises of this validator above the newest final block, so that nothing before it is needed to
-//! keep them.
+//! Checkpoints: journal positions at which replay may start. A checkpoint repeats this validator's
+//! votes and promises above the latest finalized block, so that it can honour them without any
+//! earlier record.
 
 use alloc::vec::Vec;
 
@@ -14,11 +14,11 @@ use crate::block::{BlockHash, Header, View};
 use crate::wire::List;
 use crate::wire::limits::VIEW_WINDOW;
 
-/// The most own votes in a checkpoint: three for each view that is kept, and those that are not
+/// Maximum number of own votes in a checkpoint: three per retained view, plus those that are not
 /// durable yet.
 const VOTES: usize = 4 * VIEW_WINDOW as usize;
 
-/// The votes and promises of a validator for the views above a final block.
+/// A validator's votes and promises for the views above a finalized block.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Promises {
     /// The view it was in.
@@ -31,15 +31,15 @@ pub struct Promises {
     entered_by: Option<Certificate>,
     /// The highest notarization it held.
     highest: Option<Notarization>,
-    /// If it had lost an earlier journal: it votes only in views above the one after this.
+    /// After journal loss: it votes only in views above this one plus 1.
     barred: Option<View>,
-    /// Whether the operator made it vote although an earlier journal was lost.
+    /// Whether the operator allowed it to vote although an earlier journal was lost.
     overridden: bool,
 }
 
 impl Consensus {
-    /// Writes a checkpoint at every height that is a multiple of `blocks`. Without this call, only
-    /// on request.
+    /// Enables a checkpoint at every height that is a multiple of `blocks`. By default, checkpoints
+    /// are only written on request.
     pub const fn with_checkpoints_every(mut self, blocks: u64) -> Self {
         self.checkpoint_every = blocks;
         self
@@ -51,8 +51,8 @@ impl Consensus {
         self.with_checkpoints_every(blocks)
     }
 
-    /// Writes a checkpoint after the block of this header became final, if one is due. The blocks
-    /// that follow on `path` are about to become final too and need not be repeated.
+    /// Writes a checkpoint at this newly finalized block, if one is due. The blocks that follow on
+    /// `path` are about to be finalized too and need not be repeated.
     pub(super) fn write_checkpoint_if_due(&mut self, header: &Header, path: &[BlockHash]) {
         let is_wanted = core::mem::take(&mut self.checkpoint_wanted);
         if is_wanted || header.height.0.is_multiple_of(self.checkpoint_every) {
@@ -60,8 +60,8 @@ impl Consensus {
         }
     }
 
-    /// Writes a checkpoint at this final block, unless the votes above it are more than one can
-    /// hold. Replay then begins at an earlier one.
+    /// Writes a checkpoint at this finalized block, unless there are too many votes above it. In
+    /// that case replay starts at an earlier checkpoint.
     pub(super) fn write_checkpoint(&mut self, header: Header, follows: bool, path: &[BlockHash]) {
         let Some(promises) = self.promises_above(header.view) else { return };
         let blocks: Vec<_> = self
@@ -107,8 +107,8 @@ impl Consensus {
         })
     }
 
-    /// Starts replay at a checkpoint: makes its block the newest final one. Call it before anything
-    /// is restored.
+    /// Starts replay at a checkpoint, adopting its block as the latest finalized one. Call it
+    /// before restoring any record.
     pub fn begin_at(&mut self, header: Header) {
         self.tree.adopt(header);
         self.settle(header.view);

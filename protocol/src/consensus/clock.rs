@@ -1,13 +1,13 @@
-//! The time that a validator states in its votes: its wall clock, unless agreed time is ahead of it.
+//! The clock for vote timestamps: the wall clock, unless agreed time is ahead of it.
 //!
-//! The clocks of a quorum may be set back, perhaps because they were an hour ahead. Agreed time never
-//! goes back. If everybody stated the corrected time, it would stand still for that hour, and no table
-//! would get to the end of its betting time. So agreed time goes on, a little more slowly than real
-//! time until the wall clocks have caught up.
+//! The clocks of a quorum may be set back, for example because they were an hour fast. Agreed time
+//! never decreases, so if everybody reported the corrected time, it would stall for that hour and
+//! no betting window would close. Instead it keeps advancing, slightly more slowly than real time,
+//! until the wall clocks have caught up.
 
 use crate::time::{BlockTime, Time};
 
-/// While agreed time is ahead, it goes slower by one part in so many.
+/// While agreed time is ahead of the wall clock, it runs slower by one part in this many.
 const SLOWER_BY: u64 = 10;
 
 #[derive(Debug, Default)]
@@ -24,14 +24,14 @@ impl Clock {
         self.wall = Some((wall, now));
     }
 
-    /// Keeps up with agreed time, which is that of the newest final block.
+    /// Advances to `agreed`, the time of the latest finalized block, if this clock is behind it.
     pub(super) fn keep_up(&mut self, now: Time, agreed: BlockTime) {
         if self.wall.is_some() && self.read(now) < agreed {
             self.ahead = Some((agreed, now));
         }
     }
 
-    /// The time to state; zero while the wall clock is unknown.
+    /// The timestamp for a vote; zero while the wall clock is unknown.
     pub(super) fn read(&self, now: Time) -> BlockTime {
         let since = |at| u64::try_from(now.since(at).as_millis()).unwrap_or(u64::MAX);
         let Some((wall, at)) = self.wall else { return BlockTime::default() };

@@ -1,4 +1,4 @@
-//! What consensus writes to the journal and replays after a crash.
+//! The entries that consensus journals and replays after a crash.
 
 use alloc::boxed::Box;
 
@@ -6,30 +6,29 @@ use super::{Block, Certificate, Certified, Decided, Ended, Promises, Vote};
 use crate::block::{Header, View};
 use crate::record::Record;
 
-/// A journal record of consensus. [`journal::Entry`](crate::journal::Entry) has its encoding.
+/// A consensus journal entry. It is encoded as a [`journal::Entry`](crate::journal::Entry).
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Entry {
     /// A block this node voted for or proposed.
     Block(Block),
     /// The certificate by which this node entered a view, or the highest notarization that it held.
     Certificate(Certificate),
-    /// A vote of its own.
+    /// One of this node's own votes.
     Vote(Vote),
-    /// A final block.
+    /// A finalized block.
     Decided(Decided),
-    /// After a lost journal: this validator casts no vote for any view up to the one after
-    /// `maximum`.
+    /// After journal loss: this validator does not vote in views up to `maximum + 1`.
     Barred {
         /// The highest view that other validators had reached.
         maximum: View,
     },
-    /// After a lost journal: the operator has decided that this validator votes all the same.
+    /// After journal loss: the operator has allowed this validator to vote anyway.
     Overridden,
     /// A part of a snapshot. Consensus writes it in order and does not read it.
     Part(Record),
-    /// The end of a snapshot: the block whose state the parts before this make up.
+    /// Completes a snapshot: the block whose state the preceding parts hold.
     Snapshot(Certified),
-    /// A checkpoint, where replay may begin: the newest final block.
+    /// A checkpoint at the latest finalized block, where replay may start.
     Base {
         /// The block's header.
         header: Header,
@@ -39,13 +38,13 @@ pub enum Entry {
     },
     /// The epoch has ended.
     Ended(Box<Ended>),
-    /// A checkpoint in a later epoch than 0.
+    /// A checkpoint in epoch 1 or later.
     BaseInEpoch {
         /// As in [`Base`](Self::Base).
         header: Header,
         /// As in [`Base`](Self::Base).
         follows: bool,
-        /// How the epoch before this one ended.
+        /// The end of the previous epoch.
         ended: Box<Ended>,
     },
     /// The rest of a checkpoint: all votes and promises for views above its block.

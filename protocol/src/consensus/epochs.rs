@@ -1,9 +1,9 @@
-//! From one epoch to the next (`docs/epochs.md`).
+//! Epoch transitions (`docs/epochs.md`).
 //!
-//! An epoch ends with a *closing block* that a quorum of its validators finalized, and with nothing
-//! less: its **end**. The validators that it names then run the same consensus anew, from the epoch's
-//! last ordinary block on. Whoever holds an end votes no more in the old epoch, and shows the end to
-//! neighbours that are still there.
+//! An epoch ends only when a quorum of its validators finalizes a *closing block*; that block with
+//! its certificates is the epoch's **end**. The validators that it names then restart consensus
+//! from the epoch's last ordinary block. A node that holds an end stops voting in the old epoch,
+//! and sends the end to neighbours that are still in it.
 
 use alloc::boxed::Box;
 use alloc::{format, vec};
@@ -22,18 +22,18 @@ use crate::link::LinkId;
 use crate::rng::Rng;
 use crate::wire::List;
 
-/// How the epoch before this one ended.
+/// The end of the previous epoch.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Ended {
     /// A closing block with its finalization.
     pub end: Decided,
-    /// Whether the journal holds all votes that this node has cast since: it may have lost an earlier
-    /// one with votes of the next epoch in it.
+    /// Whether the journal holds all votes that this node has cast since then. A journal that was
+    /// lost earlier may have held votes of the new epoch.
     pub remembers: bool,
 }
 
 impl Block {
-    /// What it says, if it is a closing block.
+    /// Decodes the body of a closing block; `None` for other blocks.
     pub fn closing(&self) -> Option<Closing> {
         Closing::of_body(&self.body)
     }
@@ -51,7 +51,7 @@ impl Block {
 }
 
 impl Decided {
-    /// What an end says; `None` if this is none. Verifies no votes.
+    /// The closing contents if this block ends an epoch, otherwise `None`. Does not verify votes.
     pub fn as_end(&self) -> Option<Closing> {
         let finalization = self.finalization.as_ref()?;
         let is_own =
@@ -76,17 +76,17 @@ impl Decided {
 }
 
 impl Consensus {
-    /// The epoch in which this machine votes.
+    /// The current epoch.
     pub const fn epoch(&self) -> Epoch {
         self.context.epoch
     }
 
-    /// How the epoch before this one ended; `None` in epoch 0.
+    /// The end of the previous epoch; `None` in epoch 0.
     pub fn ended(&self) -> Option<&Ended> {
         self.ended.as_deref()
     }
 
-    /// Learns the end of an earlier epoch, so that neighbours that are still there can be shown it.
+    /// Stores the end of an earlier epoch, to serve it to neighbours that are still in that epoch.
     pub fn know_end(&mut self, end: Decided) {
         if let Some(epoch) = epoch_of(&end) {
             self.ends.entry(epoch).or_insert(end);
@@ -100,8 +100,8 @@ impl Consensus {
         block.is_closing() && !block.closes_own_epoch() && !self.has(Flaw::ClosingRepeated)
     }
 
-    /// A closing block is final, and so is the block that it names, which is the newest final one
-    /// here: begins the next epoch.
+    /// Starts the next epoch. The closing block is finalized, and the last block that it names is
+    /// this node's latest finalized block.
     pub(super) fn end_epoch(&mut self, end: Decided) {
         let closing = end.as_end().expect("a closing block with its own finalization");
         if self.is_misplaced_closing(&end.block) {
@@ -112,8 +112,8 @@ impl Consensus {
                 closing.epoch.0,
             ));
         }
-        // A validator that lost its journal may have voted in the next epoch already. It knows that it
-        // has not if this epoch went on after the others answered (docs/epochs.md, E10).
+        // A validator that lost its journal may already have voted in the next epoch. It can rule
+        // that out if this epoch continued after the others responded (docs/epochs.md, E10).
         let remembers = match self.memory {
             Memory::Intact => !self.is_unsure,
             Memory::Asking { .. } => false,
@@ -137,14 +137,14 @@ impl Consensus {
             self.start_recovery();
         }
         if self.signer.is_none() && self.has(Flaw::LeaverStops) {
-            self.halt("it has left the validators".into());
+            self.halt("it has left the validator set".into());
         }
         self.outputs.push_back(Output::Entered(self.view));
     }
 
-    /// Goes on in the next epoch without the last blocks of this one. The caller has verified its `end`,
-    /// and has a snapshot of that epoch or a later one that takes the place of the newest final block.
-    /// Nothing is journaled until then. Does nothing if that epoch has ended here in the meantime.
+    /// Skips the last blocks of this epoch and enters the next, unless it has already ended. The
+    /// caller has verified `end` and holds a snapshot of the next epoch or a later one, which
+    /// replaces the latest finalized block. Nothing is journaled until then.
     pub fn skip_to_end(&mut self, end: Decided) {
         let closing = end.as_end().expect("the caller has verified it");
         if closing.epoch <= self.epoch() {
@@ -159,7 +159,7 @@ impl Consensus {
         }
     }
 
-    /// Replaces this machine by that of the next epoch, whose newest final block is `root`.
+    /// Replaces this state machine with that of the next epoch, rooted at the finalized `root`.
     pub(super) fn begin_epoch(&mut self, ended: Ended, closing: &Closing, root: Header) {
         let context = Context { network: self.context.network, epoch: closing.epoch };
         let validators = ValidatorSet::new(closing.validators.to_vec(), &context)
@@ -198,7 +198,7 @@ impl Consensus {
     pub(super) fn restore_end(&mut self, ended: Ended) -> Result<(), Misplaced> {
         let closing = ended.end.as_end().ok_or(Misplaced::End)?;
         if closing.epoch <= self.epoch() {
-            // Two backups in a row may hold the same end.
+            // Consecutive backups may contain the same end.
             return Ok(());
         }
         if closing.last.hash != self.tree.root_hash() || closing.epoch.0 != self.epoch().0 + 1 {
@@ -213,7 +213,7 @@ impl Consensus {
     ///
     /// # Errors
     ///
-    /// If `ended` is no end of the epoch before the block's.
+    /// If `ended` is not the end of the epoch before the block's.
     pub fn begin_in_epoch(&mut self, header: Header, ended: Ended) -> Result<(), Misplaced> {
         let closing = ended.end.as_end().ok_or(Misplaced::End)?;
         if closing.epoch != header.epoch || closing.last.view >= header.view {
@@ -224,10 +224,10 @@ impl Consensus {
         Ok(())
     }
 
-    /// Handles a message that a neighbour sent in another epoch than this node's.
+    /// Handles a neighbour's message from a different epoch.
     pub(super) fn on_other_epoch(&mut self, link: LinkId, epoch: Epoch, message: Message) {
         if epoch > self.epoch() {
-            // It is ahead. Once it hears where this node is, it shows the way.
+            // The neighbour is ahead. Once it has this node's status, it helps it catch up.
             if let Message::Status(Status { finalized, .. }) = message {
                 self.sync.claim(link, finalized);
             }
@@ -237,10 +237,10 @@ impl Consensus {
         }
     }
 
-    /// Helps a neighbour in an earlier epoch to the end of that.
+    /// Helps a neighbour in an earlier epoch catch up to the end of that epoch.
     fn help(&mut self, link: LinkId, epoch: Epoch, message: Message) {
         let Some(end) = self.ends.get(&epoch) else { return };
-        let (block, closing) = (&end.block, end.as_end().expect("only ends are kept"));
+        let (block, closing) = (&end.block, end.as_end().expect("only ends are stored"));
         let view = block.header.view;
         let certificate =
             || Message::Certificate(Certificate::Notarization(end.notarization.clone()));
@@ -257,7 +257,7 @@ impl Consensus {
                     (hash == block.hash()).then(|| Message::Block(block.clone()))
                 }
             },
-            // Whatever else it says shows that it does not know the end.
+            // Any other message shows that the neighbour has not seen the end.
             Message::Proposal(_)
             | Message::Vote(_)
             | Message::Certificate(_)
@@ -282,7 +282,7 @@ impl Consensus {
     }
 }
 
-/// The epoch that this ends.
+/// The epoch that `end` closes.
 fn epoch_of(end: &Decided) -> Option<Epoch> {
     end.as_end().map(|_| end.block.header.epoch)
 }

@@ -1,4 +1,4 @@
-//! Evidence of equivocation: two signed votes that no honest validator casts both.
+//! Evidence of equivocation: two conflicting votes signed by the same validator.
 
 use serde::{Deserialize, Serialize};
 
@@ -20,7 +20,7 @@ impl Evidence {
         self.first.voter
     }
 
-    /// What the validator did, as text.
+    /// A human-readable description of the offence.
     pub const fn what(&self) -> &'static str {
         match (&self.first.statement, &self.second.statement) {
             (Statement::Notarize { .. }, Statement::Notarize { .. }) => {

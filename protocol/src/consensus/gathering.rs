@@ -1,8 +1,8 @@
-//! Gathered votes. In a large network, a vote goes to one validator alone, the next leader, who tells
-//! everybody what the votes add up to: n messages in place of n², for two more hops to finality.
+//! Vote aggregation ("gathering"). In a large network, votes go only to an upcoming leader, which
+//! broadcasts the certificate: n messages instead of n², at the cost of two more hops to finality.
 //!
-//! Nothing changes in what is signed or stored. A gatherer that is silent, slow or lying costs a view
-//! time-out: nullify votes are for everybody, and so is every vote that is sent again.
+//! Signed and stored data are unaffected. A silent, slow or Byzantine gatherer costs one view
+//! timeout: nullify votes and all retransmitted votes are broadcast.
 
 use serde::{Deserialize, Serialize};
 
@@ -13,30 +13,30 @@ use crate::hooks::Flaw;
 use crate::identity::Epoch;
 use crate::link::{Fault, LinkId};
 
-/// What the votes add up to that one validator has gathered. Broadcast.
+/// A certificate that a validator has aggregated from votes. Broadcast.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Gathered {
-    /// Who claims to have gathered them, which only relays need to know.
+    /// The claimed gatherer, which matters only for relaying.
     pub by: ValidatorIndex,
     /// The certificate.
     pub quorum: Quorum,
 }
 
-/// A certificate that everybody needs at once.
+/// A certificate that all nodes need without delay.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Quorum {
-    /// It ends a view.
+    /// Ends a view.
     Notarization(Notarization),
-    /// It makes a block final.
+    /// Finalizes a block.
     Finalization(Finalization),
 }
 
-/// Which leader after a view gathers its votes.
+/// Selects which of the leaders after a view gathers its votes.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Turn {
-    /// The next one: those to notarize.
+    /// The next leader, for notarize votes.
     First,
-    /// The one after that: those to finalize, which are cast a view later.
+    /// The leader after that, for finalize votes, which are cast one view later.
     Second,
 }
 
@@ -50,19 +50,19 @@ impl Quorum {
     }
 }
 
-/// A validator tells everybody of its vote so many views before it leads. Certificates name only
-/// those whose votes came first, and whoever is not heard of for
-/// [`INACTIVE_AFTER`](super::pacemaker::INACTIVE_AFTER) views is skipped as a leader.
+/// A validator broadcasts its vote this many views before it leads. Certificates contain only the
+/// earliest votes, and a validator that is not seen for
+/// [`INACTIVE_AFTER`](super::pacemaker::INACTIVE_AFTER) views is skipped as leader.
 const SHOWS_BEFORE: u64 = 5;
 
 impl Consensus {
     fn gathers(&self) -> bool {
-        // Programs that do not know gathered votes may take part in epoch 0.
+        // Releases without vote aggregation may take part in epoch 0.
         self.validators.len() >= self.config.gathers_from
             && (self.config.gathers_early || self.epoch() > Epoch(0))
     }
 
-    /// Who gathers votes of this view: whoever leads after it and is there.
+    /// The gatherer for `view`: the first or second active leader after it.
     fn gatherer(&self, view: View, turn: Turn) -> Option<ValidatorIndex> {
         let later = (1..=self.validators.len() as u64).map(|turn| View(view.0 + turn));
         let leaders = later.map(|view| (view, self.validators.leader(view)));
@@ -72,7 +72,7 @@ impl Consensus {
         leaders.filter(present).nth(turn as usize).map(|(_, leader)| leader)
     }
 
-    /// The neighbour to which alone this node sends its vote; `None` if it is for everybody.
+    /// The link to the gatherer of `vote`; `None` if the vote is to be broadcast.
     pub(super) fn gathering_link(&self, vote: &Vote) -> Option<LinkId> {
         let shows = self.validators.leader(View(vote.view().0 + SHOWS_BEFORE)) == vote.voter;
         if !self.gathers() || shows {
@@ -87,7 +87,7 @@ impl Consensus {
         self.sync.link_to(self.validators.peer(gatherer)?)
     }
 
-    /// Tells everybody what the votes of a view add up to, if it was for this node to gather them.
+    /// Broadcasts the certificate of `view` if this node is its gatherer.
     pub(super) fn tell_gathered(
         &mut self,
         view: View,
@@ -101,8 +101,8 @@ impl Consensus {
         }
     }
 
-    /// Somebody has gathered votes. Relayed if it is news: there are many valid certificates of one
-    /// view, and one is enough.
+    /// Handles a gathered certificate. Only the first of its kind is relayed: a view has many valid
+    /// certificates, and one is enough.
     pub(super) fn on_gathered(&mut self, link: LinkId, quorum: &Quorum) {
         let round = self.rounds.get(&quorum.view());
         let is_known = round.is_some_and(|round| match quorum {
@@ -124,7 +124,7 @@ impl Consensus {
         }
     }
 
-    /// The effect of [`Flaw::GatheredUnchecked`].
+    /// Implements [`Flaw::GatheredUnchecked`].
     fn believe(&mut self, quorum: &Quorum) -> bool {
         match quorum.clone() {
             Quorum::Notarization(it) => self.accept_notarization(it),

@@ -1,6 +1,5 @@
-//! The pacemaker: view time-outs and the pauses between repeated messages. Time-outs follow the
-//! measured length of views within bounds, double while views fail, and shrink again as they
-//! succeed.
+//! The pacemaker: view timeouts and retransmission intervals. The timeout follows the measured view
+//! duration within bounds, doubles while views fail, and shrinks again as they succeed.
 
 use core::time::Duration;
 
@@ -8,18 +7,18 @@ use super::Config;
 use crate::block::View;
 use crate::time::Time;
 
-/// The timers of the view this node is in.
+/// The timers of the current view.
 #[derive(Debug)]
 pub(super) struct Pacemaker {
     config: Config,
     entered_at: Time,
-    /// When there was first something to agree on in this view, which starts its time-out.
+    /// When this view first had something to order, which starts its timeout.
     busy_since: Option<Time>,
     /// Smoothed length of successful views, counted from `busy_since`.
     typical: Duration,
     /// Failed views minus later successful ones.
     failures: u32,
-    /// When to re-send votes, and how long to pause after that.
+    /// The time of the next retransmission, and the interval after that.
     resend_at: Time,
     resend_after: Duration,
     /// When this process last broadcast votes, if it has.
@@ -50,7 +49,7 @@ impl Pacemaker {
         pacemaker
     }
 
-    /// The node enters its next view.
+    /// Resets the timers when the node enters a new view.
     pub(super) fn enter(&mut self, now: Time, ending: Ending) {
         match ending {
             Ending::Notarized => {
@@ -66,12 +65,12 @@ impl Pacemaker {
         self.rearm(now);
     }
 
-    /// There is something to agree on: the view's time-out starts, unless it is running.
+    /// Starts the view timeout, unless it is running, because there is something to order.
     pub(super) fn busy(&mut self, now: Time) {
         self.busy_since.get_or_insert(now);
     }
 
-    /// Until when a leader with nothing to order waits before it proposes an empty block.
+    /// The time at which an idle leader proposes an empty block.
     pub(super) fn idle_until(&self, brisk: bool) -> Time {
         self.entered_at + if brisk { self.config.idle_brisk } else { self.config.idle_quiet }
     }
@@ -88,16 +87,16 @@ impl Pacemaker {
         (base * (1 << self.failures)).min(self.config.timeout_max)
     }
 
-    /// How long neighbours have to answer a request: half of Δ, but at least what is configured and
-    /// at most [`REPLY_TIMEOUT_FACTOR`] times that. Where certificates take seconds to cross a
-    /// link, asking again sooner only fetches the same one several times.
+    /// The timeout of a request to a neighbour: Δ/2, but at least the configured value and at most
+    /// [`REPLY_TIMEOUT_FACTOR`] times that. Where certificates take seconds to cross a link, an
+    /// earlier retry only fetches duplicates.
     pub(super) fn reply_timeout(&self) -> Duration {
         let configured = self.config.answer_timeout;
         (self.timeout() / 2).clamp(configured, configured * REPLY_TIMEOUT_FACTOR)
     }
 
-    /// How long one neighbour may take to send a certificate before the next one is asked, and the
-    /// least pause before it is sent the same one again.
+    /// The timeout of a certificate request, after which the next neighbour is tried. Also the
+    /// minimum interval between sending a neighbour the same certificate.
     pub(super) fn certificate_timeout(&self) -> Duration {
         (self.timeout() / 8).max(self.config.answer_timeout / 4)
     }
@@ -106,24 +105,24 @@ impl Pacemaker {
         self.resend_at
     }
 
-    /// This validator said something to everybody.
+    /// Records that this validator broadcast a message.
     pub(super) const fn broadcast(&mut self, now: Time) {
         self.last_broadcast = Some(now);
     }
 
-    /// A new vote was cast.
+    /// Postpones retransmission after a new vote.
     pub(super) fn sent(&mut self, now: Time) {
         self.resend_at = self.resend_at.max(now + self.resend_after);
     }
 
-    /// Votes were re-sent: pause longer the next time.
+    /// Backs off after a retransmission.
     pub(super) fn resent(&mut self, now: Time) {
         self.resend_after = (self.resend_after * 3 / 2).min(self.config.resend_max);
         self.resend_at = now + self.resend_after;
     }
 
-    /// Whether this validator, one of so many, may broadcast its votes again now. If so, it is
-    /// assumed to do it.
+    /// Whether this validator may rebroadcast its votes now, in a set of `validators`. If so,
+    /// records the broadcast.
     pub(super) fn may_rebroadcast(&mut self, now: Time, validators: usize) -> bool {
         let pause = REPEAT_EACH * u32::try_from(validators).unwrap_or(u32::MAX);
         let may_rebroadcast = self.last_broadcast.is_none_or(|at| now.since(at) >= pause);
@@ -140,18 +139,18 @@ impl Pacemaker {
     }
 }
 
-/// The most that a reply may take, as a multiple of the configured time.
+/// Maximum reply timeout, as a multiple of the configured value.
 const REPLY_TIMEOUT_FACTOR: u32 = 8;
 
-/// The least pause between two re-broadcasts of one validator, for each validator in the set. So
-/// all of them together re-broadcast at most ten times a second, however many there are. Vote sync
-/// between neighbours runs more often.
+/// Minimum interval between a validator's rebroadcasts, per validator in the set. Together they
+/// therefore rebroadcast at most ten times a second, however many there are. Vote sync between
+/// neighbours runs more often.
 const REPEAT_EACH: Duration = Duration::from_millis(100);
 
 /// Δ as a multiple of the typical length of a view.
 const TIMEOUT_PER_TYPICAL_VIEW: u32 = 4;
 
-/// The most doublings of the time-out.
+/// Maximum number of doublings of the timeout.
 const MAX_DOUBLINGS: u32 = 6;
 
 /// After this many views without a vote a validator counts as inactive, and the views that it leads

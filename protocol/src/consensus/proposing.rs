@@ -1,4 +1,4 @@
-//! Proposing blocks, checking a leader's, and making them final in order.
+//! Proposing blocks, validating proposals, and finalizing blocks in order.
 
 use alloc::format;
 use alloc::sync::Arc;
@@ -19,14 +19,14 @@ use crate::link::{Fault, LinkId};
 use crate::wire::limits::{UNFINALIZED_BLOCKS, VIEW_WINDOW};
 
 impl Consensus {
-    /// A neighbour sent or relayed a leader's proposal.
+    /// Handles a proposal that a neighbour sent or relayed.
     pub(super) fn on_proposal(&mut self, link: LinkId, proposal: Proposal) {
         let Proposal { block: Block { header, body, justification }, vote } = proposal;
         self.on_headline(link, Headline { header, justification, vote }, Some(body));
     }
 
-    /// Handles a proposal whose body may be missing. Then the leader's vote is counted, and the
-    /// body requested by its hash. Nobody is blamed for what only the body could show.
+    /// Handles a proposal whose body may be missing. In that case the leader's vote is counted and
+    /// the block is requested by hash. Nobody is blamed for faults that only the body would show.
     pub(super) fn on_headline(&mut self, link: LinkId, headline: Headline, body: Option<Bytes>) {
         let Headline { header, justification, vote } = headline;
         let (view, hash) = (header.view, header.hash());
@@ -83,7 +83,7 @@ impl Consensus {
                 round.proposal = Some(hash);
                 self.insert(Block { header, body, justification });
             }
-            // Whoever relays a proposal likely has its body, or has requested it.
+            // A neighbour that relays a proposal likely has its body, or has requested it.
             None if first && view == self.view => self.request_block_from(hash, link),
             Some(_) | None => {}
         }
@@ -120,8 +120,8 @@ impl Consensus {
             && !self.building
     }
 
-    /// Asks the caller for a body once this node leads, knows its parent's state, and has something
-    /// to order or has waited long enough.
+    /// Requests a body from the caller once this node is the leader, knows the parent's state, and
+    /// has something to order or has been idle for long enough.
     pub(super) fn try_propose(&mut self) {
         if !self.may_still_propose() {
             return;
@@ -164,7 +164,7 @@ impl Consensus {
         Some(Justification { parent: self.highest.clone(), skipped })
     }
 
-    /// The caller built a body, which makes this node's own block for the view.
+    /// Builds this node's block for the view from the body that the caller returned.
     pub(super) fn on_built(&mut self, parent: BlockHash, body: Bytes, commitments: Commitments) {
         if !self.building || parent != self.tip().hash {
             return;
@@ -288,8 +288,8 @@ impl Consensus {
         is_just
     }
 
-    /// Requests a block without which no block of this view can be proposed, validated or made
-    /// final. Observers do it too: their neighbours may have nobody else to ask.
+    /// Requests a missing block that prevents proposing, validating or finalizing in this view.
+    /// Observers do so too, since their neighbours may have no other source.
     pub(super) fn request_missing_blocks(&mut self) {
         if let Some(proposed) = self.unseen_proposal() {
             self.request_block(proposed, Duration::ZERO);
@@ -310,7 +310,7 @@ impl Consensus {
         }
     }
 
-    /// Has the caller validate the blocks up to `hash`, one at a time, and requests one that is
+    /// Asks the caller to validate the blocks up to `hash` in order, and requests any that is
     /// missing. Returns the verdict on `hash` once there is one.
     fn execute_up_to(&mut self, hash: &BlockHash) -> Option<Verdict> {
         let path = match self.tree.path(hash) {
@@ -346,7 +346,7 @@ impl Consensus {
         }
     }
 
-    /// Makes the newest finalized block and its ancestors final, once they are here and executed.
+    /// Applies the newest finalization once its block and all ancestors are present and executed.
     pub(super) fn try_finalize(&mut self) {
         let Some(finalization) = self.newest_finalization() else { return };
         let Some(notarization) = self.notarization_of(finalization.view, &finalization.block)
@@ -395,8 +395,8 @@ impl Consensus {
         }
     }
 
-    /// The notarization of each block on a path: its child carries it. Only that of an epoch's last
-    /// block may be missing, if closing blocks above it are; then the block is fetched once more.
+    /// Collects the notarization of each block on `path` from its child. Only that of an epoch's
+    /// last block can be missing, if closing blocks above it are; that block is then fetched again.
     fn notarizations_on(&mut self, path: &[BlockHash]) -> Option<Vec<Notarization>> {
         let mut notarizations = Vec::new();
         for (at, hash) in path.iter().enumerate() {
@@ -426,7 +426,7 @@ impl Consensus {
         finalizations.clone().find(complete).or_else(|| finalizations.clone().next()).cloned()
     }
 
-    /// Drops votes and promises that the newest final block has made irrelevant.
+    /// Drops votes and promises that the latest finalized block has made obsolete.
     pub(super) fn settle(&mut self, view: View) {
         self.ballot.settle(view);
         self.rounds = self.rounds.split_off(&self.oldest_kept_view());

@@ -1,6 +1,6 @@
-//! Restart: replays the journal. Its records were verified before they were written and are
-//! protected by checksums, so nothing is verified again. A journal that lacks records or belongs to
-//! another node is refused.
+//! Journal replay at startup. Records were verified before they were written and are protected by
+//! checksums, so they are not verified again. A journal that lacks records or belongs to another
+//! node is rejected.
 
 use alloc::boxed::Box;
 use alloc::sync::Arc;
@@ -18,14 +18,14 @@ use crate::block::{Height, View};
 use crate::record::Journal;
 use crate::time::Time;
 
-/// Why a record cannot follow the ones before it in this node's journal.
+/// The error returned when a journal record is inconsistent with the preceding ones.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Misplaced {
-    /// It is a vote of another validator.
+    /// The record is another validator's vote.
     Vote,
-    /// It is the final block of this height, and its parent is not the final block before it.
+    /// The finalized block at this height does not extend the previous finalized block.
     Block(Height),
-    /// It ends an epoch whose last block is not the final block before it.
+    /// The record ends an epoch whose last block is not the previous finalized block.
     End,
 }
 
@@ -37,13 +37,13 @@ pub(super) struct Skip {
 }
 
 impl Consensus {
-    /// Replays one record of the journal. Records come oldest first, and before any event is
+    /// Replays one journal record. Records must be replayed oldest first, before any input is
     /// handled.
     ///
     /// # Errors
     ///
-    /// If the record cannot follow in a journal of this node. The machine must not be used after
-    /// that.
+    /// If the record is inconsistent with the preceding ones or belongs to another node. The state
+    /// machine must not be used afterwards.
     pub fn restore(&mut self, entry: Entry) -> Result<(), Misplaced> {
         let entry = match (self.skips.take(), entry) {
             // A snapshot of a later epoch counts once it is complete.
@@ -107,8 +107,8 @@ impl Consensus {
         self.pacemaker = Pacemaker::new(self.config, now);
         self.apply_past(past);
         self.outputs.push_back(Output::Entered(self.view));
-        // A validator that is alone finds its quorum in the journal, and gets no vote that would
-        // trigger counting.
+        // A sole validator finds its quorum in the journal, and receives no vote that would trigger
+        // counting.
         let views: Vec<View> = self.rounds.keys().copied().collect();
         for view in views {
             self.tally(view);
@@ -203,7 +203,7 @@ impl fmt::Display for Misplaced {
             Self::Block(height) => {
                 write!(
                     formatter,
-                    "is a final block of height {height} that does not follow the one before it"
+                    "is a block at height {height} that does not extend the previous block"
                 )
             }
         }

@@ -1,5 +1,5 @@
-//! The votes of one view, as far as they have arrived, and the certificates made from them. Votes
-//! are counted here and nowhere else.
+//! The votes received for one view, and the certificates built from them. Votes are counted here
+//! and nowhere else.
 
 use alloc::collections::BTreeMap;
 
@@ -20,15 +20,15 @@ pub(super) struct Round {
     pub(super) notarization: Option<Notarization>,
     pub(super) nullification: Option<Nullification>,
     pub(super) finalization: Option<Finalization>,
-    /// How many messages of each author about this view were verified.
+    /// The number of verified messages per author in this view.
     usage: BTreeMap<ValidatorIndex, Usage>,
 }
 
-/// How many messages of one author about one view are verified. An honest one signs at most four.
-/// Only messages with a valid signature count, so nobody else can use them up.
+/// Maximum number of verified messages per author and view. An honest author signs at most four.
+/// Only messages with a valid signature count, so nobody else can exhaust the budget.
 pub(super) const MESSAGES_PER_VIEW: u8 = 10;
-/// How many of them may be proposals. An honest leader signs one, a second one proves equivocation,
-/// and a third shows that it goes on.
+/// Maximum number of proposals among them. An honest leader signs one, a second proves
+/// equivocation, and a third shows that it continues.
 pub(super) const PROPOSALS_PER_VIEW: u8 = 3;
 
 /// The number of verified messages of one author about one view.
@@ -39,14 +39,13 @@ struct Usage {
 }
 
 impl Round {
-    /// Whether no further message, or proposal, of this author is verified.
+    /// Whether `author` has exhausted its message budget or, if it `proposes`, its proposal budget.
     pub(super) fn is_over_budget(&self, author: ValidatorIndex, proposes: bool) -> bool {
         let usage = self.usage.get(&author).copied().unwrap_or_default();
         usage.messages >= MESSAGES_PER_VIEW || proposes && usage.proposals >= PROPOSALS_PER_VIEW
     }
 
-    /// Counts a verified message. If it was the last one that is processed, returns what that looks
-    /// like.
+    /// Charges a verified message to its author. Returns a suspicion if this exhausts a budget.
     pub(super) fn charge(&mut self, author: ValidatorIndex, proposes: bool) -> Option<Suspicion> {
         let usage = self.usage.entry(author).or_default();
         usage.messages += 1;
@@ -57,7 +56,7 @@ impl Round {
         (usage.messages == MESSAGES_PER_VIEW).then_some(Suspicion::Flooding)
     }
 
-    /// The vote of the same kind and voter that is kept here.
+    /// The stored vote of the same kind and voter.
     pub(super) fn kept(&self, vote: &Vote) -> Option<&Vote> {
         match vote.statement {
             Statement::Notarize { .. } => self.notarize.get(&vote.voter),

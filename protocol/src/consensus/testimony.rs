@@ -1,15 +1,14 @@
-//! Answering validators that lost their journal (see [`amnesia`](super::amnesia)).
+//! Responding to validators that lost their journal (see [`amnesia`](super::amnesia)).
 //!
-//! Every validator answers, and only the one that asked needs the answer. So an answer travels back
-//! the way the question came, from neighbour to neighbour; each forwards one answer of each
-//! validator for each time that it received the question. A hostile neighbour may drop answers, so
-//! repeated questions are answered by broadcast too. A broadcast costs everybody. Therefore each of
-//! n validators broadcasts an answer at most every n · 200 ms, to the validator that got the fewest
-//! so far, so that f hostile validators that keep asking can delay an honest one but not lock it
-//! out.
+//! Every validator responds, but only the requester needs the response. A response therefore
+//! follows the inquiry's path in reverse; each hop forwards one response per validator each time it
+//! receives the inquiry. A hostile neighbour may drop responses, so repeated inquiries are also
+//! answered by broadcast. Broadcasts are expensive, so each of n validators broadcasts a response
+//! at most every n · 200 ms, for the requester that has had the fewest so far. Thus f hostile
+//! validators that keep inquiring can delay an honest one but not starve it.
 //!
-//! Only the newest question of each validator is remembered. Whoever recorded one from an earlier
-//! loss of its journal can replay it and disturb the answers.
+//! Only each validator's latest inquiry is stored. An attacker who recorded one from an earlier
+//! journal loss can replay it and disrupt the responses.
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use core::time::Duration;
@@ -21,50 +20,50 @@ use crate::link::LinkId;
 use crate::time::Time;
 use crate::wire::Hash;
 
-/// The least pause between two answers that one node broadcasts, for each validator in the set. So
-/// all of them together broadcast at most five a second.
+/// Minimum interval between a node's broadcast responses, per validator in the set. Together they
+/// therefore broadcast at most five a second.
 const BROADCAST_INTERVAL: Duration = Duration::from_millis(200);
 
-/// The average pause between answers that one node relays, after a burst of as many as there are
-/// validators. It limits the traffic that replayed questions can cause.
+/// The average interval between responses that a node relays, after a burst of one per validator.
+/// It limits the traffic that replayed inquiries can cause.
 const RELAY_INTERVAL: Duration = Duration::from_millis(200);
 
-/// The minimum interval between relayed questions of one validator. Neighbours charge this node's
-/// link for each one, and a faulty validator can sign any number of them.
+/// Minimum interval between relayed inquiries of one validator. Neighbours charge this node's link
+/// for each one, and a faulty validator can sign any number of them.
 const INQUIRY_INTERVAL: Duration = Duration::from_millis(200);
 
-/// The newest question of each validator, and how it was answered.
+/// Each validator's latest inquiry, and the rate limits on responses.
 #[derive(Debug)]
 pub(super) struct Testimonies {
     asked: BTreeMap<ValidatorIndex, Asked>,
-    /// When each validator's next question may be relayed.
+    /// When each validator's next inquiry may be relayed.
     next_inquiry: BTreeMap<ValidatorIndex, Time>,
-    /// When an answer may be broadcast again.
+    /// When the next response may be broadcast.
     broadcast_at: Time,
-    /// When the last answer would have been relayed at an even rate.
+    /// When the last response would have been relayed at an even rate.
     relays_at: Time,
-    /// Counts broadcasts, since gossip drops a repeated answer with the same attempt number.
+    /// Counts broadcasts, since gossip drops a repeated response with the same attempt number.
     attempt: u8,
 }
 
-/// The newest question of one validator.
+/// A validator's latest inquiry.
 #[derive(Debug)]
 struct Asked {
     nonce: Hash,
-    /// The link it came over.
+    /// The link on which it arrived.
     link: LinkId,
-    /// The validators whose answers were forwarded there since.
+    /// The validators whose responses have been forwarded since.
     forwarded: BTreeSet<ValidatorIndex>,
-    /// The validators whose broadcast answers were relayed since.
+    /// The validators whose broadcast responses have been relayed since.
     relayed: BTreeSet<ValidatorIndex>,
-    /// When this node last answered, and how often it had before. It backs off, since one question
-    /// makes all validators answer.
+    /// The time of this node's last response, and the number of earlier ones. Responses back off,
+    /// since one inquiry makes all validators respond.
     answered: Option<(Time, u32)>,
-    /// How often it answered by broadcast.
+    /// The number of responses that were broadcast.
     broadcasts: u32,
 }
 
-/// Whether back-off starts anew: the last answer is twice the longest pause ago.
+/// Whether to reset the backoff: the last response is at least twice the longest delay old.
 fn is_new_request(now: Time, answered: Time, reply_timeout: Duration) -> bool {
     now.since(answered) >= pause(reply_timeout * 4, u32::MAX)
 }
@@ -80,7 +79,7 @@ impl Testimonies {
         }
     }
 
-    /// Whether a validator's question may be relayed now. If so, starts a new interval.
+    /// Whether a validator's inquiry may be relayed now. If so, starts a new interval.
     pub(super) fn may_relay_inquiry(&mut self, now: Time, requester: ValidatorIndex) -> bool {
         let next = self.next_inquiry.entry(requester).or_insert(now);
         let is_due = *next <= now;
@@ -90,7 +89,7 @@ impl Testimonies {
         is_due
     }
 
-    /// Records a question that came over a link.
+    /// Records an inquiry received on `link`.
     fn note(&mut self, requester: ValidatorIndex, nonce: Hash, link: LinkId) {
         let (forwarded, relayed) = Default::default();
         let (answered, broadcasts) = self
@@ -101,7 +100,7 @@ impl Testimonies {
             .insert(requester, Asked { nonce, link, forwarded, relayed, answered, broadcasts });
     }
 
-    /// Whether to answer now. If so, returns how often this node has answered before.
+    /// Whether to respond now. If so, returns the number of earlier responses.
     fn answer(
         &mut self,
         now: Time,
@@ -119,7 +118,7 @@ impl Testimonies {
         Some(times)
     }
 
-    /// Whether to broadcast an answer. If so, returns the attempt number.
+    /// Whether to broadcast a response. If so, returns the attempt number.
     fn may_broadcast(
         &mut self,
         now: Time,
@@ -142,8 +141,8 @@ impl Testimonies {
         Some(attempt)
     }
 
-    /// Whether to pass on an answer: its question is remembered, its voter's answer was not passed
-    /// on yet, and the rate limit allows it. If so, returns the question.
+    /// Whether to relay a response: its inquiry is known, no response of this voter has been
+    /// relayed yet, and the rate limit allows it. If so, returns the inquiry.
     fn may_relay(
         &mut self,
         now: Time,
@@ -164,7 +163,7 @@ impl Testimonies {
 }
 
 impl Consensus {
-    /// Answers a question that came over a link, unless this validator is recovering itself.
+    /// Responds to an inquiry received on `link`, unless this validator is itself recovering.
     pub(super) fn answer_inquiry(&mut self, link: LinkId, inquiry: &Inquiry) {
         let Inquiry { requester, nonce, .. } = *inquiry;
         self.testimonies.note(requester, nonce, link);
@@ -190,15 +189,15 @@ impl Consensus {
     }
 
     fn count_of_validators(&self) -> u32 {
-        u32::try_from(self.validators.len()).expect("they are numbered by sixteen bits")
+        u32::try_from(self.validators.len()).expect("validator indexes fit in 16 bits")
     }
 
     fn link_to_validator(&self, index: ValidatorIndex) -> Option<LinkId> {
         self.sync.link_to(self.validators.peer(index)?)
     }
 
-    /// Forwards another validator's answer to the one that asked, directly or back along the path
-    /// of the question.
+    /// Forwards another validator's response to the requester, directly or back along the path of
+    /// the inquiry.
     pub(super) fn forward_answer(&mut self, testimony: Testimony) {
         let there = self.link_to_validator(testimony.requester);
         let (now, validators) = (self.now, self.count_of_validators());
@@ -209,7 +208,7 @@ impl Consensus {
         }
     }
 
-    /// Relays a broadcast answer to a known question.
+    /// Relays a broadcast response to a known inquiry.
     pub(super) fn relay_answer(&mut self, testimony: &Testimony) {
         let (now, validators) = (self.now, self.count_of_validators());
         let passes = self.testimonies.may_relay(now, testimony, validators, |it| &mut it.relayed);

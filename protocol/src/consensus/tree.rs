@@ -1,4 +1,4 @@
-//! The tree of blocks above the newest final one: headers, bodies and whether they are valid.
+//! The tree of unfinalized blocks, with their validation results.
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::sync::Arc;
@@ -7,14 +7,14 @@ use alloc::vec::Vec;
 use super::{Block, Notarization};
 use crate::block::{BlockHash, Header, View};
 
-/// What is known of a block's validity.
+/// The result of validating a block.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Verdict {
     /// Not executed yet.
     Unknown,
-    /// Executing it gave what its header commits to.
+    /// Its execution matched the header's commitments.
     Valid,
-    /// Executing it failed, or gave something else.
+    /// Its execution failed or did not match the commitments.
     Invalid,
 }
 
@@ -26,7 +26,7 @@ struct Entry {
     notarization: Option<Notarization>,
 }
 
-/// The blocks that are not final yet, with the newest final one as the root.
+/// The unfinalized blocks, rooted at the latest finalized block.
 #[derive(Debug)]
 pub(super) struct Tree {
     root: Header,
@@ -84,14 +84,14 @@ impl Tree {
         self.entries.get(hash).map(|entry| entry.verdict)
     }
 
-    /// Keeps a block's notarization, which protects it from [`prune`](Self::prune).
+    /// Stores a block's notarization, which protects it from [`prune`](Self::prune).
     pub(super) fn certify(&mut self, notarization: &Notarization) {
         if let Some(entry) = self.entries.get_mut(&notarization.block) {
             entry.notarization.get_or_insert_with(|| notarization.clone());
         }
     }
 
-    /// A block's notarization, if it is here.
+    /// A block's notarization, if one is stored.
     pub(super) fn notarization(&self, hash: &BlockHash) -> Option<&Notarization> {
         self.entries.get(hash)?.notarization.as_ref()
     }
@@ -135,7 +135,7 @@ impl Tree {
         None
     }
 
-    /// How many blocks `hash` is above the root; 0 if it is not known.
+    /// The height of `hash` above the root; 0 if it is unknown.
     pub(super) fn depth(&self, hash: &BlockHash) -> u64 {
         self.header(hash).map_or(0, |header| header.height.0.saturating_sub(self.root.height.0))
     }

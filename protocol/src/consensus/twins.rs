@@ -1,5 +1,5 @@
-//! Twins (Bano and others, *Twins: BFT systems made robust*, 2021) among consensus machines alone:
-//! without mesh and chain, a scenario takes a tenth of the time.
+//! Twins (Bano et al., *Twins: BFT systems made robust*, 2021) on consensus alone. Without the mesh
+//! and the chain, a scenario runs in a tenth of the time.
 
 use alloc::boxed::Box;
 use core::cell::Cell;
@@ -12,16 +12,16 @@ use crate::hooks::Signatures;
 const HOP: Duration = Duration::from_millis(10);
 /// The validator that runs twice.
 const TWIN: usize = 0;
-/// How many hops the others may take for a few more blocks once only one twin speaks.
+/// The limit, in hops, for finalizing a few more blocks once only one twin is active.
 const PATIENCE: u32 = 100_000;
 
-/// Runs `nodes` validators, the first of which is a pair of twins. `rounds` says for each view and
-/// twin which of the others hear it, a bit each; after the last, all hear the first twin only. Returns
-/// the height at which the scenario has ended well.
+/// Runs `nodes` validators, the first of which is a pair of twins. For each view and twin, `rounds`
+/// has a bit mask of the validators that receive its messages; after the last round, all receive
+/// only the first twin's. Returns the height at which the scenario passed.
 ///
 /// # Panics
 ///
-/// If two honest validators disagree, one breaks a promise, or three more blocks do not become final.
+/// If honest validators disagree, one breaks a promise, or three more blocks are not finalized.
 pub fn twins(nodes: usize, rounds: &[[u64; 2]], seed: u64, signatures: Signatures) -> u64 {
     let (last, now) = (rounds.len() as u64, Cell::new(1));
     let mut world = World::signed(nodes, &[TWIN], seed, signatures);
@@ -50,7 +50,7 @@ pub fn twins(nodes: usize, rounds: &[[u64; 2]], seed: u64, signatures: Signature
     while world.least_height(&[TWIN]) < goal {
         world.run(HOP);
         patience -= 1;
-        assert!(patience > 0, "no further blocks become final");
+        assert!(patience > 0, "no further blocks were finalized");
     }
     world.assert_agreement(&[TWIN]);
     goal

@@ -1,4 +1,4 @@
-//! The validator set: who votes in an epoch, the size of a quorum, and who leads which view.
+//! The validator set of an epoch: membership, quorum size and leader rotation.
 
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
@@ -11,7 +11,7 @@ use crate::identity::{BadSignature, Context, Domain, Epoch, PeerId, Signature};
 use crate::rng::Rng;
 use crate::wire::{Hash, limits};
 
-/// The validators of one epoch, in the order of their indexes.
+/// The validators of one epoch, in index order.
 #[derive(Clone, Debug)]
 pub struct ValidatorSet {
     members: Vec<PeerId>,
@@ -21,7 +21,7 @@ pub struct ValidatorSet {
 }
 
 impl ValidatorSet {
-    /// The set of `members`. Its leaders rotate in an order derived from network and epoch.
+    /// Creates the set. Its leaders rotate in an order derived from the network and epoch.
     ///
     /// # Panics
     ///
@@ -46,7 +46,7 @@ impl ValidatorSet {
         Self { hooks, ..self }
     }
 
-    /// The same set, verifying votes with a simulation's signatures.
+    /// Makes the set verify votes with a simulation's signature scheme.
     #[cfg(feature = "simulation")]
     #[must_use]
     pub fn checked_by(self, signatures: Signatures) -> Self {

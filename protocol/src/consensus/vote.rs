@@ -1,4 +1,4 @@
-//! Votes: what a validator can state about a view, and its signature.
+//! Votes: a validator's signed statements about a view.
 
 use serde::{Deserialize, Serialize};
 
@@ -40,9 +40,9 @@ pub enum Statement {
 /// A signed statement, not verified.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Vote {
-    /// Who is said to have signed it.
+    /// The claimed signer.
     pub voter: ValidatorIndex,
-    /// What is stated.
+    /// The signed statement.
     pub statement: Statement,
     /// The voter's signature over the statement's encoding, as [`Domain::Vote`].
     pub signature: Signature,
@@ -84,7 +84,7 @@ impl Vote {
 }
 
 impl<T> Verified<T> {
-    /// Wraps a value from the own journal, which was verified before it was written.
+    /// Wraps a value from the local journal, which was verified before it was written.
     pub(super) const fn from_journal(inner: T) -> Self {
         Self(inner)
     }

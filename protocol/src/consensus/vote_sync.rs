@@ -1,11 +1,10 @@
 //! Vote sync: fetching votes that a neighbour holds and this node does not.
 //!
-//! Votes spread by gossip, and their authors re-send them as long as they matter. On networks of
-//! many slow, short-lived links some are lost all the same. So a node that waits tells one
-//! neighbour after the other which votes it holds, and each sends back those that it lacks. A vote
-//! that one honest node holds thus reaches everybody that is connected to it, over any number of
-//! hops. Between neighbours with the same votes this costs one bit for each validator and kind of
-//! vote.
+//! Votes spread by gossip, and their authors retransmit them while they are relevant. On networks
+//! with many slow, short-lived links some are lost anyway. A stalled node therefore sends its vote
+//! holdings to each neighbour in turn, which responds with the missing votes. A vote that one
+//! honest node holds thus reaches every node connected to it, over any number of hops. Between
+//! neighbours with the same votes, this costs one bit per validator and kind of vote.
 
 use alloc::vec;
 use alloc::vec::Vec;
@@ -17,15 +16,15 @@ use crate::block::{ValidatorIndex, View};
 use crate::link::LinkId;
 use crate::wire::{List, limits};
 
-/// The most views in one message: the current one, and the newest with an own finalize vote whose
-/// block is not final yet.
+/// Maximum number of views in one message: the current view, and the latest ones in which this node
+/// voted to finalize a block that is not finalized yet.
 pub const VIEWS_HELD: usize = 4;
-/// The most votes in one answer; the rest follow when the neighbour asks again.
+/// Maximum number of votes in one response; the rest follow on the next request.
 const VOTES_PER_ANSWER: usize = 128;
-/// The bytes that hold a bit for each validator.
+/// The size in bytes of a bit field with one bit per validator.
 const BITS: usize = limits::VALIDATORS.div_ceil(8);
 
-/// Which votes of one view a node holds.
+/// The votes that a node holds for one view.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Holdings {
     /// The view.
@@ -48,7 +47,7 @@ impl Voters {
             }
             bits[byte] |= 1 << (voter % 8);
         }
-        Self(List::new(bits).expect("there are no more validators"))
+        Self(List::new(bits).expect("indexes are within the validator limit"))
     }
 
     pub(crate) fn contains(&self, ValidatorIndex(voter): ValidatorIndex) -> bool {
@@ -57,8 +56,8 @@ impl Voters {
 }
 
 impl Consensus {
-    /// Tells the next neighbour which votes this node holds, of this view and of those with an own
-    /// finalize vote whose block is not final yet.
+    /// Sends the next neighbour this node's holdings for the current view and for views with an own
+    /// finalize vote whose block is not finalized yet.
     pub(super) fn send_holdings(&mut self) {
         let Some(link) = self.sync.next_to_ask() else { return };
         let mut views = vec![self.view];
@@ -71,7 +70,7 @@ impl Consensus {
             };
             Holdings { view, voters }
         });
-        let held = List::new(held.collect()).expect("no more views are taken");
+        let held = List::new(held.collect()).expect("truncated above");
         self.outputs.push_back(Output::Send { link, message: Message::Holdings(held) });
     }
 
@@ -94,7 +93,7 @@ impl Consensus {
 }
 
 impl super::round::Round {
-    /// The votes here that are not in `held`.
+    /// The stored votes that are not in `held`.
     fn lacked_by<'a>(&'a self, held: &'a [Voters; 3]) -> impl Iterator<Item = &'a Vote> {
         let kinds = self.votes().into_iter().zip(held);
         kinds.flat_map(|(votes, held)| votes.filter(|vote| !held.contains(vote.voter)))

@@ -1,4 +1,4 @@
-//! One key of a private network, and what is sealed under it.
+//! The symmetric key of a private network, and the envelopes encrypted under it.
 
 use alloc::vec::Vec;
 use core::fmt;
@@ -15,8 +15,7 @@ use crate::identity::NetworkId;
 use crate::rng::Rng;
 use crate::wire::{BadText, Hash, armor, encode, read_armored};
 
-/// Bytes by which what is sealed is longer than what it says: the key's name, a nonce, a tag, and
-/// how long it is.
+/// The size overhead of an envelope in bytes: key id, nonce, authentication tag and length prefix.
 pub(crate) const SEAL_BYTES: usize = 8 + 12 + 16 + 3;
 
 const PREFIX: &str = "netkey1";
@@ -27,38 +26,38 @@ const ENCODED_BYTES: usize = 64;
 const RANDOM_BYTES: usize = 24;
 const HEIGHT_TAG: [u8; 3] = *b"ML1";
 
-/// The key of a private network. Whoever has it reads what members say and is heard by them, so it
-/// is as secret as the network. Displays as one word.
+/// The symmetric key of a private network. Anybody who has it can read and send members' messages,
+/// so it must be kept secret. It is displayed as a single token.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NetworkKey {
     version: u32,
     secret: [u8; 32],
 }
 
-/// Names a key on the wire, without telling anything about it.
+/// Identifies a key on the wire without revealing anything about it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct KeyId([u8; 8]);
 
-/// What is sealed under a network's key: believed only when it opens.
+/// A message encrypted under a network key, untrusted until it is decrypted.
 ///
-/// The nonce is a keyed hash of what is sealed and where it may be opened, so that the same message
-/// is the same bytes whoever seals it: relays see that they know it, members need not remember what
-/// they sealed. Two that are equal tell a relay that they are, which gossip tells it anyway.
+/// The nonce is a keyed hash of the message and its context, so the same message gives the same
+/// bytes whoever encrypts it: relays can deduplicate it, and members need not store what they sent.
+/// This reveals to a relay that two messages are equal, which gossip reveals anyway.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Envelope {
-    /// Under which key.
+    /// The key under which it is encrypted.
     pub(crate) key: KeyId,
     nonce: [u8; 12],
     text: Bytes,
 }
 
 impl NetworkKey {
-    /// The first key of a network, drawn from a stream that nobody else can know.
+    /// Generates the first key of a network. `rng` must be secret.
     pub fn first(rng: &mut Rng) -> Self {
         Self { version: 0, secret: rng.bytes32() }
     }
 
-    /// A successor, whose member list was drawn up from the state at `height`.
+    /// Generates a successor whose member list is based on the state at `height`.
     pub(super) fn next(&self, rng: &mut Rng, height: Height) -> Self {
         let mut next = Self { version: self.version.saturating_add(1), secret: rng.bytes32() };
         let suffix = &mut next.secret[RANDOM_BYTES..];
@@ -67,8 +66,8 @@ impl NetworkKey {
         next
     }
 
-    /// The height at which its member list was drawn up; `None` for a first key and for keys of
-    /// earlier releases.
+    /// The height on which its member list is based; `None` for a first key and for keys of earlier
+    /// releases.
     pub(crate) fn listed_at(&self) -> Option<Height> {
         let bytes = self.secret[RANDOM_BYTES..].strip_prefix(&HEIGHT_TAG)?;
         let height = bytes.iter().fold(0, |height, byte| (height << 8) | u64::from(*byte));
@@ -79,7 +78,7 @@ impl NetworkKey {
         Self { version, secret }
     }
 
-    /// How many keys came before it.
+    /// The key's version: the number of keys before it.
     pub const fn version(&self) -> u32 {
         self.version
     }
@@ -88,13 +87,13 @@ impl NetworkKey {
         &self.secret
     }
 
-    /// What it is called in a network.
+    /// The key's id in `network`.
     pub fn id(&self, network: NetworkId) -> KeyId {
         let Hash(bytes) = self.derive("bitcraps 2026 network key id", network);
         KeyId(*bytes.first_chunk().expect("eight bytes of thirty-two"))
     }
 
-    /// A secret for the use named by `label`.
+    /// Derives a secret for the purpose `label`.
     pub(super) fn derive(&self, label: &'static str, network: NetworkId) -> Hash {
         let mut hasher = Hash::hasher(label);
         hasher.update(&network.0).update(&self.version.to_le_bytes()).update(&self.secret);
@@ -128,7 +127,7 @@ impl FromStr for NetworkKey {
     }
 }
 
-/// A key at work in one network.
+/// A key's cipher state for one network.
 pub(super) struct Sealer {
     pub(super) id: KeyId,
     cipher: ChaCha20Poly1305,
@@ -148,7 +147,7 @@ impl Sealer {
         sealer
     }
 
-    /// Seals a message so that it opens only at `place`.
+    /// Encrypts a message, binding it to the context `place`.
     pub(super) fn seal(&self, place: &[u8], message: &[u8]) -> Envelope {
         let nonce = self.nonce(place, message);
         let payload = Payload { msg: message, aad: place };
@@ -157,8 +156,8 @@ impl Sealer {
         Envelope { key: self.id, nonce, text }
     }
 
-    /// What is sealed; nothing unless a holder of the key sealed it, for this place, and in the only
-    /// way that there is to seal it.
+    /// Decrypts an envelope; `None` unless a key holder encrypted it for `place` with the canonical
+    /// nonce.
     pub(super) fn open(&self, place: &[u8], envelope: &Envelope) -> Option<Vec<u8>> {
         let payload = Payload { msg: &envelope.text, aad: place };
         let message = self.cipher.decrypt(&Nonce::from(envelope.nonce), payload).ok()?;

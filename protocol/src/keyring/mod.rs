@@ -1,12 +1,12 @@
-//! The keys of a private network: what members say to one another is sealed under the newest, so
-//! that relays which were not invited carry what they cannot read.
+//! The keys of a private network. Members' messages are encrypted under the newest key, so that
+//! relays outside the network can carry them but not read them.
 //!
-//! Holding the key gives access, and each rotation lists the members that receive the next key.
-//! A network is private if its nodes were
-//! given one when they were made. Validators give it a [successor](Endorsed), sealed to all who are
-//! to stay, and f + 1 of them must stand by it. Whoever was left out hears nothing more, and is not
-//! heard after [`GRACE`]; whoever was only away asks the first member it meets for the newest rotation,
-//! which is given to those whom it names.
+//! Holding the key gives access, and each rotation lists the members that receive the next key. A
+//! network is private if its nodes were created with a key. Validators propose a
+//! [successor](Endorsed), encrypted to all remaining members, and f + 1 of them must endorse it. An
+//! excluded member can read nothing further, and its messages are rejected after [`GRACE`]. A
+//! member that was only offline requests the latest rotation from the first member it meets, which
+//! serves it to the members that it lists.
 
 mod key;
 mod rotation;
@@ -34,44 +34,44 @@ use crate::rng::Rng;
 use crate::time::Time;
 use crate::wire::{Hash, List, Malformed, decode, encode};
 
-/// How long a key that has a successor is still heard: what was said before the successor was known
-/// everywhere arrives.
+/// How long messages under a superseded key are still accepted, so that those sent before the
+/// rotation reached everybody arrive.
 pub const GRACE: Duration = Duration::from_secs(60);
-/// Keys that are remembered, to know members who were away; the oldest is forgotten.
+/// Maximum number of keys retained to recognize members that were offline. The oldest is evicted.
 pub const KEYS: usize = 8;
-/// Rotations that too few stand by yet; a further one is refused.
+/// Maximum number of rotations that await endorsements. Further ones are rejected.
 const PENDING: usize = 8;
-/// Proposals that one validator may make at once, and the interval at which it gains another. Each is
+/// The rate limit on a validator's proposals: the burst, and the refill interval. Each proposal is
 /// up to 82 kB that every node relays.
 const PROPOSAL_BURST: u32 = 8;
 const PROPOSAL_INTERVAL: Duration = Duration::from_secs(10);
-/// Earlier epochs whose validators are remembered.
+/// The number of earlier epochs whose validators are retained.
 const FORMER: usize = 8;
-/// Bytes of an encoded [`Kept`]: the keys, and a rotation with its signatures.
+/// Maximum size of an encoded [`Kept`]: the keys, and a rotation with its signatures.
 const KEPT_BYTES: usize = 256 * 1024;
 
-/// What a member remembers from one life to the next. As secret as the keys in it.
+/// The keyring state that a member persists across restarts. It contains secret keys.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Kept {
-    /// The newest first; none in a network that is not private.
+    /// The keys, newest first; empty if the network is not private.
     pub keys: List<NetworkKey, KEYS>,
-    /// What brought the newest key, for those who were away.
+    /// The rotation that introduced the newest key, for members that were offline.
     pub rotation: Option<Endorsed>,
 }
 
 impl Kept {
-    /// What a member of a network that is not private remembers: nothing.
+    /// The empty state, for a network that is not private.
     pub fn nothing() -> Self {
-        Self { keys: List::new(Vec::new()).expect("no keys are few"), rotation: None }
+        Self { keys: List::new(Vec::new()).expect("an empty list fits"), rotation: None }
     }
 
-    /// What a new member remembers, who was given this key.
+    /// The state of a new member that was given `key`.
     pub fn of(key: NetworkKey) -> Self {
         Self { keys: List::new(alloc::vec![key]).expect("one key"), rotation: None }
     }
 
-    /// The same with a key that the member was given, if that is newer than those it has: whoever was
-    /// left out of a key can be invited again.
+    /// Adds `key` if it is newer than all stored keys, so that a member that was excluded from a
+    /// rotation can be invited again.
     #[must_use]
     pub fn with(self, key: NetworkKey) -> Self {
         let Self { keys, rotation } = self;
@@ -81,102 +81,102 @@ impl Kept {
         let version = key.version();
         let keys = core::iter::once(key).chain(keys.into_vec()).take(KEYS).collect();
         Self {
-            keys: List::new(keys).expect("no more than that"),
+            keys: List::new(keys).expect("truncated above"),
             rotation: rotation.filter(|endorsed| endorsed.rotation.version >= version),
         }
     }
 
-    /// The bytes that [`decode`](Self::decode) reads.
+    /// Encodes the state for [`decode`](Self::decode).
     pub fn encode(&self) -> Vec<u8> {
         encode(self)
     }
 
-    /// What a former life kept.
+    /// Decodes a persisted state.
     ///
     /// # Errors
     ///
-    /// If that was something else.
+    /// If the bytes are not a valid encoding.
     pub fn decode(bytes: &[u8]) -> Result<Self, Malformed> {
         decode(bytes, KEPT_BYTES)
     }
 }
 
-/// What became of an envelope.
+/// The result of decrypting an envelope.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Opened {
-    /// A member says this.
+    /// A member's message.
     Message(Bytes),
-    /// So does somebody who has not heard of the newest key.
+    /// A message under a superseded key whose grace period has expired.
     Late(Bytes),
-    /// It is sealed under a key that is not known here.
+    /// The envelope is encrypted under an unknown key.
     Foreign,
-    /// Nobody who has that key sealed it, or it was not for this place.
+    /// Authentication failed: it was not encrypted by a key holder, or not for this context.
     Forged,
 }
 
-/// What became of a rotation.
+/// The result of processing a rotation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Heard {
-    /// It is known, or no longer of interest.
+    /// It is already known, or obsolete.
     Known,
-    /// It is new, or one more validator stands by it.
+    /// It is new or has gained an endorsement, but needs more.
     Pending,
-    /// There is a new key.
+    /// It took effect, and this node has the new key.
     Changed,
-    /// There is a new key, and it is not for this node.
+    /// It took effect, but excludes this node.
     LeftOut,
 }
 
-/// Why a rotation cannot be made or endorsed.
+/// The reason why a rotation cannot be proposed or endorsed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum NoRotation {
     /// The network is not private.
     NotPrivate,
-    /// Only validators make and endorse new keys.
+    /// Only validators can propose and endorse new keys.
     NotAValidator,
-    /// More than [`MEMBERS`] would have it.
+    /// It lists more than [`MEMBERS`] members.
     TooManyMembers,
-    /// A validator cannot be left out.
+    /// It excludes a validator, which is not allowed.
     LeavesOutValidator,
-    /// Nothing can be sealed to somebody who is to have it.
+    /// The key cannot be encrypted to this member.
     NoKey(PeerId),
-    /// None of that name waits.
+    /// No pending rotation has this id.
     Unknown,
     /// A member could be left without the key: the proposal does not give this node a valid copy,
     /// or this node lacks the history to decide on every account.
     Unsound,
-    /// Too many wait already.
+    /// Too many rotations are already pending.
     Full,
 }
 
-/// A rotation that too few stand by yet, for people.
+/// A summary of a rotation that awaits endorsements, for display.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Pending {
-    /// Its name.
+    /// The rotation's id.
     pub id: Hash,
     /// The version of its key.
     pub version: u32,
-    /// Who stands by it.
+    /// The validators that have endorsed it.
     pub by: Vec<ValidatorIndex>,
-    /// Who is to have the key.
+    /// The members that would receive the key.
     pub members: Vec<PeerId>,
 }
 
-/// A key that is or was in use.
+/// A current or superseded key.
 #[derive(Debug)]
 struct Held {
     key: NetworkKey,
     sealer: Sealer,
-    /// Until when it is heard, if it has a successor.
+    /// The end of its grace period, if it is superseded.
     until: Option<Time>,
 }
 
-/// Those who make and endorse new keys in one epoch.
+/// The validators that propose and endorse new keys in one epoch.
 #[derive(Debug)]
 struct Council {
     context: Context,
     validators: Vec<PeerId>,
-    /// How many must stand by a rotation.
+    /// The number of endorsements that a rotation needs.
     needed: usize,
 }
 
@@ -185,16 +185,16 @@ struct Council {
 pub(crate) struct Keyring {
     own: Keypair,
     present: Council,
-    /// The newest first; at most [`FORMER`]. Their rotations may arrive late.
+    /// Earlier epochs, newest first; at most [`FORMER`]. Their rotations may arrive late.
     former: VecDeque<Council>,
     /// Until then, endorsements of validators that left with the last epoch still count.
     handover_until: Time,
     /// When each present validator has its full burst of proposals again.
     proposers: BTreeMap<ValidatorIndex, Time>,
-    /// Those of epochs that this node has not reached, one after the other. Their ends were shown to it
-    /// because it was away while the key changed too, and cannot read how the epochs went.
+    /// Consecutive epochs that this node has not reached. It was sent their ends because it was
+    /// offline while the key also changed, and so cannot read those epochs' blocks.
     later: Vec<Council>,
-    /// The newest rotation that the validators of no known epoch stand by.
+    /// The newest rotation that is not endorsed by the validators of any known epoch.
     unjudged: Option<Endorsed>,
     /// The newest first; at most [`KEYS`].
     held: Vec<Held>,
@@ -214,14 +214,14 @@ impl Council {
                 .is_ok()
     }
 
-    /// Whether a rotation has no copy for one of them.
+    /// Whether a rotation excludes one of these validators.
     fn is_left_out_of(&self, rotation: &Rotation) -> bool {
         self.validators.iter().any(|validator| !rotation.has(validator))
     }
 }
 
 impl Keyring {
-    /// The keys that a former life kept.
+    /// Creates a keyring from its persisted state.
     pub(crate) fn new(
         kept: Kept,
         own: Keypair,
@@ -249,7 +249,7 @@ impl Keyring {
         }
     }
 
-    /// Other validators make and endorse new keys.
+    /// Switches to the validators of a new epoch.
     pub(crate) fn enter_epoch(&mut self, epoch: Epoch, validators: Vec<PeerId>, faults: usize) {
         let context = Context { epoch, ..self.present.context };
         let next = Council { context, validators, needed: faults + 1 };
@@ -291,13 +291,13 @@ impl Keyring {
         is_missing
     }
 
-    /// The epoch whose end would help to judge a rotation; `None` if there is none to judge.
+    /// The epoch whose end is needed to verify a rotation; `None` if none awaits verification.
     pub(crate) fn wants_end_of(&self) -> Option<Epoch> {
         self.unjudged.as_ref()?;
         Some(self.later.last().unwrap_or(&self.present).context.epoch)
     }
 
-    /// The last epoch whose validators are known here, and who they are.
+    /// The context and validators of the last known epoch.
     pub(crate) fn last_known(&self) -> (Context, &[PeerId]) {
         let council = self.later.last().unwrap_or(&self.present);
         (council.context, &council.validators)
@@ -309,21 +309,21 @@ impl Keyring {
         self.later.push(Council { context, validators, needed: faults + 1 });
     }
 
-    /// What becomes of the rotation that waited for its validators, if they are known now.
+    /// Retries the rotation whose validators were unknown, in case they are known now.
     pub(crate) fn judge_again(&mut self, now: Time) -> Option<(Hash, Heard)> {
         let endorsed = self.unjudged.take()?;
         let heard = self.hear(now, &endorsed).ok()?;
         Some((endorsed.id(), heard))
     }
 
-    /// What to remember for the next life.
+    /// The state to persist.
     pub(crate) fn kept(&self) -> Kept {
         let keys = self.held.iter().map(|held| held.key.clone()).collect();
-        let keys = List::new(keys).expect("no more are held");
+        let keys = List::new(keys).expect("at most KEYS are held");
         Kept { keys, rotation: self.newest.clone() }
     }
 
-    /// The newest key; nothing if the network is not private.
+    /// The newest key; `None` if the network is not private.
     pub(crate) fn key(&self) -> Option<&NetworkKey> {
         self.held.first().map(|held| &held.key)
     }
@@ -334,7 +334,7 @@ impl Keyring {
         newest.zip(self.key()).is_some_and(|(newest, key)| newest > key.version())
     }
 
-    /// Rotations that too few stand by yet.
+    /// The rotations that await endorsements.
     pub(crate) fn pending(&self) -> impl Iterator<Item = Pending> {
         self.pending.iter().map(|(id, endorsed)| Pending {
             id: *id,
@@ -344,13 +344,13 @@ impl Keyring {
         })
     }
 
-    /// How many validators must stand by a rotation.
+    /// The number of endorsements that a rotation needs.
     pub(crate) const fn needed(&self) -> usize {
         self.present.needed
     }
 
-    /// Seals a message under the newest key, or under `key` if that is still known; nothing if the
-    /// network is not private.
+    /// Encrypts a message under `key` if that is still held, or else under the newest key. Returns
+    /// `None` if the network is not private.
     pub(crate) fn seal(
         &self,
         key: Option<KeyId>,
@@ -362,7 +362,7 @@ impl Keyring {
         Some(held.sealer.seal(place, message))
     }
 
-    /// Opens what came.
+    /// Decrypts a received envelope.
     pub(crate) fn open(&self, now: Time, place: &[u8], envelope: &Envelope) -> Opened {
         let Some(held) = self.held.iter().find(|held| held.sealer.id == envelope.key) else {
             return Opened::Foreign;
@@ -376,8 +376,8 @@ impl Keyring {
         }
     }
 
-    /// Makes a new key for `members`, and stands by it. `rng` must be a stream that nobody else
-    /// knows. To be spread; [`Heard::Changed`] if this validator alone is enough.
+    /// Proposes and endorses a new key for `members`. `rng` must be secret. Returns the rotation to
+    /// broadcast, with [`Heard::Changed`] if this validator's endorsement is enough.
     pub(crate) fn propose(
         &mut self,
         now: Time,
@@ -407,7 +407,7 @@ impl Keyring {
         self.endorse(now, id)
     }
 
-    /// Stands by a rotation that waits, once every copy in it is checked. To be spread.
+    /// Verifies every copy in a pending rotation and endorses it. Returns it for broadcast.
     pub(crate) fn endorse(&mut self, now: Time, id: Hash) -> Result<(Endorsed, Heard), NoRotation> {
         let me = self.own.peer();
         let index = self.present.validators.iter().position(|validator| *validator == me);
@@ -424,8 +424,8 @@ impl Keyring {
         Ok((endorsed, heard))
     }
 
-    /// Judges a rotation that somebody brings. What seems wrong may be of an epoch that this node has not
-    /// reached.
+    /// Processes a received rotation. One that appears invalid may belong to an epoch that this
+    /// node has not reached.
     pub(crate) fn hear(&mut self, now: Time, endorsed: &Endorsed) -> Result<Heard, Fault> {
         let rotation = &endorsed.rotation;
         if !endorsed.is_in_order() {
@@ -463,7 +463,7 @@ impl Keyring {
         Ok(self.follow(now, id, self.present.needed))
     }
 
-    /// If enough validators of another epoch stand by a rotation, how many that are.
+    /// If enough validators of another epoch have endorsed a rotation, that epoch's threshold.
     ///
     /// After the handover only signers that still validate count. Otherwise a founder who was once
     /// the only validator could replace the key for ever, even after being excluded.
@@ -478,13 +478,13 @@ impl Keyring {
         councils.find(|council| council.has_endorsed(endorsed)).map(|council| council.needed)
     }
 
-    /// The rotation that brought the newest key, for somebody who was away.
+    /// The rotation that introduced the newest key, for a member that was offline.
     pub(crate) const fn newest(&self) -> Option<&Endorsed> {
         self.newest.as_ref()
     }
 
-    /// Whether one that too few stand by may wait: it must be the next one, and no other of the same
-    /// validator alone.
+    /// Whether a rotation with too few endorsements may be stored: it must be for the next version.
+    /// It replaces pending ones that only the same validators have endorsed.
     fn has_room(&mut self, now: Time, version: u32, endorsed: &Endorsed) -> bool {
         let next = self.key().map(|key| key.version().saturating_add(1));
         if next != Some(version) {
@@ -509,7 +509,7 @@ impl Keyring {
         is_allowed
     }
 
-    /// Of two of one version, the one with the higher name: everybody chooses alike.
+    /// Ties within a version go to the higher id, so that all nodes choose the same rotation.
     fn is_newer(&self, version: u32, id: Hash) -> bool {
         match &self.newest {
             Some(newest) => (version, id) > (newest.rotation.version, newest.id()),
@@ -517,7 +517,7 @@ impl Keyring {
         }
     }
 
-    /// Changes to the key of a rotation, if enough stand by it.
+    /// Switches to a rotation's key, if it has enough endorsements.
     fn follow(&mut self, now: Time, id: Hash, needed: usize) -> Heard {
         let enough = |it: &&Endorsed| it.count() >= needed;
         let Some(endorsed) = self.pending.get(&id).filter(enough).cloned() else {
@@ -543,20 +543,20 @@ impl fmt::Display for NoRotation {
         match self {
             Self::NotPrivate => formatter.write_str("this network is not private: it has no key"),
             Self::NotAValidator => {
-                formatter.write_str("only validators make new keys and stand by them")
+                formatter.write_str("only validators can propose and approve new keys")
             }
             Self::TooManyMembers => {
-                write!(formatter, "more than {MEMBERS} members; name some who are left out")
+                write!(formatter, "more than {MEMBERS} members: exclude some of them")
             }
-            Self::LeavesOutValidator => formatter.write_str("a validator cannot be left out"),
-            Self::NoKey(peer) => write!(formatter, "{peer} is nobody's key"),
-            Self::Unknown => formatter.write_str("no new key by that name waits"),
+            Self::LeavesOutValidator => formatter.write_str("a validator cannot be excluded"),
+            Self::NoKey(peer) => write!(formatter, "{peer} is not a valid public key"),
+            Self::Unknown => formatter.write_str("no pending key has that id"),
             Self::Unsound => formatter.write_str(
                 "a member could be left without the new key. When proposing: this node lacks the \
                  old blocks that show who is a member, so include or exclude each undecided \
                  account by name. When approving: this node's copy of the key is missing or invalid",
             ),
-            Self::Full => formatter.write_str("too many new keys wait already"),
+            Self::Full => formatter.write_str("too many new keys are already pending"),
         }
     }
 }

@@ -1,14 +1,14 @@
-//! A new key for a private network, sealed to each of those who are to have it.
+//! Key rotation: a new key for a private network, encrypted to each of its members.
 //!
-//! The one-time secret with which it is sealed is derived from the new key itself, so that whoever
-//! opens one copy can make all the others again and see that each is what it should be (the
-//! transform of Fujisaki and Okamoto, "Secure Integration of Asymmetric and Symmetric Encryption
-//! Schemes", 1999). No validator endorses a rotation that it has not checked in this way, and no
-//! node follows one that fewer than f + 1 validators endorse: one of them is honest, so that every
-//! member has a copy that opens, and nobody is left out by one validator's whim.
+//! The one-time secret for the encryption is derived from the new key itself, so a member that
+//! decrypts one copy can recompute and verify all the others (the transform of Fujisaki and
+//! Okamoto, "Secure Integration of Asymmetric and Symmetric Encryption Schemes", 1999). Validators
+//! only endorse a rotation that they have verified in this way, and nodes only accept one with f +
+//! 1 endorsements. One of these is honest, so every member has a valid copy, and no single
+//! validator can exclude anybody.
 //!
-//! A copy is sealed to a member's identity: its Ed25519 key serves as an X25519 key, as both are
-//! points of one curve.
+//! A copy is encrypted to the member's identity: its Ed25519 key is converted to an X25519 key, as
+//! both are points on the same curve.
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
@@ -26,16 +26,16 @@ use crate::identity::{Context, Domain, Keypair, NetworkId, PeerId, Signature};
 use crate::wire::limits::VALIDATORS;
 use crate::wire::{Hash, List, encode};
 
-/// Members of a private network that a rotation may name. 1024: twice the validators there can be;
-/// 82 kB.
+/// Maximum number of members in a rotation: twice the maximum number of validators. Such a rotation
+/// takes 82 kB.
 pub const MEMBERS: usize = 1024;
 
-/// A new key, sealed to each member.
+/// A new key, encrypted to each member.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Rotation {
     pub(super) version: u32,
     one_time: [u8; 32],
-    /// In the order of their members.
+    /// Sorted by member.
     copies: List<Copy, MEMBERS>,
 }
 
@@ -47,12 +47,12 @@ struct Copy {
     tag: [u8; 16],
 }
 
-/// Somebody to whom nothing can be sealed: no Ed25519 key, or one that hides no secret.
+/// The error for a member whose identity is not a valid Ed25519 key, or has small order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct NoKey(pub PeerId);
 
 impl Rotation {
-    /// Seals `key` to `members`, at most [`MEMBERS`].
+    /// Encrypts `key` to `members`, of which there may be at most [`MEMBERS`].
     pub(super) fn make(
         key: &NetworkKey,
         network: NetworkId,
@@ -74,11 +74,11 @@ impl Rotation {
             Ok(Copy { member: *member, sealed, tag: tag.into() })
         });
         let copies = copies.collect::<Result<Vec<Copy>, NoKey>>()?;
-        let copies = List::new(copies).expect("as many as the caller allows");
+        let copies = List::new(copies).expect("the caller limits the members");
         Ok(Self { version: key.version(), one_time, copies })
     }
 
-    /// The key, if a copy of it is for the holder of `keypair`.
+    /// Decrypts the key, if there is a copy for the holder of `keypair`.
     pub(super) fn open(&self, keypair: &Keypair, network: NetworkId) -> Option<NetworkKey> {
         let me = keypair.peer();
         let position = self.copies.binary_search_by_key(&me, |copy| copy.member).ok()?;
@@ -92,18 +92,18 @@ impl Rotation {
         Some(NetworkKey::new(self.version, *secret))
     }
 
-    /// Whether every copy is of `key`, and opens.
+    /// Whether every copy is a valid encryption of `key`.
     pub(super) fn is_of(&self, key: &NetworkKey, network: NetworkId) -> bool {
         let members = self.members().collect();
         self.is_in_order() && Self::make(key, network, &members).as_ref() == Ok(self)
     }
 
-    /// Whether each member is named once, where it is looked for.
+    /// Whether the members are sorted and unique.
     pub(super) fn is_in_order(&self) -> bool {
         self.copies.is_sorted_by(|one, next| one.member < next.member)
     }
 
-    /// Who is to have the key.
+    /// The members that receive the key.
     pub(super) fn members(&self) -> impl Iterator<Item = PeerId> {
         self.copies.iter().map(|copy| copy.member)
     }
@@ -113,7 +113,7 @@ impl Rotation {
     }
 }
 
-/// What one copy is sealed with; nothing if the two keys hide no secret.
+/// The cipher for one copy; `None` if the shared secret is all zeros.
 fn cipher(
     shared: &[u8; 32],
     version: u32,
@@ -133,41 +133,41 @@ fn cipher(
     Some(cipher)
 }
 
-/// A rotation with the validators who stand by it; believed only as far as their signatures verify.
+/// A key rotation with its validators' endorsements, which are untrusted until verified.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Endorsed {
     pub(super) rotation: Rotation,
-    /// In the order of the validators.
+    /// Sorted by validator index.
     endorsements: List<(ValidatorIndex, Signature), VALIDATORS>,
 }
 
-/// An endorsement that a validator did not make.
+/// The error for an endorsement that is not signed by a validator.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct NotEndorsed;
 
 impl Endorsed {
-    /// A rotation that nobody stands by yet.
+    /// Wraps a rotation without any endorsements.
     pub(super) fn new(rotation: Rotation) -> Self {
-        Self { rotation, endorsements: List::new(Vec::new()).expect("none are few") }
+        Self { rotation, endorsements: List::new(Vec::new()).expect("an empty list fits") }
     }
 
-    /// Names what is endorsed.
+    /// The rotation's id, which endorsements sign.
     pub(crate) fn id(&self) -> Hash {
         Hash::of("bitcraps 2026 network key rotation id", &self.rotation)
     }
 
-    /// The same rotation, by which nobody stands.
+    /// The same rotation without its endorsements.
     #[cfg(any(test, feature = "fuzzing"))]
     pub(crate) fn unsigned(self) -> Self {
         Self::new(self.rotation)
     }
 
-    /// Who stands by it.
+    /// The validators that have endorsed it.
     pub(super) fn by(&self) -> impl Iterator<Item = ValidatorIndex> {
         self.endorsements.iter().map(|(index, _)| *index)
     }
 
-    /// Whether somebody is to have the key.
+    /// Whether `member` receives the key.
     pub(crate) fn is_for(&self, member: &PeerId) -> bool {
         self.rotation.has(member)
     }
@@ -186,7 +186,7 @@ impl Endorsed {
         self.merge([(index, signature)]);
     }
 
-    /// Adds what another copy of the same rotation brings, once it is checked; whether that is news.
+    /// Verifies and merges the endorsements of another copy. Returns whether any were new.
     pub(super) fn learn(
         &mut self,
         other: &Self,

@@ -1,7 +1,7 @@
-//! Key generations among participants of which some cheat, sleep, or forget; the chain is a list of
-//! records. The tests of the key generation and the fuzz target `keygen` drive it.
+//! A DKG harness in which some participants cheat, go offline or lose their state; the chain is a
+//! list of records. The DKG tests and the `keygen` fuzz target drive it.
 
-#![allow(clippy::unwrap_used, reason = "a panic in here is what is looked for")]
+#![allow(clippy::unwrap_used, reason = "tests and fuzzers look for panics")]
 
 use zeroize::Zeroizing;
 
@@ -35,11 +35,11 @@ pub(crate) fn set(numbers: &[usize]) -> BTreeSet<ValidatorIndex> {
 pub(crate) enum Cheat {
     /// A share of another polynomial.
     WrongShare,
-    /// Bytes that nobody can open.
+    /// Bytes that cannot be decrypted.
     Garbage,
 }
 
-/// A network's chain as far as the key generation sees it, and everybody's part.
+/// The DKG's view of a chain, with all participants.
 pub(crate) struct Ceremony {
     pub(crate) generation: Generation,
     pub(crate) deals: BTreeMap<(u32, ValidatorIndex), Deal>,
@@ -49,11 +49,11 @@ pub(crate) struct Ceremony {
     pub(crate) keys: BTreeMap<u32, DiceKey>,
     pub(crate) height: Height,
     pub(crate) asleep: BTreeSet<ValidatorIndex>,
-    /// Who deals badly to whom, in every run in which it may deal.
+    /// The cheating dealers and their victims, for every run in which they may deal.
     pub(crate) cheats: BTreeMap<ValidatorIndex, (ValidatorIndex, Cheat)>,
     /// Versions that rolls wait for.
     pub(crate) rolling: BTreeSet<u32>,
-    /// What was worked out ahead of the block that makes the key.
+    /// The sum precomputed before the block that completes the key.
     pub(crate) sum: Option<Sum>,
 }
 
@@ -102,7 +102,7 @@ impl Ceremony {
         })
     }
 
-    /// Everybody who is awake does all there is to do.
+    /// Runs every online participant until it is idle.
     pub(crate) fn work(&mut self) {
         let mut participants = core::mem::take(&mut self.participants);
         for (number, participant) in participants.iter_mut().enumerate() {
@@ -157,7 +157,7 @@ impl Ceremony {
         record.sign(&keypair(usize::from(author.0)), NETWORK)
     }
 
-    /// A block of everything that waits and is acceptable.
+    /// Produces a block with all pending records that are valid.
     pub(crate) fn block(&mut self) -> Advance {
         self.height = self.height.next();
         for record in core::mem::take(&mut self.waiting) {
@@ -200,7 +200,7 @@ impl Ceremony {
     }
 
     #[cfg(test)]
-    /// Blocks until the key is made or `blocks` have gone by.
+    /// Produces blocks until the key is complete, at most `blocks`.
     pub(crate) fn run(&mut self, blocks: u64) -> Option<&DiceKey> {
         for _ in 0..blocks {
             self.work();
@@ -212,7 +212,7 @@ impl Ceremony {
         self.keys.get(&self.generation.version).filter(|_| self.generation.is_active())
     }
 
-    /// Whether every choice of shares that is tried gives one coin.
+    /// Asserts that every tested subset of shares gives the same coin.
     pub(crate) fn assert_one_coin(&self, version: u32) {
         let key = &self.keys[&version];
         let table = key.table().unwrap();

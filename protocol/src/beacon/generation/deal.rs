@@ -1,8 +1,8 @@
-//! What one dealer contributes to a key, and what a receiver can say against it.
+//! A dealer's contribution to a key, and the complaints that receivers can raise against it.
 //!
-//! A deal is a polynomial of the dealer's, published in the exponent (Feldman 1987), with its value
-//! at each member sealed to that member. The key is the sum of the qualified deals' polynomials
-//! (Pedersen 1991, "joint Feldman"): unknown to everybody as long as one dealer is honest.
+//! A deal is the dealer's polynomial, committed to in the exponent (Feldman 1987), with each
+//! member's share encrypted to that member. The key is the sum of the qualified deals' polynomials
+//! (Pedersen 1991, "joint Feldman"), which nobody knows as long as one dealer is honest.
 
 use alloc::vec::Vec;
 use core::fmt;
@@ -23,18 +23,18 @@ use crate::block::ValidatorIndex;
 use crate::identity::{Epoch, Keypair, NetworkId};
 use crate::wire::{Hash, List, encode};
 
-/// Names one run of the key generation. Everything said in a run is bound to it.
+/// Identifies one DKG run. All messages of a run are bound to it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 pub struct RunId {
-    /// On which network.
+    /// The network id.
     pub network: NetworkId,
-    /// For which epoch.
+    /// The epoch of the key.
     pub epoch: Epoch,
-    /// For which of the epoch's keys.
+    /// The version of the key within its epoch.
     pub version: u32,
 }
 
-/// One dealer's contribution: 32 bytes for each share of the threshold, 48 for each member, and 160.
+/// One dealer's contribution. Its size is 160 + 32 × threshold + 48 × members bytes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Deal {
     /// The coefficients of the dealer's polynomial, times the generator, lowest first: as many as
@@ -42,33 +42,33 @@ pub struct Deal {
     pub commitments: List<[u8; 32], MEMBERS>,
     /// The dealer's one-time key, under which the shares are sealed.
     pub one_time: SealingKey,
-    /// That the dealer knows the secret of its one-time key. Without it a cheater could deal under
-    /// an honest dealer's key, and complain: what a complaint reveals would open the honest deal.
+    /// Proof that the dealer knows the secret of its one-time key. Without it a cheater could deal
+    /// under an honest dealer's key, and a complaint would reveal a share of the honest deal.
     pub knows_one_time: Possession,
-    /// That the dealer knows its polynomial's value at 0, so that it does not depend on others'.
+    /// Proof that the dealer knows its polynomial's value at 0, so it cannot depend on other deals.
     pub knows_secret: Possession,
-    /// The shares, in the members' order.
+    /// The encrypted shares, in member order.
     pub sealed: List<SealedShare, MEMBERS>,
 }
 
-/// Why a deal is none, for everybody to see.
+/// The reason why a deal fails the public checks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum BadDeal {
-    /// Not as many coefficients as the threshold, or not as many shares as members.
+    /// The number of commitments is not the threshold, or that of shares not the member count.
     Size,
-    /// A coefficient that is the identity or no canonical encoding of an element.
+    /// A commitment is the identity or is not a canonical encoding of an element.
     Commitment,
-    /// The dealer does not prove to know the secret of its one-time key.
+    /// The proof of possession of the one-time key is invalid.
     OneTimeKey,
-    /// The dealer does not prove to know its polynomial's value at 0.
+    /// The proof of knowledge of the polynomial's value at 0 is invalid.
     Secret,
 }
 
-/// A receiver's claim that a dealer sealed it no share, or a wrong one. It gives away what the two
-/// share, so that everybody can open that one seal and see.
+/// A receiver's claim that its share from a dealer is undecryptable or wrong. It reveals their
+/// shared secret, so that everybody can decrypt that one share and check.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Complaint {
-    /// Who is said to have dealt badly.
+    /// The accused dealer.
     pub dealer: ValidatorIndex,
     revealed: [u8; 32],
     proof: Dleq,
@@ -89,7 +89,7 @@ impl RunId {
         Hash::of("bitcraps 2026 key generation run", self)
     }
 
-    /// What a dealer's proofs in this run are bound to.
+    /// The hash to which a dealer's proofs in this run are bound.
     fn bound(&self, dealer: ValidatorIndex) -> Hash {
         Hash::of("bitcraps 2026 deal of a run", &(self, dealer))
     }
@@ -100,8 +100,8 @@ impl RunId {
 }
 
 impl Deal {
-    /// What `keypair`'s holder deals in `run` as `dealer`: the same every time, so that a crash
-    /// neither loses a secret nor makes a dealer contradict itself.
+    /// Creates the deal of `keypair` as `dealer` in `run`. It is deterministic, so that a crash
+    /// neither loses a secret nor makes the dealer equivocate.
     pub fn make(
         run: &RunId,
         dealer: ValidatorIndex,
@@ -123,7 +123,7 @@ impl Deal {
         Self::of(run, dealer, receivers, &one_time, &polynomial)
     }
 
-    /// The deal of this polynomial under this one-time key.
+    /// Creates the deal of `polynomial` under the key `one_time`.
     pub(super) fn of(
         run: &RunId,
         dealer: ValidatorIndex,
@@ -137,7 +137,7 @@ impl Deal {
             one_time.seal(*key, &run.letter(dealer, receiver), &share)
         });
         let bound = run.bound(dealer).0;
-        let fits = "not more than a run has members";
+        let fits = "within the member limit";
         Self {
             one_time: one_time.public(),
             knows_one_time: one_time.prove(ONE_TIME, &bound),
@@ -152,7 +152,7 @@ impl Deal {
         Hash::of("bitcraps 2026 deal", self)
     }
 
-    /// Checks everything that can be seen without any receiver's secret.
+    /// Performs all checks that need no receiver's secret.
     pub fn check(
         &self,
         run: &RunId,
@@ -170,7 +170,7 @@ impl Deal {
         if knows { Ok(()) } else { Err(BadDeal::Secret) }
     }
 
-    /// Checks the numbers and the elements, but neither proof.
+    /// Checks the sizes and the elements, but neither proof.
     pub(super) fn check_shape(&self, members: usize, threshold: u16) -> Result<(), BadDeal> {
         let sizes = (self.commitments.len(), self.sealed.len());
         if threshold == 0 || sizes != (usize::from(threshold), members) {
@@ -179,8 +179,8 @@ impl Deal {
         self.points().map(|_| ()).ok_or(BadDeal::Commitment)
     }
 
-    /// The share of `receiver`, whose sealing secret is `secret`, or what it has to say against
-    /// `dealer`.
+    /// Decrypts and verifies the share of `receiver`, whose sealing secret is `secret`. On failure,
+    /// returns a complaint against `dealer`.
     pub fn open(
         &self,
         run: &RunId,
@@ -211,8 +211,8 @@ impl Deal {
 }
 
 impl Complaint {
-    /// Whether this shows that `deal` gave `receiver`, who has the key `key`, no share or a wrong
-    /// one.
+    /// Whether this proves that `deal` gave `receiver`, whose sealing key is `key`, an
+    /// undecryptable or wrong share.
     pub fn holds(
         &self,
         run: &RunId,
@@ -233,7 +233,7 @@ impl Complaint {
         !opened.is_some_and(|share| deal.fits(receiver, &share))
     }
 
-    /// What it opens another deal's seal with; only for showing that it does not.
+    /// Tries to decrypt another deal's share with this complaint, to test that it fails.
     #[cfg(test)]
     pub(super) fn opens(
         &self,
@@ -251,7 +251,7 @@ impl Complaint {
     }
 }
 
-/// An endless stream of `keypair`'s secrets for one run.
+/// A deterministic, unbounded stream of secret bytes for `keypair` in one run.
 pub(super) fn secrets(run: &RunId, keypair: &Keypair) -> impl FnMut(&mut [u8]) + use<> {
     let seed = keypair.derive("bitcraps 2026 dealing");
     let mut hasher = Hash::hasher("bitcraps 2026 dealing secrets");
@@ -263,10 +263,10 @@ pub(super) fn secrets(run: &RunId, keypair: &Keypair) -> impl FnMut(&mut [u8]) +
 impl fmt::Display for BadDeal {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         formatter.write_str(match self {
-            Self::Size => "the deal is not made for this threshold and these members",
-            Self::Commitment => "a coefficient of the deal is no group element",
-            Self::OneTimeKey => "the dealer does not prove to know its one-time key's secret",
-            Self::Secret => "the dealer does not prove to know the secret that it deals",
+            Self::Size => "the deal's size does not match the threshold and member count",
+            Self::Commitment => "a commitment of the deal is not a valid group element",
+            Self::OneTimeKey => "the proof of possession of the one-time key is invalid",
+            Self::Secret => "the proof of knowledge of the dealt secret is invalid",
         })
     }
 }

@@ -1,16 +1,16 @@
-//! Making a dice key together: joint Feldman with the chain as the broadcast channel.
+//! Distributed key generation (DKG) for the dice: joint Feldman, broadcasting over the chain.
 //!
-//! A run makes one key. Members **deal**, each a secret of its own, shared among all; when all have
-//! dealt, or enough by the deadline, everybody opens its shares and **attests** to that, or
-//! complains with a proof; when all have attested, or enough by the deadline, the deals of those
-//! against whom no complaint held add up to the key. If they are too few, the next run begins
-//! without those who dealt badly. Who was away attests later. If it then complains, and the
-//! complaint holds, the key is retired for new rolls and the next run begins; a key never changes,
-//! and what was rolled under it is still settled with it.
+//! A run generates one key. Each member **deals** a secret of its own, shared among all. Once all
+//! have dealt, or enough by the deadline, each member decrypts its shares and **attests** to that,
+//! or complains with a proof. Once all have attested, or enough by the deadline, the key is the sum
+//! of the deals without a valid complaint. If there are too few, the next run starts without the
+//! faulty dealers. A member that was offline attests later. If it then makes a valid complaint, the
+//! key is retired for new rolls and the next run starts; a key never changes, and the rolls made
+//! under it are still settled with it.
 //!
-//! [`Generation`] is where a run stands: a pure function of the records in executed blocks and
-//! their heights. [`Participant`] is one validator's part: pure, too, but for its secrets. Neither
-//! knows blocks, links or other validators' minds. Nobody is left out for being away.
+//! [`Generation`] is the state of a run: a pure function of the records in executed blocks and
+//! their heights. [`Participant`] is one validator's role, also pure apart from its secrets.
+//! Neither knows about blocks, links or other validators' state. Being offline excludes nobody.
 
 #[cfg(any(test, feature = "fuzzing"))]
 pub(crate) mod ceremony;
@@ -38,121 +38,121 @@ pub use record::{
     Attest, Kind, RECORD_BYTES, Record, SignedRecord, Statement, Untrue, VerifiedRecord,
 };
 
-// The machine inside a node, which a driver does not need.
+// Internals of a node, which drivers do not need.
 #[cfg_attr(not(feature = "simulation"), doc(hidden))]
 pub use self::{
     participant::{Participant, Step},
     sum::Sum,
 };
 
-/// Members of a key generation. A network of more validators cannot make its key so: every member
-/// deals to every other, which 128 can still do in a megabyte of blocks and a second of work.
+/// Maximum number of DKG members; larger networks cannot use the DKG. Every member deals to every
+/// other, which for 128 takes a megabyte of blocks and a second of CPU time.
 pub const MEMBERS: usize = 128;
 
-/// Blocks that a run waits for deals, and again for attests, besides one for every member.
+/// The timeout of the dealing and attesting stages, in blocks, plus one block per member.
 const PATIENCE_BLOCKS: u64 = 32;
 
-/// Where the making of the epoch's dice key stands.
+/// The state of the DKG for an epoch's dice key.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Generation {
-    /// For which epoch.
+    /// The epoch of the key.
     pub epoch: Epoch,
-    /// Which of the epoch's keys is being made, or was made last.
+    /// The version of the key that is being generated, or was generated last.
     pub version: u32,
-    /// Who takes part, in the validators' order.
+    /// The participants, in validator order.
     pub members: List<Member, MEMBERS>,
-    /// How far the run has come.
+    /// The stage of the run.
     pub stage: Stage,
-    /// Whose deals are not counted, in this and every later run of the epoch: a complaint against
-    /// them held. They are members all the same.
+    /// The members whose deals are ignored in this and all later runs of the epoch, because of a
+    /// valid complaint. They remain members.
     pub excluded: BTreeSet<ValidatorIndex>,
     /// The run's deals, by their hashes. At most one for each member.
     pub deals: BTreeMap<ValidatorIndex, Hash>,
-    /// Who has attested in this run: once the key is made, who has a usable share of it.
+    /// The members that attested in this run: once the key is complete, those with a usable share.
     pub attested: BTreeSet<ValidatorIndex>,
-    /// The dealers whose deals add up to the key, once it is made.
+    /// The dealers whose deals make up the key, once it is complete.
     pub counted: BTreeSet<ValidatorIndex>,
-    /// Earlier keys that rolls still wait for, with the dealers whose deals they add up from. Each
-    /// was retired for another excluded dealer, so that there are fewer than members.
+    /// Earlier keys that pending rolls still need, with the dealers whose deals make them up. Each
+    /// was retired for a different excluded dealer, so there are fewer of them than members.
     pub retired: BTreeMap<u32, BTreeSet<ValidatorIndex>>,
 }
 
-/// One member: a validator with the key to which shares are sealed for it.
+/// A DKG member: a validator with the key to which its shares are encrypted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Member {
-    /// Who it is.
+    /// Its identity.
     pub peer: PeerId,
-    /// Its registered sealing key, whose secret it proved to know.
+    /// Its registered sealing key, for which it has proved possession.
     pub sealing: SealingKey,
 }
 
-/// How far a run has come.
+/// The stage of a DKG run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Stage {
-    /// Deals are awaited: from everybody up to this height, then until there are enough.
+    /// Waiting for deals: from all members until the deadline, then until there are enough.
     Dealing {
-        /// The height.
+        /// The deadline, as a block height.
         until: Height,
     },
-    /// Attests are awaited, likewise.
+    /// Waiting for attestations: from all members until the deadline, then until there are enough.
     Attesting {
-        /// The height.
+        /// The deadline, as a block height.
         until: Height,
     },
-    /// The key is in force, and late attests are welcome.
+    /// The key is in force, and late attestations are accepted.
     Active,
-    /// So many dealt badly that those left are too few: only other validators could go on.
+    /// Too many dealers are excluded. Only a different validator set could continue.
     Exhausted,
 }
 
-/// What the end of a block brings.
+/// The DKG's transition at the end of a block.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Advance {
-    /// Nothing.
+    /// No change.
     Nothing,
-    /// All deals are in that will be counted.
+    /// The dealing stage has ended.
     Dealt,
-    /// The key is made, and in force from the next block on.
+    /// The key is complete, and takes effect in the next block.
     Made(DiceKey),
-    /// The next run begins, for this one came to nothing. Its dealers, whose deals nobody needs.
+    /// The run failed and the next one starts. Holds the dealers whose deals can be discarded.
     Restarted(BTreeSet<ValidatorIndex>),
-    /// The next run begins, and the key of this one is in force no longer.
+    /// This run's key is retired and the next run starts.
     Retired,
 }
 
-/// Why a record cannot be in the next block.
+/// The reason why a record cannot be in the next block.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum BadRecord {
-    /// There is no key generation here.
+    /// There is no DKG for it.
     NoGeneration,
-    /// The run, or the stage of the run, that it is for has not begun.
+    /// Its run or stage has not started.
     Early,
-    /// The run, or the stage of the run, that it is for is over.
+    /// Its run or stage is over.
     Late,
-    /// Its author dealt badly before and deals no more.
+    /// Its author is excluded from dealing for an earlier bad deal.
     Excluded,
-    /// Its author has said it already.
+    /// Its author has already submitted a record of this kind.
     Repeated,
-    /// It attests to other deals than the run has.
+    /// It attests to a different set of deals than the run's.
     OtherDeals,
-    /// It complains about somebody who dealt nothing.
+    /// It complains about a member that has not dealt.
     NoSuchDeal(ValidatorIndex),
-    /// Its complaint about this dealer does not hold.
+    /// Its complaint about this dealer is invalid.
     FalseComplaint(ValidatorIndex),
-    /// The block has as many records as it may hold.
+    /// The block already has the maximum number of records.
     NoRoom,
 }
 
-/// Deals of executed blocks, by the version of their run and their dealer.
+/// Looks up a deal of an executed block by run version and dealer.
 pub type Deals<'a> = dyn Fn(u32, ValidatorIndex) -> Option<&'a Deal> + 'a;
 
 impl Generation {
-    /// The first run of an epoch among `members`, begun in the block at `height`.
+    /// Starts the first run of an epoch among `members`, in the block at `height`.
     pub fn open(epoch: Epoch, members: List<Member, MEMBERS>, height: Height) -> Self {
         Self::open_from(epoch, 0, members, height)
     }
 
-    /// The same if earlier runs for this epoch came to nothing: their versions are never used again.
+    /// Like `open`, but starts at `version`, since the versions of failed runs are never reused.
     pub fn open_from(
         epoch: Epoch,
         version: u32,
@@ -174,37 +174,37 @@ impl Generation {
         generation
     }
 
-    /// K = n − f: how many shares make a coin, how many dealers a key, how many attest at least.
+    /// K = n − f: the minimum number of shares for a coin, and of dealers and attesters for a key.
     pub fn threshold(&self) -> u16 {
         super::threshold(self.members.len())
     }
 
-    /// One member.
+    /// The member at `index`.
     pub fn member(&self, index: ValidatorIndex) -> Option<&Member> {
         self.members.get(usize::from(index.0))
     }
 
-    /// The members' sealing keys, in their order.
+    /// The members' sealing keys, in member order.
     pub fn sealing_keys(&self) -> Vec<SealingKey> {
         self.members.iter().map(|member| member.sealing).collect()
     }
 
-    /// The name of the present run.
+    /// The id of the current run.
     pub const fn run(&self, network: NetworkId) -> RunId {
         self.run_of(network, self.version)
     }
 
-    /// The name of any run.
+    /// The id of the run with this version.
     pub const fn run_of(&self, network: NetworkId, version: u32) -> RunId {
         RunId { network, epoch: self.epoch, version }
     }
 
-    /// The key that the present run makes.
+    /// The id of the key that the current run generates.
     pub const fn key(&self) -> DiceKeyId {
         DiceKeyId { epoch: self.epoch, version: self.version }
     }
 
-    /// Whether it is in force.
+    /// Whether the current run's key is in force.
     pub const fn is_active(&self) -> bool {
         match self.stage {
             Stage::Active => true,
@@ -212,7 +212,7 @@ impl Generation {
         }
     }
 
-    /// Whether the next blocks may bring it forward, even if nobody says anything.
+    /// Whether the next blocks may advance the run, even without new records.
     pub const fn is_running(&self) -> bool {
         match self.stage {
             Stage::Dealing { .. } | Stage::Attesting { .. } => true,
@@ -220,17 +220,17 @@ impl Generation {
         }
     }
 
-    /// The dealers of the run against whom no complaint held.
+    /// The run's dealers against which there is no valid complaint.
     pub fn qualified(&self) -> impl Iterator<Item = ValidatorIndex> + '_ {
         self.deals.keys().copied().filter(|dealer| !self.excluded.contains(dealer))
     }
 
-    /// What an attest in this run says it attests to; fixed once no more deals are awaited.
+    /// The hash that this run's attestations must contain; fixed once the dealing stage has ended.
     pub fn deals_hash(&self, network: NetworkId) -> Hash {
         Hash::of("bitcraps 2026 attested deals", &(self.run(network), &self.deals))
     }
 
-    /// Whether a record could come next, as far as that can be told without looking at complaints.
+    /// Checks whether a record could come next, without verifying its complaints.
     pub fn expects(&self, network: NetworkId, record: &VerifiedRecord) -> Result<(), BadRecord> {
         let record = record.record();
         if record.version != self.version {
@@ -268,8 +268,8 @@ impl Generation {
         }
     }
 
-    /// Whether a record can come next. Gives the dealers against whom its complaints hold. About
-    /// somebody who is out already it need not be right, and nobody looks.
+    /// Checks whether a record can come next, and returns the dealers against which it has valid
+    /// complaints. Complaints about dealers that are already excluded are not verified.
     pub fn judge(
         &self,
         network: NetworkId,
@@ -289,7 +289,7 @@ impl Generation {
             if !self.deals.contains_key(&dealer) {
                 return Err(BadRecord::NoSuchDeal(dealer));
             }
-            let deal = deals(self.version, dealer).expect("every deal of the run is kept");
+            let deal = deals(self.version, dealer).expect("every deal of the run is stored");
             if !complaint.holds(&self.run(network), deal, *author, member.sealing) {
                 return Err(BadRecord::FalseComplaint(dealer));
             }
@@ -298,8 +298,8 @@ impl Generation {
         Ok(held)
     }
 
-    /// Takes a record in, or refuses it without having changed anything. A deal is to be kept where
-    /// `deals` finds it from now on.
+    /// Applies a record, or rejects it without changing anything. The caller must store a deal so
+    /// that `deals` finds it from now on.
     pub fn apply(
         &mut self,
         network: NetworkId,
@@ -318,8 +318,8 @@ impl Generation {
         Ok(())
     }
 
-    /// Brings the run forward at the end of the block at `height`. At most one step a block. `sum`
-    /// gives what a [`Sum`] of the present deals comes to, which may have been worked out before.
+    /// Advances the run by at most one step at the end of the block at `height`. `sum` returns the
+    /// result of a [`Sum`] of the current deals, which may be precomputed.
     pub fn advance(
         &mut self,
         height: Height,
@@ -359,8 +359,8 @@ impl Generation {
         }
     }
 
-    /// Forgets retired keys that no roll waits for any more, and gives their dealers: nobody will
-    /// ask for these deals again.
+    /// Drops the retired keys that no pending roll needs, and returns their dealers, whose deals
+    /// can be discarded.
     pub fn forget(
         &mut self,
         is_waited_for: impl Fn(u32) -> bool,
@@ -408,8 +408,8 @@ impl Generation {
 }
 
 impl BadRecord {
-    /// Whether its author is to blame, whatever the state it was made in: an honest validator does
-    /// not say so in any.
+    /// Whether this proves misbehaviour by the record's author: an honest validator never submits
+    /// such a record, in any state.
     pub const fn is_false_complaint(&self) -> bool {
         match self {
             Self::FalseComplaint(_) => true,
@@ -428,19 +428,19 @@ impl BadRecord {
 impl fmt::Display for BadRecord {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::NoGeneration => formatter.write_str("this network's dice key was dealt"),
+            Self::NoGeneration => formatter.write_str("this network's dice key came from a dealer"),
             Self::Early => formatter.write_str("it is for a run or a stage that has not begun"),
             Self::Late => formatter.write_str("it is for a run or a stage that is over"),
-            Self::Excluded => formatter.write_str("its author dealt badly and deals no more"),
-            Self::Repeated => formatter.write_str("its author has said so already"),
-            Self::OtherDeals => formatter.write_str("it attests to other deals than there are"),
+            Self::Excluded => formatter.write_str("its author is excluded for a bad deal"),
+            Self::Repeated => formatter.write_str("its author has already submitted one"),
+            Self::OtherDeals => formatter.write_str("it attests to a different set of deals"),
             Self::NoSuchDeal(dealer) => {
-                write!(formatter, "it complains about validator {dealer}, who dealt nothing")
+                write!(formatter, "it complains about validator {dealer}, which has not dealt")
             }
             Self::FalseComplaint(dealer) => {
-                write!(formatter, "its complaint about validator {dealer} does not hold")
+                write!(formatter, "its complaint about validator {dealer} is invalid")
             }
-            Self::NoRoom => formatter.write_str("the block holds as many as it may"),
+            Self::NoRoom => formatter.write_str("the block has no room for more records"),
         }
     }
 }

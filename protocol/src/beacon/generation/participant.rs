@@ -1,6 +1,6 @@
-//! One validator's part in the key generation: it deals, opens what others dealt, attests, and
-//! comes to its share of the key. It remembers nothing that it could not find again in the chain,
-//! and derives its secrets, so that a crash at any moment loses nothing.
+//! One validator's role in the DKG: it deals, decrypts the other deals, attests, and computes its
+//! share of the key. All its state can be rebuilt from the chain and its secrets are derived
+//! deterministically, so a crash at any moment loses nothing.
 
 use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, BTreeSet};
@@ -18,36 +18,36 @@ use crate::block::ValidatorIndex;
 use crate::identity::{Keypair, NetworkId};
 use crate::wire::List;
 
-/// One member, with its secrets.
+/// A DKG member with its secrets.
 pub struct Participant {
     network: NetworkId,
     index: ValidatorIndex,
     keypair: Keypair,
     sealing: SealingSecret,
-    /// What was opened of the present run and of retired keys that are still waited for, by
-    /// version. Never more runs than [`Generation`] names.
+    /// The decrypted shares of the current run and of retired keys that are still needed, by
+    /// version. Holds no more runs than [`Generation`] refers to.
     opened: BTreeMap<u32, BTreeMap<ValidatorIndex, Opened>>,
-    /// The keys of which the share was handed out.
+    /// The key versions whose share has been returned.
     done: BTreeSet<u32>,
 }
 
 type Opened = Result<Zeroizing<Scalar>, Complaint>;
 
-/// What one step came to.
+/// The result of one step of a participant.
 #[derive(Debug)]
 pub enum Step {
     /// There is nothing to do.
     Idle,
-    /// Something was opened; there may be more to do.
+    /// A share was decrypted; there may be more to do.
     Opened,
-    /// Say this on the chain.
+    /// Submit this record to the chain.
     Say(SignedRecord),
-    /// This is the own share of this key.
+    /// This member's secret share of a completed key.
     Share(DiceKeyId, ShareSecret),
 }
 
 impl Participant {
-    /// The part of `keypair`'s holder, who is member `index`.
+    /// Creates the participant for member `index`, which holds `keypair`.
     pub fn new(network: NetworkId, index: ValidatorIndex, keypair: &Keypair) -> Self {
         Self {
             network,
@@ -59,14 +59,14 @@ impl Participant {
         }
     }
 
-    /// Which member it is.
+    /// The member's index.
     pub const fn index(&self) -> ValidatorIndex {
         self.index
     }
 
-    /// Does one piece of work: makes one deal, opens one share, or says that all are open. `deals`
-    /// are those of the final blocks that `generation` is the state of, and `is_said` tells which
-    /// of this run's records were said, even if they are not in a block yet.
+    /// Performs one step: creates a deal, decrypts one share, or attests. `deals` must belong to
+    /// the same finalized state as `generation`. `is_said` returns whether this member has
+    /// submitted a record of that kind in this run, even if it is not in a block yet.
     pub fn step(
         &mut self,
         generation: &Generation,
@@ -120,7 +120,7 @@ impl Participant {
             .filter_map(|(_, opened)| opened.as_ref().err().copied());
         let attest = Attest {
             deals: generation.deals_hash(self.network),
-            complaints: List::new(complaints.collect()).expect("one a member at most"),
+            complaints: List::new(complaints.collect()).expect("at most one per member"),
         };
         self.say(generation, Statement::Attest(attest))
     }
@@ -131,7 +131,7 @@ impl Participant {
         record.sign(&self.keypair, self.network)
     }
 
-    /// The next deal that this member has not opened yet and needs to.
+    /// The next deal that this member still needs to decrypt.
     fn unopened<'a>(
         &self,
         generation: &Generation,
@@ -141,11 +141,11 @@ impl Participant {
             !self.opened.get(version).is_some_and(|opened| opened.contains_key(dealer))
         };
         let (version, dealer) = needed(generation).find(wanted)?;
-        let deal = deals(version, dealer).expect("every deal that counts is kept");
+        let deal = deals(version, dealer).expect("every counted deal is stored");
         Some((version, dealer, deal))
     }
 
-    /// The share that the opened deals add up to, or `None` if one of them was bad.
+    /// The sum of the decrypted shares, or `None` if one of them was invalid.
     fn share(&self, version: u32, dealers: &BTreeSet<ValidatorIndex>) -> Option<ShareSecret> {
         let opened = self.opened.get(&version)?;
         let mut sum = Zeroizing::new(Scalar::ZERO);
@@ -156,14 +156,14 @@ impl Participant {
     }
 }
 
-/// The keys that are made, with the dealers whose deals they add up from.
+/// The completed keys, with the dealers whose deals make them up.
 fn made(generation: &Generation) -> impl Iterator<Item = (u32, &BTreeSet<ValidatorIndex>)> {
     let present = generation.is_active().then_some((generation.version, &generation.counted));
     let retired = generation.retired.iter().map(|(version, dealers)| (*version, dealers));
     retired.chain(present)
 }
 
-/// The deals that every member has to open: of made keys, and of the run that waits for attests.
+/// The deals that every member must decrypt: of completed keys, and of a run that is attesting.
 fn needed(generation: &Generation) -> impl Iterator<Item = (u32, ValidatorIndex)> {
     let of_made = made(generation)
         .flat_map(|(version, dealers)| dealers.iter().map(move |dealer| (version, *dealer)));

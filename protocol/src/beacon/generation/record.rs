@@ -1,4 +1,4 @@
-//! What validators say on the chain while a key is made, and the signed envelope it travels in.
+//! The DKG records that validators submit to the chain, and their signed envelope.
 
 use alloc::boxed::Box;
 use core::fmt;
@@ -13,42 +13,42 @@ use crate::hooks::{Flaw, Hooks};
 use crate::identity::{Context, Domain, Epoch, Keypair, NetworkId, PeerId, Signature};
 use crate::wire::{Hash, List, Malformed, decode, encode};
 
-/// Bytes of one record: more than a deal for, or an attest with complaints about, all of
-/// [`MEMBERS`].
+/// Maximum size of a record: enough for a deal for [`MEMBERS`] members, or for an attestation with
+/// complaints about all of them.
 pub const RECORD_BYTES: usize = 16 * 1024;
 
-/// What one validator says in one run.
+/// One validator's message in a DKG run.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Record {
     /// The epoch of the run.
     pub epoch: Epoch,
-    /// The version of the key that the run makes.
+    /// The version of the key that the run generates.
     pub version: u32,
-    /// Who says it.
+    /// The validator that submits it.
     pub author: ValidatorIndex,
-    /// What.
+    /// The content.
     pub statement: Statement,
 }
 
-/// What a validator may say: each at most once in a run.
+/// The content of a record. A validator may submit each kind once per run.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Statement {
-    /// Its contribution.
+    /// The validator's deal.
     Deal(Box<Deal>),
-    /// That it opened its shares, while the run waits for it or any time after the key is made.
+    /// Its attestation, submitted in the attesting stage or any time after the key is complete.
     Attest(Attest),
 }
 
-/// That a validator has opened its share of every deal, and which it found bad.
+/// An attestation that a validator has decrypted its share of every deal, with any complaints.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Attest {
-    /// [`Generation::deals_hash`]: of which deals it speaks.
+    /// The [`Generation::deals_hash`] of the deals that it attests to.
     pub deals: Hash,
-    /// Its complaints, dealers strictly ascending.
+    /// Its complaints, in strictly ascending order of dealer.
     pub complaints: List<Complaint, MEMBERS>,
 }
 
-/// Which statement a record makes.
+/// The kind of a record's statement.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Kind {
     /// A [`Statement::Deal`].
@@ -57,32 +57,32 @@ pub enum Kind {
     Attest,
 }
 
-/// A record as it travels: exact bytes and their signature, neither yet believed.
+/// A record in wire form: its exact bytes and a signature, not verified.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SignedRecord {
     bytes: Bytes,
     signature: Signature,
 }
 
-/// A record that its author is known to have signed; a deal in it passed [`Deal::check`].
+/// A record with a verified signature. If it holds a deal, that has passed [`Deal::check`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct VerifiedRecord {
     signed: SignedRecord,
     record: Record,
 }
 
-/// Why a record is not what it claims to be.
+/// The reason why a record fails verification.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Untrue {
     /// The signed bytes are not a record.
     Malformed(Malformed),
-    /// For another epoch, or perhaps for other members who prepare the same one.
+    /// It is for another epoch, or possibly for another member set that prepares the same one.
     Epoch,
-    /// Its author is no member.
+    /// Its author is not a member.
     NotAMember,
-    /// Its author did not sign it.
+    /// Its signature is invalid.
     BadSignature,
-    /// Its author did sign it, but it deals in a way that no honest dealer does.
+    /// It is correctly signed, but its deal is invalid.
     BadDeal(ValidatorIndex, BadDeal),
 }
 
@@ -97,7 +97,7 @@ impl Record {
 }
 
 impl Statement {
-    /// Which of the two it is.
+    /// The kind of this statement.
     pub const fn kind(&self) -> Kind {
         match self {
             Self::Deal(_) => Kind::Deal,
@@ -112,7 +112,7 @@ impl SignedRecord {
         Hash::of("bitcraps 2026 key generation record", self)
     }
 
-    /// Bytes that it takes in a block, give or take its framing.
+    /// Its size in a block, in bytes, without framing.
     pub fn size(&self) -> usize {
         self.bytes.len() + 64
     }
@@ -138,8 +138,8 @@ impl SignedRecord {
         hooks.verify(peer, Domain::KeyGeneration, &context, &self.bytes, &self.signature).is_ok()
     }
 
-    /// Decodes the record, checks its signature, and whatever of a deal everybody can check. The
-    /// verdict depends on the epoch's members only, not on how far `generation` has come.
+    /// Decodes the record, verifies its signature and performs the public checks on a deal. The
+    /// result depends only on the epoch's members, not on the progress of `generation`.
     pub fn verify(
         self,
         network: NetworkId,
@@ -148,7 +148,7 @@ impl SignedRecord {
         self.verify_by(&Hooks::default(), network, generation)
     }
 
-    /// [`verify`](Self::verify) as a simulation may have changed it.
+    /// Like [`verify`](Self::verify), with a simulation's hooks.
     pub(crate) fn verify_by(
         self,
         hooks: &Hooks,
@@ -202,12 +202,12 @@ impl SignedRecord {
 }
 
 impl VerifiedRecord {
-    /// What was signed.
+    /// The decoded record.
     pub const fn record(&self) -> &Record {
         &self.record
     }
 
-    /// The bytes and signature, to travel on.
+    /// The signed form, for relaying.
     pub const fn signed(&self) -> &SignedRecord {
         &self.signed
     }
@@ -219,7 +219,7 @@ impl fmt::Display for Untrue {
             Self::Malformed(malformed) => malformed.fmt(formatter),
             Self::Epoch => formatter.write_str("it is for another epoch"),
             Self::NotAMember => formatter.write_str("its author is not a validator"),
-            Self::BadSignature => formatter.write_str("its author did not sign it"),
+            Self::BadSignature => formatter.write_str("its signature is invalid"),
             Self::BadDeal(dealer, bad) => write!(formatter, "validator {dealer}: {bad}"),
         }
     }

@@ -1,5 +1,5 @@
-//! The key that a run's deals add up to, worked out a piece at a time: a hundred deals take tens of
-//! milliseconds, which nobody should have to wait for in the block that closes the run.
+//! Incremental computation of the key from a run's deals. Summing a hundred deals takes tens of
+//! milliseconds, which should not delay the block that completes the run.
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
@@ -12,26 +12,26 @@ use crate::beacon::shamir;
 use crate::block::ValidatorIndex;
 use crate::wire::{Hash, List};
 
-/// Coefficients that one piece of work goes through, at least one deal or one member: a millisecond
-/// or two on a slow processor.
+/// The number of coefficients processed per step, but at least one deal or member: a millisecond or
+/// two on a slow processor.
 const PIECE: usize = 256;
 
-/// The key of one choice of deals, as far as it is worked out. What comes of it depends on nothing
-/// but the deals: whoever worked ahead and whoever did not have the same key.
+/// The partially computed key for one set of deals. The result depends only on the deals, so nodes
+/// get the same key whether or not they precompute it.
 #[derive(Clone, Debug)]
 pub struct Sum {
     of: Summands,
-    /// The coefficients of the sum of the deals that are in it, times the generator.
+    /// The commitments to the coefficients of the sum so far.
     coefficients: Vec<RistrettoPoint>,
     /// The dealers whose deals are still to be added.
     left: BTreeSet<ValidatorIndex>,
-    /// The members' public keys, as many as there are already.
+    /// The members' public keys computed so far.
     members: Vec<[u8; 32]>,
-    /// What came of it; within, nothing if that is no key.
+    /// The result once done; the inner `None` means that the key is invalid.
     end: Option<Option<DiceKey>>,
 }
 
-/// What a key is made of, by name.
+/// Identifies the inputs of a key.
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct Summands {
     version: u32,
@@ -41,7 +41,7 @@ struct Summands {
 }
 
 impl Summands {
-    /// The run's deals against which no complaint held so far.
+    /// The run's deals without a valid complaint so far.
     fn of(generation: &Generation) -> Self {
         let deals = generation.qualified().map(|dealer| (dealer, generation.deals[&dealer]));
         Self {
@@ -54,30 +54,30 @@ impl Summands {
 }
 
 impl Sum {
-    /// The sum of the run's deals against which no complaint held so far; nothing is added yet.
+    /// Starts the sum of the run's deals without a valid complaint so far.
     pub fn new(generation: &Generation) -> Self {
         let of = Summands::of(generation);
         let left = of.deals.keys().copied().collect();
         Self { of, coefficients: Vec::new(), left, members: Vec::new(), end: None }
     }
 
-    /// Whether it is the sum that `generation` closes with, as things stand.
+    /// Whether this sums the deals that `generation` would currently complete with.
     pub fn is_of(&self, generation: &Generation) -> bool {
         self.of == Summands::of(generation)
     }
 
-    /// Whether nothing is left to do.
+    /// Whether the computation is complete.
     pub const fn is_done(&self) -> bool {
         self.end.is_some()
     }
 
-    /// Does one piece of the work. `deals` has those that are added, which passed [`Deal::check`].
+    /// Performs one step. `deals` must hold the deals to add, which have passed [`Deal::check`].
     pub fn step(&mut self, deals: &Deals<'_>) {
         let mut budget = PIECE;
         while budget > 0 && self.end.is_none() {
             budget = budget.saturating_sub(usize::from(self.of.threshold));
             if let Some(dealer) = self.left.pop_first() {
-                self.add(deals(self.of.version, dealer).expect("every deal of the run is kept"));
+                self.add(deals(self.of.version, dealer).expect("every deal of the run is stored"));
             } else if self.members.len() < usize::from(self.of.members) {
                 let index = u16::try_from(self.members.len()).expect("at most 128");
                 let public = shamir::evaluate_hidden(&self.coefficients, ValidatorIndex(index));
@@ -88,8 +88,8 @@ impl Sum {
         }
     }
 
-    /// The key, of a sum that is done. `None` if it is none: a member's sum can be the identity,
-    /// but only by an accident that nobody can bring about.
+    /// The key of a completed sum. `None` if it is invalid: a member's public key can be the
+    /// identity, but only with negligible probability, and nobody can force that.
     pub fn key(&self) -> Option<DiceKey> {
         self.end.clone().flatten()
     }
@@ -107,7 +107,7 @@ impl Sum {
         let key = DiceKey {
             version: self.of.version,
             threshold: self.of.threshold,
-            members: members.expect("not more than a run has members"),
+            members: members.expect("within the member limit"),
         };
         self.end = Some(key.table().is_ok().then_some(key));
     }

@@ -1,8 +1,8 @@
-//! Snapshots: a whole state in parts that prove themselves. A part is a subtree of the state tree:
-//! all entries of some buckets, with the hashes from there to the state root. Whoever knows the
-//! root from a certificate can accept parts from anybody.
+//! Snapshots: a whole state, split into independently verifiable parts. A part is a subtree of the
+//! state tree: all entries of some buckets, with the Merkle path to the state root. A node that
+//! knows the root from a certificate can accept parts from anybody.
 //!
-//! A bucket can have any size, so a large one travels in slices: consecutive entries with a range
+//! A bucket can have any size, so a large one is sent in slices: consecutive entries with a range
 //! proof. Each slice is verified on its own.
 //!
 //! [`Assembly`] collects the parts of one state.
@@ -21,7 +21,7 @@ use crate::wire::{Hash, List, encode};
 /// smaller, so a server cannot draw out a download with tiny ones.
 const SLICE_BYTES: usize = 32 * 1024;
 
-/// Entries in one part: more than fit into a journal record.
+/// Maximum number of entries in one part: more than fit in a journal record.
 const PART_ENTRIES: usize = 1 << 18;
 
 type Entries = Vec<(StateKey, StateEntry)>;
@@ -41,7 +41,7 @@ pub struct PartId {
 pub struct Part {
     id: PartId,
     entries: List<(StateKey, StateEntry), PART_ENTRIES>,
-    /// The nodes beside the path to the root, from the bottom up.
+    /// The siblings of the path to the root, from the bottom up.
     siblings: List<Hash, { DEPTH as usize }>,
     /// For a slice, the proof within its bucket.
     range: Option<RangeProof>,
@@ -57,7 +57,7 @@ pub struct Assembly {
     entries: BTreeMap<StateKey, StateEntry>,
 }
 
-/// A part that does not belong to the state.
+/// The error returned for a part that does not belong to the state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct BadPart;
 
@@ -67,7 +67,7 @@ impl PartId {
 
     /// All parts of this depth, at most 12. Together they are a whole state.
     pub fn all(depth: u8) -> impl Iterator<Item = Self> {
-        assert!(depth <= DEPTH, "the tree is not deeper");
+        assert!(depth <= DEPTH, "the depth exceeds that of the state tree");
         (0..1 << depth).map(move |index| Self { depth, index, start: None })
     }
 
@@ -76,7 +76,7 @@ impl PartId {
         self.depth <= DEPTH && self.index >> self.depth == 0
     }
 
-    /// The bucket that has the entry of this key, if there is one.
+    /// The bucket to which `key` belongs.
     pub fn holding(key: &StateKey) -> Self {
         Self { depth: DEPTH, index: bucket_of(key), start: None }
     }
@@ -121,7 +121,7 @@ impl Part {
         self.id
     }
 
-    /// How many entries it holds.
+    /// The number of entries in the part.
     pub fn len(&self) -> usize {
         self.entries.len()
     }
@@ -226,7 +226,7 @@ impl State {
     }
 
     fn part_of(&self, id: PartId, entries: Entries, range: Option<RangeProof>) -> Option<Part> {
-        let siblings = List::new(self.tree().beside(id.node())).expect("a path is as long as deep");
+        let siblings = List::new(self.tree().beside(id.node())).expect("paths fit the tree depth");
         Some(Part { id, entries: List::new(entries).ok()?, siblings, range })
     }
 
@@ -302,7 +302,7 @@ impl Assembly {
     ///
     /// # Errors
     ///
-    /// If the part is not of this state or not missing. Then nothing has changed.
+    /// If the part does not belong to this state or is not missing. The assembly is unchanged.
     pub fn add(&mut self, part: Part) -> Result<(), BadPart> {
         let id = part.id.whole();
         let received = self.received.get(&id).copied().unwrap_or(0);

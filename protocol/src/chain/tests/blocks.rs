@@ -232,7 +232,7 @@ fn of_two_children_one_becomes_final_and_the_other_is_forgotten() {
 }
 
 #[test]
-#[should_panic(expected = "only an executed block becomes final")]
+#[should_panic(expected = "only executed blocks are finalized")]
 fn a_block_that_was_not_executed_does_not_become_final() {
     Net::new(1, 1).chain().finalize(&Hash([3; 32]));
 }

@@ -1,5 +1,4 @@
-//! Final blocks between neighbours: fetching those that are missing here, and serving them from the
-//! journal.
+//! Block sync: fetches missing finalized blocks from neighbours, and serves them from the journal.
 
 use alloc::vec::Vec;
 use core::mem;
@@ -13,7 +12,7 @@ use crate::wire::{List, encode};
 
 #[derive(Debug)]
 pub(super) struct Serving {
-    /// The epoch in which the neighbour is.
+    /// The neighbour's epoch.
     epoch: Epoch,
     /// The last height that it can use.
     until: Height,
@@ -22,12 +21,12 @@ pub(super) struct Serving {
     bytes: usize,
 }
 
-/// The most bytes of final blocks in one answer, unless the first is longer. It fits one record of
-/// a session, so that datagram links carry it too.
+/// Maximum size of the blocks in one response, unless the first alone is larger. It fits in one
+/// session record, so that datagram links can carry it.
 const REPLY_BYTES: usize = 48 * 1024;
 
 impl Consensus {
-    /// Requests final blocks from a neighbour that has more.
+    /// Requests finalized blocks from a neighbour that is ahead.
     pub(super) fn catch_up(&mut self) {
         if self.sync.fetch.is_some() || self.sync.is_paused {
             return;
@@ -46,14 +45,14 @@ impl Consensus {
         self.outputs.push_back(Output::Send { link, message });
     }
 
-    /// The height above the final blocks and those received on top of them, whose finalization
-    /// comes later.
+    /// The next height to fetch: above the finalized blocks and those received on top of them whose
+    /// finalization is still to come.
     fn next_unknown_height(&self) -> Height {
         self.tree.root().height.max(self.sync.received).next()
     }
 
-    /// The neighbour did not answer a request for final blocks: it counts as having none until its
-    /// next status.
+    /// Gives up on a block request that timed out. The neighbour is treated as having no blocks
+    /// until its next status.
     pub(super) fn abandon_fetch(&mut self) {
         let fetch = self.sync.fetch.take();
         let Some(Fetch { link, .. }) = fetch else { return };
@@ -61,7 +60,7 @@ impl Consensus {
         self.sync.demote(link);
     }
 
-    /// The neighbour lacks the block that was requested. Its height is still believed: it may have a state.
+    /// Notes that the neighbour lacks a block. Its height stays valid: it may have a snapshot.
     fn on_declined(&mut self, link: LinkId, height: Height) {
         (self.sync.fetch, self.sync.lacked) = (None, Some(height));
         if let Some(known) = self.sync.links.get_mut(&link) {
@@ -70,7 +69,7 @@ impl Consensus {
         self.sync.demote(link);
     }
 
-    /// Whether neighbours are ahead and all of them lack the next block, so that only a state helps.
+    /// Whether a snapshot is needed because all neighbours that are ahead lack the next block.
     pub(crate) fn needs_state(&self) -> bool {
         let next = self.next_unknown_height();
         let mut ahead = self.sync.links.values().filter(|link| link.has_reached(next));
@@ -79,7 +78,7 @@ impl Consensus {
             && ahead.all(|link| link.lacks == Some(next))
     }
 
-    /// Handles requested final blocks: each must be intact and have valid certificates.
+    /// Handles a response with finalized blocks. Each must be intact and have valid certificates.
     pub(super) fn on_decided(&mut self, link: LinkId, blocks: Vec<Decided>) {
         let asked = self.sync.fetch.as_ref().filter(|fetch| fetch.link == link);
         let Some(mut height) = asked.map(|fetch| fetch.from) else { return };
@@ -89,8 +88,7 @@ impl Consensus {
             return self.on_end(link, height, first.clone());
         }
         if first.block.header.height != height {
-            // This answers an earlier request that has expired; the answer to this one is still to
-            // come.
+            // A late response to an expired request; the current request is still pending.
             return;
         }
         self.sync.fetch = None;
@@ -98,7 +96,7 @@ impl Consensus {
             let header = decided.block.header;
             let is_news = header.view > self.tree.root().view;
             let follows = self.tree.header(&header.parent.hash).is_some();
-            // A closing block is never served as a final block, only alone as an end.
+            // A closing block is only served alone, as an end, never among finalized blocks.
             if header.height != height || decided.block.is_closing() || !self.take_decided(decided)
             {
                 return self.reject_response(link);
@@ -132,10 +130,9 @@ impl Consensus {
         self.blame(link, Fault::BadBlock);
     }
 
-    /// Starts again at the newest final block: a received block does not build on the ones received
-    /// before, so some of these were notarized but will never be final. That proves no fault of
-    /// either neighbour, but others are asked before them, and last of all the sender of the
-    /// earlier blocks.
+    /// Restarts from the latest finalized block. A received block does not extend the earlier ones,
+    /// so some of those were notarized but will never be finalized. That proves no fault of either
+    /// neighbour, but both are demoted, and the sender of the earlier blocks is tried last.
     fn restart_gathering(&mut self, link: LinkId) {
         self.sync.received = Height(0);
         for link in [Some(link), self.sync.received_from.take()].into_iter().flatten() {
@@ -171,8 +168,7 @@ impl Consensus {
         self.serve_in(link, self.context.epoch, from, Height(u64::MAX));
     }
 
-    /// Serves final blocks to a neighbour in this epoch, or in an earlier one, which can use those up
-    /// to `until`.
+    /// Serves finalized blocks up to `until` to a neighbour in this epoch or an earlier one.
     pub(in crate::consensus) fn serve_in(
         &mut self,
         link: LinkId,
@@ -189,7 +185,7 @@ impl Consensus {
         }
     }
 
-    /// Starts reading the final blocks for the requests whose delay is over.
+    /// Starts loading blocks for the requests whose throttling delay has elapsed.
     pub(super) fn serve_delayed(&mut self) {
         for (link, (at, serving)) in mem::take(&mut self.sync.delayed) {
             if at > self.now {

@@ -1,8 +1,8 @@
 //! Catch-up between neighbours: exchanging statuses, requesting missing certificates and blocks,
-//! and serving those that lag.
+//! and serving neighbours that lag.
 //!
-//! Every answer is verified by a hash or by a quorum's signatures, so it does not matter who gives
-//! it. If a neighbour does not answer, the next one is asked.
+//! Every response is verified by a hash or by a quorum's signatures, so its sender need not be
+//! trusted. If a neighbour does not respond, the next one is tried.
 
 mod finals;
 mod throttle;
@@ -27,37 +27,37 @@ use throttle::Throttle;
 #[derive(Debug)]
 pub(super) struct Sync {
     links: BTreeMap<LinkId, Link>,
-    /// Requests for final blocks that wait for their link's [`Throttle`], at most one per link.
+    /// Block requests that their link's [`Throttle`] delays, at most one per link.
     delayed: BTreeMap<LinkId, (Time, Serving)>,
-    /// The highest [`Link::rank`] given out.
+    /// The highest [`Link::rank`] assigned.
     last_rank: u64,
-    /// Blocks that a certificate or a leader's vote names and that are missing here. At most
-    /// [`WANTED`]; the one that was named the longest time ago is evicted.
+    /// Missing blocks that a certificate or a leader's vote refers to. At most [`WANTED`]; the
+    /// least recently referenced is evicted.
     wanted: BTreeMap<BlockHash, Wanted>,
-    /// The one outstanding request for final blocks.
+    /// The single outstanding request for finalized blocks.
     fetch: Option<Fetch>,
-    /// The height up to which final blocks were received, although they may not be final here yet,
-    /// and who sent the last of them.
+    /// The height up to which finalized blocks were received, although they may not be finalized
+    /// locally yet, and the sender of the last one.
     received: Height,
     received_from: Option<LinkId>,
-    /// A whole state is being fetched, so fetching final blocks is paused.
+    /// Whether block sync is paused for a snapshot download.
     is_paused: bool,
-    /// The highest final height that a neighbour claims.
+    /// The highest finalized height that a neighbour claims.
     claimed: Option<Height>,
-    /// The height of the last final block that a neighbour said it lacks.
+    /// The height of the last block that a neighbour reported as unavailable.
     lacked: Option<Height>,
     /// An upper bound of the views that neighbours claim.
     claimed_view: View,
-    /// The one outstanding request for the certificate of a higher view.
+    /// The single outstanding request for the certificate of a higher view.
     view_request: Option<ViewRequest>,
     status_at: Time,
-    /// Which part of the validators was last sent the status.
+    /// The group of validators that was last sent the status.
     status_turn: usize,
-    /// The last status that was spread, and when.
+    /// The last status that was sent to the neighbours, and when.
     last_status: Option<(Status, Time)>,
-    /// When all neighbours may be asked again.
+    /// The earliest time of the next request to all neighbours.
     next_ask: Time,
-    /// The neighbour that was last told which votes are held here.
+    /// The neighbour that was last sent this node's vote holdings.
     last_told_holdings: Option<LinkId>,
 }
 
@@ -68,21 +68,21 @@ struct Link {
     /// The view that it claims to be in; reset to 0 until its next status if it does not send the
     /// certificate.
     view: View,
-    /// The height of a final block that it said it lacks: it has removed old blocks, or fetched a state.
+    /// The height of a block that it reported as unavailable, after pruning or a snapshot download.
     lacks: Option<Height>,
-    /// It said so after its last status, and is asked for no blocks until the next.
+    /// Whether it reported that since its last status. If so, no blocks are requested from it.
     has_declined: bool,
-    /// Its position in the order in which neighbours are asked, lowest first. A neighbour moves to
-    /// the back when it connects and when a request to it fails, so none can starve the others.
+    /// Its priority for requests, lowest first. A neighbour moves to the back when it connects and
+    /// when a request to it fails, so none can starve the others.
     rank: u64,
-    /// When it may next be sent a status because it lags, sent a certificate, or asked. These limit
-    /// the traffic that one neighbour can cause or get.
+    /// The earliest times at which it may be sent another catch-up status, certificate or request.
+    /// These limit the traffic that one neighbour can cause or receive.
     next_status: Time,
     next_certificate: Time,
     next_request: Time,
     /// When it may next be sent votes that it lacks.
     next_votes: Time,
-    /// The answer that is being read from the journal for it.
+    /// The response that is being read from the journal for it.
     serving: Option<Serving>,
     throttle: Throttle,
 }
@@ -91,11 +91,11 @@ struct Link {
 struct Wanted {
     ask_at: Time,
     tries: usize,
-    /// When a certificate or vote last named it.
+    /// When a certificate or vote last referred to it.
     named: Time,
     /// The neighbour to ask first.
     first: Option<LinkId>,
-    /// Neighbours that requested it here, and get it when it arrives.
+    /// Neighbours that requested it from this node, and are sent it when it arrives.
     asked_by: BTreeSet<LinkId>,
 }
 
@@ -114,19 +114,19 @@ struct ViewRequest {
     expires: Time,
 }
 
-/// How many status intervals may pass without a status while all neighbours have the same one.
+/// Maximum number of status intervals without a status while all neighbours have the same one.
 const SILENCE: u32 = 5;
 
-/// About how many validators a validator sends its status to at a time.
+/// The approximate number of validators to which a validator sends its status per interval.
 const TOLD_AT_ONCE: usize = 16;
 
-/// The most missing blocks requested at a time.
+/// Maximum number of missing blocks that are requested concurrently.
 const WANTED: usize = 16;
 
-/// The most doublings of the pause between two requests for one block.
+/// Maximum number of doublings of the delay between requests for one block.
 const MOST_DOUBLINGS: usize = 4;
 
-/// Requests for one block before it is dropped, until something names it again.
+/// Attempts to fetch a block before giving up, until it is referenced again.
 const TRIES: usize = 64;
 
 impl Sync {
@@ -152,7 +152,7 @@ impl Sync {
         }
     }
 
-    /// The neighbour whose turn it is to be told which votes are held here.
+    /// The next neighbour, in round-robin order, to be sent this node's vote holdings.
     pub(super) fn next_to_ask(&mut self) -> Option<LinkId> {
         let after = self.last_told_holdings.map_or(Bound::Unbounded, Bound::Excluded);
         let next = self.links.range((after, Bound::Unbounded)).next();
@@ -161,7 +161,7 @@ impl Sync {
         Some(link)
     }
 
-    /// Whether a neighbour may be sent missing votes now. If so, not again during `pause`.
+    /// Whether a neighbour may be sent missing votes now. If so, starts a cooldown of `pause`.
     pub(super) fn may_be_sent_votes(&mut self, link: LinkId, now: Time, pause: Duration) -> bool {
         let Some(known) = self.links.get_mut(&link).filter(|it| it.next_votes <= now) else {
             return false;
@@ -170,12 +170,12 @@ impl Sync {
         true
     }
 
-    /// The highest final height that a neighbour claims.
+    /// The highest finalized height that a neighbour claims.
     pub(super) const fn claimed(&self) -> Option<Height> {
         self.claimed
     }
 
-    /// A neighbour says how far it is, or is no longer believed to be that far.
+    /// Records a neighbour's status, or discards it if `status` is `None`.
     fn set_status(&mut self, link: LinkId, status: Option<Status>) {
         let Some(known) = self.links.get_mut(&link) else { return };
         known.has_declined = false;
@@ -188,7 +188,7 @@ impl Sync {
         }
     }
 
-    /// Moves a neighbour to the back of the order in which neighbours are asked.
+    /// Gives a neighbour the lowest priority for requests.
     fn demote(&mut self, link: LinkId) {
         if let Some(known) = self.links.get_mut(&link) {
             self.last_rank += 1;
@@ -196,7 +196,7 @@ impl Sync {
         }
     }
 
-    /// The same neighbours for a new epoch, with everything else forgotten.
+    /// Resets the state for a new epoch, retaining the neighbours.
     pub(super) fn renewed(self, now: Time) -> Self {
         let renew = |link: Link| Link {
             rank: link.rank,
@@ -207,12 +207,12 @@ impl Sync {
         Self { links, last_rank: self.last_rank, is_paused: self.is_paused, ..Self::new(now) }
     }
 
-    /// A neighbour in a later epoch has final blocks up to this height.
+    /// Records the finalized height of a neighbour in a later epoch.
     pub(super) fn claim(&mut self, link: LinkId, finalized: Height) {
         self.set_status(link, Some(Status { view: View(0), finalized }));
     }
 
-    /// Whether a neighbour may be sent this node's status now. If so, not again during `pause`.
+    /// Whether a neighbour may be sent a status now. If so, starts a cooldown of `pause`.
     pub(super) fn may_be_sent_status(&mut self, link: LinkId, now: Time, pause: Duration) -> bool {
         let Some(known) = self.links.get_mut(&link).filter(|it| it.next_status <= now) else {
             return false;
@@ -233,8 +233,8 @@ impl Sync {
         }
     }
 
-    /// Something about the final block of this height is missing: fetches the blocks again once
-    /// that one has been received.
+    /// Restarts block sync if the block at `height` has been received but some of its data is
+    /// missing.
     pub(super) fn fetch_again(&mut self, height: Height) {
         if self.received >= height {
             self.received = Height(0);
@@ -337,8 +337,8 @@ impl Consensus {
         self.outputs.push_back(Output::Send { link, message });
     }
 
-    /// Sends this node's status to its neighbours. Of many validators only some have their turn: from all
-    /// to all, statuses would outnumber gathered votes. Each hears from as many as it tells.
+    /// Sends this node's status to its neighbours. Large validator sets are served in rotating
+    /// groups, since all-to-all statuses would outnumber gathered votes. The groups are symmetric.
     pub(super) fn spread_status(&mut self) {
         self.sync.status_at = self.now + self.config.status_interval;
         self.sync.last_status = Some((self.status(), self.now));
@@ -355,7 +355,7 @@ impl Consensus {
         }
     }
 
-    /// Whether all neighbours have the same status as this node, and were told it recently.
+    /// Whether all neighbours have the same status as this node, and were sent it recently.
     fn is_status_redundant(&self) -> bool {
         let status = self.status();
         let silence = self.config.status_interval * SILENCE;
@@ -378,9 +378,9 @@ impl Consensus {
         }
     }
 
-    /// Sends a status to a neighbour that lags, so that it can ask. Not the certificate at once:
-    /// its message may have crossed the one that brought it up to date, and of many neighbours one
-    /// is enough to help.
+    /// Sends a status to a lagging neighbour, so that it can request what it needs. The certificate
+    /// is not pushed: the neighbour may have caught up while its message was in flight, and one
+    /// copy from one neighbour is enough.
     pub(super) fn send_status_to_lagging(&mut self, link: LinkId) {
         let pause = self.pacemaker.reply_timeout() / 4;
         if self.sync.may_be_sent_status(link, self.now, pause) {
@@ -388,7 +388,7 @@ impl Consensus {
         }
     }
 
-    /// Sends a neighbour that asks for it the certificate by which this node entered its view.
+    /// Responds to a request with the certificate by which this node entered its view.
     fn send_own_certificate(&mut self, link: LinkId, above: View) {
         let now = self.now;
         let Some(known) = self.sync.links.get_mut(&link) else { return };
@@ -436,7 +436,7 @@ impl Consensus {
         self.outputs.push_back(Output::Send { link, message });
     }
 
-    /// Sends a request to a neighbour, unless it was asked just before.
+    /// Sends a request to a neighbour, subject to a per-link rate limit.
     pub(super) fn ask(&mut self, link: LinkId, request: Request) {
         let now = self.now;
         let Some(known) = self.sync.links.get_mut(&link) else { return };
@@ -446,7 +446,7 @@ impl Consensus {
         }
     }
 
-    /// Sends a request to all neighbours, at intervals.
+    /// Sends a request to all neighbours, at most once per reply timeout.
     pub(super) fn ask_all(&mut self, request: Request) {
         if self.now >= self.sync.next_ask {
             self.sync.next_ask = self.now + self.pacemaker.reply_timeout();
@@ -457,7 +457,7 @@ impl Consensus {
         }
     }
 
-    /// Requests a block until it arrives, for the first time after `wait` at the latest.
+    /// Requests a block until it arrives. The first request is sent within `wait`.
     pub(super) fn request_block(&mut self, hash: BlockHash, wait: Duration) {
         let (named, ask_at) = (self.now, self.now + wait);
         if let Some(wanted) = self.sync.wanted.get_mut(&hash) {
@@ -485,7 +485,7 @@ impl Consensus {
         }
     }
 
-    /// Does what is due: sending statuses, repeating unanswered requests, catching up.
+    /// Performs the due work: sending statuses, retrying requests and catching up.
     pub(super) fn drive_sync(&mut self) {
         let now = self.now;
         if now >= self.sync.status_at {
@@ -516,8 +516,8 @@ impl Consensus {
             if wanted.ask_at > now {
                 continue;
             }
-            // A long block takes seconds on a slow link, and asking everybody for it makes that
-            // worse.
+            // A large block takes seconds on a slow link, and requesting it from everybody makes
+            // that worse.
             let doublings = wanted.tries.min(MOST_DOUBLINGS) as u32;
             wanted.ask_at = now + self.pacemaker.reply_timeout() / 2 * (1 << doublings);
             let first = wanted.first.take().filter(|link| links.contains(link));
@@ -586,7 +586,7 @@ impl Consensus {
         self.insert(block);
     }
 
-    /// A block has arrived: stops requesting it, and sends it to neighbours that wait for it.
+    /// Stops requesting a block that has arrived, and forwards it to neighbours waiting for it.
     pub(super) fn deliver_wanted(&mut self, hash: &BlockHash, block: &Block) {
         let wanted = self.sync.wanted.remove(hash);
         for link in wanted.into_iter().flat_map(|wanted| wanted.asked_by) {

@@ -1,7 +1,7 @@
 //! The rate limit on responses to one neighbour.
 //!
-//! Exceeding it is not a fault, because an honest node that catches up asks as fast as it is served.
-//! Requests for final blocks are delayed; others are dropped, and their sender retries.
+//! Exceeding it is not a fault, because an honest node that catches up requests as fast as it is
+//! served. Requests for finalized blocks are delayed; others are dropped and retried by the sender.
 
 use core::time::Duration;
 
@@ -13,7 +13,7 @@ const BYTES_PER_MICROSECOND: u64 = 8;
 /// The cost of reading one block from the journal, besides its bytes.
 const LOAD_COST: Duration = Duration::from_micros(100);
 
-/// The backlog above which requests for final blocks are delayed.
+/// The backlog above which requests for finalized blocks are delayed.
 const DELAY_ABOVE: Duration = Duration::from_secs(1);
 
 /// The backlog above which other requests are dropped. Catching up alone never reaches it.
@@ -22,7 +22,7 @@ const DROP_ABOVE: Duration = Duration::from_secs(2);
 /// A leaky bucket that measures responses in time.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Throttle {
-    /// When all responses so far are paid for.
+    /// The time at which the bucket will be empty.
     paid_at: Time,
 }
 
@@ -43,7 +43,7 @@ impl Throttle {
         self.paid_at = self.paid_at + LOAD_COST;
     }
 
-    /// The earliest time at which final blocks may be read.
+    /// The earliest time at which finalized blocks may be read.
     pub(super) fn next_load(self) -> Time {
         Time::from_micros(self.paid_at.as_micros().saturating_sub(DELAY_ABOVE.as_micros() as u64))
     }
