@@ -144,7 +144,7 @@ async fn a_ticket_a_receipt_and_a_backup_of_the_first_epoch_serve_in_epoch_5() {
     let milestone = std::fs::read_to_string(erin.join("milestone")).unwrap();
     let start = ["node", "--listen", "127.0.0.1:0"];
     for (kept, why) in [
-        (format!("5 {}\n", "ab".repeat(32)), "began in another way than the ticket says"),
+        (format!("5 {}\n", "ab".repeat(32)), "contradicts the ticket"),
         (milestone[..9].to_owned(), "is damaged"),
     ] {
         std::fs::write(erin.join("milestone"), kept).unwrap();

@@ -418,7 +418,7 @@ fn a_newcomer_meets_the_milestone_of_its_ticket_or_halts() {
     assert!(world.node(4).waiting_for().contains("on its way to epoch 1"));
     let halted = |world: &World| world.node(5).status().halted;
     assert!(world.run_until(MINUTE, |world| halted(world).is_some()));
-    assert!(halted(&world).unwrap().contains("began in another way than the ticket says"));
+    assert!(halted(&world).unwrap().contains("contradicts the ticket"));
     assert!(world.run_until(MINUTE, |world| world.node(4).status().epoch == Epoch(1)));
     assert!(!world.node(4).waiting_for().contains("on its way"));
     // It finds out again after a restart, and also if the ticket comes later.
