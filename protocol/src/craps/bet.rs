@@ -1,4 +1,4 @@
-//! The names of the bets. What each of them does is in `catalogue`.
+//! Bet names. Their rules are defined in `catalogue`.
 
 use core::fmt;
 use core::str::FromStr;
@@ -8,8 +8,8 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::{Faces, FieldersChoice, HardNumber, HornNumber, Number, RepeaterPlus, Total, spoken};
 
-/// Declares the bets: the type, its names in both directions, the help texts and the list of all
-/// bets come from one table, so that none of them can miss a bet.
+/// Declares the bets. The enum, its parser and formatter, the help texts and the list of all bets
+/// are generated from one table, so that none can miss a bet.
 macro_rules! bets {
     (
         single { $($(#[doc = $doc:literal])+ $single:ident = $key:literal,)+ }
@@ -203,7 +203,7 @@ bets! {
 }
 
 impl Bet {
-    /// The flat bet behind which these odds go; `None` if they are no odds.
+    /// The flat bet that this odds bet goes behind; `None` if it is not an odds bet.
     pub const fn flat(self) -> Option<Self> {
         match self {
             Self::PassOdds => Some(Self::Pass),
@@ -228,7 +228,7 @@ impl Bet {
     }
 }
 
-/// Not the name of a bet.
+/// An error from parsing a bet name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct UnknownBet;
 
@@ -253,9 +253,9 @@ impl<'de> Deserialize<'de> for Bet {
     }
 }
 
-/// Reads a name without allocating the length that a peer claims.
+/// Deserializes a name without allocating a length chosen by a peer.
 struct NameVisitor {
-    /// Whether people may have typed it. Otherwise a bet has one encoding.
+    /// Whether the format is human-readable and accepts aliases. Otherwise a bet has one encoding.
     is_typed: bool,
 }
 

@@ -1,4 +1,4 @@
-//! What the stickman calls after a roll.
+//! The stickman's call after a roll.
 
 use alloc::string::String;
 use core::fmt;
@@ -7,8 +7,8 @@ use serde::{Deserialize, Serialize};
 
 use super::{Dice, Settlement};
 
-/// What a roll meant for the line. `Display` writes it in a few words, such as `seven out`; for a
-/// roll that changed nothing it writes nothing.
+/// A roll's effect on the line bets. Displays as a few words, such as `seven out`, or as an empty
+/// string if the roll changed nothing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Call {

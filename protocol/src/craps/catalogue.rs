@@ -2,8 +2,8 @@
 //! it, what they pay, and what the bank reserves. Units, limits, settlement, the bank's reserve and
 //! the odds all follow from this entry.
 //!
-//! An entry depends on the table's rules and on the puck *before* the roll, so what other bets or
-//! the puck do on the same roll makes no difference.
+//! An entry depends only on the table's rules and on the puck *before* the roll, so it is not
+//! affected by what the same roll does to other bets or to the puck.
 
 use super::dice::Rolls;
 use super::pays::TwiceOn;
@@ -302,7 +302,7 @@ impl<'r> Terms<'r> {
         Self { opens: Opens::NotOffered, ..self }
     }
 
-    /// A bet that may be called on and off; `works` says which it is without a call.
+    /// A bet that may be called on and off; `works` is its default.
     fn switchable(self, when_off: WhenOff, works: bool) -> Self {
         Self { when_off: Some(when_off), works, ..self }
     }

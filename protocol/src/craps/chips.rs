@@ -10,7 +10,7 @@ use super::spoken;
 use crate::block::Height;
 use crate::time::BlockTime;
 
-/// A number of chips. Chips are never divided.
+/// A whole number of chips.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize)]
 pub struct Chips(pub u64);
 
@@ -18,7 +18,7 @@ impl Chips {
     /// No chips.
     pub const ZERO: Self = Self(0);
 
-    /// The sum, or `None` if there cannot be so many chips.
+    /// Checked addition; `None` on overflow.
     pub const fn checked_add(self, more: Self) -> Option<Self> {
         match self.0.checked_add(more.0) {
             Some(sum) => Some(Self(sum)),
@@ -26,7 +26,7 @@ impl Chips {
         }
     }
 
-    /// What is left, or `None` if there is less than `fewer`.
+    /// Checked subtraction; `None` if the result would be negative.
     pub const fn checked_sub(self, fewer: Self) -> Option<Self> {
         match self.0.checked_sub(fewer.0) {
             Some(rest) => Some(Self(rest)),
@@ -45,7 +45,7 @@ impl<'de> Deserialize<'de> for Chips {
     }
 }
 
-/// Reads the number as programs, people and spreadsheets write it: `1000`, `"1,000"` or `1000.0`.
+/// Accepts the forms written by programs, users and spreadsheets: `1000`, `"1,000"` or `1000.0`.
 struct TypedChips;
 
 impl Visitor<'_> for TypedChips {
@@ -60,7 +60,7 @@ impl Visitor<'_> for TypedChips {
     }
 
     fn visit_f64<E: de::Error>(self, number: f64) -> Result<Chips, E> {
-        /// Up to here every whole number has a form of its own.
+        /// Below this, `f64` represents every integer exactly.
         const EXACT: u64 = 1 << 53;
         let whole = number as u64;
         if whole as f64 == number && whole < EXACT {
@@ -107,13 +107,13 @@ impl fmt::Display for Round {
     }
 }
 
-/// When something happens at a table, in agreed block time.
+/// The block height and consensus timestamp of an action at a table.
 #[derive(
     Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
 )]
 pub struct Moment {
-    /// The block in which it happens.
+    /// The block's height.
     pub height: Height,
-    /// That block's agreed time.
+    /// The block's timestamp.
     pub time: BlockTime,
 }

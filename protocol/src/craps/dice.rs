@@ -5,7 +5,7 @@ use core::str::FromStr;
 
 use serde::{Deserialize, Serialize};
 
-/// The faces of two thrown dice. (1, 2) and (2, 1) are different outcomes that mean the same.
+/// The faces of two dice. (1, 2) and (2, 1) are distinct outcomes with the same effect.
 ///
 /// Serialised as its two faces; anything but faces from 1 to 6 is refused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -15,18 +15,18 @@ pub struct Dice {
     second: u8,
 }
 
-/// Not the faces of two dice.
+/// An error for a face outside 1 to 6.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct NotDice;
 
 impl Dice {
-    /// Outcomes of two dice in order: 6 x 6.
+    /// The number of ordered outcomes of two dice: 6 x 6.
     const OUTCOMES: u8 = 36;
 
-    /// Bytes below this bound fall on every outcome equally often: 7 x 36.
+    /// The rejection sampling bound: 7 x 36, so that all outcomes are equally likely.
     const FAIR_BYTES: u8 = 252;
 
-    /// The dice with these faces, if both are faces.
+    /// Creates dice with these faces; `None` unless both are from 1 to 6.
     pub const fn new(first: u8, second: u8) -> Option<Self> {
         if matches!((first, second), (1..=6, 1..=6)) { Some(Self { first, second }) } else { None }
     }
@@ -36,7 +36,7 @@ impl Dice {
     ///
     /// # Panics
     ///
-    /// If the stream ends first: it must be the endless output of an extendable hash.
+    /// If the stream ends first. It must be the unbounded output of an extendable-output hash.
     pub fn from_bytes(bytes: impl Iterator<Item = u8>) -> Self {
         let byte = bytes
             .into_iter()
@@ -65,7 +65,7 @@ impl Dice {
         self.first == self.second
     }
 
-    /// The number thrown, if it can be a point at every table: 4, 5, 6, 8, 9 or 10.
+    /// The number rolled, if it is a standard point: 4, 5, 6, 8, 9 or 10.
     pub const fn number(self) -> Option<Number> {
         match Number::from_total(self.total()) {
             Some(number) if number.is_point() => Some(number),
@@ -110,8 +110,8 @@ impl fmt::Display for NotDice {
 
 impl core::error::Error for NotDice {}
 
-/// A total that a bet can wait for: any but 7. At most tables only 4, 5, 6, 8, 9 and 10 can be
-/// points; at a crapless table all ten can.
+/// Any total except 7. At most tables only 4, 5, 6, 8, 9 and 10 can be points; at a crapless table
+/// all ten can.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(try_from = "u8", into = "u8")]
 pub enum Number {
@@ -137,12 +137,12 @@ pub enum Number {
     Twelve,
 }
 
-/// Not a number that this kind of bet can be on.
+/// An error for a number that is invalid for this kind of bet.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct NotNumber;
 
 impl Number {
-    /// All of them, in rising order.
+    /// All numbers, in ascending order.
     pub const ALL: [Self; 10] = [
         Self::Two,
         Self::Three,
@@ -156,11 +156,11 @@ impl Number {
         Self::Twelve,
     ];
 
-    /// Those that can be a point at every table.
+    /// The numbers that can be a point at every table.
     pub const POINTS: [Self; 6] =
         [Self::Four, Self::Five, Self::Six, Self::Eight, Self::Nine, Self::Ten];
 
-    /// The number with this total; `None` for 7 and for what two dice cannot show.
+    /// The number with this total; `None` for 7 and for totals outside 2 to 12.
     pub const fn from_total(total: u8) -> Option<Self> {
         match total {
             2 => Some(Self::Two),
@@ -198,7 +198,7 @@ impl Number {
         matches!(self.total(), 4..=10)
     }
 
-    /// How many of the 36 outcomes show it.
+    /// The number of ways to roll it, out of 36.
     pub const fn ways(self) -> u32 {
         6 - self.total().abs_diff(7) as u32
     }
@@ -239,14 +239,13 @@ impl From<Number> for u8 {
 
 impl fmt::Display for NotNumber {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.write_str("not a number that this bet can be on")
+        formatter.write_str("not a valid number for this bet")
     }
 }
 
 impl core::error::Error for NotNumber {}
 
-/// A number with a hardway: it can be thrown as a double and in other ways. 2 and 12 have no other
-/// way.
+/// A hardway number: one that can be rolled both as a double and the easy way, unlike 2 and 12.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum HardNumber {
     /// 2-2.
@@ -260,10 +259,10 @@ pub enum HardNumber {
 }
 
 impl HardNumber {
-    /// All of them, in rising order.
+    /// All hardway numbers, in ascending order.
     pub const ALL: [Self; 4] = [Self::Four, Self::Six, Self::Eight, Self::Ten];
 
-    /// The number that the double makes.
+    /// The double's total.
     pub const fn number(self) -> Number {
         match self {
             Self::Four => Number::Four,
@@ -294,7 +293,7 @@ impl FromStr for HardNumber {
     }
 }
 
-/// Declares types whose values are a few numbers.
+/// Declares newtypes over small fixed sets of numbers.
 macro_rules! choices {
     ($($(#[$doc:meta])* $name:ident: [$($choice:literal)+],)+) => {$(
         $(#[$doc])*
@@ -302,7 +301,7 @@ macro_rules! choices {
         pub struct $name(u8);
 
         impl $name {
-            /// All of them, in rising order.
+            /// All values, in ascending order.
             pub const ALL: [Self; [$($choice),+].len()] = [$(Self($choice)),+];
 
             /// The number.
@@ -331,7 +330,7 @@ macro_rules! choices {
 choices! {
     /// Any total of two dice.
     Total: [2 3 4 5 6 7 8 9 10 11 12],
-    /// A number of the horn, which takes the odd chip of a horn high.
+    /// A horn number; in a horn high bet, the one that takes the extra unit.
     HornNumber: [2 3 11 12],
     /// A fielder's choice: 1 is on 2, 3 and 4; 2 on 4, 9 and 10; 3 on 10, 11 and 12.
     FieldersChoice: [1 2 3],
@@ -347,7 +346,7 @@ pub struct Faces {
 }
 
 impl Faces {
-    /// All 21 of them, in rising order.
+    /// All 21 combinations, in ascending order.
     pub const ALL: [Self; 21] = {
         let mut all = [Self { low: 1, high: 1 }; 21];
         let (mut low, mut high, mut index) = (1, 1, 0);
@@ -364,7 +363,7 @@ impl Faces {
         if one <= other { Self { low: one, high: other } } else { Self { low: other, high: one } }
     }
 
-    /// The smaller one and the larger one.
+    /// The lower and the higher face.
     pub const fn get(self) -> (u8, u8) {
         (self.low, self.high)
     }
@@ -467,7 +466,7 @@ impl Rolls {
         self.0 >> dice.index() & 1 == 1
     }
 
-    /// How many of the 36 outcomes are in the set.
+    /// The number of outcomes in the set, out of 36.
     pub(super) const fn ways(self) -> u32 {
         self.0.count_ones()
     }

@@ -1,4 +1,4 @@
-//! The layout: who has how much on which bet.
+//! The layout: every player's wagers.
 
 use alloc::collections::BTreeMap;
 
@@ -24,7 +24,7 @@ impl Layout {
         self.0.get(&player).into_iter().flatten().map(|(bet, wager)| (*bet, *wager))
     }
 
-    /// What `player` has on `bet`.
+    /// The wager that `player` has on `bet`.
     pub(super) fn wager(&self, player: Player, bet: Bet) -> Option<Wager> {
         self.0.get(&player)?.get(&bet).copied()
     }
@@ -38,12 +38,12 @@ impl Layout {
         self.0.is_empty()
     }
 
-    /// Sets what `player` has on `bet`; returns what was there.
+    /// Sets the wager that `player` has on `bet`; returns the previous one.
     pub(super) fn put(&mut self, player: Player, bet: Bet, wager: Wager) -> Option<Wager> {
         self.0.entry(player).or_default().insert(bet, wager)
     }
 
-    /// Removes a bet; returns what was on it.
+    /// Removes a bet and returns its wager.
     pub(super) fn remove(&mut self, player: Player, bet: Bet) -> Option<Wager> {
         let bets = self.0.get_mut(&player)?;
         let wager = bets.remove(&bet)?;

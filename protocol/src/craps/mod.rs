@@ -2,14 +2,15 @@
 //! chains: players are opaque ids, and the caller supplies chips, dice and times. The rules are
 //! described in `docs/craps.md`.
 //!
-//! After every call no chip has been made or lost, the bank can pay the worst case of the bets on
-//! the layout, and a refused call has changed nothing.
+//! Every call conserves chips and leaves the bank able to pay the worst case of the bets on the
+//! layout. A refused call has no effect.
 //!
-//! [`Bet`] names the bets, `catalogue` defines each of them in the terms of `terms`, and
-//! `side_bets` tracks those that depend on several rolls. [`Rules`] and its pay tables are what
-//! houses may choose. [`Table`] takes bets and rolls, `settle` pays, `reserve` computes what the
-//! bank must hold, [`odds`] the edge of every bet, and [`hand`] plays from a script. [`RollResult`]
-//! tells one player what a settled roll did. [`spoken`] reads bets and amounts as people type them.
+//! [`Bet`] names the bets, `catalogue` defines each one using the types in `terms`, and
+//! `side_bets` tracks those that span several rolls. [`Rules`] holds the house rules and pay
+//! tables. [`Table`] accepts bets and rolls, `settle` computes payouts, `reserve` the bank's
+//! required reserve, and [`odds`] the house edge of every bet. [`hand`] plays a scripted hand,
+//! [`RollResult`] summarizes a settled roll for one player, and [`spoken`] parses bets and amounts
+//! typed by users.
 
 mod bet;
 mod call;

@@ -1,8 +1,8 @@
 //! The exact house edge of every bet under any house rules.
 //!
-//! Each bet is followed through all rolls until it is decided, by the function that also settles
-//! tables. The resulting absorbing Markov chain is solved in fractions. A bet that can be called on
-//! or off is counted while it is on.
+//! Each bet is followed through all rolls until it is decided, using the same function that
+//! settles tables. The resulting absorbing Markov chain is solved with exact fractions. A bet that
+//! can be called on or off is treated as always on.
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::string::String;
@@ -21,42 +21,42 @@ use super::{Bet, Chips, Dice, Number, Rules};
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Fraction(BigRational);
 
-/// The odds of a bet. Edges are the house's, as shares of the bet's price; a negative one favours
-/// the player.
+/// The odds of a bet. House edges are fractions of the bet's price; a negative edge favours the
+/// player.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Odds {
     /// The bet.
     pub bet: Bet,
     /// The stake. Payouts are rounded down to whole chips, so other stakes may have a larger edge.
     pub stake: Chips,
-    /// The price: the stake, and the commission if it is paid up front.
+    /// The price: the stake plus any vig paid up front.
     pub price: Chips,
     /// The edge per bet made.
     pub per_bet_made: Fraction,
-    /// The edge per bet that wins or loses, pushes left out.
+    /// The edge per bet resolved, excluding pushes.
     pub per_bet_resolved: Fraction,
     /// The edge per roll.
     pub per_roll: Fraction,
-    /// The chance that it wins.
+    /// The probability of a win.
     pub wins: Fraction,
-    /// The chance that it is returned.
+    /// The probability of a push.
     pub pushes: Fraction,
-    /// How many rolls the bet takes on average.
+    /// The expected number of rolls until the bet is decided.
     pub rolls: Fraction,
 }
 
-/// When a table takes a bet, and which stakes.
+/// When a table accepts a bet, and within which limits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Offer {
-    /// When it can be made, in words.
+    /// A human-readable description of when the bet can be made.
     pub when: &'static str,
-    /// Amounts are multiples of this.
+    /// The betting unit; amounts must be multiples of it.
     pub unit: Chips,
-    /// The smallest stake.
+    /// The minimum stake.
     pub minimum: Chips,
-    /// Stakes above this are refused, whatever their unit. Odds are limited by their flat bet instead.
+    /// The maximum stake, not rounded to the unit. Odds are limited by their flat bet instead.
     pub maximum: Chips,
-    /// The most that it may win.
+    /// The maximum win.
     pub maximum_win: Chips,
 }
 
@@ -85,14 +85,14 @@ impl Offer {
         })
     }
 
-    /// What `bet` pays at a table with these rules, such as `7 to 6`, with the puck on 6 if it needs a
-    /// point. The view of a seat says so only for the bets that are open.
+    /// Describes the payout of `bet` under these rules, such as `7 to 6`, with the puck on 6 if it
+    /// needs a point. Unlike a player's view, this also covers bets that are not open.
     pub fn pays(bet: Bet, rules: &Rules) -> String {
         Terms::of(bet, rules, Some(Number::Six)).pays()
     }
 
-    /// The smallest stake that a table with these rules takes and pays without rounding, with the puck
-    /// on 6 if the bet needs a point. If there is none, the smallest that it takes.
+    /// The smallest stake that these rules accept and pay without rounding, with the puck on 6 if
+    /// the bet needs a point. If there is none, the minimum stake.
     pub fn exact_stake(bet: Bet, rules: &Rules) -> Chips {
         Terms::of(bet, rules, Some(Number::Six)).exact_stake()
     }
@@ -108,7 +108,7 @@ impl Fraction {
         Self(BigRational::new(over.into(), under.into()))
     }
 
-    /// In percent with this many decimals, such as `1.414`; halves are rounded away from zero.
+    /// Formats as a percentage with `decimals` places, such as `1.414`, rounding half away from 0.
     pub fn percent(&self, decimals: u32) -> String {
         let scale = BigInt::from(10u32).pow(decimals);
         let scaled = (&self.0 * BigRational::from_integer(&scale * 100)).round().to_integer();
@@ -130,14 +130,14 @@ impl fmt::Display for Fraction {
 }
 
 impl Odds {
-    /// The odds of `bet` under `rules`, for the smallest stake whose pay never needs rounding and, if
-    /// the bet needs a point, with the puck on 6; `None` if such a table does not offer it or it
-    /// cannot be made directly. The table may take larger stakes only: see [`Offer::exact_stake`].
+    /// The odds of `bet` under `rules`, for the smallest stake whose payout never needs rounding
+    /// and with the puck on 6 if the bet needs a point; `None` if the bet is not offered or cannot
+    /// be made directly. The table's minimum may be higher: see [`Offer::exact_stake`].
     pub fn of(bet: Bet, rules: &Rules) -> Option<Self> {
         Self::of_stake(bet, rules, None, Number::Six)
     }
 
-    /// The same for another stake, which may be outside the table's limits, or another point.
+    /// Like [`Odds::of`], for a given point and stake. The stake may be outside the table limits.
     pub fn of_stake(bet: Bet, rules: &Rules, stake: Option<Chips>, point: Number) -> Option<Self> {
         let point = match Terms::of(bet, rules, None).opens {
             Opens::NotOffered | Opens::Travels => return None,
@@ -166,8 +166,8 @@ impl Odds {
         })
     }
 
-    /// The edge of a pass or don't-pass bet with the largest odds behind it that `rules` allow, as
-    /// a share of both; `None` if the table has no such bet.
+    /// The edge of a pass or don't-pass bet with the maximum odds that `rules` allow, as a
+    /// fraction of the combined stake; `None` if the table has no such bet.
     pub fn with_full_odds(bet: Bet, rules: &Rules) -> Option<Fraction> {
         let odds = match bet {
             Bet::Pass => Bet::PassOdds,
@@ -248,8 +248,8 @@ impl Chain {
         chain
     }
 
-    /// Solves the states from the greatest down. States that differ only in the puck are solved
-    /// together, because the puck alone can return to an earlier place.
+    /// Solves the states in descending order. States that differ only in the puck are solved
+    /// together, because only the puck can return to an earlier value.
     fn solve(mut self) -> Expected {
         let mut solved: BTreeMap<State, Expected> = BTreeMap::new();
         while let Some(((bet, memory, _), _)) = self.states.last_key_value() {
@@ -261,7 +261,7 @@ impl Chain {
     }
 }
 
-/// Whether the puck makes a difference to what a roll does to the bet.
+/// Whether a roll's effect on the bet depends on the puck.
 fn follows_the_puck(bet: Bet, rules: &Rules) -> bool {
     let decided = |point| match Terms::of(bet, rules, point).decided {
         Decided::ByRoll { pays, loses, pushes, .. } => Some((pays, loses, pushes)),

@@ -1,4 +1,4 @@
-//! Pay tables that houses may choose; published tables are the defaults.
+//! Configurable pay tables; the defaults are published casino tables.
 
 use alloc::collections::BTreeMap;
 use core::fmt;
@@ -8,7 +8,7 @@ use serde::{Deserialize, Deserializer, Serialize};
 
 use super::{Bet, Chips, HardNumber, Number, Ratio, RepeaterPlus};
 
-/// One value for each pair of numbers with the same chance.
+/// One value for each pair of equally likely numbers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct PerNumber<T> {
@@ -50,7 +50,7 @@ impl<T: Copy> PerNumber<T> {
     }
 }
 
-/// What the field pays on 2 and 12, and whether it has 5 or 9; its other totals pay even money.
+/// The field's payouts on 2 and 12, and whether it covers 5 or 9. Other totals pay even money.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Field {
@@ -68,7 +68,7 @@ impl Default for Field {
     }
 }
 
-/// What hardways pay.
+/// Payouts of hardways.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Hardways {
@@ -79,7 +79,7 @@ pub struct Hardways {
 }
 
 impl Hardways {
-    /// What the double that makes `hard` pays.
+    /// The payout of the hardway `hard`.
     pub const fn on(&self, hard: HardNumber) -> Ratio {
         match hard {
             HardNumber::Four | HardNumber::Ten => self.four_ten,
@@ -94,7 +94,7 @@ impl Default for Hardways {
     }
 }
 
-/// What one-roll bets on totals pay, alone and as parts of composite bets.
+/// Payouts of one-roll bets on totals, alone and as parts of composite bets.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Props {
@@ -131,7 +131,7 @@ impl Default for Props {
     }
 }
 
-/// What hop bets pay.
+/// Payouts of hop bets.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Hops {
@@ -147,48 +147,48 @@ impl Default for Hops {
     }
 }
 
-/// The commission of buy and lay bets: on the stake of a buy, on the win of a lay (`docs/craps.md`,
+/// The vig (commission) on the stake of a buy bet and on the win of a lay bet (`docs/craps.md`,
 /// "Whole chips").
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Vig {
     /// When it is charged.
     pub when: VigWhen,
-    /// The commission as a share, such as 1:20 for 5 %.
+    /// The rate, such as 1:20 for 5 %.
     pub rate: Ratio,
-    /// What becomes of fractions of a chip.
+    /// How fractions of a chip are rounded.
     pub rounding: Rounding,
-    /// The least that is charged.
+    /// The minimum vig.
     pub minimum: Chips,
 }
 
-/// When a commission is charged.
+/// When the vig is charged.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum VigWhen {
-    /// When the bet goes up, and again if it stays up after a win; returned if the bet comes down
+    /// When the bet is made, and again if it stays up after a win; refunded if the bet comes down
     /// undecided.
     Upfront,
-    /// Out of the win.
+    /// Deducted from the win.
     OnWin,
 }
 
-/// What becomes of fractions of a chip of commission.
+/// The rounding mode of the vig.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Rounding {
-    /// There are none: stakes must be multiples for which the commission is a whole number.
+    /// No rounding: only stakes whose vig is a whole number are accepted.
     Exact,
     /// To the nearest chip, halves up.
     Nearest,
-    /// To the next whole chip.
+    /// Up to the next whole chip.
     Up,
-    /// They are not charged.
+    /// Down to a whole chip.
     Down,
 }
 
 impl Vig {
-    /// The commission on `chips`.
+    /// The vig on `chips`.
     pub(super) fn on(&self, chips: u128) -> u128 {
         let (over, under) = self.rate.terms();
         let (share, under) = (chips.saturating_mul(u128::from(over)), u128::from(under));
@@ -212,12 +212,12 @@ impl Default for Vig {
     }
 }
 
-/// Pays by score: `{"4":"24:1","5":"249:1","6":"999:1"}`. A score between two entries pays as the
-/// lower one. Scores below the first entry lose; `0:1` returns the stake.
+/// A pay table indexed by score: `{"4":"24:1","5":"249:1","6":"999:1"}`. A score between two
+/// entries pays as the lower one. Scores below the first entry lose; `0:1` returns the stake.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Ladder(BTreeMap<u8, Ratio>);
 
-/// A ladder's key: a number, or in JSON the text of one, since keys are texts there.
+/// A ladder's key: a number, or a numeric string in JSON, where keys must be strings.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 struct Score(u8);
 
@@ -257,15 +257,15 @@ impl<'de> Deserialize<'de> for Ladder {
 }
 
 impl Ladder {
-    /// The most entries of a valid ladder.
+    /// The maximum number of entries.
     pub const MAX_RUNGS: usize = 16;
 
-    /// A ladder of scores and what they pay to 1.
+    /// Creates a ladder from `(score, n)` pairs, each paying `n` to 1.
     pub fn new(rungs: &[(u8, u32)]) -> Self {
         Self(rungs.iter().map(|(score, pays)| (*score, Ratio::to(*pays, 1))).collect())
     }
 
-    /// What `score` pays; `None` if it loses.
+    /// The payout for `score`; `None` if it loses.
     pub(super) fn at(&self, score: u8) -> Option<Ratio> {
         self.0.range(..=score).next_back().map(|(_, pays)| *pays)
     }
@@ -298,7 +298,7 @@ impl Ladder {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Fire {
-    /// What the number of points pays.
+    /// Payouts by number of points.
     pub pays: Ladder,
     /// Whether the sixth point wins at once instead of at the seven-out.
     pub at_once: bool,
@@ -310,13 +310,13 @@ impl Default for Fire {
     }
 }
 
-/// How often a number must be rolled, and what that pays.
+/// The number of times a number must be rolled, and the payout.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Repeat {
-    /// How often.
+    /// The required number of rolls.
     pub times: u8,
-    /// What it pays.
+    /// The payout.
     pub pays: Ratio,
 }
 
@@ -324,9 +324,9 @@ pub struct Repeat {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Muggsy {
-    /// What a 7 on the come-out pays.
+    /// The payout for a 7 on the come-out.
     pub come_out: Ratio,
-    /// What a 7 right after the point pays.
+    /// The payout for a 7 right after the point.
     pub point: Ratio,
 }
 
@@ -336,17 +336,17 @@ impl Default for Muggsy {
     }
 }
 
-/// Twice as hard: no published rule defines it, so the house chooses what wins.
+/// Twice as hard. No published rule defines it, so the house chooses the winning condition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct TwiceAsHard {
-    /// What wins.
+    /// The winning condition.
     pub on: TwiceOn,
-    /// What it pays.
+    /// The payout.
     pub pays: Ratio,
 }
 
-/// What wins a twice as hard bet. Rolling a number the soft way never loses it.
+/// The winning condition of a twice as hard bet. Rolling a number the easy way never loses it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum TwiceOn {
@@ -364,7 +364,7 @@ impl Default for TwiceAsHard {
     }
 }
 
-/// What side bets over several rolls pay (`docs/craps.md`, "Bets over several rolls").
+/// Payouts of multi-roll side bets (`docs/craps.md`, "Bets over several rolls").
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Sides {
@@ -413,7 +413,7 @@ pub struct Sides {
 }
 
 impl Sides {
-    /// The published ride-the-line tables 1 to 7, from 2 or 3 wins on.
+    /// The published ride-the-line pay tables 1 to 7, which start at 2 or 3 wins.
     pub fn ride_the_line_tables() -> [Ladder; 7] {
         let from_three = |pays: [u32; 9]| -> Ladder {
             Ladder((3..).zip(pays).map(|(wins, pays)| (wins, Ratio::to(pays, 1))).collect())
@@ -461,8 +461,8 @@ impl Sides {
         ladder.map(|(bet, ..)| bet).or(repeat.map(|(bet, _)| bet))
     }
 
-    /// The first bet with a pay above every published table, which may therefore favour the player.
-    /// The published tables do not, by the edges that `odds` computes.
+    /// The first bet with a payout above every published table, which may therefore favour the
+    /// player. The published tables do not, according to the edges that `odds` computes.
     pub(super) fn too_generous(&self) -> Option<Bet> {
         let published = Self::default();
         let older_fire = Ladder::new(&[(4, 10), (5, 200), (6, 2000)]);

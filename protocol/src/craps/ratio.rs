@@ -1,4 +1,4 @@
-//! Exact ratios: what a bet pays, or how many times the flat bet its odds may be.
+//! Exact ratios, for payouts and odds multiples.
 
 use alloc::string::String;
 use core::fmt;
@@ -9,15 +9,15 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::{Chips, spoken};
 
-/// A ratio in lowest terms, written `a:b`. As a pay it is profit: 15:1 wins fifteen and keeps the
-/// stake ("15 for 1" would be 14:1).
+/// A ratio in lowest terms, written `a:b`. As a payout it states the profit: 15:1 wins fifteen and
+/// keeps the stake ("15 for 1" would be 14:1).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Ratio {
     over: u32,
     under: u32,
 }
 
-/// A text or a pair that is not a ratio.
+/// An error from parsing a ratio.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct NotRatio;
 
@@ -25,7 +25,7 @@ impl Ratio {
     /// Even money.
     pub const EVEN: Self = Self { over: 1, under: 1 };
 
-    /// Neither term is larger; enough for every published pay table.
+    /// The maximum of either term; enough for every published pay table.
     pub const MAX_TERM: u32 = 10_000;
 
     /// The ratio `over` to `under`.
@@ -51,7 +51,7 @@ impl Ratio {
         }
     }
 
-    /// The ratio `over` to `under`, brought into lowest terms.
+    /// The ratio `over` to `under`, reduced to lowest terms.
     ///
     /// # Panics
     ///
@@ -77,7 +77,7 @@ impl Ratio {
     }
 }
 
-/// `0` and `n` give `n`.
+/// Euclid's algorithm; `gcd(0, n)` is `n`.
 pub(super) const fn greatest_common_divisor(mut a: u64, mut b: u64) -> u64 {
     while b != 0 {
         (a, b) = (b, a % b);

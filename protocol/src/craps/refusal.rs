@@ -1,4 +1,4 @@
-//! Why a table refuses an action, in messages that say what to do instead.
+//! Errors from table actions, with messages that say what to do instead.
 
 use core::fmt;
 
@@ -7,53 +7,53 @@ use serde::{Deserialize, Serialize};
 use super::{Bet, Chips, Moment, Number, Round, RulesRefusal};
 use crate::time::BlockTime;
 
-/// Why an action was refused. Nothing has changed.
+/// The reason a table refused an action. A refused action has no effect.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Refusal {
     /// The house rules are invalid.
     Rules(RulesRefusal),
     /// A table cannot open with an empty bank.
     EmptyBank,
-    /// More chips than a table can hold.
+    /// The table's chip total would overflow.
     TooManyChips,
     /// All seats are taken.
     TableFull {
-        /// How many there are.
+        /// The number of seats.
         seats: u16,
     },
     /// The player has a seat already.
     AlreadySeated,
     /// The player has no seat, or has left it.
     NotSeated,
-    /// The dice are in the air.
+    /// A roll is in progress.
     Rolling,
-    /// The action is for another round than the next roll's.
+    /// The action is not for the next roll's round.
     WrongRound {
         /// The next roll's round.
         current: Round,
     },
     /// The bet can be made only on the come-out.
     PuckOn {
-        /// Where the puck is.
+        /// The point.
         point: Number,
     },
     /// The bet can be made only while the puck is on.
     PuckOff,
-    /// The table does not have this bet.
+    /// The table does not offer this bet.
     NotOffered {
-        /// Which.
+        /// The bet.
         bet: Bet,
     },
     /// The bet can be made only before the first roll of a hand.
     HandUnderway,
     /// The bet can be made only before the first roll of a hand or after a 7.
     NoSevenBefore,
-    /// The bet cannot be made directly: a come or don't-come bet becomes it.
+    /// The bet cannot be made directly; it results from a come or don't-come bet travelling.
     OnlyTravels {
-        /// Which.
+        /// The bet.
         bet: Bet,
     },
-    /// Odds need their flat bet.
+    /// An odds bet requires its flat bet.
     NoFlatBet {
         /// The flat bet.
         flat: Bet,
@@ -65,7 +65,7 @@ pub enum Refusal {
     },
     /// The odds would exceed the allowed multiple of their flat bet.
     OverOddsCap {
-        /// The most that they can be in total.
+        /// The maximum total odds.
         cap: Chips,
     },
     /// The stake would be below the table's minimum.
@@ -80,67 +80,67 @@ pub enum Refusal {
     },
     /// The bet could win more than the table's limit for it.
     OverMaximumPayout {
-        /// The most that it may win.
+        /// The maximum win.
         maximum: Chips,
     },
     /// All players together could win more on this bet than the table's limit.
     OverMaximumPayoutOfAll {
-        /// The most that they may win together.
+        /// The maximum combined win.
         maximum: Chips,
     },
     /// The player has as many bets up as the table allows.
     TooManyBets {
-        /// How many.
+        /// The limit.
         limit: u16,
     },
     /// The bank could not pay the worst case.
     BankCannotCover {
-        /// What the worst case would cost; at most `u64::MAX`.
+        /// The worst-case payout, saturated at `u64::MAX`.
         needed: Chips,
-        /// What the bank holds.
+        /// The bank's balance.
         bank: Chips,
     },
     /// The player has no such bet up.
     NoSuchBet {
-        /// Which.
+        /// The bet.
         bet: Bet,
     },
-    /// More is to come down than is on the bet.
+    /// The amount to take down exceeds the stake.
     MoreThanIsUp {
-        /// What is on it.
+        /// The stake.
         stake: Chips,
     },
     /// The bet must stay up until it is decided.
     ContractBet {
-        /// Which.
+        /// The bet.
         bet: Bet,
     },
     /// The bet always works: it cannot be called on or off.
     AlwaysOn {
-        /// Which.
+        /// The bet.
         bet: Bet,
     },
-    /// The owner asked for more than the bank can spare.
+    /// The owner tried to withdraw reserved chips from the bank.
     Reserved {
-        /// What the bank holds beyond its reserve.
+        /// The amount that can be withdrawn.
         free: Chips,
     },
     /// The amount is zero.
     NoChips,
-    /// Somebody else has the dice.
+    /// The player is not the shooter.
     NotTheShooter,
-    /// Nobody else is seated who could take the dice.
+    /// No other player is seated to take the dice.
     NobodyElse,
     /// The shooter needs a line bet to throw on the come-out.
     ShooterNeedsLineBet,
     /// The betting window is open and not everybody with bets is ready.
     BettingOpen {
-        /// The block and the time at which it closes: both must be reached.
+        /// The block and the time at which the window closes; both must be reached.
         until: Moment,
     },
-    /// The shooter's time is not up, so the house does not throw.
+    /// The house cannot throw before the shooter's deadline.
     ShooterHasTime {
-        /// Until when.
+        /// The deadline.
         until: BlockTime,
     },
     /// No bet is up that a roll could decide.
@@ -156,13 +156,11 @@ impl fmt::Display for Refusal {
         match self {
             Self::Rules(refusal) => refusal.fmt(formatter),
             Self::EmptyBank => formatter.write_str("a table needs a bank: fund it when opening it"),
-            Self::TooManyChips => {
-                formatter.write_str("a table cannot hold so many chips: use fewer")
-            }
+            Self::TooManyChips => formatter.write_str("too many chips for one table: use fewer"),
             Self::TableFull { seats } => {
                 write!(formatter, "all {seats} seats are taken: wait for one or watch")
             }
-            Self::AlreadySeated => formatter.write_str("you are seated at this table already"),
+            Self::AlreadySeated => formatter.write_str("you are already seated at this table"),
             Self::NotSeated => {
                 formatter.write_str("you have no seat at this table: sit down first")
             }
@@ -170,7 +168,10 @@ impl fmt::Display for Refusal {
                 formatter.write_str("the dice are in the air: wait until the roll is settled")
             }
             Self::WrongRound { current } => {
-                write!(formatter, "the next roll is round {current}: ask again for that round")
+                write!(
+                    formatter,
+                    "that round is not open: the next roll is round {current}. Try again"
+                )
             }
             Self::PuckOn { point } => write!(
                 formatter,
@@ -184,7 +185,7 @@ impl fmt::Display for Refusal {
             Self::NotOffered { bet } => {
                 write!(
                     formatter,
-                    "this table does not offer {bet}: its odds list the bets it takes"
+                    "this table does not offer {bet}: see its odds for the available bets"
                 )
             }
             Self::HandUnderway => formatter.write_str(
@@ -204,7 +205,7 @@ impl fmt::Display for Refusal {
                 "the stake must be a multiple of {unit}, so that it can be paid exactly"
             ),
             Self::OverOddsCap { cap } => {
-                write!(formatter, "your flat bet carries odds of at most {cap} in total")
+                write!(formatter, "your flat bet allows odds of at most {cap} in total")
             }
             Self::UnderMinimum { minimum } => {
                 write!(formatter, "the minimum on this bet is {minimum}")
@@ -230,7 +231,7 @@ impl fmt::Display for Refusal {
             ),
             Self::NoSuchBet { bet } => write!(formatter, "you have no {bet} up"),
             Self::MoreThanIsUp { stake } => {
-                write!(formatter, "you have {stake} on this bet: take down no more than that")
+                write!(formatter, "you have only {stake} on this bet to take down")
             }
             Self::ContractBet { bet } => {
                 write!(formatter, "{bet} is a contract bet now: it stays up until it wins or loses")
@@ -241,19 +242,20 @@ impl fmt::Display for Refusal {
             Self::Reserved { free } => {
                 write!(formatter, "the bank must keep its reserve: draw at most {free}")
             }
-            Self::NoChips => formatter.write_str("the amount is zero: name at least one chip"),
+            Self::NoChips => formatter.write_str("the amount is zero: enter at least one chip"),
             Self::NotTheShooter => {
-                formatter.write_str("somebody else has the dice: only the shooter throws them")
+                formatter.write_str("another player has the dice: only the shooter can roll")
             }
-            Self::NobodyElse => formatter
-                .write_str("nobody else sits at this table: leave it if you do not want to throw"),
+            Self::NobodyElse => formatter.write_str(
+                "there is no other player to pass the dice to: roll, or leave the table",
+            ),
             Self::ShooterNeedsLineBet => formatter.write_str(
                 "the shooter needs a line bet on the come-out: bet pass or don't pass first",
             ),
             Self::BettingOpen { until } => write!(
                 formatter,
-                "betting is open until block {} and time {}: wait, or have everybody with bets \
-                 say that they are ready",
+                "betting is open until block {} and time {}: wait until then, or until all \
+                 players with bets are ready",
                 until.height, until.time
             ),
             Self::ShooterHasTime { until } => {

@@ -1,5 +1,5 @@
-//! The bank's reserve: an upper bound on what the bets on the layout can cost it, whatever the dice
-//! do, if nobody bets more (`docs/craps.md`, "The bank").
+//! The bank's reserve: an upper bound on the cost of the bets on the layout over any sequence of
+//! rolls, assuming no further bets (`docs/craps.md`, "The bank").
 //!
 //! Lost stakes never offset wins, not even in the same roll, because a losing bet may be taken down
 //! before the roll. So taking a bet down never raises the reserve, and a roll that pays lowers it
@@ -9,7 +9,7 @@
 use super::terms::{Reserve, Side, Terms, Wager};
 use super::{Bet, Dice, Number, Rules};
 
-/// What a set of bets can cost the bank, grouped by which of them can win together.
+/// The bank's exposure to a set of bets, grouped by which of them can win together.
 #[derive(Clone)]
 pub(super) struct Exposure<'a> {
     rules: &'a Rules,

@@ -1,4 +1,4 @@
-//! Who won what: a settled roll as one player sees it.
+//! Per-player results of a settled roll.
 
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::terms::Terms;
 use super::{Bet, Call, Chips, Dice, Number, Outcome, Player, Resolved, Round, Rules, Settlement};
 
-/// What a roll did to one player's bets.
+/// The result of a roll for one player.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct RollResult {
@@ -16,21 +16,21 @@ pub struct RollResult {
     pub round: Round,
     /// The dice.
     pub dice: Dice,
-    /// What the roll meant for the line.
+    /// The roll's effect on the line bets.
     pub call: Call,
-    /// The same in the stickman's words.
+    /// The stickman's call.
     pub words: String,
-    /// Where the puck is after the roll; `None` is off.
+    /// The point after the roll; `None` if the puck is off.
     pub point: Option<Number>,
     /// The player's bets that the roll decided.
     pub bets: Vec<BetResult>,
     /// The player's bets that travelled to their numbers.
     pub moved: Vec<MovedBet>,
-    /// The sum of what the bets won and lost; negative if the player lost more.
+    /// The net result of all bets; negative for a loss.
     pub net: i64,
 }
 
-/// How one bet ended.
+/// The result of one bet.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct BetResult {
@@ -40,9 +40,9 @@ pub struct BetResult {
     pub stake: Chips,
     /// Whether it won, lost or was returned.
     pub result: Outcome,
-    /// What it won, or lost if negative. A commission is deducted.
+    /// The net win after any vig; negative for a loss.
     pub net: i64,
-    /// What the player's account was credited.
+    /// The chips credited to the player's account.
     pub credited: Chips,
     /// Whether the stake is still up.
     pub stays: bool,
@@ -61,7 +61,7 @@ pub struct MovedBet {
 }
 
 impl RollResult {
-    /// What `settlement`, at a table with these rules, did to the bets of `player`.
+    /// Extracts the result for `player` from a settlement at a table with these rules.
     pub fn of(settlement: &Settlement, rules: &Rules, player: Player) -> Self {
         let call = Call::of(settlement);
         let own = settlement.resolved.iter().filter(|resolved| resolved.player == player);
@@ -94,14 +94,14 @@ impl RollResult {
 impl BetResult {
     fn of(resolved: &Resolved, rules: &Rules, point: Option<Number>) -> Self {
         let Resolved { bet, stake, result, credited, stays, .. } = *resolved;
-        // A commission that was paid up front went up with the stake.
+        // Vig paid up front was at risk along with the stake.
         let vig = Terms::of(bet, rules, point).vig_up_front(stake);
         let risked = if stays { 0 } else { u128::from(stake.0) + vig };
         Self { bet, stake, result, net: difference(credited, risked), credited, stays }
     }
 }
 
-/// `credited - risked`, within the bounds of the type.
+/// `credited - risked`, saturating.
 fn difference(credited: Chips, risked: u128) -> i64 {
     let credited = u128::from(credited.0);
     let size = i64::try_from(credited.abs_diff(risked)).unwrap_or(i64::MAX);

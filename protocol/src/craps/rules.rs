@@ -19,49 +19,49 @@ pub struct Rules {
     pub crapless: bool,
     /// The roll on which don't pass and don't come push.
     pub bar: Bar,
-    /// The largest pass, come and put odds, as a multiple of the flat bet.
+    /// The maximum pass, come and put odds, as a multiple of the flat bet.
     pub odds: PerNumber<Ratio>,
-    /// The largest odds laid behind don't bets, as a multiple of the flat bet.
+    /// The maximum odds laid behind don't bets, as a multiple of the flat bet.
     pub dont_odds: PerNumber<Ratio>,
-    /// What place bets pay.
+    /// Payouts of place bets.
     pub place: PerNumber<Ratio>,
-    /// What place bets to lose pay.
+    /// Payouts of place-to-lose bets.
     pub place_to_lose: PerNumber<Ratio>,
-    /// What big 6 and big 8 pay.
+    /// Payout of big 6 and big 8.
     pub big: Ratio,
-    /// The commission of buy and lay bets.
+    /// The vig (commission) on buy and lay bets.
     pub vig: Vig,
     /// Whether a put bet must stay up until it is decided.
     pub put_is_contract: bool,
-    /// What the field pays on 2 and 12.
+    /// Payouts of the field on 2 and 12.
     pub field: Field,
-    /// What hardways pay.
+    /// Payouts of hardways.
     pub hardways: Hardways,
-    /// What the one-roll bets in the centre pay.
+    /// Payouts of one-roll proposition bets.
     pub props: Props,
-    /// What hop bets pay.
+    /// Payouts of hop bets.
     pub hops: Hops,
-    /// What side bets over several rolls pay.
+    /// Payouts of multi-roll side bets.
     pub sides: Sides,
-    /// Whether yes, no and next take only stakes that they pay without rounding.
+    /// Whether yes, no and next accept only stakes that can be paid without rounding.
     pub exact_units: bool,
-    /// Which bets can win and lose on the come-out roll.
+    /// The bets that work on the come-out roll.
     pub works_on_come_out: OnComeOut,
-    /// Which bets stay up when they have won.
+    /// The bets that stay up after a win.
     pub stays_after_win: Stays,
-    /// The smallest and largest stakes.
+    /// The table limits.
     pub limits: Limits,
     /// Whether bets may favour the player.
     pub allow_player_edge: bool,
-    /// Blocks after a round's opening before the dice may be thrown, at least 2.
+    /// The minimum length of the betting window in blocks; at least 2.
     pub window_blocks: u32,
-    /// Milliseconds of block time after a round's opening before the dice may be thrown.
+    /// The minimum length of the betting window in milliseconds of block time.
     pub window_ms: u64,
     /// Milliseconds of block time that a shooter has before the house throws for them.
     pub shooter_ms: u64,
-    /// How many seats there are. Players who left keep theirs while contract bets are up.
+    /// The number of seats. Players who left keep theirs while contract bets are up.
     pub max_seats: u16,
-    /// How many bets one player may have up.
+    /// The maximum number of bets per player.
     pub max_bets: u16,
 }
 
@@ -79,7 +79,7 @@ pub enum Bar {
     None,
 }
 
-/// Which bets work on the come-out roll. Flat bets always do.
+/// The bets that work on the come-out roll. Flat bets always do.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct OnComeOut {
@@ -103,7 +103,7 @@ pub struct OnComeOut {
     pub yes_no: bool,
 }
 
-/// Which bets stay up after a win, which then pays the profit only.
+/// The bets that stay up after a win, which then pays only the profit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Stays {
@@ -121,18 +121,18 @@ pub struct Stays {
     pub yes_no: bool,
 }
 
-/// The smallest and largest stake of one player on one bet, and the most that it may win.
+/// Limits on one player's stake and winnings on one bet.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Limit {
-    /// The smallest, at least 1.
+    /// The minimum stake, at least 1.
     pub min: Chips,
-    /// The largest.
+    /// The maximum stake.
     pub max: Chips,
-    /// The largest profit: a stake that could win more is refused.
+    /// The maximum profit: a stake that could win more is refused.
     #[serde(default = "unlimited")]
     pub max_win: Chips,
-    /// The largest profit of all players together on one bet; likewise.
+    /// The maximum combined profit of all players on one bet; likewise.
     #[serde(default = "unlimited")]
     pub max_win_of_all: Chips,
 }
@@ -157,34 +157,34 @@ pub struct Limits {
     pub own: Limit,
 }
 
-/// Why house rules are invalid.
+/// The reason house rules are invalid.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum RulesRefusal {
-    /// The bet favours the player, or one of its pays exceeds every published table with a known
-    /// house edge.
+    /// The bet favours the player, or one of its payouts exceeds every published table with a
+    /// known house edge.
     PlayerEdge {
-        /// Which.
+        /// The bet.
         bet: Bet,
     },
-    /// The bet's limits admit no stake.
+    /// No stake satisfies the bet's limits.
     Limit {
-        /// Whose.
+        /// The bet.
         bet: Bet,
     },
     /// The bet's pay table is empty, too long, or has scores that cannot be reached.
     Table {
-        /// Whose.
+        /// The bet.
         bet: Bet,
     },
-    /// A commission above 100 %.
+    /// The vig is above 100 %.
     Vig,
     /// Odds of more than [`Rules::MAX_ODDS`] times the flat bet.
     Odds,
-    /// Fewer than 2 blocks, or more than [`Rules::MAX_WINDOW_BLOCKS`].
+    /// A betting window of fewer than 2 blocks, or more than [`Rules::MAX_WINDOW_BLOCKS`].
     WindowBlocks,
     /// A betting window longer than [`Rules::MAX_MILLIS`].
     WindowMillis,
-    /// Less than [`Rules::MIN_SHOOTER_MILLIS`] or the betting window, or more than
+    /// A shooter timeout below [`Rules::MIN_SHOOTER_MILLIS`] or the betting window, or above
     /// [`Rules::MAX_MILLIS`].
     ShooterMillis,
     /// No seats, or more than [`Rules::MAX_SEATS`].
@@ -194,19 +194,19 @@ pub enum RulesRefusal {
 }
 
 impl Rules {
-    /// The largest multiple of a flat bet that odds may be.
+    /// The maximum odds multiple.
     pub const MAX_ODDS: u32 = 1000;
-    /// The fewest blocks of a betting window: one for the bets and one for the roll.
+    /// The minimum betting window in blocks: one for the bets and one for the roll.
     pub const MIN_WINDOW_BLOCKS: u32 = 2;
-    /// The most blocks of a betting window.
+    /// The maximum betting window in blocks.
     pub const MAX_WINDOW_BLOCKS: u32 = 1000;
-    /// The shortest time in which a shooter must throw.
+    /// The minimum shooter timeout.
     pub const MIN_SHOOTER_MILLIS: u64 = 1000;
-    /// The longest betting window or shooter's deadline: a day.
+    /// The maximum betting window or shooter timeout: one day.
     pub const MAX_MILLIS: u64 = 86_400_000;
-    /// The most seats of a table.
+    /// The maximum number of seats at a table.
     pub const MAX_SEATS: u16 = 32;
-    /// The most bets of one player.
+    /// The maximum number of bets per player.
     pub const MAX_BETS: u16 = 128;
 
     /// The names of the presets, the standard one first.
@@ -389,19 +389,19 @@ impl fmt::Display for RulesRefusal {
         match self {
             Self::PlayerEdge { bet } => write!(
                 formatter,
-                "{bet} would favour the player, or pays more than any published table: lower what \
-                 it pays, or set allow_player_edge to true"
+                "{bet} would favour the player, or pays more than any published table: lower its \
+                 payout, or set allow_player_edge to true"
             ),
             Self::Table { bet } => write!(
                 formatter,
-                "the pay table of {bet} needs 1 to {} scores, all of which can be reached",
+                "the pay table of {bet} needs 1 to {} entries, all with reachable scores",
                 Ladder::MAX_RUNGS
             ),
             Self::Vig => formatter.write_str("the vig is above 100 %: write 5 % as 1:20"),
             Self::Limit { bet } => write!(
                 formatter,
-                "the limits of {bet} admit no stake: set a minimum of at least 1 and a maximum \
-                 not below it"
+                "the limits of {bet} are invalid: the minimum must be at least 1 and must not \
+                 exceed the maximum"
             ),
             Self::Odds => {
                 write!(formatter, "odds can be at most {} times the flat bet", Rules::MAX_ODDS)

@@ -19,24 +19,23 @@ pub struct Settlement {
     pub round: Round,
     /// The dice.
     pub dice: Dice,
-    /// What to credit each player, always more than zero. Includes what the owner draws out of the
-    /// bank.
+    /// The amount to credit each player, always above zero. Includes the owner's withdrawal.
     pub payouts: BTreeMap<Player, Chips>,
-    /// The part that the owner draws out of the bank, requested while the dice were in the air.
+    /// The owner's withdrawal from the bank, requested while the roll was in progress.
     pub drawn: Chips,
     /// The bets that were decided, in canonical order (player, then bet).
     pub resolved: Vec<Resolved>,
     /// The bets that travelled to their numbers, in canonical order.
     pub moved: Vec<Moved>,
-    /// Where the puck was when the dice were thrown; `None` is off.
+    /// The point before the roll; `None` if the puck was off.
     pub point_before: Option<Number>,
-    /// Where the puck is now.
+    /// The point after the roll.
     pub point_after: Option<Number>,
     /// Whether a 7 ended the hand, which passes the dice.
     pub seven_out: bool,
     /// Players who had left and whose last bet is now decided; their seats are free.
     pub left: Vec<Player>,
-    /// Who has the dice now.
+    /// The next shooter.
     pub shooter: Option<Player>,
 }
 
@@ -49,17 +48,17 @@ pub struct Resolved {
     pub bet: Bet,
     /// The stake.
     pub stake: Chips,
-    /// How it ended.
+    /// The outcome.
     pub result: Outcome,
-    /// What the player is credited: the profit, and the stake unless it stays up or is lost. If a
-    /// composite bet loses, this is what its winning part returns. If the commission is charged up
-    /// front and the bet stays up, the next commission is deducted.
+    /// The amount credited to the player: the profit, plus the stake unless it stays up or is
+    /// lost. For a losing composite bet, the return of its winning part. If the vig is charged up
+    /// front and the bet stays up, the next vig is deducted.
     pub credited: Chips,
     /// Whether the stake is still up.
     pub stays: bool,
 }
 
-/// How a bet ended.
+/// The outcome of a bet.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Outcome {
@@ -84,7 +83,7 @@ pub struct Moved {
     pub stake: Chips,
 }
 
-/// A layout after a roll, and what the roll moved between it, the bank and the players.
+/// The layout, bank and point after a roll, with the bets that it decided or moved.
 pub(super) struct Settled {
     pub(super) layout: Layout,
     pub(super) bank: Chips,
@@ -93,22 +92,22 @@ pub(super) struct Settled {
     pub(super) moved: Vec<Moved>,
 }
 
-/// What one roll does to one bet.
+/// The effect of one roll on one bet.
 pub(super) enum After {
     /// It is decided.
     Decided {
-        /// How it ended.
+        /// The outcome.
         result: Outcome,
-        /// What to credit the player.
+        /// The amount to credit the player.
         credited: u128,
-        /// What stays up.
+        /// The wager that stays up, if any.
         stays: Option<Wager>,
     },
     /// It stays up, perhaps as another bet.
     Up(Bet, Wager),
 }
 
-/// Decides one bet by one roll. Tables settle by this function, and `odds` computes edges from it.
+/// Applies one roll to one bet. Used both to settle tables and to compute edges in `odds`.
 pub(super) fn decide(terms: &Terms<'_>, bet: Bet, wager: Wager, roll: Roll) -> After {
     let decided = |result, credited| After::Decided { result, credited, stays: None };
     match terms.fate(&wager, roll) {
@@ -128,7 +127,7 @@ pub(super) fn decide(terms: &Terms<'_>, bet: Bet, wager: Wager, roll: Roll) -> A
     }
 }
 
-/// Where the puck is after a roll (`docs/craps.md`, "A hand").
+/// The point after a roll (`docs/craps.md`, "A hand").
 pub(super) fn next_point(rules: &Rules, point: Option<Number>, dice: Dice) -> Option<Number> {
     match point {
         None => rules.point_of(dice),
@@ -175,7 +174,7 @@ pub(super) fn settle(
             }
         }
     }
-    let left = (u128::from(bank.0) + taken).checked_sub(paid).expect("the bank reserved its worst");
+    let left = (u128::from(bank.0) + taken).checked_sub(paid).expect("the reserve covers payouts");
     settled.bank = fits(left);
     settled.take_down_what_the_bank_cannot_cover(rules);
     settled
@@ -184,13 +183,13 @@ pub(super) fn settle(
 impl Settled {
     fn put_up(&mut self, player: Player, bet: Bet, wager: Wager) {
         let there = self.layout.put(player, bet, wager);
-        assert_eq!(there, None, "the roll that moves a bet here has decided the bet that was here");
+        assert_eq!(there, None, "a bet travelled onto an undecided bet");
     }
 
     /// Winners that stay up need their next win reserved. If the bank cannot reserve it for all of
     /// them, all come down: any choice would favour some players.
     fn take_down_what_the_bank_cannot_cover(&mut self, rules: &Rules) {
-        // Anything else frees at least what it costs, and the reserve takes long to compute.
+        // Other outcomes release at least their cost, and computing the reserve is expensive.
         let has_winners = self.resolved.iter().any(|resolved| resolved.stays);
         if !has_winners || self.reserve(rules) <= u128::from(self.bank.0) {
             return;
@@ -200,7 +199,7 @@ impl Settled {
             winner.stays = false;
             winner.credited = fits(u128::from(winner.credited.0) + up.chips());
         }
-        assert!(self.reserve(rules) <= u128::from(self.bank.0), "a roll frees what it pays");
+        assert!(self.reserve(rules) <= u128::from(self.bank.0), "the reserve exceeds the bank");
     }
 
     fn reserve(&self, rules: &Rules) -> u128 {
@@ -211,5 +210,5 @@ impl Settled {
 
 /// Converts a sum of one table's chips, which always fit.
 fn fits(chips: u128) -> Chips {
-    Chips(u64::try_from(chips).expect("a table holds no more chips than fit"))
+    Chips(u64::try_from(chips).expect("a table's chips fit in u64"))
 }

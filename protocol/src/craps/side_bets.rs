@@ -1,6 +1,5 @@
-//! Side bets that depend on several rolls, and what they remember of them (`docs/craps.md`, "Bets
-//! over several rolls"). The memory belongs to the bet: one made later starts empty, whatever the
-//! shooter has already thrown.
+//! Multi-roll side bets and their state (`docs/craps.md`, "Bets over several rolls"). The state
+//! belongs to the bet: one made later starts empty, regardless of the shooter's earlier rolls.
 
 use serde::{Deserialize, Serialize};
 
@@ -8,7 +7,7 @@ use super::dice::Rolls;
 use super::pays::Ladder;
 use super::{Dice, Faces, Number, PerNumber, Ratio};
 
-/// What a side bet has seen so far. As a number it never decreases, which `odds` relies on.
+/// A side bet's progress. Its numeric value never decreases, which `odds` relies on.
 #[derive(
     Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
 )]
@@ -56,9 +55,9 @@ impl Memory {
 pub(super) struct Roll {
     /// The dice.
     pub(super) dice: Dice,
-    /// Where the puck was.
+    /// The point before the roll.
     pub(super) point: Option<Number>,
-    /// Where the puck is afterwards.
+    /// The point after the roll.
     pub(super) after: Option<Number>,
 }
 
@@ -77,16 +76,16 @@ impl Roll {
     }
 }
 
-/// What a side bet follows and what it pays.
+/// The rolls that a side bet tracks, and its payouts.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum SideBet<'r> {
     /// Collects totals, each once, until a 7.
     Totals {
-        /// Which.
+        /// The totals.
         of: Rolls,
-        /// How many there are of them.
+        /// The number of totals.
         count: u8,
-        /// What the collected number pays; collecting all of them ends the bet.
+        /// Payouts by the number collected; collecting all of them ends the bet.
         pays: Payout<'r>,
     },
     /// Collects doubles, each once, until a 7, which pays.
@@ -95,23 +94,23 @@ pub(super) enum SideBet<'r> {
     Ways(&'r Ladder),
     /// Counts rolls, until a 7.
     Times {
-        /// Which.
+        /// The rolls that count.
         of: Rolls,
-        /// How often they must be rolled.
+        /// The required count.
         times: u8,
-        /// What it pays.
+        /// The payout.
         pays: Ratio,
     },
     /// Waits until a double repeats, until a 7.
     Twice {
         /// Which doubles count.
         of: Rolls,
-        /// What it pays.
+        /// The payout.
         pays: Ratio,
     },
     /// Collects points made, until the seven-out.
     Points {
-        /// What the number of points pays.
+        /// Payouts by number of points.
         pays: &'r Ladder,
         /// Whether the sixth point wins immediately.
         at_once: bool,
@@ -124,18 +123,18 @@ pub(super) enum SideBet<'r> {
     Rolls(&'r Ladder),
     /// Follows an exact sequence from the come-out.
     Sequence {
-        /// What a 7 on the come-out pays.
+        /// The payout for a 7 on the come-out.
         seven: Option<Ratio>,
-        /// What a point and then a 7 pay.
+        /// The payout for a point and then a 7.
         point_seven: Option<Ratio>,
-        /// What a 7 and then a point pay.
+        /// The payout for a 7 and then a point.
         seven_point: Option<Ratio>,
-        /// What a 7, a point and another 7 pay.
+        /// The payout for a 7, a point and another 7.
         seven_point_seven: Option<Ratio>,
     },
 }
 
-/// What a collection pays.
+/// The payout of a bet that collects totals.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Payout<'r> {
     /// Only the complete collection pays.
@@ -144,10 +143,10 @@ pub(super) enum Payout<'r> {
     Ladder(&'r Ladder),
 }
 
-/// What a roll does to a side bet.
+/// The effect of a roll on a side bet.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Step {
-    /// It goes on.
+    /// It stays undecided.
     GoesOn(Memory),
     /// It wins.
     Wins(Ratio),
@@ -158,7 +157,7 @@ pub(super) enum Step {
 }
 
 impl SideBet<'_> {
-    /// What `roll` does to a bet with this memory.
+    /// Applies `roll` to a bet in state `memory`.
     pub(super) fn step(&self, memory: Memory, roll: Roll) -> Step {
         let goes_on = |memory: Memory| Step::GoesOn(memory.started());
         match *self {
@@ -254,7 +253,7 @@ impl SideBet<'_> {
         }
     }
 
-    /// All ratios that it may pay.
+    /// All its possible payouts.
     pub(super) fn pays(&self) -> alloc::vec::Vec<Ratio> {
         match *self {
             Self::Totals { pays: Payout::AllOnly(pays), .. }
@@ -292,8 +291,8 @@ impl SideBet<'_> {
         }
     }
 
-    /// One memory for all that are worth the same: numbers with the same chance and the same pay
-    /// can be exchanged. Makes the chains that `odds` solves smaller.
+    /// Maps equivalent states to one representative: numbers with the same probability and payout
+    /// are interchangeable. This shrinks the Markov chains that `odds` solves.
     pub(super) fn canonical(&self, memory: Memory) -> Memory {
         let pair = |memory: Memory, low: u32, high: u32, bits: u32| {
             let mask = (1 << bits) - 1;
@@ -319,7 +318,7 @@ impl SideBet<'_> {
 }
 
 impl Step {
-    /// The end of a bet: a pay of zero returns the stake, and none loses it.
+    /// The outcome for a payout: zero returns the stake, and `None` loses it.
     fn of(pays: Option<Ratio>) -> Self {
         match pays {
             None => Self::Loses,
@@ -343,7 +342,7 @@ fn face(double: Dice) -> u32 {
     u32::from(double.faces().0 - 1)
 }
 
-/// A point's place among the points.
+/// A point's index among the points.
 const fn place(on: Number) -> u32 {
     on as u32 - Number::Four as u32
 }

@@ -1,4 +1,4 @@
-//! The parts of a catalogue entry, and what a roll does to a bet according to its entry.
+//! The types that make up a catalogue entry, and how an entry decides a bet on a roll.
 
 use alloc::format;
 use alloc::string::String;
@@ -18,17 +18,17 @@ pub(super) struct Terms<'r> {
     /// Whether it must stay up until it is decided. Side bets must after their first roll, whatever
     /// this says.
     pub(super) contract: bool,
-    /// Its smallest and largest stake.
+    /// Its stake limits.
     pub(super) limit: Limit,
-    /// What decides it, and what that pays.
+    /// Its winning and losing conditions, and its payouts.
     pub(super) decided: Decided<'r>,
-    /// Whether it is on, unless its player called it.
+    /// Whether it is on by default, unless the player has called it.
     pub(super) works: bool,
-    /// What happens to it while it is off; `None` if it is always on.
+    /// Its behaviour while off; `None` if it is always on.
     pub(super) when_off: Option<WhenOff>,
     /// Whether it stays up after a win.
     pub(super) stays: bool,
-    /// The commission, and what it is charged on.
+    /// The vig, and the amount it is charged on.
     pub(super) vig: Option<(Vig, VigOn)>,
     /// Whether every stake must be one that pays without rounding.
     pub(super) exact: bool,
@@ -62,10 +62,10 @@ pub(super) enum Opens {
     NotOffered,
 }
 
-/// What decides a bet.
+/// The way a bet is decided.
 #[derive(Clone, Copy)]
 pub(super) enum Decided<'r> {
-    /// Each roll by itself, whatever came before it.
+    /// By a single roll, independently of earlier ones.
     ByRoll {
         /// The rolls that win, and what they pay.
         pays: Pays,
@@ -76,11 +76,11 @@ pub(super) enum Decided<'r> {
         /// The bet that it becomes on any other number.
         travels: Option<fn(Number) -> Bet>,
     },
-    /// Several rolls, which a side bet remembers.
+    /// By several rolls, which a side bet tracks.
     ByHistory(SideBet<'r>),
 }
 
-/// What happens to a bet that is off.
+/// The behaviour of a bet that is off.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum WhenOff {
     /// It neither wins nor loses, and stays up.
@@ -89,12 +89,12 @@ pub(super) enum WhenOff {
     Returned,
 }
 
-/// What a commission is charged on.
+/// The amount that a vig is charged on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum VigOn {
     /// The stake.
     Stake,
-    /// What the stake would win.
+    /// The potential win.
     Win,
 }
 
@@ -120,7 +120,7 @@ pub(super) enum Side {
     Dark,
 }
 
-/// What a player has on one bet.
+/// A player's chips and state on one bet.
 #[derive(
     Clone,
     Copy,
@@ -136,40 +136,40 @@ pub(super) enum Side {
 pub(super) struct Wager {
     /// The stake.
     pub(super) stake: Chips,
-    /// The commission paid up front.
+    /// The vig paid up front.
     pub(super) vig: Chips,
     /// Whether its player called it on or off, if they did.
     pub(super) called: Option<bool>,
-    /// What a side bet has seen.
+    /// A side bet's progress.
     pub(super) memory: Memory,
 }
 
-/// What a roll does to a bet.
+/// The effect of a roll on a bet.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Fate {
     /// It wins: stake and profit together.
     Wins(u128),
-    /// It loses; of a composite bet this is what a winning part returns.
+    /// It loses; for a composite bet, holds the return of its winning part.
     Loses(u128),
     /// It is returned.
     Pushes,
     /// It becomes another bet.
     Moves(Bet),
-    /// It goes on and remembers the roll.
+    /// It stays undecided, with this new state.
     GoesOn(Memory),
     /// Nothing changes.
     Unchanged,
 }
 
 impl Wager {
-    /// Stake and commission.
+    /// The stake plus the vig.
     pub(super) const fn chips(&self) -> u128 {
         self.stake.0 as u128 + self.vig.0 as u128
     }
 }
 
 impl Terms<'_> {
-    /// The profits of the bet in words: `7 to 6`, `1 to 1 or 2 to 1`, `24 to 1 up to 999 to 1`.
+    /// Describes the payouts: `7 to 6`, `1 to 1 or 2 to 1`, `24 to 1 up to 999 to 1`.
     pub(super) fn pays(&self) -> String {
         let profits = self.profits();
         let ratios: Vec<String> =
@@ -201,7 +201,7 @@ impl Terms<'_> {
         self.contract || wager.memory.has_started()
     }
 
-    /// What a roll does to a bet.
+    /// Applies a roll to a bet.
     pub(super) fn fate(&self, wager: &Wager, roll: Roll) -> Fate {
         let fate = match self.decided {
             Decided::ByHistory(side_bet) => match side_bet.step(wager.memory, roll) {
@@ -252,7 +252,7 @@ impl Terms<'_> {
         }
     }
 
-    /// The commission that comes out of a win.
+    /// The vig deducted from a win.
     fn vig_of_win(&self, win: u128, stake: u128) -> u128 {
         match self.vig {
             Some((vig, of)) if vig.when == VigWhen::OnWin => match of {
@@ -263,7 +263,7 @@ impl Terms<'_> {
         }
     }
 
-    /// The commission that is paid when `stake` goes up.
+    /// The vig paid up front on `stake`.
     pub(super) fn vig_up_front(&self, stake: Chips) -> u128 {
         match self.vig {
             Some((vig, of)) if vig.when == VigWhen::Upfront => match of {
@@ -274,7 +274,7 @@ impl Terms<'_> {
         }
     }
 
-    /// The most that a stake can win, commission apart.
+    /// The maximum win of a stake, before vig.
     pub(super) fn most(&self, stake: Chips) -> u128 {
         match self.decided {
             Decided::ByRoll { pays, .. } => {
@@ -287,8 +287,8 @@ impl Terms<'_> {
         }
     }
 
-    /// The profits that the bet can pay on its whole stake, as ratios in lowest terms without
-    /// commission: each once, in rising order.
+    /// The distinct payouts on the whole stake, before vig, as ratios in lowest terms in ascending
+    /// order.
     pub(super) fn profits(&self) -> Vec<(u64, u64)> {
         let stake = self.paid_unit();
         let mut profits: Vec<u128> = match self.decided {
@@ -311,14 +311,14 @@ impl Terms<'_> {
         profits.into_iter().map(ratio).collect()
     }
 
-    /// The most that the bank may have to pay for a bet beyond its own chips.
+    /// The bank's maximum net payout for a bet.
     pub(super) fn cost(&self, wager: &Wager) -> u128 {
         let win = self.most(wager.stake);
         let vig = self.vig_of_win(win, u128::from(wager.stake.0));
         win.saturating_sub(vig + u128::from(wager.vig.0))
     }
 
-    /// What the bank pays for a one-roll bet beyond its own chips on these dice.
+    /// The bank's net payout for a one-roll bet on these dice.
     pub(super) fn cost_on(&self, wager: &Wager, dice: Dice) -> u128 {
         match self.decided {
             Decided::ByRoll { pays, .. } => {
@@ -379,28 +379,28 @@ impl Terms<'_> {
         }
     }
 
-    /// The smallest stake that a table takes.
+    /// The minimum stake that a table accepts.
     pub(super) fn minimum(&self) -> Chips {
         let (unit, least) = (self.unit(), self.limit.min.0.max(self.smallest()));
         Chips(least.checked_next_multiple_of(unit).unwrap_or(least))
     }
 
-    /// The largest stake that a table takes, its flat bet and what it could win apart.
+    /// The maximum stake that a table accepts, ignoring the odds cap and the win limits.
     pub(super) fn maximum(&self) -> Chips {
         let Chips(max) = self.limit.max;
         let unit = self.unit();
-        // Odds have no limit of their own, and a unit above it leaves no stake to name.
+        // Odds have no limit of their own, and rounding a limit below the unit would give zero.
         if max == u64::MAX || max < unit { self.limit.max } else { Chips(max - max % unit) }
     }
 
-    /// The smallest stake that a table takes and pays without rounding, if there is one.
+    /// The smallest accepted stake that pays without rounding; the minimum if there is none.
     pub(super) fn exact_stake(&self) -> Chips {
         let minimum = self.minimum();
         let exact = minimum.0.checked_next_multiple_of(self.exact_unit()).map(Chips);
         exact.filter(|stake| *stake <= self.limit.max).unwrap_or(minimum)
     }
 
-    /// Into how many shares a stake is split.
+    /// The number of shares that a stake is split into.
     fn shares(&self) -> u64 {
         match self.decided {
             Decided::ByRoll { pays, .. } => u64::from(pays.shares),
@@ -408,7 +408,7 @@ impl Terms<'_> {
         }
     }
 
-    /// Whether the player has the edge. For bets that each roll decides by itself.
+    /// Whether the player has the edge. Only for bets decided by a single roll.
     pub(super) fn favours_player(&self) -> bool {
         let Decided::ByRoll { pays, loses, .. } = self.decided else { return false };
         let scale: u128 = pays.parts().map(|part| u128::from(part.ratio.terms().1)).product();
@@ -443,7 +443,7 @@ pub(super) struct Pays {
 pub(super) struct Part {
     /// The winning rolls.
     pub(super) rolls: Rolls,
-    /// What they pay.
+    /// The payout.
     pub(super) ratio: Ratio,
     /// The number of shares.
     shares: u8,
@@ -490,7 +490,7 @@ impl Pays {
         self.parts.iter().find(|part| part.rolls.contains(dice)).copied()
     }
 
-    /// What a stake returns if this part wins: its shares and their profit.
+    /// A stake's return if this part wins: its shares plus their profit.
     fn worth(&self, part: Part, stake: Chips) -> u128 {
         let share = Chips(stake.0 / u64::from(self.shares) * u64::from(part.shares));
         u128::from(share.0) + part.ratio.of(share)

@@ -1,8 +1,8 @@
 //! Hands played from a script with given dice, without a network: for practice, teaching,
 //! regression tests and disputes. The format is described in `docs/craps.md`, "Hand files".
 //!
-//! A script has one player, or several whom its actions name. Every player begins with the same
-//! bankroll and sits down with the first bet.
+//! A script has one unnamed player, or several that are named in its actions. Every player starts
+//! with the same bankroll and takes a seat with their first bet.
 
 mod name;
 
@@ -29,7 +29,7 @@ pub struct Hand {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Step {
-    /// What players do before the roll.
+    /// The actions before the roll.
     #[serde(default, rename = "do", skip_serializing_if = "Vec::is_empty")]
     pub actions: Vec<Action>,
     /// The dice, if they are thrown.
@@ -41,12 +41,12 @@ pub struct Step {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Action {
-    /// What is done.
+    /// The kind of action.
     pub op: Op,
     /// The bet, for actions that concern one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub bet: Option<Bet>,
-    /// The chips to bet, take down (all, if left out), fund or draw.
+    /// The chips to bet, take down (all, if omitted), fund or draw.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub amount: Option<Chips>,
     /// Calls a new bet on or off.
@@ -69,11 +69,11 @@ pub enum Op {
     On,
     /// Call a bet off.
     Off,
-    /// Leave the table: all bets that may come down do.
+    /// Leave the table, taking down all removable bets.
     Stand,
-    /// Put chips into the bank.
+    /// Deposit chips in the bank.
     Fund,
-    /// Draw chips out of the bank.
+    /// Withdraw chips from the bank.
     Draw,
 }
 
@@ -107,7 +107,7 @@ pub type Answer = StepResult;
 #[deprecated(since = "0.2.0", note = "use `PlayerState`")]
 pub type Standing = PlayerState;
 
-/// What a step did.
+/// The result of a step.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct StepResult {
     /// The result of each action, in order.
@@ -143,13 +143,13 @@ pub struct PlayerState {
 pub struct Settled {
     /// The bet.
     pub bet: Bet,
-    /// How it ended.
+    /// The outcome.
     pub result: Outcome,
-    /// What its player is credited.
+    /// The amount credited to its player.
     pub credited: Chips,
     /// Whether it is still up.
     pub stays: Stays,
-    /// The player; left out if unnamed.
+    /// The player; omitted if unnamed.
     pub player: Option<Name>,
 }
 
@@ -169,7 +169,7 @@ pub struct Done {
 pub enum Verdict {
     /// It was carried out.
     Accepted(What),
-    /// It was refused, and nothing has changed.
+    /// It was refused and had no effect.
     Refused(Why),
 }
 
@@ -183,7 +183,7 @@ pub enum What {
     Op(Op),
 }
 
-/// Why an action was refused.
+/// The reason an action was refused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(untagged)]
 pub enum Why {
@@ -252,7 +252,7 @@ impl Action {
             Op::Down | Op::On | Op::Off | Op::Stand | Op::Fund | Op::Draw => expect(
                 self.working.is_none(),
                 "working",
-                "only the op bet takes this: use the ops on and off for other calls",
+                "only valid with op \"bet\": use op \"on\" or \"off\" for an existing bet",
             )?,
         }
         match self.op {
@@ -266,16 +266,16 @@ impl Action {
                 Ok(ValidAction::Call { bet: bet?, on: self.op == Op::On })
             }
             Op::Stand => {
-                expect(self.bet.is_none(), "bet", "leaving takes all bets down: leave this out")?;
+                expect(self.bet.is_none(), "bet", "stand takes all bets down: omit this field")?;
                 expect(
                     self.amount.is_none(),
                     "amount",
-                    "leaving takes all bets down: leave this out",
+                    "stand takes all bets down: omit this field",
                 )?;
                 Ok(ValidAction::Stand)
             }
             Op::Fund | Op::Draw => {
-                expect(self.bet.is_none(), "bet", "the bank has no bets: leave this out")?;
+                expect(self.bet.is_none(), "bet", "fund and draw take no bet: omit this field")?;
                 expect(self.player.is_none(), "player", "the bank is its owner's")?;
                 let amount = self.amount.ok_or(("amount", "fund and draw need an amount"))?;
                 Ok(if self.op == Op::Fund {
@@ -295,7 +295,7 @@ impl Hand {
     /// The largest bankroll.
     pub const MAX_BANKROLL: Chips = Chips(1 << 61);
 
-    /// The most players of one hand.
+    /// The maximum number of players in a hand.
     pub const MAX_PLAYERS: u16 = 4096;
 
     /// A new hand with the puck off, at a table with this bank. Every player begins with
@@ -313,7 +313,7 @@ impl Hand {
         &self.table
     }
 
-    /// Who a player of the script is at the [table](Self::table).
+    /// The id at the [table](Self::table) of a player in the script.
     pub fn player(&self, player: Option<Name>) -> Player {
         player.map_or(UNNAMED, Name::player)
     }
@@ -328,7 +328,7 @@ impl Hand {
         self.make(UNNAMED, bet, amount, None)
     }
 
-    /// Throws these dice, and pays everybody.
+    /// Rolls these dice and pays all players.
     pub fn roll(&mut self, dice: Dice) -> Settlement {
         let settlement = self.table.throw(dice);
         for (player, credited) in &settlement.payouts {
@@ -337,7 +337,7 @@ impl Hand {
         settlement
     }
 
-    /// Plays a step. If one of its actions is invalid, nothing is done.
+    /// Plays a step. If any of its actions is invalid, none is applied.
     pub fn step(&mut self, step: &Step) -> Result<StepResult, BadAction> {
         let valid_actions = step.valid_actions()?;
         let mut concerned = BTreeSet::new();
@@ -490,7 +490,7 @@ impl fmt::Display for Why {
         match self {
             Self::Table(refusal) => refusal.fmt(formatter),
             Self::Broke(Broke::NotEnoughChips { needed }) => {
-                write!(formatter, "that costs {needed}, which you do not have: bet less")
+                write!(formatter, "not enough chips: that bet costs {needed}")
             }
         }
     }

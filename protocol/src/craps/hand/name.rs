@@ -16,12 +16,12 @@ use super::{HOUSE, UNNAMED};
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Name(Player);
 
-/// Not a player's name.
+/// An error from parsing a player's name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct NotName;
 
 impl Name {
-    /// Bytes of the longest name that is not a key.
+    /// Maximum length of a name that is not a key, in bytes.
     pub const TEXT_BYTES: usize = 31;
 
     /// The player with this name.

@@ -11,7 +11,7 @@ use super::{MOST_BYTES, Misread};
 const CURRENCIES: [char; 5] = ['$', '€', '£', '¥', '¢'];
 const UNITS: [&str; 6] = ["chips", "chip", "dollars", "dollar", "bucks", "credits"];
 
-/// Whether a word says only that the number before it counts chips.
+/// Whether a word is a unit of chips, such as `dollars`.
 pub(super) fn is_unit(word: &str) -> bool {
     UNITS.contains(&word.to_lowercase().as_str())
 }
@@ -22,7 +22,7 @@ pub(super) fn is_marked(text: &str) -> bool {
     text.contains(CURRENCIES) || UNITS.iter().any(|unit| lower.contains(unit))
 }
 
-/// Reads a number of chips, such as `10`, `$10`, `1,000`, `10.00` or `20k`.
+/// Parses a number of chips, such as `10`, `$10`, `1,000`, `10.00` or `20k`.
 pub fn chips(text: &str) -> Result<Chips, Misread> {
     if let Ok(number) = text.parse() {
         return Ok(Chips(number));
@@ -40,20 +40,20 @@ pub fn chips(text: &str) -> Result<Chips, Misread> {
     };
     let digits = whole(number).ok_or_else(wrong)?;
     if let Some((one, other)) = digits.other {
-        return Err(Misread(format!("this could be {one} or {other}: write it without a point")));
+        return Err(Misread(format!("this could be {one} or {other}: write it without the dot")));
     }
     let value = digits.text.parse::<u64>().ok().and_then(|value| value.checked_mul(thousands));
-    value.map(Chips).ok_or_else(|| Misread("more chips than there can be".into()))
+    value.map(Chips).ok_or_else(|| Misread("the amount is too large".into()))
 }
 
 /// The digits of a whole number.
 struct Whole {
     text: String,
-    /// The two values that it may have, if its point separates thousands or decimals.
+    /// Both possible values, if its `.` could be a decimal point or a thousands separator.
     other: Option<(String, String)>,
 }
 
-/// Reads a whole number whose thousands may be separated and whose decimals may be zeros.
+/// Parses a whole number with optional thousands separators and zero decimals.
 fn whole(text: &str) -> Option<Whole> {
     let is_digits = |text: &str| !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());
     let sure = |text: String| Some(Whole { text, other: None });
@@ -82,7 +82,7 @@ fn whole(text: &str) -> Option<Whole> {
     sure(text)
 }
 
-/// Reads a ratio, such as `7:6`, `7 to 6`, `18:10`, `8 for 1` (which is 7:1), `5 %` or `even`.
+/// Parses a ratio, such as `7:6`, `7 to 6`, `18:10`, `8 for 1` (which is 7:1), `5 %` or `even`.
 pub fn ratio(text: &str) -> Option<Ratio> {
     if let Ok(ratio) = text.parse() {
         return Some(ratio);
@@ -111,8 +111,8 @@ fn reduced(over: u32, under: u32) -> Option<Ratio> {
     Ratio::new(over.checked_div(common)?, under.checked_div(common)?)
 }
 
-/// Reads how many times the flat bet its odds may be, as casinos write it: `3-4-5x` (on 4 and 10, 5
-/// and 9, 6 and 8), `10x` or `double`.
+/// Parses maximum odds multiples in casino notation: `3-4-5x` (on 4 and 10, 5 and 9, 6 and 8),
+/// `10x` or `double`.
 pub fn odds_multiples(text: &str) -> Option<PerNumber<Ratio>> {
     if text.len() > MOST_BYTES {
         return None;
@@ -123,7 +123,7 @@ pub fn odds_multiples(text: &str) -> Option<PerNumber<Ratio>> {
     match lower {
         "single" => return times(1).map(PerNumber::all),
         "double" => return times(2).map(PerNumber::all),
-        // No house gives 345 times odds, and many write theirs like this.
+        // A common spelling of 3-4-5x; no house offers 345 times odds.
         "345x" | "345" => return odds_multiples("3-4-5x"),
         _ => {}
     }

@@ -1,8 +1,9 @@
-//! Bets, amounts and ratios as people type them: `pass line`, `don't pass`, `place 6`, `$10`,
-//! `1,000`. The command line, requests, hand files and house rules are all read by this parser.
+//! A lenient parser for bets, amounts and ratios typed by users: `pass line`, `don't pass`,
+//! `place 6`, `$10`, `1,000`. It is used for the command line, API requests, hand files and house
+//! rules.
 //!
-//! What is stored, sent and printed are the canonical names, which [`FromStr`](core::str::FromStr)
-//! reads and nothing else. A text with two meanings is refused, and both are named.
+//! Storage, the wire and output use the canonical names, and [`FromStr`](core::str::FromStr)
+//! accepts only those. Ambiguous input is rejected with an error that names both meanings.
 
 mod amount;
 mod name;
@@ -23,18 +24,18 @@ use split::split;
 pub enum Typed {
     /// This bet.
     Bet(Bet),
-    /// Odds that do not say behind which bet they go: a table's bets tell.
+    /// Odds whose flat bet was not named; it is inferred from the player's bets at a table.
     Odds(SomeOdds),
 }
 
-/// Why a text cannot be read, and what to type instead.
+/// A parse error, with a hint on what to type instead.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Misread(String);
 
-/// The longest text that is read.
+/// The maximum input length.
 const MOST_BYTES: usize = 100;
 
-/// Reads a bet, such as `pass`, `Place 6`, `6`, `hard8` or `odds`.
+/// Parses a bet, such as `pass`, `Place 6`, `6`, `hard8` or `odds`.
 pub fn bet(text: &str) -> Result<Typed, Misread> {
     if let Ok(bet) = text.parse() {
         return Ok(Typed::Bet(bet));
@@ -51,23 +52,23 @@ pub fn bet(text: &str) -> Result<Typed, Misread> {
     }
 }
 
-/// Reads a bet that says all by itself, which excludes a mere `odds`.
+/// Parses a fully specified bet; a bare `odds` is an error.
 pub fn whole_bet(text: &str) -> Result<Bet, Misread> {
     match bet(text)? {
         Typed::Bet(bet) => Ok(bet),
         Typed::Odds(odds) => {
-            Err(Misread(format!("say what the odds go behind, such as {}", odds.example())))
+            Err(Misread(format!("specify which odds, such as {}", odds.example())))
         }
     }
 }
 
-/// Reads a bet and its stake, such as `place 6 12`, `10 on pass` or `place $10 on the 5`.
+/// Parses a bet and its stake, such as `place 6 12`, `10 on pass` or `place $10 on the 5`.
 pub fn stake(text: &str) -> Result<(Typed, Chips), Misread> {
     let Some((name, amount)) = split(text)? else {
         let typed = bet(text)?;
         return Err(Misread(match chips(text) {
             Ok(amount) => format!(
-                "this could be {typed} without an amount, or {amount} chips on no bet: say both, \
+                "this could be {typed} without an amount, or {amount} chips on no bet: give both, \
                  such as \"{typed} 12\""
             ),
             Err(_) => format!("how many chips? Add them, such as \"{typed} 12\""),
@@ -77,7 +78,7 @@ pub fn stake(text: &str) -> Result<(Typed, Chips), Misread> {
         (Ok(typed), Ok(amount), _) => Ok((typed, amount)),
         (Err(_), Ok(amount), Ok(whole)) => Err(Misread(format!(
             "this could be {whole} without an amount, or {amount} chips on {name:?} without a \
-             number: say both, such as \"{whole} 12\""
+             number: give both, such as \"{whole} 12\""
         ))),
         (_, Err(_), Ok(whole)) => {
             Err(Misread(format!("how many chips? Add them, such as \"{whole} 12\"")))
@@ -88,7 +89,7 @@ pub fn stake(text: &str) -> Result<(Typed, Chips), Misread> {
     }
 }
 
-/// Reads a bet, and how much of it if that is said, such as `place 6` or `place 6 12`.
+/// Parses a bet with an optional amount, such as `place 6` or `place 6 12`.
 pub fn part(text: &str) -> Result<(Typed, Option<Chips>), Misread> {
     let Some((name, amount)) = split(text)? else { return Ok((bet(text)?, None)) };
     if let (Ok(bet), Ok(amount)) = (name.parse(), amount.parse()) {
@@ -107,10 +108,10 @@ pub fn part(text: &str) -> Result<(Typed, Option<Chips>), Misread> {
     }
 }
 
-/// Refuses an amount of nothing.
+/// Rejects an amount of zero.
 pub fn some(amount: Chips) -> Result<Chips, Misread> {
     if amount == Chips::ZERO {
-        return Err(Misread("the amount is zero: name at least one chip".into()));
+        return Err(Misread("the amount is zero: enter at least one chip".into()));
     }
     Ok(amount)
 }

@@ -1,4 +1,4 @@
-//! The names of bets as people type them.
+//! Parses bet names and their aliases.
 
 use alloc::format;
 use alloc::string::{String, ToString as _};
@@ -7,7 +7,7 @@ use alloc::vec::Vec;
 use super::super::{Bet, Number, UnknownBet};
 use super::Misread;
 
-/// Words that change nothing: `a bet on the 6`.
+/// Filler words, which are ignored: `a bet on the 6`.
 const FILLERS: [&str; 9] = ["a", "and", "behind", "bet", "bets", "my", "number", "on", "the"];
 
 /// Longer words first: none may be found inside another one.
@@ -25,7 +25,7 @@ const NUMBERS: [(&str, &str); 11] = [
     ("two", "2"),
 ];
 
-/// Other names of bets, in the form of [`key`].
+/// Aliases of bets, normalized by [`key`].
 const SYNONYMS: [(&str, Bet); 36] = [
     ("passline", Bet::Pass),
     ("frontline", Bet::Pass),
@@ -65,7 +65,7 @@ const SYNONYMS: [(&str, Bet); 36] = [
     ("under", Bet::UnderSeven),
 ];
 
-/// Other names of families of bets.
+/// Aliases of bet families.
 const STEMS: [(&str, &str); 7] = [
     ("hardway", "hard"),
     ("hardways", "hard"),
@@ -87,7 +87,7 @@ const EITHER: [(&str, [&str; 2]); 7] = [
     ("hop12", ["hop:1-2", "boxcars, which is 6-6"]),
 ];
 
-/// The bet that a text names. Its odds are read elsewhere.
+/// Parses a bet name. Odds are parsed in `odds`.
 pub(super) fn read(text: &str) -> Result<Bet, Misread> {
     let lower = text.trim().to_lowercase();
     match lower.as_str() {
@@ -101,7 +101,7 @@ pub(super) fn read(text: &str) -> Result<Bet, Misread> {
     }
     let typed = key(text);
     if let Some((_, [one, other])) = EITHER.iter().find(|(key, _)| *key == typed) {
-        return Err(Misread(format!("this could be {one} or {other}: say which")));
+        return Err(Misread(format!("this could be {one} or {other}: specify which")));
     }
     if let Some(number) = number(&typed) {
         return Ok(Bet::Place(number));
@@ -131,9 +131,9 @@ pub(super) fn has_number(text: &str) -> bool {
     key(text).contains(|symbol: char| symbol.is_ascii_digit())
 }
 
-/// The words of a text in lower case, without apostrophes and without those that change nothing.
+/// Splits a text into lower-case words, dropping apostrophes and filler words.
 pub(super) fn words(text: &str) -> Vec<String> {
-    // The last one is what a wrong code page leaves of an apostrophe.
+    // U+FFFD is what an apostrophe becomes when decoded with the wrong code page.
     let is_apostrophe =
         |symbol: &char| matches!(symbol, '\'' | '’' | '‘' | 'ʼ' | '`' | '´' | '′' | '\u{fffd}');
     let plain: String = text.chars().filter(|symbol| !is_apostrophe(symbol)).collect();
@@ -145,7 +145,7 @@ pub(super) fn words(text: &str) -> Vec<String> {
     kept.into_iter().map(String::from).collect()
 }
 
-/// A text without what people write in different ways: `place6` for `Place: six`.
+/// Normalizes a text into a lookup key: `Place: six` becomes `place6`.
 fn key(text: &str) -> String {
     let mut key = String::new();
     for word in words(text) {
@@ -159,8 +159,8 @@ fn key(text: &str) -> String {
     key
 }
 
-/// The key of a bet on a number with its family's own name first, and the dice of a hop in rising
-/// order; `None` if it has no number.
+/// Rewrites the key of a bet on a number with the canonical family name first, and a hop's faces
+/// in ascending order; `None` if it has no number.
 fn renamed(typed: &str) -> Option<String> {
     let is_digit = |symbol: char| symbol.is_ascii_digit();
     let is_name = |symbol: char| !is_digit(symbol) && symbol != '-';
@@ -184,7 +184,7 @@ fn renamed(typed: &str) -> Option<String> {
     })
 }
 
-/// What to type instead of a name that no bet has.
+/// Builds the error for an unknown name, with suggestions.
 fn unknown(typed: &str) -> Misread {
     let of_family = |bet: &Bet| {
         let name = bet.to_string();
@@ -211,7 +211,7 @@ fn unknown(typed: &str) -> Misread {
     Misread(format!("not a bet: did you mean {}?", near.join(" or ")))
 }
 
-/// How many letters must be added, left out or replaced to make one text of the other.
+/// The Levenshtein distance between two strings.
 fn distance(one: &str, other: &str) -> usize {
     let mut row: Vec<usize> = (0..=other.chars().count()).collect();
     for (index, letter) in one.chars().enumerate() {

@@ -1,4 +1,4 @@
-//! Odds, which players often just call `odds`.
+//! Resolves a bare `odds` to a specific odds bet.
 
 use alloc::format;
 use alloc::string::{String, ToString as _};
@@ -9,7 +9,7 @@ use super::super::{Bet, Number, Player, Table};
 use super::name::{self, words};
 use super::{Misread, Typed};
 
-/// Odds behind one of several bets.
+/// An odds bet whose flat bet is ambiguous.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SomeOdds {
     among: Vec<Bet>,
@@ -17,7 +17,7 @@ pub struct SomeOdds {
     on: Option<Number>,
 }
 
-/// The odds that a text names; `None` if it names another bet.
+/// Parses an odds bet; `None` if the text names another kind of bet.
 pub(super) fn read(text: &str) -> Option<Result<Typed, Misread>> {
     let all = words(text);
     let rest: Vec<&str> = all.iter().map(String::as_str).filter(|word| *word != "odds").collect();
@@ -50,25 +50,25 @@ pub(super) fn read(text: &str) -> Option<Result<Typed, Misread>> {
 }
 
 impl SomeOdds {
-    /// All odds that it could mean.
+    /// The candidate odds bets.
     pub fn among(&self) -> &[Bet] {
         &self.among
     }
 
-    /// The odds that `player` could make at `table`: there must be exactly one bet that carries
-    /// them.
+    /// The odds bet that `player` could make at `table`. Fails unless exactly one flat bet
+    /// matches.
     pub fn to_make(&self, table: &Table, player: Player) -> Result<Bet, Misread> {
         let up = bets_of(table, player);
         let found = self.found(table, |odds| odds.flat().is_some_and(|flat| up.contains(&flat)));
         let none = if table.point().is_none() && up.iter().any(|bet| is_line(*bet)) {
             "odds go behind a line bet once there is a point"
         } else {
-            "you have no such bet up that could carry odds: make it first"
+            "you have no matching flat bet for odds: make that bet first"
         };
         self.only(&found, none)
     }
 
-    /// The odds that `player` has up at `table`, which must be exactly one bet.
+    /// The odds bet that `player` has up at `table`. Fails unless exactly one matches.
     pub fn that_are_up(&self, table: &Table, player: Player) -> Result<Bet, Misread> {
         let up = bets_of(table, player);
         self.only(&self.found(table, |odds| up.contains(&odds)), "you have no such odds up")
@@ -96,7 +96,7 @@ impl SomeOdds {
         }
     }
 
-    /// The name of one of them.
+    /// One candidate, for use in error messages.
     pub(super) fn example(&self) -> Bet {
         self.among.first().copied().unwrap_or(Bet::PassOdds)
     }

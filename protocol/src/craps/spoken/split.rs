@@ -11,7 +11,7 @@ use super::{Misread, bet};
 
 /// Words that introduce a number on the layout, never an amount.
 const BEFORE_NUMBER: [&str; 7] = ["a", "and", "behind", "my", "number", "on", "the"];
-/// Signs that may do so: `place 6 & 8`.
+/// Separators that may introduce one: `place 6 & 8`.
 const SEPARATORS: [char; 7] = [',', '&', '+', '/', '@', '#', '>'];
 
 /// Returns the bet and the amount, or `None` if the text has no amount.

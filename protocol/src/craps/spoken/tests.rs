@@ -76,9 +76,9 @@ fn players_words_are_read() {
 #[test]
 fn two_meanings_are_both_named_and_mistakes_get_a_hint() {
     let told = [
-        ("2", "! this could be two (on the next roll) or place:2: say which"),
-        ("dont", "! this could be dont_pass or dont_come: say which"),
-        ("hop 12", "! this could be hop:1-2 or boxcars, which is 6-6: say which"),
+        ("2", "! this could be two (on the next roll) or place:2: specify which"),
+        ("dont", "! this could be dont_pass or dont_come: specify which"),
+        ("hop 12", "! this could be hop:1-2 or boxcars, which is 6-6: specify which"),
         ("place", "! this bet needs one of its numbers: place:2 to place:12"),
         ("place 7", "! this bet needs one of its numbers: place:2 to place:12"),
         ("place 1 0", "! this bet needs one of its numbers: place:2 to place:12"),
@@ -159,7 +159,7 @@ fn amounts_are_read_or_refused_but_never_guessed() {
         assert!(chips(text).is_err(), "{text}");
     }
     let either = chips("1.000").unwrap_err().to_string();
-    assert_eq!(either, "this could be 1 or 1000: write it without a point");
+    assert_eq!(either, "this could be 1 or 1000: write it without the dot");
     assert!(chips("99999999999999999999").is_err());
 }
 

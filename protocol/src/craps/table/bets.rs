@@ -7,10 +7,9 @@ use super::super::terms::{Opens, Terms, Wager};
 use super::super::{Bet, Chips, Moment, Player, Refusal, Round};
 use super::{HandStage, Phase, Table, saturated};
 
-/// What players can do with their bets.
+/// Actions on bets.
 impl Table {
-    /// What adding `amount` to a bet costs: the amount, and the commission if it is paid up
-    /// front.
+    /// The cost of adding `amount` to a bet: the amount plus any vig paid up front.
     pub fn price(&self, player: Player, bet: Bet, amount: Chips) -> Result<Chips, Refusal> {
         let standing = self.layout.wager(player, bet).unwrap_or_default();
         let stake = standing.stake.checked_add(amount).ok_or(Refusal::TooManyChips)?;
@@ -19,9 +18,9 @@ impl Table {
         Ok(Chips(price))
     }
 
-    /// Adds `amount` to a bet. The caller hands over its [`Table::price`].
+    /// Adds `amount` to a bet. The caller debits the player its [`Table::price`].
     ///
-    /// The first bet on an empty layout restarts the betting time.
+    /// The first bet on an empty layout restarts the betting window.
     pub fn bet(
         &mut self,
         player: Player,
@@ -42,7 +41,7 @@ impl Table {
         Ok(())
     }
 
-    /// Calls a bet on or off until its player says otherwise or it comes down.
+    /// Calls a bet on or off until the player changes the call or the bet comes down.
     pub fn set_working(
         &mut self,
         player: Player,
@@ -57,9 +56,9 @@ impl Table {
         Ok(())
     }
 
-    /// Takes a bet down with the odds behind it; returns their stakes and the commission that was
-    /// paid up front. With an `amount` below the stake only that much comes down: the rest must be
-    /// a stake that could be made, and odds above its limit come down, too.
+    /// Takes down a bet and the odds behind it; returns their stakes and any vig paid up front.
+    /// With an `amount` below the stake, only that much comes down: the remainder must be a valid
+    /// stake, and odds above the new cap come down too.
     pub fn take_down(
         &mut self,
         player: Player,
@@ -156,7 +155,7 @@ impl Table {
         Ok(Wager { stake, vig: saturated(terms.vig_up_front(stake)), ..wager })
     }
 
-    /// Checks that a bet is open; returns the most that odds may be behind their flat bet.
+    /// Checks that a bet is open; for an odds bet, returns the cap set by its flat bet.
     fn expect_open(
         &self,
         terms: &Terms<'_>,
@@ -193,14 +192,14 @@ impl Table {
         self.expect_cover_beside(self.exposure_beside(player, bet), bet, wager)
     }
 
-    /// What all bets but this one can cost the bank.
+    /// The bank's exposure to all bets except this one.
     pub(super) fn exposure_beside(&self, player: Player, bet: Bet) -> Exposure<'_> {
         let others =
             self.layout.bets().filter(|(owner, other, _)| (*owner, *other) != (player, bet));
         Exposure::of(others.map(|(_, bet, wager)| (bet, wager)), &self.rules, self.point)
     }
 
-    /// Checks that the bank could pay the worst case with `wager` on `bet` beside `others`.
+    /// Checks that the bank could pay the worst case of `others` plus `wager` on `bet`.
     pub(super) fn expect_cover_beside(
         &self,
         mut others: Exposure<'_>,
@@ -238,7 +237,7 @@ impl Table {
         self.layout.bets_of(player).map(|(bet, _)| bet).filter(rides).collect()
     }
 
-    /// Reduces `odds` to what a flat bet of `flat` allows; returns what comes down.
+    /// Reduces `odds` to the cap for a flat bet of `flat`; returns the chips taken down.
     fn cut_to_cap(&mut self, player: Player, odds: Bet, flat: Chips) -> u128 {
         let wager = self.layout.wager(player, odds).expect("the odds were found up");
         let terms = self.terms(odds);

@@ -1,5 +1,5 @@
-//! What a player can bet right now. The table itself is asked with trial amounts, so what is offered
-//! here is what [`Table::bet`] accepts.
+//! The bets currently available to a player. They are found by running the table's own checks on
+//! trial amounts, so they match what [`Table::bet`] accepts.
 
 use alloc::string::String;
 
@@ -16,24 +16,24 @@ use super::Table;
 pub struct BetChoice {
     /// The bet.
     pub bet: Bet,
-    /// Amounts are multiples of this.
+    /// The betting unit; amounts must be multiples of it.
     pub unit: Chips,
-    /// The smallest amount.
+    /// The minimum amount.
     pub minimum: Chips,
-    /// What the smallest amount costs: the amount, and the commission if it is paid up front.
+    /// The cost of the minimum amount, including any vig paid up front.
     pub minimum_price: Chips,
-    /// The largest amount, by the table's limits, what is up already and what the bank can cover. If
-    /// the player has fewer chips, it is what those pay for, but never less than `minimum`.
+    /// The maximum amount, given the table limits, the existing stake and the bank's cover. Also
+    /// capped by what the player can afford, but never below `minimum`.
     pub maximum: Chips,
-    /// What it pays, such as `7 to 6`.
+    /// The payout, such as `7 to 6`.
     pub pays: String,
 }
 
 /// Bets that a player can make.
 impl Table {
-    /// Every bet of this table that `player`, who has `chips` to spend, could make right now, or why
-    /// it would be refused. Players who have no seat are told what they could bet if they had one.
-    /// Bets that this table does not take or that only travel to their numbers are left out.
+    /// Lists the table's bets for `player`, who has `chips` to spend: each with its limits, or
+    /// with the reason it would be refused. A player without a seat is treated as seated. Omits
+    /// bets that are not offered or cannot be made directly.
     pub fn choices(
         &self,
         player: Player,
@@ -55,7 +55,7 @@ impl Table {
         })
     }
 
-    /// The same for one bet.
+    /// Like [`Table::choices`], for one bet.
     pub fn choice_of(&self, player: Player, bet: Bet, chips: Chips) -> Result<BetChoice, Refusal> {
         self.choice(player, bet, chips, &self.exposure_beside(player, bet))
     }
@@ -83,7 +83,7 @@ impl Table {
             }
             other => (unit, other?),
         };
-        // Counted in units. More than the chips at hand is out of reach, whatever the limits are.
+        // Binary search in units, bounded above by the player's chips.
         let (mut fits, mut above) = (minimum.0 / unit.0, (chips.0 / unit.0).saturating_add(1));
         let mut next = above - 1;
         while fits + 1 < above {
@@ -99,7 +99,7 @@ impl Table {
                     None
                 }
             };
-            // A limit on the stake says at once how far one can go.
+            // A refusal that names a stake limit gives the upper bound directly.
             if let Some(total) = total {
                 above = (total.0.saturating_sub(standing) / unit.0).saturating_add(1);
                 next = above - 1;

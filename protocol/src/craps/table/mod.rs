@@ -1,6 +1,6 @@
-//! One table: its seats, puck, layout and bank. `seats` decides who may throw and when, `bets` what
-//! may be bet and taken down, `choice` what a player can bet right now; this file has the bank and the
-//! settlement of a roll.
+//! One table: its seats, puck, layout and bank. `seats` decides who may throw and when, `bets`
+//! validates bets and take-downs, and `choice` lists the available bets. This file handles the
+//! bank and the settlement of a roll.
 
 mod bets;
 mod choice;
@@ -23,8 +23,8 @@ pub use choice::BetChoice;
 
 /// A craps table. Every call either succeeds entirely or is refused without effect.
 ///
-/// The caller moves the chips: it hands over the price of a bet with [`Table::bet`], and credits
-/// players with what the calls return. [`Table::held`] counts all chips in between.
+/// The caller moves the chips: it debits the price of a bet for [`Table::bet`], and credits
+/// players with the amounts that calls return. [`Table::held`] counts all chips in between.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Table {
     rules: Rules,
@@ -38,13 +38,13 @@ pub struct Table {
     shooter: Option<Player>,
     /// When the shooter's time started.
     turn: BlockTime,
-    /// Whether the house threw the roll in the air.
+    /// Whether the house threw the roll in progress.
     house_throws: bool,
     layout: Layout,
     history: VecDeque<Dice>,
-    /// Chips added to the bank while the dice are in the air.
+    /// Deposits to the bank, deferred while a roll is in progress.
     queued: Chips,
-    /// Chips that the owner wants to draw, requested while the dice are in the air.
+    /// Withdrawals by the owner, deferred while a roll is in progress.
     asked: Chips,
 }
 
@@ -59,7 +59,7 @@ enum HandStage {
     Underway,
 }
 
-/// Whether bets are taken or the dice are in the air.
+/// Whether the table is accepting bets or a roll is in progress.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Phase {
     /// Bets can be made and taken down.
@@ -69,7 +69,7 @@ pub enum Phase {
     },
     /// Everything is frozen until the dice are known.
     Rolling {
-        /// Which coin will decide them.
+        /// The coin that will decide them.
         ticket: RollTicket,
     },
 }
@@ -77,28 +77,28 @@ pub enum Phase {
 /// Identifies the coin that decides a roll.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RollTicket {
-    /// The view whose coin it is.
+    /// The coin's view.
     pub view: View,
-    /// The version of the dice key that makes it.
+    /// The version of the dice key that produces the coin.
     pub key_version: u32,
 }
 
-/// A player's place at the table.
+/// A player's seat at the table.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Seat {
     /// The player.
     pub player: Player,
     /// Whether they agree to a roll before the betting window ends.
     pub ready: bool,
-    /// Whether they have left and only contract bets of theirs are still up.
+    /// Whether they have left but still have contract bets up.
     pub leaving: bool,
 }
 
 impl Table {
-    /// How many of the last rolls a table remembers.
+    /// The number of recent rolls that a table stores.
     pub const HISTORY: usize = 32;
 
-    /// Opens a table on the come-out of round 1. The caller hands over `bank`.
+    /// Opens a table on the come-out of round 1. The caller debits `bank` from the owner.
     pub fn open(rules: Rules, owner: Player, bank: Chips, at: Moment) -> Result<Self, Refusal> {
         rules.validate()?;
         if bank == Chips::ZERO {
@@ -135,8 +135,8 @@ impl Table {
         Ok(core::mem::take(&mut self.bank))
     }
 
-    /// Adds to the bank; the caller hands over `amount`. While the dice are in the air it is set
-    /// aside for the next round.
+    /// Adds `amount`, which the caller debits, to the bank. While a roll is in progress, the
+    /// deposit is deferred to the next round.
     pub fn fund(&mut self, amount: Chips) -> Result<(), Refusal> {
         if amount == Chips::ZERO {
             return Err(Refusal::NoChips);
@@ -150,9 +150,9 @@ impl Table {
         Ok(())
     }
 
-    /// Draws chips that are not reserved out of the bank, and returns them. While the dice are in
-    /// the air it returns nothing, and the settlement pays out as much of the amount as is then
-    /// free. At least one chip stays in the bank.
+    /// Withdraws unreserved chips from the bank and returns them. While a roll is in progress it
+    /// returns zero, and the settlement pays out as much of the amount as is then unreserved. At
+    /// least one chip stays in the bank.
     pub fn draw(&mut self, by: Player, amount: Chips) -> Result<Chips, Refusal> {
         if by != self.owner {
             return Err(Refusal::NotTheOwner);
@@ -182,14 +182,14 @@ impl Table {
         self.settle(dice, Moment::default())
     }
 
-    /// Settles the roll in the air and opens betting for the next round. The caller credits the
+    /// Settles the roll in progress and opens betting for the next round. The caller credits the
     /// payouts.
     ///
     /// # Panics
     ///
-    /// If no roll is in the air.
+    /// If no roll is in progress.
     pub fn settle(&mut self, dice: Dice, at: Moment) -> Settlement {
-        assert!(matches!(self.phase, Phase::Rolling { .. }), "only a roll in the air is settled");
+        assert!(matches!(self.phase, Phase::Rolling { .. }), "no roll is in progress");
         let held = self.held();
         let settled = settle::settle(&self.layout, &self.rules, self.point, self.bank, dice);
         let (round, point_before) = (self.round, self.point);
@@ -243,42 +243,42 @@ impl Table {
         &self.rules
     }
 
-    /// Who opened the table and owns its bank.
+    /// The player who opened the table and owns its bank.
     pub const fn owner(&self) -> Player {
         self.owner
     }
 
-    /// What the bank holds, reserved or not.
+    /// The bank's balance, including its reserve.
     pub const fn bank(&self) -> Chips {
         self.bank
     }
 
-    /// The bank with the additions that are set aside while the dice are in the air.
+    /// The bank's balance plus deposits deferred during a roll.
     pub const fn funds(&self) -> Chips {
         Chips(self.bank.0 + self.queued.0)
     }
 
-    /// The seats, in the order in which the dice go round.
+    /// The seats, in the order in which the dice are passed.
     pub fn seats(&self) -> &[Seat] {
         &self.seats
     }
 
-    /// Who has the dice; `None` if nobody is seated.
+    /// The shooter; `None` if no player is seated.
     pub const fn shooter(&self) -> Option<Player> {
         self.shooter
     }
 
-    /// Where the puck is; `None` is off.
+    /// The point; `None` if the puck is off.
     pub const fn point(&self) -> Option<Number> {
         self.point
     }
 
-    /// Whether bets are taken or the dice are in the air.
+    /// Whether the table is accepting bets or a roll is in progress.
     pub const fn phase(&self) -> Phase {
         self.phase
     }
 
-    /// The round of the next roll, or of the one in the air.
+    /// The round of the next roll, or of the roll in progress.
     pub const fn round(&self) -> Round {
         self.round
     }
@@ -288,7 +288,7 @@ impl Table {
         self.layout.bets().map(|(player, bet, wager)| (player, bet, wager.stake))
     }
 
-    /// Whether a bet that is up is on for the next roll; `None` if there is no such bet.
+    /// Whether a bet is working on the next roll; `None` if the player has no such bet.
     pub fn is_working(&self, player: Player, bet: Bet) -> Option<bool> {
         let wager = self.layout.wager(player, bet)?;
         Some(self.terms(bet).works(&wager))
@@ -299,14 +299,14 @@ impl Table {
         self.history.iter().copied()
     }
 
-    /// All chips on the table: the bank, additions that are set aside, and every bet.
+    /// All chips on the table: the bank, deferred deposits and every bet.
     pub fn held(&self) -> Chips {
         let bank = u128::from(self.bank.0) + u128::from(self.queued.0);
         let held = bank + self.layout.chips();
         Chips(u64::try_from(held).expect("no bet is accepted beyond what fits"))
     }
 
-    /// What the bank must keep for the bets that are up; never more than it holds.
+    /// The chips reserved for the bets that are up; never more than the bank's balance.
     pub fn reserve(&self) -> Chips {
         let bets = self.layout.bets().map(|(_, bet, wager)| (bet, wager));
         let worst = Exposure::of(bets, &self.rules, self.point).worst();
@@ -332,12 +332,12 @@ impl Table {
         Terms::of(bet, &self.rules, self.point)
     }
 
-    /// What the owner may draw: the bank without its reserve, but never the last chip.
+    /// The amount the owner may withdraw: the unreserved balance, but never the last chip.
     fn free(&self) -> Chips {
         Chips(self.bank.0.saturating_sub(self.reserve().0.max(1)))
     }
 
-    /// Carries out additions and draws from while the dice were in the air; returns what is drawn.
+    /// Applies the deposits and withdrawals deferred during the roll; returns the chips withdrawn.
     fn settle_bank_requests(&mut self) -> Chips {
         self.bank.0 += core::mem::take(&mut self.queued).0;
         let asked = core::mem::take(&mut self.asked);

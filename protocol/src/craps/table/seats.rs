@@ -1,5 +1,5 @@
-//! Who sits at a table, who has the dice, and when they may be thrown (`docs/craps.md`, "Seats,
-//! time and the shooter").
+//! Seats, the shooter, and when the dice may be thrown (`docs/craps.md`, "Seats, time and the
+//! shooter").
 
 use alloc::vec::Vec;
 
@@ -89,8 +89,8 @@ impl Table {
 
 /// When the dice may be thrown.
 impl Table {
-    /// The block time at which the house throws; `None` if no bets are up, if their players have
-    /// called all of them off, or if the dice are in the air.
+    /// The block time at which the house throws; `None` if no bets are up, all of them are called
+    /// off, or a roll is in progress.
     ///
     /// A new shooter gets the full time, but no round waits longer than twice that, however often
     /// the dice change hands.
@@ -100,8 +100,8 @@ impl Table {
         if self.layout.bets().all(called_off) { None } else { self.shooter_has_until() }
     }
 
-    /// The end of the shooter's time, from which a throw by the house is valid; `None` if no bets are
-    /// up or the dice are in the air.
+    /// The shooter's deadline, after which a house throw is valid; `None` if no bets are up or a
+    /// roll is in progress.
     ///
     /// It does not matter whether the bets are on: chains may contain throws for bets that were
     /// called off, and every node must be able to execute them.
@@ -117,16 +117,15 @@ impl Table {
         Some(self.turn.plus_millis(self.rules.shooter_ms).min(latest))
     }
 
-    /// Until when the dice wait for further bets; both the block and the time must be reached. `None`
-    /// if they wait for nobody: everybody with bets has agreed to roll, no bet is up, or the dice are
-    /// in the air.
+    /// The end of the betting window; both the block and the time must be reached. `None` if there
+    /// is no player to wait for: all bettors are ready, no bet is up, or a roll is in progress.
     pub fn betting_until(&self) -> Option<Moment> {
         let Phase::Betting { opened } = self.phase else { return None };
         let is_over = self.layout.is_empty() || self.others_are_ready(self.shooter?);
         (!is_over).then(|| self.window_end(opened))
     }
 
-    /// Whether the table waits for a throw, and its betting window still lacks blocks at `height`.
+    /// Whether a throw is pending and the betting window needs more blocks after `height`.
     pub(crate) fn lacks_blocks(&self, height: Height) -> bool {
         let Phase::Betting { opened } = self.phase else { return false };
         self.shooter.is_some()
@@ -139,8 +138,7 @@ impl Table {
         self.seats.iter().map(|seat| seat.player).filter(|player| self.layout.has_bets_of(*player))
     }
 
-    /// Whether bets are up and their players have called all of them off, so that the table waits for
-    /// nothing.
+    /// Whether bets are up but all are called off, so that the table has no deadline.
     pub(crate) fn is_asleep(&self) -> bool {
         matches!(self.phase, Phase::Betting { .. })
             && !self.layout.is_empty()
@@ -152,7 +150,7 @@ impl Table {
         self.deadline().is_some() && self.roll_refusal(None, at).is_none()
     }
 
-    /// Why a roll by `by` (`None` is the house) would be refused now; `None` if it would not.
+    /// The reason a roll by `by` (`None` for the house) would be refused now, if any.
     pub fn roll_refusal(&self, by: Option<Player>, at: Moment) -> Option<Refusal> {
         self.expect_roll(by, at).err()
     }
@@ -222,7 +220,7 @@ impl Table {
         }
     }
 
-    /// Who has the dice after `player`: the next one who has not left, perhaps the same player.
+    /// The shooter after `player`: the next player who has not left, possibly the same one.
     pub(super) fn player_after(&self, player: Player) -> Option<Player> {
         let place = self.seats.iter().position(|seat| seat.player == player)?;
         let (before, after) = self.seats.split_at(place + 1);

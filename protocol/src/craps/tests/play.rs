@@ -333,7 +333,7 @@ fn refusals_say_what_to_do() {
     );
     assert_eq!(
         say(Refusal::WrongRound { current: Round(9) }),
-        "the next roll is round 9: ask again for that round"
+        "that round is not open: the next roll is round 9. Try again"
     );
     assert_eq!(
         say(Refusal::BankCannotCover { needed: Chips(130), bank: Chips(100) }),

@@ -299,7 +299,7 @@ fn a_full_table_counts_those_who_wait_for_a_decision() {
 }
 
 #[test]
-#[should_panic(expected = "only a roll in the air is settled")]
+#[should_panic(expected = "no roll is in progress")]
 fn settling_without_a_roll_is_our_own_bug() {
     three().settle(dice(1, 1), moment(1, 1));
 }
