@@ -8,7 +8,7 @@ use core::str::FromStr;
 use super::reputation::Host;
 use crate::identity::PeerId;
 
-/// Bytes of the longest pattern.
+/// Maximum length of a pattern, in bytes.
 pub const PATTERN_BYTES: usize = 128;
 
 /// A pattern for peers or addresses: `peer:` and the hexadecimal digits of a key, or `address:` and
@@ -25,7 +25,7 @@ enum Of {
     Address,
 }
 
-/// Not a [`Pattern`].
+/// An error from parsing a [`Pattern`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct NotAPattern;
 

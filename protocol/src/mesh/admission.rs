@@ -1,4 +1,4 @@
-//! Admits new links, closes duplicates, and punishes faults.
+//! Admits new links, closes duplicates, and penalizes faults.
 
 use alloc::boxed::Box;
 use alloc::collections::BTreeMap;
@@ -27,7 +27,7 @@ impl Mesh {
         direction: Direction,
         endpoint: Endpoint,
     ) {
-        assert!(!self.links.contains_key(&link), "a driver never uses a link id twice");
+        assert!(!self.links.contains_key(&link), "the driver reused a link id");
         let host = Host::of(&endpoint);
         if self.reputation.refuses_host(now, &host) {
             return self.outputs.push_back(Output::Close { link, reason: CloseReason::Banned });
@@ -70,9 +70,8 @@ impl Mesh {
         }
     }
 
-    /// Whether there is room for one more link. If there is none, the address with the most links
-    /// in their handshake loses the oldest of them, so that opening silent links keeps nobody else
-    /// out.
+    /// Whether there is room for one more link. At the limit, the address with the most pending
+    /// handshakes loses its oldest, so that idle connections cannot lock other peers out.
     fn has_room(&mut self, now: Time) -> bool {
         if self.links.len() < self.config.links + self.config.extra_links {
             return true;
@@ -158,15 +157,15 @@ impl Mesh {
         duplicates
     }
 
-    /// Punishes a link's peer for a fault in a message. The session authenticated it, so the
-    /// identity is to blame.
+    /// Penalizes a link's peer for a fault in a message. The session authenticated the message, so
+    /// the identity is to blame.
     pub(super) fn fail(&mut self, now: Time, link: LinkId, fault: Fault) {
         let Some(known) = self.links.get(&link) else { return };
         let peer = known.peer().map(|peer| peer.address.peer);
         self.punish(now, link, peer, fault);
     }
 
-    /// Punishes a link for a bad frame. Apart from flooding, somebody between the peers could have
+    /// Penalizes a link for a bad frame. Except for flooding, an on-path attacker could have
     /// caused it, so the identity is not blamed.
     pub(super) fn fail_frame(&mut self, now: Time, link: LinkId, fault: Fault) {
         match fault {
@@ -190,7 +189,7 @@ impl Mesh {
         }
     }
 
-    /// Closes the link, and with a ban all others of the banned peer or address.
+    /// Closes the link and, on a ban, all other links of the banned peer or address.
     fn punish(&mut self, now: Time, link: LinkId, culprit: Option<PeerId>, fault: Fault) {
         let Some(known) = self.links.get(&link) else { return };
         let peer = known.peer().map(|peer| peer.address.peer);
@@ -235,7 +234,7 @@ impl Mesh {
         }
     }
 
-    /// Removes a link; whether it existed.
+    /// Removes a link; returns whether it existed.
     pub(super) fn remove(&mut self, now: Time, link: LinkId, ending: Ending) -> bool {
         let Some(known) = self.links.remove(&link) else { return false };
         self.check_at = self.check_at.filter(|_| !self.links.is_empty());

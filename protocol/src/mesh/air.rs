@@ -1,5 +1,5 @@
-//! A simulated datagram link that loses, repeats and delays, for the tests of `datagrams` and the
-//! fuzz target `fragments`.
+//! A simulated datagram link with loss, duplication and delay, for the tests of `datagrams` and
+//! the fuzz target `fragments`.
 
 use alloc::collections::{BTreeMap, VecDeque};
 use alloc::vec::Vec;
@@ -10,7 +10,7 @@ use bytes::Bytes;
 use super::datagrams::{Datagrams, FRAME_BYTES, KEPT_AHEAD, WINDOW};
 use crate::time::Time;
 
-/// Datagrams that a driver queues.
+/// The length of a driver's send queue, in datagrams.
 const DRIVER: usize = 4;
 
 /// Both sides of the link and the air between them.
@@ -22,7 +22,7 @@ pub(crate) struct Air {
     waiting: [VecDeque<Bytes>; 2],
     /// Datagrams that each driver has not sent yet.
     handed: [usize; 2],
-    /// The datagrams in the air, with the time and the side of their arrival.
+    /// The datagrams in flight, with their arrival time and destination.
     flying: BTreeMap<(Time, u64), (usize, Bytes)>,
     count: u64,
     said: [Vec<Bytes>; 2],
@@ -52,14 +52,14 @@ impl Air {
         }
     }
 
-    /// A side has a frame for the other.
+    /// Queues a frame from `side`.
     pub(crate) fn say(&mut self, side: usize, frame: Bytes) {
         self.said[side].push(frame.clone());
         self.waiting[side].push_back(frame);
     }
 
-    /// What may leave is handed to the drivers, if they have room; each copy arrives after a time
-    /// that `fate` says. Whether there was anything.
+    /// Hands sendable datagrams to the drivers while they have room. `fate` returns the delay of
+    /// each copy. Returns whether any was handed over.
     pub(crate) fn hand_over(&mut self, mut fate: impl FnMut() -> Vec<Duration>) -> bool {
         let before = self.handed;
         for (side, it) in self.sides.iter_mut().enumerate() {
@@ -82,7 +82,7 @@ impl Air {
         self.handed != before
     }
 
-    /// The oldest datagram that a driver has has left, if it has one.
+    /// Completes a driver's oldest send, if any.
     pub(crate) fn sent(&mut self, side: usize) {
         if self.handed[side] > 0 {
             self.handed[side] -= 1;
@@ -90,14 +90,14 @@ impl Air {
         }
     }
 
-    /// All that the drivers have has left.
+    /// Completes all sends of both drivers.
     pub(crate) fn all_sent(&mut self) {
         for side in 0..2 {
             (0..self.handed[side]).for_each(|_| self.sent(side));
         }
     }
 
-    /// Time passes to when something happens; whether anything will.
+    /// Advances time to the next event; returns whether there was one.
     pub(crate) fn go_on(&mut self) -> bool {
         let due = self.sides.iter().filter_map(Datagrams::deadline);
         let arrival = self.flying.first_key_value().map(|((at, _), _)| *at);
@@ -106,7 +106,7 @@ impl Air {
         true
     }
 
-    /// Time passes, and what has flown for long enough arrives.
+    /// Advances time and delivers the datagrams that are due.
     pub(crate) fn pass(&mut self, span: Duration) {
         self.now = self.now + span;
         while let Some(entry) = self.flying.first_entry().filter(|it| it.key().0 <= self.now) {

@@ -1,4 +1,4 @@
-//! The authors of recent messages: their route, their message numbers and their budgets.
+//! Per-author state for recent messages: route, replay window and rate limit.
 
 use alloc::collections::BTreeMap;
 use core::cmp::Reverse;
@@ -9,11 +9,11 @@ use crate::mesh::budget::{Bucket, Rate};
 use crate::session::Window;
 use crate::time::Time;
 
-/// Authors remembered. Those who spent least are dropped first, and among them the one silent for
-/// longest, so that nobody can get a fresh budget by crowding out their own entry.
+/// Maximum authors tracked. Those with the most tokens left are evicted first, then the least
+/// recently heard, so that an author cannot reset their rate limit by forcing their own eviction.
 const AUTHORS: usize = 1024;
 
-/// The remembered authors.
+/// The tracked authors.
 #[derive(Debug)]
 pub(crate) struct Authors {
     budget: Rate,
@@ -22,7 +22,7 @@ pub(crate) struct Authors {
 
 #[derive(Debug)]
 struct Author {
-    /// The numbers of received messages.
+    /// The replay window of sequence numbers.
     come: Window,
     budget: Bucket,
     /// The link that last delivered a new message of theirs.
@@ -45,7 +45,7 @@ impl Authors {
         number != u64::MAX && self.authors.get(&peer).is_none_or(|it| it.come.awaits(number))
     }
 
-    /// Whether the author's budget has `cost` left.
+    /// Whether the author has `cost` tokens left.
     pub(crate) fn affords(&mut self, now: Time, peer: PeerId, cost: u64) -> bool {
         match self.authors.get_mut(&peer) {
             Some(author) => author.budget.affords(now, cost),
@@ -61,12 +61,12 @@ impl Authors {
         (author.route, author.heard) = (Some(link), now);
     }
 
-    /// Charges for a message without a number; whether it was within the budget.
+    /// Charges for an unnumbered message; returns whether it is within the rate limit.
     pub(crate) fn spend(&mut self, now: Time, peer: PeerId, cost: u64) -> bool {
         self.at(now, peer).budget.take(now, cost)
     }
 
-    /// Notes the link that was first to deliver a message without a number.
+    /// Records the link that was first to deliver an unnumbered message.
     pub(crate) fn heard(&mut self, now: Time, peer: PeerId, link: LinkId) {
         let author = self.at(now, peer);
         (author.route, author.heard) = (Some(link), now);

@@ -1,4 +1,4 @@
-//! The inputs and outputs of the mesh, and what it reports of its links.
+//! The mesh's inputs, outputs and link statistics.
 
 use alloc::collections::BTreeSet;
 use core::time::Duration;
@@ -16,13 +16,13 @@ pub enum Input {
     LinkUp {
         /// Its id, never used before.
         link: LinkId,
-        /// What it guarantees.
+        /// Its delivery guarantees.
         kind: LinkKind,
-        /// Bytes of the largest frame it carries.
+        /// The maximum frame size, in bytes.
         mtu: u32,
-        /// Who opened it.
+        /// Which side opened it.
         direction: Direction,
-        /// The other end.
+        /// The remote endpoint.
         endpoint: Endpoint,
     },
     /// A link went down.
@@ -37,7 +37,7 @@ pub enum Input {
         /// The frame.
         frame: Bytes,
     },
-    /// The oldest unfinished [`Output::Send`] on this link has left.
+    /// The oldest outstanding [`Output::Send`] on this link has completed.
     Sent {
         /// The link.
         link: LinkId,
@@ -48,13 +48,13 @@ pub enum Input {
         lane: Lane,
         /// The author, if known. The message is not relayed to the author's neighbours.
         author: Option<PeerId>,
-        /// Its place in a series, if it has one; see [`Input::Past`].
+        /// Its position in a series, if any; see [`Input::Past`].
         serial: Option<Serial>,
-        /// As delivered, for a relayed message; the originator counts them.
+        /// The attempt counter, set by the originator. A relay passes it on unchanged.
         attempt: Attempt,
         /// At most [`PAYLOAD_BYTES`](super::PAYLOAD_BYTES).
         message: Bytes,
-        /// The link that delivered it, or `None` for a message of this node, which goes to all
+        /// The link that delivered it, or `None` for this node's own message, which goes to all
         /// neighbours.
         from: Option<LinkId>,
     },
@@ -85,15 +85,15 @@ pub enum Input {
     Past {
         /// The series.
         series: u8,
-        /// The first number that still matters.
+        /// The lowest number that is not obsolete.
         below: u64,
     },
-    /// The peer of this link takes no part in broadcasts: exclude the link from them.
+    /// This link's peer does not take part in gossip: exclude the link from broadcasts.
     Quiet {
         /// The link.
         link: LinkId,
     },
-    /// The peer of a quiet link takes part in broadcasts after all.
+    /// Reverses [`Input::Quiet`]: include the link in broadcasts again.
     Loud {
         /// The link.
         link: LinkId,
@@ -105,7 +105,7 @@ pub enum Input {
         /// See [`Allowance::work`](super::Allowance::work).
         work: u64,
     },
-    /// A message of this link broke the protocol: punish the peer and close the link.
+    /// A message on this link violated the protocol: penalize the peer and close the link.
     Penalise {
         /// The link.
         link: LinkId,
@@ -127,7 +127,7 @@ pub enum Input {
         /// The endpoint that was dialled.
         endpoint: Endpoint,
     },
-    /// The current validators, who link with one another.
+    /// The current validators, which link with one another.
     Validators {
         /// Their keys.
         peers: BTreeSet<PeerId>,
@@ -136,7 +136,7 @@ pub enum Input {
     Tick,
 }
 
-/// An output: something to do or to know.
+/// An output: an action to execute or a notification.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Output {
     /// Send a frame; completes as [`Input::Sent`].
@@ -155,7 +155,7 @@ pub enum Output {
     Close {
         /// The link.
         link: LinkId,
-        /// Why.
+        /// The reason.
         reason: CloseReason,
     },
     /// The handshake on a link succeeded, and its peer was admitted. Also emitted for further links
@@ -166,8 +166,8 @@ pub enum Output {
         /// The peer.
         peer: Address,
     },
-    /// A link that was up is gone. [`Mesh::is_linked`](super::Mesh::is_linked) says whether another
-    /// leads to the same peer.
+    /// An established link went down. [`Mesh::is_linked`](super::Mesh::is_linked) reports whether
+    /// another leads to the same peer.
     PeerDown {
         /// The link.
         link: LinkId,
@@ -178,7 +178,7 @@ pub enum Output {
     Deliver {
         /// The link.
         link: LinkId,
-        /// The neighbour that delivered it, who need not be the author.
+        /// The neighbour that delivered it, which need not be the author.
         peer: PeerId,
         /// The message.
         message: Bytes,
@@ -186,11 +186,11 @@ pub enum Output {
         /// unicast message.
         gossip: Option<Attempt>,
     },
-    /// A peer broke the protocol; its link is closed.
+    /// A peer violated the protocol; its link is closed.
     Misbehaved {
         /// The link.
         link: LinkId,
-        /// The peer, if the handshake got that far.
+        /// The peer, if the handshake had identified it.
         peer: Option<PeerId>,
         /// The fault.
         fault: Fault,
@@ -206,9 +206,9 @@ pub struct Tally {
     pub new: u64,
     /// Duplicates.
     pub repeated: u64,
-    /// Hops of the new messages, according to the relays, added up.
+    /// The total hop count of the new messages, as claimed by the relays.
     pub hops: u64,
-    /// The most hops of one message.
+    /// The highest hop count of any message.
     pub most_hops: u16,
     /// Messages requested because they were announced but did not arrive.
     pub asked_for: u64,
@@ -230,7 +230,7 @@ impl Tally {
         self.flood_bytes += flood_bytes;
     }
 
-    /// Duplicates in thousandths of the new messages.
+    /// Duplicates per thousand new messages.
     pub const fn redundancy_permille(&self) -> u64 {
         let new = if self.new == 0 { 1 } else { self.new };
         self.repeated * 1_000 / new
@@ -246,10 +246,10 @@ pub struct PeerLink<'a> {
     pub address: Address,
     /// The peer's endpoint.
     pub endpoint: &'a Endpoint,
-    /// Who opened the link.
+    /// Which side opened the link.
     pub direction: Direction,
-    /// The round trip: the latest on a datagram link, otherwise that of the handshake.
+    /// The round-trip time: the current estimate on a datagram link, otherwise the handshake's.
     pub round_trip: Option<Duration>,
-    /// The peer's current points for faults; see [`BANNED_AT`](super::BANNED_AT).
+    /// The peer's current penalty points; see [`BANNED_AT`](super::BANNED_AT).
     pub points: u32,
 }

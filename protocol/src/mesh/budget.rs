@@ -7,13 +7,13 @@ use crate::time::Time;
 /// A rate limit: the size and the refill rate of a token bucket.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Rate {
-    /// The most at once, after a pause.
+    /// The bucket's capacity: the largest burst.
     pub burst: u64,
-    /// The average per second.
+    /// The refill rate, in tokens per second.
     pub per_second: u64,
 }
 
-/// Rate limits for what a link delivers. Exceeding one is flooding.
+/// A link's inbound rate limits. Exceeding one is a flooding fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Allowance {
     /// Bytes of frames.
@@ -22,10 +22,9 @@ pub struct Allowance {
     pub frames: Rate,
     /// Announcements of messages and requests for them.
     pub digests: Rate,
-    /// Work that helps only the neighbour or nobody: answering questions, and checking messages
-    /// that turn out to be useless. Counted in signature checks of about 50 µs. Votes and
-    /// everything else that advances a view are free here: they have limits for each author and
-    /// view.
+    /// Work that benefits only the neighbour, or no one: serving requests, and verifying messages
+    /// that turn out to be useless. The unit is one signature check, about 50 µs. Votes and other
+    /// messages that advance a view are exempt: they are limited per author and view.
     pub work: Rate,
 }
 
@@ -48,25 +47,25 @@ impl Budget {
         }
     }
 
-    /// Charges for one frame of `bytes`; whether it was within the limits.
+    /// Charges for one frame of `bytes`; returns whether it is within the limits.
     pub(super) fn spend(&mut self, now: Time, bytes: usize) -> bool {
         let bytes = u64::try_from(bytes).unwrap_or(u64::MAX);
         self.frames.take(now, 1) && self.bytes.take(now, bytes)
     }
 
-    /// Charges for this many digests; whether it was within the limit.
+    /// Charges for this many digests; returns whether it is within the limit.
     pub(super) fn spend_digests(&mut self, now: Time, digests: usize) -> bool {
         self.digests.take(now, u64::try_from(digests).unwrap_or(u64::MAX))
     }
 
-    /// Charges for work; whether it was within the limit.
+    /// Charges for work; returns whether it is within the limit.
     pub(super) fn spend_work(&mut self, now: Time, work: u64) -> bool {
         self.work.take(now, work)
     }
 }
 
-/// Token buckets by key, at most `most` of them. The fullest is dropped first, so that nobody can
-/// get a fresh one by crowding out their own.
+/// At most `most` token buckets, by key. The fullest is evicted first, so that a key cannot reset
+/// its bucket by forcing its own eviction.
 #[derive(Debug)]
 pub(crate) struct Buckets<K> {
     rate: Rate,
@@ -79,7 +78,7 @@ impl<K: Ord + Clone> Buckets<K> {
         Self { rate, most, buckets: BTreeMap::new() }
     }
 
-    /// Takes `amount` from the bucket of `key`; whether there was enough.
+    /// Takes `amount` from the bucket of `key`; returns whether there was enough.
     pub(crate) fn take(&mut self, now: Time, key: &K, amount: u64) -> bool {
         if let Some(bucket) = self.buckets.get_mut(key) {
             return bucket.take(now, amount);
@@ -109,7 +108,7 @@ impl<K: Ord + Clone> Buckets<K> {
         if self.buckets.len() < self.most {
             return;
         }
-        // Full buckets can be dropped without a loss.
+        // Evicting a full bucket loses no information.
         let rate = self.rate;
         self.buckets.retain(|_, bucket| !bucket.affords(now, rate.burst));
         if self.buckets.len() >= self.most {
@@ -137,7 +136,7 @@ impl Bucket {
         Self { rate, level: rate.burst.saturating_mul(MICROS), updated: now }
     }
 
-    /// Takes `amount`; whether there was enough.
+    /// Takes `amount`; returns whether there was enough.
     pub(crate) fn take(&mut self, now: Time, amount: u64) -> bool {
         self.fill(now);
         let left = self.level.checked_sub(amount.saturating_mul(MICROS));
@@ -145,7 +144,7 @@ impl Bucket {
         left.is_some()
     }
 
-    /// Gives `amount` back.
+    /// Refunds `amount`.
     pub(super) fn give(&mut self, now: Time, amount: u64) {
         self.fill(now);
         let most = self.rate.burst.saturating_mul(MICROS);
@@ -158,7 +157,7 @@ impl Bucket {
         self.level >= amount.saturating_mul(MICROS)
     }
 
-    /// What is left, in millionths.
+    /// The remaining tokens, in millionths.
     pub(super) fn left(&self, now: Time) -> u64 {
         let elapsed = now.as_micros().saturating_sub(self.updated.as_micros());
         self.level

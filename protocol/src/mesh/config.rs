@@ -1,4 +1,4 @@
-//! The settings of a mesh.
+//! Mesh configuration.
 
 use core::time::Duration;
 
@@ -15,71 +15,73 @@ use crate::link::LinkId;
 use crate::time::Time;
 use crate::wire::limits::{MESSAGE_BYTES, NEIGHBOURS};
 
-/// The settings of a mesh. Nodes of one network may have different ones.
+/// Mesh configuration. It may differ between the nodes of a network.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Config {
-    /// Peers linked at once. A further one replaces another if both it and this node are
-    /// validators, or if it has hardly any other links; otherwise it is refused. 64: enough for a
-    /// full mesh of as many.
+    /// Maximum number of connected peers. A further peer replaces another if both it and this node
+    /// are validators, or if it has hardly any other links; otherwise it is refused. The default
+    /// of 64 allows a full mesh of that size.
     pub links: usize,
-    /// Further links: in their handshake, duplicates, or about to be refused.
+    /// Additional links allowed for handshakes, duplicates and peers about to be refused.
     pub extra_links: usize,
-    /// Peers that a node wants to link with; validators also link with all other validators. 6: one
-    /// more than HyParView's active view.
+    /// The target number of peers; validators also link with all other validators. The default of
+    /// 6 is one more than HyParView's active view.
     pub wanted_links: usize,
-    /// Whether to exchange addresses of peers with neighbours.
+    /// Whether to exchange peer addresses with neighbours.
     pub exchanges_contacts: bool,
-    /// How long a handshake may take. 10 s: three frames over a bad radio link.
+    /// The handshake timeout. The default of 10 s allows for three frames over a bad radio link.
     pub handshake_timeout: Duration,
-    /// How long a link may be idle before a ping is sent. 15 s: two pings may be lost before the
-    /// other side's `silence_timeout`.
+    /// The idle time after which a ping is sent. With the default of 15 s, two pings may be lost
+    /// before the peer's `silence_timeout`.
     pub ping_after: Duration,
-    /// How long nothing may arrive, or a frame may wait to be sent, before the link is closed. 45
-    /// s: well above the longest pause of a busy machine or a crowded radio.
+    /// A link is closed if nothing arrives, or a frame stays unsent, for this long. The default of
+    /// 45 s is well above the longest stall of a busy machine or a congested radio.
     pub silence_timeout: Duration,
-    /// The shortest time between two announcements of neighbours. 100 ms: a start, when all links
-    /// come up together, then needs only two. It grows while many neighbours keep changing.
+    /// The minimum interval between neighbour announcements; it backs off while many neighbours
+    /// keep changing. With the default of 100 ms, startup needs only two announcements.
     pub announce_interval: Duration,
-    /// Bytes handed to the driver and not yet `Sent`, per link; only a single message may exceed
-    /// it. 64 KiB: an urgent message never waits for more.
+    /// The send window per link: bytes handed to the driver and not yet `Sent`. Only a single
+    /// message may exceed it. The default of 64 KiB bounds the wait of an urgent message.
     pub window_bytes: usize,
-    /// Frames handed to the driver and not yet `Sent`, per link; only a single message may exceed
-    /// it.
+    /// The send window per link, in frames. Only a single message may exceed it.
     pub window_frames: usize,
-    /// Bytes queued in one lane of one link. A full lane drops its oldest message; a full control
-    /// lane closes the link. 1 MiB: nearly three of the largest messages.
+    /// The queue limit per lane and link, in bytes. A full lane drops its oldest message; a full
+    /// control lane closes the link. The default of 1 MiB fits nearly three maximum-size messages.
     pub lane_bytes: usize,
-    /// Rate limits for what one link delivers: far above what a full network sends over one link,
-    /// far below what a core can decrypt.
+    /// Inbound rate limits per link. The defaults are far above a full network's traffic on one
+    /// link, and far below what one CPU core can decrypt.
     pub allowance: Allowance,
-    /// Gossip messages remembered in each of two generations, so that each is delivered once.
-    /// 16,384: a few seconds at the highest rate that `allowance` admits.
+    /// The size of each of the two generations of the gossip deduplication cache, in messages. The
+    /// default of 16,384 covers a few seconds at the highest rate that `allowance` admits.
     pub seen_messages: usize,
-    /// The shortest time between the first two accepted attempts at one message, whoever makes
-    /// them. It grows by half with every further one. 100 ms: well below honest repetitions.
+    /// The minimum interval between the first two accepted attempts at one message, from any
+    /// sender; it grows by half with each further attempt. The default of 100 ms is well below the
+    /// interval of honest retransmissions.
     pub attempt_pause: Duration,
-    /// Bytes of messages kept for peers that request them; the oldest are dropped first. 1 MiB:
-    /// half a minute of a busy table's votes, or three of the largest messages.
+    /// The size of the cache that serves peers' message requests, in bytes; the oldest are evicted
+    /// first. The default of 1 MiB holds 30 s of a busy table's votes, or three of the largest
+    /// messages.
     pub kept_bytes: usize,
-    /// Bytes of such messages that one link may request.
+    /// The rate limit on bytes that one link may request from that cache.
     pub pulled: Rate,
-    /// Duplicate messages that one link may deliver, beside four for each new one. A burst of
-    /// 4,000: all that may be queued on a slow link when it is told to stop; 20 a second: a
-    /// thirtieth of what a radio carries.
+    /// The rate limit on duplicates from one link, beyond four per new message. The default burst
+    /// of 4,000 covers all that may be queued on a slow link when it is pruned; 20 per second is a
+    /// thirtieth of a radio's capacity.
     pub repeated: Rate,
-    /// Links that one address may open. A burst of 600: as many nodes behind one router, or on one
-    /// machine, can reconnect at once; 20 a second: handshakes for a hundredth of a core.
+    /// The rate limit on inbound links per address. The default burst of 600 lets that many nodes
+    /// behind one router or on one machine reconnect at once; 20 handshakes per second cost 1 % of
+    /// a CPU core.
     pub dials: Rate,
-    /// New endpoints that this node's drivers may discover. 50 a second: about what radios and
-    /// local networks announce; a flood of invented ones is cut off.
+    /// The rate limit on new endpoints from this node's drivers. The default of 50 per second is
+    /// about what radios and local networks announce, and cuts off a flood of fake ones.
     pub discoveries: Rate,
     /// The operator's allow and deny lists.
     pub access: Access,
 }
 
 impl Config {
-    /// Bytes that one link can make a mesh hold: queued, in flight and arriving messages,
-    /// announcements and neighbours. Each queue may exceed its limit by one message.
+    /// Maximum memory per link, in bytes: queued, in-flight and partly received messages,
+    /// announcements and neighbour lists. Each queue may exceed its limit by one message.
     pub const fn bytes_per_link(&self) -> usize {
         let waiting = LANES * (self.lane_bytes + MESSAGE_BYTES);
         let under_way = self.window_bytes + MESSAGE_BYTES;
@@ -89,8 +91,8 @@ impl Config {
         waiting + under_way + arriving + datagrams + said + REACHABLE * ENDPOINT_BYTES
     }
 
-    /// Bytes that a mesh holds at most beside its links: seen and kept messages, addresses and
-    /// faults of peers.
+    /// Maximum memory shared by all links, in bytes: seen and cached messages, addresses and peer
+    /// reputation.
     pub const fn shared_bytes(&self) -> usize {
         let seen = 2 * self.seen_messages * (SIGHT_BYTES + size_of::<Time>() + ID_BYTES);
         // The latest message may have any length.
@@ -99,7 +101,7 @@ impl Config {
         seen + kept + relays + ADDRESS_BOOK_BYTES + REPUTATION_BYTES
     }
 
-    /// Bytes that a mesh holds at most, whatever others send, without the allocator's overhead.
+    /// Maximum total memory in bytes, regardless of peers' input, excluding allocator overhead.
     pub const fn most_bytes(&self) -> usize {
         (self.links + self.extra_links) * self.bytes_per_link() + self.shared_bytes()
     }

@@ -1,13 +1,13 @@
-//! A reliable, ordered stream of frames over a link with short datagrams that may be lost, repeated
-//! or reordered.
+//! A reliable, ordered stream of frames over a link with small datagrams that may be lost,
+//! duplicated or reordered.
 //!
-//! This layer is below the session. It splits frames into numbered datagrams and sends each again
-//! until it is acknowledged. Nothing here is encrypted or authenticated. Whoever can inject
-//! datagrams can break the link, as by jamming it, but the session notices any change.
+//! This layer is below the session. It fragments frames into numbered datagrams and retransmits
+//! each until it is acknowledged. Nothing here is encrypted or authenticated. An attacker who can
+//! inject datagrams can break the link, as by jamming it, but the session detects any tampering.
 //!
-//! On a crowded radio a datagram and its acknowledgement may wait long before they are sent. So the
-//! timeout starts when the driver has sent the datagram, and doubles with every missing
-//! acknowledgement, while the window shrinks.
+//! On a congested radio, a datagram and its acknowledgement may be queued for a long time. The
+//! retransmission timer therefore starts when the driver has sent the datagram. It doubles with
+//! every missing acknowledgement, while the window shrinks.
 
 use alloc::collections::{BTreeMap, VecDeque};
 use alloc::vec::Vec;
@@ -19,29 +19,29 @@ use bytes::Bytes;
 use crate::link::Fault;
 use crate::time::Time;
 
-/// Bytes of a datagram's header: the kind, the number, and the acknowledgements.
+/// The size of a datagram's header, in bytes: kind, sequence number and acknowledgements.
 pub(super) const HEADER_BYTES: usize = 7;
-/// Bytes of the longest frame: a Noise message and the header of a record.
+/// Maximum size of a frame, in bytes: a Noise message and a record header.
 pub(super) const FRAME_BYTES: usize = 65_544;
 
 const PIECE: u8 = 0x20;
 const LAST_PIECE: u8 = 0x21;
 const NOTHING: u8 = 0x22;
 
-/// The largest and the smallest window of datagrams in flight.
+/// The maximum and minimum congestion window, in datagrams.
 pub(super) const WINDOW: usize = 16;
 const LEAST_WINDOW: usize = 2;
-/// How far ahead of a missing datagram others are kept: the largest window.
+/// How far beyond a missing datagram others are buffered: the maximum window.
 pub(super) const KEPT_AHEAD: u16 = WINDOW as u16;
-/// A datagram counts as lost when one arrives that was sent this much later.
+/// The reordering threshold: a datagram is lost once one sent this much later is acknowledged.
 const REORDERED: u64 = 4;
-/// How long an acknowledgement waits for a datagram that can carry it.
+/// How long an acknowledgement is delayed in the hope of piggybacking it.
 const ACKNOWLEDGE: Duration = Duration::from_millis(20);
-/// The timeout for an acknowledgement: the first, the shortest and the longest.
+/// The initial, minimum and maximum retransmission timeout.
 const FIRST_TIMEOUT: Duration = Duration::from_millis(300);
 const MIN_TIMEOUT: Duration = Duration::from_millis(60);
 const MAX_TIMEOUT: Duration = Duration::from_secs(4);
-/// How often the timeout doubles. Not more, because most losses do not come from congestion.
+/// The maximum number of timeout doublings. It is low because most loss is not congestion.
 const MOST_DOUBLINGS: u32 = 3;
 
 /// One side of a link. Holds at most [`WINDOW`] datagrams in flight, [`KEPT_AHEAD`] that arrived
@@ -50,9 +50,9 @@ const MOST_DOUBLINGS: u32 = 3;
 pub(super) struct Datagrams {
     piece_bytes: usize,
     next: u16,
-    /// The number of datagrams sent, repetitions included.
+    /// The number of datagrams sent, including retransmissions.
     departures: u64,
-    /// The latest sent datagram that has arrived, in that order.
+    /// The send order of the latest acknowledged datagram.
     latest: u64,
     waiting: VecDeque<(u8, Bytes)>,
     under_way: VecDeque<UnderWay>,
@@ -64,9 +64,9 @@ pub(super) struct Datagrams {
     /// Arrivals since the window last grew.
     arrivals: usize,
     round_trip: Option<Duration>,
-    /// The number of timeouts in a row.
+    /// The number of consecutive timeouts.
     timeouts: u32,
-    /// The next datagram: all before it have arrived.
+    /// The next expected sequence number; all earlier ones have arrived.
     expected: u16,
     early: BTreeMap<u16, (u8, Bytes)>,
     frame: Vec<u8>,
@@ -82,19 +82,19 @@ struct UnderWay {
     /// When it was last sent; `None` while the driver has it.
     left: Option<Time>,
     times: u32,
-    /// Its place in the order of all sent datagrams.
+    /// Its position in the order of all sent datagrams.
     order: u64,
     has_come: bool,
 }
 
 impl Datagrams {
-    /// Bytes of the shortest supported datagrams: the smallest MTU of Bluetooth LE, without its
-    /// driver's header.
+    /// The minimum datagram size, in bytes: the smallest Bluetooth LE MTU, less its driver's
+    /// header.
     pub(super) const MIN_MTU: u32 = 16;
 
     /// A link for datagrams of at most `mtu` bytes.
     pub(super) const fn new(mtu: usize) -> Self {
-        assert!(mtu > HEADER_BYTES, "a datagram carries something");
+        assert!(mtu > HEADER_BYTES, "the MTU must exceed the header size");
         Self {
             piece_bytes: mtu - HEADER_BYTES,
             next: 0,
@@ -115,7 +115,7 @@ impl Datagrams {
         }
     }
 
-    /// Queues a frame in pieces.
+    /// Fragments and queues a frame.
     pub(super) fn send(&mut self, frame: &Bytes) {
         let mut rest = frame.clone();
         while rest.len() > self.piece_bytes {
@@ -150,7 +150,7 @@ impl Datagrams {
         self.waiting.is_empty()
     }
 
-    /// The smoothed round trip.
+    /// The smoothed round-trip time.
     pub(super) const fn round_trip(&self) -> Option<Duration> {
         self.round_trip
     }
@@ -207,7 +207,7 @@ impl Datagrams {
     /// Handles a received datagram and returns the frames that it completes. Malformed datagrams
     /// are ignored, as if they had been lost.
     ///
-    /// Errors if the pieces add up to more than a frame.
+    /// Fails if the fragments exceed the maximum frame size.
     pub(super) fn receive(&mut self, now: Time, datagram: &Bytes) -> Result<Vec<Bytes>, Fault> {
         let Some((header, _)) = datagram.split_first_chunk::<HEADER_BYTES>() else {
             return Ok(Vec::new());
@@ -265,7 +265,8 @@ impl Datagrams {
             if has_come && !it.has_come {
                 it.has_come = true;
                 self.arrivals += 1;
-                // A repeated datagram gives no round trip: it is unknown which copy arrived.
+                // Karn's algorithm: no RTT sample from a retransmission, as either copy may have
+                // arrived.
                 if it.times == 1
                     && let Some(left) = it.left
                 {
@@ -288,7 +289,7 @@ impl Datagrams {
         }
     }
 
-    /// A lost datagram to send again now, and whether later ones have arrived before it.
+    /// A lost datagram to retransmit now, and whether later ones overtook it.
     fn lost(&self, now: Time) -> Option<(usize, bool)> {
         self.under_way.iter().enumerate().find_map(|(index, it)| {
             let left = it.left.filter(|_| !it.has_come)?;

@@ -1,5 +1,5 @@
-//! The faults of others in a form that outlives the process: points and bans, with times that do not
-//! depend on its clock.
+//! The persistent form of penalty points and bans. Times are stored as durations, so they do not
+//! depend on the process's clock.
 
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
@@ -13,43 +13,43 @@ use crate::link::Endpoint;
 use crate::time::Time;
 use crate::wire::{self, List, Malformed};
 
-/// Bytes of the longest name of an address that is stored.
+/// Maximum length of a stored address name, in bytes.
 const NAME_BYTES: usize = 255;
-/// Bytes of the longest encoding.
+/// Maximum size of the encoding, in bytes.
 const FAULTS_BYTES: usize = 2 * CULPRITS * (NAME_BYTES + 64);
 
 #[derive(Serialize, Deserialize)]
 struct Faults {
-    peers: List<(PeerId, Kept), CULPRITS>,
+    peers: List<(PeerId, StoredRecord), CULPRITS>,
     /// Addresses without their ports.
-    hosts: List<(Endpoint, Kept), CULPRITS>,
+    hosts: List<(Endpoint, StoredRecord), CULPRITS>,
 }
 
 #[derive(Clone, Copy, Serialize, Deserialize)]
-struct Kept {
+struct StoredRecord {
     points: u32,
     bans: u32,
-    /// How long the ban still lasts.
+    /// The time until the ban expires.
     remaining_ms: u64,
-    /// How long ago the last ban ended.
+    /// The time since the last ban expired.
     over_ms: u64,
 }
 
 impl Reputation {
-    /// Everything that has not faded yet.
+    /// Serializes the current points and bans.
     pub(super) fn encode(&self, now: Time) -> Vec<u8> {
         let hosts = self.hosts.iter().filter(|(host, _)| host.name().len() <= NAME_BYTES);
-        let hosts = hosts.map(|(host, record)| (host.endpoint(), Kept::of(record, now)));
-        let peers = self.peers.iter().map(|(peer, record)| (*peer, Kept::of(record, now)));
+        let hosts = hosts.map(|(host, record)| (host.endpoint(), StoredRecord::of(record, now)));
+        let peers = self.peers.iter().map(|(peer, record)| (*peer, StoredRecord::of(record, now)));
         let faults = Faults {
-            peers: List::new(peers.collect()).expect("no more are remembered"),
-            hosts: List::new(hosts.collect()).expect("no more are remembered"),
+            peers: List::new(peers.collect()).expect("records are bounded"),
+            hosts: List::new(hosts.collect()).expect("records are bounded"),
         };
         wire::encode(&faults)
     }
 
-    /// Takes up what [`encode`](Self::encode) returned `elapsed` ago, in this process or another.
-    /// What is known since then stays.
+    /// Restores the state that [`encode`](Self::encode) returned `elapsed` ago, in this process or
+    /// another. Existing records take precedence.
     pub(super) fn recall(
         &mut self,
         now: Time,
@@ -67,7 +67,7 @@ impl Reputation {
 
 fn add<K: Ord>(
     records: &mut BTreeMap<K, Record>,
-    kept: impl IntoIterator<Item = (K, Kept)>,
+    kept: impl IntoIterator<Item = (K, StoredRecord)>,
     now: Time,
     elapsed: Duration,
 ) {
@@ -79,14 +79,14 @@ fn add<K: Ord>(
     }
 }
 
-impl Kept {
+impl StoredRecord {
     fn of(record: &Record, now: Time) -> Self {
         let ms = |time: Duration| u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
         let Record { points, bans, until, .. } = record.faded_by(now);
         Self { points, bans, remaining_ms: ms(until.since(now)), over_ms: ms(now.since(until)) }
     }
 
-    /// The record `elapsed` later, within the limits of one that was made here.
+    /// The record as of `elapsed` later, clamped to valid bounds.
     fn record(self, now: Time, elapsed: Duration) -> Record {
         let remaining = Duration::from_millis(self.remaining_ms).min(LONGEST_BAN);
         let over = Duration::from_millis(self.over_ms).saturating_add(elapsed);
@@ -164,7 +164,8 @@ mod tests {
 
     #[test]
     fn no_file_bans_for_longer_or_more_than_the_node_would() {
-        let kept = Kept { points: u32::MAX, bans: u32::MAX, remaining_ms: u64::MAX, over_ms: 0 };
+        let kept =
+            StoredRecord { points: u32::MAX, bans: u32::MAX, remaining_ms: u64::MAX, over_ms: 0 };
         let peers = List::new(alloc::vec![(PEER, kept)]).unwrap();
         let bytes = wire::encode(&Faults { peers, hosts: List::new(Vec::new()).unwrap() });
         let mut reputation = Reputation::new(Access::default());

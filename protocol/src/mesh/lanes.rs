@@ -14,7 +14,7 @@ pub(super) const LANES: usize = 5;
     Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, serde::Serialize, serde::Deserialize,
 )]
 pub enum Lane {
-    /// Control messages of links and consensus; never dropped.
+    /// Link and consensus control messages; never dropped.
     Control,
     /// Votes, certificates and proposals.
     Votes,
@@ -31,7 +31,7 @@ impl Lane {
     const ALL: [Self; Self::COUNT] =
         [Self::Control, Self::Votes, Self::Transactions, Self::Sync, Self::Talk];
 
-    /// Whether less of it may be in flight at a time, so that it does not hold up urgent messages.
+    /// Whether it has a smaller in-flight limit, so that it does not delay urgent messages.
     pub(super) const fn gives_way(self) -> bool {
         match self {
             Self::Control | Self::Votes => false,
@@ -50,13 +50,13 @@ impl Lane {
     }
 }
 
-/// A message's place in a series, such as views. The upper layer says how far each series has come,
+/// A message's position in a series, such as views. The upper layer reports each series' progress,
 /// and earlier messages are then dropped.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Serial {
     /// The series.
     pub series: u8,
-    /// The message's place in it.
+    /// The message's position in it.
     pub number: u64,
 }
 
@@ -67,14 +67,15 @@ impl Serial {
     }
 }
 
-/// The control lane is full, because the other side has not received anything for a long time.
+/// The control lane is full, because the peer has not read anything for a long time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Overflow;
 
-/// Bytes that a queued message counts for beside its own, which bounds the number of small ones.
+/// Overhead counted per queued message, in bytes; it bounds the number of small messages.
 const MESSAGE_COST_BYTES: usize = 64;
 
-/// The most slots that an empty lane keeps. Otherwise every link would hold on to its largest burst.
+/// The maximum capacity that an empty lane retains. Otherwise every link would keep the allocation
+/// of its largest burst.
 const IDLE_CAPACITY: usize = 8;
 
 /// A queued packet.
@@ -83,7 +84,7 @@ pub(super) struct Waiting {
     pub(super) packet: Bytes,
     /// The id, if it is a broadcast.
     pub(super) id: Option<MessageId>,
-    /// Its place in a series, after which it can be dropped.
+    /// Its position in a series, which determines when it becomes obsolete.
     pub(super) serial: Option<Serial>,
 }
 
@@ -135,7 +136,7 @@ impl Lanes {
         Ok(())
     }
 
-    /// The bytes that queued messages count for.
+    /// The accounted size of the queued messages, in bytes.
     #[cfg(any(test, feature = "fuzzing"))]
     pub(super) fn held(&self) -> usize {
         self.lanes.iter().map(|queue| queue.bytes).sum()
@@ -169,7 +170,7 @@ impl Lanes {
         Some(message.packet)
     }
 
-    /// Drops a broadcast that the other side has.
+    /// Drops a broadcast that the peer already has.
     pub(super) fn withdraw(&mut self, id: MessageId) {
         if let Some(needed) = self.broadcasts.get_mut(&id) {
             *needed = false;
@@ -178,7 +179,7 @@ impl Lanes {
 
     /// Drops messages of `series` before `below`.
     pub(super) fn pass(&mut self, series: u8, below: u64) {
-        // The usual case, of which there is one for each link and view.
+        // Fast path: this is called for every link and view.
         if self.broadcasts.is_empty() {
             return;
         }

@@ -1,4 +1,4 @@
-//! The neighbours of neighbours: what peers announce about theirs, and what this node announces.
+//! Neighbour announcements: the neighbour lists received from peers, and this node's own.
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::sync::Arc;
@@ -46,7 +46,7 @@ pub(super) struct Neighbourhoods {
     without: BTreeMap<Option<Shorthand>, Vec<LinkId>>,
 }
 
-/// Authors in that cache.
+/// Maximum number of authors in that cache.
 pub(super) const AUTHORS: usize = NEIGHBOURS;
 
 impl Neighbourhoods {
@@ -79,7 +79,7 @@ impl Neighbourhoods {
     }
 
     /// The links whose peers are not neighbours of `author`, in order; all links if the author is
-    /// not known. This runs for every message, so the answers are cached.
+    /// unknown. This runs for every message, so the results are cached.
     pub(super) fn without(&mut self, author: Option<PeerId>) -> &[LinkId] {
         let author = author.map(Shorthand::of);
         if self.without.len() >= AUTHORS && !self.without.contains_key(&author) {
@@ -94,7 +94,7 @@ impl Neighbourhoods {
         })
     }
 
-    /// Bytes of the cache.
+    /// The size of the cache, in bytes.
     #[cfg(any(test, feature = "fuzzing"))]
     pub(super) fn held(&self) -> usize {
         self.without.values().map(|links| links.len() * size_of::<LinkId>()).sum()
@@ -105,7 +105,7 @@ impl Neighbourhoods {
 #[derive(Debug)]
 pub(super) struct Announcement {
     peers: Vec<Shorthand>,
-    /// The packets by the number of neighbours that they name.
+    /// Encoded packets, cached by the number of neighbours that they list.
     packets: BTreeMap<usize, Bytes>,
 }
 
@@ -116,7 +116,7 @@ impl Announcement {
         Self { peers: peers.into_iter().collect(), packets: BTreeMap::new() }
     }
 
-    /// Whether it names only this peer.
+    /// Whether it lists only this peer.
     pub(super) fn names_nobody_but(&self, peer: PeerId) -> bool {
         self.peers == [Shorthand::of(peer)]
     }
@@ -127,15 +127,16 @@ impl Announcement {
         let room = capacity.saturating_sub(LIST_OVERHEAD_BYTES) / Shorthand::BYTES;
         let count = self.peers.len().min(room).min(NEIGHBOURS);
         let encode = || {
-            let named = List::new(self.peers[..count].to_vec()).expect("no more than that");
+            let named = List::new(self.peers[..count].to_vec()).expect("the count is capped");
             Packet::Neighbours(named).encode()
         };
         self.packets.entry(count).or_insert_with(encode).clone()
     }
 }
 
-/// When this node announces its neighbours. An announcement names n of them to each of n, so the pause
-/// doubles while they keep changing, up to one interval for every [`NEIGHBOURS_AN_INTERVAL`].
+/// Schedules this node's neighbour announcements. Each lists n neighbours and goes to all n, so
+/// the delay backs off exponentially while they keep changing, up to one interval for every
+/// [`NEIGHBOURS_AN_INTERVAL`].
 #[derive(Debug)]
 pub(super) struct Schedule {
     interval: Duration,
@@ -145,7 +146,7 @@ pub(super) struct Schedule {
 }
 
 const NEIGHBOURS_AN_INTERVAL: usize = 8;
-/// The longest pause, in intervals. Meanwhile nothing is relayed in place of a lost link.
+/// The maximum delay, in intervals. Until then, peers do not relay to cover for a lost link.
 const MOST_INTERVALS: usize = 16;
 
 impl Schedule {
@@ -153,7 +154,7 @@ impl Schedule {
         Self { interval, last: None, due: None }
     }
 
-    /// A neighbour came or went.
+    /// Records that a neighbour was added or removed.
     pub(super) fn changed(&mut self, now: Time) {
         let earliest = self.last.map_or(now, |(at, pause)| at + self.interval * pause);
         self.due.get_or_insert(earliest.max(now));
@@ -163,7 +164,7 @@ impl Schedule {
         self.due
     }
 
-    /// Whether an announcement to so many neighbours is due. If so, it counts as made.
+    /// Whether an announcement is due, given the neighbour count. If so, records it as sent.
     pub(super) fn take(&mut self, now: Time, neighbours: usize) -> bool {
         let Some(due) = self.due.take_if(|due| *due <= now) else { return false };
         let most = (neighbours / NEIGHBOURS_AN_INTERVAL).clamp(1, MOST_INTERVALS) as u32;

@@ -10,33 +10,34 @@ use crate::identity::PeerId;
 use crate::wire::limits::{MESSAGE_BYTES, NEIGHBOURS};
 use crate::wire::{List, Malformed, decode, encode_exact};
 
-/// Bytes of a packet beside its message: the variant, an attempt and a length.
+/// Packet overhead for a message, in bytes: the variant, an attempt and a length.
 pub(super) const OVERHEAD_BYTES: usize = 8;
-/// Bytes of a packet beside its list: the variant and a length.
+/// Packet overhead for a list, in bytes: the variant and a length.
 pub(super) const LIST_OVERHEAD_BYTES: usize = 3;
 
-/// Messages that one packet can announce or request.
+/// Maximum message ids that one packet can announce or request.
 pub(super) const IDS: usize = 64;
 
-/// A peer in announcements: the first eight bytes of its key. To find another key with the same
-/// beginning takes 2^64 tries.
+/// A short peer id for announcements: the first eight bytes of its key. Finding another key with
+/// the same prefix takes 2^64 tries.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(super) struct Shorthand([u8; 8]);
 
-/// What a node does with messages that go through a relay.
+/// A node's role in relayed circuits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum CircuitRole {
-    /// It sends and receives them.
+    /// It sends and receives circuit messages.
     End = 0,
-    /// It passes them on. That it has shown no key does not tell: a member's may be late or old.
+    /// It forwards them. This cannot be inferred from its not having shown a network key: a
+    /// member's key may be late or outdated.
     Relay = 1,
 }
 
 impl Shorthand {
     pub(super) const BYTES: usize = 8;
 
-    /// No peer, but a word by which a node says among its neighbours what it does for circuits. It comes
-    /// first, so that it is always named, and means nothing to releases that do not know it.
+    /// A reserved id that a node adds to its neighbour list to advertise its circuit role. It
+    /// sorts first, so it is never truncated, and older releases ignore it.
     pub(super) const fn of_role(role: CircuitRole) -> Self {
         Self([0, 0, 0, 0, 0, 0, 0, role as u8])
     }
@@ -49,7 +50,7 @@ impl Shorthand {
 /// One message of a session.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) enum Packet {
-    /// The sender is still there.
+    /// A keep-alive.
     Ping,
     /// The sender's neighbours; replaces its last announcement.
     Neighbours(List<Shorthand, NEIGHBOURS>),
@@ -57,11 +58,11 @@ pub(super) enum Packet {
     Payload(Bytes),
     /// A gossip message.
     Gossip {
-        /// How often the originator has broadcast it before.
+        /// The number of earlier broadcasts of it by the originator.
         attempt: Attempt,
-        /// How often it was relayed, according to the relays.
+        /// The hop count, as claimed by the relays.
         hops: Hops,
-        /// The tree over which it spreads, according to them.
+        /// The broadcast tree, as claimed by the relays.
         tree: Tree,
         /// The message.
         body: Bytes,
@@ -81,7 +82,7 @@ impl Packet {
         encode_exact(self)
     }
 
-    /// Reads a packet whose message, if it has one, is short enough to be relayed.
+    /// Decodes a packet, and checks that its message, if any, is short enough to be relayed.
     pub(super) fn decode(bytes: &[u8]) -> Result<Self, Malformed> {
         let packet = decode(bytes, MESSAGE_BYTES)?;
         let message_bytes = match &packet {

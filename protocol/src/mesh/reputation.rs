@@ -1,9 +1,9 @@
-//! Points for faults, which fade with time, and bans, which expire.
+//! Peer reputation: penalty points that decay over time, and temporary bans.
 //!
-//! Faults count for the identity and, because identities are cheap, a little for the address. An
-//! address that several peers may share is not banned while a peer without faults is linked from
-//! it. Frames that do not decrypt count only for the address, because somebody between the peers
-//! could have changed them.
+//! A fault penalizes the identity and, because identities are cheap, the address to a lesser
+//! degree. An address that several peers may share is not banned while a fault-free peer is linked
+//! from it. Frames that fail to decrypt penalize only the address, because an on-path attacker
+//! could have altered them.
 
 use alloc::collections::BTreeMap;
 use alloc::string::String;
@@ -17,31 +17,31 @@ use crate::identity::PeerId;
 use crate::link::{Endpoint, Fault, Response};
 use crate::time::Time;
 
-/// Points at which a peer or address is banned.
+/// The number of penalty points at which a peer or address is banned.
 pub const BANNED_AT: u32 = 100;
-/// How many peers with faults are remembered, and how many addresses. Those without a ban and with
-/// the fewest points are forgotten first, then those whose bans end first.
+/// Maximum number of penalized peers tracked, and likewise of addresses. Unbanned entries with the
+/// fewest points are evicted first, then those whose bans end soonest.
 pub const CULPRITS: usize = 1024;
 
-/// Bytes of one of them, with room for the name of an address.
+/// The size of one entry in bytes, with room for an address's name.
 const CULPRIT_BYTES: usize = size_of::<(Host, Record)>() + 256;
-/// Bytes of all of them, and of the dial limits by address.
+/// The size of all entries and of the per-address dial limits, in bytes.
 pub(super) const REPUTATION_BYTES: usize = 3 * CULPRITS * CULPRIT_BYTES;
 
-/// The time in which one point fades.
+/// The time in which one point decays.
 pub(super) const FADES: Duration = Duration::from_secs(6);
-/// The length of the first ban; each further one is twice as long.
+/// The duration of the first ban; it doubles with each further one.
 const FIRST_BAN: Duration = Duration::from_secs(60);
-/// The longest ban. After the same time without a ban the count starts again.
+/// The maximum ban duration. The ban count resets after the same time without a ban.
 pub(super) const LONGEST_BAN: Duration = Duration::from_secs(3600);
 
-/// Points of an identity for a fault that is no accident: two within three minutes are a ban.
+/// An identity's penalty for a deliberate fault: two within three minutes cause a ban.
 const GRAVE: u32 = 65;
-/// For a fault that a careless program makes.
+/// An identity's penalty for a fault that a buggy implementation might commit.
 const CARELESS: u32 = 25;
-/// Points of an address for a fault of a peer there.
+/// An address's penalty for a fault by a peer at that address.
 const OF_ADDRESS: u32 = 10;
-/// Points of an address for a likely accident.
+/// An address's penalty for a likely accident.
 const ACCIDENT: u32 = 2;
 
 /// An address that can be banned: an endpoint without its port.
@@ -61,7 +61,7 @@ impl Host {
         Self { transport: *transport, name: bytes.slice(..port.unwrap_or(bytes.len())) }
     }
 
-    /// The address that [`endpoint`](Self::endpoint) returned.
+    /// The inverse of [`endpoint`](Self::endpoint).
     pub(super) fn without_port(endpoint: Endpoint) -> Self {
         Self { transport: endpoint.transport, name: endpoint.bytes }
     }
@@ -76,7 +76,7 @@ impl Host {
     }
 }
 
-/// Who is banned.
+/// The subject of a ban.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Culprit {
     /// An identity.
@@ -85,12 +85,12 @@ pub enum Culprit {
     Address(String),
 }
 
-/// A ban that is in force.
+/// An active ban.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Ban {
     /// The peer or the address.
     pub culprit: Culprit,
-    /// How long it still lasts.
+    /// The time until it expires.
     pub remaining: Duration,
 }
 
@@ -98,7 +98,7 @@ pub struct Ban {
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Record {
     pub(super) points: u32,
-    /// When points last faded.
+    /// The time of the last decay.
     pub(super) faded: Time,
     pub(super) bans: u32,
     pub(super) until: Time,
@@ -117,8 +117,8 @@ impl Reputation {
         Self { access, peers: BTreeMap::new(), hosts: BTreeMap::new() }
     }
 
-    /// Counts a fault and returns the response. `peer` is the identity that is proven to be
-    /// responsible, `is_shared` says whether a peer without faults is linked from the same address.
+    /// Records a fault and returns the response. `peer` is the identity that is provably
+    /// responsible; `is_shared` is whether a fault-free peer is linked from the same address.
     pub(super) fn blame(
         &mut self,
         now: Time,
@@ -155,7 +155,7 @@ impl Reputation {
         self.peers.get(&peer).map_or(0, |record| record.faded_by(now).points)
     }
 
-    /// The bans in force.
+    /// The active bans.
     pub(super) fn bans(&self, now: Time) -> impl Iterator<Item = Ban> + '_ {
         let peers = self.peers.iter().map(|(peer, record)| (Culprit::Peer(*peer), record));
         let hosts = self.hosts.iter().map(|(host, record)| {
@@ -176,7 +176,7 @@ impl Reputation {
     }
 }
 
-/// Points for a fault: for the identity, if it is proven responsible, and for the address.
+/// A fault's penalties: for the identity, if it is provably responsible, and for the address.
 const fn weight(fault: Fault) -> (u32, u32) {
     match fault {
         Fault::Malformed
@@ -197,13 +197,13 @@ const fn weight(fault: Fault) -> (u32, u32) {
     }
 }
 
-/// Adds points. If they reach [`BANNED_AT`] and it `may_be` banned, returns the length of the ban.
+/// Adds points. If they reach [`BANNED_AT`] and `may_ban` is set, returns the ban's duration.
 fn count<K: Ord + Clone>(
     records: &mut BTreeMap<K, Record>,
     now: Time,
     culprit: &K,
     points: u32,
-    may_be: bool,
+    may_ban: bool,
 ) -> Option<Duration> {
     if points == 0 {
         return None;
@@ -215,7 +215,7 @@ fn count<K: Ord + Clone>(
     let record = records.entry(culprit.clone()).or_insert(fresh);
     *record = record.faded_by(now);
     record.points = (record.points + points).min(2 * BANNED_AT);
-    if record.points < BANNED_AT || !may_be {
+    if record.points < BANNED_AT || !may_ban {
         return None;
     }
     let ban = FIRST_BAN.saturating_mul(1 << record.bans.min(16)).min(LONGEST_BAN);

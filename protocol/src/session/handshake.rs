@@ -1,4 +1,4 @@
-//! The Noise XX handshake, and the identities that both sides prove in it.
+//! The Noise XX handshake, which authenticates both sides.
 //!
 //! The prologue binds [`VERSION`]. The encrypted payloads of messages 2 and 3 contain the network
 //! and the identity with its proof of work, and a signature that binds the identity to the sender's
@@ -30,10 +30,10 @@ use crate::wire::{VERSION, decode, encode};
 const PROTOCOL: &str = "Noise_XX_25519_ChaChaPoly_BLAKE2s";
 const STATIC_KEY: &str = "bitcraps 2026 session static key";
 const KEY_BYTES: usize = 32;
-/// Bytes of encoded credentials: three times 32, twice 64, and a proof of work of at most ten.
+/// Maximum size of encoded credentials: network, key, proof of work and signature.
 const CREDENTIALS_BYTES: usize = 32 + 32 + 10 + 64;
-/// Bytes of the longest handshake message, the second: an ephemeral key, a sealed static key and
-/// sealed credentials.
+/// Size of the longest handshake message, the second: an ephemeral key, an encrypted static key
+/// and encrypted credentials.
 const MESSAGE_BYTES: usize = KEY_BYTES + (KEY_BYTES + TAG_BYTES) + (CREDENTIALS_BYTES + TAG_BYTES);
 
 const _: () = assert!(MESSAGE_BYTES < super::Session::MIN_MTU as usize);
@@ -78,8 +78,8 @@ impl LocalIdentity {
         }
     }
 
-    /// Prepares handshakes without proofs and sessions without encryption, for big simulations.
-    /// Both sides of a link must use it.
+    /// Prepares unauthenticated handshakes and unencrypted sessions, for large simulations. Both
+    /// sides of a link must use it.
     #[cfg(any(test, feature = "simulation"))]
     pub fn in_the_clear(address: Address, network: NetworkId, work_bits: u8) -> Self {
         let credentials = encode(&Credentials { network, address, signature: Signature([0; 64]) });
@@ -99,7 +99,7 @@ impl LocalIdentity {
         self.address
     }
 
-    /// Creates the cryptography of a handshake.
+    /// Creates the cryptographic state of a handshake.
     fn channel(&self, rng: Rng, role: Role) -> Channel {
         #[cfg(any(test, feature = "simulation"))]
         if self.is_clear {
@@ -132,7 +132,7 @@ impl fmt::Debug for LocalIdentity {
     }
 }
 
-/// The handshake payload: who one side is.
+/// The handshake payload: the sender's identity.
 #[derive(Serialize, Deserialize)]
 struct Credentials {
     network: NetworkId,
@@ -176,11 +176,11 @@ pub(super) enum Step {
 pub(super) enum Progress {
     /// Send the second message and wait for the third.
     Answered { handshake: Box<Handshake>, second: Vec<u8> },
-    /// The other side is verified. The initiator still sends the third message.
+    /// The peer is authenticated. The initiator must still send the third message.
     Done { address: Address, transport: Transport, third: Option<Vec<u8>> },
 }
 
-/// A handshake that waits for the other side's next message.
+/// A handshake that is waiting for the peer's next message.
 pub(super) struct Handshake {
     channel: Channel,
     awaits: Step,
@@ -238,7 +238,7 @@ impl Handshake {
         }
     }
 
-    /// Reads the other side's credentials and checks them, the cheapest check first.
+    /// Reads and verifies the peer's credentials, cheapest check first.
     fn check(&mut self, message: &[u8], role: Role) -> Result<Address, Fault> {
         let mut payload = [0; CREDENTIALS_BYTES];
         let length = self.channel.read(message, &mut payload)?;

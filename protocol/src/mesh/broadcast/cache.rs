@@ -1,4 +1,4 @@
-//! Recent messages, kept for peers that request them.
+//! A cache of recent messages, for peers that request them.
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
@@ -10,10 +10,10 @@ use crate::identity::PeerId;
 use crate::mesh::{Lane, Serial};
 use crate::time::Time;
 
-/// Bytes that a kept message counts for beside its own, which bounds the number of small ones.
+/// Overhead counted per cached message, in bytes; it bounds the number of small messages.
 const MESSAGE_COST_BYTES: usize = 128;
 
-/// A message that can be sent again.
+/// A cached message.
 #[derive(Clone, Debug)]
 pub(super) struct Kept {
     /// The encoded packet.
@@ -25,16 +25,16 @@ pub(super) struct Kept {
     pub(super) at: Time,
 }
 
-/// Holds at most `most_bytes`, or one message. The oldest are dropped first.
+/// Holds at most `most_bytes`, or one message. The oldest are evicted first.
 #[derive(Debug)]
 pub(super) struct Cache {
     most_bytes: usize,
     bytes: usize,
-    /// With their turns: they are numbered as they come.
+    /// Each message with its insertion sequence number ("turn").
     messages: BTreeMap<MessageId, (u64, Kept)>,
     turns: BTreeMap<u64, MessageId>,
     next_turn: u64,
-    /// The series, numbers and turns of those that will be past.
+    /// The series, number and turn of each message that can become obsolete.
     serials: BTreeSet<(u8, u64, u64)>,
 }
 

@@ -7,8 +7,8 @@ use crate::identity::PeerId;
 use crate::mesh::{Attempt, Lane, Serial};
 use crate::wire::Hash;
 
-/// Half of a message's hash. Nobody can find a second message with the digest of somebody else's.
-/// Whoever finds two of their own with the same digest only harms their own messages.
+/// A message's hash, truncated to 128 bits. Second preimages are infeasible, and an author who
+/// finds a collision between their own messages harms only those messages.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(in crate::mesh) struct BodyDigest([u8; 16]);
 
@@ -21,7 +21,7 @@ pub(in crate::mesh) struct MessageId {
     pub(in crate::mesh) attempt: Attempt,
 }
 
-/// Bytes of a [`MessageId`] in a packet.
+/// The encoded size of a [`MessageId`], in bytes.
 pub(in crate::mesh) const ID_BYTES: usize = 17;
 
 impl MessageId {
@@ -34,8 +34,8 @@ impl MessageId {
     }
 }
 
-/// How many relays a message has passed, according to them. It only stops accidental loops; a false
-/// count costs no more than time.
+/// A message's hop count, as claimed by the relays. It only stops accidental loops; a false count
+/// can only cause delay.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(in crate::mesh) struct Hops(pub(in crate::mesh) u8);
 

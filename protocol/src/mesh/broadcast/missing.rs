@@ -9,26 +9,25 @@ use super::message::MessageId;
 use crate::link::LinkId;
 use crate::time::Time;
 
-/// Links remembered as holders of one message.
+/// Maximum links tracked as holders of one message.
 const HOLDERS: usize = 8;
 
-/// Missing messages that one link may be the first to announce. Bounds floods of invented ones.
+/// Maximum missing messages that one link may be the first to announce. Bounds floods of fake ids.
 const FIRST_ANNOUNCED: u16 = 512;
 
-/// The shortest time after an announcement before the message is requested: longer than one more
-/// hop and the pause between announcements take.
-const PATIENCE: Duration = Duration::from_millis(150);
-/// The longest such time, for congested trees. On a crowded radio every message waits for seconds
-/// at every hop, and requesting it too soon only brings it twice.
-const MOST_PATIENCE: Duration = Duration::from_secs(10);
-/// The shortest time to wait for an answer before the next holder is asked. Asking sooner brings
-/// the same message several times.
-const ANSWER: Duration = Duration::from_millis(300);
+/// The minimum delay between an announcement and the request: longer than one more hop plus the
+/// announcement batching delay.
+const MIN_REQUEST_DELAY: Duration = Duration::from_millis(150);
+/// The maximum delay, for congested trees. On a congested radio every message waits for seconds at
+/// every hop, and requesting it too soon only causes a duplicate.
+const MAX_REQUEST_DELAY: Duration = Duration::from_secs(10);
+/// The minimum timeout before the next holder is tried. Retrying sooner causes duplicates.
+const RESPONSE_TIMEOUT: Duration = Duration::from_millis(300);
 
-/// Bytes of one missing message.
+/// The size of one entry, in bytes.
 const WANTED_BYTES: usize =
     size_of::<(MessageId, Wanted, Time, MessageId)>() + HOLDERS * size_of::<LinkId>();
-/// Bytes that the announcements of one link can take.
+/// Maximum memory for one link's announcements, in bytes.
 pub(in crate::mesh) const ANNOUNCED_BYTES: usize = FIRST_ANNOUNCED as usize * WANTED_BYTES;
 
 /// The missing messages, at most [`FIRST_ANNOUNCED`] for each link.
@@ -38,7 +37,7 @@ pub(super) struct Missing {
     due: BTreeSet<(Time, MessageId)>,
     /// How many of them each link was the first to announce.
     first: BTreeMap<LinkId, u16>,
-    /// How late messages arrive over the tree after their announcement, smoothed.
+    /// The smoothed delay between a message's announcement and its arrival over the tree.
     lateness: Duration,
 }
 
@@ -52,7 +51,7 @@ struct Wanted {
     asked: Option<LinkId>,
 }
 
-/// What was known about a message that has arrived.
+/// The tracking state of a message that has just arrived.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(super) struct Arrival {
     /// The other links that have it.
@@ -80,14 +79,14 @@ impl Missing {
         self.messages.len() * WANTED_BYTES
     }
 
-    /// How late messages currently arrive over the tree.
+    /// The current smoothed delay of messages on the tree.
     pub(super) const fn lateness(&self) -> Duration {
         self.lateness
     }
 
-    /// How long a message may currently be late.
-    fn patience(&self) -> Duration {
-        (self.lateness * 2).clamp(PATIENCE, MOST_PATIENCE)
+    /// The current delay before a missing message is requested.
+    fn request_delay(&self) -> Duration {
+        (self.lateness * 2).clamp(MIN_REQUEST_DELAY, MAX_REQUEST_DELAY)
     }
 
     /// Notes that a peer has a message that is missing here.
@@ -103,7 +102,7 @@ impl Missing {
             return;
         }
         *count += 1;
-        let due = now + self.patience();
+        let due = now + self.request_delay();
         self.due.insert((due, id));
         let holders = VecDeque::from([link]);
         let wanted = Wanted { first: link, announced: now, due, holders, asked: None };
@@ -124,7 +123,7 @@ impl Missing {
     /// The messages to request now, by link. Those without further holders are dropped until they
     /// are announced again.
     pub(super) fn overdue(&mut self, now: Time) -> BTreeMap<LinkId, Vec<MessageId>> {
-        let patience = self.patience();
+        let request_delay = self.request_delay();
         let mut questions: BTreeMap<LinkId, Vec<MessageId>> = BTreeMap::new();
         while let Some(&(due, id)) = self.due.first()
             && due <= now
@@ -135,7 +134,7 @@ impl Missing {
                 continue;
             };
             wanted.asked = Some(holder);
-            let next = now + ANSWER.max(patience);
+            let next = now + RESPONSE_TIMEOUT.max(request_delay);
             let due = mem::replace(&mut wanted.due, next);
             self.due.remove(&(due, id));
             self.due.insert((next, id));

@@ -1,5 +1,5 @@
-//! Gossip: decides over which links a message is pushed, where it is only announced, and what to
-//! request. Knows links and messages, but no sessions or queues.
+//! Gossip: decides on which links a message is pushed or only announced, and which messages to
+//! request. It deals in links and messages, not sessions or queues.
 
 mod cache;
 mod message;

@@ -5,9 +5,9 @@
 //! it twice prunes the later link from the tree. A node that misses an announced message grafts the
 //! link that announced it. While there are few links, all of them start in all trees.
 //!
-//! There are two additions. An author pushes to all its neighbours, and relays skip these, so that
-//! nothing is relayed in a full mesh. And a grafted link is not pruned from that tree for a while,
-//! so that a relay that delivers one message first and drops the next gains little.
+//! There are two additions. An author pushes to all its neighbours, and relays skip those, so that
+//! nothing is relayed in a full mesh. A grafted link is protected from pruning in that tree for a
+//! while, so that a relay gains little by delivering one message first and dropping the next.
 
 use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -28,28 +28,28 @@ use crate::mesh::packet::{Packet, Shorthand};
 use crate::mesh::{Attempt, Lane, Rate, Serial, Tally};
 use crate::time::Time;
 
-/// How long announcements are collected before they are sent: the shortest time, and the longest,
-/// for trees that are seconds late anyway.
+/// The batching delay for announcements: the minimum, and the maximum for trees that are already
+/// seconds behind.
 const DIGEST_PAUSE: Duration = Duration::from_millis(20);
 const MOST_DIGEST_PAUSE: Duration = Duration::from_millis(250);
-/// Collected announcements that are sent at once.
+/// The batch size at which announcements are sent immediately.
 pub(in crate::mesh) const DIGESTS: usize = 64;
-/// How long a grafted link is not pruned from its tree.
+/// How long a grafted link is protected from pruning in its tree.
 const GRAFT_HOLDS: Duration = Duration::from_secs(10);
-/// The number of links that start in all trees; further ones are grafted where needed. 12: more
-/// than a node of a partial mesh has. In a full mesh of hundreds, the first messages, sent before
-/// neighbours are known, do not go over all links.
+/// The number of links that start in all trees; further ones are grafted where needed. 12 is more
+/// than a node in a partial mesh has, and keeps a full mesh of hundreds from sending its first
+/// messages, before neighbours are known, over all links.
 const EAGER_LINKS: usize = 12;
-/// How long a link that may be refused for lack of room must last before messages are pushed to it.
+/// The delay before messages are pushed on a link that may still be refused for lack of room.
 const SETTLES: Duration = Duration::from_millis(2_500);
-/// Duplicates that a link may deliver for each new message.
+/// Duplicates allowed per new message that a link delivers.
 const REPEATS_FOR_NEWS: u64 = 4;
-/// The age and the number of recent messages that are announced over a new link.
+/// The maximum age and number of recent messages announced on a new link.
 const RECENT: Duration = Duration::from_secs(30);
 const RECENT_MESSAGES: usize = 256;
 
-/// How long a relayed message that was discarded stays known. Copies of it may still be under way, and
-/// relaying those as new would let them circle for ever.
+/// How long a discarded message that was already relayed stays marked as seen. Copies may still be
+/// in flight, and relaying them as new would make them loop forever.
 const DISCARDED_FOR: Duration = Duration::from_secs(10);
 
 /// Limits, see [`Config`](crate::mesh::Config).
@@ -57,17 +57,17 @@ const DISCARDED_FOR: Duration = Duration::from_secs(10);
 pub(in crate::mesh) struct Limits {
     /// Messages remembered in each of two generations.
     pub(in crate::mesh) seen: usize,
-    /// The shortest time between two attempts at one message.
+    /// The minimum interval between two attempts at one message.
     pub(in crate::mesh) attempt_pause: Duration,
-    /// Bytes of messages kept for peers that request them.
+    /// The size of the message cache, in bytes.
     pub(in crate::mesh) kept_bytes: usize,
-    /// Bytes that one link may request.
+    /// The rate limit on bytes requested by one link.
     pub(in crate::mesh) pulled: Rate,
-    /// Duplicates that one link may deliver.
+    /// The rate limit on duplicates from one link.
     pub(in crate::mesh) repeated: Rate,
 }
 
-/// Something that happened.
+/// An input to [`Plumtree`].
 #[derive(Debug)]
 pub(in crate::mesh) enum Input {
     /// A link is established; `is_extra` if it may be refused for lack of room.
@@ -98,7 +98,7 @@ pub(in crate::mesh) enum Input {
     Tick,
 }
 
-/// Something to do.
+/// An output from [`Plumtree`].
 #[derive(Debug, PartialEq, Eq)]
 pub(in crate::mesh) enum Output {
     /// Deliver a new message.
@@ -131,7 +131,7 @@ pub(in crate::mesh) struct Plumtree {
     /// The message that was last delivered, which is relayed if it is valid.
     latest: Option<Latest>,
     announce_at: Option<Time>,
-    /// Links that may be refused, with the time until which they may; the oldest first.
+    /// Links that may still be refused, each with the end of that period; oldest first.
     settling: VecDeque<(Time, LinkId)>,
     tally: Tally,
     outputs: VecDeque<Output>,
@@ -156,9 +156,9 @@ struct Edge {
     lazy: Trees,
     /// While the link may be refused: the trees that the peer has pruned.
     unsettled: Option<Trees>,
-    /// Until when this link is not pruned from each tree.
+    /// For each tree, the time until which this link is protected from pruning.
     holds_until: [Time; Tree::COUNT],
-    /// Collected announcements; at most [`DIGESTS`].
+    /// Batched announcements; at most [`DIGESTS`].
     digests: BTreeSet<MessageId>,
     pulls: Bucket,
     repeats: Bucket,
@@ -241,7 +241,7 @@ impl Plumtree {
         self.neighbourhoods.hear(peer)
     }
 
-    /// Whether the peer of this link names `peer` among its neighbours.
+    /// Whether this link's peer lists `peer` among its neighbours.
     pub(in crate::mesh) fn names(&self, link: LinkId, peer: Shorthand) -> bool {
         self.edges.get(&link).is_some_and(|edge| edge.hears.contains(peer))
     }
@@ -361,7 +361,7 @@ impl Plumtree {
         }
     }
 
-    /// Notes that a peer has a message; whether the link exists.
+    /// Records that a peer has a message; returns whether the link exists.
     fn has(&mut self, link: LinkId, id: MessageId) -> bool {
         let Some(edge) = self.edges.get_mut(&link) else { return false };
         edge.digests.remove(&id);

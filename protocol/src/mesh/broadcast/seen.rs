@@ -1,4 +1,4 @@
-//! Remembers gossip messages, so that each is delivered once.
+//! Deduplication of gossip messages, so that each is delivered once.
 
 use alloc::boxed::Box;
 use alloc::collections::BTreeMap;
@@ -14,31 +14,31 @@ use crate::time::Time;
 #[derive(Debug)]
 pub(super) struct Seen {
     generation: usize,
-    /// The shortest time between the first two accepted attempts at one message, because relays can
-    /// invent attempts. It grows by half each time, more slowly than the pauses of honest
-    /// repetitions.
+    /// The minimum interval between the first two accepted attempts at one message, because relays
+    /// can forge attempts. It grows by half each time, more slowly than the backoff of honest
+    /// retransmissions.
     pause: Duration,
     newer: BTreeMap<BodyDigest, Sight>,
     older: BTreeMap<BodyDigest, Sight>,
 }
 
-/// The longest such time.
+/// The upper bound on that interval.
 const MOST_PAUSE: Duration = Duration::from_secs(3);
 
-/// Most bytes remembered for one message.
+/// Maximum memory per message, in bytes.
 pub(in crate::mesh) const SIGHT_BYTES: usize = size_of::<(BodyDigest, Sight, [u64; 4])>();
 
-/// What is remembered of one message.
+/// The state stored for one message.
 #[derive(Clone, Debug)]
 struct Sight {
     /// When an attempt was last accepted.
     at: Time,
-    /// The microseconds until the next one at the earliest.
+    /// The minimum time until the next one, in microseconds.
     pause: u32,
     /// The hops of the last accepted attempt.
     hops: Hops,
     first: Attempt,
-    /// All attempts, once there is another than the first, which is rare.
+    /// A bitmap of all attempts; allocated only in the rare case that there is more than one.
     attempts: Option<Box<[u64; 4]>>,
 }
 
@@ -126,7 +126,7 @@ impl Sight {
         attempt == self.first || self.attempts.as_deref().is_some_and(is_among)
     }
 
-    /// Adds an attempt; whether it was new.
+    /// Adds an attempt; returns whether it was new.
     fn insert(&mut self, attempt: Attempt) -> bool {
         if self.contains(attempt) {
             return false;

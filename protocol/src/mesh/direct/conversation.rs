@@ -1,8 +1,8 @@
 //! End-to-end encryption between two peers that may have no direct link.
 //!
-//! The caller and the callee each make an X25519 key for one conversation and sign it in a message.
-//! So the secrets belong to these two and are gone when a process ends. Each direction has its own
-//! key and counts its nonces; the receiver accepts each nonce once.
+//! The caller and the callee each generate an ephemeral X25519 key for one conversation and sign
+//! it in a message. The session keys are thus known only to these two, and are lost when a process
+//! ends. Each direction has its own key and nonce counter; the receiver accepts each nonce once.
 
 use core::fmt;
 
@@ -20,11 +20,11 @@ use crate::rng::Rng;
 use crate::session::Window;
 use crate::wire::{Hash, List};
 
-/// The public half of a conversation's one-time key.
+/// A conversation's ephemeral public key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct PublicKey([u8; 32]);
 
-/// The secret half.
+/// A conversation's ephemeral secret key.
 pub(super) struct Secret {
     secret: Zeroizing<[u8; 32]>,
     pub(super) public: PublicKey,
@@ -58,7 +58,7 @@ impl Secret {
         Self { secret, public }
     }
 
-    /// The keys that both halves agree on; `None` if the other side's key is a low-order point.
+    /// Derives the session keys; `None` if the peer's key is a low-order point.
     pub(super) fn agree(
         &self,
         side: Side,
@@ -105,10 +105,10 @@ impl Conversation {
         let payload = Payload { msg: text, aad: &self.id.0 };
         let sealed = self.seals.encrypt(&nonce(number), payload);
         let sealed = sealed.expect("a message is not too long for the cipher");
-        (number, List::new(sealed).expect("messages leave room for the seal"))
+        (number, List::new(sealed).expect("messages leave room for the tag"))
     }
 
-    /// Decrypts a text of the other side; `None` if it is forged or repeated.
+    /// Decrypts a message from the peer; `None` if it is forged or replayed.
     pub(super) fn open(&mut self, number: u64, sealed: &[u8]) -> Option<Vec<u8>> {
         if number == u64::MAX || !self.come.awaits(number) {
             return None;

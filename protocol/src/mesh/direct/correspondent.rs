@@ -11,16 +11,16 @@ use super::envelope::TEXT_BYTES;
 use crate::time::Time;
 use crate::wire::List;
 
-/// Pending messages for one peer; further ones are refused.
+/// Maximum pending messages per peer; further ones are refused.
 const WAITING: usize = 16;
-/// Delivered messages remembered for each peer; the oldest are forgotten first.
+/// Delivered message ids stored per peer for deduplication; the oldest are evicted first.
 const DELIVERED: usize = 64;
-/// The timeout of the first attempt at a message, or of a step of it; doubled with each attempt.
-const PATIENCE: Duration = Duration::from_secs(2);
-/// Attempts at one message. All except the first are floods.
+/// The timeout for each step of the first attempt at a message; doubles with each attempt.
+const INITIAL_TIMEOUT: Duration = Duration::from_secs(2);
+/// Maximum attempts per message. All except the first are floods.
 const ATTEMPTS: u8 = 4;
 
-/// A message's id, known only to its author and its receiver; drawn at random.
+/// A random message id, known only to the author and the recipient.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct MessageId(pub(super) [u8; 16]);
 
@@ -38,7 +38,7 @@ pub(super) enum Inner {
         id: MessageId,
         text: List<u8, TEXT_BYTES>,
     },
-    /// A receipt for that message.
+    /// An acknowledgement of that message.
     Receipt(MessageId),
 }
 
@@ -52,9 +52,10 @@ pub(super) struct Correspondent {
     pub(super) due: Option<Time>,
     /// This node's unanswered call.
     pub(super) calling: Option<Secret>,
-    /// The conversation that this node began: for its messages and the peer's receipts.
+    /// The conversation that this node initiated: for its messages and the peer's
+    /// acknowledgements.
     pub(super) outgoing: Option<Conversation>,
-    /// The conversation that the peer began, once the peer has used it.
+    /// The conversation that the peer initiated, once the peer has used it.
     incoming: Option<Conversation>,
     /// The same before its first use. Replayed old calls never get further.
     offered: Option<Conversation>,
@@ -100,12 +101,12 @@ impl Correspondent {
         self.attempt > 0
     }
 
-    /// Starts the timeout of what was just sent.
+    /// Starts the retransmission timer.
     pub(super) fn wait(&mut self, now: Time) {
-        self.due = Some(now + PATIENCE * (1 << self.attempt));
+        self.due = Some(now + INITIAL_TIMEOUT * (1 << self.attempt));
     }
 
-    /// Handles a timeout: starts again, or gives the message up and returns it.
+    /// Handles a timeout: retries, or gives up on the message and returns its id.
     pub(super) fn fail(&mut self) -> Option<MessageId> {
         (self.calling, self.outgoing) = (None, None);
         self.attempt += 1;
@@ -118,7 +119,7 @@ impl Correspondent {
         self.waiting.pop_front().map(|message| message.id)
     }
 
-    /// Handles a receipt; whether its message was pending.
+    /// Handles an acknowledgement; returns whether its message was pending.
     pub(super) fn arrived(&mut self, id: MessageId) -> bool {
         let awaited = self.waiting.front().is_some_and(|first| first.id == id);
         if awaited {
@@ -127,12 +128,12 @@ impl Correspondent {
         awaited
     }
 
-    /// Stores the conversation of the peer's call; whether the one before it was never used.
+    /// Stores the conversation from the peer's call; returns whether it replaces an unused one.
     pub(super) fn offer(&mut self, conversation: Conversation) -> bool {
         self.offered.replace(conversation).is_some()
     }
 
-    /// Decrypts a text in the conversation that the peer began.
+    /// Decrypts a message in the conversation that the peer initiated.
     pub(super) fn open(&mut self, id: ConversationId, nonce: u64, text: &[u8]) -> Option<Vec<u8>> {
         if let Some(offered) = self.offered.as_mut().filter(|it| it.id == id) {
             let text = offered.open(nonce, text)?;
@@ -142,12 +143,12 @@ impl Correspondent {
         self.incoming.as_mut().filter(|it| it.id == id)?.open(nonce, text)
     }
 
-    /// The conversation that the peer began, to answer in it.
+    /// The conversation that the peer initiated, for replies.
     pub(super) const fn incoming(&mut self) -> Option<&mut Conversation> {
         self.incoming.as_mut()
     }
 
-    /// Records a message of the peer; whether it is new.
+    /// Records a message from the peer; returns whether it is new.
     pub(super) fn deliver(&mut self, id: MessageId) -> bool {
         if self.delivered.contains(&id) {
             return false;

@@ -6,20 +6,19 @@ use super::conversation::{ConversationId, PublicKey};
 use crate::identity::{Address, BadSignature, Context, Domain, Keypair, PeerId, Signature};
 use crate::wire::{List, encode};
 
-/// Bytes of the longest message.
+/// Maximum size of a direct message, in bytes.
 pub const TEXT_BYTES: usize = 1024;
-/// Bytes of the encrypted content beside the message: a variant, an id, a length and a tag.
+/// Overhead of the encrypted content, in bytes: a variant, an id, a length and a tag.
 const SEALING_BYTES: usize = 64;
-/// Bytes of the longest encrypted content.
+/// Maximum size of the encrypted content, in bytes.
 pub(super) const SEALED_BYTES: usize = TEXT_BYTES + SEALING_BYTES;
 
-/// How often a message may still be relayed, according to the relays. It only stops accidental
-/// loops.
+/// A message's remaining hop limit, as claimed by the relays. It only stops accidental loops.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct HopsLeft(pub(super) u8);
 
 impl HopsLeft {
-    /// The value at the start. 32: twice the diameter of a network of 300 radios.
+    /// The initial value. 32: twice the diameter of a network of 300 radios.
     pub(super) const MOST: Self = Self(32);
 
     /// The value after one more relay, at most [`Self::MOST`] − 1; `None` after the last one.
@@ -44,7 +43,7 @@ pub(super) enum Content {
     Call { key: PublicKey },
     /// The answer to the call with that key. Both sides then share secrets.
     Answer { call: PublicKey, key: PublicKey },
-    /// A text encrypted with those secrets.
+    /// A message encrypted with those secrets.
     Sealed { conversation: ConversationId, nonce: u64, text: List<u8, SEALED_BYTES> },
 }
 
@@ -53,7 +52,7 @@ pub(super) enum Content {
 pub(super) struct Envelope {
     pub(super) from: Address,
     pub(super) to: PeerId,
-    /// Increases with every message of the author, also across restarts.
+    /// A per-author sequence number, which also increases across restarts.
     pub(super) number: u64,
     pub(super) spread: Spread,
     pub(super) content: Content,

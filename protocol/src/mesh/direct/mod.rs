@@ -1,19 +1,18 @@
-//! Direct messages to one peer, who may be several links away.
+//! Direct messages to one peer, which may be several hops away.
 //!
-//! A message is signed by its author and relayed from neighbour to neighbour: over the link on
-//! which its receiver was last heard, or over all links if no such route is known or it has failed.
-//! Two peers first agree on secrets that live as long as the two processes, so that relays can drop
-//! messages, but can neither read, forge nor replay them. A message is sent again, over all links,
-//! until its receiver acknowledges it; after half a minute it is given up. It is delivered at most
-//! once.
+//! A message is signed by its author and relayed hop by hop: over the link on which its recipient
+//! was last heard, or over all links if no such route is known or it has failed. Two peers first
+//! agree on session keys that last as long as both processes, so relays can drop messages but
+//! cannot read, forge or replay them. A message is retransmitted over all links until the
+//! recipient acknowledges it, for up to 30 seconds. It is delivered at most once.
 //!
-//! A relay remembers which of an author's newest 128 messages it has seen, relays each once, and
-//! gives each author and each link a budget; what exceeds it is dropped. The link that brings a
-//! message is charged for the work of checking it, see [`Allowance::work`](super::Allowance::work).
+//! A relay keeps a replay window of each author's last 128 messages and relays each message once.
+//! It rate-limits each author and each link, and drops the excess. The link that delivers a
+//! message is charged for verifying it; see [`Allowance::work`](super::Allowance::work).
 //!
-//! Message numbers start from the wall clock, so that relays which remember an author's last ones
-//! accept those that it sends after a restart. A node whose clock was set back is ignored by relays
-//! for as long as they remember it.
+//! Sequence numbers start from the wall clock, so that relays which remember an author still
+//! accept its messages after a restart. A node whose clock was set back is ignored by relays for
+//! as long as they remember it.
 
 mod conversation;
 mod correspondent;
@@ -40,34 +39,34 @@ use crate::rng::Rng;
 use crate::time::Time;
 use crate::wire::{List, decode, encode};
 
-/// The budget of each author at a relay: 16 floods at once, then one a second.
+/// Each author's rate limit at a relay: a burst of 16 floods, then one per second.
 const PER_AUTHOR: Rate = Rate { burst: 64, per_second: 4 };
 /// The cost of a message over a known route.
 const PATH_COSTS: u64 = 1;
 /// The cost of a flood.
 const FLOOD_COSTS: u64 = 4;
-/// Floods that one link may cause, whoever their authors are.
+/// The rate limit on floods from one link, across all authors.
 const FLOODS_PER_LINK: Rate = Rate { burst: 64, per_second: 16 };
-/// Links whose floods are counted.
+/// Maximum links whose floods are tracked.
 const LINKS: usize = 128;
-/// Peers with whom this node exchanges messages. The one that was silent for longest and has no
-/// pending messages is dropped first.
+/// Maximum peers with which this node exchanges messages. The least recently active one without
+/// pending messages is evicted first.
 const CORRESPONDENTS: usize = 64;
-/// The work that a message costs its link: one signature check.
+/// The work charged to a link per message: one signature check.
 const MESSAGE_WORK: u64 = 1;
-/// The work of a call for this node: two key operations and a signed answer.
+/// The work charged for a call to this node: two key operations and a signed answer.
 const CALL_WORK: u64 = 4;
 /// How long to wait for the wall clock before trying again.
 const CLOCK_PAUSE: Duration = Duration::from_secs(1);
 
-/// Something that happened.
+/// An input to [`DirectMessages`].
 #[derive(Clone, Debug)]
 pub(crate) enum Input {
     /// A link to a neighbour is established.
     LinkUp { link: LinkId, peer: PeerId },
     /// A link went down.
     LinkDown { link: LinkId },
-    /// The wall clock's time, in milliseconds since the Unix epoch.
+    /// The wall-clock time, in milliseconds since the Unix epoch.
     WallClock { unix_ms: u64 },
     /// This link was the first to deliver a verified message of this author.
     Heard { link: LinkId, author: PeerId },
@@ -77,20 +76,20 @@ pub(crate) enum Input {
     Tick,
 }
 
-/// Something to do.
+/// An output from [`DirectMessages`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Output {
     /// Send a message to a neighbour.
     Send { link: LinkId, parcel: Parcel },
     /// A message for this node arrived.
     Deliver { from: PeerId, message: Vec<u8> },
-    /// A message of this node was delivered.
+    /// A message from this node was delivered.
     Arrived { to: PeerId, id: MessageId },
-    /// A message of this node was not acknowledged and is given up.
+    /// A message from this node was not acknowledged, and retries have stopped.
     Lost { to: PeerId, id: MessageId },
-    /// A message of this link broke the protocol, and its neighbour is to blame.
+    /// A message on this link violated the protocol; the neighbour is at fault.
     Blame { link: LinkId, fault: Fault },
-    /// A message of this link caused work.
+    /// Charge this link for the work that its message caused.
     Spend { link: LinkId, work: u64 },
 }
 
@@ -104,7 +103,7 @@ pub(crate) struct Author {
     pub(crate) keypair: Keypair,
     pub(crate) address: Address,
     pub(crate) network: NetworkId,
-    /// The zero bits of proof of work that the network requires.
+    /// The network's proof-of-work difficulty, in leading zero bits.
     pub(crate) work_bits: u8,
 }
 
@@ -121,12 +120,12 @@ pub(crate) struct DirectMessages {
     correspondents: BTreeMap<PeerId, Correspondent>,
     /// The number of this node's next message, once the wall clock is known.
     next_number: Option<u64>,
-    /// This node's own budget at relays.
+    /// Mirrors the rate limit that relays apply to this node.
     budget: Bucket,
     outputs: VecDeque<Output>,
 }
 
-/// Where to send a message next.
+/// A message's next hop.
 enum Way {
     Here,
     Over(LinkId),
@@ -134,7 +133,7 @@ enum Way {
 }
 
 impl DirectMessages {
-    /// A node without links. `rng` must be a secret stream of its own.
+    /// Creates the state for a node without links. `rng` must be a secret, dedicated stream.
     pub(crate) fn new(now: Time, own: Author, rng: Rng) -> Self {
         Self {
             context: Context { network: own.network, epoch: Epoch(0) },
@@ -150,15 +149,15 @@ impl DirectMessages {
         }
     }
 
-    /// Sends a message, which must not be for this node itself; [`Output::Arrived`] or
-    /// [`Output::Lost`] says what became of it.
+    /// Sends a message, which must not be addressed to this node. The result is reported as
+    /// [`Output::Arrived`] or [`Output::Lost`].
     pub(crate) fn submit(
         &mut self,
         now: Time,
         to: PeerId,
         text: List<u8, TEXT_BYTES>,
     ) -> Result<MessageId, Full> {
-        assert!(to != self.own.address.peer, "a message is for somebody else");
+        assert!(to != self.own.address.peer, "a direct message must not be addressed to this node");
         let mut bytes = [0; 16];
         self.rng.fill(&mut bytes);
         let id = MessageId(bytes);
@@ -206,8 +205,8 @@ impl DirectMessages {
         self.correspondents.values().filter_map(|it| it.due).min()
     }
 
-    /// Handles a message from a neighbour. The cheap checks come first: known messages, spent
-    /// budgets and the hop limit need no signature check.
+    /// Handles a message from a neighbour. Cheap checks come first: duplicates, rate limits and
+    /// the hop limit need no signature check.
     fn received(&mut self, now: Time, link: LinkId, parcel: Parcel) {
         let Envelope { from: Address { peer: from, .. }, to, number, .. } = parcel.envelope;
         if !self.links.contains_key(&link)
@@ -283,7 +282,7 @@ impl DirectMessages {
         }
     }
 
-    /// Signs and sends a message of this node, unless that would exceed its budget at relays.
+    /// Signs and sends a message, unless that would exceed this node's rate limit at relays.
     fn write(&mut self, now: Time, to: PeerId, spread: Spread, content: Content) {
         let Some(number) = self.next_number else { return };
         let way = self.way(to, spread, None);
@@ -300,7 +299,7 @@ impl DirectMessages {
         self.pass_on(&way, None, parcel);
     }
 
-    /// Handles a message for this node. Its author pays for it, whatever its content.
+    /// Handles a message for this node. Its author is charged regardless of the content.
     fn read(&mut self, now: Time, link: LinkId, envelope: Envelope) {
         let (from, own) = (envelope.from.peer, self.own.address.peer);
         match envelope.content {
@@ -342,7 +341,7 @@ impl DirectMessages {
         }
     }
 
-    /// Handles a text for this node. It may be a repetition, because its receipt was lost.
+    /// Handles a decrypted message, which may be a retransmission after a lost acknowledgement.
     fn take_in(
         &mut self,
         now: Time,

@@ -1,5 +1,5 @@
-//! Finds validators that have fallen silent, so that they are dialled directly. They may be in
-//! another group of nodes with full views, or behind relays that drop everything.
+//! Detects silent validators, so that they are dialled directly. They may be in another cluster of
+//! nodes whose active views are full, or behind relays that drop everything.
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use core::time::Duration;
@@ -8,36 +8,36 @@ use crate::identity::PeerId;
 use crate::time::Time;
 use crate::wire::limits::VALIDATORS;
 
-/// How long a validator may be silent while others talk. A waiting validator repeats its votes
-/// twice in this time.
+/// How long a validator may be silent while others are heard. A waiting validator resends its
+/// votes twice in this time.
 const SILENCE: Duration = Duration::from_secs(10);
-/// How long all of them may be silent before this node must be cut off.
+/// How long all validators may be silent before this node assumes that it is cut off.
 const SOLITUDE: Duration = Duration::from_secs(30);
-/// How long not to look again for a validator that was found and stays silent; doubled each time.
+/// The initial backoff for a validator that was reached but stays silent; doubles each time.
 const FOUND: Duration = Duration::from_secs(30);
-/// How long to look for one validator before the next. Every search may cost both sides a useful
+/// How long to search for one validator before the next. Every search may cost both sides a useful
 /// link.
 const SEARCH: Duration = Duration::from_secs(10);
-/// The longest of these pauses.
+/// The maximum backoff.
 const MOST_FOUND: Duration = Duration::from_secs(900);
 
-/// When each validator was last heard.
+/// Tracks when each validator was last heard.
 #[derive(Debug)]
 pub(super) struct Absentees {
     own: PeerId,
     validators: BTreeMap<PeerId, Validator>,
     /// When one of the others was last heard.
     latest: Time,
-    /// The validator to look for, and until when no other is.
+    /// The validator being searched for, and the end of that search.
     sought: Option<(PeerId, Time)>,
 }
 
 #[derive(Clone, Copy, Debug)]
 struct Validator {
     heard: Time,
-    /// How often it was found and stayed silent.
+    /// The number of times it was reached and stayed silent.
     found: u32,
-    /// It is not looked for before this.
+    /// The end of its backoff.
     rests_until: Time,
 }
 
@@ -46,7 +46,7 @@ impl Absentees {
         Self { own, validators: BTreeMap::new(), latest: Time::ZERO, sought: None }
     }
 
-    /// Sets the validators. None of them is missed at first.
+    /// Sets the validators. New ones start as just heard.
     pub(super) fn elect(&mut self, now: Time, peers: BTreeSet<PeerId>) {
         let fresh = Validator { heard: now, found: 0, rests_until: now };
         let known = |peer| (peer, self.validators.get(&peer).copied().unwrap_or(fresh));
@@ -65,14 +65,14 @@ impl Absentees {
         }
     }
 
-    /// Starts to look for a peer, and for no other for a while.
+    /// Starts searching for a peer, which suspends other searches for a while.
     pub(super) fn seek(&mut self, now: Time, peer: PeerId) {
         if self.sought.is_none_or(|(sought, until)| sought != peer || until <= now) {
             self.sought = Some((peer, now + SEARCH));
         }
     }
 
-    /// Notes a link to a peer, which now has time to speak; returns whether it was missed.
+    /// Records a link to a peer and starts its backoff; returns whether it was missing.
     pub(super) fn met(&mut self, now: Time, peer: PeerId) -> bool {
         let was_missed = self.is_missed(now, peer);
         if was_missed {
@@ -86,8 +86,8 @@ impl Absentees {
         was_missed
     }
 
-    /// Whether to look for a validator: it is silent while others talk, or all are silent for long,
-    /// and no other is being looked for.
+    /// Whether to search for a validator: it is silent while others are heard, or all have long
+    /// been silent, and no other search is running.
     pub(super) fn is_missed(&self, now: Time, peer: PeerId) -> bool {
         let Some(validator) = self.validators.get(&peer) else { return false };
         let silence = now.since(self.latest);

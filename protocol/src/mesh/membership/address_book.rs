@@ -1,5 +1,4 @@
-//! The address book: endpoints of peers, and when to dial them again. This is HyParView's passive
-//! view.
+//! The address book: peers' endpoints and their redial backoff. This is HyParView's passive view.
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
@@ -10,35 +9,35 @@ use crate::link::{CloseReason, Endpoint, LinkId};
 use crate::rng::Rng;
 use crate::time::Time;
 
-/// Endpoints remembered.
+/// Maximum number of endpoints.
 const PLACES: usize = 256;
-/// Bytes of one, without the address itself.
+/// The size of one entry in bytes, without the address itself.
 const PLACE_BYTES: usize = size_of::<(Endpoint, Place)>();
-/// Bytes of all.
+/// The size of a full address book, in bytes.
 pub(in crate::mesh) const ADDRESS_BOOK_BYTES: usize =
     PLACES * (super::ENDPOINT_BYTES + PLACE_BYTES);
 
-/// Endpoints of one peer.
+/// Maximum endpoints per peer.
 const PLACES_OF_ONE: usize = 4;
 
-/// The pause after the first failure.
+/// The backoff after the first failure.
 const FIRST: Duration = Duration::from_millis(100);
-/// The longest pause after failures, and the pause after a refusal for lack of room.
+/// The maximum backoff after failures, and the backoff after a refusal for lack of room.
 const LONGEST: Duration = Duration::from_secs(15);
-/// The same between validators that all have room for each other. After a partition the network
-/// waits for a quorum, and most of that time would be this pause. Not over radios, where every dial
-/// is expensive.
+/// The maximum backoff between validators that all have room for each other. After a partition the
+/// network waits for a quorum, and this backoff would dominate that wait. Not used on radios,
+/// where every dial is expensive.
 const LONGEST_OF_VALIDATORS: Duration = Duration::from_secs(2);
-/// The longest pause after repeated refusals, for nodes with enough links, so that a full node is
-/// not dialled by everybody all the time.
+/// The maximum backoff after repeated refusals, for nodes with enough links, so that a full node
+/// is not constantly dialled by everyone.
 const LONGEST_REST: Duration = Duration::from_secs(240);
 /// A link that lasted this long resets the count of failures.
 const SUCCESS: Duration = Duration::from_secs(10);
-/// The pause after a duplicate link was closed.
+/// The backoff after a duplicate link was closed.
 const DUPLICATE: Duration = Duration::from_secs(10);
-/// The pause after the peer broke the protocol, which it will probably do again.
+/// The backoff after a protocol violation, which the peer will probably repeat.
 const FAULT: Duration = Duration::from_secs(60);
-/// How long a dial may take before it counts as failed.
+/// The dial timeout.
 const DIAL: Duration = Duration::from_secs(30);
 
 /// How a link, or an attempt at one, ended.
@@ -52,12 +51,12 @@ pub(in crate::mesh) enum Ending {
     Closed(CloseReason),
 }
 
-/// At most [`PLACES`] endpoints. Those that only others reported and that failed or were never
-/// verified are dropped first.
+/// At most [`PLACES`] endpoints. Second-hand ones that failed or were never verified are evicted
+/// first.
 #[derive(Debug)]
 pub(super) struct AddressBook {
     places: BTreeMap<Endpoint, Place>,
-    /// Peers with the short pause, see [`LONGEST_OF_VALIDATORS`].
+    /// Peers with the short backoff; see [`LONGEST_OF_VALIDATORS`].
     urgent: BTreeSet<PeerId>,
     /// Transports on which dials are expensive.
     radios: BTreeSet<u8>,
@@ -75,7 +74,7 @@ pub(super) struct Place {
     was_met: bool,
     state: State,
     failures: u32,
-    /// How often in a row the peer refused for lack of room.
+    /// The number of consecutive refusals for lack of room.
     refusals: u32,
     /// Not dialled before this, unless this node needs links.
     pub(super) rests_until: Time,
@@ -94,7 +93,7 @@ impl AddressBook {
         Self { places: BTreeMap::new(), urgent: BTreeSet::new(), radios: BTreeSet::new() }
     }
 
-    /// Uses the short pause for these peers, none of which refuses this node for lack of room.
+    /// Uses the short backoff for these peers, none of which refuses this node for lack of room.
     pub(super) fn hurry(&mut self, peers: BTreeSet<PeerId>) {
         self.urgent = peers;
     }
@@ -117,10 +116,10 @@ impl AddressBook {
         place.end(now, ending, is_urgent, rng);
     }
 
-    /// The endpoints for which `is_such` holds.
-    fn such(&self, is_such: impl Fn(&Place) -> bool) -> Vec<Endpoint> {
-        let such = self.places.iter().filter(|(_, place)| is_such(place));
-        such.map(|(endpoint, _)| endpoint.clone()).collect()
+    /// The endpoints whose entries satisfy `predicate`.
+    fn endpoints_where(&self, predicate: impl Fn(&Place) -> bool) -> Vec<Endpoint> {
+        let matching = self.places.iter().filter(|(_, place)| predicate(place));
+        matching.map(|(endpoint, _)| endpoint.clone()).collect()
     }
 
     #[cfg(any(test, feature = "fuzzing"))]
@@ -128,7 +127,7 @@ impl AddressBook {
         self.places.keys().map(|endpoint| endpoint.bytes.len() + PLACE_BYTES).sum()
     }
 
-    /// Whether an endpoint is remembered.
+    /// Whether an endpoint is in the address book.
     pub(super) fn knows(&self, endpoint: &Endpoint) -> bool {
         self.places.contains_key(endpoint)
     }
@@ -171,7 +170,8 @@ impl AddressBook {
         rng: &mut Rng,
     ) {
         for endpoint in endpoints {
-            if !self.knows(endpoint) && self.such(|it| it.peer == Some(peer)).len() >= PLACES_OF_ONE
+            if !self.knows(endpoint)
+                && self.endpoints_where(|it| it.peer == Some(peer)).len() >= PLACES_OF_ONE
             {
                 self.places.retain(|other, place| {
                     let is_in_use = place.is_own || !matches!(place.state, State::Idle { .. });
@@ -207,7 +207,7 @@ impl AddressBook {
         self.places.insert(endpoint, place);
     }
 
-    /// Drops the least useful endpoint. Reports of others never displace what this node discovered.
+    /// Evicts the least useful endpoint. Second-hand reports never displace discovered ones.
     fn make_room(&mut self, for_own: bool, rng: &mut Rng) -> bool {
         let worth = |place: &Place| {
             let linked = matches!(place.state, State::Linked { .. } | State::Dialled { .. });
@@ -261,7 +261,7 @@ impl AddressBook {
     pub(super) fn unlinked(&mut self, now: Time, link: LinkId, ending: Ending, rng: &mut Rng) {
         let linked =
             |place: &Place| matches!(place.state, State::Linked { link: it, .. } if it == link);
-        for endpoint in self.such(linked) {
+        for endpoint in self.endpoints_where(linked) {
             self.end(now, &endpoint, ending, rng);
         }
     }
@@ -275,7 +275,7 @@ impl AddressBook {
     pub(super) fn give_up(&mut self, now: Time, rng: &mut Rng) {
         let is_late =
             |place: &Place| matches!(place.state, State::Dialled { until } if until <= now);
-        for endpoint in self.such(is_late) {
+        for endpoint in self.endpoints_where(is_late) {
             self.end(now, &endpoint, Ending::Unreachable, rng);
         }
     }
@@ -302,7 +302,7 @@ impl AddressBook {
         dialled.min()
     }
 
-    /// Contacts worth telling others.
+    /// The contacts worth sharing with peers: those without recent failures.
     pub(super) fn known(&self) -> impl Iterator<Item = (PeerId, &Endpoint)> {
         let worth_telling = self.places.iter().filter(|(_, place)| place.failures == 0);
         worth_telling.filter_map(|(endpoint, place)| Some((place.peer?, endpoint)))

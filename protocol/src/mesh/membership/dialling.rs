@@ -1,4 +1,4 @@
-//! Which endpoint of the address book is dialled next, and when.
+//! Schedules dials to the endpoints in the address book.
 
 use alloc::vec::Vec;
 use core::time::Duration;
@@ -8,12 +8,12 @@ use super::{Membership, Output};
 use crate::link::Endpoint;
 use crate::time::Time;
 
-/// Concurrent dials, and the pause between two.
+/// The maximum number of concurrent dials, and the interval between two.
 const DIALS: usize = 8;
 const DIAL_PAUSE: Duration = Duration::from_millis(50);
 
 impl Membership {
-    /// Dials one endpoint, if one is due; returns when to look again.
+    /// Dials one endpoint, if one is due; returns the time of the next check.
     pub(super) fn dial(&mut self, now: Time) -> Option<Time> {
         let dials = self.book.dials();
         let peers = self.peers();
@@ -59,14 +59,14 @@ impl Membership {
         Some(now + DIAL_PAUSE)
     }
 
-    /// Whether an endpoint should be dialled: `Some(true)` before others, `None` not at all. `busy`
-    /// counts peers and dials, `kept` only validators and dials.
+    /// Whether to dial an endpoint: `Some(true)` with priority, `None` not at all. `busy` counts
+    /// peers and dials, `kept` only validators and dials.
     fn prefers(&self, now: Time, place: &Place, busy: usize, kept: usize) -> Option<bool> {
         match place.peer {
             Some(peer) if peer == self.own || self.is_linked(peer) => None,
             Some(peer) if self.absentees.is_missed(now, peer) => Some(true),
             Some(peer) if self.is_validator() && self.absentees.is_validator(peer) => {
-                // Links to others make room for it.
+                // Links to non-validators are closed to make room for it.
                 (kept < self.most_sought()).then_some(true)
             }
             // The identity there is not known yet.

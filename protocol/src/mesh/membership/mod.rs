@@ -4,8 +4,8 @@
 //! This is HyParView (Leitão, Pereira, Rodrigues, 2007) with these differences. Handshakes prove
 //! identities, so an address is only a hint. Only neighbours exchange samples of their address
 //! books, and a new node is announced over a short random walk. Validators link with all other
-//! validators while there is room. A validator that does not hear another one, although others
-//! talk, dials it, so that two groups of nodes with full views find each other again.
+//! validators while there is room. A validator that hears others but not a particular one dials
+//! it, so that two clusters of nodes with full views reconnect.
 
 mod absentees;
 mod address_book;
@@ -31,23 +31,23 @@ use crate::rng::Rng;
 use crate::time::Time;
 use crate::wire::List;
 
-/// Endpoints that one node can announce for itself.
+/// Maximum endpoints that a node can announce for itself.
 pub(super) const REACHABLE: usize = 4;
-/// Bytes of the longest endpoint that is exchanged.
+/// Maximum size of an exchanged endpoint, in bytes.
 pub(super) const ENDPOINT_BYTES: usize = 128;
-/// Contacts in one exchange.
+/// Maximum contacts per exchange.
 pub(super) const SAMPLE: usize = 8;
 /// Steps of the random walk that announces a new node.
 const WALK: u8 = 3;
 /// Neighbours that the walk starts with.
 const WALKERS: usize = 5;
-/// How often samples are exchanged.
+/// The interval between sample exchanges.
 const EXCHANGE: Duration = Duration::from_secs(15);
-/// How long a new peer at a full node has to say that it needs the link.
+/// The time a new peer at a full node has to declare that it needs the link.
 const PROBATION: Duration = Duration::from_secs(2);
 /// How long a neighbour that needs its link keeps it without delivering anything new.
 const USE: Duration = Duration::from_secs(30);
-/// Contacts that one link may send.
+/// The rate limit on contacts received from one link.
 const TOLD: Rate = Rate { burst: 64, per_second: 4 };
 
 /// A peer and its endpoint, as others report it.
@@ -64,7 +64,7 @@ pub(super) struct Contact {
 pub(super) enum MembershipMessage {
     /// The first message on a link, repeated when something changes.
     Introduction {
-        /// The sender has too few links to lose this one, or has been looking for the receiver.
+        /// The sender has too few links to lose this one, or has been searching for the receiver.
         needs_link: bool,
         /// The endpoints at which the sender can be reached.
         reachable: List<Endpoint, REACHABLE>,
@@ -76,13 +76,13 @@ pub(super) enum MembershipMessage {
         /// Steps left.
         steps: u8,
     },
-    /// A sample of the sender's address book. The answer is a sample of the receiver's.
+    /// A sample of the sender's address book. The receiver responds with a sample of its own.
     Exchange(List<Contact, SAMPLE>),
-    /// The answer.
+    /// The response to an `Exchange`.
     Exchanged(List<Contact, SAMPLE>),
 }
 
-/// Something that happened.
+/// An input to [`Membership`].
 #[derive(Debug)]
 pub(super) enum Input {
     /// A link came up.
@@ -107,7 +107,7 @@ pub(super) enum Input {
     Tick,
 }
 
-/// Something to do.
+/// An output from [`Membership`].
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Output {
     /// Open a link.
@@ -132,7 +132,7 @@ pub(super) struct Membership {
     neighbours: BTreeMap<LinkId, Neighbour>,
     /// How many of these links lead to each peer.
     linked: BTreeMap<PeerId, usize>,
-    /// Whether neighbours were last told that this node needs its links.
+    /// The `needs_link` flag last sent to neighbours.
     told_need: bool,
     /// Whether this node has room for links to all validators.
     has_room_for_all: bool,
@@ -151,11 +151,11 @@ struct Neighbour {
     peer: PeerId,
     /// The endpoints that it announced for itself.
     reachable: Vec<Endpoint>,
-    /// If this node was full: until when the peer can say that it needs the link.
+    /// If this node was full: the deadline for the peer to declare that it needs the link.
     probation: Option<Time>,
-    /// Whether it said that it has too few links to lose this one.
+    /// Whether it declared that it has too few links to lose this one.
     needs_link: bool,
-    /// When it was last the first to deliver a message; at first when it came up.
+    /// The last time it was first to deliver a message; initially, when it came up.
     useful: Time,
     told: Bucket,
 }
@@ -229,7 +229,7 @@ impl Membership {
                 if let Some(neighbour) = self.neighbours.get_mut(&link) {
                     neighbour.useful = now;
                 }
-                // This is too frequent to check the timers.
+                // This input is too frequent to check the timers each time.
                 return;
             }
             Input::Tick => {}
@@ -245,14 +245,14 @@ impl Membership {
         [self.refuse_at, self.exchange_at, self.dial_at].into_iter().flatten().min()
     }
 
-    /// Bytes of what is remembered of others.
+    /// Bytes stored about other peers.
     #[cfg(any(test, feature = "fuzzing"))]
     pub(super) fn held(&self) -> usize {
         let said = self.neighbours.values().flat_map(|it| &it.reachable);
         self.book.held() + said.map(|it| it.bytes.len()).sum::<usize>()
     }
 
-    /// The endpoints that this node's driver discovered and whose peer is linked, over whatever link.
+    /// The endpoints discovered by this node's driver whose peer is connected over any link.
     pub(super) fn reached(&self) -> impl Iterator<Item = &Endpoint> {
         let discovered = self.book.discovered().filter(|(_, peer)| self.is_linked(*peer));
         discovered.map(|(endpoint, _)| endpoint)
@@ -309,9 +309,9 @@ impl Membership {
         self.look_around(now);
     }
 
-    /// Makes room for a link, if necessary by closing one that `may_go`: one that has not delivered
-    /// anything new for the longest time. A peer that needs its link keeps it while it is useful;
-    /// otherwise such peers would displace each other for ever. Returns whether there is room.
+    /// Makes room for a link, if necessary by closing the one that `may_go` and has gone longest
+    /// without delivering anything new. A peer that needs its link keeps it while it is useful;
+    /// otherwise such peers would displace each other forever. Returns whether there is room.
     fn make_room(&mut self, now: Time, may_go: impl Fn(&Self, &Neighbour) -> bool) -> bool {
         if self.peers() < self.links_most {
             return true;
@@ -328,13 +328,13 @@ impl Membership {
         true
     }
 
-    /// Sends an introduction to a neighbour, if it would say anything.
+    /// Sends an introduction to a neighbour, unless it would be empty.
     fn introduce(&mut self, link: LinkId, is_sought: bool) {
         let needs_link = is_sought || self.needs_link();
         if !self.exchanges || (self.reachable.is_empty() && !needs_link) {
             return;
         }
-        let reachable = List::new(self.reachable.clone()).expect("no more are kept");
+        let reachable = List::new(self.reachable.clone()).expect("the list is bounded");
         let message = MembershipMessage::Introduction { needs_link, reachable };
         self.outputs.push_back(Output::Tell { link, message });
     }
@@ -344,14 +344,14 @@ impl Membership {
         self.peers() <= self.wanted.min(self.links_most) / 2
     }
 
-    /// Up to how many links this node opens by itself. An eighth stays free for others: if all
-    /// nodes were full, a node without links would dial one after the other for ever.
+    /// The maximum number of links that this node dials up to. An eighth stays free for inbound
+    /// links: if all nodes were full, a node without links would keep dialling forever.
     fn most_sought(&self) -> usize {
         let kept_free = if self.has_room_for_all { 0 } else { self.links_most.div_ceil(8) };
         self.links_most - kept_free
     }
 
-    /// Tells neighbours when this node starts or stops needing its links.
+    /// Notifies neighbours when this node starts or stops needing its links.
     fn keep_introduced(&mut self) {
         let needs_link = self.needs_link();
         if core::mem::replace(&mut self.told_need, needs_link) == needs_link {
@@ -369,7 +369,7 @@ impl Membership {
         if !self.exchanges {
             return;
         }
-        let reachable = List::new(self.reachable.clone()).expect("no more are kept");
+        let reachable = List::new(self.reachable.clone()).expect("the list is bounded");
         let needs_link = self.needs_link();
         for &link in self.neighbours.keys() {
             let reachable = reachable.clone();
@@ -426,13 +426,13 @@ impl Membership {
         neighbour.needs_link = needs_link;
         let (peer, on_probation) = (neighbour.peer, neighbour.probation.take().is_some());
         self.book.announced(now, &reachable, peer, &mut self.rng);
-        // A validator keeps its links to validators, except for one that is looked for.
+        // A validator keeps its links to validators, unless the newcomer is one too.
         let keeps = self.is_validator() && !self.absentees.is_validator(peer);
         let may_go = |membership: &Self, it: &Neighbour| {
             it.peer != peer && !(keeps && membership.absentees.is_validator(it.peer))
         };
         if on_probation && !(needs_link && self.make_room(now, may_go)) {
-            // It gets other addresses before it is refused.
+            // Send it other addresses before refusing it.
             let sample = self.sample(link);
             self.outputs
                 .push_back(Output::Tell { link, message: MembershipMessage::Exchanged(sample) });
@@ -493,8 +493,8 @@ impl Membership {
         }
     }
 
-    /// Whether an endpoint is worth telling others. Those of radios are not: they only work within
-    /// range, where radios find each other by themselves.
+    /// Whether an endpoint is worth sharing. Radio endpoints are not: they only work within range,
+    /// where radios discover each other anyway.
     fn is_to_be_told(&self, endpoint: &Endpoint) -> bool {
         endpoint.bytes.len() <= ENDPOINT_BYTES && !self.book.spares(endpoint.transport)
     }
@@ -522,7 +522,7 @@ impl Membership {
             let (_, peer, endpoint) = all.swap_remove(chosen);
             sample.push(Contact { peer, endpoint: endpoint.clone() });
         }
-        List::new(sample).expect("no more are taken")
+        List::new(sample).expect("the sample is bounded")
     }
 
     fn look_around(&mut self, now: Time) {
