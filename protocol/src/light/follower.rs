@@ -1,4 +1,4 @@
-//! Judging what neighbours say, from the genesis on.
+//! Verifies neighbours' responses, starting from the genesis.
 
 use alloc::boxed::Box;
 use alloc::collections::VecDeque;
@@ -16,67 +16,67 @@ use crate::link::Fault;
 use crate::receipt::{self, Asked, Receipt, Trust};
 use crate::wire::{Hash, List, decode, encode};
 
-/// Headers that are remembered; the oldest goes. Each is compared with what neighbours say of its
-/// height. 1,024 are some 350 kB.
+/// Maximum number of cached headers (about 350 kB); the oldest is evicted. Headers from neighbours
+/// are checked against the cached one of the same height.
 pub const HEADERS: usize = 1024;
 
-/// The first byte of what is kept with ends. A trail by itself has fewer headers.
+/// The first byte of saved state that includes epoch ends. A bare trail has fewer headers.
 const KEPT_WITH_ENDS: u8 = 127;
-/// Bytes that may be kept: a thousand ends of small networks.
+/// Maximum size of the saved state, in bytes: a thousand epoch ends of a small network.
 const MOST_KEPT_BYTES: usize = 16 << 20;
 
-/// What is known of a network by its headers alone.
+/// A light node's verified view of a network, built from headers only.
 #[derive(Clone, Debug)]
 pub struct Follower {
     genesis: Genesis,
-    /// How the earlier epochs ended.
+    /// The ends of earlier epochs.
     ends: Vec<Decided>,
-    /// Whether somebody has shown headers of a later epoch.
+    /// Whether a neighbour has sent headers of a later epoch.
     lacks_end: bool,
-    /// What has to be met on the way.
+    /// A checkpoint that the chain must pass through.
     milestone: Option<Milestone>,
     context: Context,
     validators: ValidatorSet,
     validators_hash: Hash,
     /// Oldest first, each the parent of the next; at most [`HEADERS`].
     headers: VecDeque<Header>,
-    /// The signatures under the last of them.
+    /// The finalization of the last header.
     finalization: Option<Finalization>,
 }
 
-/// What an answer is good for.
+/// The result of verifying an acceptable response.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Judged {
-    /// It proves this.
+    /// The response proves this.
     Proven(Proven),
-    /// It proves nothing, and whoever gave it may be honest.
+    /// The response proves nothing, but its sender may be honest.
     Nothing(Lack),
 }
 
-/// What an answer proves.
+/// The data that a response proves.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Proven {
     /// Headers, up to this one.
     Headers(Box<Header>),
-    /// What lies under a key in the state after this block; nothing, if `None`.
+    /// A key's entry in the state after this block; `None` if the key is absent.
     Entry(Box<Header>, Option<Box<StateEntry>>),
-    /// How a roll came out.
+    /// The outcome of a roll.
     Receipt(Box<Receipt>, Box<receipt::Proven>),
 }
 
-/// What an honest neighbour does not say.
+/// A response that no honest neighbour would send.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Lie {
-    /// It does not prove what it says; nothing else is known to be wrong.
+    /// The proof is invalid; nothing else is known to be wrong.
     Unproven(Fault),
-    /// A quorum signed it, and a quorum signed the opposite: nothing on this network can be
-    /// believed. In a sentence.
+    /// Quorums signed conflicting statements, so the network cannot be trusted. Holds a
+    /// human-readable description.
     Contradiction(String),
 }
 
 impl Trail {
-    /// Whether each header stands on the one before and the signatures are of the last; says
-    /// nothing of the signatures.
+    /// Whether each header extends the previous one and the finalization refers to the last. Does
+    /// not verify signatures.
     fn is_linked(&self) -> bool {
         let stands = |pair: &[Header]| {
             let [parent, header] = pair else { return false };
@@ -91,7 +91,7 @@ impl Trail {
 }
 
 impl Follower {
-    /// Knows the genesis, which must have passed [`Genesis::check`], and nothing above it.
+    /// Starts from `genesis`, which must have passed [`Genesis::check`].
     pub fn new(genesis: Genesis) -> Self {
         let context = Context { network: genesis.network(), epoch: Epoch(0) };
         let members = genesis.validators.iter().map(|card| card.address.peer).collect();
@@ -108,17 +108,17 @@ impl Follower {
         }
     }
 
-    /// The same follower with a simulation's hooks.
+    /// Installs a simulation's hooks.
     pub(crate) fn with_hooks(self, hooks: Hooks) -> Self {
         Self { validators: self.validators.with_hooks(hooks), ..self }
     }
 
-    /// The network is known to have come to this epoch in this way. Headers of earlier epochs are old
-    /// or forged, and are not believed.
+    /// Pins the start of an epoch as a trusted checkpoint. Headers of earlier epochs are then
+    /// stale or forged, and are not accepted.
     ///
     /// # Errors
     ///
-    /// If the epoch is known to have begun in another way.
+    /// If the milestone contradicts a verified epoch end.
     pub fn expect_milestone(&mut self, milestone: Milestone) -> Result<(), Lie> {
         let mut closings = self.ends.iter().filter_map(Decided::as_end);
         if closings.any(|closing| milestone.contradicts(&closing)) {
@@ -128,38 +128,38 @@ impl Follower {
         Ok(())
     }
 
-    /// Whether the network is known to have come to a later epoch than this node.
+    /// Whether the milestone is in a later epoch than this node has reached.
     fn is_early(&self) -> bool {
         self.milestone.is_some_and(|milestone| milestone.epoch > self.context.epoch)
     }
 
-    /// The network's beginning.
+    /// The network's genesis.
     pub const fn genesis(&self) -> &Genesis {
         &self.genesis
     }
 
-    /// Those who sign headers.
+    /// The current validator set.
     pub const fn validators(&self) -> &ValidatorSet {
         &self.validators
     }
 
-    /// The newest header that a quorum signed, as far as anybody has shown.
+    /// The latest finalized header received.
     pub fn tip(&self) -> Option<&Header> {
         self.headers.back()
     }
 
-    /// Its height; 0 if none was shown yet.
+    /// The height of the tip; 0 if no header was received yet.
     pub fn height(&self) -> Height {
         self.tip().map_or(Height(0), |tip| tip.height)
     }
 
-    /// The newest header with its signatures, to begin with another time.
+    /// The latest header with its finalization, from which a follower can resume.
     pub fn newest(&self) -> Option<Trail> {
         let headers = List::new(alloc::vec![*self.tip()?]).ok()?;
         Some(Trail { headers, finalization: self.finalization.clone()? })
     }
 
-    /// The bytes that [`resume`](Self::resume) reads; `None` if there is no header yet.
+    /// Serializes the state for [`resume`](Self::resume); `None` if there is no header yet.
     pub(crate) fn kept(&self) -> Option<Vec<u8>> {
         let trail = self.newest()?;
         Some(match self.ends.is_empty() {
@@ -168,7 +168,7 @@ impl Follower {
         })
     }
 
-    /// Takes in what was kept another time, as far as it holds.
+    /// Restores saved state, as far as it verifies.
     pub(crate) fn resume(&mut self, bytes: &[u8]) {
         let most = MOST_KEPT_BYTES;
         let (ends, trail) = match bytes.strip_prefix(&[KEPT_WITH_ENDS]) {
@@ -182,7 +182,7 @@ impl Follower {
             },
         };
         if ends.into_iter().all(|end| self.cross(&end).is_ok()) {
-            // If it does not hold, this node asks its neighbours.
+            // If the trail is invalid, this node requests headers from its neighbours.
             let _ = self.follow(&trail);
         }
     }
@@ -192,8 +192,8 @@ impl Follower {
         self.context.epoch
     }
 
-    /// Whether the network has come to a later epoch, so that the end of this one has to be asked for:
-    /// it is in the state under [`StateKey::End`].
+    /// Whether the network is in a later epoch, so that this epoch's end must be requested. Its
+    /// state key is [`StateKey::End`].
     pub const fn lacks_end(&self) -> bool {
         self.lacks_end
     }
@@ -205,12 +205,12 @@ impl Follower {
         trail.headers.last().is_some_and(is_later)
     }
 
-    /// Whether these are headers of an epoch that has ended, as an honest neighbour that lags sends.
+    /// Whether these are headers of a past epoch, which an honest but lagging neighbour may send.
     fn is_earlier(&self, trail: &Trail) -> bool {
         trail.headers.last().is_some_and(|last| last.epoch < self.context.epoch)
     }
 
-    /// The end of the epoch, whoever shows it.
+    /// Verifies the current epoch's end, from any source, and advances to the next epoch.
     fn cross(&mut self, end: &Decided) -> Result<(), Lie> {
         let unproven = Lie::Unproven(Fault::BadCertificate);
         let closing = end.verify_end(&self.validators, &self.context).ok_or(unproven)?;
@@ -233,7 +233,7 @@ impl Follower {
         Ok(())
     }
 
-    /// What to believe of a receipt of this epoch without it; `None` if the epoch is not known yet.
+    /// The trust anchor for receipts of `epoch`; `None` if that epoch is not known yet.
     fn trust(&self, epoch: Epoch) -> Option<Trust<'_>> {
         if epoch == Epoch(0) {
             return Some(Trust::Genesis(&self.genesis));
@@ -242,11 +242,11 @@ impl Follower {
         Some(Trust::End(end))
     }
 
-    /// Takes in headers, whoever shows them.
+    /// Verifies and adds headers from any source.
     ///
     /// # Errors
     ///
-    /// Nothing has changed.
+    /// If the trail is invalid or conflicts with known headers. The follower is unchanged.
     pub fn follow(&mut self, trail: &Trail) -> Result<(), Lie> {
         let unproven = Lie::Unproven(Fault::BadCertificate);
         let last = *trail.headers.last().ok_or(unproven.clone())?;
@@ -270,7 +270,7 @@ impl Follower {
         Ok(())
     }
 
-    /// Adds headers that hold, above those that are here already.
+    /// Appends the verified headers that are above the tip.
     fn extend(&mut self, trail: &Trail) {
         let news: Vec<Header> = {
             let height = self.height();
@@ -289,14 +289,14 @@ impl Follower {
         self.finalization = Some(trail.finalization.clone());
     }
 
-    /// The header of this height, if it is remembered.
+    /// The header at this height, if it is cached.
     pub fn header(&self, height: Height) -> Option<&Header> {
         let first = self.headers.front()?.height.0;
         let index = height.0.checked_sub(first)?;
         self.headers.get(usize::try_from(index).ok()?)
     }
 
-    /// Whether a header that a quorum made final goes with those that are remembered.
+    /// Checks that a finalized header is consistent with the cached ones.
     fn compare(&self, header: &Header) -> Result<(), Lie> {
         let below = header.height.0.checked_sub(1).map(Height);
         let parent = below.and_then(|height| self.header(height));
@@ -308,15 +308,14 @@ impl Follower {
     fn contradiction(&self, height: Height) -> Lie {
         let (n, f) = (self.validators.len(), self.validators.faults());
         Lie::Contradiction(format!(
-            "two chains that contradict each other at height {height} both bear a quorum's \
-             signatures: at least {} of the {n} validators signed both; nothing on this network can be \
-             believed",
+            "two conflicting chains were finalized at height {height}: at least {} of the {n} \
+             validators signed both, so this network cannot be trusted",
             n - 2 * f
         ))
     }
 
-    /// Judges what was answered to a question about `subject`, by somebody who was told that this
-    /// node has the header of height `least`. What headers it brings are taken in.
+    /// Verifies the response to a request for `subject`, in which this node reported height
+    /// `least`. Valid headers in the response are added.
     pub fn judge(
         &mut self,
         subject: &Subject,
@@ -336,7 +335,8 @@ impl Follower {
         }
         let last = match &trail {
             Some(trail) if self.is_later(trail) || self.is_early() => {
-                // It may be a lie. Then nobody has the end, and an honest neighbour proves that.
+                // If the claim is false, the end does not exist, and an honest neighbour proves
+                // it.
                 self.lacks_end = true;
                 None
             }
@@ -382,7 +382,7 @@ impl Follower {
                     return unproven;
                 }
                 self.compare(&proven.header)?;
-                // Others may know nothing but the genesis.
+                // Other verifiers may know only the genesis.
                 receipt.ends =
                     self.ends.iter().take(receipt.header.epoch.0 as usize).cloned().collect();
                 Ok(Judged::Proven(Proven::Receipt(receipt, proven)))

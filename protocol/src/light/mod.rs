@@ -1,15 +1,15 @@
-//! Following a network by its headers and proofs alone: no bodies, no state, no execution.
+//! Light client verification: follows a network by headers and Merkle proofs, without block
+//! bodies, state or execution.
 //!
-//! Whoever knows the genesis knows the validators, and a quorum's signatures under a header prove
-//! the state root in it; an entry of that state proves itself against the root. So it does not
-//! matter who is asked: [`Follower`] judges what a neighbour answers ([`LightAnswer`]) to a question
-//! ([`Question`]), and whoever says what does not hold is found out. What it cannot find out is
-//! what nobody tells it: a neighbour may know newer headers than it shows. [`Recent`] is what a
-//! full node keeps to answer with.
+//! The genesis lists the validators, a quorum's signatures on a header prove its state root, and a
+//! Merkle proof ties a state entry to that root. Neighbours therefore need not be trusted:
+//! [`Follower`] verifies each response ([`LightAnswer`]) to a request ([`Question`]) and detects
+//! false ones. It cannot detect withholding: a neighbour may know newer headers than it reveals.
+//! [`Recent`] holds the headers from which a full node responds.
 //!
-//! The genesis names the validators of epoch 0. How each epoch ended is in the state of later ones, and
-//! proves itself: a quorum of the old validators signed who the next ones are. So a follower asks for
-//! one end after the other, until it knows who signs the newest headers.
+//! The genesis lists the validators of epoch 0. Each epoch's end is stored in the state of later
+//! epochs and is self-certifying: a quorum of the old validators signed the next validator set. A
+//! follower requests these ends in order until it knows the signers of the latest headers.
 
 mod follower;
 mod reaction;
@@ -34,45 +34,45 @@ pub use follower::{Follower, HEADERS, Judged, Lie, Proven};
 pub use reaction::{Objection, Reaction, Reason, Settled};
 pub use recent::Recent;
 
-/// Headers in one answer. Whoever is further behind is shown the newest alone.
+/// Maximum headers per response. A node that is further behind receives only the latest header.
 pub const TRAIL: usize = 64;
 
-/// What a light node asks a neighbour.
+/// A light node's request to a neighbour.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Question {
-    /// The newest header that it has; 0 if none.
+    /// The height of the requester's latest header; 0 if it has none.
     pub above: Height,
-    /// What about.
+    /// The requested data.
     pub subject: Subject,
 }
 
-/// What a question is about.
+/// The data that a light node requests.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Subject {
-    /// The newest headers, nothing else.
+    /// Only the latest headers.
     Headers,
-    /// What lies under this key in the newest final state.
+    /// The entry with this key in the latest finalized state.
     Entry(StateKey),
     /// The receipt of a roll.
     Receipt {
-        /// Where it was rolled.
+        /// The table.
         table: TableId,
-        /// Which roll of the table.
+        /// The roll's round.
         round: Round,
-        /// For whom; `None` is for whom it may concern.
+        /// The player; `None` for no particular player.
         player: Option<PeerId>,
     },
 }
 
-/// What a full node answers.
+/// A full node's response to a [`Question`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LightAnswer {
-    /// What the question was about.
+    /// The subject of the request.
     pub subject: Subject,
-    /// The headers above the one that the question names, or the newest alone. `None` if the node
-    /// has just started, or fetched its state, and waits for the next block.
+    /// The headers above the requested height, or only the latest one. `None` if the node has just
+    /// started or fetched a snapshot, and is waiting for the next block.
     pub trail: Option<Trail>,
-    /// What was found; of a state, of that after the trail's last block.
+    /// The result. State entries refer to the state after the trail's last block.
     pub found: Found,
 }
 
@@ -80,58 +80,58 @@ pub struct LightAnswer {
 #[deprecated(note = "use `LightAnswer`")]
 pub type Answer = LightAnswer;
 
-/// Headers, each the parent of the next, the last of which a quorum signed.
+/// A chain of consecutive headers, the last of which a quorum signed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Trail {
     /// The headers.
     pub headers: List<Header, TRAIL>,
-    /// The signatures under the last of them.
+    /// The finalization of the last header.
     pub finalization: Finalization,
 }
 
-/// What was found.
+/// The result in a [`LightAnswer`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Found {
-    /// Nothing, for this reason; nobody can prove it.
+    /// No result, for this reason, which cannot be proven.
     Nothing(Lack),
-    /// The headers that were asked for.
+    /// The requested headers, which are in the trail.
     Headers,
-    /// What lies under the key, and that it is in the state.
+    /// The entry with its Merkle proof.
     Entry(Box<StateEntry>, StateProof),
-    /// That nothing lies under the key: everything else that lies in its bucket of the state.
+    /// A proof that the key is absent: the full contents of its state bucket.
     Absent(Box<Part>),
     /// The receipt.
     Receipt(Box<Receipt>),
 }
 
-/// Why a node has no answer.
+/// The reason a node has no result.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Lack {
     /// It has just started, or is behind.
     Behind,
-    /// It knows of no such roll among the newest.
+    /// The roll is not among its recent rolls.
     Unknown,
-    /// The dice of the roll are not settled yet.
+    /// The roll is not settled yet.
     Unsettled,
-    /// No block at or shortly after the roll bears a quorum's signatures there.
+    /// It has no finalization for the roll's block or for one shortly after.
     Unsigned,
     /// The player had no bet on the roll.
     NoBet,
-    /// The answer is longer than a message may be.
+    /// The response would exceed the maximum message size.
     TooLarge,
 }
 
 impl fmt::Display for Lack {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         formatter.write_str(match self {
-            Self::Behind => "no neighbour is as far as this node; try again in a while",
-            Self::Unknown => "no neighbour knows of such a roll among the newest",
-            Self::Unsettled => "the dice of this roll are not settled yet, says a neighbour",
+            Self::Behind => "no neighbour has caught up with this node: try again later",
+            Self::Unknown => "no neighbour has this roll among its recent ones",
+            Self::Unsettled => "a neighbour reports that this roll is not settled yet",
             Self::Unsigned => {
-                "no neighbour has a quorum's signatures at or shortly after this roll"
+                "no neighbour has a finalization certificate at or shortly after this roll"
             }
-            Self::NoBet => "this player had no bet on this roll, says a neighbour",
-            Self::TooLarge => "the proof is longer than a message may be",
+            Self::NoBet => "a neighbour reports that this player had no bet on this roll",
+            Self::TooLarge => "the proof exceeds the maximum message size",
         })
     }
 }

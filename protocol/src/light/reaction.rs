@@ -1,7 +1,7 @@
-//! What a full node says of a transaction that a light node told it.
+//! A full node's response to a transaction submitted by a light node.
 //!
-//! Only light nodes tell their neighbours transactions directly, and those that do understand the
-//! answer, so it needs no negotiation.
+//! Only light nodes submit transactions directly to neighbours, and all that do understand the
+//! response, so it needs no negotiation.
 
 use alloc::collections::VecDeque;
 
@@ -11,51 +11,51 @@ use crate::block::Height;
 use crate::chain::{Item, Leaves, Proof, Rejection, SignedTransaction};
 use crate::wire::{List, decode, encode};
 
-/// Bytes of the longest reason.
+/// Maximum size of an encoded reason, in bytes.
 const REASON_BYTES: usize = 256;
 
-/// Blocks whose transactions a full node can still prove to be final.
+/// The number of recent blocks whose transactions a full node can prove final.
 const BLOCKS: usize = 64;
 
-/// Entries of these blocks; beyond that the oldest block goes. They take a megabyte.
+/// Maximum total entries of these blocks (one megabyte); the oldest block is evicted.
 const LEAVES: usize = 16 * 1024;
 
-/// What became of a transaction.
+/// The status of a submitted transaction.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Reaction {
-    /// The full node holds it, and has passed it on.
+    /// The full node accepted and relayed it.
     Taken,
-    /// It is final.
+    /// It was finalized.
     Final {
         /// The height of its block.
         height: Height,
-        /// Proves that it is in that block's body.
+        /// The Merkle proof that it is in that block's body.
         proof: Proof,
     },
-    /// The full node does not hold it, or does no longer. Nobody can prove that.
+    /// The full node rejected or dropped it. This cannot be proven.
     Refused(Reason),
 }
 
-/// Why a full node does not hold a transaction. A reason that this version does not know is no
-/// fault of the neighbour that names it, so it is decoded apart from its message.
+/// The encoded reason for rejecting a transaction. It is decoded separately from its message, so
+/// that a reason unknown to this version does not count as the neighbour's fault.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Reason(List<u8, REASON_BYTES>);
 
-/// A reason that is known.
+/// A rejection reason known to this version.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Objection {
-    /// The transaction is invalid after those of its sender that are already pending.
+    /// The transaction is invalid when applied after its sender's pending transactions.
     Rejected(Rejection),
     /// Too many transactions are pending.
     MempoolFull,
-    /// Its sender opens tables too often.
+    /// Its sender exceeded the rate limit for opening tables.
     TooManyTables,
 }
 
 impl Reason {
-    /// The form in which it is sent.
+    /// Encodes an objection.
     pub fn of(objection: &Objection) -> Self {
-        Self(List::new(encode(objection)).expect("the longest rejection has fewer bytes"))
+        Self(List::new(encode(objection)).expect("every rejection fits"))
     }
 
     /// The reason, if this version knows it.
@@ -64,7 +64,7 @@ impl Reason {
     }
 }
 
-/// The entries of the newest final blocks, by which a full node proves that transactions are final.
+/// The Merkle leaves of recent finalized blocks, from which a full node builds inclusion proofs.
 #[derive(Clone, Debug, Default)]
 pub struct Settled {
     /// Oldest first.
@@ -73,7 +73,7 @@ pub struct Settled {
 }
 
 impl Settled {
-    /// A block with this body is final.
+    /// Records a finalized block's leaves.
     pub fn note(&mut self, height: Height, leaves: Leaves) {
         self.leaves += leaves.len();
         self.blocks.push_back((height, leaves));
@@ -83,7 +83,7 @@ impl Settled {
         }
     }
 
-    /// That a transaction is final, if it is in one of these blocks.
+    /// Returns an inclusion proof for the transaction, if it is in one of these blocks.
     pub fn find(&self, signed: &SignedTransaction) -> Option<Reaction> {
         let leaf = Item::Transaction(signed).leaf();
         let mut blocks = self.blocks.iter().rev();

@@ -1,4 +1,4 @@
-//! What a full node keeps of its newest blocks for light ones.
+//! The recent headers that a full node serves to light nodes.
 
 use alloc::collections::VecDeque;
 
@@ -7,18 +7,19 @@ use crate::block::{Header, Height};
 use crate::consensus::Finalization;
 use crate::wire::List;
 
-/// The newest final headers with the newest one's signatures. Fed with every final block in turn.
+/// The latest finalized headers and the last one's finalization. Fed every finalized block in
+/// order.
 #[derive(Clone, Debug, Default)]
 pub struct Recent {
-    /// Oldest first, each the parent of the next; at most [`TRAIL`], of which the oldest goes.
+    /// Oldest first, each the parent of the next; at most [`TRAIL`], evicting the oldest.
     headers: VecDeque<Header>,
-    /// The signatures under the last of them, unless it became final as an ancestor: then its
-    /// descendant comes next.
+    /// The last header's finalization; `None` if it was finalized as an ancestor, in which case
+    /// its descendant follows.
     finalization: Option<Finalization>,
 }
 
 impl Recent {
-    /// A block is final.
+    /// Records a finalized block.
     pub fn note(&mut self, header: &Header, finalization: Option<&Finalization>) {
         if self.headers.back().is_some_and(|newest| newest.hash() != header.parent.hash) {
             self.headers.clear();
@@ -30,12 +31,12 @@ impl Recent {
         self.finalization = finalization.cloned();
     }
 
-    /// The headers above this height, or the newest one alone if there is none above, or if more
-    /// are than an answer holds.
+    /// The headers above `height`, or only the latest if there are none or too many for one
+    /// response.
     pub fn above(&self, height: Height) -> Option<Trail> {
         let finalization = self.finalization.clone()?;
         let newest = *self.headers.back()?;
-        // Validators of an earlier epoch sign nothing of this one.
+        // Each epoch has its own signers, so a trail must not span epochs.
         let is_wanted = |it: &&Header| it.height > height && it.epoch == newest.epoch;
         let headers: alloc::vec::Vec<Header> =
             self.headers.iter().filter(is_wanted).copied().collect();

@@ -1,4 +1,4 @@
-//! The rolls of a chain, read from its blocks: which were thrown, and what the coins made of them.
+//! The roll history of a chain, derived from the throws and coins in its blocks.
 
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
@@ -10,41 +10,40 @@ use crate::chain::{Body, PENDING_ROLLS, TableId};
 use crate::craps::{Dice, Round};
 use crate::wire::Hash;
 
-/// Follows final blocks and tells the dice as they are settled. It takes the word of whoever serves
-/// the blocks that they are final, and the chain's that a recorded coin's shares are good; what
-/// needs proof has a [`Receipt`](super::Receipt).
+/// Follows finalized blocks and reports the dice of each roll as it is settled. It verifies
+/// neither finality nor coin shares; use a [`Receipt`](super::Receipt) where proof is needed.
 #[derive(Debug, Default)]
 pub struct History {
-    /// Whether it began with the first block.
+    /// Whether the history starts at the first block.
     whole: bool,
     /// The versions of the chain's dice keys, by their hashes.
     keys: BTreeMap<Hash, u32>,
-    /// The key in force after the block before, under which the next one's dice are thrown.
+    /// The active dice key after the previous block; the next block's rolls use it.
     in_force: Hash,
-    /// Rolls without a coin, oldest first, at most [`PENDING_ROLLS`]; the oldest is forgotten.
+    /// Rolls without a coin, oldest first; at most [`PENDING_ROLLS`], evicting the oldest.
     pending: Vec<(CoinId, TableId, Round)>,
     /// The newest roll of each table: one entry for each table that was ever rolled.
     newest: BTreeMap<TableId, Round>,
 }
 
 impl History {
-    /// The history from the first block on, where this key was in force after genesis.
+    /// Starts at the first block, given the hash of the dice key that is active after genesis.
     pub fn new(dice_key: Hash) -> Self {
         Self { whole: true, in_force: dice_key, ..Self::default() }
     }
 
-    /// The history from any block on, of which the rolls in that very block are not part, nor those
-    /// in the air before it, nor what the house throws at a table before its shooters do.
+    /// Starts at an arbitrary block. Omits the rolls in that block, those already in progress, and
+    /// house throws at a table until a shooter has thrown there.
     pub fn from_the_middle() -> Self {
         Self::default()
     }
 
-    /// Learns that this is the version of the key with this hash.
+    /// Registers the version of the dice key with this hash.
     pub fn know(&mut self, key: Hash, version: u32) {
         self.keys.insert(key, version);
     }
 
-    /// Takes the next final block; the rolls that it settles.
+    /// Processes the next finalized block and returns the rolls that it settles.
     pub fn note(&mut self, header: &Header, body: &Body) -> Vec<(TableId, Round, Dice)> {
         let mut settled = Vec::new();
         for proof in body.coins.iter() {
@@ -58,7 +57,7 @@ impl History {
             }
         }
         for (table, round, _) in body.items().filter_map(|item| throw(&item)) {
-            // A table's first roll is round 1; the house's entry does not say which it is.
+            // A table's first roll is round 1; a house throw does not state its round.
             let next = self.newest.get(&table).map(|newest| newest.next());
             let Some(round) = round.or(next).or(self.whole.then_some(Round(1))) else { continue };
             self.newest.insert(table, round);

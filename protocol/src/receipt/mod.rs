@@ -1,21 +1,20 @@
-//! The receipt of a roll: a file that proves to anybody, without a network, what was bet, what was
-//! thrown and what it paid. [`Receipt`] is the value, [`Receipt::verify`] the check, [`Rolls`] what
-//! a node keeps in order to hand receipts out, [`History`] the dice of all rolls.
+//! Roll receipts: files that prove offline what was bet, rolled and paid. [`Receipt::verify`]
+//! checks a [`Receipt`], [`Rolls`] stores the data that a node needs to issue receipts, and
+//! [`History`] derives the dice of every roll from blocks.
 //!
-//! A receipt rests on one thing that its reader trusts, a genesis or any header of the network
-//! ([`Trust`]), and follows from it step by step ([`Step`]): the validators, a quorum's signatures
-//! under the block that holds the throw, the table with every frozen bet and the dice key in the
-//! state to which that block commits, the throw in the block, the shares of the coin, the coin,
-//! the dice, and what the rules then pay. There is no checksum: every bit means something, and is
-//! compared with what it must be.
+//! Verification starts from one trust anchor, a genesis or any header of the network ([`Trust`]),
+//! and proceeds in [`Step`]s: the validator set, a quorum's signatures on the block that contains
+//! the throw, the table with its frozen bets and the dice key in that block's state, the throw in
+//! the block, the coin shares, the coin, the dice, and the payouts under the rules. There is no
+//! checksum: every bit is significant and is verified.
 //!
-//! # The file
+//! # File format
 //!
-//! [`MAGIC`], then the fields of [`Receipt`] in their order, written like everything else between
-//! nodes (postcard, canonical): integers of more than a byte as little-endian base-128 varints,
-//! `Option` and `enum` with a leading tag, lists and texts with a leading length, arrays bare.
-//! The JSON form, which the command writes, carries the same bytes in hexadecimal beside what they
-//! show. `verify.py`, beside this file, reads the same format with other hands.
+//! [`MAGIC`], then the fields of [`Receipt`] in order, in the wire encoding (canonical postcard):
+//! multi-byte integers as little-endian base-128 varints, `Option` and `enum` with a leading tag,
+//! lists and strings with a length prefix, arrays without one. The JSON form written by the CLI
+//! holds the same bytes in hexadecimal next to their decoded content. `verify.py` in this
+//! directory is an independent verifier for the same format.
 
 mod history;
 #[cfg(any(test, feature = "fuzzing"))]
@@ -42,85 +41,85 @@ pub use history::History;
 pub use rolls::{BYTES, Material, NoReceipt, ROLLS, Rolls, Thrown};
 pub use verify::{Asked, Failed, Passed, Proven, Step, Trust, Verdict, Why};
 
-/// With what every receipt of this version begins.
+/// The magic bytes of a version 1 receipt.
 pub const MAGIC: &[u8] = b"bitcraps receipt 1\n";
 
-/// With what receipts of rolls in later epochs than 0 begin. The [ends](Receipt::ends) follow, and then
-/// the same fields.
+/// The magic bytes of a version 2 receipt, used after epoch 0. They are followed by the [epoch
+/// ends](Receipt::ends), then the fields of version 1.
 pub const MAGIC_2: &[u8] = b"bitcraps receipt 2\n";
 
-/// Bytes of the longest list of ends: a hundred of large networks, thousands of small ones.
+/// Maximum size of the epoch ends, in bytes: a hundred in large networks, thousands in small ones.
 pub const ENDS_BYTES: usize = 8 << 20;
 
-/// Bytes of the longest receipt without them: the largest table, 512 validators, the longest trail.
+/// Maximum size of the rest, in bytes: the largest table, 512 validators and the longest trail.
 pub const RECEIPT_BYTES: usize = 512 * 1024;
 
-/// Blocks between a throw's and the one whose signatures make it final. In the good case there is
-/// none; a receipt that would need more is not made.
+/// Maximum number of blocks from a throw's block to the signed block that finalizes it. Normally
+/// there are none; no receipt is issued if more would be needed.
 pub const TRAIL: usize = 256;
 
-/// Proves one roll of one table.
+/// A proof of one roll at one table.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Receipt {
-    /// How the epochs before the roll's ended, from the genesis on. Nodes that know them leave them out
-    /// when they send receipts to one another.
+    /// The ends of all epochs before the roll's, starting from genesis. Omitted when a receipt is
+    /// sent between nodes, which already know them.
     #[serde(skip)]
     pub ends: Vec<Decided>,
-    /// What the rest proves.
+    /// The statement that the other fields prove.
     pub claim: Claim,
-    /// The header of the block that holds the throw.
+    /// The header of the block that contains the throw.
     pub header: Header,
-    /// The validators of its epoch, in the order of their indices.
+    /// The validators of its epoch, in index order.
     pub validators: List<PeerId, { limits::VALIDATORS }>,
-    /// The headers from there, each the parent of the next, to the block that a quorum signed.
+    /// The chain of headers after `header`, up to the block that a quorum signed.
     pub trail: List<Header, TRAIL>,
-    /// The signatures: of the last block of the trail, or of the throw's own.
+    /// The finalization of the trail's last block, or of the throw's block if the trail is empty.
     pub finalization: Finalization,
-    /// The table after the block: everything frozen, the dice in the air.
+    /// The table's state after the block: the roll is in progress and all bets are frozen.
     pub table: TableEntry,
-    /// That it is in the state to which the throw's header commits.
+    /// The Merkle proof of `table` against the header's state root.
     pub table_proof: StateProof,
-    /// The key under which the dice were thrown.
+    /// The dice key used for the roll.
     pub dice_key: DiceKey,
-    /// That it is in the same state.
+    /// The Merkle proof of `dice_key` against the same root.
     pub dice_key_proof: StateProof,
-    /// How the dice came to be thrown.
+    /// The block entry that started the roll.
     pub throw: Throw,
-    /// That this is in the block.
+    /// The Merkle proof that `throw` is in the block.
     pub throw_proof: Proof,
-    /// The shares of the coin of the block's view: as many as the key's threshold, ascending.
+    /// A threshold of shares of the coin of the block's view, by ascending validator index.
     pub shares: List<(ValidatorIndex, CoinShare), { limits::VALIDATORS }>,
 }
 
-/// What a receipt claims; all of it follows from the rest.
+/// The statement that a receipt proves.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Claim {
-    /// Where it was rolled.
+    /// The table.
     pub table: TableId,
-    /// Which roll of the table it was.
+    /// The roll's round.
     pub round: Round,
-    /// Whose receipt it is: somebody with a bet up. `None` is for whom it may concern.
+    /// The player the receipt is for, who must have a bet up; `None` for no particular player.
     pub player: Option<PeerId>,
     /// The coin of the block's view.
     pub coin: Coin,
-    /// What it showed.
+    /// The dice derived from the coin.
     pub dice: Dice,
-    /// What the bets paid, by player in ascending order; nobody is paid nothing. What the owner
-    /// drew out of the bank at the same time is no bet's, and not among it.
+    /// The non-zero payouts, by player in ascending order. Excludes any simultaneous withdrawal
+    /// from the bank by the owner.
     pub payouts: List<(PeerId, Chips), { Rules::MAX_SEATS as usize }>,
 }
 
-/// How the dice came to be thrown: an entry of the block's body.
+/// The entry in a block's body that starts a roll.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Throw {
-    /// The shooter threw them.
+    /// The shooter threw the dice.
     Shooter(SignedTransaction),
-    /// They fell due without the shooter.
+    /// The house threw the dice because the shooter did not.
     House,
 }
 
 impl Receipt {
-    /// The receipt's bytes: of version 1 in epoch 0, and of version 2 in later ones.
+    /// Encodes the receipt: as version 1 in epoch 0, and as version 2 in later epochs.
     pub fn encode(&self) -> Vec<u8> {
         if self.ends.is_empty() {
             return [MAGIC, &encode(self)].concat();
@@ -128,7 +127,7 @@ impl Receipt {
         [MAGIC_2, &encode(&(&self.ends, self))].concat()
     }
 
-    /// Reads a receipt; nothing of it is believed yet.
+    /// Decodes a receipt without verifying it.
     pub fn decode(bytes: &[u8]) -> Result<Self, NotAReceipt> {
         if let Some(fields) = bytes.strip_prefix(MAGIC_2) {
             let read = decode::<(Vec<Decided>, Self)>(fields, RECEIPT_BYTES + ENDS_BYTES);
@@ -147,21 +146,19 @@ impl Receipt {
     }
 }
 
-/// Bytes that are no receipt.
+/// An error from decoding a receipt.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum NotAReceipt {
-    /// They do not begin with [`MAGIC`].
+    /// The bytes do not begin with [`MAGIC`] or [`MAGIC_2`].
     Magic,
-    /// The fields are not in the one form in which they are written.
+    /// The fields are not canonically encoded.
     Malformed(Malformed),
 }
 
 impl fmt::Display for NotAReceipt {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Magic => {
-                formatter.write_str("it does not begin like a receipt of version 1 or 2")
-            }
+            Self::Magic => formatter.write_str("it is not a version 1 or 2 receipt"),
             Self::Malformed(malformed) => write!(formatter, "its fields are {malformed}"),
         }
     }
@@ -169,13 +166,13 @@ impl fmt::Display for NotAReceipt {
 
 impl core::error::Error for NotAReceipt {}
 
-/// What these dice do to a table whose roll is in the air, by the rules of the game.
+/// Settles a table's roll in progress with these dice.
 fn settle(table: &TableEntry, dice: Dice) -> Settlement {
-    // When a roll is settled says when the next one opens, nothing else.
+    // The time of settlement only affects when the next round opens.
     table.table.clone().settle(dice, Moment::default())
 }
 
-/// What the bets of a settlement paid, by player.
+/// Sums a settlement's payouts by player.
 fn payouts(settlement: &Settlement) -> Vec<(PeerId, Chips)> {
     let mut payouts: Vec<(PeerId, Chips)> = Vec::new();
     for resolved in settlement.resolved.iter().filter(|one| one.credited > Chips::ZERO) {

@@ -1,5 +1,5 @@
-//! What a node keeps of its newest rolls in order to prove them later: the state around a roll is
-//! gone as soon as the next block is final, so the proofs are made when the roll's own block is.
+//! Proof data for a node's recent rolls. A roll's state is overwritten as soon as the next block
+//! is finalized, so its Merkle proofs are built when its own block is finalized.
 
 use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
 use alloc::sync::Arc;
@@ -21,42 +21,42 @@ use crate::craps::{Dice, Phase, Round, Rules, Settlement};
 use crate::identity::{Epoch, PeerId};
 use crate::wire::{List, decode, encode, limits};
 
-/// Rolls whose receipts a node can make; the oldest is forgotten.
+/// Maximum number of rolls for which a node can issue receipts; the oldest is evicted.
 pub const ROLLS: usize = 1024;
 
-/// Bytes that their proofs may take, certificates and shares apart; the oldest is forgotten.
+/// Maximum total size of their proofs in bytes, without certificates and shares; likewise.
 pub const BYTES: usize = 16 << 20;
 
-/// Bytes of the largest proofs of one roll.
+/// Maximum size of one roll's proofs, in bytes.
 const EVIDENCE_BYTES: usize = super::RECEIPT_BYTES;
 
-/// The newest rolls of a chain with what proves them. Fed with every final block in turn, so that a
-/// node which reads its journal back remembers as much as one that never stopped.
+/// A cache of recent rolls and their proofs. It is fed every finalized block in order, so a node
+/// that replays its journal has the same cache as one that never stopped.
 #[derive(Debug)]
 pub struct Rolls {
-    /// The validators of the present epoch, and of earlier ones of which rolls are kept.
+    /// The validators of the current epoch, and of earlier epochs with cached rolls.
     validators: BTreeMap<Epoch, List<PeerId, { limits::VALIDATORS }>>,
-    /// How the earlier epochs ended.
+    /// The ends of earlier epochs.
     ends: Arc<[Decided]>,
-    kept: BTreeMap<(TableId, Round), Kept>,
+    kept: BTreeMap<(TableId, Round), CachedRoll>,
     order: VecDeque<(TableId, Round)>,
-    /// Those of them without a coin.
+    /// The cached rolls that have no coin yet.
     awaited: BTreeSet<(TableId, Round)>,
     bytes: usize,
 }
 
 #[derive(Debug)]
-struct Kept {
+struct CachedRoll {
     header: Header,
-    /// The final blocks after it that bear no signatures, up to the first that does.
+    /// The finalized blocks after it, up to the first that has its own finalization.
     trail: Vec<Header>,
     finalization: Option<Finalization>,
-    /// Encoded: a table takes several times as much in memory.
+    /// Stored encoded: a decoded table takes several times as much memory.
     evidence: Bytes,
     coin: Option<CoinProof>,
 }
 
-/// What is proved against the state and the body of the roll's block.
+/// The Merkle proofs against the state and the body of the roll's block.
 #[derive(Serialize, Deserialize)]
 struct Evidence {
     table: (TableEntry, StateProof),
@@ -64,7 +64,7 @@ struct Evidence {
     throw: (Throw, Proof),
 }
 
-/// Everything that the receipt of a roll is made of.
+/// The data from which a roll's receipt is built.
 #[derive(Clone, Debug)]
 pub struct Material {
     table: TableId,
@@ -78,7 +78,7 @@ pub struct Material {
     coin: CoinProof,
 }
 
-/// What a roll of the newest ones is settled from once more, to tell what it did. It proves nothing.
+/// The data needed to recompute a recent roll's settlement. It is not a proof.
 #[derive(Clone, Debug)]
 pub struct Thrown {
     table: TableId,
@@ -88,36 +88,35 @@ pub struct Thrown {
     coin: CoinProof,
 }
 
-/// Why there is no receipt.
+/// The reason a receipt is unavailable.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum NoReceipt {
-    /// No such roll is among the newest [`ROLLS`] that this node knows of.
+    /// The roll is not among the last [`ROLLS`] that this node knows.
     Unknown,
-    /// Its dice are not settled on the chain yet.
+    /// The roll is not settled on the chain yet.
     Unsettled,
-    /// Nobody has signed a block at or shortly after it for good; there were more than [`TRAIL`]
-    /// blocks in between.
+    /// Neither its block nor any of the next [`TRAIL`] blocks has a finalization.
     Unsigned,
     /// This player had no bet on it.
     NoBet,
-    /// The shares on the chain are no proof of the coin: a bug of ours.
+    /// The shares on the chain do not prove the coin. This indicates a bug.
     BadCoin(BadCoinProof),
 }
 
 impl Rolls {
-    /// Nothing yet, on a network of these validators.
+    /// Creates an empty cache for a network with these genesis validators.
     pub fn new(validators: List<PeerId, { limits::VALIDATORS }>) -> Self {
         let (kept, order) = (BTreeMap::new(), VecDeque::new());
         let validators = [(Epoch(0), validators)].into();
         Self { validators, ends: [].into(), kept, order, awaited: BTreeSet::new(), bytes: 0 }
     }
 
-    /// The first block of an epoch is final. The closing block before it signs those rolls whose blocks
-    /// bear no signatures.
+    /// Handles the first finalized block of an epoch. The preceding closing block supplies the
+    /// finalization for rolls whose own blocks have none.
     fn begin_epoch(&mut self, epoch: Epoch, state: &State) {
         self.ends = state.ends().cloned().collect();
         let peers = state.council().into_iter().flat_map(Council::peers).collect();
-        let peers = List::new(peers).expect("a council has not more");
+        let peers = List::new(peers).expect("within the validator limit");
         if let Some(end) = self.ends.last().cloned() {
             let header = &end.block.header;
             let stands = |last: &Header| header.parent.hash == last.hash();
@@ -131,8 +130,8 @@ impl Rolls {
         self.validators.insert(epoch, peers);
     }
 
-    /// Takes note of the next final block: its rolls, and the coins of earlier ones. `state` is the
-    /// state after it, `finalization` its own, if it has one.
+    /// Records the next finalized block: its rolls, and the coins of earlier rolls. `state` is the
+    /// state after the block, and `finalization` its own certificate, if any.
     pub fn note(
         &mut self,
         header: &Header,
@@ -156,18 +155,18 @@ impl Rolls {
                     false
                 }
                 Some(_) => true,
-                None => unreachable!("what is forgotten is not awaited"),
+                None => unreachable!("evicted rolls are not awaited"),
             });
         }
         for (index, item) in body.items().enumerate() {
             if let Some((table, _, throw)) = throw(&item) {
-                let proof = body.prove(index).expect("an index of the body's own");
+                let proof = body.prove(index).expect("the index is in range");
                 self.keep(header, finalization, table, (throw, proof), state);
             }
         }
     }
 
-    /// Rolls without signatures have the next block's, if it has any.
+    /// Extends the trails of rolls that still lack a finalization with the next block.
     fn follow(&mut self, header: &Header, finalization: Option<&Finalization>) {
         let open = self.order.iter().rev().take_while({
             let kept = &self.kept;
@@ -191,16 +190,16 @@ impl Rolls {
         throw: (Throw, Proof),
         state: &State,
     ) {
-        let prove = |key: StateKey| state.prove(&key).expect("a roll is of a table, under a key");
+        let prove = |key: StateKey| state.prove(&key).expect("the table and dice key exist");
         let (StateEntry::Table(table), table_proof) = prove(StateKey::Table(id)) else {
-            unreachable!("tables are under the keys of tables")
+            unreachable!("a table key maps to a table")
         };
         let Phase::Rolling { ticket } = table.table.phase() else {
-            unreachable!("a thrown roll is in the air until a later block")
+            unreachable!("a roll is settled in a later block")
         };
         let place = StateKey::DiceKey(header.epoch, ticket.key_version);
         let (StateEntry::DiceKey(dice_key), key_proof) = prove(place) else {
-            unreachable!("dice keys are under the keys of dice keys")
+            unreachable!("the entry is a dice key")
         };
         let roll = (id, table.table.round());
         let evidence = Evidence {
@@ -211,30 +210,31 @@ impl Rolls {
         let evidence = Bytes::from(encode(&evidence));
         self.bytes += evidence.len();
         let finalization = finalization.cloned();
-        let kept = Kept { header: *header, trail: Vec::new(), finalization, evidence, coin: None };
+        let kept =
+            CachedRoll { header: *header, trail: Vec::new(), finalization, evidence, coin: None };
         self.kept.insert(roll, kept);
         self.order.push_back(roll);
         self.awaited.insert(roll);
         self.forget_beyond(ROLLS, BYTES);
     }
 
-    /// Forgets the oldest until no more than so many rolls and bytes of proofs are left.
+    /// Evicts the oldest rolls until at most `rolls` rolls and `bytes` bytes of proofs remain.
     pub(super) fn forget_beyond(&mut self, rolls: usize, bytes: usize) {
         while self.order.len() > rolls || self.bytes > bytes {
-            let oldest = self.order.pop_front().expect("there are more than allowed");
-            let kept = self.kept.remove(&oldest).expect("what is in the order is kept");
+            let oldest = self.order.pop_front().expect("the cache is not empty");
+            let kept = self.kept.remove(&oldest).expect("every queued roll is cached");
             self.awaited.remove(&oldest);
             self.bytes -= kept.evidence.len();
         }
     }
 
-    /// Bytes of the proofs that it keeps.
+    /// The total size of the cached proofs, in bytes.
     #[cfg(test)]
     pub(super) const fn bytes(&self) -> usize {
         self.bytes
     }
 
-    /// What proves this roll. Cheap; [`Material::receipt`] does the work.
+    /// Returns the data for a roll's receipt. Cheap; [`Material::receipt`] does the work.
     pub fn material(&self, table: TableId, round: Round) -> Result<Material, NoReceipt> {
         let kept = self.kept.get(&(table, round)).ok_or(NoReceipt::Unknown)?;
         let coin = kept.coin.clone().ok_or(NoReceipt::Unsettled)?;
@@ -256,7 +256,7 @@ impl Rolls {
         })
     }
 
-    /// What settles this roll once more, as soon as the chain has settled it. Cheap;
+    /// Returns the data to recompute a roll's settlement, once the chain has settled it. Cheap;
     /// [`Thrown::settle`] does the work.
     pub fn thrown(&self, table: TableId, round: Round) -> Result<Thrown, NoReceipt> {
         let kept = self.kept.get(&(table, round)).ok_or(NoReceipt::Unknown)?;
@@ -265,19 +265,19 @@ impl Rolls {
         Ok(Thrown { table, round, header, evidence, coin })
     }
 
-    /// How many rolls it can prove.
+    /// The number of cached rolls.
     pub fn len(&self) -> usize {
         self.order.len()
     }
 
-    /// Whether it knows of no roll.
+    /// Whether no rolls are cached.
     pub fn is_empty(&self) -> bool {
         self.order.is_empty()
     }
 }
 
-/// Whose dice an entry of a block throws, if it throws any, and which roll of the table that is, if
-/// the entry says so.
+/// If a block entry is a throw, returns its table, its round (if the entry states it) and the
+/// throw.
 pub(super) fn throw(item: &Item<'_>) -> Option<(TableId, Option<Round>, Throw)> {
     match item {
         Item::Transaction(signed) => match signed.read().ok()?.operation {
@@ -307,13 +307,13 @@ pub(super) fn throw(item: &Item<'_>) -> Option<(TableId, Option<Round>, Throw)> 
 }
 
 impl Material {
-    /// The hash of the block that holds the throw.
+    /// The hash of the block that contains the throw.
     pub fn block(&self) -> BlockHash {
         self.header.hash()
     }
 
-    /// The receipt for `player`, or for whom it may concern. Checks every share of the coin: some
-    /// milliseconds where there are many validators.
+    /// Builds the receipt for `player`, or for no particular player. Verifies every coin share,
+    /// which takes a few milliseconds with many validators.
     pub fn receipt(self, player: Option<PeerId>) -> Result<Receipt, NoReceipt> {
         let Evidence { table, dice_key, throw } =
             decode(&self.evidence, EVIDENCE_BYTES).expect("encoded here");
@@ -333,11 +333,11 @@ impl Material {
                 player,
                 coin,
                 dice,
-                payouts: payouts.expect("nobody has a bet up without a seat"),
+                payouts: payouts.expect("every bettor has a seat"),
             },
             header: self.header,
             validators: self.validators,
-            trail: List::new(self.trail).expect("no longer trail is kept"),
+            trail: List::new(self.trail).expect("trails are bounded"),
             finalization: self.finalization,
             table: table.0,
             table_proof: table.1,
@@ -351,17 +351,17 @@ impl Material {
 }
 
 impl Thrown {
-    /// What the roll did, and the rules of its table. The coin's shares are not checked again: the
-    /// chain has accepted them.
+    /// Returns the roll's settlement and its table's rules. The coin shares are not verified
+    /// again, because the chain has accepted them.
     ///
     /// # Panics
     ///
-    /// If the shares are not those that the chain accepted, which is a bug of ours.
+    /// If the shares are not those that the chain accepted, which indicates a bug.
     pub fn settle(self) -> (Settlement, Rules) {
         let Evidence { table: (entry, _), .. } =
             decode(&self.evidence, EVIDENCE_BYTES).expect("encoded here");
         let Phase::Rolling { ticket } = entry.table.phase() else {
-            unreachable!("only tables with their dice in the air are kept")
+            unreachable!("cached tables have a roll in progress")
         };
         let Header { network, epoch, view, .. } = self.header;
         let id = CoinId { network, epoch, key_version: ticket.key_version, view };
@@ -374,16 +374,13 @@ impl Thrown {
 impl fmt::Display for NoReceipt {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Unknown => write!(
-                formatter,
-                "there is no such roll among the newest {ROLLS} that this node knows of"
-            ),
+            Self::Unknown => write!(formatter, "no such roll among this node's last {ROLLS}"),
             Self::Unsettled => formatter.write_str("the dice of this roll are not settled yet"),
             Self::Unsigned => formatter.write_str(
-                "no block at or shortly after this roll bears a quorum's signatures here",
+                "this node has no finalization certificate at or shortly after this roll",
             ),
             Self::NoBet => formatter.write_str("this player had no bet on this roll"),
-            Self::BadCoin(bad) => write!(formatter, "the recorded coin proves nothing: {bad}"),
+            Self::BadCoin(bad) => write!(formatter, "the recorded coin proof is invalid: {bad}"),
         }
     }
 }

@@ -1,23 +1,23 @@
 #!/usr/bin/env python3
-"""Checks a BitCraps receipt offline, in another language and by other hands than `bitcraps verify`.
+"""Verifies a BitCraps receipt offline; an implementation independent of `bitcraps verify`.
 
     pip install blake3 pynacl
     python3 verify.py table-1-roll-17.receipt --genesis genesis [--roll 1:17] [--player KEY]
     python3 verify.py table-1-roll-17.receipt --header HEX
 
-It reads the binary form (see `mod.rs`), prints each step, and ends with 0 if all hold, 1 if one does
-not, 2 if something cannot be decided here. Ristretto255 is written out after RFC 9496; BLAKE3 and
+It reads the binary form (see `mod.rs`), prints each step, and exits with 0 if all pass, 1 if one
+fails, 2 if one cannot be checked here. Ristretto255 is implemented from RFC 9496; BLAKE3 and
 Ed25519 are PyPI's `blake3` and `pynacl` (libsodium).
 
-What it does not do, so that nobody believes it did:
+Limitations:
 * Payouts are recomputed for line and come bets and their odds, place and place_to_lose, big6/8,
   hardways, the field, any7, any_craps, two, three, yo and boxcars, by the rules in the certified table.
   If any other bet is up, everything but the payout is checked, and the exit code is 2.
 * Winners that stay up come down when the bank cannot reserve their next win; that rule is not
   modelled, and such a receipt is refused at "payout".
-* Ends of earlier epochs are checked only as far as the reader's trust does not reach without them.
+* Ends of earlier epochs are checked only where they are needed to extend the trust anchor.
 * That all shares of the dice key lie on one polynomial is left to the validators who certified it,
-  and the genesis is taken for one that was checked: its network's id is what counts.
+  and the genesis is assumed to be valid: it is identified by its network id.
 * `--flips` checks that every receipt with one changed bit is refused; slow, for tests.
 """
 import argparse
@@ -30,13 +30,13 @@ from nacl.exceptions import BadSignatureError
 from nacl.signing import VerifyKey
 
 MAGIC = b"bitcraps receipt 1\n"
-MAGIC_2 = b"bitcraps receipt 2\n"  # of a later epoch: the ends of those before it come first
-# The kept receipts with which this was last tried; a test compares, for the rules are read by position.
+MAGIC_2 = b"bitcraps receipt 2\n"  # after epoch 0: the ends of earlier epochs come first
+# Hash of the golden receipts last verified with this script. A test checks it: rules are read by position.
 TRIED = "5e60fcd53ed9cbb04319173c15117db7e82aa90e2b97abe40afc85a9ddee058c"
 
 
 class Refused(Exception):
-    """A step that does not hold."""
+    """A step that failed."""
 
 
 class Undecided(Exception):
@@ -172,14 +172,14 @@ def varint(number):
 
 
 class Reader:
-    """Reads only what is written in the one canonical form."""
+    """Decodes canonical postcard only."""
 
     def __init__(self, data):
         self.data, self.at = data, 0
 
     def take(self, count):
         if self.at + count > len(self.data):
-            raise Refused("format", "it ends too early")
+            raise Refused("format", "it is truncated")
         self.at += count
         return self.data[self.at - count:self.at]
 
@@ -192,13 +192,13 @@ class Reader:
             if byte < 128:
                 break
         if number >> bits or varint(number) != self.data[start:self.at]:
-            raise Refused("format", "an integer is not written in the one way")
+            raise Refused("format", "an integer is not canonically encoded")
         return number
 
     def tag(self, choices):
         tag = self.int(32)
         if tag >= choices:
-            raise Refused("format", "an unknown choice")
+            raise Refused("format", "an unknown enum variant")
         return tag
 
     def bool(self):
@@ -217,7 +217,7 @@ class Reader:
         return self.bytes().decode("utf-8", "strict")
 
     def raw(self, read):
-        """What `read` reads, with its bytes."""
+        """The value that `read` decodes, with its bytes."""
         start = self.at
         return read(), self.data[start:self.at]
 
@@ -259,14 +259,14 @@ def read_end(r):
 
 
 def read_closing(body):
-    """What a closing block says."""
+    """Decodes a closing block's content."""
     if body[:2] != b"\x7f\0":
         raise Refused("validators", "no closing block ends the epoch")
     r = Reader(body[2:])
     closing = r.fields(last_view=r.int, last=r.hash, height=r.int, epoch=r.int, rules=lambda: r.int(32),
                        validators=lambda: r.list(r.hash))
     if r.at != len(r.data):
-        raise Refused("validators", "there is more after the end of a closing block")
+        raise Refused("validators", "a closing block has trailing bytes")
     return closing
 
 
@@ -279,8 +279,8 @@ def read_state_proof(r):
 
 
 def read_rules(r):
-    """A table's rules: every field of `Rules` (craps/rules.rs) by its name and in its place, for
-    that is how they are written; a few groups of which nothing is used are read as lists."""
+    """A table's rules: every field of `Rules` (craps/rules.rs) by name, in encoding
+    order; a few unused groups are read as lists."""
     def ratio():
         over, under = r.text().split(":")
         return Fraction(int(over), int(under))
@@ -338,7 +338,7 @@ def read_table(r):
 
 def read_receipt(data):
     if not data.startswith((MAGIC, MAGIC_2)):
-        raise Refused("format", "it does not begin like a receipt of version 1 or 2")
+        raise Refused("format", "it is not a version 1 or 2 receipt")
     r = Reader(data[len(MAGIC):])
     ends = r.list(lambda: read_end(r)) if data.startswith(MAGIC_2) else []
     if data.startswith(MAGIC_2) and not ends:
@@ -364,7 +364,7 @@ def read_receipt(data):
         signed=lambda: None if r.tag(2) else signed(), throw_proof=proof,
         shares=lambda: r.list(lambda: (r.int(16), r.hash(), r.hash(), r.hash())))
     if r.at != len(r.data):
-        raise Refused("format", "there is more after its end")
+        raise Refused("format", "it has trailing bytes")
     return receipt | dict(ends=ends)
 
 
@@ -464,7 +464,7 @@ def terms(bet, rules, point):
 
 
 def credited(bet, wager, rules, point, dice):
-    """What one bet pays its player, the stake among it unless that stays up or is lost."""
+    """The chips credited for one bet, including the stake unless it stays up or is lost."""
     wins, loses, pushes, rests, stays = terms(bet, rules, point)
     stake = wager["stake"]
     pay = next((pay for won, pay in wins if dice in won), None)
@@ -496,7 +496,7 @@ def hash_of(validators):
 
 
 def is_quorum(votes, validators, network, epoch):
-    """Whether so many of them as decide signed: votes are (index, statement, signature)."""
+    """Whether a quorum signed: votes are (index, statement, signature)."""
     n, voters = len(validators), [voter for voter, *_ in votes]
     return (len(voters) == n - (n - 1) // 3 and voters == sorted(set(voters)) and voters[-1] < n
             and all(is_signed(b"bitcraps/1/vote", network, epoch, statement, validators[voter], signature)
@@ -504,7 +504,7 @@ def is_quorum(votes, validators, network, epoch):
 
 
 def is_end(end, validators, network, epoch):
-    """Whether these validators ended their epoch so."""
+    """Whether these validators signed this end of their epoch."""
     (header, raw_header), (_, raw_justification) = end["header"], end["justification"]
     block = varint(header["view"]) + derive("block header", raw_header)
     notarized, finalized = end["notarization"], end["finalization"]
@@ -537,34 +537,34 @@ def follow(ends, trusted, wanted):
 
 
 def steps(data, trusted, roll=None, player=None):
-    """Yields (step, what was found) until all hold; raises Refused at the one that does not."""
+    """Yields (step, summary) for each step that passes; raises Refused at the first that fails."""
     try:
         receipt = read_receipt(data)
-    except (ValueError, ZeroDivisionError):  # texts that are none, ratios over nothing
-        raise Refused("format", "its fields make no sense") from None
+    except (ValueError, ZeroDivisionError):  # invalid strings, zero denominators
+        raise Refused("format", "its fields are invalid") from None
     claim, (header, raw_header) = receipt["claim"], receipt["header"]
 
     def expect(step, holds, why):
         if not holds:
             raise Refused(step, why)
 
-    expect("subject", roll in (None, (claim["table"], claim["round"])), "it is of another roll")
-    expect("subject", player in (None, claim["player"]), "it is for somebody else")
+    expect("subject", roll in (None, (claim["table"], claim["round"])), "it is for another roll")
+    expect("subject", player in (None, claim["player"]), "it is for another player")
     yield "subject", f"table {claim['table']}, roll {claim['round']}"
 
     network, epoch = header["network"], header["epoch"]
-    expect("network", network == trusted["network"], f"it is of network {network.hex()}")
+    expect("network", network == trusted["network"], f"it is for network {network.hex()}")
     yield "network", network.hex()[:8]
 
     validators, raw_validators = receipt["validators"]
     n = len(validators)
     quorum = n - (n - 1) // 3
     reached, known = follow(receipt["ends"], trusted, epoch)
-    expect("validators", epoch == reached, f"it is of epoch {epoch}, whose validators are unknown")
+    expect("validators", epoch == reached, f"it is for epoch {epoch}, whose validators are unknown")
     expect("validators", "peers" not in trusted or len(receipt["ends"]) == epoch, "it has too many ends")
-    expect("validators", header["validators"] == known, "others are trusted")
-    expect("validators", derive("validators", raw_validators) == header["validators"], "others are listed")
-    expect("validators", n == len(set(validators)) > 0, "they are no set")
+    expect("validators", header["validators"] == known, "they are not the trusted ones")
+    expect("validators", derive("validators", raw_validators) == header["validators"], "the list does not match the block")
+    expect("validators", n == len(set(validators)) > 0, "the list is empty or has duplicates")
     yield "validators", f"{n}, {quorum} decide"
 
     last, last_hash = header, derive("block header", raw_header)
@@ -574,7 +574,7 @@ def steps(data, trusted, roll=None, player=None):
                "the trail is broken")
         last, last_hash = after, derive("block header", raw)
     view, block, votes = receipt["finalization"]
-    expect("finality", (view, block) == (last["view"], last_hash), "the signatures are of another block")
+    expect("finality", (view, block) == (last["view"], last_hash), "the signatures are for another block")
     voters = [voter for voter, _ in votes]
     expect("finality", len(voters) == quorum and voters == sorted(set(voters)) and voters[-1] < n, "no quorum")
     statement = b"\x02" + varint(view) + block
@@ -587,17 +587,17 @@ def steps(data, trusted, roll=None, player=None):
     table_key, table_entry = b"\x05" + varint(claim["table"]), b"\x05" + raw_table
     good = is_in_state(header["state"], receipt["table_proof"], table_key, table_entry)
     expect("table", good, "it is not in the certified state")
-    expect("table", table["phase"], "no roll is in the air there")
-    expect("table", table["round"] == claim["round"], "another roll is in the air there")
+    expect("table", table["phase"], "the table has no roll in progress")
+    expect("table", table["round"] == claim["round"], "the table is at another roll")
     expect("table", table["phase"]["view"] == header["view"], "another view's coin decides it")
     yield "table", f"{table['name']!r}, {sum(len(bets) for _, bets in table['layout'])} bets"
 
     key, raw_key = receipt["key"]
     state_key = b"\x02" + varint(epoch) + varint(key["version"])
-    expect("dice key", key["version"] == table["phase"]["key_version"], "the dice were thrown under another")
+    expect("dice key", key["version"] == table["phase"]["key_version"], "the roll used another key")
     expect("dice key", is_in_state(header["state"], receipt["key_proof"], state_key, b"\x02" + raw_key),
            "it is not in the certified state")
-    expect("dice key", len(key["members"]) == n and key["threshold"] == quorum, "it is not these validators'")
+    expect("dice key", len(key["members"]) == n and key["threshold"] == quorum, "it does not match the validators")
     is_dealt = trusted.get("insecure") and epoch == 0
     warning = "; INSECURE: whoever made the network could know every roll" if is_dealt else ""
     yield "dice key", f"version {key['version']}, {quorum} of {n} make a coin{warning}"
@@ -612,14 +612,14 @@ def steps(data, trusted, roll=None, player=None):
     if receipt["signed"] is not None:
         r = Reader(content)
         sender, _ = r.hash(), [r.int() for _ in range(3)]
-        expect("throw", r.data[r.at:] == b"\x08" + varint(claim["table"]) + varint(claim["round"]), "it does something else")
+        expect("throw", r.data[r.at:] == b"\x08" + varint(claim["table"]) + varint(claim["round"]), "the transaction is not this roll")
         expect("throw", is_signed(b"bitcraps/1/transaction", network, 0, content, sender, signature), "it is not signed")
         who = sender.hex()[:8]
     yield "throw", f"by {who}"
 
     shares = receipt["shares"]
     sharers = [index for index, *_ in shares]
-    expect("shares", len(shares) == quorum and sharers == sorted(set(sharers)) and sharers[-1] < n, "not the threshold's")
+    expect("shares", len(shares) == quorum and sharers == sorted(set(sharers)) and sharers[-1] < n, "not a threshold of distinct validators")
     coin_id = network + varint(epoch) + varint(key["version"]) + varint(header["view"])
     for index, image, challenge, response in shares:
         good = is_share(coin_id, key["members"][index], image, challenge, response)
@@ -635,29 +635,29 @@ def steps(data, trusted, roll=None, player=None):
 
     total = combination([(weight(index), decode_point(image)) for index, image, *_ in shares])
     coin = derive("coin", coin_id + encode_point(total))
-    expect("coin", coin == claim["coin"], f"the shares make {coin.hex()}")
+    expect("coin", coin == claim["coin"], f"the shares combine to {coin.hex()}")
     yield "coin", coin.hex()
 
     stream = derive("dice", coin + varint(claim["table"]) + varint(claim["round"]), 1024)
     outcome = next(byte for byte in stream if byte < 252) % 36
     dice = (outcome // 6 + 1, outcome % 6 + 1)
-    expect("dice", dice == claim["dice"], f"the coin makes {dice}")
+    expect("dice", dice == claim["dice"], f"the coin yields {dice}")
     yield "dice", f"{dice[0]}-{dice[1]} = {sum(dice)}"
 
     layout = table["layout"]
     mine = [f"{bet} {wager['stake']}" for who, bets in layout for bet, wager in bets if who == claim["player"]]
     expect("bet", claim["player"] is None or mine, "the player has no bet on the roll")
-    yield "bet", ", ".join(mine) or "of nobody in particular"
+    yield "bet", ", ".join(mine) or "no particular player"
 
     paid = [(who, sum(credited(bet, wager, table["rules"], table["point"], dice) for bet, wager in bets))
             for who, bets in layout]
     paid = [(who, chips) for who, chips in paid if chips]
     expect("payout", paid == claim["payouts"], f"the rules pay {[(who.hex()[:8], chips) for who, chips in paid]}")
-    yield "payout", ", ".join(f"{chips} to {who.hex()[:8]}" for who, chips in paid) or "nothing to anybody"
+    yield "payout", ", ".join(f"{chips} to {who.hex()[:8]}" for who, chips in paid) or "no payouts"
 
 
 def is_accepted(data, trusted):
-    """Whether all steps hold; what cannot be decided is not accepted."""
+    """Whether all steps pass; a step that cannot be checked counts as failed."""
     try:
         return bool(list(steps(data, trusted)))
     except (Refused, Undecided):
@@ -694,7 +694,7 @@ def main():
             wrong = bytearray(data)
             wrong[bit // 8] ^= 1 << bit % 8
             if is_accepted(bytes(wrong), trusted):
-                sys.exit(print(f"NO   bit {bit} means nothing") or 1)
+                sys.exit(print(f"NO   flipping bit {bit} goes undetected") or 1)
         print(f"ok   flips       all {8 * len(data)} changed bits are refused")
 
 

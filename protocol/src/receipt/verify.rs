@@ -1,4 +1,4 @@
-//! Checking a receipt, step by step, with nothing but itself and what its reader trusts.
+//! Offline verification of a receipt against a trust anchor.
 
 use alloc::boxed::Box;
 use alloc::collections::BTreeSet;
@@ -18,173 +18,173 @@ use crate::craps::{Dice, Phase, RollTicket, Round, Settlement};
 use crate::identity::{Context, Epoch, NetworkId, PeerId};
 use crate::wire::Hash;
 
-/// What the reader of a receipt believes without it.
+/// The trust anchor for verifying a receipt.
 #[derive(Clone, Copy, Debug)]
 pub enum Trust<'a> {
-    /// A network's beginning, which must have passed [`Genesis::check`].
+    /// A network's genesis, which must have passed [`Genesis::check`].
     Genesis(&'a Genesis),
-    /// Any header of the network: it names the validators of its epoch.
+    /// Any header of the network; it commits to the validators of its epoch.
     Header(&'a Header),
-    /// The end of an epoch, which must have been verified: it names the validators of the next one.
+    /// A verified epoch end; it lists the validators of the next epoch.
     End(&'a Decided),
 }
 
-/// Of which roll, and whose, the reader wants a receipt; what is left out may be any.
+/// The roll and player that a receipt is expected to be for. `None` matches any.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Asked {
-    /// Of which table.
+    /// The expected table.
     pub table: Option<TableId>,
-    /// Of which of its rolls.
+    /// The expected round.
     pub round: Option<Round>,
-    /// Whose.
+    /// The expected player.
     pub player: Option<PeerId>,
 }
 
-/// The steps, in their order. Each rests on those before it.
+/// The verification steps, in order. Each depends on the previous ones.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Step {
-    /// It is the receipt that was asked for.
+    /// The receipt is for the expected table, round and player.
     Subject,
-    /// It is of the trusted network.
+    /// The receipt is for the trusted network.
     Network,
-    /// The block is decided by the validators that are trusted.
+    /// The block's validator set is the trusted one.
     Validators,
-    /// A quorum of them signed the block, or one that stands on it, for good.
+    /// A quorum finalized the block or one of its descendants.
     Finality,
     /// The table with its frozen bets is in the state after the block.
     Table,
-    /// So is the dice key, and it is one.
+    /// The dice key is in the same state and is valid.
     DiceKey,
-    /// The block holds the throw of this roll.
+    /// The block contains the throw of this roll.
     Throw,
-    /// The shares are those of this view's coin, each proved.
+    /// The shares are for this view's coin, and each has a valid proof.
     Shares,
-    /// Together they are the coin.
+    /// The shares combine to the claimed coin.
     Coin,
-    /// The coin is these dice.
+    /// The coin yields the claimed dice.
     Dice,
     /// The player has a bet on the roll.
     Bet,
-    /// The rules pay what is claimed.
+    /// The claimed payouts follow from the rules.
     Payout,
 }
 
-/// A step that holds.
+/// A verification step that passed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Passed {
-    /// Which.
+    /// The step.
     pub step: Step,
-    /// What was found, in words.
+    /// A human-readable summary of what it verified.
     pub found: String,
 }
 
-/// A step that does not hold; those after it were not looked at.
+/// A verification step that failed. Later steps were not run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Failed {
-    /// Which.
+    /// The step.
     pub step: Step,
-    /// Why.
+    /// The reason.
     pub why: Why,
 }
 
-/// Why a step does not hold.
+/// The reason a verification step failed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Why {
-    /// It is of this table instead.
+    /// The receipt is for this table instead.
     OtherTable(TableId),
-    /// It is of this round instead.
+    /// The receipt is for this round instead.
     OtherRound(Round),
-    /// It is this player's instead; or nobody's in particular.
+    /// The receipt is for this player instead, or for no particular player.
     OtherPlayer(Option<PeerId>),
-    /// It is of this network instead.
+    /// The receipt is for this network instead.
     OtherNetwork(NetworkId),
-    /// It is of this epoch, whose validators the reader does not know.
+    /// The receipt is for this epoch, whose validators the verifier does not know.
     OtherEpoch(Epoch),
-    /// The listed validators are not those whom the block names.
+    /// The listed validators do not match the block's commitment.
     NotTheListed,
-    /// They are not those whom the reader trusts.
+    /// The block's validators are not the trusted ones.
     NotTheTrusted,
-    /// The header at this place of the trail does not stand on the one before.
+    /// The header at this index of the trail does not extend the previous one.
     BrokenTrail(usize),
-    /// The signatures are of another block.
+    /// The signatures are for a different block.
     OtherBlock,
-    /// They are not a quorum's.
+    /// The signatures do not form a valid quorum.
     NoQuorum,
     /// The table is not in the state.
     NoSuchTable,
-    /// Bets are still taken there.
+    /// The table has no roll in progress.
     NotRolling,
-    /// Another roll of the table is in the air.
+    /// The table's roll in progress is this one instead.
     NotThisRound(Round),
-    /// Another view's coin decides it.
+    /// The roll is decided by the coin of a different view.
     OtherTicket(RollTicket),
-    /// The key is not in the state.
+    /// The dice key is not in the state.
     NoSuchKey,
-    /// The key is another one than that under which the dice were thrown.
+    /// The roll used a different dice key.
     OtherKey,
-    /// It is not made for these validators and their threshold.
+    /// The dice key's size or threshold does not match the validator set.
     KeySize,
-    /// It is none.
+    /// The dice key is invalid.
     BadKey(BadDiceKey),
     /// The throw is not in the block.
     NotInTheBlock,
-    /// The transaction is not what it says.
+    /// The throw's transaction is malformed or has a bad signature.
     NotAuthentic(NotAuthentic),
-    /// It does something else.
+    /// The transaction is not the throw of this roll.
     NotThisThrow,
-    /// The shares prove no coin.
+    /// The coin shares are invalid.
     BadShares(BadCoinProof),
-    /// The coin is this one instead.
+    /// The shares combine to this coin instead.
     OtherCoin(Coin),
-    /// The dice are these instead.
+    /// The coin yields these dice instead.
     OtherDice(Dice),
     /// The player has no bet up.
     NoBet(PeerId),
-    /// The rules pay something else.
+    /// The claimed payouts do not follow from the rules.
     OtherPayouts,
 }
 
-/// What came of checking a receipt.
+/// The result of verifying a receipt.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Verdict {
-    /// The steps that hold, in their order.
+    /// The steps that passed, in order.
     pub passed: Vec<Passed>,
-    /// What is proved, or the step that does not hold.
+    /// The proven facts, or the step that failed.
     pub end: Result<Box<Proven>, Failed>,
 }
 
-/// What a good receipt proves.
+/// The facts that a valid receipt proves.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Proven {
-    /// On which network.
+    /// The network.
     pub network: NetworkId,
     /// The header of the block with the throw.
     pub header: Header,
-    /// Where.
+    /// The table.
     pub table: TableId,
-    /// What the table is called.
+    /// The table's name.
     pub name: String,
-    /// Which roll.
+    /// The roll's round.
     pub round: Round,
-    /// Whose receipt it is, if anybody's.
+    /// The player the receipt is for, if any.
     pub player: Option<PeerId>,
-    /// How many validators there are.
+    /// The number of validators.
     pub validators: usize,
-    /// Which of them signed.
+    /// The validators that signed the finalization.
     pub signers: Vec<ValidatorIndex>,
-    /// Which of them gave their shares of the coin.
+    /// The validators that contributed coin shares.
     pub sharers: Vec<ValidatorIndex>,
-    /// Who threw; `None` is the house.
+    /// The shooter; `None` if the house threw.
     pub shooter: Option<PeerId>,
     /// The coin.
     pub coin: Coin,
-    /// Everything that the roll did at the table, but for the owner's draws.
+    /// The roll's full settlement, excluding the owner's withdrawals from the bank.
     pub settlement: Settlement,
 }
 
 impl Receipt {
-    /// Checks everything, in the order of [`Step`], until something does not hold.
+    /// Verifies the receipt in the order of [`Step`], stopping at the first failure.
     pub fn verify(&self, trust: Trust<'_>, asked: &Asked) -> Verdict {
         let mut check = Check { receipt: self, trust, passed: Vec::new() };
         let end = check.run(asked);
@@ -258,7 +258,7 @@ impl Check<'_> {
         if asked.player.is_some() && asked.player != claim.player {
             return Err(Why::OtherPlayer(claim.player));
         }
-        let whose = claim.player.map_or("whom it may concern".into(), |player| player.short());
+        let whose = claim.player.map_or("no particular player".into(), |player| player.short());
         let found = format!("table {}, roll {}, for {whose}", claim.table.0, claim.round);
         Ok(((), found))
     }
@@ -298,8 +298,9 @@ impl Check<'_> {
         Ok((set, found))
     }
 
-    /// The newest epoch up to `wanted` whose validators can be trusted, and their hash. The trust begins
-    /// with those who are known already, and each end hands it on.
+    /// Returns the latest epoch up to `wanted` whose validators are trusted, and their hash. Trust
+    /// starts with the anchor's validators, and each verified epoch end extends it to the next
+    /// set.
     fn trusted_validators(&self, wanted: Epoch) -> (Epoch, Hash) {
         let hash = Commitments::hash_of_validators;
         let named = |end: &Decided| end.as_end().map(|closing| closing.validators.to_vec());
@@ -447,7 +448,7 @@ impl Check<'_> {
 
     fn bet(&self) -> Result<((), String), Why> {
         let Receipt { claim, table, .. } = self.receipt;
-        let Some(player) = claim.player else { return Ok(((), "of nobody in particular".into())) };
+        let Some(player) = claim.player else { return Ok(((), "no particular player".into())) };
         let bets = table.table.bets().filter(|(whose, ..)| whose.0 == player.0);
         let bets: Vec<String> = bets.map(|(_, bet, chips)| format!("{bet} {chips}")).collect();
         if bets.is_empty() {
@@ -473,20 +474,20 @@ impl Check<'_> {
                 let all =
                     payouts.iter().map(|(whose, chips)| format!("{chips} to {}", whose.short()));
                 let all = all.collect::<Vec<_>>().join(", ");
-                if all.is_empty() { "nothing to anybody".into() } else { all }
+                if all.is_empty() { "no payouts".into() } else { all }
             }
         };
         Ok((settlement, found))
     }
 }
 
-/// Indices in a row.
+/// Joins indices with spaces.
 fn list(indices: &[ValidatorIndex]) -> String {
     indices.iter().map(ToString::to_string).collect::<Vec<_>>().join(" ")
 }
 
 impl Step {
-    /// All of them, in their order.
+    /// All steps, in order.
     pub const ALL: [Self; 12] = [
         Self::Subject,
         Self::Network,
@@ -525,34 +526,34 @@ impl fmt::Display for Step {
 impl fmt::Display for Why {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::OtherTable(table) => write!(formatter, "it is of table {}", table.0),
-            Self::OtherRound(round) => write!(formatter, "it is of roll {round}"),
+            Self::OtherTable(table) => write!(formatter, "it is for table {}", table.0),
+            Self::OtherRound(round) => write!(formatter, "it is for roll {round}"),
             Self::OtherPlayer(Some(player)) => write!(formatter, "it is for player {player}"),
             Self::OtherPlayer(None) => formatter.write_str("it is for no player in particular"),
-            Self::OtherNetwork(network) => write!(formatter, "it is of network {network}"),
+            Self::OtherNetwork(network) => write!(formatter, "it is for network {network}"),
             Self::OtherEpoch(epoch) => {
-                write!(formatter, "it is of epoch {}, whose validators are unknown", epoch.0)
+                write!(formatter, "it is for epoch {}, whose validators are unknown", epoch.0)
             }
             Self::NotTheListed => {
-                formatter.write_str("the listed validators are not those whom the block names")
+                formatter.write_str("the listed validators do not match the block")
             }
             Self::NotTheTrusted => {
-                formatter.write_str("the block names other validators than those who are trusted")
+                formatter.write_str("the block's validators are not the trusted ones")
             }
             Self::BrokenTrail(place) => {
-                write!(formatter, "block {place} of the trail does not stand on the one before")
+                write!(formatter, "block {place} of the trail does not extend the previous one")
             }
-            Self::OtherBlock => formatter.write_str("the signatures are of another block"),
-            Self::NoQuorum => formatter.write_str("the signatures are not a quorum's"),
+            Self::OtherBlock => formatter.write_str("the signatures are for another block"),
+            Self::NoQuorum => formatter.write_str("the signatures are not a valid quorum"),
             Self::NoSuchTable => formatter.write_str("the table is not in the certified state"),
-            Self::NotRolling => formatter.write_str("no roll is in the air there"),
-            Self::NotThisRound(round) => write!(formatter, "roll {round} is in the air there"),
+            Self::NotRolling => formatter.write_str("the table has no roll in progress"),
+            Self::NotThisRound(round) => write!(formatter, "the table is at roll {round}"),
             Self::OtherTicket(ticket) => {
                 write!(formatter, "the coin of view {} decides the roll", ticket.view)
             }
             Self::NoSuchKey => formatter.write_str("the dice key is not in the certified state"),
-            Self::OtherKey => formatter.write_str("the dice were thrown under another key"),
-            Self::KeySize => formatter.write_str("the dice key is not made for these validators"),
+            Self::OtherKey => formatter.write_str("the roll used another dice key"),
+            Self::KeySize => formatter.write_str("the dice key does not match the validators"),
             Self::BadKey(bad) => bad.fmt(formatter),
             Self::NotInTheBlock => formatter.write_str("the throw is not in the block"),
             Self::NotAuthentic(NotAuthentic::Malformed(malformed)) => {
@@ -561,12 +562,12 @@ impl fmt::Display for Why {
             Self::NotAuthentic(NotAuthentic::BadSignature) => {
                 formatter.write_str("the transaction is not signed by its sender")
             }
-            Self::NotThisThrow => formatter.write_str("the transaction does something else"),
+            Self::NotThisThrow => formatter.write_str("the transaction is not this roll"),
             Self::BadShares(bad) => bad.fmt(formatter),
-            Self::OtherCoin(coin) => write!(formatter, "the shares make {coin}"),
-            Self::OtherDice(dice) => write!(formatter, "the coin makes {dice}"),
+            Self::OtherCoin(coin) => write!(formatter, "the shares combine to {coin}"),
+            Self::OtherDice(dice) => write!(formatter, "the coin yields {dice}"),
             Self::NoBet(player) => write!(formatter, "player {player} has no bet on the roll"),
-            Self::OtherPayouts => formatter.write_str("the rules pay something else"),
+            Self::OtherPayouts => formatter.write_str("the payouts do not match the rules"),
         }
     }
 }
