@@ -1,6 +1,7 @@
-//! Four validators in one program make their dice key, open a table, bet, roll, and agree. What a
-//! driver does with sockets, a disk and a clock, [`World`] does with a queue.
-#![allow(clippy::print_stdout, reason = "this is what it shows")]
+//! Runs four validators in one process: they generate a dice key, open a table, bet, roll and
+//! reach consensus. [`World`] is a minimal driver that replaces sockets, disk and clock with a
+//! queue.
+#![allow(clippy::print_stdout, reason = "the example prints its results")]
 
 use std::collections::VecDeque;
 
@@ -15,24 +16,24 @@ use bitcraps_protocol::time::{BlockTime, Time};
 use bitcraps_protocol::wire::Text;
 
 const TABLE: TableId = TableId(1);
-/// What an identity costs: 2^8 hashes. Real networks ask for more.
+/// The proof-of-work difficulty of an identity: 2^8 hashes. Real networks require more.
 const WORK_BITS: u8 = 8;
 
 struct World {
     now: Time,
     nodes: Vec<Node>,
-    /// What happens next, and to which node. Link N of each node leads to node N.
+    /// Pending events, each with its node's index. Link N of each node leads to node N.
     events: VecDeque<(usize, Event)>,
-    /// Commands that are final.
+    /// Finalized commands.
     done: Vec<CommandId>,
 }
 
 impl World {
-    /// Lets everything happen that is under way; then time passes until the next deadline.
+    /// Delivers events until `is_done`. When none is queued, advances time to the next deadline.
     fn run_until(&mut self, is_done: impl Fn(&Self) -> bool) {
         while !is_done(self) {
             let (index, event) = self.events.pop_front().unwrap_or_else(|| {
-                let deadlines = self.nodes.iter().map(|node| node.deadline().expect("it runs"));
+                let deadlines = self.nodes.iter().map(|node| node.deadline().expect("not halted"));
                 let (next, index) = deadlines.zip(0..).min().expect("there are nodes");
                 self.now = next;
                 (index, Event::Tick)
@@ -42,7 +43,7 @@ impl World {
         }
     }
 
-    /// Executes what a node asks for.
+    /// Executes a node's pending actions.
     fn execute(&mut self, index: usize) {
         while let Some(action) = self.nodes[index].poll() {
             match action {
@@ -51,7 +52,7 @@ impl World {
                     self.events.push_back((index, Event::Sent { link }));
                     self.events.push_back((link.0 as usize, Event::Received { link: back, frame }));
                 }
-                // A driver writes and syncs the record first: no vote leaves before it is durable.
+                // A real driver writes and syncs first: no vote is sent before it is durable.
                 Action::Persist { position, .. } => {
                     self.events.push_back((index, Event::Persisted { position }));
                 }
@@ -66,7 +67,7 @@ impl World {
         }
     }
 
-    /// Submits a player's operation, and waits until it is final.
+    /// Submits a player's operation and runs until it is finalized.
     fn submit(&mut self, index: usize, operation: Operation) {
         let id = self.nodes[index].submit(self.now, Command::Operate(operation)).expect("accepted");
         self.execute(index);
@@ -75,7 +76,7 @@ impl World {
 }
 
 fn main() -> Result<(), Box<dyn std::error::Error>> {
-    // Everybody makes a key of their own, and gives away its card. Real seeds are random.
+    // Each validator generates a key and shares its validator card. Use random seeds in practice.
     let keys = [1, 2, 3, 4].map(|seed| Keypair::from_seed([seed; 32]));
     let proofs = keys.each_ref().map(|key| ProofOfWork::mine(key.peer(), WORK_BITS));
     let members = || keys.iter().zip(proofs);

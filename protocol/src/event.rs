@@ -1,8 +1,8 @@
-//! The boundary between the core and its driver: events in ([`Event`]), actions out ([`Action`]),
-//! the local player's commands ([`Command`]) and why they are refused ([`Refusal`]), faults of
-//! peers ([`Fault`]), and notices for people ([`Notice`]).
+//! The interface between the core and its driver. The driver feeds in [`Event`]s and executes
+//! [`Action`]s. The local player submits [`Command`]s, which may fail with a [`Refusal`]. A peer's
+//! protocol violation is a [`Fault`], and informational output is a [`Notice`].
 //!
-//! Everything that a driver exchanges with the core is exported here.
+//! This module exports every type that a driver exchanges with the core.
 
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -26,53 +26,53 @@ pub use crate::link::{
 pub use crate::record::Key;
 pub use crate::record::{Label, Position, Record, RecordKey};
 
-/// Something that happened.
+/// An input from the driver to the core.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Event {
-    /// A link came up.
+    /// A link was established.
     LinkUp {
-        /// The driver's number for it.
+        /// The id that the driver assigned to the link.
         link: LinkId,
-        /// What it guarantees.
+        /// The link's delivery guarantees.
         kind: LinkKind,
-        /// Bytes of the largest frame it carries.
+        /// The maximum frame size, in bytes.
         mtu: u32,
-        /// Who opened it.
+        /// Which side opened the link.
         direction: Direction,
-        /// The other end.
+        /// The remote endpoint.
         endpoint: Endpoint,
     },
-    /// A link went down. Nothing more arrives on it, and frames that were not yet `Sent` may be
-    /// lost.
+    /// A link was closed or lost. No more frames arrive on it, and frames not yet reported as
+    /// `Sent` may be lost.
     LinkDown {
         /// The link.
         link: LinkId,
     },
-    /// A frame arrived, not longer than the link's MTU.
+    /// A frame was received. It must not exceed the link's MTU.
     Received {
         /// The link.
         link: LinkId,
         /// The frame.
         frame: Bytes,
     },
-    /// The oldest unfinished [`Action::Send`] on this link has left.
+    /// The oldest outstanding [`Action::Send`] on this link has completed.
     Sent {
         /// The link.
         link: LinkId,
     },
     /// This record and all before it are durable.
     Persisted {
-        /// The newest durable record.
+        /// The position of the latest durable record.
         position: Position,
     },
-    /// Answers [`Action::Load`].
+    /// The result of an [`Action::Load`].
     Loaded {
         /// The requested key.
         key: RecordKey,
         /// The record's bytes, or `None` if there is no such record.
         bytes: Option<Bytes>,
     },
-    /// The wall clock's time. Validators state it in their votes; no rule depends on it.
+    /// The current wall-clock time. Validators include it in their votes; no rule depends on it.
     WallClock {
         /// Milliseconds since the Unix epoch.
         unix_ms: u64,
@@ -82,46 +82,47 @@ pub enum Event {
         /// The endpoint that was dialled.
         endpoint: Endpoint,
     },
-    /// Discovery found a possible peer.
+    /// Peer discovery found a candidate peer.
     Discovered {
-        /// Its endpoint.
+        /// The candidate's endpoint.
         endpoint: Endpoint,
     },
-    /// Others can probably reach this node at this endpoint, which it may announce.
+    /// This node is probably reachable at this endpoint, and may advertise it to peers.
     Reachable {
         /// The endpoint.
         endpoint: Endpoint,
     },
-    /// The operator wants a snapshot of the state after the next final block.
+    /// The operator requested a state snapshot, to be taken after the next finalized block.
     SnapshotWanted,
-    /// The deadline has passed.
+    /// The node's deadline has passed.
     Tick,
 }
 
-/// Something for the driver to do. `Send`, `Persist` and `Load` complete as events.
+/// An output from the core for the driver to execute. The driver reports the completion of `Send`,
+/// `Persist` and `Load` with an [`Event`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Action {
-    /// Send a frame; frames of one link keep their order. Completes as [`Event::Sent`].
+    /// Send a frame, in order with the link's other frames. Completes with [`Event::Sent`].
     Send {
         /// The link.
         link: LinkId,
-        /// The frame, not longer than the link's MTU.
+        /// The frame; never longer than the link's MTU.
         frame: Bytes,
     },
-    /// Append a record to the journal; positions are consecutive. Completes as
-    /// [`Event::Persisted`]; if it cannot, the process must stop.
+    /// Append a record to the journal; positions are consecutive. Completes with
+    /// [`Event::Persisted`]. If the write fails, the process must stop.
     Persist {
         /// The record's position.
         position: Position,
         /// The record.
         record: Record,
     },
-    /// Read a durable record. Completes as [`Event::Loaded`].
+    /// Read a record from the journal. Completes with [`Event::Loaded`].
     Load {
         /// The record's key.
         key: RecordKey,
     },
-    /// Open a link. Completes as [`Event::LinkUp`] or [`Event::DialFailed`].
+    /// Open a link. Completes with [`Event::LinkUp`] or [`Event::DialFailed`].
     Dial {
         /// The endpoint to dial.
         endpoint: Endpoint,
@@ -130,80 +131,82 @@ pub enum Action {
     Close {
         /// The link.
         link: LinkId,
-        /// Why.
+        /// The reason for closing it.
         reason: CloseReason,
     },
-    /// Store the keys of the private network in place of the stored ones, and pass them to the node
-    /// at its next start. They are as secret as the node's own key. If they are lost, a neighbour
-    /// can supply the newest key again.
+    /// Store the private network's keys, replacing any stored earlier, and pass them to the node
+    /// on its next start. Protect them like the node's secret key. If they are lost, a neighbour
+    /// can supply the latest key again.
     KeepKeys(Bytes),
-    /// Tell whoever is interested.
+    /// Report a notice to the application.
     Notify(Notice),
 }
 
-/// What the local player can ask for.
-#[expect(clippy::large_enum_variant, reason = "few wait at one time, and few of them open tables")]
+/// A request from the local player.
+#[expect(clippy::large_enum_variant, reason = "few commands are queued, and few open tables")]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Command {
     /// Sign an operation with this node's key and submit it to the chain.
     Operate(Operation),
-    /// Submit a transaction that another key signed.
+    /// Submit a transaction signed by another key.
     Submit(SignedTransaction),
-    /// Send a chat line. It is sent at once or refused, and never goes on the chain.
+    /// Send a chat message. It is sent immediately or refused, and is never stored on the chain.
     Say {
-        /// The table or the peer.
+        /// The table or peer to send it to.
         room: Room,
         /// The text.
         words: Words,
     },
-    /// Propose a new network key for the members that [`Roster::plan`](crate::node::Roster::plan)
-    /// lists. It is refused as unsound while that leaves an account undecided. It takes
-    /// effect once f + 1 validators approve it; this one does. Only for validators.
+    /// Propose a new network key for the members listed by
+    /// [`Roster::plan`](crate::node::Roster::plan). Refused as unsound while the plan leaves any
+    /// account undecided. The key takes effect once f + 1 validators approve it; proposing counts
+    /// as this validator's approval. Validators only.
     Rotate {
-        /// Members to exclude, with those that they brought in; never validators.
+        /// Members to exclude, along with those they introduced. Validators cannot be excluded.
         without: Vec<PeerId>,
-        /// Peers to include in any case.
+        /// Peers to include unconditionally.
         with: Vec<PeerId>,
     },
-    /// Approve a network key that another validator proposed.
+    /// Approve a network key proposed by another validator.
     Endorse {
-        /// The proposal's id, see [`Notice::RotationProposed`].
+        /// The proposal's id, from [`Notice::RotationProposed`].
         rotation: Hash,
     },
-    /// Leave the first rules, so that validators can change. It happens once the owners of q
-    /// validators have asked for it, and is forgotten when the node stops. Only for validators.
+    /// Request an upgrade from the original rules to those that allow validator changes. It takes
+    /// effect once the owners of a quorum of validators have requested it. The request is not
+    /// persisted across restarts. Validators only.
     Upgrade,
 }
 
-/// Identifies an accepted command: the id of its transaction or of its chat line.
+/// The id of an accepted command: that of its transaction or chat message.
 pub type CommandId = TransactionId;
 
-/// Why a command was refused. Nothing has changed.
+/// The reason a command was refused. A refused command has no effect.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Refusal {
-    /// The transaction is invalid after those of its sender that are already pending.
+    /// The transaction is invalid when applied after its sender's pending transactions.
     Rejected(Rejection),
     /// Too many transactions are pending.
     MempoolFull,
-    /// This identity opens tables too often.
+    /// This identity exceeded the rate limit for opening tables.
     TooManyTables,
-    /// Only the players seated at a table and its owner may chat there.
+    /// Only a table's seated players and its owner may chat there.
     NotAtTable,
-    /// Too many chat lines in a short time.
+    /// The chat rate limit was exceeded.
     TooMuchTalk,
-    /// Too many direct messages are not yet delivered.
+    /// Too many direct messages are awaiting delivery.
     TooManyLetters,
-    /// A direct message to this node itself.
+    /// A direct message was addressed to this node itself.
     ToOneself,
     /// The network key cannot be proposed or approved.
     NoRotation(NoRotation),
     /// The submitted bytes are not a transaction signed for this network.
     NotAuthentic,
-    /// The node has stopped; [`Notice::Halted`] gave the reason.
+    /// The node has halted; the reason was reported in [`Notice::Halted`].
     Halted,
 }
 
-/// Something worth telling people; never needed for correctness.
+/// An informational notification. Correctness never depends on handling it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Notice {
     /// The handshake on a link succeeded, and the peer was admitted.
@@ -218,33 +221,33 @@ pub enum Notice {
         /// The peer.
         peer: PeerId,
     },
-    /// A peer broke the protocol.
+    /// A peer violated the protocol.
     Misbehaved {
         /// The link.
         link: LinkId,
-        /// The peer, if the handshake got that far.
+        /// The peer, if the handshake had identified it.
         peer: Option<PeerId>,
-        /// What it did.
+        /// The violation.
         fault: Fault,
-        /// What this node did about it.
+        /// The action that this node took.
         response: Response,
     },
-    /// Behaviour that is typical of an attack.
+    /// Behaviour typical of an attack was detected.
     Suspicious {
         /// The kind of behaviour.
         suspicion: Suspicion,
-        /// Who, if known: a neighbour, or the validator whose signatures show it.
+        /// The suspect, if known: a neighbour, or the validator whose signatures prove it.
         peer: Option<PeerId>,
-        /// How serious it is.
+        /// The severity.
         severity: Severity,
-        /// What this node did about it.
+        /// The action that this node took.
         response: Response,
     },
-    /// A validator provably contradicted itself.
+    /// A validator provably equivocated.
     Evidence {
         /// The validator.
         validator: ValidatorIndex,
-        /// What it did, in words.
+        /// A human-readable description of the offence.
         what: &'static str,
     },
     /// This node entered a view.
@@ -252,7 +255,7 @@ pub enum Notice {
         /// The view.
         view: View,
     },
-    /// A block became final.
+    /// A block was finalized.
     Finalized {
         /// Its height.
         height: Height,
@@ -260,30 +263,30 @@ pub enum Notice {
         view: View,
         /// Its hash.
         hash: BlockHash,
-        /// Its agreed time.
+        /// Its consensus timestamp.
         time: BlockTime,
-        /// How many transactions it holds.
+        /// The number of transactions in it.
         transactions: u32,
     },
-    /// A command's transaction is final.
+    /// A command's transaction was finalized.
     Done {
         /// The command.
         id: CommandId,
-        /// The block that holds it. A light node may name a later one, in whose state it found the
-        /// nonce used.
+        /// The height of the block that contains it. A light node may report a later block: the
+        /// one in whose state it saw the nonce used.
         height: Height,
-        /// The table it opened, if it opened one.
+        /// The table that it opened, if any.
         table: Option<TableId>,
     },
-    /// A command's transaction can no longer be included. It has had no effect, unless the reason is
-    /// [`Rejection::NonceUsed`] and the node has not executed the blocks that might hold it.
+    /// A command's transaction can no longer be included. It had no effect, unless the reason is
+    /// [`Rejection::NonceUsed`] and the node has not executed the blocks that might contain it.
     Failed {
         /// The command.
         id: CommandId,
-        /// Why.
+        /// The reason.
         rejection: Rejection,
     },
-    /// The dice of a final roll are known.
+    /// The dice of a finalized roll were revealed.
     Rolled {
         /// The table.
         table: TableId,
@@ -291,7 +294,7 @@ pub enum Notice {
         round: Round,
         /// The dice.
         dice: Dice,
-        /// The view of the block that holds the roll; its coin decides the dice.
+        /// The view of the block that contains the roll; that view's coin determines the dice.
         view: View,
     },
     /// A roll was settled on the chain.
@@ -303,53 +306,53 @@ pub enum Notice {
         /// The dice.
         dice: Dice,
     },
-    /// A chat line from this node's player or from somebody else.
+    /// A chat message was sent by the local player or received from a peer.
     Said {
         /// The table or the peer.
         room: Room,
-        /// The line, with its author and time.
+        /// The message, with its author and time.
         line: Line,
     },
     /// A direct message was delivered.
     Delivered {
         /// The command that sent it.
         id: CommandId,
-        /// Its receiver.
+        /// The recipient.
         to: PeerId,
     },
-    /// No acknowledgement came for a direct message, and this node has stopped sending it.
+    /// A direct message was not acknowledged, and this node has stopped retrying.
     Undelivered {
         /// The command that sent it.
         id: CommandId,
-        /// Its receiver.
+        /// The recipient.
         to: PeerId,
     },
     /// A validator proposed or approved a new key for this private network.
     RotationProposed {
         /// The proposal's id.
         id: Hash,
-        /// The new key's version; the first key has 0.
+        /// The new key's version; the initial key is version 0.
         version: u32,
-        /// How many validators have approved it.
+        /// The number of approvals so far.
         by: u16,
-        /// How many must.
+        /// The number of approvals required.
         needed: u16,
     },
-    /// This private network has a new key.
+    /// This private network's key was rotated.
     KeyChanged {
-        /// The key's version; the first key has 0.
+        /// The new key's version; the initial key is version 0.
         version: u32,
     },
-    /// This private network has a new key that this node did not get.
+    /// This private network's key was rotated, and this node did not receive the new one.
     LeftOut,
-    /// This validator does not vote for the time being.
+    /// This validator is temporarily not voting.
     Abstains {
-        /// Why.
+        /// The reason.
         reason: &'static str,
     },
-    /// This node has stopped.
+    /// This node has halted.
     Halted {
-        /// Why, in a sentence that says what to do.
+        /// A sentence that gives the cause and what to do.
         reason: String,
     },
 }
@@ -369,22 +372,22 @@ impl fmt::Display for Refusal {
             Self::TooManyTables => formatter
                 .write_str("too many tables opened in a short time: try again in a few seconds"),
             Self::NotAtTable => formatter
-                .write_str("only seated players and the table's owner chat here: sit down first"),
+                .write_str("only seated players and the table's owner can chat: sit down first"),
             Self::TooMuchTalk => {
-                formatter.write_str("too many chat lines at once: try again in a few seconds")
+                formatter.write_str("too many chat messages: try again in a few seconds")
             }
             Self::TooManyLetters => formatter.write_str(
-                "too many of your messages are still undelivered: try again in half a minute",
+                "too many of your messages are still undelivered: try again in 30 seconds",
             ),
-            Self::ToOneself => formatter
-                .write_str("that is this node's own address: name the peer you want to write to"),
+            Self::ToOneself => {
+                formatter.write_str("cannot send a message to yourself: use another peer's address")
+            }
             Self::NoRotation(reason) => reason.fmt(formatter),
             Self::NotAuthentic => formatter.write_str(
-                "not a transaction signed for this network: check the network's id and the key \
-                 it was signed with",
+                "not a transaction signed for this network: check the network id and signing key",
             ),
             Self::Halted => {
-                formatter.write_str("the node has stopped: its status and its log say why")
+                formatter.write_str("the node has stopped: check its status or log for the cause")
             }
         }
     }

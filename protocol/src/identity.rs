@@ -3,8 +3,8 @@
 //!
 //! Every signature covers a [`Domain`] tag, the network, the epoch and the exact bytes that were
 //! sent. All code verifies with [`PeerId::verify`] (Ed25519 `verify_strict`, one signature at a
-//! time). Batch verification may give another result for crafted signatures, so that honest nodes
-//! could disagree about a block.
+//! time). Batch verification can give a different result for crafted signatures, which would let
+//! honest nodes disagree about a block.
 
 use alloc::string::String;
 #[cfg(feature = "simulation")]
@@ -27,13 +27,13 @@ pub struct PeerId(pub [u8; 32]);
 /// A network's id: the hash of its genesis.
 pub type NetworkId = Hash;
 
-/// A period with one set of validators; the first is 0.
+/// A period with a fixed validator set, numbered from 0.
 #[derive(
     Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
 )]
 pub struct Epoch(pub u64);
 
-/// The network and epoch that a signature is for.
+/// The network and epoch that a signature is bound to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Context {
     /// The only network on which it is valid.
@@ -42,8 +42,7 @@ pub struct Context {
     pub epoch: Epoch,
 }
 
-/// The kind of statement that a signature is for. A signature of one kind is invalid for all
-/// others.
+/// A domain separation tag. A signature made in one domain is invalid in all others.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Domain {
     /// A consensus vote.
@@ -54,22 +53,22 @@ pub enum Domain {
     Session,
     /// A validator card.
     Card,
-    /// A validator's answer to one that lost its journal.
+    /// A validator's response to a validator that is recovering from a lost journal.
     Recovery,
     /// A deal or an attestation of the dice key generation.
     KeyGeneration,
     /// A line of a node's audit log.
     Audit,
-    /// A direct message, which others relay.
+    /// A direct message, relayed by other nodes.
     Letter,
-    /// A chat line at a table.
+    /// A chat message at a table.
     Chat,
     /// A validator's approval of a new network key.
     Rotation,
 }
 
 impl Domain {
-    /// Whether simulations may use keyed hashes instead of signatures: where there are many.
+    /// Whether simulations may replace signatures with keyed hashes: in high-volume domains only.
     #[cfg(feature = "simulation")]
     pub(crate) const fn has_stand_in(self) -> bool {
         matches!(self, Self::Vote | Self::Transaction)
@@ -106,7 +105,7 @@ pub struct Signature(pub [u8; 64]);
 pub struct BadSignature;
 
 impl PeerId {
-    /// Checks that this key signed `bytes` as a `domain` statement in `context`.
+    /// Verifies that this key signed `bytes` in `domain` and `context`.
     pub fn verify(
         &self,
         domain: Domain,
@@ -120,7 +119,7 @@ impl PeerId {
             .map_err(|_| BadSignature)
     }
 
-    /// The first eight hexadecimal digits, for people.
+    /// The first eight hexadecimal digits, for display.
     pub fn short(&self) -> String {
         Hash(self.0).short()
     }
@@ -135,25 +134,25 @@ pub struct Keypair {
     simulated: Simulated,
 }
 
-/// What a simulation changed about how a keypair signs.
+/// A simulation's override of how a keypair signs.
 #[cfg(feature = "simulation")]
 #[derive(Clone, Default)]
 pub(crate) enum Simulated {
-    /// Nothing.
+    /// No override.
     #[default]
     Not,
     /// Votes and transactions get a keyed hash of this secret instead of a signature.
     StandIn([u8; 32]),
-    /// This is told of every signature, so that nobody has to check it.
+    /// Every signature is reported to this callback, so that verification can be skipped.
     Witnessed(Arc<Witness>),
 }
 
-/// Hears who signed what, and the signature.
+/// A callback that receives every signature with its signer and message.
 #[cfg(feature = "simulation")]
 pub(crate) type Witness = dyn Fn(&PeerId, Domain, &Context, &[u8], &Signature) + Send + Sync;
 
 impl Keypair {
-    /// The identity whose Ed25519 seed is `seed`.
+    /// Creates a keypair from an Ed25519 seed.
     pub fn from_seed(seed: [u8; 32]) -> Self {
         let secret = SigningKey::from_bytes(&seed);
         let peer = PeerId(secret.verifying_key().to_bytes());
@@ -165,13 +164,13 @@ impl Keypair {
         }
     }
 
-    /// The same identity, which signs as a simulation wants.
+    /// Returns the same identity with a simulation's signing override.
     #[cfg(feature = "simulation")]
     pub(crate) fn simulated(&self, simulated: Simulated) -> Self {
         Self { simulated, ..self.clone() }
     }
 
-    /// The public half.
+    /// The public key.
     pub const fn peer(&self) -> PeerId {
         self.peer
     }
@@ -181,7 +180,7 @@ impl Keypair {
         Zeroizing::new(self.secret.to_bytes())
     }
 
-    /// Signs `bytes` as a `domain` statement in `context`.
+    /// Signs `bytes` in `domain` and `context`.
     pub fn sign(&self, domain: Domain, context: &Context, bytes: &[u8]) -> Signature {
         #[cfg(feature = "simulation")]
         if let Simulated::StandIn(secret) = &self.simulated
@@ -204,7 +203,7 @@ impl Keypair {
         Zeroizing::new(other.mul_clamped(*scalar).to_bytes())
     }
 
-    /// Derives a secret for the use named by `label`; it is the same after every restart.
+    /// Derives a secret for the purpose named by `label`. It is stable across restarts.
     pub fn derive(&self, label: &'static str) -> Zeroizing<[u8; 32]> {
         let mut hasher = Hash::hasher(label);
         hasher.update(self.secret.as_bytes());
@@ -255,7 +254,7 @@ impl ProofOfWork {
         (0..=u64::MAX)
             .map(Self)
             .find(|proof| proof.bits(peer) >= u32::from(bits))
-            .expect("2^64 nonces hold every difficulty that a genesis may ask for")
+            .expect("2^64 nonces suffice for any valid difficulty")
     }
 
     /// The number of leading zero bits that this nonce gives for `peer`.
@@ -267,10 +266,11 @@ impl ProofOfWork {
     }
 }
 
-/// An identity with its proof of work, which can be paid and admitted. Displays as one word.
+/// An identity with its proof of work, as required to receive chips or to connect. Displays as a
+/// single string without spaces.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Address {
-    /// The key.
+    /// The public key.
     pub peer: PeerId,
     /// The proof of work.
     pub proof: ProofOfWork,

@@ -1,4 +1,4 @@
-//! Links between nodes, the faults of peers on them, and the responses to those faults.
+//! Links between nodes, protocol violations by peers, and the responses to them.
 
 use core::fmt;
 use core::time::Duration;
@@ -8,62 +8,62 @@ use serde::{Deserialize, Serialize};
 
 use crate::wire::Malformed;
 
-/// The driver's number for one connection between two nodes; never reused while the process lives.
+/// The driver's id for a connection between two nodes; never reused within a process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct LinkId(pub u64);
 
-/// What a link guarantees about its frames.
+/// A link's delivery guarantees.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum LinkKind {
     /// Ordered and reliable until it goes down, like TCP.
     Stream,
-    /// A frame arrives whole or not at all, perhaps late, twice or out of order, like Bluetooth.
+    /// Frames arrive intact but may be lost, delayed, duplicated or reordered, like Bluetooth.
     Datagram,
 }
 
-/// Who opened a link.
+/// Which side opened a link.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Direction {
-    /// The other side opened it.
+    /// The remote side opened it.
     Inbound,
-    /// This side opened it.
+    /// This node opened it.
     Outbound,
 }
 
-/// A transport's address of a node. Opaque to the core: the transport's number and its own bytes.
+/// A node's transport address: a transport number and bytes that are opaque to the core.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Endpoint {
     /// The transport; 0 is TCP, whose bytes are `host:port` in UTF-8.
     pub transport: u8,
-    /// The address, in the transport's own form.
+    /// The address, in the transport's own encoding.
     pub bytes: Bytes,
 }
 
-/// Why the core closes a link.
+/// The reason the core closes a link.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum CloseReason {
-    /// The other side broke the protocol.
+    /// The peer violated the protocol.
     Fault(Fault),
-    /// Another link to the same peer is kept.
+    /// Another link to the same peer takes precedence.
     Duplicate,
-    /// The link leads to this node itself.
+    /// The node connected to itself.
     Oneself,
-    /// The handshake or the link's acknowledgements took too long.
+    /// The handshake or the link's acknowledgements timed out.
     TimedOut,
-    /// There are too many links.
+    /// The link limit was reached.
     Full,
     /// The peer or its address is banned, or on the operator's deny list.
     Banned,
 }
 
-/// What a peer did wrong.
+/// A protocol violation by a peer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Fault {
     /// Bytes that do not decode as a message.
     Malformed,
     /// A handshake that is not Noise XX of this protocol version.
     Handshake,
-    /// The handshake names another network.
+    /// The handshake is for a different network.
     WrongNetwork,
     /// The proof of work in the handshake has too few zero bits.
     TooLittleWork,
@@ -71,60 +71,60 @@ pub enum Fault {
     WrongIdentity,
     /// A record that does not decrypt, repeats a nonce, or is out of sequence.
     Decryption,
-    /// A frame or message that exceeds the link's limits, or a link whose frames are too short.
+    /// A frame or message that exceeds the link's limits, or a link whose MTU is too small.
     TooLarge,
     /// A relayed message with a bad signature; honest neighbours verify before they relay.
     BadSignature,
     /// A certificate that does not verify.
     BadCertificate,
-    /// A coin share whose proof does not verify. Its signer is not blamed, as relays may change it.
+    /// A coin share with an invalid proof. Its signer is not blamed: a relay may have altered it.
     BadShare,
     /// A block that contradicts its own certificates or its parent.
     BadBlock,
-    /// A message by or about somebody who is not a validator.
+    /// A message from or about a peer that is not a validator.
     NotAValidator,
-    /// An answer without a question.
+    /// A response that was not requested.
     Unsolicited,
-    /// More than the link's budget allows.
+    /// Traffic above the link's rate limit.
     Flooding,
-    /// A record that was already received, sent again by the neighbour or by somebody in between.
+    /// A record that was already received, replayed by the neighbour or by an on-path attacker.
     Replay,
     /// A transaction that its sender did not sign; honest neighbours verify before they relay.
     ForgedTransaction,
-    /// A message in the clear that members of this private network encrypt; the sender has no key.
+    /// A plaintext message of a kind that this private network encrypts; the sender has no key.
     Unsealed,
 }
 
-/// Behaviour that the operators of a network should know about.
+/// Suspicious behaviour that is reported to operators.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Suspicion {
-    /// A leader signs several proposals for one view.
+    /// A leader signed several proposals for one view.
     ProposalBurst,
-    /// A validator contradicts itself.
+    /// A validator signed conflicting messages.
     Equivocation,
-    /// Somebody sends a transaction that the account's key did not sign.
+    /// A peer sent a transaction that the account's key did not sign.
     UnauthorizedTransfer,
-    /// Somebody repeats an earlier record.
+    /// A peer replayed an earlier record.
     Replay,
-    /// Somebody sends more than the rate limits allow.
+    /// A peer exceeded the rate limits.
     Flooding,
 }
 
-/// How serious a [`Suspicion`] is.
+/// The severity of a [`Suspicion`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Severity {
-    /// It may be an accident.
+    /// Possibly accidental.
     Low,
-    /// It costs this node something.
+    /// Wastes this node's resources.
     Medium,
-    /// It is never an accident.
+    /// Never accidental.
     High,
 }
 
-/// What a node did about a [`Fault`] or a [`Suspicion`].
+/// The action that a node took in response to a [`Fault`] or a [`Suspicion`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Response {
-    /// It kept the evidence.
+    /// It recorded the evidence.
     Recorded,
     /// It ignores further messages of that kind.
     Ignored,
@@ -177,7 +177,7 @@ impl From<Malformed> for Fault {
 }
 
 impl Suspicion {
-    /// How serious it is.
+    /// The severity of this suspicion.
     pub const fn severity(self) -> Severity {
         match self {
             Self::Replay => Severity::Low,

@@ -1,38 +1,38 @@
-//! What a simulation sees of a node.
+//! Node activity that is exposed to simulations.
 
 use crate::beacon::CoinShare;
 use crate::block::{BlockHash, View};
 use crate::consensus::{self, Finalization, Notarization, Nullification, Vote};
 use crate::wire::Hash;
 
-/// Something that a node did, for those who check it.
+/// A step that a node took, reported to the simulator's checkers.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Observation {
-    /// It says a vote of its own: for the first time, or again.
+    /// The node sent or resent one of its own votes.
     Vote(Vote),
-    /// It made or accepted a notarization that it did not hold.
+    /// The node assembled or accepted a new notarization.
     Notarization(Notarization),
-    /// It made or accepted a nullification that it did not hold.
+    /// The node assembled or accepted a new nullification.
     Nullification(Nullification),
-    /// It made or accepted a finalization that it did not hold.
+    /// The node assembled or accepted a new finalization.
     Finalization(Finalization),
-    /// It gives its own share of a coin away.
+    /// The node released its own coin share.
     Share {
         /// The coin's view.
         view: View,
-        /// The block that the finalize vote with the share attached is for; `None` if the share
-        /// leaves by itself.
+        /// The block of the finalize vote that carries the share; `None` if the share is sent
+        /// separately.
         with: Option<BlockHash>,
         /// The share.
         share: CoinShare,
     },
-    /// It hears a vote, which is not looked at yet.
+    /// The node received a vote and has not validated it yet.
     Heard {
         /// The vote.
         vote: Vote,
-        /// The hash of the justification of the block that came with it, if it is a proposal.
+        /// For a proposal, the hash of the accompanying block's justification.
         justification: Option<Hash>,
-        /// The first and the last view whose votes it keeps.
+        /// The first and last view for which the node stores votes.
         window: (View, View),
     },
 }

@@ -1,12 +1,12 @@
-//! One seed, many independent streams. A node is given 32 bytes of entropy once; every machine in
-//! it forks a stream of its own by label, so that a new draw in one place moves no other.
+//! Independent random streams from one seed. A node receives 32 bytes of entropy once. Each state
+//! machine forks its own stream by label, so that adding a draw in one does not affect the others.
 
 use rand_chacha::ChaCha8Rng;
 use rand_core::{Rng as _, SeedableRng};
 
 /// A deterministic stream of random numbers.
 ///
-/// Never the source of a secret that must survive a crash: those are derived from keys.
+/// Do not use it for secrets that must survive a crash: derive those from keys.
 #[derive(Clone, Debug)]
 pub struct Rng {
     seed: [u8; 32],
@@ -14,12 +14,12 @@ pub struct Rng {
 }
 
 impl Rng {
-    /// The stream of `seed`.
+    /// Creates a stream from `seed`.
     pub fn new(seed: [u8; 32]) -> Self {
         Self { seed, stream: ChaCha8Rng::from_seed(seed) }
     }
 
-    /// A stream that depends on this one's seed and `label` only, not on what was drawn so far.
+    /// Derives a stream from this one's seed and `label` only; earlier draws do not affect it.
     pub fn fork(&self, label: &str) -> Self {
         Self::new(
             *blake3::Hasher::new_keyed(&self.seed).update(label.as_bytes()).finalize().as_bytes(),
@@ -31,7 +31,7 @@ impl Rng {
         self.stream.fill_bytes(destination);
     }
 
-    /// 32 random bytes.
+    /// Returns 32 random bytes.
     pub fn bytes32(&mut self) -> [u8; 32] {
         let mut bytes = [0; 32];
         self.fill(&mut bytes);

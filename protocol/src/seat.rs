@@ -1,5 +1,5 @@
-//! A table as one player sees it: what is theirs, what they can bet right now, and how long they have
-//! for it. All of it follows from the table, the account and agreed time.
+//! One player's view of a table: their chips and bets, the bets available to them, and the time
+//! left to bet. It is derived from the table, the account and the block time.
 
 use alloc::vec::Vec;
 
@@ -9,39 +9,39 @@ use crate::identity::PeerId;
 use crate::ledger::Account;
 use crate::time::BlockTime;
 
-/// A table as one player sees it.
+/// One player's view of a table.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct PlayerView {
-    /// The round of the next roll, or of the one in the air.
+    /// The round of the next roll, or of the roll in progress.
     pub round: Round,
-    /// Whether the dice are in the air, so that no bet can be made or taken down.
+    /// Whether a roll is in progress; if so, bets cannot be made or taken down.
     pub rolling: bool,
-    /// Where the puck is; `None` is off.
+    /// The point; `None` if the puck is off.
     pub point: Option<Number>,
-    /// Who has the dice.
+    /// The shooter.
     pub shooter: Option<PeerId>,
     /// Whether the player has a seat, and has not left it.
     pub seated: bool,
-    /// How many milliseconds the dice wait at least. `None` if they are in the air, if no bet is up,
-    /// or if nobody has to be waited for.
+    /// Milliseconds left in the betting window. `None` if a roll is in progress, no bet is up, or
+    /// there is no player to wait for.
     pub betting_left_ms: Option<u64>,
-    /// After how many milliseconds the house throws if the shooter does not; `None` if the dice are
-    /// in the air or no bet is up.
+    /// Milliseconds until the house rolls in the shooter's place; `None` if a roll is in progress
+    /// or no bet is up.
     pub house_throws_in_ms: Option<u64>,
-    /// Why the player cannot throw the dice; `None` if they can. A throw that comes before the end of
-    /// the betting time waits for it.
+    /// The reason the player cannot roll; `None` if they can. A roll requested early is deferred
+    /// until the betting window closes.
     pub cannot_roll: Option<Rejection>,
-    /// The player's chips that are on no table.
+    /// The player's balance, excluding chips on tables.
     pub balance: Chips,
     /// The player's stakes on this table.
     pub on_table: Chips,
     /// The player's bets.
     pub bets: Vec<BetUp>,
-    /// What the player can bet right now or, without a seat, could bet with one. Empty while the dice
-    /// are in the air.
+    /// The bets that the player can make now, or could make if seated. Empty while a roll is in
+    /// progress.
     pub choices: Vec<BetChoice>,
-    /// This table's other bets, by the reason for which they cannot be made right now.
+    /// The table's other bets, grouped by the reason they are unavailable.
     pub closed: Vec<ClosedBets>,
 }
 
@@ -57,18 +57,18 @@ pub struct BetUp {
     pub working: bool,
 }
 
-/// Bets that cannot be made right now, all for the same reason.
+/// Bets that are currently unavailable for the same reason.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct ClosedBets {
-    /// Why.
+    /// The reason.
     pub why: Rejection,
-    /// Which.
+    /// The bets.
     pub bets: Vec<Bet>,
 }
 
 impl PlayerView {
-    /// How `table` looks to `player`, who has `account`, if the next block comes at `at`.
+    /// Builds the view of `table` for `player` with `account`, assuming the next block is at `at`.
     pub fn of(table: &Table, player: PeerId, account: Account, at: Moment) -> Self {
         let (own, now) = (Player(player.0), at.time);
         let bets = table.bets().filter(|(owner, ..)| *owner == own).map(|(_, bet, stake)| {

@@ -1,8 +1,8 @@
-//! What a simulator may change about a [`Node`](crate::node::Node), and what it may see of it:
-//! [`Simulation`] goes into [`Node::simulated`](crate::node::Node::simulated).
+//! Hooks that let a simulator modify and observe a [`Node`](crate::node::Node): pass a
+//! [`Simulation`] to [`Node::simulated`](crate::node::Node::simulated).
 //!
-//! The feature `simulation` only adds. A node made by `Node::new` behaves the same with it and
-//! without it, no driver calls anything in here, and nothing of it is ever negotiated with a peer.
+//! The `simulation` feature is purely additive. A node created by `Node::new` behaves the same
+//! with and without it, no driver uses this module, and nothing in it is negotiated with peers.
 
 pub use crate::chain::simulated::Draft;
 pub use crate::consensus::twins;

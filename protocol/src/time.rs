@@ -1,5 +1,5 @@
-//! Points on the driver's monotonic clock. The core never reads a clock: every `handle` is told
-//! the time, and every `deadline` is a point on the same clock.
+//! Instants on the driver's monotonic clock. The core never reads a clock: every `handle` takes
+//! the current time, and every `deadline` returns an instant on the same clock.
 
 use core::fmt;
 use core::ops::{Add, Sub};
@@ -9,8 +9,7 @@ use serde::{Deserialize, Serialize};
 
 /// Microseconds since an origin that the driver chooses; never decreases within one process.
 ///
-/// Not a date. The dates that blocks carry are agreed by consensus and live in
-/// [`BlockTime`].
+/// This is not wall-clock time. For block timestamps, see [`BlockTime`].
 #[derive(
     Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
 )]
@@ -20,7 +19,7 @@ impl Time {
     /// The origin of the driver's clock.
     pub const ZERO: Self = Self(0);
 
-    /// The point `micros` microseconds after the origin.
+    /// The instant `micros` microseconds after the origin.
     pub const fn from_micros(micros: u64) -> Self {
         Self(micros)
     }
@@ -30,7 +29,7 @@ impl Time {
         self.0
     }
 
-    /// How long after `earlier` this point is; zero if it is not later.
+    /// The time elapsed since `earlier`; zero if `earlier` is later.
     pub fn since(self, earlier: Self) -> Duration {
         Duration::from_micros(self.0.saturating_sub(earlier.0))
     }
@@ -39,7 +38,7 @@ impl Time {
 impl Add<Duration> for Time {
     type Output = Self;
 
-    /// Saturates at the end of time (584,000 years), so that no configured delay can overflow.
+    /// Saturates (after 584,000 years), so that no configured delay can overflow.
     fn add(self, delay: Duration) -> Self {
         let micros = u64::try_from(delay.as_micros()).unwrap_or(u64::MAX);
         Self(self.0.saturating_add(micros))
@@ -54,8 +53,8 @@ impl Sub for Time {
     }
 }
 
-/// Unix time in milliseconds as agreed by consensus: strictly increasing along a chain, the median
-/// of what validators' wall clocks said. For display and table deadlines only.
+/// A consensus timestamp in Unix milliseconds: the median of the validators' wall clocks, strictly
+/// increasing along a chain. For display and table deadlines only.
 #[derive(
     Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
 )]
@@ -67,7 +66,7 @@ impl BlockTime {
         self.0
     }
 
-    /// The agreed time `millis` milliseconds later; saturates.
+    /// Adds `millis` milliseconds, saturating.
     pub const fn plus_millis(self, millis: u64) -> Self {
         Self(self.0.saturating_add(millis))
     }

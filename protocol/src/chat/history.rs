@@ -1,4 +1,4 @@
-//! The newest lines of the most recently used rooms.
+//! The latest messages of the most recently used rooms.
 
 use alloc::collections::{BTreeMap, VecDeque};
 
@@ -6,12 +6,12 @@ use super::{Room, Words};
 use crate::identity::PeerId;
 use crate::time::BlockTime;
 
-/// Lines kept for each room.
+/// Maximum messages retained per room.
 pub const LINES: usize = 100;
-/// Rooms whose lines are kept. A new room replaces the one that was silent for longest.
+/// Maximum rooms retained. A new room evicts the least recently used one.
 pub const ROOMS: usize = 64;
 
-/// A chat line.
+/// A chat message.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Line {
     /// Its author.
@@ -22,16 +22,16 @@ pub struct Line {
     pub words: Words,
 }
 
-/// At most [`ROOMS`] times [`LINES`].
+/// At most [`LINES`] messages in each of at most [`ROOMS`] rooms.
 #[derive(Debug)]
 pub(super) struct History {
-    pub(super) rooms: BTreeMap<Room, Kept>,
-    /// How many lines there have been.
+    pub(super) rooms: BTreeMap<Room, RoomHistory>,
+    /// The total number of messages so far.
     said: u64,
 }
 
 #[derive(Debug, Default)]
-pub(super) struct Kept {
+pub(super) struct RoomHistory {
     lines: VecDeque<Line>,
     newest: u64,
 }
@@ -42,22 +42,22 @@ impl History {
     }
 
     pub(super) fn lines(&self, room: Room) -> impl Iterator<Item = &Line> {
-        self.rooms.get(&room).into_iter().flat_map(|kept| &kept.lines)
+        self.rooms.get(&room).into_iter().flat_map(|history| &history.lines)
     }
 
     pub(super) fn note(&mut self, room: Room, line: Line) {
         if !self.rooms.contains_key(&room) && self.rooms.len() >= ROOMS {
-            let silent = self.rooms.iter().min_by_key(|(_, kept)| kept.newest);
+            let silent = self.rooms.iter().min_by_key(|(_, history)| history.newest);
             if let Some(victim) = silent.map(|(room, _)| *room) {
                 self.rooms.remove(&victim);
             }
         }
         self.said += 1;
-        let kept = self.rooms.entry(room).or_default();
-        kept.newest = self.said;
-        if kept.lines.len() >= LINES {
-            kept.lines.pop_front();
+        let history = self.rooms.entry(room).or_default();
+        history.newest = self.said;
+        if history.lines.len() >= LINES {
+            history.lines.pop_front();
         }
-        kept.lines.push_back(line);
+        history.lines.push_back(line);
     }
 }

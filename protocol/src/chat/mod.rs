@@ -1,8 +1,8 @@
-//! Chat: at a table, where everybody can read it, or with one peer.
+//! Chat: public at a table, or private with one peer.
 //!
-//! Chat is not part of consensus and is kept in memory only. Lines are short, each author may send
-//! only a few at a time, and only the newest are kept. Lines at a table are signed by their author
-//! and broadcast. A line to one peer is a [direct message](crate::mesh::direct), which relays
+//! Chat is not part of consensus and is held in memory only. Messages are short and rate-limited
+//! per author, and only the latest are retained. Table messages are signed by their author and
+//! broadcast. A message to one peer is a [direct message](crate::mesh::direct), which relays
 //! cannot read.
 
 mod history;
@@ -22,20 +22,20 @@ use crate::mesh::{Authors, Bucket, Rate};
 use crate::time::{BlockTime, Time};
 use crate::wire::{Hash, Text, encode};
 
-/// Bytes of the longest line.
+/// Maximum length of a chat message, in bytes.
 pub const TEXT_BYTES: usize = 512;
 
-/// The text of a line.
+/// The text of a chat message.
 pub type Words = Text<TEXT_BYTES>;
 
-/// An author's budget: a burst of 8 lines, then one every two seconds.
+/// The rate limit per author: a burst of 8 messages, then one every two seconds.
 const PER_AUTHOR: Rate = Rate { burst: 16, per_second: 1 };
-/// What a line costs.
+/// Tokens consumed per message.
 const LINE_COSTS: u64 = 2;
-/// How long an author whose budget is spent must wait for the next line.
+/// The time a rate-limited author must wait before the next message.
 pub const PAUSE: Duration = Duration::from_secs(LINE_COSTS / PER_AUTHOR.per_second);
 
-/// Where a line is said.
+/// A chat channel.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Room {
     /// At a table.
@@ -44,47 +44,47 @@ pub enum Room {
     Peer(PeerId),
 }
 
-/// The signed part of a line at a table.
+/// The signed part of a table message.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 struct Statement {
     table: TableId,
     from: Address,
-    /// Increases with every line of the author, also across restarts.
+    /// A per-author sequence number, which also increases across restarts.
     number: u64,
     words: Words,
 }
 
-/// A line at a table as it is broadcast; not yet verified.
+/// A table message as broadcast; not yet verified.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SignedLine {
     statement: Statement,
     signature: Signature,
 }
 
-/// What to do with a received line.
+/// The result of validating a received message.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Verdict {
     /// It is new: relay it.
     News(Line),
-    /// It is a duplicate, or its author's budget is spent: drop it.
+    /// It is a duplicate, or its author is rate-limited: drop it.
     Idle,
-    /// Its signature is not the author's.
+    /// Its signature is invalid.
     Forged,
 }
 
-/// The author's budget is spent, or this node's wall clock is not known yet.
+/// The author is rate-limited, or this node's wall clock is not known yet.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct TooMuch;
 
-/// The newest lines, and the budgets of their authors.
+/// Recent chat messages and per-author rate limits.
 #[derive(Debug)]
 pub(crate) struct Chat {
     history: History,
-    /// Budgets of authors at tables.
+    /// Rate limits for table messages.
     authors: Authors,
-    /// Budgets of peers who send direct messages, which prove their identity.
+    /// Rate limits for the authenticated senders of direct messages.
     writers: Authors,
-    /// The budget of this node's player.
+    /// The local player's rate limit.
     own: Bucket,
     next_number: Option<u64>,
 }
@@ -100,7 +100,7 @@ impl SignedLine {
         self.statement.from
     }
 
-    /// The line's id.
+    /// The message's id.
     pub fn id(&self) -> Hash {
         Hash::of("bitcraps 2026 chat line", self)
     }
@@ -122,17 +122,17 @@ impl Chat {
         }
     }
 
-    /// Sets the wall clock, from which the numbers of lines continue.
+    /// Seeds the sequence number from the wall clock, on the first call.
     pub(crate) fn wall_clock(&mut self, unix_ms: u64) {
         self.next_number.get_or_insert(unix_ms);
     }
 
-    /// The lines of a room, oldest first.
+    /// A room's messages, oldest first.
     pub(crate) fn lines(&self, room: Room) -> impl Iterator<Item = &Line> {
         self.history.lines(room)
     }
 
-    /// Signs a line of this node's player at a table.
+    /// Signs and records a table message from the local player.
     pub(crate) fn say(
         &mut self,
         now: Time,
@@ -151,7 +151,7 @@ impl Chat {
         Ok((SignedLine { statement, signature }, line))
     }
 
-    /// Records a line that this node's player sends to a peer.
+    /// Records a direct message from the local player.
     pub(crate) fn write(
         &mut self,
         now: Time,
@@ -164,7 +164,7 @@ impl Chat {
         Ok(self.note(Room::Peer(to), own, at, words))
     }
 
-    /// Checks that this node's player may send one more line.
+    /// Checks that the rate limit allows the local player another message.
     pub(crate) fn affords(&mut self, now: Time) -> Result<(), TooMuch> {
         if self.own.affords(now, LINE_COSTS) { Ok(()) } else { Err(TooMuch) }
     }
@@ -173,7 +173,7 @@ impl Chat {
         if self.own.take(now, LINE_COSTS) { Ok(()) } else { Err(TooMuch) }
     }
 
-    /// Checks a received line whose author may chat at its table, the cheapest check first.
+    /// Validates a received message whose author may chat at its table, cheapest check first.
     pub(crate) fn judge(
         &mut self,
         now: Time,
@@ -194,7 +194,7 @@ impl Chat {
         Verdict::News(self.note(Room::Table(table), peer, at, words.clone()))
     }
 
-    /// Records a line that a peer sent to this node, unless the peer's budget is spent.
+    /// Records a direct message from a peer, unless the peer is rate-limited.
     pub(crate) fn hear(
         &mut self,
         now: Time,

@@ -1,5 +1,5 @@
-//! Bytes as one word that people can copy: a prefix for the kind of text, base32, and a checksum
-//! against typing errors.
+//! ASCII armor: a text encoding for bytes that users copy and paste. It consists of a type prefix,
+//! base32 data, and a checksum that catches typos.
 
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -13,25 +13,25 @@ use serde::de::DeserializeOwned;
 use super::{Hash, decode};
 
 const CHECKSUM_BYTES: usize = 4;
-/// The most digits that are decoded; the longest word is a fraction of that.
+/// The maximum number of base32 digits decoded; far more than any valid string has.
 const MOST_DIGITS: usize = 16 * 1024;
-/// After how many spaces or line breaks a word may end.
+/// The maximum number of whitespace positions tried as the end of the string.
 const MOST_BREAKS: usize = 64;
 
-/// Why a text could not be read.
+/// An error from decoding an armored string.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum BadText {
-    /// It does not begin with this prefix: it is a different kind of text.
+    /// The string lacks this prefix, so it is of a different type.
     Prefix(&'static str),
-    /// It has a character or a length that base32 does not allow.
+    /// The string has a character or a length that is invalid in base32.
     Characters,
-    /// The checksum is wrong: it was mistyped or cut off.
+    /// The checksum does not match: the string was mistyped or truncated.
     Checksum,
-    /// The checksum is right, but the content is invalid.
+    /// The checksum matches, but the content is invalid.
     Content,
-    /// It ends too early.
+    /// The string is truncated.
     Incomplete {
-        /// How many of its characters are there.
+        /// The number of characters present.
         characters: usize,
     },
 }
@@ -40,7 +40,7 @@ impl fmt::Display for BadText {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Prefix(prefix) => write!(formatter, "does not begin with \"{prefix}\""),
-            Self::Characters => formatter.write_str("has characters that do not belong there"),
+            Self::Characters => formatter.write_str("contains invalid characters"),
             Self::Checksum => {
                 formatter.write_str("was mistyped or cut off (wrong checksum): copy it again")
             }
@@ -57,7 +57,7 @@ impl fmt::Display for BadText {
 
 impl core::error::Error for BadText {}
 
-/// Encodes `bytes` as a lower-case word that begins with `prefix`.
+/// Encodes `bytes` as a lower-case string that begins with `prefix`.
 pub fn armor(prefix: &'static str, bytes: &[u8]) -> String {
     let mut sealed = bytes.to_vec();
     sealed.extend_from_slice(&checksum(prefix, bytes));
@@ -66,23 +66,23 @@ pub fn armor(prefix: &'static str, bytes: &[u8]) -> String {
     text
 }
 
-/// Decodes a word that [`armor`] made with the same prefix, as people copy it: in upper or lower case,
-/// over several lines, in quotes, with a full stop, in the middle of a message.
+/// Decodes a string produced by [`armor`] with the same prefix. Decoding is case-insensitive and
+/// tolerates line breaks, quotes, a trailing full stop and surrounding text.
 pub fn dearmor(prefix: &'static str, text: &str) -> Result<Vec<u8>, BadText> {
     let (digits, breaks) = pasted(prefix, text)?;
     if digits.len() > MOST_DIGITS {
         return Err(BadText::Characters);
     }
     let whole = unsealed(prefix, &digits);
-    // What follows a space or a line break may be the next word of a message.
+    // Text after a space or line break may belong to the surrounding message.
     let parts = breaks.iter().rev().filter(|end| **end < digits.len()).take(MOST_BREAKS);
     whole.or_else(|error| {
         parts.into_iter().find_map(|end| unsealed(prefix, &digits[..*end]).ok()).ok_or(error)
     })
 }
 
-/// Reads a value of at most `limit` bytes from a word, as [`dearmor`] does, and tells a text that was
-/// cut off from one that was mistyped.
+/// Decodes a value of at most `limit` bytes from an armored string, like [`dearmor`], and
+/// distinguishes truncated input from mistyped input.
 pub fn read_armored<T: Serialize + DeserializeOwned>(
     prefix: &'static str,
     text: &str,
@@ -103,7 +103,7 @@ pub fn read_armored<T: Serialize + DeserializeOwned>(
     Err(if is_cut { BadText::Incomplete { characters } } else { error })
 }
 
-/// Whether `bytes` are only the beginning of a value's encoding.
+/// Whether `bytes` are a truncated encoding of a value.
 pub fn is_cut_short<T: DeserializeOwned>(bytes: &[u8]) -> bool {
     missing::<T>(bytes).is_none()
 }
@@ -117,7 +117,7 @@ fn missing<T: DeserializeOwned>(bytes: &[u8]) -> Option<usize> {
     }
 }
 
-/// The digits after the prefix, and where spaces or line breaks were between them.
+/// Extracts the digits after the prefix, and the positions of whitespace between them.
 fn pasted(prefix: &'static str, text: &str) -> Result<(Vec<u8>, Vec<usize>), BadText> {
     let lower = text.to_ascii_lowercase();
     let starts = |at: &usize| !lower[..*at].ends_with(|symbol: char| symbol.is_alphanumeric());

@@ -1,4 +1,4 @@
-//! Lists and texts with a maximum length in their type, which decoding enforces.
+//! Lists and strings with a maximum length in their type, enforced when decoding.
 
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -8,28 +8,28 @@ use core::ops::Deref;
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize};
 
-/// More elements or bytes than the type allows.
+/// A list or string exceeds its maximum length.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct TooLong {
-    /// What the type allows.
+    /// The maximum length, in elements or bytes.
     pub limit: usize,
 }
 
 impl fmt::Display for TooLong {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(formatter, "longer than the {} allowed", self.limit)
+        write!(formatter, "longer than the limit of {}", self.limit)
     }
 }
 
 impl core::error::Error for TooLong {}
 
-/// At most `MAX` elements.
+/// A list of at most `MAX` elements.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize)]
 #[serde(transparent)]
 pub struct List<T, const MAX: usize>(Vec<T>);
 
 impl<T, const MAX: usize> List<T, MAX> {
-    /// Wraps `items`, if there are not too many.
+    /// Wraps `items`. Fails if there are more than `MAX`.
     pub fn new(items: Vec<T>) -> Result<Self, TooLong> {
         if items.len() > MAX { Err(TooLong { limit: MAX }) } else { Ok(Self(items)) }
     }
@@ -54,13 +54,13 @@ impl<'de, T: Deserialize<'de>, const MAX: usize> Deserialize<'de> for List<T, MA
     }
 }
 
-/// At most `MAX` bytes of UTF-8 without control characters, so that printing it is harmless.
+/// A string of at most `MAX` bytes without control characters, which is safe to print.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize)]
 #[serde(transparent)]
 pub struct Text<const MAX: usize>(String);
 
 impl<const MAX: usize> Text<MAX> {
-    /// Wraps `text` if it fits; control characters are refused like excess length.
+    /// Wraps `text`. Fails with [`TooLong`] if it is too long or contains control characters.
     pub fn new(text: impl Into<String>) -> Result<Self, TooLong> {
         let text = text.into();
         if text.len() > MAX || text.chars().any(char::is_control) {

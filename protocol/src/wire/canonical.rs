@@ -7,15 +7,15 @@ use serde::de::DeserializeOwned;
 
 use super::{Malformed, decode, encode};
 
-/// If `bytes` decode, panics unless they are the value's only encoding: with a byte more, a byte
-/// less or a smaller limit they must not decode.
+/// If `bytes` decode, asserts that they are the value's only encoding, and that decoding fails
+/// with a byte added, a byte removed or a smaller limit.
 pub(crate) fn assert_canonical<T: Serialize + DeserializeOwned + PartialEq + Debug>(
     bytes: &[u8],
     limit: usize,
 ) {
     let Ok(value) = decode::<T>(bytes, limit) else { return };
     assert_eq!(encode(&value), bytes, "{value:?} has two encodings");
-    assert_eq!(decode::<T>(bytes, bytes.len()).as_ref(), Ok(&value), "and one meaning");
+    assert_eq!(decode::<T>(bytes, bytes.len()).as_ref(), Ok(&value), "decodes at the exact limit");
     let longer = [bytes, &[0]].concat();
     assert!(decode::<T>(&longer, limit).is_err(), "trailing bytes");
     if let Some((_, shorter)) = bytes.split_last() {

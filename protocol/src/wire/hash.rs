@@ -17,11 +17,11 @@ pub struct Hash(pub [u8; 32]);
 /// A domain tag: the context string of BLAKE3's key derivation mode.
 pub type Digest = &'static str;
 
-/// A BLAKE3 computation under a domain tag.
+/// An incremental BLAKE3 hasher with a domain tag.
 pub type Hasher = blake3::Hasher;
 
 impl Hash {
-    /// A computation under the domain tag `digest`.
+    /// Creates a hasher with the domain tag `digest`.
     pub fn hasher(digest: Digest) -> Hasher {
         Hasher::new_derive_key(digest)
     }
@@ -36,7 +36,7 @@ impl Hash {
         Self::of_bytes(digest, &encode(value))
     }
 
-    /// The first eight hexadecimal digits, for people.
+    /// The first eight hexadecimal digits, for display.
     pub fn short(&self) -> String {
         alloc::format!("{self}").chars().take(8).collect()
     }

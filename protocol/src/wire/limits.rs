@@ -1,60 +1,60 @@
 //! Limits that all nodes of a network must share. Changing one needs a new
 //! [`VERSION`](super::VERSION).
 
-/// Validators in one epoch. More than 100 are not recommended, but the simulator tests them.
+/// Maximum validators per epoch. More than 100 are not recommended, but are tested in simulation.
 pub const VALIDATORS: usize = 512;
 
-/// Bytes of a block's body.
+/// Maximum size of a block body, in bytes.
 pub const BODY_BYTES: usize = 256 * 1024;
 
-/// Bytes of a block's body above which an honest leader adds no more transactions.
+/// Body size, in bytes, above which an honest leader adds no more transactions.
 pub const BODY_TARGET_BYTES: usize = 64 * 1024;
 
-/// Bytes of one message in a session, before it is split into records: a body, the two certificates
+/// Maximum size of a session message before fragmentation, in bytes: a body, the two certificates
 /// that justify it, two certificates of its own, and framing.
 pub const MESSAGE_BYTES: usize = BODY_BYTES + 4 * VALIDATORS * 80 + 8192;
 
-/// Bytes of one journal record, for writers and readers alike. New records fit into
+/// Maximum size of a journal record, in bytes, for both writers and readers. New records fit in
 /// [`MESSAGE_BYTES`]; earlier releases wrote state buckets of up to this size.
 pub const RECORD_BYTES: usize = 4 * 1024 * 1024;
 
-/// Bytes of one transaction.
+/// Maximum size of a transaction, in bytes.
 pub const TRANSACTION_BYTES: usize = 8 * 1024;
 
-/// Bytes of one transaction that proves something against a validator: more than two deals of a dice
-/// key among 128.
+/// Maximum size of a transaction with evidence against a validator, in bytes: enough for two dice
+/// key deals among 128 validators.
 pub const ACCUSATION_BYTES: usize = 24 * 1024;
 
-/// Transactions in one block.
+/// Maximum transactions per block.
 pub const BLOCK_TRANSACTIONS: usize = 1024;
 
-/// Transactions of one account in one block.
+/// Maximum transactions per account per block.
 pub const BLOCK_TRANSACTIONS_PER_ACCOUNT: usize = 64;
 
-/// Accounts that one block may create.
+/// Maximum accounts created per block.
 pub const BLOCK_NEW_ACCOUNTS: usize = 64;
 
-/// How far a nonce may be above the account's last one.
+/// Maximum gap between a nonce and the account's last one.
 pub const NONCE_GAP: u64 = 64;
 
-/// How many blocks ahead a transaction's expiry may lie.
+/// Maximum number of blocks until a transaction's expiry.
 pub const EXPIRY_BLOCKS: u64 = 100_000;
 
-/// How many views ahead of its own a validator keeps votes.
+/// The number of future views for which a validator stores votes.
 pub const VIEW_WINDOW: u64 = 64;
 
-/// Unfinalized blocks above which leaders propose empty ones.
+/// The number of unfinalized blocks above which leaders propose empty ones.
 pub const UNFINALIZED_BLOCKS: usize = 64;
 
-/// Neighbours that one announcement may name: as many as there can be validators, so that nothing
-/// is relayed in a full mesh.
+/// Maximum neighbours in one announcement. Equal to the validator limit, so that nothing is
+/// relayed in a full mesh.
 pub const NEIGHBOURS: usize = VALIDATORS;
 
-/// Bytes of a network's or a table's name.
+/// Maximum length of a network or table name, in bytes.
 pub const NAME_BYTES: usize = 64;
 
-/// Bytes of an encoded genesis.
+/// Maximum size of an encoded genesis, in bytes.
 pub const GENESIS_BYTES: usize = 256 * 1024;
 
-/// Accounts that a genesis may fund.
+/// Maximum accounts funded by a genesis.
 pub const GENESIS_ALLOCATIONS: usize = 1024;

@@ -1,8 +1,8 @@
 //! Encoding and decoding of values, and size limits (`docs/formats.md`).
 //!
-//! Values are encoded with postcard. Decoding accepts only what encoding the value would give, with
-//! no trailing bytes and no longer integer forms. So every value has one encoding, and a hash or
-//! signature over the bytes is one over the value.
+//! Values are encoded with postcard. Decoding accepts only the canonical encoding: no trailing
+//! bytes and no overlong integers. Every value thus has exactly one encoding, and a hash or
+//! signature over the bytes commits to the value.
 
 mod armor;
 mod bounded;
@@ -28,14 +28,14 @@ pub use hash::{Digest, Hash, Hasher};
 /// The protocol version. Nodes of different versions refuse each other's handshakes.
 pub const VERSION: u16 = 1;
 
-/// Bytes that are not the encoding of a value of the expected type.
+/// An error from decoding a value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Malformed {
     /// Longer than the type's limit; nothing was decoded.
     TooLarge,
     /// Not a value of this type: truncated, an unknown variant, or beyond a field's limit.
     Undecodable,
-    /// Not the canonical encoding of the value: trailing bytes or a longer integer form.
+    /// Not the canonical encoding of the value: trailing bytes or an overlong integer.
     NotCanonical,
 }
 
@@ -54,13 +54,13 @@ impl core::error::Error for Malformed {}
 /// Initial capacity, enough for most messages.
 const TYPICAL_BYTES: usize = 256;
 
-/// The canonical bytes of `value`.
+/// Encodes `value` canonically.
 pub fn encode<T: Serialize + ?Sized>(value: &T) -> Vec<u8> {
     postcard::serialize_with_flavor(value, Written(Vec::with_capacity(TYPICAL_BYTES)))
         .expect("serialising our own plain data types into memory cannot fail")
 }
 
-/// The canonical bytes of a value that is kept or sent: they take no more room than their length.
+/// Encodes a value that will be stored or sent into a buffer with no spare capacity.
 pub(crate) fn encode_exact<T: Serialize + ?Sized>(value: &T) -> Bytes {
     encode(value).into_boxed_slice().into()
 }
@@ -107,7 +107,7 @@ fn is_encoding<T: Serialize>(bytes: &[u8], value: &T) -> bool {
     postcard::serialize_with_flavor(value, Expected(bytes)) == Ok(true)
 }
 
-/// The expected bytes that are still to come while a value is encoded.
+/// The remaining expected bytes while a value is encoded.
 struct Expected<'a>(&'a [u8]);
 
 impl Flavor for Expected<'_> {
@@ -115,7 +115,7 @@ impl Flavor for Expected<'_> {
 
     #[inline]
     fn try_push(&mut self, byte: u8) -> postcard::Result<()> {
-        // Keys and signatures come byte by byte, so this must be inlined.
+        // Keys and signatures are serialized byte by byte, so this must be inlined.
         let (next, rest) = self.0.split_first().ok_or(postcard::Error::SerializeBufferFull)?;
         if *next != byte {
             return Err(postcard::Error::SerializeBufferFull);
