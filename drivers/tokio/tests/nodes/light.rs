@@ -133,7 +133,7 @@ pub(crate) async fn plays(program: &Path) {
         let rolled = output(&data_dir, &["roll", &table]).await;
         // The table that a neighbour has proved may be a roll behind.
         let why = String::from_utf8_lossy(&rolled.stderr);
-        let excuses = ["needs a line bet", "ask again for that round", "the dice are in the air"];
+        let excuses = ["needs a line bet", "the next roll is round", "the dice are in the air"];
         assert!(rolled.status.success() || excuses.iter().any(|it| why.contains(it)), "{why}");
     }
     let to = first.address().await;
