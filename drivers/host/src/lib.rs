@@ -1,9 +1,9 @@
 //! Runs a BitCraps node inside any program.
 //!
 //! The node is a state machine without I/O ([`bitcraps_protocol::node::Node`]). This crate gives it
-//! a plain thread of its own, a clock, random numbers, a key and a journal on disk. It contains no
-//! network code and needs no async runtime: those belong to drivers such as `bitcraps-tokio` and
-//! `bitcraps-smol`.
+//! a plain thread of its own, a clock, random numbers, a key and a journal on disk. It also has
+//! the parts of the transports and of the local API that need no async runtime. Drivers such as
+//! `bitcraps-tokio` and `bitcraps-smol` add the asynchronous I/O.
 //!
 //! ```no_run
 //! use bitcraps_host::data_dir::DataDir;
@@ -19,68 +19,37 @@
 //! # }
 //! ```
 //!
-//! * [`Host`] starts and stops a node. [`Handle`] talks to it from any thread.
-//! * [`Links`] is the interface for transports. A transport opens links, passes received frames to
-//!   each link's [`LinkInbound`] while there is credit, and sends the frames that its [`LinkSink`]
-//!   gets.
-//! * [`journal`] makes votes durable before they are sent. [`identity`] and [`lock`] ensure that
-//!   each data directory has one key and one process that uses it.
-//! * [`launch`] starts the node of a [data directory](data_dir) as its [settings](config) say.
+//! # Layers
+//!
+//! Each module uses only those below it; `tests/layers.rs` checks that.
+//!
+//! * [`launch`] starts the node of a data directory from its settings.
 //! * [`api`] answers requests of other programs on this machine.
-//! * [`audit`] keeps a signed log of what the node did. [`backup`] copies what can be verified to
-//!   another place.
-//! * [`hands`] plays hands from a file, and [`strategy`] many of them by a plan.
-//! * [`tcp`] is the common part of TCP transports, and [`lan`] finds nodes on the local network.
+//! * [`net`] has the common part of TCP transports, and finds nodes on the local network.
+//! * [`observe`] has the signed audit log, health checks, logging and metrics.
+//! * [`runtime`] runs the node's thread. [`Host`] starts and stops it, and [`Handle`] talks to it
+//!   from any thread. A transport opens links through [`Links`], passes received frames to each
+//!   link's [`LinkInbound`] while there is credit, and sends the frames that its [`LinkSink`] gets.
+//! * [`config`] loads and validates the settings.
+//! * [`sys`] has clocks and local sockets.
+//!
+//! Storage is in [`bitcraps_store`], and offline play in [`bitcraps_practice`].
 
 pub mod api;
-pub mod audit;
-pub mod backup;
-pub mod clock;
+mod compat;
 pub mod config;
-mod contacts;
-pub mod data_dir;
-pub mod exit;
-mod faults;
-mod files;
 #[cfg(any(test, feature = "fuzzing"))]
 pub mod fuzzing;
-mod handle;
-pub mod hands;
-mod history;
-#[deprecated(since = "0.2.0", note = "use `data_dir`, with `DataDir` and `DataDirError`")]
-pub mod home;
-mod host;
-pub mod identity;
-pub mod inbox;
-pub mod journal;
-mod known_validators;
-pub mod lan;
 pub mod launch;
-mod life;
-mod links;
-pub mod lock;
-pub mod log;
-mod machine;
-mod memory;
-mod metrics;
-#[cfg(feature = "loom")]
-mod models;
-mod options;
-pub mod redeem;
-mod run;
-pub mod secret;
-mod services;
-mod status;
-pub mod strategy;
-mod sync;
-pub mod tcp;
-mod trail;
+pub mod net;
+pub mod observe;
+pub mod runtime;
+pub mod sys;
 
-pub use bitcraps_api::{house, saved_text, ticket};
-pub use contacts::{Away, Unreachable};
-pub use handle::Handle;
-pub use host::{Exit, FailureKind, Host, StartError};
-pub use identity::Identity;
-pub use links::{LinkInbound, LinkOutbound, LinkSink, Links};
-pub use options::{History, Options, RelayOptions};
-pub use services::{Service, Services, Trouble};
+pub use bitcraps_store::Identity;
+pub use compat::*;
+pub use config::{History, Options, RelayOptions};
+pub use runtime::{
+    Away, Exit, FailureKind, Handle, Host, LinkInbound, LinkOutbound, LinkSink, Links, Service,
+    Services, StartError, Trouble, Unreachable,
+};

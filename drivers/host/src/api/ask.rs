@@ -9,7 +9,7 @@ use bytes::Bytes;
 use futures_channel::oneshot;
 
 use super::{Code, Failure};
-use crate::Handle;
+use crate::runtime::Handle;
 
 /// Calls `question` with the node and returns the result.
 pub(crate) async fn query<T: Send + 'static>(

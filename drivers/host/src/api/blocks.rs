@@ -9,13 +9,7 @@ use bitcraps_protocol::wire::{Hash, decode, encode};
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
-use super::{Code, Failure, hex, unhex};
-
-/// The most blocks in one page. Reading them takes a few milliseconds of the node's thread.
-pub const PAGE_BLOCKS: u64 = 64;
-
-/// Bytes of headers and bodies after which a page ends.
-pub const PAGE_BYTES: usize = 2 << 20;
+use super::{Code, Failure, PAGE_BYTES, hex, unhex};
 
 /// Bytes of the largest encoded header.
 const HEADER_BYTES: usize = 1024;

@@ -1,7 +1,7 @@
 //! `GET /v1/status`: the node's condition.
 
 use super::{AwayView, ConditionView, UnreachableView, status};
-use crate::Handle;
+use crate::runtime::Handle;
 
 /// `GET /v1/status`: the node's condition, and whom it misses.
 pub fn condition(handle: &Handle) -> ConditionView {

@@ -11,7 +11,7 @@ use futures_channel::oneshot;
 
 use super::route::WAIT;
 use super::{Code, Failure, Route};
-use crate::sync::{Mutex, StdArc, lock};
+use crate::sys::sync::{Mutex, StdArc, lock};
 
 /// How long a connection may be idle without risk of eviction.
 const IDLE_GRACE: Duration = Duration::from_millis(500);

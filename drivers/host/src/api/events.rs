@@ -13,7 +13,7 @@ use bytes::Bytes;
 
 use super::answer::json;
 use super::{Code, Failure};
-use crate::sync::{Mutex, lock};
+use crate::sys::sync::{Mutex, lock};
 
 /// The most wakers that are stored between two events; far more than there can be readers.
 const WAKERS: usize = 4096;

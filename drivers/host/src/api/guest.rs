@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use super::purse::Purse;
 use super::{Code, Failure, OperationRequest, Route};
 use crate::config::Rights;
-use crate::sync::StdArc;
+use crate::sys::sync::StdArc;
 
 /// A program with some rights at a node.
 pub struct Guest {

@@ -2,6 +2,7 @@
 
 use std::collections::VecDeque;
 
+use bitcraps_practice::hands;
 use bitcraps_protocol::beacon::DiceKey;
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::chain::TableId;
@@ -10,7 +11,7 @@ use bytes::Bytes;
 
 use super::answer::FailureBody;
 use super::{Code, Failure, HandLine, Hands, ask};
-use crate::{Handle, hands};
+use crate::runtime::Handle;
 
 /// The hands of a table, from its opening to the block that was the newest final one at the time of
 /// the request. If an error occurs on the way, the last line is a failure in the form of other

@@ -5,13 +5,14 @@
 //! on, so that each hand can be replayed from an empty table. A player's other chips do not
 //! influence a settlement, so every player begins with [`BANKROLL`].
 
+use bitcraps_practice::hands::HandLine;
 use bitcraps_protocol::beacon::{CoinProof, DiceKey};
 use bitcraps_protocol::block::Header;
 use bitcraps_protocol::chain::{Body, Operation, TableId};
 use bitcraps_protocol::consensus::Decided;
 use bitcraps_protocol::craps::hand::{Action, Name, Op, Step};
 use bitcraps_protocol::craps::{
-    Chips, Dice, Moment, Phase, Player, Refusal, RollTicket, Round, Rules, Table,
+    Chips, Dice, Moment, Phase, Player, Refusal, RollTicket, Round, Table,
 };
 use bitcraps_protocol::identity::{Epoch, PeerId};
 use bitcraps_protocol::journal::Entry;
@@ -24,26 +25,6 @@ pub const BANKROLL: Chips = Chips(1 << 52);
 
 /// The most actions that are collected for one roll; more of them become a step without dice.
 const ACTIONS: usize = 256;
-
-/// A part of a hand file.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum HandLine {
-    /// A hand begins.
-    Begins {
-        /// The table.
-        table: TableId,
-        /// The number of its first roll.
-        round: Round,
-        /// The table's house rules.
-        rules: Box<Rules>,
-        /// The chips with which every player begins.
-        bankroll: Chips,
-        /// The chips in the table's bank.
-        bank: Chips,
-    },
-    /// A step of the hand.
-    Step(Step),
-}
 
 /// Derives the hands of one table from the chain's blocks.
 #[derive(Debug)]

@@ -2,12 +2,12 @@
 
 use bitcraps_protocol::craps::{BetResult, Outcome};
 use bitcraps_protocol::identity::PeerId;
+use bitcraps_store::history::{self, Owner, Page, Scope, What};
 use serde::{Deserialize, Serialize};
 
 use super::elsewhere::elsewhere;
 use super::{Code, Failure, ask, peer};
-use crate::Handle;
-use crate::history::{self, HistoryError, Owner, Page, Scope, What};
+use crate::runtime::Handle;
 
 /// The most entries in one answer.
 pub const HISTORY_ENTRIES: usize = 10_000;
@@ -228,12 +228,6 @@ pub(super) async fn find(handle: &Handle, query: HistoryQuery) -> Result<History
         })
     })
     .await
-}
-
-impl From<HistoryError> for Failure {
-    fn from(error: HistoryError) -> Self {
-        Self::new(Code::Busy, format!("{error}; the node's log says more"))
-    }
 }
 
 impl LedgerView {

@@ -15,7 +15,7 @@ use serde::Serialize;
 
 use super::events::Events;
 use super::{LifeView, Outcome, Outcomes};
-use crate::sync::{Mutex, StdArc, lock};
+use crate::sys::sync::{Mutex, StdArc, lock};
 
 /// How many states of the node a reader may be behind before it is taken for gone.
 const STATES: usize = 1024;

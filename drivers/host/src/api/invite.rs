@@ -5,19 +5,19 @@ use std::collections::BTreeSet;
 use std::io::{self, Write as _};
 use std::path::{Path, PathBuf};
 
+use bitcraps_api::ticket::{HINTS, Invitation, Ticket, Voucher};
 use bitcraps_protocol::chain::{Operation, TableId};
 use bitcraps_protocol::consensus::Decided;
 use bitcraps_protocol::craps::Chips;
 use bitcraps_protocol::identity::{Keypair, PeerId, ProofOfWork};
 use bitcraps_protocol::wire::{List, Text};
+use bitcraps_store::files;
 use serde::{Deserialize, Serialize};
 
 use super::elsewhere::elsewhere;
 use super::{Code, Failure, InvitationRequest, ask};
-use crate::Handle;
-use crate::files;
-use crate::tcp::present;
-use crate::ticket::{HINTS, Invitation, Ticket, Voucher};
+use crate::net::tcp::present;
+use crate::runtime::Handle;
 
 /// The file in the data directory that lists all tickets with chips, so that none is lost if the
 /// process ends between the payment and the answer.

@@ -14,7 +14,7 @@ use super::{
     AccountView, ChatView, Code, Failure, HeaderView, OperationRequest, PlayerView, ReceiptView,
     RolledView, TableSummary, TableView, ask,
 };
-use crate::Handle;
+use crate::runtime::Handle;
 
 /// The proved balance of an account.
 pub(super) async fn account(handle: &Handle, id: &str) -> Result<AccountView, Failure> {
@@ -79,7 +79,7 @@ pub(super) async fn seat(
     let (player, insecure_dealer) = (player.unwrap_or(status.peer), status.insecure_dealer);
     let prove = |subject| ask::prove(handle, subject);
     let (sight, last) = proved::seat(prove, id, player, insecure_dealer).await?;
-    let sight = sight.with_clock(crate::clock::unix_ms());
+    let sight = sight.with_clock(crate::sys::clock::unix_ms());
     elsewhere(move || Ok(sight.view(last))).await
 }
 

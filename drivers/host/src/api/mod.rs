@@ -17,19 +17,18 @@ mod events;
 mod guest;
 mod hand_file;
 mod hands;
-mod health;
 mod history;
 mod hub;
 mod idempotency;
 mod invite;
 mod light;
+mod monitor;
 mod odds_memory;
 mod purse;
 mod receipt;
 mod rotation;
 pub mod route;
 mod service;
-mod socket;
 mod stream;
 mod submitter;
 mod table_name;
@@ -46,15 +45,13 @@ pub use bitcraps_api::{
     TransactionView, UnreachableView, VerdictView, account, changes, check, event, header, lines,
     peer, receipt, receipt_material, status, supply, table, tables,
 };
-pub use blocks::{
-    BlockView, BlocksView, DiceKeyView, PAGE_BLOCKS, PAGE_BYTES, blocks, blocks_frame,
-};
+pub use bitcraps_practice::hands::HandLine;
+pub use blocks::{BlockView, BlocksView, DiceKeyView, blocks, blocks_frame};
 pub use condition::condition;
 pub use connections::{ActiveRequest, Connection, Connections};
 pub use events::{After, EventId, Follow};
 pub use guest::Guest;
-pub use hands::{BANKROLL, HandLine, Hands};
-pub use health::{CheckView, HealthView, Probe, monitor};
+pub use hands::{BANKROLL, Hands};
 pub use history::{
     EntryView, HISTORY_ENTRIES, HISTORY_LAST, HistoryQuery, HistoryView, LedgerView, ResultView,
     SessionView,
@@ -63,11 +60,14 @@ pub use hub::Hub;
 pub use idempotency::IdempotencyKey;
 pub use invite::InvitationView;
 pub(crate) use light::proved_account;
+pub use monitor::monitor;
 pub use rotation::{MemberView, NewKeyRequest, NewKeyView};
 pub use route::Route;
 pub use service::{SOCKET_NAME, Service};
-pub use socket::{ShortPath, listen};
 pub use stream::EventStream;
 pub use table_name::table_named;
 
+pub use crate::observe::health::{CheckView, HealthView, Probe};
+pub use crate::runtime::{PAGE_BLOCKS, PAGE_BYTES};
+pub use crate::sys::socket::{ShortPath, listen};
 use bitcraps_api::{hex, unhex};

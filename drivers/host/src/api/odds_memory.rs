@@ -7,7 +7,7 @@ use bytes::Bytes;
 
 use super::OddsView;
 use super::answer::json;
-use crate::sync::{Mutex, lock};
+use crate::sys::sync::{Mutex, lock};
 
 /// How many rules are cached; the oldest are removed first.
 const REMEMBERED: usize = 16;

@@ -8,13 +8,13 @@ use std::sync::OnceLock;
 
 use bitcraps_protocol::chain::TransactionId;
 use bitcraps_protocol::identity::PeerId;
+use bitcraps_store::files;
+use bitcraps_store::history::{History, Played};
 use serde::{Deserialize, Serialize};
 
 use super::hub::Hub;
 use super::{Code, Failure, Outcome};
-use crate::files;
-use crate::history::{History, Played};
-use crate::sync::{Mutex, StdArc, lock};
+use crate::sys::sync::{Mutex, StdArc, lock};
 
 /// What a program may still lose.
 pub(super) struct Purse {

@@ -5,11 +5,11 @@ use bitcraps_protocol::chain::{Genesis, State, TableId};
 use bitcraps_protocol::craps::Round;
 use bitcraps_protocol::node::Node;
 use bitcraps_protocol::receipt::{Material, NoReceipt};
+use bitcraps_store::history::{Facts, NoBlocks};
 
 use super::elsewhere::elsewhere;
 use super::{Code, Failure, ask};
-use crate::Handle;
-use crate::history::{Facts, NoBlocks};
+use crate::runtime::Handle;
 
 /// What the state says of a roll that the node does not remember.
 enum Said {

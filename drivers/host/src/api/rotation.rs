@@ -12,13 +12,13 @@ use bitcraps_protocol::journal::Entry;
 use bitcraps_protocol::keyring::MEMBERS;
 use bitcraps_protocol::node::{MemberChanges, Membership, Node, Roster, Sponsors};
 use bitcraps_protocol::wire::Hash;
+use bitcraps_store::journal::{self, Follower};
 use serde::{Deserialize, Serialize};
 
 use super::elsewhere::elsewhere;
 use super::invite::Inviter;
 use super::{Answer, Code, Failure, RotationRequest, RotationView, ask};
-use crate::Handle;
-use crate::journal::{self, Follower};
+use crate::runtime::Handle;
 
 /// The most keys in each list of a response. A player can create any number of accounts.
 const MAX_SHOWN: usize = 4 * MEMBERS;

@@ -31,9 +31,9 @@ use super::{
     IdempotencyKey, OperationRequest, Outcome, PlayedView, PluginView, RolledView, SnapshotView,
     TransactionView, ask, light,
 };
-use crate::Handle;
-use crate::audit::Auditor;
-use crate::sync::{Mutex, StdArc, lock};
+use crate::observe::audit::Auditor;
+use crate::runtime::Handle;
+use crate::sys::sync::{Mutex, StdArc, lock};
 
 /// The name of the Unix socket in the data directory.
 pub const SOCKET_NAME: &str = "api.sock";

@@ -6,6 +6,7 @@ use std::future::poll_fn;
 use std::time::{Duration, Instant};
 
 use bitcraps_api::event;
+use bitcraps_store::history::{History, HistoryError, Past, Told, be_polite};
 use bytes::Bytes;
 use serde::Serialize;
 
@@ -13,8 +14,7 @@ use super::answer::json;
 use super::elsewhere::elsewhere;
 use super::events::{After, EventId, Events, Follow, Found, Place};
 use super::{Code, Failure, StatusView, TableSummary};
-use crate::history::{History, HistoryError, Past, Told, be_polite};
-use crate::sync::StdArc;
+use crate::sys::sync::StdArc;
 
 /// How many blocks are told at a time.
 const PAGE: usize = 64;

@@ -22,8 +22,8 @@ use super::idempotency::{Deduplicator, KeyedRequest, ScopedKey};
 use super::purse::Reserved;
 use super::route::WAIT;
 use super::{Code, Failure, Hub, InvitationView};
-use crate::Handle;
-use crate::sync::{Mutex, StdArc, lock};
+use crate::runtime::Handle;
+use crate::sys::sync::{Mutex, StdArc, lock};
 
 /// The most queued jobs. Further requests are refused as busy.
 const QUEUE: usize = 512;

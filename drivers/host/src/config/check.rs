@@ -12,11 +12,9 @@ use tracing_subscriber::EnvFilter;
 use super::plugin::PLUGIN;
 use super::profile::Defaults;
 use super::{
-    Config, DEFAULT_LISTEN, DEFAULT_LOG, DEFAULT_MONITOR, DEFAULT_WEB, Layer, OFF, Plugin,
-    Security, Source, Sourced,
+    Config, DEFAULT_LISTEN, DEFAULT_LOG, DEFAULT_MONITOR, DEFAULT_WEB, History, Layer, LogFormat,
+    OFF, Plugin, Security, Source, Sourced,
 };
-use crate::History;
-use crate::log::Format;
 
 /// The most patterns in `allow` and in `deny`, because each is tried for every link.
 const MOST_PATTERNS: usize = 256;
@@ -155,9 +153,9 @@ impl Checker {
         });
         let log_format = self.pick(|layer| &layer.log_format, "text");
         let log_format = self.parse("log_format", log_format, |text| match text {
-            "text" => Ok(Format::Text),
-            "json" => Ok(Format::Json),
-            "logfmt" => Ok(Format::Logfmt),
+            "text" => Ok(LogFormat::Text),
+            "json" => Ok(LogFormat::Json),
+            "logfmt" => Ok(LogFormat::Logfmt),
             _ => Err("is neither text, json nor logfmt"),
         });
         let max_games = self.pick(|layer| &layer.max_games, OFF);

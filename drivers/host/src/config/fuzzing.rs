@@ -3,11 +3,11 @@
 use std::fmt::Display;
 
 use bitcraps_api::endpoint::is_endpoint;
+use bitcraps_protocol::fuzzing::assert_printable;
 use toml::{Table, Value};
 
 use super::load::explain_with;
 use super::{Config, Flags, Loaded, OFF, Plugin, Problems, Security};
-use crate::fuzzing::assert_printable;
 
 /// Fuzzes the loading of settings. The input is the configuration file and, after a zero byte,
 /// `BITCRAPS_*` variables as lines of `NAME=value` without that prefix.

@@ -4,13 +4,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::path::{Path, PathBuf};
 
+use bitcraps_store::tilde::expand;
 use serde::Serialize;
 
 use super::check::{Chosen, choose};
 use super::layer::{SETTINGS, Setting, Value};
 use super::plugin::{self, PLUGIN};
 use super::profile::Defaults;
-use super::tilde::expand;
 use super::{Config, FILE_NAME, Flags, Layer, Source, Sourced};
 
 const PREFIX: &str = "BITCRAPS_";

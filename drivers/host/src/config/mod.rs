@@ -9,27 +9,24 @@ mod check;
 pub(crate) mod fuzzing;
 mod layer;
 mod load;
+mod options;
 mod plugin;
 mod profile;
 mod security;
-mod tilde;
 
 use std::fmt;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use bitcraps_protocol::mesh::Pattern;
-
-use crate::History;
-use crate::log::Format;
+use bitcraps_protocol::mesh::{self, Pattern};
 
 pub use layer::{Flags, Layer};
 pub use load::{Choice, Loaded, Problems, explain, load};
+pub use options::{History, Options, RelayOptions};
 pub use plugin::{Plugin, Rights};
 pub use profile::Profile;
 pub use security::Security;
-pub(crate) use tilde::expand;
 
 /// Where peers are accepted by default.
 pub const DEFAULT_LISTEN: &str = "0.0.0.0:7711";
@@ -99,7 +96,7 @@ pub struct Config {
     /// What is logged, in the syntax of `tracing_subscriber::EnvFilter`.
     pub log: Sourced<String>,
     /// How each line of the log is written.
-    pub log_format: Sourced<Format>,
+    pub log_format: Sourced<LogFormat>,
     /// The addresses of `monitor` at all nodes with which this one founds a network, itself included,
     /// each `HOST:PORT`; empty if it founds none.
     pub found: Sourced<Vec<String>>,
@@ -136,6 +133,18 @@ pub enum Source {
     Default,
 }
 
+/// How a line of the log is written.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum LogFormat {
+    /// For people.
+    #[default]
+    Text,
+    /// One JSON object.
+    Json,
+    /// `name=value` pairs, as `logfmt` has them.
+    Logfmt,
+}
+
 impl Config {
     /// Settings for a node inside another program: it accepts no connections over the network, does
     /// not announce itself, and serves its API on the Unix socket only. The other settings have
@@ -157,6 +166,17 @@ impl Config {
         let off = || Some(OFF.to_owned());
         let layer = Layer { listen: off(), lan: off(), bluetooth: off(), ..Layer::default() };
         check::check(data_dir, &[(Source::Flag, layer)]).expect("the defaults are valid")
+    }
+}
+
+/// The connection policy in the settings.
+pub fn mesh_policy(config: &Config) -> mesh::Config {
+    let (allow, deny) = (config.allow.value.clone(), config.deny.value.clone());
+    mesh::Config {
+        links: config.links.value,
+        exchanges_contacts: config.exchange.value,
+        access: mesh::Access { allow, deny },
+        ..mesh::Config::default()
     }
 }
 

@@ -2,20 +2,20 @@
 
 use std::fmt::Debug;
 
+use bitcraps_api::ticket::Invitation;
+use bitcraps_practice::hands;
+use bitcraps_protocol::chain::Operation;
+use bitcraps_protocol::craps::Rules;
+use bitcraps_protocol::event::Command;
+use bitcraps_protocol::wire::{decode, encode};
+
 use crate::api::{
     self, AccountView, BlocksView, ChatRequest, EventView, Failure, HeaderView, InvitationRequest,
     InvitationView, LinesView, OddsView, OperationRequest, ReceiptView, RotationRequest,
     StatusView, TableView, TransactionRequest, TransactionView,
 };
-use bitcraps_protocol::chain::Operation;
-use bitcraps_protocol::craps::Rules;
-use bitcraps_protocol::event::Command;
-use bitcraps_protocol::wire::{decode, encode};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
-
-use crate::hands;
-use crate::ticket::Invitation;
 
 /// The kinds of input, chosen by the first byte.
 const KINDS: [fn(&[u8]); 20] = [

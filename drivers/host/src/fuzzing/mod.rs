@@ -7,32 +7,25 @@ mod spoken;
 mod ticket;
 
 pub use api::api;
-pub use bitcraps_protocol::fuzzing::Target;
+pub use bitcraps_protocol::fuzzing::{Target, assert_printable};
 pub use spoken::spoken;
 pub use ticket::ticket;
 
-pub use crate::backup::fuzzing::backup;
 pub use crate::config::fuzzing::settings;
-pub use crate::identity::fuzzing::identity;
-pub use crate::strategy::fuzzing::strategy;
+pub use bitcraps_practice::strategy::fuzzing::strategy;
+pub use bitcraps_store::backup::fuzzing::backup;
+pub use bitcraps_store::identity::fuzzing::identity;
 
 /// The targets of this crate.
 pub const TARGETS: [Target; 7] = [
     Target { name: "api", body: api, seeds: api::seeds },
-    Target { name: "backup", body: backup, seeds: crate::backup::fuzzing::seeds },
-    Target { name: "identity", body: identity, seeds: crate::identity::fuzzing::seeds },
+    bitcraps_store::backup::fuzzing::TARGET,
+    bitcraps_store::identity::fuzzing::TARGET,
     Target { name: "settings", body: settings, seeds: crate::config::fuzzing::seeds },
     Target { name: "spoken", body: spoken, seeds: spoken::seeds },
-    Target { name: "strategy", body: strategy, seeds: crate::strategy::fuzzing::seeds },
+    bitcraps_practice::strategy::fuzzing::TARGET,
     Target { name: "ticket", body: ticket, seeds: ticket::seeds },
 ];
-
-/// Panics if a message is empty, or has control characters that a terminal would interpret.
-#[track_caller]
-pub fn assert_printable(message: &str) {
-    assert!(!message.is_empty(), "a message is empty");
-    assert!(!message.contains(char::is_control), "{message:?} has control characters");
-}
 
 #[cfg(test)]
 mod tests {
@@ -49,16 +42,6 @@ mod tests {
     }
 
     #[test]
-    fn backups_of_the_corpus_are_read_as_written_or_refused() {
-        replay("backup");
-    }
-
-    #[test]
-    fn identity_files_of_the_corpus_open_only_to_their_key() {
-        replay("identity");
-    }
-
-    #[test]
     fn settings_of_the_corpus_are_within_their_limits_or_refused() {
         replay("settings");
     }
@@ -66,11 +49,6 @@ mod tests {
     #[test]
     fn spoken_bets_of_the_corpus_round_trip() {
         replay("spoken");
-    }
-
-    #[test]
-    fn strategies_of_the_corpus_round_trip_and_can_be_played() {
-        replay("strategy");
     }
 
     #[test]

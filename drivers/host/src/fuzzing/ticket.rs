@@ -1,6 +1,7 @@
 //! The fuzz target `ticket`: the content of tickets, behind their checksum.
 
 use bitcraps_api::endpoint::is_endpoint;
+use bitcraps_api::ticket::{HINT_BYTES, HINTS, Invitation, Ticket, Voucher};
 use bitcraps_protocol::block::{Height, Milestone};
 use bitcraps_protocol::chain::{Operation, TableId};
 use bitcraps_protocol::craps::Chips;
@@ -11,7 +12,6 @@ use bitcraps_protocol::rng::Rng;
 use bitcraps_protocol::wire::{BadText, Hash, List, Text, armor, encode};
 
 use super::assert_printable;
-use crate::ticket::{HINT_BYTES, HINTS, Invitation, Ticket, Voucher};
 
 const PREFIXES: [&str; 2] = ["ticket1", "ticket2"];
 /// Twice the content of the longest ticket.

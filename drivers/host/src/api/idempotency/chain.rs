@@ -9,10 +9,10 @@ use bitcraps_protocol::journal::Entry;
 use bitcraps_protocol::node::Node;
 use bitcraps_protocol::wire::limits;
 
-use crate::Handle;
 use crate::api::submitter::roll_of;
 use crate::api::{Failure, Hub, ask, proved_account};
-use crate::sync::StdArc;
+use crate::runtime::Handle;
+use crate::sys::sync::StdArc;
 
 /// The result of searching the final blocks for a transaction.
 pub(super) enum Search {

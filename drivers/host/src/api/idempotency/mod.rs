@@ -23,9 +23,9 @@ pub(super) use self::key::{KeyedRequest, ScopedKey};
 use self::store::{Change, Doubt, Record, State, Store};
 use super::submitter::{Accepted, Prepared, roll_of};
 use super::{Code, Failure, Hub, Outcome, ask};
-use crate::Handle;
-use crate::clock::unix_ms;
-use crate::sync::StdArc;
+use crate::runtime::Handle;
+use crate::sys::clock::unix_ms;
+use crate::sys::sync::StdArc;
 
 /// The name of the store in the data directory.
 const FILE_NAME: &str = "idempotency-keys";

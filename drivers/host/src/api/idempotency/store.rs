@@ -10,11 +10,11 @@ use bitcraps_protocol::block::Height;
 use bitcraps_protocol::chain::{Nonce, SignedTransaction, TableId, TransactionId};
 use bitcraps_protocol::craps::{Dice, Round};
 use bitcraps_protocol::wire::{Hash, decode, encode};
+use bitcraps_store::files;
 use serde::{Deserialize, Serialize};
 
 use super::ScopedKey;
 use crate::api::{InvitationView, hex, unhex};
-use crate::files;
 
 const HEADER: &str = "bitcraps idempotency keys 1\n";
 /// How long a key is kept after its transaction was signed.

@@ -14,7 +14,7 @@ use super::{
     Answer, Code, EventId, EventStream, Failure, Follow, Guest, IdempotencyKey, Route, Service,
     elsewhere, parse,
 };
-use crate::sync::{StdArc, lock};
+use crate::sys::sync::{StdArc, lock};
 
 impl Service {
     /// Says how a program is that the node runs beside itself.

@@ -1,0 +1,47 @@
+//! The routes of the monitoring listener: health probes and metrics.
+
+use super::{Answer, Code, Failure, Probe};
+use crate::runtime::Handle;
+
+/// Answers a request to a listener that serves nothing but health and metrics. `node` is what to ask, or
+/// what a node without a handle does: it initializes or starts.
+pub fn monitor(method: &str, path: &str, node: Result<&Handle, &str>) -> Answer {
+    let probe = match path {
+        "/metrics" => None,
+        "/health" => Some(Probe::Live),
+        "/ready" => Some(Probe::Ready),
+        path => match path.strip_prefix("/health/").and_then(Probe::named) {
+            Some(probe) => Some(probe),
+            None => {
+                let message = "there are /health/live, /health/ready, /health/startup and /metrics";
+                return Failure::new(Code::NotFound, message).into();
+            }
+        },
+    };
+    if !matches!(method, "GET" | "HEAD") {
+        let failure = Failure::new(Code::MethodNotAllowed, "this path can only be read");
+        return Answer { allow: Some("GET, HEAD"), ..Answer::from(failure) };
+    }
+    match probe {
+        None => Answer::metrics(node.map_or_else(|_| "# EOF\n".to_owned(), Handle::metrics)),
+        Some(probe) => {
+            let view = probe.examine_at(node.ok(), node.err().unwrap_or_default());
+            Answer { status: if view.ok { 200 } else { 503 }, ..Answer::of(&view) }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_starting_node_is_live_and_not_ready() {
+        let status = |path: &str| monitor("GET", path, Err("starting")).status;
+        let paths = ["/health", "/health/live", "/ready", "/health/ready", "/health/startup"];
+        assert_eq!(paths.map(status), [200, 200, 503, 503, 503]);
+        assert_eq!(["/metrics", "/", "/health/", "/v1/status"].map(status), [200, 404, 404, 404]);
+        let refused = monitor("POST", "/health", Err("starting"));
+        assert_eq!((refused.status, refused.allow), (405, Some("GET, HEAD")));
+    }
+}

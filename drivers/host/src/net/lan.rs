@@ -1,0 +1,352 @@
+//! Finds other nodes on the local network, and announces this one, by multicast DNS service
+//! discovery (RFC 6762, RFC 6763) with the service name `_bitcraps._tcp`.
+//!
+//! An announcement is only a hint, because anybody on the local network can make any number of
+//! them. It takes a place in a bounded list and may cause a dial; the handshake then verifies who
+//! answers.
+
+use std::collections::BTreeMap;
+use std::net::{IpAddr, SocketAddr};
+use std::sync::mpsc;
+use std::thread;
+use std::time::{Duration, Instant};
+
+use bitcraps_protocol::node::Node;
+use bitcraps_protocol::wire::limits;
+use mdns_sd::{IfKind, Receiver, ResolvedService, ServiceDaemon, ServiceEvent, ServiceInfo};
+
+use crate::config::Config;
+use crate::net::tcp::endpoint_of;
+use crate::runtime::{Handle, Links};
+
+const SERVICE: &str = "_bitcraps._tcp.local.";
+/// The property with the network's id in hexadecimal.
+const NETWORK: &str = "network";
+/// The property with the name of the network.
+const NAME: &str = "name";
+/// The property with the number of open tables.
+const TABLES: &str = "tables";
+/// The prefix of the properties with the names of tables, followed by the table's number.
+const TABLE: &str = "table-";
+
+/// The most announcements that are remembered. Further ones are ignored.
+const MOST_FOUND: usize = 64;
+/// The most addresses of one announcement that are used.
+const MOST_ADDRESSES: usize = 4;
+/// The most tables that are announced by name.
+const MOST_TABLES: usize = 8;
+/// How often a node checks whether its announced tables are up to date.
+const TABLES_EVERY: Duration = Duration::from_secs(5);
+/// The shortest time after which the same address is suggested to the node again.
+const AGAIN_AFTER: Duration = Duration::from_secs(30);
+
+/// Announces a node and suggests others to it, until dropped.
+pub struct Lan {
+    daemon: ServiceDaemon,
+    /// Dropping it ends the announcements.
+    _announces: mpsc::Sender<()>,
+}
+
+/// What a node announces.
+struct Announcement {
+    network: String,
+    name: String,
+    node: String,
+    listens_on: SocketAddr,
+}
+
+/// The tables that are open in a network.
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Tables {
+    /// Their number.
+    pub open: u32,
+    /// Numbers and names of the first eight.
+    pub named: Vec<(u32, String)>,
+}
+
+/// A node that announces itself.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Found {
+    /// Its network's id in hexadecimal.
+    pub network: String,
+    /// The claimed name of its network.
+    pub name: String,
+    /// The claimed first digits of its key.
+    pub node: String,
+    /// The claimed tables of its network.
+    pub tables: Tables,
+    /// The addresses at which it accepts connections.
+    pub addresses: Vec<SocketAddr>,
+}
+
+/// Multicast DNS cannot be used.
+#[derive(Debug, thiserror::Error)]
+#[error("cannot search the local network: {0}")]
+pub struct LanError(#[from] mdns_sd::Error);
+
+/// What to do if others on the local network cannot find this node.
+const LAN_NEXT: &str = "others find it by `--peers` and tickets; restart it once the network is up, or \
+                        set `lan = false`";
+
+impl Lan {
+    /// Starts discovery for the node behind `handle`, which accepts connections at `listens_on`.
+    /// Returns `None` if it is switched off, if others could not connect anyway, or if it fails.
+    pub fn join(config: &Config, handle: &Handle, listens_on: SocketAddr) -> Option<Self> {
+        if !config.lan.value || listens_on.ip().is_loopback() {
+            return None;
+        }
+        let status = handle.status();
+        let announcement = Announcement {
+            network: status.network.to_string(),
+            name: status.name.to_string(),
+            node: status.peer.short(),
+            listens_on,
+        };
+        let lan = Self::start(announcement, handle);
+        match &lan {
+            Ok(_) => handle.services().works("lan"),
+            Err(error) => handle.services().fails("lan", error.to_string(), LAN_NEXT),
+        }
+        lan.ok()
+    }
+
+    /// Announces the node where it listens, and suggests other nodes of its network to it.
+    fn start(announcement: Announcement, handle: &Handle) -> Result<Self, LanError> {
+        let daemon = ServiceDaemon::new()?;
+        let announced = Tables::default();
+        daemon.register(announcement.service(&announced)?)?;
+        let found = daemon.browse(SERVICE)?;
+        let (network, own) = (announcement.network.clone(), announcement.node.clone());
+        let links = handle.links();
+        // Ends when the daemon closes the channel.
+        thread::spawn(move || suggest(&found, &network, &own, &links));
+        let (announces, over) = mpsc::channel();
+        let (announcing, handle) = (daemon.clone(), handle.clone());
+        thread::spawn(move || keep_announcing(&announcing, &announcement, &handle, &over));
+        Ok(Self { daemon, _announces: announces })
+    }
+}
+
+impl Announcement {
+    fn service(&self, tables: &Tables) -> Result<ServiceInfo, mdns_sd::Error> {
+        let mut properties = vec![
+            (NETWORK.to_owned(), self.network.clone()),
+            (NAME.to_owned(), self.name.clone()),
+            (TABLES.to_owned(), tables.open.to_string()),
+        ];
+        let named = tables.named.iter();
+        properties.extend(named.map(|(id, name)| (format!("{TABLE}{id}"), name.clone())));
+        let host = format!("bitcraps-{}.local.", self.node);
+        let (ip, port) = (self.listens_on.ip(), self.listens_on.port());
+        if !ip.is_unspecified() {
+            return ServiceInfo::new(SERVICE, &self.node, &host, ip, port, &properties[..]);
+        }
+        let service = ServiceInfo::new(SERVICE, &self.node, &host, "", port, &properties[..])?;
+        let mut service = service.enable_addr_auto();
+        service.set_interfaces(vec![addresses(ip)]);
+        Ok(service)
+    }
+}
+
+/// The addresses of this machine at which a socket can be reached that listens on all those of the
+/// kind of `ip`. One on `::` takes connections over IPv4 as well.
+const fn addresses(ip: IpAddr) -> IfKind {
+    match ip {
+        IpAddr::V4(_) => IfKind::IPv4,
+        IpAddr::V6(_) => IfKind::All,
+    }
+}
+
+impl Tables {
+    /// The open tables in the state of `node`.
+    pub fn of(node: &Node) -> Self {
+        let open = node.state().tables();
+        let named = open.take(MOST_TABLES).map(|(id, entry)| (id.0, entry.name.to_string()));
+        let named = named.collect();
+        Self { open: node.state().tables().count().try_into().unwrap_or(u32::MAX), named }
+    }
+}
+
+impl Drop for Lan {
+    fn drop(&mut self) {
+        // This also withdraws the announcement. It fails only if the daemon has already ended.
+        drop(self.daemon.shutdown());
+    }
+}
+
+/// Updates the announcement whenever the open tables have changed, until `over` is closed.
+fn keep_announcing(
+    daemon: &ServiceDaemon,
+    announcement: &Announcement,
+    handle: &Handle,
+    over: &mpsc::Receiver<()>,
+) {
+    let mut announced = Tables::default();
+    while let Err(mpsc::RecvTimeoutError::Timeout) = over.recv_timeout(TABLES_EVERY) {
+        let (teller, told) = mpsc::channel();
+        handle.query(move |node| drop(teller.send(Tables::of(node))));
+        let Ok(tables) = told.recv_timeout(TABLES_EVERY) else { continue };
+        if tables == announced {
+            continue;
+        }
+        // If it fails, the next round tries again.
+        if announcement.service(&tables).and_then(|service| daemon.register(service)).is_ok() {
+            announced = tables;
+        }
+    }
+}
+
+/// Suggests the addresses of other nodes of the network to the node.
+fn suggest(found: &Receiver<ServiceEvent>, network: &str, own: &str, links: &Links) {
+    let mut told: BTreeMap<SocketAddr, Instant> = BTreeMap::new();
+    while let Ok(event) = found.recv() {
+        let Some(other) = resolved(event) else { continue };
+        if other.network != network || other.node == own {
+            continue;
+        }
+        let now = Instant::now();
+        told.retain(|_, at| now.duration_since(*at) < AGAIN_AFTER);
+        for address in other.addresses {
+            if told.len() < MOST_FOUND && told.insert(address, now).is_none() {
+                links.discovered(endpoint_of(&address.to_string()));
+            }
+        }
+    }
+}
+
+/// Collects announcements for the time `span`. Blocks.
+///
+/// # Errors
+///
+/// If no multicast socket can be created.
+pub fn look_around(span: Duration) -> Result<Vec<Found>, LanError> {
+    let daemon = ServiceDaemon::new()?;
+    let announced = daemon.browse(SERVICE)?;
+    let end = Instant::now() + span;
+    let mut found = BTreeMap::new();
+    while let Ok(event) = announced.recv_deadline(end) {
+        if let Some(one) = resolved(event)
+            && (found.len() < MOST_FOUND || found.contains_key(&one.node))
+        {
+            found.insert(one.node.clone(), one);
+        }
+    }
+    drop(daemon.shutdown());
+    Ok(found.into_values().collect())
+}
+
+fn resolved(event: ServiceEvent) -> Option<Found> {
+    match event {
+        ServiceEvent::ServiceResolved(service) => read(&service),
+        // The enum belongs to the library and may grow; no other event is of use here.
+        _ => None,
+    }
+}
+
+/// Parses an announcement; `None` if it is invalid.
+fn read(service: &ResolvedService) -> Option<Found> {
+    let text = |key| service.get_property_val_str(key).filter(|text| is_printable(text));
+    let node = service.get_fullname().strip_suffix(SERVICE)?.strip_suffix('.')?;
+    let mut addresses: Vec<_> = service
+        .get_addresses()
+        .iter()
+        .map(|address| address.to_ip_addr())
+        .filter(is_dialable)
+        .map(|ip| SocketAddr::new(ip, service.get_port()))
+        .collect();
+    addresses.sort();
+    addresses.truncate(MOST_ADDRESSES);
+    let named = service.get_properties().iter().filter_map(|property| {
+        let id = property.key().strip_prefix(TABLE)?.parse().ok()?;
+        Some((id, text(property.key())?.to_owned()))
+    });
+    let mut named: Vec<_> = named.take(MOST_TABLES).collect();
+    named.sort();
+    let open = text(TABLES).and_then(|count| count.parse().ok()).unwrap_or(0);
+    let found = Found {
+        network: text(NETWORK)?.to_owned(),
+        name: text(NAME)?.to_owned(),
+        node: node.to_owned(),
+        tables: Tables { open, named },
+        addresses,
+    };
+    let sound = is_printable(node) && !found.addresses.is_empty() && service.get_port() != 0;
+    sound.then_some(found)
+}
+
+/// Whether it is safe to print on a terminal.
+fn is_printable(text: &str) -> bool {
+    text.len() <= limits::NAME_BYTES && !text.chars().any(char::is_control)
+}
+
+/// Whether the address can be dialled. Link-local IPv6 addresses cannot, because they would need
+/// the name of an interface.
+fn is_dialable(ip: &IpAddr) -> bool {
+    match ip {
+        IpAddr::V4(ip) => !ip.is_unspecified() && !ip.is_multicast() && !ip.is_loopback(),
+        IpAddr::V6(ip) => {
+            let special = ip.is_unspecified() || ip.is_multicast() || ip.is_loopback();
+            !special && !ip.is_unicast_link_local()
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn service(host: &str, ip: &str, port: u16, properties: &[(&str, &str)]) -> ResolvedService {
+        let info = ServiceInfo::new(SERVICE, host, "host.local.", ip, port, properties).unwrap();
+        info.as_resolved_service()
+    }
+
+    #[test]
+    fn a_node_announces_only_addresses_at_which_it_listens() {
+        let announced = |listens_on: &str| {
+            let node = Announcement {
+                network: "00ff".into(),
+                name: "friends".into(),
+                node: "abcd".into(),
+                listens_on: listens_on.parse().unwrap(),
+            };
+            let service = node.service(&Tables::default()).unwrap();
+            let fixed: Vec<_> = service.get_addresses().iter().map(ToString::to_string).collect();
+            (service.is_addr_auto(), fixed)
+        };
+        assert_eq!(announced("192.0.2.1:7711"), (false, vec!["192.0.2.1".to_owned()]));
+        assert_eq!(announced("[2001:db8::1]:7711"), (false, vec!["2001:db8::1".to_owned()]));
+        assert_eq!(announced("0.0.0.0:7711"), (true, vec![]));
+        assert!(matches!(addresses("0.0.0.0".parse().unwrap()), IfKind::IPv4));
+        assert!(matches!(addresses("::".parse().unwrap()), IfKind::All));
+    }
+
+    #[test]
+    fn an_announcement_is_read() {
+        let tables = [(TABLES, "12"), ("table-7", "garden"), ("table-1", "kitchen")];
+        let odd = [("table-x", "?"), ("table-9", "\u{7}")];
+        let properties = [&[(NETWORK, "00ff"), (NAME, "friends")], &tables[..], &odd].concat();
+        let addresses = "192.0.2.1,127.0.0.1,fe80::1,2001:db8::1";
+        let found = read(&service("abcd", addresses, 7711, &properties)).unwrap();
+        let expected = Found {
+            network: "00ff".into(),
+            name: "friends".into(),
+            node: "abcd".into(),
+            tables: Tables { open: 12, named: vec![(1, "kitchen".into()), (7, "garden".into())] },
+            addresses: vec![
+                "192.0.2.1:7711".parse().unwrap(),
+                "[2001:db8::1]:7711".parse().unwrap(),
+            ],
+        };
+        assert_eq!(found, expected);
+    }
+
+    #[test]
+    fn announcements_that_make_no_sense_are_not() {
+        let properties = [(NETWORK, "00ff"), (NAME, "friends")];
+        assert_eq!(read(&service("abcd", "192.0.2.1", 7711, &properties[..1])), None);
+        assert_eq!(read(&service("abcd", "127.0.0.1", 7711, &properties)), None);
+        assert_eq!(read(&service("abcd", "192.0.2.1", 0, &properties)), None);
+        let escape = [(NETWORK, "00ff"), (NAME, "\u{1b}[2J")];
+        assert_eq!(read(&service("abcd", "192.0.2.1", 7711, &escape)), None);
+    }
+}

@@ -1,0 +1,4 @@
+//! Network code that every driver shares, whichever async runtime it uses.
+
+pub mod lan;
+pub mod tcp;

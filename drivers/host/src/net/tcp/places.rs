@@ -1,0 +1,224 @@
+//! The addresses of a node and its first peers.
+
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, UdpSocket};
+use std::thread;
+
+use bitcraps_store::data_dir::{DataDir, DataDirError};
+
+use super::{REMIND, TcpConfig, endpoint_of};
+use crate::config::{Config, Source};
+use crate::observe::audit;
+use crate::runtime::Links;
+use crate::runtime::known_validators::KnownValidators;
+
+/// The addresses of a node and its first peers, from the settings, the invitation and earlier runs.
+pub struct Places {
+    /// Where others can reach this node; empty if not configured.
+    advertised: Vec<String>,
+    /// The first peers to connect to.
+    peers: Vec<String>,
+    /// The data directory that stores the port, if the settings leave it to the node.
+    port_store: Option<DataDir>,
+}
+
+impl Places {
+    /// Collects the addresses from the settings, from the accepted invitation, and from earlier runs.
+    pub fn of(config: &Config, data_dir: &DataDir) -> Result<Self, DataDirError> {
+        let mut peers = config.peers.value.clone();
+        if matches!(config.peers.source, Source::Flag | Source::Environment) {
+            // The next start may come without them. A node that cannot store them runs all the same.
+            if let Err(error) = data_dir.remember_given_peers(&peers) {
+                tracing::warn!(%error, "cannot store the addresses of peers for the next start; check the room and permissions of \
+                 the data directory");
+            }
+        }
+        peers.extend(data_dir.peers()?);
+        peers.extend(data_dir.remembered_peers()?);
+        peers.extend(KnownValidators::load(data_dir).addresses());
+        peers.sort();
+        peers.dedup();
+        let is_automatic = config.listen.source == Source::Default
+            && data_dir.was_invited()
+            && config.listen.value.is_some_and(|listen| listen.port() == 0);
+        let port_store = is_automatic.then(|| data_dir.clone());
+        Ok(Self { advertised: config.advertise.value.clone(), peers, port_store })
+    }
+
+    /// The configuration of a transport that listens on `listen`.
+    pub fn tcp(&self, listen: Option<SocketAddr>) -> TcpConfig {
+        let listen = listen.map(|listen| self.with_last_port(listen).unwrap_or(listen));
+        TcpConfig { listen, peers: self.peers.clone(), ..TcpConfig::default() }
+    }
+
+    /// `listen` with the port of the last run, which peers remember, if that port is free.
+    fn with_last_port(&self, mut listen: SocketAddr) -> Option<SocketAddr> {
+        let data_dir = self.port_store.as_ref().filter(|_| listen.port() == 0)?;
+        // Earlier releases noted the port only in the audit log.
+        listen.set_port(data_dir.last_port().or_else(|| audit::last_port(data_dir.directory()))?);
+        if let Err(error) = super::listen(listen) {
+            tracing::warn!(%listen, %error, "the port of the last run is unavailable, so another is used; update any port forwarding, or set `listen`");
+            return None;
+        }
+        Some(listen)
+    }
+
+    /// Tells the node at which addresses others can reach it. `listens` is where it listens. If this
+    /// machine has no network yet, the node is told once it has. An automatic port is stored for the
+    /// next run.
+    pub fn tell(&self, links: &Links, listens: Option<SocketAddr>) {
+        if let Some((data_dir, listens)) = self.port_store.as_ref().zip(listens)
+            && let Err(error) = data_dir.remember_port(listens.port())
+        {
+            tracing::warn!(%error, "cannot store the port for the next start; check the disk");
+        }
+        for place in self.own(listens) {
+            if let Some(known) = present_if_known(&place) {
+                links.reachable(endpoint_of(&known));
+                continue;
+            }
+            let links = links.clone();
+            thread::spawn(move || {
+                while !links.are_over() {
+                    if let Some(known) = present_if_known(&place) {
+                        return links.reachable(endpoint_of(&known));
+                    }
+                    thread::sleep(REMIND);
+                }
+            });
+        }
+    }
+
+    /// The addresses for tickets: those of this node and those of its first peers.
+    pub fn hints(self, listens: Option<SocketAddr>) -> Vec<String> {
+        self.lasting_hints(listens).iter().map(|hint| present(hint)).collect()
+    }
+
+    /// Like [`hints`](Self::hints), for a program that runs on while its machine moves from one
+    /// network to another: [`present`] turns each into what is right when a ticket is made.
+    pub fn lasting_hints(self, listens: Option<SocketAddr>) -> Vec<String> {
+        let mut hints = self.own(listens);
+        hints.extend(self.peers);
+        hints
+    }
+
+    /// Where others find a page that is served on `at`.
+    pub fn page(&self, at: SocketAddr) -> String {
+        let host = self.advertised.first().and_then(|said| said.rsplit_once(':'));
+        match host.filter(|_| at.ip().is_unspecified()) {
+            Some((host, _)) => format!("http://{host}:{}/", at.port()),
+            None => format!("http://{}/", reachable(at)),
+        }
+    }
+
+    /// Where others can reach this node: as configured, or else where it listens, which may be on all
+    /// addresses.
+    fn own(&self, listens: Option<SocketAddr>) -> Vec<String> {
+        match &self.advertised[..] {
+            [] => listens.iter().map(ToString::to_string).collect(),
+            said => said.to_vec(),
+        }
+    }
+}
+
+/// The place `HOST:PORT` as others can reach it at present. Only a socket that listens on all
+/// addresses has another one than it says. Without a network that is this machine's own.
+pub fn present(place: &str) -> String {
+    match place.parse::<SocketAddr>() {
+        Ok(listens) => reachable(listens).to_string(),
+        Err(_) => place.to_owned(),
+    }
+}
+
+/// The same, or `None` if this machine has no network.
+fn present_if_known(place: &str) -> Option<String> {
+    match place.parse::<SocketAddr>() {
+        Ok(listens) => seen_by_others(listens).map(|address| address.to_string()),
+        Err(_) => Some(place.to_owned()),
+    }
+}
+
+fn reachable(listens: SocketAddr) -> SocketAddr {
+    let here = SocketAddr::from((Ipv4Addr::LOCALHOST, listens.port()));
+    seen_by_others(listens).unwrap_or(here)
+}
+
+/// The address at which others can probably reach a socket that listens on all addresses: the one
+/// that the operating system would use for outgoing connections. Nothing is sent to find it.
+fn seen_by_others(listens: SocketAddr) -> Option<SocketAddr> {
+    if !listens.ip().is_unspecified() {
+        return Some(listens);
+    }
+    let toward = |own: IpAddr, somewhere: IpAddr| {
+        let socket = UdpSocket::bind((own, 0)).ok()?;
+        socket.connect((somewhere, 9)).ok()?;
+        socket.local_addr().ok().map(|address| address.ip())
+    };
+    let four = || toward(Ipv4Addr::UNSPECIFIED.into(), Ipv4Addr::new(192, 0, 2, 1).into());
+    let six = || {
+        let somewhere = Ipv6Addr::new(0x2001, 0xdb8, 0, 0, 0, 0, 0, 1);
+        toward(Ipv6Addr::UNSPECIFIED.into(), somewhere.into())
+    };
+    let ip = four().or_else(|| six().filter(|_| listens.is_ipv6()))?;
+    Some(SocketAddr::new(ip, listens.port()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn hints_are_what_the_owner_says_or_what_it_listens_on() {
+        let listens = SocketAddr::from(([127, 0, 0, 1], 7711));
+        let places = |said: &[&str]| Places {
+            advertised: said.iter().map(|it| (*it).to_owned()).collect(),
+            peers: vec!["b.example:1".to_owned()],
+            port_store: None,
+        };
+        assert_eq!(places(&[]).hints(None), ["b.example:1"]);
+        let listens = Some(listens);
+        assert_eq!(places(&[]).hints(listens), ["127.0.0.1:7711", "b.example:1"]);
+        assert_eq!(places(&["a.example:2"]).hints(listens), ["a.example:2", "b.example:1"]);
+        let everywhere = SocketAddr::from(([0, 0, 0, 0], 7711));
+        assert!(!reachable(everywhere).ip().is_unspecified());
+        // It is looked up when a ticket is made: the network may come or change after the start.
+        let lasting = places(&[]).lasting_hints(Some(everywhere));
+        assert_eq!(lasting, ["0.0.0.0:7711", "b.example:1"]);
+        let now = lasting.iter().map(|hint| present(hint)).collect::<Vec<_>>();
+        assert_eq!(now, [reachable(everywhere).to_string(), "b.example:1".to_owned()]);
+        assert_eq!(places(&["a.example:2"]).page(everywhere), "http://a.example:7711/");
+        let here = SocketAddr::from(([127, 0, 0, 1], 7713));
+        assert_eq!(places(&["a.example:2"]).page(here), "http://127.0.0.1:7713/");
+    }
+
+    #[test]
+    fn the_last_port_is_reused_unless_it_is_taken() {
+        let home = tempfile::tempdir().unwrap();
+        let data_dir = DataDir::new(home.path());
+        let places =
+            Places { advertised: vec![], peers: vec![], port_store: Some(data_dir.clone()) };
+        let any = SocketAddr::from(([127, 0, 0, 1], 0));
+        let chosen = || places.tcp(Some(any)).listen.unwrap();
+        assert_eq!(chosen(), any);
+
+        let listeners = [any; 2].map(|at| crate::net::tcp::listen(at).unwrap());
+        let [logged, stored] = listeners.each_ref().map(|it| it.local_addr().unwrap());
+        let start = serde_json::to_string(&audit::Entry {
+            number: 0,
+            time_ms: 0,
+            event: audit::Event::Started {
+                version: "0.1.0".into(),
+                address: String::new(),
+                listen: logged.to_string(),
+                peers: vec![],
+                overridden: false,
+            },
+        });
+        let line = format!("{} {}\n", start.unwrap(), "00".repeat(64));
+        data_dir.write("audit/00000000000000000000.log", line.as_bytes()).unwrap();
+        assert_eq!(chosen(), any, "taken");
+        drop(listeners);
+        assert_eq!(chosen(), logged);
+        data_dir.remember_port(stored.port()).unwrap();
+        assert_eq!(chosen(), stored);
+    }
+}

@@ -1,0 +1,249 @@
+//! The audit log: what a node has seen and done that somebody may have to answer for.
+//!
+//! Each line is an event that the node signed together with the hash of the line before. So only
+//! the node can write a line, and no line can be changed, removed or moved. The log alone does not
+//! show whether its newest lines are missing. Long logs are split into several files; the chain of
+//! hashes goes on from one to the next.
+
+mod auditor;
+mod event;
+mod line;
+mod log;
+mod verify;
+
+use std::fs;
+use std::io;
+use std::ops::ControlFlow;
+use std::path::{Path, PathBuf};
+use std::sync::mpsc::{Receiver, TrySendError};
+
+use bitcraps_protocol::identity::{Keypair, NetworkId};
+
+pub use auditor::{Auditor, Waiting};
+pub use bitcraps_store::data_dir::AUDIT_DIRECTORY as DIRECTORY;
+pub use event::Event;
+pub use line::Entry;
+use log::Log;
+pub use verify::verify;
+
+use crate::runtime::Handle;
+
+/// Bytes of the longest line.
+const LINE_BYTES: u64 = 64 * 1024;
+/// Events that may wait to be written; further ones are only counted.
+const WAITING: usize = 4096;
+
+/// What is wrong with a log.
+#[derive(Debug, thiserror::Error)]
+pub enum AuditError {
+    /// A file could not be read or written.
+    #[error("cannot use {path}: {source}", path = .path.display())]
+    Io {
+        /// The file.
+        path: PathBuf,
+        /// The operating system's error.
+        source: io::Error,
+    },
+    /// A line is not what the node wrote there.
+    #[error(
+        "{path}, line {line}: {what}; nothing from there on can be trusted",
+        path = .path.display()
+    )]
+    Broken {
+        /// The file.
+        path: PathBuf,
+        /// The line, from 1.
+        line: u64,
+        /// What is wrong.
+        what: &'static str,
+    },
+}
+
+fn failed(path: &Path) -> impl FnOnce(io::Error) -> AuditError + use<> {
+    let path = path.to_owned();
+    move |source| AuditError::Io { path, source }
+}
+
+/// The port of the most recent logged start that accepted peers. Signatures are not verified.
+pub(crate) fn last_port(data_dir: &Path) -> Option<u16> {
+    let entries = fs::read_dir(data_dir.join(DIRECTORY)).ok()?;
+    let mut paths: Vec<PathBuf> = entries.filter_map(|entry| Some(entry.ok()?.path())).collect();
+    paths.sort();
+    let port = |text: &str| {
+        let Event::Started { listen, .. } = line::Signed::parse(text).ok()?.entry.event else {
+            return None;
+        };
+        listen.rsplit_once(':')?.1.parse().ok()
+    };
+    paths.iter().rev().find_map(|path| fs::read_to_string(path).ok()?.lines().rev().find_map(port))
+}
+
+/// What to do about an audit log that has ended.
+pub(crate) const AUDIT_NEXT: &str = "check the disk and the permissions of `audit/` in the data directory, \
+                                     and start the node again";
+
+/// Starts to log the notices of the node behind `handle` and the events that `auditor` sends, after
+/// `first`. Ends when the node has stopped and every [`Auditor`] is dropped.
+pub fn start(
+    data_dir: &Path,
+    keypair: Keypair,
+    network: NetworkId,
+    handle: &Handle,
+    (auditor, Waiting(receiver)): (&Auditor, Waiting),
+    first: Event,
+) -> Result<(), AuditError> {
+    let mut log = Log::open(data_dir, keypair, network)?;
+    log.append(first)?;
+    let sender = auditor.sender();
+    let mut missed = 0;
+    handle.subscribe(move |notice| {
+        if missed > 0 && sender.try_send(Event::Missed { events: missed }).is_ok() {
+            missed = 0;
+        }
+        match Event::of(notice).map_or(Ok(()), |event| sender.try_send(event)) {
+            Ok(()) => ControlFlow::Continue(()),
+            Err(TrySendError::Full(_)) => {
+                missed += 1;
+                ControlFlow::Continue(())
+            }
+            Err(TrySendError::Disconnected(_)) => ControlFlow::Break(()),
+        }
+    });
+    handle.services().works("audit");
+    let told = handle.links();
+    std::thread::spawn(move || {
+        if let Err(error) = write_all(&mut log, &receiver) {
+            told.services().fails("audit", error.to_string(), AUDIT_NEXT);
+        }
+    });
+    Ok(())
+}
+
+/// Writes events until there can be no more. The node does not depend on its log, so an error ends
+/// only the log.
+fn write_all(log: &mut Log, events: &Receiver<Event>) -> Result<(), AuditError> {
+    while let Ok(event) = events.recv() {
+        let mut written = log.append(event);
+        while let (Ok(()), Ok(event)) = (&written, events.try_recv()) {
+            written = log.append(event);
+        }
+        written.and_then(|()| log.sync())?;
+    }
+    Ok(())
+}
+
+/// The files of the log, oldest first.
+fn log_files(directory: &Path) -> Result<Vec<PathBuf>, AuditError> {
+    let entries = match fs::read_dir(directory) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
+        entries => entries.map_err(failed(directory))?,
+    };
+    let mut files = Vec::new();
+    for entry in entries {
+        let path = entry.map_err(failed(directory))?.path();
+        if path.extension().is_some_and(|extension| extension == "log") {
+            files.push(path);
+        }
+    }
+    files.sort();
+    Ok(files)
+}
+
+#[cfg(test)]
+mod tests {
+    use bitcraps_protocol::wire::Hash;
+
+    use super::log::Log;
+    use super::*;
+
+    const NETWORK: NetworkId = Hash([5; 32]);
+
+    fn keypair() -> Keypair {
+        Keypair::from_seed([6; 32])
+    }
+
+    fn event(height: u64) -> Event {
+        Event::Done { transaction: "00".into(), height, table: None }
+    }
+
+    /// A log of `count` events in files of a few lines each.
+    fn written(data_dir: &Path, count: u64) {
+        let mut log = Log::open(data_dir, keypair(), NETWORK).unwrap();
+        log.file_bytes = 700;
+        for height in 0..count {
+            log.append(event(height)).unwrap();
+        }
+    }
+
+    fn read(data_dir: &Path) -> Result<(u64, u64), AuditError> {
+        verify(data_dir, keypair().peer(), NETWORK, |_, _| {})
+    }
+
+    #[test]
+    fn a_log_goes_on_across_files_and_starts() {
+        let directory = tempfile::tempdir().unwrap();
+        assert_eq!(read(directory.path()).unwrap(), (0, 0));
+        written(directory.path(), 7);
+        written(directory.path(), 5);
+        assert!(log_files(&directory.path().join(DIRECTORY)).unwrap().len() > 2);
+        assert_eq!(read(directory.path()).unwrap(), (12, 0));
+        let mut heights = Vec::new();
+        verify(directory.path(), keypair().peer(), NETWORK, |entry, _| {
+            if let Event::Done { height, .. } = entry.event {
+                heights.push(height);
+            }
+        })
+        .unwrap();
+        assert_eq!(heights, [0, 1, 2, 3, 4, 5, 6, 0, 1, 2, 3, 4]);
+    }
+
+    #[test]
+    fn no_line_can_be_changed_taken_out_or_moved() {
+        let directory = tempfile::tempdir().unwrap();
+        written(directory.path(), 3);
+        let path = log_files(&directory.path().join(DIRECTORY)).unwrap().remove(0);
+        let bytes = fs::read(&path).unwrap();
+        for position in 0..bytes.len() {
+            let mut changed = bytes.clone();
+            changed[position] ^= 0x01;
+            fs::write(&path, changed).unwrap();
+            assert!(read(directory.path()).is_err(), "byte {position}");
+        }
+        let text = String::from_utf8(bytes).unwrap();
+        let lines: Vec<&str> = text.lines().collect();
+        for order in [vec![1, 0, 2], vec![0, 2], vec![1, 2], vec![0, 0, 1, 2]] {
+            let shuffled: String = order.iter().map(|at| format!("{}\n", lines[*at])).collect();
+            fs::write(&path, shuffled).unwrap();
+            assert!(read(directory.path()).is_err(), "{order:?}");
+        }
+        fs::write(&path, &text).unwrap();
+        let stranger = Keypair::from_seed([7; 32]).peer();
+        assert!(verify(directory.path(), stranger, NETWORK, |_, _| {}).is_err());
+        let elsewhere = verify(directory.path(), keypair().peer(), Hash([1; 32]), |_, _| {});
+        assert!(elsewhere.is_err());
+    }
+
+    #[test]
+    fn half_a_line_is_dropped_at_the_next_start() {
+        let directory = tempfile::tempdir().unwrap();
+        written(directory.path(), 2);
+        let path = log_files(&directory.path().join(DIRECTORY)).unwrap().remove(0);
+        let bytes = fs::read(&path).unwrap();
+        fs::write(&path, &bytes[..bytes.len() - 9]).unwrap();
+        assert!(read(directory.path()).is_err());
+        written(directory.path(), 1);
+        assert_eq!(read(directory.path()).unwrap(), (2, 0));
+    }
+
+    #[test]
+    fn a_log_without_its_oldest_files_says_where_it_begins() {
+        let directory = tempfile::tempdir().unwrap();
+        written(directory.path(), 12);
+        let all = log_files(&directory.path().join(DIRECTORY)).unwrap();
+        fs::remove_file(&all[0]).unwrap();
+        let (count, first) = read(directory.path()).unwrap();
+        assert!(first > 0 && first + count == 12);
+        fs::remove_file(&all[2]).unwrap();
+        assert!(read(directory.path()).is_err() || all.len() == 3, "a gap is no beginning");
+    }
+}

@@ -1,0 +1,190 @@
+//! Whom this node cannot reach, why, and since when. Only people and logs read this: the node itself
+//! decides whom to dial, and needs no reasons.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use bitcraps_protocol::event::{CloseReason, Endpoint, Fault};
+use bitcraps_protocol::identity::PeerId;
+use bitcraps_protocol::node::Status;
+
+use crate::runtime::endpoint::peer_of;
+use crate::sys::clock::unix_ms;
+use crate::sys::sync::{Mutex, lock};
+
+/// The most endpoints whose trouble is remembered. Only peers that this machine's settings, tickets
+/// and local network name are.
+const WANTED: usize = 64;
+
+/// How long a peer must have been unreachable before the log says so: nodes that are started
+/// together find one another within that time.
+const PATIENCE: Duration = Duration::from_secs(2);
+
+/// What is known of the peers that this node should reach.
+#[derive(Debug, Default)]
+pub(crate) struct Contacts(Mutex<Known>);
+
+#[derive(Debug, Default)]
+struct Known {
+    /// The endpoints that were suggested to the node, and what is wrong with each.
+    wanted: BTreeMap<Endpoint, Option<Trouble>>,
+    validators: Vec<PeerId>,
+    /// When each validator was last connected, in Unix milliseconds.
+    seen: BTreeMap<u16, u64>,
+    started_ms: u64,
+}
+
+#[derive(Clone, Debug)]
+struct Trouble {
+    reason: String,
+    since_ms: u64,
+    is_logged: bool,
+}
+
+/// A peer that cannot be reached.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Unreachable {
+    /// Its address.
+    pub endpoint: String,
+    /// Why, in a few words.
+    pub reason: String,
+    /// Since when, in Unix milliseconds.
+    pub since_ms: u64,
+}
+
+/// A validator to which there is no connection, not even through others.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Away {
+    /// Its index.
+    pub validator: u16,
+    /// Its key.
+    pub peer: PeerId,
+    /// When it was last connected, in Unix milliseconds, or else when this node started.
+    pub since_ms: u64,
+}
+
+impl Contacts {
+    /// Begins to watch for these validators.
+    pub(crate) fn watch(&self, validators: Vec<PeerId>) {
+        let mut known = lock(&self.0);
+        known.validators = validators;
+        known.started_ms = unix_ms();
+    }
+
+    /// Notes an endpoint that the node should reach.
+    pub(crate) fn want(&self, endpoint: &Endpoint) {
+        let mut known = lock(&self.0);
+        if known.wanted.len() < WANTED && !known.wanted.contains_key(endpoint) {
+            known.wanted.insert(endpoint.clone(), None);
+        }
+    }
+
+    /// Notes that an endpoint cannot be reached. The log names it once, until it was reached again.
+    pub(crate) fn fails(&self, endpoint: &Endpoint, reason: &str) {
+        let mut known = lock(&self.0);
+        let Some(trouble) = known.wanted.get_mut(endpoint) else { return };
+        let now = unix_ms();
+        let trouble = trouble.get_or_insert_with(|| Trouble {
+            reason: String::new(),
+            since_ms: now,
+            is_logged: false,
+        });
+        reason.clone_into(&mut trouble.reason);
+        let lasts = Duration::from_millis(now.saturating_sub(trouble.since_ms)) >= PATIENCE;
+        if !lasts || std::mem::replace(&mut trouble.is_logged, true) {
+            return;
+        }
+        drop(known);
+        tracing::warn!(peer = %peer_of(endpoint), reason, "cannot reach a peer; still trying. Check its address, and whether it runs");
+    }
+
+    /// Notes that an endpoint was reached, or that nobody else is there.
+    pub(crate) fn reaches(&self, endpoint: &Endpoint) {
+        if let Some(trouble) = lock(&self.0).wanted.get_mut(endpoint) {
+            *trouble = None;
+        }
+    }
+
+    /// Notes which validators are connected.
+    pub(crate) fn see(&self, status: &Status) {
+        let now = unix_ms();
+        let mut known = lock(&self.0);
+        known.seen.extend(present(status).map(|index| (index, now)));
+    }
+
+    /// The endpoints that cannot be reached.
+    pub(crate) fn unreachable(&self) -> Vec<Unreachable> {
+        let known = lock(&self.0);
+        let troubles =
+            known.wanted.iter().filter_map(|(endpoint, it)| Some((endpoint, it.as_ref()?)));
+        let troubles = troubles.map(|(endpoint, trouble)| Unreachable {
+            endpoint: peer_of(endpoint).into_owned(),
+            reason: trouble.reason.clone(),
+            since_ms: trouble.since_ms,
+        });
+        troubles.collect()
+    }
+
+    /// The validators that are not connected according to `status`.
+    pub(crate) fn away(&self, status: &Status) -> Vec<Away> {
+        let present: Vec<u16> = present(status).chain(status.validator).collect();
+        let known = lock(&self.0);
+        let all = (0u16..).zip(&known.validators);
+        let away = all.filter(|(validator, _)| !present.contains(validator));
+        let away = away.map(|(validator, peer)| Away {
+            validator,
+            peer: *peer,
+            since_ms: known.seen.get(&validator).copied().unwrap_or(known.started_ms),
+        });
+        away.collect()
+    }
+}
+
+/// The validators to which there is a connection, perhaps through others.
+fn present(status: &Status) -> impl Iterator<Item = u16> {
+    let linked = status.peers.iter().filter_map(|peer| peer.validator);
+    linked.chain(status.relayed.iter().map(|peer| peer.validator))
+}
+
+/// Why a link that this node opened ended before the other side had proved who it is; `None` if the
+/// endpoint itself is in order. `closed` is the node's reason, if it closed the link.
+pub(crate) const fn refusal(closed: Option<CloseReason>) -> Option<&'static str> {
+    Some(match closed {
+        None => {
+            "it closes the connection: it may belong to another network, be full, or refuse this \
+             node"
+        }
+        Some(CloseReason::Fault(Fault::WrongNetwork)) => "it belongs to another network",
+        Some(CloseReason::Fault(_)) => "it is no node that this one understands",
+        Some(CloseReason::TimedOut) => "it accepts connections, but does not answer",
+        Some(CloseReason::Banned) => "it is banned or on the deny list",
+        Some(CloseReason::Duplicate | CloseReason::Oneself | CloseReason::Full) => return None,
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::runtime::endpoint::endpoint_of;
+
+    #[test]
+    fn a_peer_is_unreachable_from_its_first_failure_until_it_is_reached() {
+        let contacts = Contacts::default();
+        let (wanted, other) = (endpoint_of("a.example:1"), endpoint_of("b.example:1"));
+        contacts.want(&wanted);
+        contacts.fails(&other, "nobody asked for it");
+        assert_eq!(contacts.unreachable(), []);
+        contacts.fails(&wanted, "no answer");
+        let first = contacts.unreachable();
+        assert_eq!(
+            (first[0].endpoint.as_str(), first[0].reason.as_str()),
+            ("a.example:1", "no answer")
+        );
+        contacts.fails(&wanted, "connection refused");
+        let second = contacts.unreachable();
+        assert_eq!(second[0].reason, "connection refused");
+        assert_eq!((second.len(), second[0].since_ms), (1, first[0].since_ms));
+        contacts.reaches(&wanted);
+        assert_eq!(contacts.unreachable(), []);
+    }
+}

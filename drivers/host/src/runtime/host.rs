@@ -1,0 +1,392 @@
+//! Starts a node on a thread of its own, stops it and reports how it ended.
+
+use std::io;
+use std::path::Path;
+use std::thread::{self, JoinHandle};
+
+use bitcraps_protocol::chain::Genesis;
+use bitcraps_protocol::identity::PeerId;
+use bitcraps_protocol::node::{
+    CannotStart, LightNode, LightSetup, Node, Past, Relay, RelaySetup, Setup,
+};
+use bitcraps_store::data_dir::{DataDir, DataDirError};
+use bitcraps_store::history::Keeper;
+use bitcraps_store::journal::{self, Journal, JournalError, Opened, Origin, Recovery};
+use bitcraps_store::lock::{Lock, LockError};
+
+use crate::config::{Options, RelayOptions};
+use crate::runtime::faults::Faults;
+use crate::runtime::handle::Handle;
+use crate::runtime::inbox::Inbox;
+use crate::runtime::machine::Machine;
+use crate::runtime::run::Loop;
+use crate::runtime::status::StatusCell;
+use crate::runtime::trail::Trail;
+use crate::sys::clock::Clock;
+use crate::sys::sync::Arc;
+
+/// What is found where a light node or relay has no journal.
+const NO_JOURNAL: Opened = Opened { fresh: false, journal_lost: false };
+
+/// A node that runs on a thread of its own.
+///
+/// Dropping it stops the node, waits until it has ended and so releases the data directory. Keep it
+/// for as long as the node should run; a [`Handle`] alone does not keep the node alive.
+pub struct Host {
+    handle: Handle,
+    opened: Opened,
+    /// `None` once it was waited for.
+    thread: Option<JoinHandle<Exit>>,
+}
+
+/// Why a node did not start. Each message says what to do about it.
+#[derive(Debug, thiserror::Error)]
+pub enum StartError {
+    /// The data directory is in use or cannot be locked.
+    #[error(transparent)]
+    Lock(#[from] LockError),
+    /// The journal cannot be used.
+    #[error(transparent)]
+    Journal(#[from] JournalError),
+    /// The keys of a private network cannot be read.
+    #[error(transparent)]
+    Keys(#[from] DataDirError),
+    /// The options or the content of the journal are invalid.
+    #[error("{0}")]
+    Refused(String),
+    /// The operating system provided no random bytes.
+    #[error("cannot draw random bytes: {0}")]
+    Entropy(getrandom::Error),
+    /// The operating system could not start a thread.
+    #[error("cannot start a thread: {0}")]
+    Thread(io::Error),
+}
+
+/// How a node ended.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Exit {
+    /// It was told to stop.
+    Stopped,
+    /// It failed.
+    Failed {
+        /// The reason, in a sentence.
+        reason: String,
+        /// The kind of reason.
+        kind: FailureKind,
+    },
+}
+
+/// Why a node failed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum FailureKind {
+    /// The disk is full. Nothing is damaged: free some space and start again.
+    DiskFull,
+    /// Reading or writing failed. No damage is known.
+    Disk,
+    /// The journal is damaged.
+    Journal,
+    /// The node halted itself because it could not go on safely.
+    Halted,
+    /// A bug.
+    Panicked,
+}
+
+impl Host {
+    /// Locks the data directory, reads the journal and starts the node.
+    ///
+    /// A data directory without a journal looks like one whose journal was lost, and a validator
+    /// then abstains; see [`Identity::mark_as_new`](bitcraps_store::Identity::mark_as_new) for a key that
+    /// has never been used.
+    pub fn start(options: Options) -> Result<Self, StartError> {
+        if options.light {
+            return Self::start_light(options);
+        }
+        let Options {
+            data_dir, genesis, keypair, proof, config, accept_lost_journal, history, ..
+        } = options;
+        let lock = Lock::take(&data_dir)?;
+        let seed = draw_seed()?;
+        let origin = Origin { network: genesis.network(), peer: keypair.peer() };
+        let directory = journal::directory(&data_dir);
+        let mut recovery = Recovery::open(&directory, origin)?.keeping(history.blocks());
+        let opened = recovery.opened();
+        let past = match (opened.journal_lost, accept_lost_journal) {
+            (false, false) => Past::Known,
+            (false, true) => Past::Accepted,
+            (true, false) => Past::Lost,
+            (true, true) => Past::Overridden,
+        };
+        let clock = Clock::start();
+        let begins = recovery.begins();
+        let data_dir = DataDir::new(&data_dir);
+        let keys = data_dir.keys()?;
+        let validators = validators(&genesis);
+        let chain = genesis.clone();
+        let setup = Setup { genesis, keypair, proof, seed, config, past, begins, keys };
+        let node = Node::new(setup, clock.now(), recovery.by_ref());
+        // If the journal is damaged, that is why the node refuses it: report the damage first.
+        let journal = recovery.finish()?;
+        let mut node = node.map_err(|CannotStart(reason)| {
+            StartError::Refused(format!("{reason}; run: bitcraps store check"))
+        })?;
+        node.begin_with_newest_rules();
+        let machine = Machine::Full(Box::new(node));
+        let history = Keeper::start(data_dir.directory(), chain).map_err(StartError::Thread)?;
+        let kept = Some((journal, history));
+        Self::run(machine, validators, kept, opened, clock, data_dir, lock)
+    }
+
+    fn start_light(options: Options) -> Result<Self, StartError> {
+        let Options { data_dir, genesis, keypair, proof, config, .. } = options;
+        let me = keypair.peer();
+        if genesis.validators.iter().any(|card| card.address.peer == me) {
+            return Err(StartError::Refused(
+                "this is the key of a validator, and a light node does not vote; run the light \
+                 node with another --data-dir"
+                    .into(),
+            ));
+        }
+        let lock = Lock::take(&data_dir)?;
+        let seed = draw_seed()?;
+        let clock = Clock::start();
+        let kept = Trail::of_headers(&data_dir).read();
+        let data_dir = DataDir::new(&data_dir);
+        let (mesh, keys) = (config.mesh, data_dir.keys()?);
+        let validators = validators(&genesis);
+        let setup = LightSetup { genesis, keypair, proof, seed, mesh, kept, keys };
+        let machine = Machine::Light(Box::new(LightNode::new(setup, clock.now())));
+        Self::run(machine, validators, None, NO_JOURNAL, clock, data_dir, lock)
+    }
+
+    /// Starts a relay. It needs no genesis and stores nothing in `data_dir` but the lock and
+    /// the faults of others.
+    pub fn start_relay(data_dir: &Path, setup: RelayOptions) -> Result<Self, StartError> {
+        let RelayOptions { network, work_bits, keypair, proof, mesh } = setup;
+        let lock = Lock::take(data_dir)?;
+        let seed = draw_seed()?;
+        let clock = Clock::start();
+        let setup = RelaySetup { network, work_bits, keypair, proof, seed, mesh };
+        let machine = Machine::Relay(Box::new(Relay::new(setup, clock.now())));
+        Self::run(machine, Vec::new(), None, NO_JOURNAL, clock, DataDir::new(data_dir), lock)
+    }
+
+    fn run(
+        mut machine: Machine,
+        validators: Vec<PeerId>,
+        kept: Option<(Journal, Keeper)>,
+        opened: Opened,
+        clock: Clock,
+        data_dir: DataDir,
+        lock: Lock,
+    ) -> Result<Self, StartError> {
+        if let Some(milestone) = data_dir.milestone()? {
+            machine.expect_milestone(milestone);
+        }
+        let faults = Faults::recalled(data_dir.directory(), &mut machine, clock.now());
+        let status = Arc::new(StatusCell::new(machine.status(), machine.standing()));
+        let inbox = Inbox::new();
+        inbox.shared().contacts.watch(validators);
+        let history = kept.as_ref().map(|(_, keeper)| keeper.history());
+        let handle = Handle::new(inbox.shared(), status.clone()).with_history(history);
+        let told = (status, handle.registry().clone());
+        let node = Loop::new((machine, faults), kept, clock, inbox, told, data_dir, lock)
+            .map_err(StartError::Thread)?;
+        let builder = thread::Builder::new().name("bitcraps-node".to_owned());
+        let thread = builder.spawn(move || node.run()).map_err(StartError::Thread)?;
+        Ok(Self { handle, opened, thread: Some(thread) })
+    }
+
+    /// The way to talk to the node.
+    pub fn handle(&self) -> Handle {
+        self.handle.clone()
+    }
+
+    /// What was found where the journal should be.
+    pub fn opened(&self) -> Opened {
+        self.opened
+    }
+
+    /// Waits until the node has ended, which it does by itself only if it fails; see
+    /// [`Handle::shut_down`].
+    pub fn join(mut self) -> Exit {
+        self.thread.take().map_or(Exit::Stopped, wait)
+    }
+}
+
+impl Drop for Host {
+    fn drop(&mut self) {
+        let Some(thread) = self.thread.take() else { return };
+        self.handle.shut_down();
+        // A closure that the node runs may own the host: the node's thread cannot wait for itself.
+        if thread.thread().id() == thread::current().id() {
+            return;
+        }
+        if let Exit::Failed { reason, .. } = wait(thread) {
+            tracing::error!(reason, "the node had failed before it was dropped");
+        }
+    }
+}
+
+fn wait(thread: JoinHandle<Exit>) -> Exit {
+    thread.join().unwrap_or_else(|panic| {
+        let text = panic.downcast_ref::<String>().map(String::as_str);
+        let text = text.or_else(|| panic.downcast_ref::<&str>().copied());
+        let reason = format!("this is a bug: {}", text.unwrap_or("the node panicked"));
+        Exit::Failed { reason, kind: FailureKind::Panicked }
+    })
+}
+
+fn validators(genesis: &Genesis) -> Vec<PeerId> {
+    genesis.validators.iter().map(|card| card.address.peer).collect()
+}
+
+fn draw_seed() -> Result<[u8; 32], StartError> {
+    let mut seed = [0; 32];
+    getrandom::fill(&mut seed).map_err(StartError::Entropy)?;
+    Ok(seed)
+}
+
+impl From<JournalError> for Exit {
+    fn from(error: JournalError) -> Self {
+        let (kind, advice) = if error.is_disk_full() {
+            (FailureKind::DiskFull, "; nothing is damaged: make room and start again")
+        } else if error.is_system() {
+            (FailureKind::Disk, "; nothing that was stored is lost: check the disk and start again")
+        } else {
+            (FailureKind::Journal, "")
+        };
+        Self::Failed { reason: format!("{error}{advice}"), kind }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::{Duration, Instant};
+
+    use bitcraps_protocol::chain::{Genesis, ValidatorCard};
+    use bitcraps_protocol::event::{CloseReason, Direction, LinkKind};
+    use bitcraps_protocol::mesh;
+    use bitcraps_protocol::time::BlockTime;
+    use bitcraps_protocol::wire::Text;
+    use bitcraps_store::Identity;
+    use bytes::Bytes;
+
+    use super::*;
+    use crate::runtime::LinkSink;
+    use crate::runtime::endpoint::endpoint_of;
+
+    /// A network whose only validator is `identity`.
+    fn network_of(identity: &Identity) -> Genesis {
+        let card = ValidatorCard::new(&identity.keypair, identity.proof);
+        let name = Text::new("alone").unwrap();
+        Genesis::new(name, vec![card], vec![], BlockTime(1_800_000_000_000), 0).unwrap()
+    }
+
+    fn start(data_dir: &Path, identity: &Identity) -> Host {
+        Host::start(Options::new(data_dir, network_of(identity), identity.clone())).unwrap()
+    }
+
+    #[test]
+    fn a_dropped_host_has_stopped_and_released_its_data_directory() {
+        let directory = tempfile::tempdir().unwrap();
+        let (identity, _) = Identity::load_or_create(directory.path(), 0, None).unwrap();
+        let host = start(directory.path(), &identity);
+        let handle = host.handle();
+        assert!(matches!(Lock::take(directory.path()), Err(LockError::Held { .. })));
+        drop(host);
+        assert!(handle.has_stopped());
+        Lock::take(directory.path()).unwrap();
+    }
+
+    #[test]
+    fn a_host_that_its_own_node_drops_stops_too() {
+        let directory = tempfile::tempdir().unwrap();
+        let (identity, _) = Identity::load_or_create(directory.path(), 0, None).unwrap();
+        let host = start(directory.path(), &identity);
+        let handle = host.handle();
+        handle.query(move |_| drop(host));
+        let end = Instant::now() + Duration::from_secs(10);
+        while Lock::take(directory.path()).is_err() {
+            assert!(Instant::now() < end, "the data directory is still locked");
+            thread::sleep(Duration::from_millis(5));
+        }
+        assert!(handle.has_stopped());
+    }
+
+    /// The other side of a link, which hears nothing.
+    struct Deaf;
+
+    impl LinkSink for Deaf {
+        fn send(&mut self, _frame: Bytes) {}
+
+        fn close(&mut self, _reason: CloseReason) {}
+    }
+
+    #[test]
+    fn an_address_that_is_banned_stays_banned_after_a_restart() {
+        let directory = tempfile::tempdir().unwrap();
+        let (identity, _) = Identity::load_or_create(directory.path(), 0, None).unwrap();
+        let host = start(directory.path(), &identity);
+        let links = host.handle().links();
+        let end = Instant::now() + Duration::from_secs(30);
+        while host.handle().status().bans.is_empty() {
+            assert!(Instant::now() < end, "rubbish is not punished");
+            let endpoint = endpoint_of("192.0.2.1:80");
+            let (kind, direction) = (LinkKind::Stream, Direction::Inbound);
+            let link = links.open(kind, 65_536, direction, endpoint, Box::new(Deaf), || {});
+            drop(link.try_receive(Bytes::from_static(&[7; 100])));
+            thread::sleep(Duration::from_millis(5));
+        }
+        let banned = |host: &Host| {
+            let status = host.handle().status();
+            status.bans.iter().map(|ban| ban.culprit.clone()).collect::<Vec<_>>()
+        };
+        assert_eq!(banned(&host), ["address:192.0.2.1"]);
+        drop(host);
+
+        let host = start(directory.path(), &identity);
+        assert_eq!(banned(&host), ["address:192.0.2.1"]);
+        drop(host);
+        std::fs::write(directory.path().join("faults"), "rubbish").unwrap();
+        assert_eq!(banned(&start(directory.path(), &identity)), Vec::<String>::new());
+    }
+
+    #[test]
+    fn only_a_full_node_answers_questions_about_the_state() {
+        let [light, relay, full] = [0, 1, 2].map(|_| tempfile::tempdir().unwrap());
+        let validator = Identity::generate(0).unwrap();
+        let genesis = network_of(&validator);
+        let player = || Identity::generate(0).unwrap();
+        let options =
+            Options { light: true, ..Options::new(light.path(), genesis.clone(), player()) };
+        let Identity { keypair, proof } = player();
+        let (network, work_bits, mesh) = (genesis.network(), 0, mesh::Config::default());
+        let setup = RelayOptions { network, work_bits, keypair, proof, mesh };
+        let hosts = [
+            (Host::start(options).unwrap(), false),
+            (Host::start_relay(relay.path(), setup).unwrap(), false),
+            (Host::start(Options::new(full.path(), genesis, player())).unwrap(), true),
+        ];
+        for (host, answers) in hosts {
+            let (sender, receiver) = std::sync::mpsc::channel();
+            host.handle().query(move |node| sender.send(node.status().height).unwrap());
+            assert_eq!(receiver.recv().is_ok(), answers);
+        }
+    }
+
+    #[test]
+    fn a_validator_votes_from_its_first_start_only_with_a_key_marked_as_new() {
+        let identity = Identity::generate(0).unwrap();
+        for is_marked in [false, true] {
+            let directory = tempfile::tempdir().unwrap();
+            if is_marked {
+                identity.mark_as_new(directory.path()).unwrap();
+            }
+            let host = start(directory.path(), &identity);
+            assert_eq!(host.opened(), Opened { fresh: is_marked, journal_lost: !is_marked });
+            assert_eq!(host.handle().status().abstains.is_none(), is_marked);
+            host.handle().shut_down();
+            assert_eq!(host.join(), Exit::Stopped);
+        }
+    }
+}

@@ -1,0 +1,623 @@
+//! The queue of everything that happens, from all threads to the node's thread. In a backlog,
+//! validators' links go first (`queue`).
+//!
+//! It is bounded: each link may have [`CREDIT_FRAMES`] frames or about [`CREDIT_BYTES`] waiting,
+//! and must stop reading from its peer until some of them are handled. There are at most [`LINKS`]
+//! links and at most [`REQUESTS`] waiting requests from this process. Adding an input never blocks.
+
+mod held;
+mod queue;
+
+use std::collections::BTreeMap;
+use std::ops::ControlFlow;
+use std::time::{Duration, Instant};
+
+use bitcraps_protocol::block::Height;
+use bitcraps_protocol::event::{
+    Command, CommandId, Direction, Endpoint, Event, LinkId, LinkKind, Notice, Refusal,
+};
+use bitcraps_protocol::light::{Proven, Subject};
+use bitcraps_protocol::node::{LightNode, NoProof, Node, NotTaken};
+use bytes::Bytes;
+
+use crate::runtime::contacts::Contacts;
+use crate::runtime::life::Phase;
+use crate::runtime::links::LinkSink;
+use crate::runtime::services::Services;
+use crate::sys::sync::{Arc, Bug, Condvar, Mutex, MutexGuard, StdArc, has, lock, wait_while};
+pub(crate) use held::HeldFrames;
+pub(crate) use queue::Priority;
+use queue::{Queue, Source};
+
+/// The most waiting frames of one link.
+pub const CREDIT_FRAMES: usize = if cfg!(feature = "loom") { 1 } else { 64 };
+
+/// The waiting bytes of one link after which no further frame is accepted.
+pub const CREDIT_BYTES: usize = 256 * 1024;
+
+/// The most links at one time. Further ones are closed at once.
+pub const LINKS: usize = 512;
+
+/// The most waiting requests from this process. Further ones are dropped.
+pub const REQUESTS: usize = 1024;
+
+/// The most inputs in one batch. The loop has the journal synced after each batch, so this limits how
+/// long a message waits for the record on which it depends.
+const BATCH: usize = 64;
+
+/// Gets the answer to a command.
+pub type Reply = Box<dyn FnOnce(Result<CommandId, Refusal>) + Send>;
+
+/// Gets a light node's answer to a command.
+pub type LightReply = Box<dyn FnOnce(Result<CommandId, NotTaken>) + Send>;
+
+/// Looks at the node on the node's thread.
+pub type Question = Box<dyn FnOnce(&Node) + Send>;
+
+/// Looks at a light node on its thread.
+pub type LightQuestion = Box<dyn FnOnce(&LightNode) + Send>;
+
+/// Gets what was proved to a light node, or why nothing was.
+pub type ProofReply = Box<dyn FnOnce(Result<Proven, NoProof>) + Send>;
+
+/// Gets records of final blocks, or the reason why they cannot be read.
+pub type Readout = Box<dyn FnOnce(Result<Vec<(Height, Bytes)>, String>) + Send>;
+
+/// Is called with every notice until it returns [`ControlFlow::Break`].
+pub type Observer = Box<dyn FnMut(&Notice) -> ControlFlow<()> + Send>;
+
+/// Tries to open a link to an endpoint of one transport.
+pub type Dialer = Box<dyn FnMut(Endpoint) + Send>;
+
+/// Called when a link may receive again.
+pub(crate) type OnCredit = StdArc<dyn Fn() + Send + Sync>;
+
+/// An input of the loop.
+pub enum Input {
+    /// An event. Never `LinkUp`.
+    Event(Event),
+    /// A link came up.
+    LinkUp(LinkUp),
+    /// A command of the local player.
+    Submit(Box<Command>, Reply),
+    /// A command of a light node's player.
+    SubmitLight(Box<Command>, LightReply),
+    /// A look at the node.
+    Query(Question),
+    /// A look at a light node.
+    QueryLight(LightQuestion),
+    /// A request for the records of final blocks from this height on.
+    Blocks(Height, Readout),
+    /// A request for a proof by the neighbours of a light node.
+    Prove(Subject, ProofReply),
+    /// A new observer of notices.
+    Subscribe(Observer),
+    /// How to dial endpoints of the transport with this tag.
+    Dialer(u8, Dialer),
+}
+
+/// A link that came up.
+pub struct LinkUp {
+    /// Its id.
+    pub link: LinkId,
+    /// Its kind.
+    pub kind: LinkKind,
+    /// The size of the largest frame that it carries.
+    pub mtu: u32,
+    /// Which side opened it.
+    pub direction: Direction,
+    /// The address of the other side.
+    pub endpoint: Endpoint,
+    /// The outgoing half.
+    pub sink: Box<dyn LinkSink>,
+}
+
+/// What the loop takes from its inbox.
+pub enum Taken {
+    /// Inputs in the order of arrival, possibly none.
+    Inputs(Vec<Input>),
+    /// The loop must stop.
+    Stop,
+}
+
+/// The receiving end, for the loop. Dropping it closes the inbox and drops all inputs that wait or
+/// come later.
+pub struct Inbox {
+    shared: Arc<Shared>,
+    /// The credit of each link that the inputs of the last batch use.
+    lent: BTreeMap<LinkId, Load>,
+    /// Links that went down in the last batch.
+    gone: Vec<LinkId>,
+    /// When each input of the last batch arrived.
+    arrivals: Vec<Instant>,
+}
+
+/// The sending end, for all other threads.
+pub(crate) struct Shared {
+    state: Mutex<State>,
+    arrived: Condvar,
+    /// Whom the node cannot reach, for people.
+    pub(crate) contacts: Contacts,
+    pub(crate) services: Services,
+    pub(crate) phase: Phase,
+}
+
+#[derive(Default)]
+struct State {
+    /// Each input with the time at which it arrived.
+    queue: Queue<(Instant, Input)>,
+    /// How many inputs in `queue` are requests from this process.
+    requests: usize,
+    links: BTreeMap<LinkId, LinkState>,
+    last_link: u64,
+    must_stop: bool,
+    is_closed: bool,
+}
+
+struct LinkState {
+    waiting: Load,
+    /// A frame was returned, so the link must be notified when there is credit.
+    is_starved: bool,
+    /// The node has closed the link, so further frames are ignored.
+    is_closed: bool,
+    /// It has no credit, whatever is waiting.
+    is_paused: bool,
+    on_credit: OnCredit,
+}
+
+#[derive(Clone, Copy, Default)]
+struct Load {
+    frames: usize,
+    bytes: usize,
+}
+
+impl Inbox {
+    /// An empty inbox.
+    #[expect(clippy::new_without_default, reason = "an inbox is half of a pair")]
+    pub fn new() -> Self {
+        let shared = Shared {
+            state: Mutex::default(),
+            arrived: Condvar::new(),
+            contacts: Contacts::default(),
+            services: Services::default(),
+            phase: Phase::default(),
+        };
+        Self {
+            shared: Arc::new(shared),
+            lent: BTreeMap::new(),
+            gone: Vec::new(),
+            arrivals: Vec::new(),
+        }
+    }
+
+    pub(crate) fn shared(&self) -> Arc<Shared> {
+        self.shared.clone()
+    }
+
+    /// The next inputs. Waits for one, but at most for `patience`. The call implies that all
+    /// earlier inputs were handled, and returns their credit to the links.
+    pub fn take(&mut self, patience: Duration) -> Taken {
+        for wake in self.give_back() {
+            wake();
+        }
+        let state = lock(&self.shared.state);
+        let is_idle = |state: &mut State| state.queue.len() == 0 && !state.must_stop;
+        let mut state = wait_while(&self.shared.arrived, state, patience, is_idle);
+        if state.must_stop {
+            return Taken::Stop;
+        }
+        let (arrivals, inputs): (Vec<Instant>, Vec<Input>) =
+            state.queue.take(BATCH).into_iter().unzip();
+        state.requests -= inputs.iter().filter(|input| input.is_request()).count();
+        drop(state);
+        self.arrivals = arrivals;
+        self.note_lent(&inputs);
+        Taken::Inputs(inputs)
+    }
+
+    /// When each input of the last batch arrived.
+    pub(crate) fn arrivals(&mut self) -> Vec<Instant> {
+        std::mem::take(&mut self.arrivals)
+    }
+
+    /// Sets the priorities of links. Those that are left out have the default.
+    pub(crate) fn prioritize(&self, priorities: BTreeMap<LinkId, Priority>) {
+        lock(&self.shared.state).queue.prioritize(priorities);
+    }
+
+    /// Takes a link's credit away until it is resumed, so that its transport stops reading.
+    pub(crate) fn pause(&self, link: LinkId) {
+        if let Some(known) = lock(&self.shared.state).links.get_mut(&link) {
+            known.is_paused = true;
+        }
+    }
+
+    /// Ends a pause. The next [`take`](Self::take) tells the transport.
+    pub(crate) fn resume(&mut self, link: LinkId) {
+        if let Some(known) = lock(&self.shared.state).links.get_mut(&link) {
+            known.is_paused = false;
+            self.lent.entry(link).or_default();
+        }
+    }
+
+    /// Ignores all further frames of a link, because the node has closed it.
+    pub fn close_link(&self, link: LinkId) {
+        if let Some(link) = lock(&self.shared.state).links.get_mut(&link) {
+            link.is_closed = true;
+        }
+    }
+
+    fn note_lent(&mut self, inputs: &[Input]) {
+        for input in inputs {
+            let Input::Event(event) = input else { continue };
+            if let Event::Received { link, frame } = event {
+                let lent = self.lent.entry(*link).or_default();
+                lent.frames += 1;
+                lent.bytes += frame.len();
+            } else if let Event::LinkDown { link } = event {
+                self.gone.push(*link);
+            }
+        }
+    }
+
+    fn give_back(&mut self) -> Vec<OnCredit> {
+        let mut wakes = Vec::new();
+        let mut state = lock(&self.shared.state);
+        for (link, lent) in std::mem::take(&mut self.lent) {
+            let Some(link) = state.links.get_mut(&link) else { continue };
+            link.waiting.frames -= lent.frames;
+            link.waiting.bytes -= lent.bytes;
+            if !link.is_paused && std::mem::take(&mut link.is_starved) {
+                wakes.push(link.on_credit.clone());
+            }
+        }
+        let gone: Vec<_> =
+            self.gone.drain(..).filter_map(|link| state.links.remove(&link)).collect();
+        drop(state);
+        drop(gone);
+        wakes
+    }
+}
+
+impl Drop for Inbox {
+    fn drop(&mut self) {
+        let mut state = lock(&self.shared.state);
+        state.is_closed = !has(Bug::NeverClosed);
+        let dropped = (std::mem::take(&mut state.queue), std::mem::take(&mut state.links));
+        // Dropping closures and sinks may need this lock.
+        drop(state);
+        drop(dropped);
+    }
+}
+
+impl Input {
+    /// The link with whose other inputs it must stay in order. `Sent` need not, and must not wait behind
+    /// received frames: the responses to those would pile up.
+    const fn source(&self) -> Source {
+        match self {
+            Self::Event(Event::Received { link, .. } | Event::LinkDown { link })
+            | Self::LinkUp(LinkUp { link, .. }) => Some(*link),
+            Self::Event(_)
+            | Self::Submit(..)
+            | Self::SubmitLight(..)
+            | Self::Query(_)
+            | Self::QueryLight(_)
+            | Self::Blocks(..)
+            | Self::Prove(..)
+            | Self::Subscribe(_)
+            | Self::Dialer(..) => None,
+        }
+    }
+
+    /// Whether it counts against [`REQUESTS`].
+    fn is_request(&self) -> bool {
+        match self {
+            Self::Submit(..)
+            | Self::SubmitLight(..)
+            | Self::Query(_)
+            | Self::QueryLight(_)
+            | Self::Blocks(..)
+            | Self::Prove(..)
+            | Self::Subscribe(_)
+            | Self::Dialer(..) => true,
+            Self::Event(event) => {
+                let kind = matches!(event, Event::Discovered { .. } | Event::Reachable { .. });
+                kind || matches!(event, Event::SnapshotWanted)
+            }
+            Self::LinkUp(_) => false,
+        }
+    }
+}
+
+impl Shared {
+    /// Adds a request. Returns it if there are too many or the inbox is closed.
+    pub(crate) fn request(&self, input: Input) -> Result<(), Input> {
+        let mut state = lock(&self.state);
+        if state.is_closed || state.requests >= REQUESTS {
+            return Err(input);
+        }
+        state.requests += 1;
+        self.push(state, input);
+        Ok(())
+    }
+
+    /// Adds the completion of an action. There are never more of these than the node has asked for.
+    pub(crate) fn complete(&self, event: Event) {
+        let state = lock(&self.state);
+        if !state.is_closed {
+            self.push(state, Input::Event(event));
+        }
+    }
+
+    /// Adds a new link, unless there are too many or the inbox is closed.
+    pub(crate) fn open_link(
+        &self,
+        on_credit: OnCredit,
+        up: impl FnOnce(LinkId) -> LinkUp,
+    ) -> Option<LinkId> {
+        let mut state = lock(&self.state);
+        if state.is_closed || state.links.len() >= LINKS {
+            return None;
+        }
+        state.last_link += 1;
+        let link = LinkId(state.last_link);
+        let waiting = Load::default();
+        state.links.insert(
+            link,
+            LinkState { waiting, is_starved: false, is_closed: false, is_paused: false, on_credit },
+        );
+        self.push(state, Input::LinkUp(up(link)));
+        Some(link)
+    }
+
+    /// Adds a received frame. Returns it if the link has no credit.
+    pub(crate) fn receive(&self, id: LinkId, frame: Bytes) -> Result<(), Bytes> {
+        let mut state = lock(&self.state);
+        let Some(link) = state.links.get_mut(&id).filter(|link| !link.is_closed) else {
+            return Ok(());
+        };
+        let is_full = link.waiting.frames >= CREDIT_FRAMES || link.waiting.bytes >= CREDIT_BYTES;
+        if is_full || link.is_paused {
+            link.is_starved = !has(Bug::StarvedForgotten);
+            return Err(frame);
+        }
+        link.waiting.frames += 1;
+        link.waiting.bytes += frame.len();
+        self.push(state, Input::Event(Event::Received { link: id, frame }));
+        Ok(())
+    }
+
+    /// Reports that a frame of the link was sent.
+    pub(crate) fn sent(&self, id: LinkId) {
+        let state = lock(&self.state);
+        if state.links.get(&id).is_some_and(|link| !link.is_closed) {
+            self.push(state, Input::Event(Event::Sent { link: id }));
+        }
+    }
+
+    /// Reports that the link is down, which is needed even if the node closed it: until then it
+    /// counts against [`LINKS`].
+    pub(crate) fn link_down(&self, id: LinkId) {
+        let state = lock(&self.state);
+        if state.links.contains_key(&id) {
+            self.push(state, Input::Event(Event::LinkDown { link: id }));
+        }
+    }
+
+    pub(crate) fn stop(&self) {
+        lock(&self.state).must_stop = true;
+        if !has(Bug::StopWakesNobody) {
+            self.arrived.notify_one();
+        }
+    }
+
+    pub(crate) fn is_closed(&self) -> bool {
+        lock(&self.state).is_closed
+    }
+
+    fn push(&self, mut state: MutexGuard<'_, State>, input: Input) {
+        state.queue.push(input.source(), (Instant::now(), input));
+        let may_be_waiting = state.queue.len() == 1 && !has(Bug::InputWakesNobody);
+        drop(state);
+        if may_be_waiting {
+            self.arrived.notify_one();
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::atomic::{AtomicUsize, Ordering};
+    use std::thread;
+
+    use bitcraps_protocol::event::CloseReason;
+
+    use super::*;
+    use crate::runtime::links::{LinkInbound, Links};
+
+    struct Sink(Arc<AtomicUsize>);
+
+    impl LinkSink for Sink {
+        fn send(&mut self, _frame: Bytes) {}
+
+        fn close(&mut self, _reason: CloseReason) {}
+    }
+
+    impl Drop for Sink {
+        fn drop(&mut self) {
+            self.0.fetch_add(1, Ordering::SeqCst);
+        }
+    }
+
+    /// A link, how often its sink was dropped, and how often it was told of credit.
+    fn open(links: &Links) -> (LinkInbound, Arc<AtomicUsize>, Arc<AtomicUsize>) {
+        let (dropped, woken) = (Arc::<AtomicUsize>::default(), Arc::<AtomicUsize>::default());
+        let wake = woken.clone();
+        let endpoint = Endpoint { transport: 9, bytes: Bytes::new() };
+        let sink = Box::new(Sink(dropped.clone()));
+        let on_credit = move || {
+            wake.fetch_add(1, Ordering::SeqCst);
+        };
+        let kind = LinkKind::Stream;
+        let link = links.open(kind, 100, Direction::Inbound, endpoint, sink, on_credit);
+        (link, dropped, woken)
+    }
+
+    fn take(inbox: &mut Inbox) -> Vec<String> {
+        let Taken::Inputs(inputs) = inbox.take(Duration::ZERO) else { return vec!["stop".into()] };
+        inputs
+            .into_iter()
+            .map(|input| match input {
+                Input::Event(Event::Received { link, frame }) => format!("{link} {frame:?}"),
+                Input::Event(Event::Sent { link }) => format!("{link} sent"),
+                Input::Event(Event::LinkDown { link }) => format!("{link} down"),
+                Input::Event(event) => format!("{event:?}"),
+                Input::LinkUp(up) => format!("{} up", up.link),
+                Input::Submit(..) | Input::SubmitLight(..) => "submit".into(),
+                Input::Query(_) | Input::QueryLight(_) => "query".into(),
+                Input::Blocks(..) => "blocks".into(),
+                Input::Prove(..) => "prove".into(),
+                Input::Subscribe(_) => "subscribe".into(),
+                Input::Dialer(transport, _) => format!("dialer {transport}"),
+            })
+            .collect()
+    }
+
+    #[test]
+    fn what_happens_on_links_arrives_in_order() {
+        let mut inbox = Inbox::new();
+        let links = Links::of(&inbox);
+        let (first, ..) = open(&links);
+        first.try_receive(Bytes::from_static(b"a")).unwrap();
+        let (second, ..) = open(&links);
+        second.try_receive(Bytes::from_static(b"b")).unwrap();
+        first.outbound().sent();
+        drop(second);
+        drop(first);
+        let expected = ["1 up", "1 b\"a\"", "2 up", "2 b\"b\"", "1 sent", "2 down", "1 down"];
+        assert_eq!(take(&mut inbox), expected);
+        assert_eq!(take(&mut inbox), [""; 0]);
+    }
+
+    #[test]
+    fn a_link_has_credit_for_so_many_frames_and_gets_it_back_when_they_are_handled() {
+        let mut inbox = Inbox::new();
+        let (link, _, woken) = open(&Links::of(&inbox));
+        let frame = Bytes::from_static(b"frame");
+        for _ in 0..CREDIT_FRAMES {
+            link.try_receive(frame.clone()).unwrap();
+        }
+        assert_eq!(link.try_receive(frame.clone()), Err(frame.clone()));
+        assert_eq!(take(&mut inbox).len(), BATCH);
+        assert_eq!(link.try_receive(frame.clone()), Err(frame.clone()), "not handled yet");
+        assert_eq!(woken.load(Ordering::SeqCst), 0);
+        assert_eq!(take(&mut inbox).len(), 1);
+        assert_eq!(woken.load(Ordering::SeqCst), 1);
+        link.try_receive(frame).unwrap();
+    }
+
+    #[test]
+    fn a_paused_link_has_no_credit_until_it_is_resumed() {
+        let mut inbox = Inbox::new();
+        let (link, _, woken) = open(&Links::of(&inbox));
+        let frame = Bytes::from_static(b"frame");
+        link.try_receive(frame.clone()).unwrap();
+        inbox.pause(LinkId(1));
+        assert_eq!(link.try_receive(frame.clone()), Err(frame.clone()));
+        assert_eq!([take(&mut inbox).len(), take(&mut inbox).len()], [2, 0]);
+        assert_eq!(woken.load(Ordering::SeqCst), 0);
+        inbox.resume(LinkId(1));
+        take(&mut inbox);
+        assert_eq!(woken.load(Ordering::SeqCst), 1);
+        link.try_receive(frame).unwrap();
+    }
+
+    #[test]
+    fn a_link_has_credit_for_so_many_bytes() {
+        let mut inbox = Inbox::new();
+        let links = Links::of(&inbox);
+        let (link, ..) = open(&links);
+        let (other, ..) = open(&links);
+        let frame = Bytes::from(vec![0; CREDIT_BYTES / 2 + 1]);
+        link.try_receive(frame.clone()).unwrap();
+        link.try_receive(frame.clone()).unwrap();
+        assert!(link.try_receive(Bytes::from_static(b"x")).is_err());
+        other.try_receive(frame).unwrap();
+        take(&mut inbox);
+    }
+
+    #[test]
+    fn a_link_that_the_node_closed_swallows_what_still_arrives() {
+        let mut inbox = Inbox::new();
+        let (link, ..) = open(&Links::of(&inbox));
+        take(&mut inbox);
+        inbox.close_link(LinkId(1));
+        link.try_receive(Bytes::from_static(b"late")).unwrap();
+        link.sent();
+        let outbound = link.outbound();
+        drop(link);
+        outbound.sent();
+        assert_eq!(take(&mut inbox), ["1 down"]);
+        outbound.sent();
+        assert_eq!(take(&mut inbox), [""; 0]);
+    }
+
+    #[test]
+    fn links_and_requests_are_bounded() {
+        let mut inbox = Inbox::new();
+        let links = Links::of(&inbox);
+        let mut open_links: Vec<_> = (0..LINKS).map(|_| open(&links)).collect();
+        let (refused, dropped, _) = open(&links);
+        assert_eq!(dropped.load(Ordering::SeqCst), 1);
+        assert_eq!(refused.try_receive(Bytes::from_static(b"x")), Ok(()));
+        drop(refused);
+        open_links.pop();
+        let (_refused, dropped, _) = open(&links);
+        assert_eq!(dropped.load(Ordering::SeqCst), 1, "a link counts until its end was handled");
+        while !take(&mut inbox).is_empty() {}
+        let (_taken, dropped, _) = open(&links);
+        assert_eq!(take(&mut inbox), [format!("{} up", LINKS + 1)]);
+        assert_eq!(dropped.load(Ordering::SeqCst), 1);
+
+        let shared = inbox.shared();
+        let query = || Input::Query(Box::new(|_| {}));
+        for _ in 0..REQUESTS {
+            assert!(shared.request(query()).is_ok());
+        }
+        assert!(shared.request(query()).is_err());
+        assert_eq!(take(&mut inbox).len(), BATCH);
+        assert!(shared.request(query()).is_ok());
+    }
+
+    #[test]
+    fn a_closed_inbox_drops_everything_and_takes_nothing() {
+        let inbox = Inbox::new();
+        let links = Links::of(&inbox);
+        let (link, dropped, _) = open(&links);
+        link.try_receive(Bytes::from_static(b"a")).unwrap();
+        // A closure that comes back to the inbox when it is dropped must find it unlocked.
+        let held = open(&links).0;
+        let back = Input::Query(Box::new(move |_| drop(held)));
+        assert!(inbox.shared().request(back).is_ok());
+        drop(inbox);
+        assert!(links.are_over());
+        assert_eq!(dropped.load(Ordering::SeqCst), 1);
+        assert_eq!(link.try_receive(Bytes::from_static(b"b")), Ok(()));
+    }
+
+    #[test]
+    fn a_waiting_loop_is_woken_by_inputs_and_by_the_stop() {
+        let mut inbox = Inbox::new();
+        let shared = inbox.shared();
+        let waker = thread::spawn(move || {
+            thread::sleep(Duration::from_millis(20));
+            shared.complete(Event::Tick);
+            thread::sleep(Duration::from_millis(20));
+            shared.stop();
+        });
+        let patience = Duration::from_secs(60);
+        assert!(matches!(inbox.take(patience), Taken::Inputs(inputs) if inputs.len() == 1));
+        assert!(matches!(inbox.take(patience), Taken::Stop));
+        waker.join().unwrap();
+    }
+}

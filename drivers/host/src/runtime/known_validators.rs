@@ -1,0 +1,82 @@
+//! The last known TCP addresses of the validators, stored for the next start.
+//!
+//! `known-peers` holds only addresses that this node dialled, and players push them out. Here both ends
+//! of a link store the other's announced address, so they meet again even if one of them has moved.
+
+use std::collections::BTreeMap;
+
+use bitcraps_api::endpoint::is_endpoint;
+use bitcraps_protocol::event::Endpoint;
+use bitcraps_protocol::identity::PeerId;
+use bitcraps_store::data_dir::DataDir;
+
+use crate::runtime::endpoint::{TRANSPORT, peer_of};
+
+const FILE: &str = "known-validators";
+/// Validators that are stored; the others are found through these. With four addresses of 128 bytes
+/// each, the file stays below the 16 KiB that are read back.
+const MAX_VALIDATORS: usize = 16;
+
+/// The content of the file: one line per validator, with its key and its addresses.
+pub(crate) struct KnownValidators {
+    data_dir: DataDir,
+    addresses: BTreeMap<PeerId, Vec<String>>,
+}
+
+impl KnownValidators {
+    /// Reads the file. Addresses are only hints, so anything unreadable is ignored.
+    pub(crate) fn load(data_dir: &DataDir) -> Self {
+        let text = data_dir.read(FILE).ok().flatten().unwrap_or_default();
+        let lines = text.lines().filter_map(|line| {
+            let mut words = line.split(' ');
+            let peer = bitcraps_api::peer(words.next()?).ok()?;
+            Some((peer, words.filter(|word| is_endpoint(word)).map(Into::into).collect()))
+        });
+        Self { data_dir: data_dir.clone(), addresses: lines.take(MAX_VALIDATORS).collect() }
+    }
+
+    pub(crate) fn addresses(self) -> impl Iterator<Item = String> {
+        self.addresses.into_values().flatten()
+    }
+
+    /// Stores the current validators' announcements. One that is offline keeps its last addresses.
+    pub(crate) fn update(&mut self, validators: BTreeMap<PeerId, Vec<Endpoint>>) {
+        let known = validators.into_iter().filter_map(|(peer, endpoints)| {
+            let tcp = endpoints.iter().filter(|endpoint| endpoint.transport == TRANSPORT);
+            let new: Vec<String> =
+                tcp.map(peer_of).filter(|it| is_endpoint(it)).map(Into::into).collect();
+            Some((peer, if new.is_empty() { self.addresses.get(&peer)?.clone() } else { new }))
+        });
+        let addresses: BTreeMap<_, _> = known.take(MAX_VALIDATORS).collect();
+        if addresses == self.addresses {
+            return;
+        }
+        let lines = addresses.iter().map(|(peer, at)| format!("{peer} {}\n", at.join(" ")));
+        if let Err(error) = self.data_dir.write(FILE, lines.collect::<String>().as_bytes()) {
+            tracing::warn!(%error, "cannot store the validators' addresses for the next start; check the disk");
+        }
+        self.addresses = addresses;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::runtime::endpoint::endpoint_of;
+
+    #[test]
+    fn addresses_are_kept_while_offline_replaced_on_a_move_and_dropped_on_removal() {
+        let home = tempfile::tempdir().unwrap();
+        let data_dir = DataDir::new(home.path());
+        let after = |key: u8, announced: &[&str]| {
+            let endpoints = announced.iter().map(|it| endpoint_of(it)).collect();
+            KnownValidators::load(&data_dir).update([(PeerId([key; 32]), endpoints)].into());
+            KnownValidators::load(&data_dir).addresses().collect::<Vec<_>>().join(",")
+        };
+        assert_eq!(after(1, &["a.example:1", "x:1\ny z:2"]), "a.example:1");
+        assert_eq!(data_dir.read(FILE).unwrap(), Some("01".repeat(32) + " a.example:1\n"));
+        assert_eq!(after(1, &[]), "a.example:1");
+        assert_eq!(after(1, &["a.example:2"]), "a.example:2");
+        assert_eq!(after(2, &[]), "");
+    }
+}

@@ -1,0 +1,157 @@
+//! The transport's side of a host: opening links, delivering received frames, reporting sent ones.
+
+use bitcraps_protocol::event::{CloseReason, Direction, Endpoint, Event, LinkId, LinkKind};
+use bytes::Bytes;
+
+use crate::runtime::inbox::{Dialer, Inbox, Input, LinkUp, Shared};
+use crate::runtime::services::Services;
+use crate::sys::sync::{Arc, StdArc};
+
+/// The outgoing half of a link, implemented by the transport. Called on the node's thread, so it
+/// must not block. It is dropped when the link goes down, when the node closes the link and when
+/// the host stops: the transport then ends the connection.
+pub trait LinkSink: Send {
+    /// Sends a frame after all earlier ones. The node has only a small window of frames in flight,
+    /// for which [`LinkOutbound::sent`] has not been called yet.
+    fn send(&mut self, frame: Bytes);
+
+    /// The node closes the link and drops the sink next. Frames given earlier should still be sent
+    /// if that does not take long.
+    fn close(&mut self, reason: CloseReason);
+}
+
+/// Opens links to a host's node. Cheap to clone, usable from any thread, never blocks.
+#[derive(Clone)]
+pub struct Links {
+    inbox: Arc<Shared>,
+}
+
+impl Links {
+    /// Links to the node that reads `inbox`.
+    pub fn of(inbox: &Inbox) -> Self {
+        Self { inbox: inbox.shared() }
+    }
+
+    pub(crate) fn new(inbox: Arc<Shared>) -> Self {
+        Self { inbox }
+    }
+
+    /// Tells the node of a new link. `on_credit` is called on the node's thread when a frame that
+    /// [`LinkInbound::try_receive`] returned may be offered again. If the host has stopped or has
+    /// too many links, the sink is dropped at once.
+    pub fn open(
+        &self,
+        kind: LinkKind,
+        mtu: u32,
+        direction: Direction,
+        endpoint: Endpoint,
+        sink: Box<dyn LinkSink>,
+        on_credit: impl Fn() + Send + Sync + 'static,
+    ) -> LinkInbound {
+        let up = |link| LinkUp { link, kind, mtu, direction, endpoint, sink };
+        let link = self.inbox.open_link(StdArc::new(on_credit), up);
+        LinkInbound { link, inbox: self.inbox.clone() }
+    }
+
+    /// Registers how to dial endpoints of `transport`. `dial` is called on the node's thread, must
+    /// not block, and must lead to [`open`](Self::open) or [`dial_failed`](Self::dial_failed).
+    pub fn dialer(&self, transport: u8, dial: impl FnMut(Endpoint) + Send + 'static) {
+        let dial: Dialer = Box::new(dial);
+        // Refused only by a host that has stopped or is overloaded; it does not dial.
+        drop(self.inbox.request(Input::Dialer(transport, dial)));
+    }
+
+    /// Reports that a dial which the node asked for has failed.
+    pub fn dial_failed(&self, endpoint: Endpoint) {
+        self.inbox.complete(Event::DialFailed { endpoint });
+    }
+
+    /// Like [`dial_failed`](Self::dial_failed), with the reason in a few words. People find it in the
+    /// log and in the node's status, if the endpoint was [suggested](Self::discovered).
+    pub fn dial_failed_because(&self, endpoint: Endpoint, reason: &str) {
+        self.inbox.contacts.fails(&endpoint, reason);
+        self.dial_failed(endpoint);
+    }
+
+    /// Suggests `endpoint` as a peer to dial. Ignored if the host is overloaded.
+    pub fn discovered(&self, endpoint: Endpoint) {
+        self.inbox.contacts.want(&endpoint);
+        drop(self.inbox.request(Input::Event(Event::Discovered { endpoint })));
+    }
+
+    /// Reports that others can reach this node at `endpoint`. Ignored if the host is overloaded.
+    pub fn reachable(&self, endpoint: Endpoint) {
+        drop(self.inbox.request(Input::Event(Event::Reachable { endpoint })));
+    }
+
+    /// Where a transport reports whether it works.
+    pub fn services(&self) -> &Services {
+        &self.inbox.services
+    }
+
+    /// Whether the host has stopped and accepts no more links.
+    pub fn are_over(&self) -> bool {
+        self.inbox.is_closed()
+    }
+}
+
+/// The incoming half of a link, owned by the transport. Dropping it tells the node that the link is
+/// down.
+pub struct LinkInbound {
+    /// `None` if the host did not accept the link.
+    link: Option<LinkId>,
+    inbox: Arc<Shared>,
+}
+
+/// Reports which frames of a link have been sent; for a transport whose sender runs apart from its
+/// receiver. Cheap to clone. Unlike [`LinkInbound`], it does not keep the link up, and dropping it
+/// has no effect.
+#[derive(Clone)]
+pub struct LinkOutbound {
+    link: Option<LinkId>,
+    inbox: Arc<Shared>,
+}
+
+impl LinkInbound {
+    /// Hands over a received frame, which must not be longer than the link's MTU. Returns the frame
+    /// if too many are waiting: then stop reading and offer it again after `on_credit`. Frames on a
+    /// link that is down are discarded.
+    pub fn try_receive(&self, frame: Bytes) -> Result<(), Bytes> {
+        match self.link {
+            Some(link) => self.inbox.receive(link, frame),
+            None => Ok(()),
+        }
+    }
+
+    /// The handle with which the sending side of the transport calls [`LinkOutbound::sent`].
+    pub fn outbound(&self) -> LinkOutbound {
+        LinkOutbound { link: self.link, inbox: self.inbox.clone() }
+    }
+
+    /// Same as [`LinkOutbound::sent`], for a transport that sends and receives in one place.
+    pub fn sent(&self) {
+        report_sent(self.link, &self.inbox);
+    }
+}
+
+impl LinkOutbound {
+    /// Reports that one more frame was sent. Frames are counted in the order in which
+    /// [`LinkSink::send`] got them.
+    pub fn sent(&self) {
+        report_sent(self.link, &self.inbox);
+    }
+}
+
+fn report_sent(link: Option<LinkId>, inbox: &Shared) {
+    if let Some(link) = link {
+        inbox.sent(link);
+    }
+}
+
+impl Drop for LinkInbound {
+    fn drop(&mut self) {
+        if let Some(link) = self.link {
+            self.inbox.link_down(link);
+        }
+    }
+}

@@ -1,0 +1,28 @@
+//! The node's thread and the interfaces to it: [`Host`] owns the thread, [`Handle`] sends it
+//! requests, and [`Links`] connects transports. It opens no sockets.
+
+mod contacts;
+pub(crate) mod endpoint;
+mod faults;
+mod handle;
+mod host;
+pub mod inbox;
+pub(crate) mod known_validators;
+pub(crate) mod life;
+mod links;
+mod machine;
+mod metrics;
+#[cfg(all(test, feature = "loom"))]
+mod models;
+mod run;
+mod services;
+mod status;
+#[cfg(test)]
+mod tests;
+mod trail;
+
+pub use contacts::{Away, Unreachable};
+pub use handle::{Handle, PAGE_BLOCKS, PAGE_BYTES};
+pub use host::{Exit, FailureKind, Host, StartError};
+pub use links::{LinkInbound, LinkOutbound, LinkSink, Links};
+pub use services::{Service, Services, Trouble};

@@ -1,0 +1,605 @@
+//! The loop that runs a node: it hands events to the node and performs the actions that the node
+//! asks for.
+//!
+//! One turn takes a batch from the inbox, handles each input, and then has the journal synced once for
+//! the whole batch. Only a full node has a journal. A thread of its own waits for the disk, so that
+//! messages are relayed meanwhile.
+
+use std::collections::BTreeMap;
+use std::convert::Infallible;
+use std::io;
+use std::ops::ControlFlow;
+use std::path::Path;
+use std::time::{Duration, Instant};
+
+use bitcraps_protocol::block::Height;
+use bitcraps_protocol::event::{
+    Action, CloseReason, Command, Direction, Endpoint, Event, LinkId, Notice, RecordKey,
+};
+use bitcraps_protocol::light::Subject;
+use bitcraps_protocol::node::{LightOutput, NotTaken, QuestionId, SubmissionId};
+use bitcraps_protocol::time::Time;
+use bitcraps_store::data_dir::DataDir;
+use bitcraps_store::history::Keeper;
+use bitcraps_store::journal::{self, Background, Journal};
+use bitcraps_store::lock::Lock;
+use bytes::Bytes;
+
+use crate::runtime::contacts;
+use crate::runtime::endpoint::{TRANSPORT, peer_of};
+use crate::runtime::faults::Faults;
+use crate::runtime::handle::{PAGE_BLOCKS, PAGE_BYTES};
+use crate::runtime::host::{Exit, FailureKind};
+use crate::runtime::inbox::{
+    Dialer, HeldFrames, Inbox, Input, LightReply, LinkUp, Observer, Priority, ProofReply, Reply,
+    Shared, Taken,
+};
+use crate::runtime::known_validators::KnownValidators;
+use crate::runtime::links::LinkSink;
+use crate::runtime::machine::Machine;
+use crate::runtime::metrics::Metrics;
+use crate::runtime::status::StatusCell;
+use crate::runtime::trail::Trail;
+use crate::sys::clock::{self, Clock};
+use crate::sys::memory;
+use crate::sys::sync::{Arc, StdArc};
+
+/// How often the node is told the wall clock. Also limits how late a deadline fires after the
+/// machine was suspended, because a suspended machine does not count waiting time.
+const WALL_CLOCK_EVERY: Duration = Duration::from_secs(1);
+
+/// The shortest time between two published statuses.
+const STATUS_EVERY: Duration = Duration::from_millis(4);
+/// A status lists peers and validators, so that time is waited once for every so many of them.
+const STATUS_LINES: usize = 4;
+
+/// How often memory, the journal and its disk are measured.
+const MEASURE_EVERY: Duration = Duration::from_secs(10);
+/// How often all chips are added up, which takes longer.
+const ADD_UP_EVERY: Duration = Duration::from_secs(60);
+
+/// The most observers at one time; further ones are dropped.
+const OBSERVERS: usize = 256;
+
+/// Everything that the node's thread owns.
+pub(crate) struct Loop {
+    machine: Machine,
+    /// What the next run is to know of the faults of others.
+    faults: Faults,
+    clock: Clock,
+    inbox: Inbox,
+    shared: Arc<Shared>,
+    /// Only a full node has one.
+    journal: Option<Background>,
+    /// Only a light node writes it.
+    trail: Trail,
+    known_validators: KnownValidators,
+    data_dir: DataDir,
+    status: Arc<StatusCell>,
+    metrics: StdArc<Metrics>,
+    measure_at: Time,
+    add_up_at: Time,
+    /// When to publish the status, if it may have changed.
+    publish_at: Option<Time>,
+    /// The earliest time for that.
+    publish_from: Time,
+    wall_clock_at: Time,
+    sinks: BTreeMap<LinkId, Box<dyn LinkSink>>,
+    /// Links that this node opened and whose other side has not proved who it is.
+    opening: BTreeMap<LinkId, Endpoint>,
+    held: HeldFrames,
+    dialers: BTreeMap<u8, Dialer>,
+    observers: Vec<Observer>,
+    /// Those who wait for a proof.
+    askers: BTreeMap<QuestionId, ProofReply>,
+    /// Those who wait until a neighbour of a light node has taken their command.
+    submitters: BTreeMap<SubmissionId, LightReply>,
+    /// Results of actions that this thread performed itself, for the next turn. Bounded by what the
+    /// node asks for.
+    completions: Vec<Event>,
+    /// The link of the frame that is being handled, and when the frame arrived.
+    arrived: Option<(LinkId, Instant)>,
+    /// Reads the journal on a thread of its own, which ends before the lock is released.
+    _history: Option<Keeper>,
+    _lock: Lock,
+}
+
+impl Loop {
+    pub(crate) fn new(
+        (machine, faults): (Machine, Faults),
+        kept: Option<(Journal, Keeper)>,
+        clock: Clock,
+        inbox: Inbox,
+        (status, metrics): (Arc<StatusCell>, StdArc<Metrics>),
+        data_dir: DataDir,
+        lock: Lock,
+    ) -> io::Result<Self> {
+        let now = clock.now();
+        let (journal, history) = kept.unzip();
+        let shared = inbox.shared();
+        let tell = move |position| shared.complete(Event::Persisted { position });
+        let journal = journal.map(|journal| Background::new(journal, tell)).transpose()?;
+        Ok(Self {
+            machine,
+            faults,
+            clock,
+            shared: inbox.shared(),
+            inbox,
+            journal,
+            trail: Trail::of_headers(data_dir.directory()),
+            known_validators: KnownValidators::load(&data_dir),
+            data_dir,
+            status,
+            metrics,
+            measure_at: now,
+            add_up_at: now,
+            publish_at: None,
+            publish_from: now,
+            wall_clock_at: now,
+            sinks: BTreeMap::new(),
+            opening: BTreeMap::new(),
+            held: HeldFrames::default(),
+            dialers: BTreeMap::new(),
+            observers: Vec::new(),
+            askers: BTreeMap::new(),
+            submitters: BTreeMap::new(),
+            completions: Vec::new(),
+            arrived: None,
+            _history: history,
+            _lock: lock,
+        })
+    }
+
+    /// Runs until it is told to stop or the node fails.
+    pub(crate) fn run(mut self) -> Exit {
+        let Err(exit) = self.turn_until_exit();
+        self.shared.phase.has_ended(match &exit {
+            Exit::Stopped => None,
+            Exit::Failed { reason, .. } => Some(reason.clone()),
+        });
+        self.status.publish_last(self.machine.status(), self.machine.standing());
+        self.trail.write();
+        self.remember_validators();
+        self.faults.write(&self.machine);
+        if let (Exit::Stopped, Some(journal)) = (&exit, self.journal.take())
+            && let Err(error) = journal.finish()
+        {
+            return error.into();
+        }
+        exit
+    }
+
+    fn turn_until_exit(&mut self) -> Result<Infallible, Exit> {
+        self.perform()?;
+        loop {
+            if let Some(journal) = &mut self.journal {
+                journal.sync()?;
+            }
+            self.turn()?;
+        }
+    }
+
+    fn turn(&mut self) -> Result<(), Exit> {
+        let inputs = match self.inbox.take(self.patience()) {
+            Taken::Inputs(inputs) => inputs,
+            Taken::Stop => return Err(Exit::Stopped),
+        };
+        for event in std::mem::take(&mut self.completions) {
+            self.handle(event)?;
+        }
+        for (arrived, input) in self.inbox.arrivals().into_iter().zip(inputs) {
+            self.arrived = link_of_frame(&input).map(|link| (link, arrived));
+            match input {
+                Input::Event(Event::Received { link, frame })
+                    if self.held.contains(link) || self.must_wait(link) =>
+                {
+                    self.inbox.pause(link);
+                    self.held.push(self.clock.now(), link, frame);
+                }
+                input => self.accept(input)?,
+            }
+            self.arrived = None;
+        }
+        self.release_held()?;
+        self.check_clocks()?;
+        self.trail.write_if_due(self.clock.now());
+        self.faults.write_if_due(&self.machine, self.clock.now());
+        self.publish();
+        Ok(())
+    }
+
+    fn must_wait(&mut self, link: LinkId) -> bool {
+        self.machine.full().is_some_and(|node| node.should_hold_frames(link))
+    }
+
+    /// Delivers held frames, one of each link in turn, as far as the node has room for them.
+    fn release_held(&mut self) -> Result<(), Exit> {
+        let mut links = self.held.links();
+        while !links.is_empty() {
+            for link in std::mem::take(&mut links) {
+                let has_room = !self.must_wait(link);
+                let Some(frame) = self.held.pop(self.clock.now(), link, has_room) else { continue };
+                self.accept_event(Event::Received { link, frame })?;
+                if self.held.contains(link) {
+                    links.push(link);
+                } else {
+                    self.inbox.resume(link);
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// How long the loop may wait for the next input.
+    fn patience(&self) -> Duration {
+        if !self.completions.is_empty() {
+            return Duration::ZERO;
+        }
+        let due = [
+            Some(self.wall_clock_at),
+            self.machine.deadline(),
+            self.publish_at,
+            self.held.deadline(),
+        ];
+        let next = due.into_iter().flatten().min().unwrap_or(self.wall_clock_at);
+        next.since(self.clock.now())
+    }
+
+    fn check_clocks(&mut self) -> Result<(), Exit> {
+        let now = self.clock.now();
+        if self.wall_clock_at <= now {
+            self.wall_clock_at = now + WALL_CLOCK_EVERY;
+            self.status.pulse.beat();
+            self.handle(Event::WallClock { unix_ms: clock::unix_ms() })?;
+            self.shared.contacts.see(&self.status.read());
+            self.machine.reached().iter().for_each(|it| self.shared.contacts.reaches(it));
+            self.measure(now);
+            self.remember_validators();
+            self.prioritize_links();
+        }
+        if self.machine.deadline().is_some_and(|deadline| deadline <= self.clock.now()) {
+            self.handle(Event::Tick)?;
+        }
+        Ok(())
+    }
+
+    fn remember_validators(&mut self) {
+        if let Some(node) = self.machine.full() {
+            self.known_validators.update(node.validator_endpoints());
+        }
+    }
+
+    fn prioritize_links(&mut self) {
+        let Some(node) = self.machine.full() else { return };
+        let clients = node.light_links().map(|link| (link, Priority::Client));
+        let validators = node.validator_links().map(|link| (link, Priority::Validator));
+        self.inbox.prioritize(clients.chain(validators).collect());
+    }
+
+    /// Measures what no event tells.
+    fn measure(&mut self, now: Time) {
+        let Some(node) = self.machine.full() else { return };
+        self.metrics.counted.look_at(node);
+        if self.add_up_at <= now {
+            let began = Instant::now();
+            self.metrics.counted.add_up(node);
+            // However many accounts there are, it takes no more than a thousandth of the time.
+            self.add_up_at = now + ADD_UP_EVERY.max(began.elapsed() * 1000);
+        }
+        if self.measure_at <= now {
+            self.measure_at = now + MEASURE_EVERY;
+            let left = memory::left_bytes(Path::new("/"));
+            if left.is_some_and(|left| self.shared.services.check_memory(left)) {
+                node.shrink_caches();
+            }
+            let journal = journal::directory(self.data_dir.directory());
+            let free = self.data_dir.free_bytes();
+            self.metrics.counted.measured(journal::bytes(&journal), free);
+            if let Some(at) = self.data_dir.verified_at() {
+                self.metrics.counted.verified(at);
+            }
+        }
+    }
+
+    /// Handles one input. A request that this kind of node cannot answer is dropped with its reply,
+    /// which is how the asker learns of it.
+    fn accept(&mut self, input: Input) -> Result<(), Exit> {
+        match input {
+            Input::Event(event) => return self.accept_event(event),
+            Input::LinkUp(up) => return self.link_up(up),
+            Input::Submit(command, reply) => return self.submit(*command, reply),
+            Input::SubmitLight(command, reply) => return self.submit_light(*command, reply),
+            Input::QueryLight(question) => {
+                if let Some(node) = self.machine.light() {
+                    question(node);
+                }
+            }
+            Input::Prove(subject, reply) => return self.prove(subject, reply),
+            Input::Query(question) => {
+                if let Some(node) = self.machine.full() {
+                    question(node);
+                }
+            }
+            Input::Blocks(from, readout) => {
+                if let Some(journal) = &mut self.journal {
+                    readout(read_blocks(journal.whole()?, from));
+                }
+            }
+            Input::Subscribe(observer) => {
+                if self.observers.len() < OBSERVERS {
+                    self.observers.push(observer);
+                }
+            }
+            Input::Dialer(transport, dialer) => {
+                self.dialers.insert(transport, dialer);
+            }
+        }
+        Ok(())
+    }
+
+    /// Skips what still happens on a link that the node has closed.
+    fn accept_event(&mut self, event: Event) -> Result<(), Exit> {
+        let is_relevant = match &event {
+            Event::Received { link, .. } | Event::Sent { link } => self.sinks.contains_key(link),
+            Event::LinkDown { link } => {
+                self.note_end(*link, None);
+                self.sinks.remove(link).is_some()
+            }
+            Event::Persisted { .. } => {
+                let took = self.journal().synced()?;
+                self.metrics.counted.synced(took);
+                true
+            }
+            Event::LinkUp { .. }
+            | Event::Loaded { .. }
+            | Event::WallClock { .. }
+            | Event::DialFailed { .. }
+            | Event::Discovered { .. }
+            | Event::Reachable { .. }
+            | Event::SnapshotWanted
+            | Event::Tick => true,
+        };
+        if let (true, Event::Received { frame, .. }) = (is_relevant, &event) {
+            self.metrics.counted.received(frame.len());
+        }
+        if is_relevant { self.handle(event) } else { Ok(()) }
+    }
+
+    fn link_up(&mut self, up: LinkUp) -> Result<(), Exit> {
+        let LinkUp { link, kind, mtu, direction, endpoint, sink } = up;
+        self.sinks.insert(link, sink);
+        if direction == Direction::Outbound {
+            self.opening.insert(link, endpoint.clone());
+        }
+        self.handle(Event::LinkUp { link, kind, mtu, direction, endpoint })
+    }
+
+    fn submit(&mut self, command: Command, reply: Reply) -> Result<(), Exit> {
+        let now = self.clock.now();
+        let Some(node) = self.machine.full() else {
+            let refused = |answer| match answer {
+                Ok(id) => reply(Ok(id)),
+                Err(NotTaken::Refused(refusal)) => reply(Err(refusal)),
+                Err(_) => {}
+            };
+            return self.submit_light(command, Box::new(refused));
+        };
+        let submitted = node.submit(now, command);
+        if let Err(refusal) = &submitted {
+            self.metrics.counted.refused(refusal);
+        }
+        reply(submitted);
+        self.perform()
+    }
+
+    fn submit_light(&mut self, command: Command, reply: LightReply) -> Result<(), Exit> {
+        let now = self.clock.now();
+        let Some(node) = self.machine.light() else { return Ok(()) };
+        match node.submit(now, command) {
+            Ok(submission) => {
+                self.submitters.insert(submission, reply);
+            }
+            Err(refusal) => {
+                self.metrics.counted.refused(&refusal);
+                reply(Err(NotTaken::Refused(refusal)));
+            }
+        }
+        self.perform()
+    }
+
+    fn prove(&mut self, subject: Subject, reply: ProofReply) -> Result<(), Exit> {
+        match self.machine.ask(self.clock.now(), subject) {
+            Some(Ok(question)) => {
+                self.askers.insert(question, reply);
+            }
+            Some(Err(reason)) => reply(Err(reason)),
+            None => {}
+        }
+        self.perform()
+    }
+
+    fn handle(&mut self, event: Event) -> Result<(), Exit> {
+        self.machine.handle(self.clock.now(), event);
+        self.perform()
+    }
+
+    /// Performs everything that the node asks for.
+    fn perform(&mut self) -> Result<(), Exit> {
+        let mut relayed = None;
+        while let Some(output) = self.machine.poll() {
+            match output {
+                LightOutput::Action(action) => {
+                    if let Action::Send { link, .. } = &action {
+                        relayed = relayed.or(self.arrived.filter(|(from, _)| from != link));
+                    }
+                    self.act(action)?;
+                }
+                LightOutput::Answer { question, answer } => {
+                    if let Some(reply) = self.askers.remove(&question) {
+                        reply(answer);
+                    }
+                }
+                LightOutput::Submitted { submission, answer } => {
+                    if let Some(reply) = self.submitters.remove(&submission) {
+                        reply(answer);
+                    }
+                }
+                LightOutput::Keep(bytes) => self.trail.keep(bytes),
+            }
+        }
+        if let Some((_, arrived)) = relayed {
+            self.metrics.counted.relayed(arrived.elapsed());
+        }
+        Ok(())
+    }
+
+    fn act(&mut self, action: Action) -> Result<(), Exit> {
+        match action {
+            Action::Send { link, frame } => {
+                if let Some(sink) = self.sinks.get_mut(&link) {
+                    self.metrics.counted.sent(frame.len());
+                    sink.send(frame);
+                }
+            }
+            Action::Persist { position, record } => self.journal().append(position, record)?,
+            Action::Load { key } => {
+                let bytes = self.journal().whole()?.load(key)?;
+                self.completions.push(Event::Loaded { key, bytes });
+            }
+            Action::Dial { endpoint } => self.dial(endpoint),
+            Action::Close { link, reason } => {
+                self.inbox.close_link(link);
+                self.note_end(link, Some(reason));
+                if let Some(mut sink) = self.sinks.remove(&link) {
+                    sink.close(reason);
+                }
+            }
+            Action::KeepKeys(keys) => {
+                // Without them a neighbour helps after the next start.
+                if let Err(error) = self.data_dir.keep_keys(&keys) {
+                    tracing::warn!(%error, "cannot store the network's new key; check the disk. A neighbour helps after a restart");
+                }
+            }
+            Action::Notify(notice) => return self.notify(notice),
+        }
+        Ok(())
+    }
+
+    fn journal(&mut self) -> &mut Background {
+        self.journal.as_mut().expect("only a full node reads and writes records")
+    }
+
+    fn dial(&mut self, endpoint: Endpoint) {
+        match self.dialers.get_mut(&endpoint.transport) {
+            Some(dial) => dial(endpoint),
+            None => self.completions.push(Event::DialFailed { endpoint }),
+        }
+    }
+
+    /// A link ended, because the node closed it or because the other side did.
+    fn note_end(&mut self, link: LinkId, closed: Option<CloseReason>) {
+        let Some(endpoint) = self.opening.remove(&link) else { return };
+        match contacts::refusal(closed) {
+            Some(reason) => self.shared.contacts.fails(&endpoint, reason),
+            None => self.shared.contacts.reaches(&endpoint),
+        }
+    }
+
+    /// The other side of a link has proved who it is.
+    fn note_peer(&mut self, link: LinkId) {
+        let Some(endpoint) = self.opening.remove(&link) else {
+            return self.metrics.counted.was_reached();
+        };
+        self.shared.contacts.reaches(&endpoint);
+        if endpoint.transport == TRANSPORT
+            && let Err(error) = self.data_dir.remember_peer(&peer_of(&endpoint))
+        {
+            tracing::warn!(%error, "cannot store the address of a peer for the next start; check the disk");
+        }
+    }
+
+    fn notify(&mut self, notice: Notice) -> Result<(), Exit> {
+        if let Notice::PeerUp { link, .. } = notice {
+            self.note_peer(link);
+        }
+        if let Notice::Misbehaved { .. } | Notice::Suspicious { .. } = notice {
+            self.faults.note();
+        }
+        self.metrics.counted.note(&notice);
+        self.observers.retain_mut(|observer| match observer(&notice) {
+            ControlFlow::Continue(()) => true,
+            ControlFlow::Break(()) => false,
+        });
+        match notice {
+            Notice::Halted { reason } => Err(Exit::Failed { reason, kind: FailureKind::Halted }),
+            Notice::PeerUp { .. }
+            | Notice::PeerDown { .. }
+            | Notice::Misbehaved { .. }
+            | Notice::Suspicious { .. }
+            | Notice::Evidence { .. }
+            | Notice::Entered { .. }
+            | Notice::Finalized { .. }
+            | Notice::Done { .. }
+            | Notice::Failed { .. }
+            | Notice::Rolled { .. }
+            | Notice::Settled { .. }
+            | Notice::RotationProposed { .. }
+            | Notice::KeyChanged { .. }
+            | Notice::LeftOut
+            | Notice::Abstains { .. }
+            | Notice::Said { .. }
+            | Notice::Delivered { .. }
+            | Notice::Undelivered { .. } => Ok(()),
+        }
+    }
+
+    /// Publishes the status, or schedules that if it was published a moment ago.
+    fn publish(&mut self) {
+        let now = self.clock.now();
+        if now < self.publish_from {
+            self.publish_at = Some(self.publish_from);
+            return;
+        }
+        let status = self.machine.status();
+        let lines = status.peers.len() + usize::from(status.validators);
+        if self.status.try_publish(status, self.machine.standing()) {
+            self.publish_from = now + STATUS_EVERY * (lines / STATUS_LINES).max(1) as u32;
+            self.publish_at = None;
+        } else {
+            self.publish_at = Some(now + Duration::from_millis(1));
+        }
+    }
+}
+
+/// The link on which a frame arrived, if the input is a frame.
+fn link_of_frame(input: &Input) -> Option<LinkId> {
+    match input {
+        Input::Event(Event::Received { link, .. }) => Some(*link),
+        Input::Event(_)
+        | Input::LinkUp(_)
+        | Input::Submit(..)
+        | Input::SubmitLight(..)
+        | Input::Query(_)
+        | Input::QueryLight(_)
+        | Input::Blocks(..)
+        | Input::Prove(..)
+        | Input::Subscribe(_)
+        | Input::Dialer(..) => None,
+    }
+}
+
+/// A page of records of final blocks. The node itself does not need them, so an unreadable one is
+/// reported to the asker and does not end the node.
+fn read_blocks(journal: &mut Journal, from: Height) -> Result<Vec<(Height, Bytes)>, String> {
+    let (mut blocks, mut size) = (Vec::new(), 0);
+    for height in journal.heights(from, PAGE_BLOCKS) {
+        let key = RecordKey::Block(height);
+        let Some(bytes) = journal.load(key).map_err(|error| error.to_string())? else { break };
+        size += bytes.len();
+        blocks.push((height, bytes));
+        if size > PAGE_BYTES {
+            break;
+        }
+    }
+    Ok(blocks)
+}

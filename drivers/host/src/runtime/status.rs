@@ -1,0 +1,82 @@
+//! Publishes the node's condition, so that other threads can read it without disturbing the loop.
+
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::{Duration, Instant};
+
+use bitcraps_protocol::node::{Standing, Status};
+
+use crate::sys::sync::{Arc, Bug, Mutex, has, lock};
+
+/// The latest published status. A reader holds the lock only to clone a pointer, and the writer
+/// does not even wait for that.
+#[derive(Debug)]
+pub(crate) struct StatusCell {
+    newest: Mutex<Published>,
+    pub(crate) pulse: Pulse,
+}
+
+type Published = (Arc<Status>, Arc<Standing>);
+
+/// When the loop last went on.
+#[derive(Debug)]
+pub(crate) struct Pulse {
+    origin: Instant,
+    /// Milliseconds after that.
+    last: AtomicU64,
+}
+
+impl Pulse {
+    fn new() -> Self {
+        Self { origin: Instant::now(), last: AtomicU64::new(0) }
+    }
+
+    /// The loop goes on.
+    pub(crate) fn beat(&self) {
+        let after = u64::try_from(self.origin.elapsed().as_millis()).unwrap_or(u64::MAX);
+        self.last.store(after, Ordering::Relaxed);
+    }
+
+    /// How long ago that was.
+    pub(crate) fn silence(&self) -> Duration {
+        let last = Duration::from_millis(self.last.load(Ordering::Relaxed));
+        self.origin.elapsed().saturating_sub(last)
+    }
+}
+
+impl StatusCell {
+    pub(crate) fn new(first: Status, standing: Standing) -> Self {
+        let newest = Mutex::new((Arc::new(first), Arc::new(standing)));
+        Self { newest, pulse: Pulse::new() }
+    }
+
+    pub(crate) fn read(&self) -> Arc<Status> {
+        lock(&self.newest).0.clone()
+    }
+
+    pub(crate) fn standing(&self) -> Arc<Standing> {
+        lock(&self.newest).1.clone()
+    }
+
+    /// Publishes these. Returns false if a reader holds the lock: then try again later.
+    pub(crate) fn try_publish(&self, status: Status, standing: Standing) -> bool {
+        let (failures, last_failure) =
+            (standing.build_failures, standing.last_build_failure.clone());
+        let status = (Arc::new(status), Arc::new(standing));
+        let Ok(mut newest) = self.newest.try_lock() else { return false };
+        let former = std::mem::replace(&mut *newest, status);
+        drop(newest);
+        if let Some(reason) = last_failure.filter(|_| failures > former.1.build_failures) {
+            tracing::error!(reason, "this is a bug: falling back to an empty block; report it");
+        }
+        drop(former);
+        true
+    }
+
+    /// Publishes the final status. Waits for a reader, which takes only an instant.
+    pub(crate) fn publish_last(&self, status: Status, standing: Standing) {
+        let mut newest = lock(&self.newest);
+        if !has(Bug::LastWordLost) || Arc::get_mut(&mut newest.0).is_some() {
+            *newest = (Arc::new(status), Arc::new(standing));
+        }
+    }
+}

@@ -1,0 +1,96 @@
+//! The Unix socket of the API, in a data directory whose path may be of any length.
+//!
+//! The address of a Unix socket holds little more than 100 bytes. A longer path is reached through a
+//! short symbolic link to its directory, which is needed only while the socket is bound or connected.
+
+use std::io;
+use std::os::unix::fs::{PermissionsExt as _, symlink};
+use std::os::unix::net::UnixListener;
+use std::path::{Path, PathBuf};
+
+/// Bytes of a path that fits every system's socket addresses: macOS takes 103, Linux 107.
+const PATH_BYTES: usize = 103;
+
+/// A path that leads to a socket and fits a socket address. Dropping it removes what it needs.
+#[derive(Debug)]
+pub struct ShortPath {
+    path: PathBuf,
+    link: Option<PathBuf>,
+}
+
+impl ShortPath {
+    /// A short path to the socket at `socket`.
+    ///
+    /// # Errors
+    ///
+    /// If the directory for temporary files cannot hold a symbolic link.
+    pub fn to(socket: &Path) -> io::Result<Self> {
+        let (Some(directory), Some(name)) = (socket.parent(), socket.file_name()) else {
+            return Ok(Self { path: socket.to_owned(), link: None });
+        };
+        if socket.as_os_str().len() <= PATH_BYTES {
+            return Ok(Self { path: socket.to_owned(), link: None });
+        }
+        let mut random = [0; 8];
+        getrandom::fill(&mut random).map_err(io::Error::other)?;
+        let link = std::env::temp_dir().join(format!("bitcraps-{}", bitcraps_api::hex(&random)));
+        // Fails if the name is taken, so nobody can lead this process elsewhere.
+        symlink(std::path::absolute(directory)?, &link)?;
+        Ok(Self { path: link.join(name), link: Some(link) })
+    }
+}
+
+impl AsRef<Path> for ShortPath {
+    fn as_ref(&self) -> &Path {
+        &self.path
+    }
+}
+
+impl Drop for ShortPath {
+    fn drop(&mut self) {
+        if let Some(link) = &self.link {
+            // What is left behind is a link that leads nobody anywhere they may not go.
+            drop(std::fs::remove_file(link));
+        }
+    }
+}
+
+/// Creates the API's socket at `path`, in non-blocking mode. Replaces the socket of an earlier
+/// process, so the caller must hold the data directory's lock.
+pub fn listen(path: &Path) -> io::Result<UnixListener> {
+    // Created under another name, so that nobody can connect before the permissions are set.
+    let fresh = path.with_extension("new");
+    match std::fs::remove_file(&fresh) {
+        Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
+        Ok(()) | Err(_) => {}
+    }
+    let listener = UnixListener::bind(ShortPath::to(&fresh)?)?;
+    listener.set_nonblocking(true)?;
+    std::fs::set_permissions(&fresh, std::fs::Permissions::from_mode(0o600))?;
+    std::fs::rename(&fresh, path)?;
+    Ok(listener)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::os::unix::net::UnixStream;
+
+    use super::*;
+
+    #[test]
+    fn a_socket_can_be_used_however_long_its_path_is() {
+        let directory = tempfile::tempdir().unwrap();
+        for length in [1, 80, 90, 100, 110, 250] {
+            let deep = directory.path().join("d".repeat(length)).join("e".repeat(length));
+            std::fs::create_dir_all(&deep).unwrap();
+            let path = deep.join("api.sock");
+            let listener = listen(&path).unwrap();
+            let short = ShortPath::to(&path).unwrap();
+            let stream = UnixStream::connect(&short).unwrap();
+            let link = short.link.clone();
+            drop(short);
+            assert!(link.is_none_or(|link| link.symlink_metadata().is_err()), "{length}");
+            assert!(listener.accept().is_ok() && stream.peer_addr().is_ok(), "{length}");
+        }
+    }
+}

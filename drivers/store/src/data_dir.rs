@@ -1,0 +1,419 @@
+//! The data directory: the network's genesis and keys, and an accepted invitation. Identity,
+//! journal, audit log and API socket are in the same directory and belong to their own modules.
+
+use std::io::{self, Read as _};
+use std::path::{Path, PathBuf};
+
+use bitcraps_api::endpoint::is_endpoint;
+use bitcraps_api::ticket::{HINTS, Invitation, Ticket};
+use bitcraps_protocol::block::Milestone;
+use bitcraps_protocol::chain::{Genesis, GenesisRefusal};
+use bitcraps_protocol::identity::{Epoch, NetworkId, PeerId};
+use bitcraps_protocol::keyring::{Kept, NetworkKey};
+use bitcraps_protocol::wire::{BadText, Malformed, limits};
+
+use crate::files;
+
+/// The audit log's directory in the data directory.
+pub const AUDIT_DIRECTORY: &str = "audit";
+const GENESIS: &str = "genesis";
+const PEERS: &str = "peers";
+const TICKET: &str = "ticket";
+const KEYS: &str = "network-keys";
+const RECEIVED: &str = "received";
+const MILESTONE: &str = "milestone";
+const REMEMBERED: &str = "known-peers";
+const PORT: &str = "port";
+const VERIFIED: &str = "backup-verified";
+/// Bytes of the longest small text file that is read.
+const TEXT_BYTES: u64 = 16 * 1024;
+/// The most peers that are remembered from earlier runs.
+const MOST_REMEMBERED: usize = 16;
+/// The most invitations whose chips are noted as received.
+const MOST_RECEIVED: usize = 100;
+
+/// A node's data directory.
+#[derive(Clone, Debug)]
+pub struct DataDir {
+    path: PathBuf,
+}
+
+/// What is wrong with a data directory, or with a genesis or key file.
+#[derive(Debug, thiserror::Error)]
+pub enum DataDirError {
+    /// A file could not be read or written.
+    #[error("cannot use {path}: {source}", path = path.display())]
+    Io {
+        /// The file.
+        path: PathBuf,
+        /// The operating system's error.
+        source: io::Error,
+    },
+    /// The file is not a genesis.
+    #[error("{path} is not a genesis file: {reason}", path = path.display())]
+    NotGenesis {
+        /// The file.
+        path: PathBuf,
+        /// Why it cannot be decoded.
+        reason: Malformed,
+    },
+    /// The file is a genesis, but no network can start from it.
+    #[error("the genesis in {path} is invalid: {reason}", path = path.display())]
+    BadGenesis {
+        /// The file.
+        path: PathBuf,
+        /// The rule that it breaks.
+        reason: GenesisRefusal,
+    },
+    /// The file is not a network key.
+    #[error("the network key in {path} {reason}", path = path.display())]
+    NotKey {
+        /// The file.
+        path: PathBuf,
+        /// Why it cannot be decoded.
+        reason: BadText,
+    },
+    /// The file does not hold the keys of a private network.
+    #[error(
+        "{path} does not hold a network's keys: {reason}; move the file away, ask a member for an \
+         invitation and join again",
+        path = path.display()
+    )]
+    NotKeys {
+        /// The file.
+        path: PathBuf,
+        /// Why it cannot be decoded.
+        reason: Malformed,
+    },
+    /// The data directory belongs to another network.
+    #[error(
+        "the data directory {directory} belongs to the network \"{name}\" ({there}), not to \
+         {wanted}; choose another --data-dir",
+        directory = directory.display(), there = there.short(), wanted = wanted.short()
+    )]
+    OtherNetwork {
+        /// The data directory.
+        directory: PathBuf,
+        /// The name of its network.
+        name: String,
+        /// The id of its network.
+        there: NetworkId,
+        /// The network that was asked for.
+        wanted: NetworkId,
+    },
+    /// The data directory has no genesis yet.
+    #[error(
+        "the data directory {directory} has no network yet; join one with: bitcraps join TICKET, \
+         or create one: bitcraps network new --help",
+        directory = directory.display()
+    )]
+    NoNetwork {
+        /// The data directory.
+        directory: PathBuf,
+    },
+}
+
+impl DataDir {
+    /// The data directory at `directory`, which need not exist yet.
+    pub fn new(directory: &Path) -> Self {
+        Self { path: directory.to_owned() }
+    }
+
+    /// Its path.
+    pub fn directory(&self) -> &Path {
+        &self.path
+    }
+
+    /// The path of the genesis file.
+    pub fn genesis_path(&self) -> PathBuf {
+        self.path.join(GENESIS)
+    }
+
+    /// Reads the network's genesis.
+    pub fn genesis(&self) -> Result<Genesis, DataDirError> {
+        match read_genesis(&self.genesis_path()) {
+            Err(DataDirError::Io { source, .. }) if source.kind() == io::ErrorKind::NotFound => {
+                Err(DataDirError::NoNetwork { directory: self.path.clone() })
+            }
+            other => other,
+        }
+    }
+
+    /// The room on its disk in bytes; the most there can be if the system does not say.
+    pub fn free_bytes(&self) -> u64 {
+        files::free_bytes(&self.path)
+    }
+
+    /// Notes that a backup was verified at this Unix time in seconds.
+    pub fn note_verified(&self, at: u64) -> io::Result<()> {
+        files::create_whole(&self.path.join(VERIFIED), format!("{at}\n").as_bytes())
+    }
+
+    /// When a backup was last verified, in seconds of Unix time, if that is known.
+    pub fn verified_at(&self) -> Option<u64> {
+        std::fs::read_to_string(self.path.join(VERIFIED)).ok()?.trim().parse().ok()
+    }
+
+    /// Whether there is a genesis file, valid or not.
+    pub fn has_genesis(&self) -> bool {
+        self.genesis_path().exists()
+    }
+
+    /// Whether an invitation was accepted here.
+    pub fn was_invited(&self) -> bool {
+        self.path.join(PEERS).exists()
+    }
+
+    /// Stores `genesis`. Fails if the directory belongs to another network.
+    pub fn adopt(&self, genesis: &Genesis) -> Result<(), DataDirError> {
+        self.check_network(genesis.network())?;
+        self.write(GENESIS, &genesis.encode())
+    }
+
+    /// Fails if the directory belongs to another network than `wanted`.
+    pub fn check_network(&self, wanted: NetworkId) -> Result<(), DataDirError> {
+        let present = match self.genesis() {
+            Ok(present) => present,
+            Err(DataDirError::NoNetwork { .. }) => return Ok(()),
+            Err(error) => return Err(error),
+        };
+        if present.network() == wanted {
+            return Ok(());
+        }
+        Err(DataDirError::OtherNetwork {
+            directory: self.path.clone(),
+            name: present.name.to_string(),
+            there: present.network(),
+            wanted,
+        })
+    }
+
+    /// The peers named in the accepted invitation, each `HOST:PORT`.
+    pub fn peers(&self) -> Result<Vec<String>, DataDirError> {
+        let text = self.read(PEERS)?.unwrap_or_default();
+        let lines = text.lines().map(str::trim).filter(|line| is_endpoint(line));
+        Ok(lines.take(HINTS).map(Into::into).collect())
+    }
+
+    /// The peers that earlier runs were told of or reached, each `HOST:PORT`.
+    pub fn remembered_peers(&self) -> Result<Vec<String>, DataDirError> {
+        Ok(self.remembered()?.into_iter().map(|(_, peer)| peer).collect())
+    }
+
+    /// Remembers the peers that this run was told of, in place of those that an earlier one was told
+    /// of and never reached.
+    pub fn remember_given_peers(&self, peers: &[String]) -> Result<(), DataDirError> {
+        let before = self.remembered()?;
+        let reached: Vec<_> =
+            before.iter().filter(|(is_reached, _)| *is_reached).cloned().collect();
+        let is_new = |peer: &&String| reached.iter().all(|(_, other)| other != *peer);
+        let given = peers.iter().filter(is_new).map(|peer| (false, peer.clone()));
+        let known: Vec<_> = given.chain(reached.iter().cloned()).take(MOST_REMEMBERED).collect();
+        if known == before { Ok(()) } else { self.write_remembered(&known) }
+    }
+
+    /// Remembers a peer that was reached.
+    pub fn remember_peer(&self, peer: &str) -> Result<(), DataDirError> {
+        let mut known = self.remembered()?;
+        if !is_endpoint(peer)
+            || known.iter().any(|(is_reached, other)| *is_reached && other == peer)
+        {
+            return Ok(());
+        }
+        known.retain(|(_, other)| other != peer);
+        known.insert(0, (true, peer.to_owned()));
+        self.write_remembered(&known)
+    }
+
+    /// The remembered peers, and whether each was ever reached.
+    fn remembered(&self) -> Result<Vec<(bool, String)>, DataDirError> {
+        let text = self.read(REMEMBERED)?.unwrap_or_default();
+        let peer = |line: &str| {
+            let (word, peer) = line.split_once(' ')?;
+            is_endpoint(peer).then(|| (word == "reached", peer.to_owned()))
+        };
+        Ok(text.lines().filter_map(peer).take(MOST_REMEMBERED).collect())
+    }
+
+    fn write_remembered(&self, peers: &[(bool, String)]) -> Result<(), DataDirError> {
+        let line = |(is_reached, peer): &(bool, String)| {
+            format!("{} {peer}\n", if *is_reached { "reached" } else { "given" })
+        };
+        let lines: String = peers.iter().take(MOST_REMEMBERED).map(line).collect();
+        self.write(REMEMBERED, lines.as_bytes())
+    }
+
+    /// The port on which the last run accepted peers, if it stored one.
+    pub fn last_port(&self) -> Option<u16> {
+        self.read(PORT).ok()??.trim().parse().ok()
+    }
+
+    /// Stores the port for the next run.
+    pub fn remember_port(&self, port: u16) -> Result<(), DataDirError> {
+        self.write(PORT, format!("{port}\n").as_bytes())
+    }
+
+    /// The keys of a private network; empty if the network is public.
+    pub fn keys(&self) -> Result<Kept, DataDirError> {
+        let path = self.path.join(KEYS);
+        match std::fs::read(&path) {
+            Ok(bytes) => {
+                Kept::decode(&bytes).map_err(|reason| DataDirError::NotKeys { path, reason })
+            }
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(Kept::nothing()),
+            Err(source) => Err(DataDirError::Io { path, source }),
+        }
+    }
+
+    /// Stores the keys of a private network.
+    pub fn keep_keys(&self, keys: &[u8]) -> Result<(), DataDirError> {
+        self.write(KEYS, keys)
+    }
+
+    /// Stores the `key` of a private network that a member was given, unless there is a newer one or
+    /// the same already.
+    pub fn adopt_key(&self, key: NetworkKey) -> Result<(), DataDirError> {
+        let before = self.keys()?;
+        let after = before.clone().with(key);
+        if after == before { Ok(()) } else { self.keep_keys(&after.encode()) }
+    }
+
+    /// Like [`adopt_key`](Self::adopt_key), with the key read from a text file.
+    pub fn adopt_key_in(&self, path: &Path) -> Result<(), DataDirError> {
+        let text = std::fs::read_to_string(path)
+            .map_err(|source| DataDirError::Io { path: path.to_owned(), source })?;
+        let key = text.parse();
+        self.adopt_key(
+            key.map_err(|reason| DataDirError::NotKey { path: path.to_owned(), reason })?,
+        )
+    }
+
+    /// Stores an accepted invitation: its peers and key, and the ticket itself if it carries chips.
+    pub fn accept(&self, ticket: &Ticket) -> Result<(), DataDirError> {
+        let hints = ticket.hints.iter().map(|hint| hint.to_string()).collect::<Vec<_>>();
+        if self.was_invited() || !self.path.join(AUDIT_DIRECTORY).exists() {
+            let peers = hints.iter().map(|hint| format!("{hint}\n")).collect::<String>();
+            self.write(PEERS, peers.as_bytes())?;
+        } else {
+            // A node has run here without an invitation, as its audit log shows. It stays what it was,
+            // perhaps the host: others know at which port it listens.
+            self.remember_given_peers(&hints)?;
+        }
+        if let Some(key) = &ticket.key {
+            self.adopt_key(key.clone())?;
+        }
+        if ticket.voucher.is_some() {
+            self.write(TICKET, ticket.to_string().as_bytes())?;
+        }
+        Ok(())
+    }
+
+    /// Stores an accepted invitation of any epoch.
+    pub fn accept_invitation(&self, invitation: &Invitation) -> Result<(), DataDirError> {
+        self.accept(&invitation.ticket)?;
+        let Some(Milestone { epoch, closing }) = invitation.milestone else { return Ok(()) };
+        if self.milestone().is_ok_and(|known| known.is_some_and(|known| known.epoch >= epoch)) {
+            return Ok(());
+        }
+        self.write(MILESTONE, format!("{} {closing}\n", epoch.0).as_bytes())
+    }
+
+    /// How the epoch began in which the newest invitation was made; `None` if that was in epoch 0.
+    pub fn milestone(&self) -> Result<Option<Milestone>, DataDirError> {
+        let Some(text) = self.read(MILESTONE)? else { return Ok(None) };
+        let milestone = text.trim().split_once(' ').and_then(|(epoch, closing)| {
+            Some(Milestone { epoch: Epoch(epoch.parse().ok()?), closing: closing.parse().ok()? })
+        });
+        // It protects against forgers, so it is not left out silently.
+        let damaged = || {
+            let what = "it is damaged: move the file away, ask a friend in the network for a new \
+                        ticket and join again";
+            let source = io::Error::new(io::ErrorKind::InvalidData, what);
+            DataDirError::Io { path: self.path.join(MILESTONE), source }
+        };
+        milestone.ok_or_else(damaged).map(Some)
+    }
+
+    /// The accepted invitation whose chips have not been claimed yet, if there is one.
+    pub fn ticket(&self) -> Result<Option<Ticket>, DataDirError> {
+        // The file was written whole, so one that does not parse is damaged and of no use.
+        Ok(self.read(TICKET)?.and_then(|text| text.parse().ok()))
+    }
+
+    /// Removes the stored ticket once its chips are claimed.
+    pub fn ticket_is_used(&self) -> Result<(), DataDirError> {
+        let path = self.path.join(TICKET);
+        match std::fs::remove_file(&path) {
+            Err(source) if source.kind() != io::ErrorKind::NotFound => {
+                Err(DataDirError::Io { path, source })
+            }
+            Ok(()) | Err(_) => Ok(()),
+        }
+    }
+
+    /// How many chips were received from the invitation whose one-time key is `from`; `None` if the
+    /// data directory does not know of any.
+    pub fn received_from(&self, from: &PeerId) -> Result<Option<u64>, DataDirError> {
+        let text = self.read(RECEIVED)?.unwrap_or_default();
+        let key = from.to_string();
+        let amount = |line: &str| line.strip_prefix(&key)?.trim().parse().ok();
+        Ok(text.lines().find_map(amount))
+    }
+
+    /// Notes that so many chips were received from the invitation whose one-time key is `from`, so
+    /// that they are not asked for again.
+    pub fn note_received(&self, from: &PeerId, amount: u64) -> Result<(), DataDirError> {
+        if self.received_from(from)?.is_some() {
+            return Ok(());
+        }
+        let text = self.read(RECEIVED)?.unwrap_or_default();
+        let known: Vec<&str> = text.lines().collect();
+        let newest = &known[known.len().saturating_sub(MOST_RECEIVED - 1)..];
+        let mut lines: String = newest.iter().map(|line| format!("{line}\n")).collect();
+        lines.push_str(&format!("{from} {amount}\n"));
+        self.write(RECEIVED, lines.as_bytes())
+    }
+
+    /// Reads up to 16 KiB of the text file `name`; `None` if it does not exist.
+    #[doc(hidden)]
+    pub fn read(&self, name: &str) -> Result<Option<String>, DataDirError> {
+        let path = self.path.join(name);
+        let read = std::fs::File::open(&path).and_then(|file| {
+            let mut text = String::new();
+            file.take(TEXT_BYTES).read_to_string(&mut text)?;
+            Ok(text)
+        });
+        match read {
+            Ok(text) => Ok(Some(text)),
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
+            Err(source) => Err(DataDirError::Io { path, source }),
+        }
+    }
+
+    /// Replaces the file `name` atomically.
+    #[doc(hidden)]
+    pub fn write(&self, name: &str, bytes: &[u8]) -> Result<(), DataDirError> {
+        write_whole(&self.path.join(name), bytes)
+    }
+}
+
+/// Reads and checks the genesis file at `path`.
+pub fn read_genesis(path: &Path) -> Result<Genesis, DataDirError> {
+    let mut bytes = Vec::new();
+    let most = limits::GENESIS_BYTES as u64 + 1;
+    std::fs::File::open(path)
+        .and_then(|file| file.take(most).read_to_end(&mut bytes))
+        .map_err(|source| DataDirError::Io { path: path.to_owned(), source })?;
+    let genesis = Genesis::decode(&bytes)
+        .map_err(|reason| DataDirError::NotGenesis { path: path.to_owned(), reason })?;
+    genesis.check().map_err(|reason| DataDirError::BadGenesis { path: path.to_owned(), reason })?;
+    Ok(genesis)
+}
+
+/// Writes a file that only its owner can read, creating its directory if needed. After a crash the
+/// file is either complete or as it was.
+pub fn write_whole(path: &Path, bytes: &[u8]) -> Result<(), DataDirError> {
+    let directory = path.parent().map_or(Ok(()), files::create_private_directory);
+    let written = directory.and_then(|()| files::create_whole(path, bytes));
+    written.map_err(|source| DataDirError::Io { path: path.to_owned(), source })
+}

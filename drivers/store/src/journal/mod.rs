@@ -1,0 +1,518 @@
+//! The journal: everything that must survive a crash, as one ordered log of records in append-only
+//! segment files. It does not know what the records mean.
+//!
+//! Records are appended in batches. Each batch ends with one `fdatasync`, followed by a mark that
+//! says how far the log is durable. A record that a crash cut short was never reported as durable,
+//! so nothing that depends on it was sent, and the next start drops it. A damaged record that *was*
+//! durable is never skipped, because a validator that forgets a vote may cast a contradicting one.
+//! The marks tell the two cases apart, and so does a file of its own, which a lost tail does not take
+//! along.
+
+mod background;
+#[cfg(test)]
+mod cache;
+mod check;
+mod checkpoints;
+mod disk;
+mod follow;
+mod format;
+mod index;
+mod power;
+mod reached;
+mod recovery;
+mod repeats;
+mod trial;
+
+use std::fs;
+use std::io;
+use std::path::{Path, PathBuf};
+
+use bitcraps_protocol::block::Height;
+use bitcraps_protocol::event::{Label, Position, Record, RecordKey};
+use bitcraps_protocol::identity::PeerId;
+use bitcraps_protocol::journal;
+use bytes::Bytes;
+
+use crate::files;
+#[doc(hidden)]
+pub use background::Background;
+#[doc(hidden)]
+pub use check::begin_after_loss;
+pub use check::{Findings, Repaired, check, repair};
+use disk::Disk;
+#[doc(hidden)]
+pub use follow::Follower;
+pub use format::Origin;
+use format::{Entry, Found, Header, Reader, SegmentKey};
+use index::Index;
+pub use power::cut_power;
+use reached::Reached;
+pub use recovery::{Opened, Recovery};
+use repeats::Repeats;
+pub(crate) use trial::SnapshotFilter;
+pub use trial::{check_start, repair_start};
+
+/// The size after which a new segment begins: 64 MiB, some days of play.
+pub const SEGMENT_BYTES: u64 = 64 * 1024 * 1024;
+
+/// The most appended bytes that are buffered until the batch ends.
+const BUFFER_BYTES: usize = 1024 * 1024;
+
+/// The marker file of an empty journal whose key has never been used.
+const UNUSED: &str = "unused";
+/// The marker's text. The key may follow on a line of its own.
+const UNUSED_TEXT: &str = "No journal has begun for this key.\n";
+
+/// An open journal, at its end.
+#[derive(Debug)]
+pub struct Journal {
+    directory: PathBuf,
+    header: Header,
+    disk: Disk,
+    reached: Reached,
+    key: SegmentKey,
+    segment_bytes: u64,
+    /// The length of the current segment, including `buffer`.
+    length: u64,
+    buffer: Vec<u8>,
+    repeats: Repeats,
+    next: Position,
+    /// All records before this are durable.
+    durable: Position,
+    /// How many of the newest blocks are kept; `None` for all.
+    keep: Option<u64>,
+    /// The height of a snapshot that was completed since the last sync.
+    whole: Option<Height>,
+    blocks: Index,
+}
+
+/// Records that were written and are not durable yet.
+#[derive(Debug)]
+struct Batch {
+    disk: Disk,
+    newest: Position,
+}
+
+/// The place of an entry.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+struct Place {
+    /// The first position of its segment, after which the file is named.
+    segment: Position,
+    offset: u64,
+}
+
+/// Why a journal cannot be used. Each message says what to do about it.
+#[derive(Debug, thiserror::Error)]
+pub enum JournalError {
+    /// A file could not be read or written.
+    #[error("cannot {doing} {path}: {source}", path = .path.display())]
+    Io {
+        /// The file.
+        path: PathBuf,
+        /// The operation that failed.
+        doing: &'static str,
+        /// The operating system's error.
+        source: io::Error,
+    },
+    /// A record that was durable is missing or damaged.
+    #[error(
+        "{path} is damaged at byte {offset}: record {position}, which was safely stored, cannot be \
+         read; {} before it is intact. {ADVICE}",
+        intact(*.newest_block), path = .path.display(), position = .position.0
+    )]
+    Damaged {
+        /// The segment.
+        path: PathBuf,
+        /// The byte at which the damage begins.
+        offset: u64,
+        /// The first record that is lost.
+        position: Position,
+        /// The highest block before it.
+        newest_block: Option<Height>,
+    },
+    /// A block that was durable can no longer be read.
+    #[error(
+        "{path} is damaged at byte {offset}: block {height}, which was safely stored, cannot be \
+         read. {ADVICE}",
+        path = .path.display()
+    )]
+    DamagedBlock {
+        /// The segment.
+        path: PathBuf,
+        /// The byte at which the damage begins.
+        offset: u64,
+        /// The height of the block.
+        height: Height,
+    },
+    /// The header of a segment is damaged.
+    #[error("{path} is damaged: its header cannot be read. {ADVICE}", path = .path.display())]
+    BadHeader {
+        /// The segment.
+        path: PathBuf,
+    },
+    /// A whole segment is missing.
+    #[error(
+        "{directory} is damaged: the file that begins with record {position} is missing. {ADVICE}",
+        directory = .directory.display(), position = .position.0
+    )]
+    MissingSegment {
+        /// The journal.
+        directory: PathBuf,
+        /// The first record that is lost.
+        position: Position,
+    },
+    /// The journal has a format that this version does not read.
+    #[error(
+        "{path} has journal format {found}, but this program reads format {expected}: use the \
+         version of the program that wrote it",
+        path = .path.display(), expected = format::WITH_EPOCHS
+    )]
+    Version {
+        /// The segment.
+        path: PathBuf,
+        /// Its format.
+        found: u32,
+    },
+    /// The journal belongs to another network or key.
+    #[error(
+        "{path} belongs to key {peer} on network {network}: choose another data directory",
+        path = .path.display(), peer = .origin.peer, network = .origin.network
+    )]
+    Foreign {
+        /// The segment.
+        path: PathBuf,
+        /// Its network and key.
+        origin: Origin,
+    },
+}
+
+const ADVICE: &str = "Nothing was changed. Check the disk. `bitcraps store check` shows what is \
+                      left, and `bitcraps store repair` keeps it. Do not remove records by hand, \
+                      and do not start this key from an older copy: it could contradict its \
+                      earlier votes";
+
+fn intact(newest_block: Option<Height>) -> String {
+    newest_block
+        .map_or("everything".to_owned(), |height| format!("everything up to block {height}"))
+}
+
+impl JournalError {
+    fn io(path: &Path, doing: &'static str) -> impl FnOnce(io::Error) -> Self + use<> {
+        let path = path.to_owned();
+        move |source| Self::Io { path, doing, source }
+    }
+
+    /// The kind of the operating system's error, if it is one.
+    fn system(&self) -> Option<io::ErrorKind> {
+        match self {
+            Self::Io { source, .. } => Some(source.kind()),
+            Self::Damaged { .. }
+            | Self::DamagedBlock { .. }
+            | Self::BadHeader { .. }
+            | Self::MissingSegment { .. }
+            | Self::Version { .. }
+            | Self::Foreign { .. } => None,
+        }
+    }
+
+    /// Whether the disk or the quota is full.
+    pub fn is_disk_full(&self) -> bool {
+        self.system().is_some_and(files::is_full)
+    }
+
+    /// Whether it is an error of the operating system, which does not imply any damage.
+    pub fn is_system(&self) -> bool {
+        self.system().is_some()
+    }
+}
+
+/// The path of the journal in a data directory.
+pub fn directory(data_dir: &Path) -> PathBuf {
+    data_dir.join("journal")
+}
+
+/// The size of the journal at `directory`.
+pub fn bytes(directory: &Path) -> u64 {
+    files::bytes_in(directory)
+}
+
+/// Prepares an empty journal at `directory` for a key that has never been used.
+///
+/// Without this, a missing journal counts as lost. [`prepare_for`] also guards against another key
+/// that is copied into the data directory before the first start.
+pub fn prepare(directory: &Path) -> io::Result<()> {
+    write_marker(directory, UNUSED_TEXT)
+}
+
+/// Prepares an empty journal at `directory` for the new key of `peer`, and for no other key.
+pub fn prepare_for(directory: &Path, peer: PeerId) -> io::Result<()> {
+    write_marker(directory, &format!("{UNUSED_TEXT}{peer}\n"))
+}
+
+fn write_marker(directory: &Path, text: &str) -> io::Result<()> {
+    files::create_private_directory(directory)?;
+    files::create_whole(&directory.join(UNUSED), text.as_bytes())?;
+    files::sync_directory(directory.parent().unwrap_or(Path::new(".")))
+}
+
+/// Whether an empty journal was prepared at `directory` for the key of `peer`.
+fn is_prepared_for(directory: &Path, peer: PeerId) -> io::Result<bool> {
+    match fs::read(directory.join(UNUSED)) {
+        Ok(text) => {
+            Ok(text == UNUSED_TEXT.as_bytes()
+                || text == format!("{UNUSED_TEXT}{peer}\n").as_bytes())
+        }
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(false),
+        Err(error) => Err(error),
+    }
+}
+
+/// Undoes [`prepare`], so that a missing journal counts as lost.
+pub(crate) fn unprepare(directory: &Path) -> io::Result<()> {
+    match fs::remove_file(directory.join(UNUSED)) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
+        Err(error) => Err(error),
+        Ok(()) => files::sync_directory(directory),
+    }
+}
+
+/// Whether there are no records at `directory`.
+pub fn is_unused(directory: &Path) -> io::Result<bool> {
+    Ok(segments(directory)?.is_empty())
+}
+
+/// The first positions of all segments at `directory`, in order.
+fn segments(directory: &Path) -> io::Result<Vec<Position>> {
+    let entries = match fs::read_dir(directory) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
+        entries => entries?,
+    };
+    let mut firsts = Vec::new();
+    for entry in entries {
+        let name = entry?.file_name();
+        let digits = name.to_str().and_then(|name| name.strip_suffix(".journal"));
+        firsts.extend(digits.and_then(|digits| digits.parse().ok()).map(Position));
+    }
+    firsts.sort_unstable();
+    Ok(firsts)
+}
+
+impl Batch {
+    /// Waits until the disk has it. After an error it is unknown what is there.
+    fn sync(&self) -> Result<(), JournalError> {
+        self.disk.sync().map_err(JournalError::io(&self.disk.path, "sync"))
+    }
+}
+
+fn segment_path(directory: &Path, first: Position) -> PathBuf {
+    directory.join(format!("{:020}.journal", first.0))
+}
+
+impl Journal {
+    /// The position of the next record.
+    pub fn next(&self) -> Position {
+        self.next
+    }
+
+    /// Appends a record, which is durable only after the next [`sync`](Self::sync).
+    ///
+    /// # Panics
+    ///
+    /// If `position` is not [`next`](Self::next).
+    pub fn append(&mut self, position: Position, record: &Record) -> Result<(), JournalError> {
+        assert_eq!(position, self.next, "journal positions are consecutive");
+        let is_first_of_epochs =
+            self.header.version < format::WITH_EPOCHS && journal::needs_epochs(record);
+        let is_base = matches!(record.label, Label::Base { .. });
+        if is_first_of_epochs || is_base && self.length > format::HEADER_BYTES as u64 {
+            self.sync()?;
+            if is_first_of_epochs {
+                self.header.version = format::WITH_EPOCHS;
+            }
+            self.begin_segment()?;
+        }
+        let place = Place { segment: self.header.first, offset: self.length };
+        let before = self.buffer.len();
+        if self.header.version < format::WITH_EPOCHS {
+            // In epoch 0 an operator may go back to a program that knows no pieces.
+            format::encode_record(&self.key, position, record, &mut self.buffer);
+        } else {
+            let earlier = (&mut self.repeats, self.length);
+            format::encode_shortened(&self.key, position, record, earlier, &mut self.buffer);
+        }
+        self.length += (self.buffer.len() - before) as u64;
+        self.next = Position(position.0 + 1);
+        self.blocks.note_record(record.label, place);
+        if let Label::Whole(height) = record.label {
+            self.whole = Some(height);
+        }
+        if self.buffer.len() > BUFFER_BYTES { self.write() } else { Ok(()) }
+    }
+
+    /// Whether records wait for a [`sync`](Self::sync).
+    pub fn has_unsynced(&self) -> bool {
+        self.durable < self.next
+    }
+
+    /// Makes all appended records durable. Returns the position of the newest one, if there were
+    /// any.
+    ///
+    /// After an error it is unknown what is on the disk, so the process must stop.
+    pub fn sync(&mut self) -> Result<Option<Position>, JournalError> {
+        let Some(batch) = self.begin_sync()? else { return Ok(None) };
+        batch.sync()?;
+        self.end_sync()?;
+        Ok(Some(batch.newest))
+    }
+
+    /// Writes what was appended, if there is anything. Nothing may be appended until
+    /// [`end_sync`](Self::end_sync).
+    fn begin_sync(&mut self) -> Result<Option<Batch>, JournalError> {
+        if !self.has_unsynced() {
+            return Ok(None);
+        }
+        self.write()?;
+        Ok(Some(Batch { disk: self.disk.clone(), newest: Position(self.next.0 - 1) }))
+    }
+
+    /// Takes note that the batch is durable.
+    fn end_sync(&mut self) -> Result<(), JournalError> {
+        self.durable = self.next;
+        self.note_reached()?;
+        if self.length >= self.segment_bytes {
+            self.begin_segment()?
+        } else {
+            self.mark()?
+        }
+        if let (Some(height), Some(keep)) = (self.whole.take(), self.keep) {
+            self.remove_history(height, keep)?;
+        }
+        Ok(())
+    }
+
+    /// The heights of up to `count` consecutive blocks in the journal, from the first one at or
+    /// above `from`.
+    pub fn heights(&self, from: Height, count: u64) -> Vec<Height> {
+        let Some((first, last)) = self.blocks.run(from) else { return Vec::new() };
+        let count = usize::try_from(count).unwrap_or(usize::MAX);
+        (first.0..=last.0).take(count).map(Height).collect()
+    }
+
+    /// The record under `key`, whether durable yet or not. Its checksum is verified.
+    ///
+    /// Blocks are stored in the order of their heights. One that is not in the index is found by
+    /// reading on from an earlier one that is.
+    pub fn load(&mut self, key: RecordKey) -> Result<Option<Bytes>, JournalError> {
+        let RecordKey::Block(height) = key;
+        if self.blocks.newest().is_none_or(|newest| height > newest) {
+            return Ok(None);
+        }
+        self.write()?;
+        let firsts =
+            segments(&self.directory).map_err(JournalError::io(&self.directory, "read"))?;
+        let known = self.blocks.before(height);
+        let start = known.map_or(firsts[0], |(_, place)| place.segment);
+        let mut offset = known.map(|(_, place)| place.offset);
+        for first in firsts.into_iter().filter(|first| *first >= start) {
+            let path = segment_path(&self.directory, first);
+            let mut reader = Reader::open(&path)?;
+            if let Some(offset) = offset.take() {
+                reader.seek(offset)?;
+            }
+            loop {
+                let at = reader.offset;
+                let found = match reader.next()? {
+                    Found::Entry(Entry::Record { record, .. }) => record,
+                    Found::Entry(Entry::Mark { .. }) => continue,
+                    Found::End => break,
+                    Found::Damage => {
+                        return Err(JournalError::DamagedBlock { path, offset: at, height });
+                    }
+                };
+                match found.label {
+                    Label::Block(at) if at == height => return Ok(Some(found.bytes)),
+                    Label::Block(at) if at > height => return Ok(None),
+                    Label::Block(_) | Label::Plain | Label::Base { .. } | Label::Whole(_) => {}
+                }
+            }
+        }
+        Ok(None)
+    }
+
+    fn write(&mut self) -> Result<(), JournalError> {
+        self.disk.write(&self.buffer).map_err(JournalError::io(&self.disk.path, "write"))?;
+        self.buffer.clear();
+        Ok(())
+    }
+
+    fn note_reached(&mut self) -> Result<(), JournalError> {
+        let noted = self.reached.note(self.durable);
+        noted.map_err(JournalError::io(&self.directory, "write how far it is durable in"))
+    }
+
+    /// Writes how far the log is durable. The mark itself need not be durable: without it, damage
+    /// to the newest batch looks like an incomplete write.
+    fn mark(&mut self) -> Result<(), JournalError> {
+        format::encode_mark(&self.key, self.durable, &mut self.buffer);
+        self.length += self.buffer.len() as u64;
+        self.write()
+    }
+
+    /// Removes the segments that hold none of the newest `keep` blocks. Called once a snapshot of
+    /// this height is complete and durable, so that no start needs anything before its checkpoint.
+    fn remove_history(&mut self, height: Height, keep: u64) -> Result<(), JournalError> {
+        let Some(checkpoint) = self.blocks.checkpoint_below(height, keep) else { return Ok(()) };
+        self.remove_before(checkpoint.segment)?;
+        self.blocks.forget_before(checkpoint.segment);
+        Ok(())
+    }
+
+    /// Removes the segments before the one that begins with `first`, oldest first.
+    fn remove_before(&self, first: Position) -> Result<(), JournalError> {
+        let reading = JournalError::io(&self.directory, "read");
+        for old in segments(&self.directory).map_err(reading)? {
+            if old < first {
+                let path = segment_path(&self.directory, old);
+                fs::remove_file(&path).map_err(JournalError::io(&path, "remove"))?;
+            }
+        }
+        Ok(())
+    }
+
+    fn begin_segment(&mut self) -> Result<(), JournalError> {
+        let header = Header {
+            version: self.header.version.max(format::VERSION),
+            first: self.next,
+            salt: draw_salt()?,
+            ..self.header
+        };
+        self.disk = create_segment(&self.directory, &header)?;
+        self.key = header.key();
+        self.repeats = Repeats::default();
+        self.header = header;
+        self.length = format::HEADER_BYTES as u64;
+        Ok(())
+    }
+}
+
+/// Creates a durable segment that consists of its header.
+fn create_segment(directory: &Path, header: &Header) -> Result<Disk, JournalError> {
+    let path = segment_path(directory, header.first);
+    files::create_whole(&path, &header.encode()).map_err(JournalError::io(&path, "create"))?;
+    write_at(&path, format::HEADER_BYTES as u64)
+}
+
+fn write_at(path: &Path, offset: u64) -> Result<Disk, JournalError> {
+    Disk::open(path, offset).map_err(JournalError::io(path, "open"))
+}
+
+fn draw_salt() -> Result<[u8; 16], JournalError> {
+    let mut salt = [0; 16];
+    getrandom::fill(&mut salt)
+        .map_err(io::Error::other)
+        .map_err(JournalError::io(Path::new("the system's entropy"), "read"))?;
+    Ok(salt)
+}
+
+#[cfg(test)]
+mod tests;

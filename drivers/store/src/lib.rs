@@ -1,0 +1,25 @@
+//! The files of a BitCraps node. This crate has no network code and needs no async runtime.
+//!
+//! * [`data_dir`] holds the genesis, the network keys and known peers.
+//! * [`journal`] makes votes durable before they are sent, and stores final blocks.
+//! * [`backup`] copies the verifiable part of a journal to another location.
+//! * [`identity`] and [`lock`] ensure that each data directory has one key and one process that
+//!   uses it. [`secret`] protects keys in memory.
+//!
+//! Items that are hidden from this documentation are public only for `bitcraps-host`, and may change
+//! in any release.
+
+pub mod backup;
+pub mod data_dir;
+#[doc(hidden)]
+pub mod files;
+#[doc(hidden)]
+pub mod history;
+pub mod identity;
+pub mod journal;
+pub mod lock;
+pub mod secret;
+#[doc(hidden)]
+pub mod tilde;
+
+pub use identity::Identity;
