@@ -107,7 +107,9 @@ fn to_file(config: &Config) -> String {
         ("log_format", name(&config.log_format.value)),
         ("plugin", config.plugins.value.iter().map(plugin_table).collect::<Vec<_>>().into()),
     ];
-    Table::from_iter(settings.map(|(name, value)| (name.to_owned(), value))).to_string()
+    let table = Table::from_iter(settings.map(|(name, value)| (name.to_owned(), value)));
+    assert!(super::settings::all().all(|it| table.contains_key(it.name)), "a setting is missing");
+    table.to_string()
 }
 
 fn plugin_table(plugin: &Plugin) -> Table {

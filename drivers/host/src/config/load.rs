@@ -8,10 +8,10 @@ use bitcraps_store::tilde::expand;
 use serde::Serialize;
 
 use super::check::{Chosen, choose};
-use super::layer::{SETTINGS, Setting, Value};
+use super::layer::{Setting, Value};
 use super::plugin::{self, PLUGIN};
 use super::profile::Defaults;
-use super::{Config, FILE_NAME, Flags, Layer, Source, Sourced};
+use super::{Config, FILE_NAME, Flags, Layer, Source, Sourced, settings};
 
 const PREFIX: &str = "BITCRAPS_";
 const DATA_DIR: &str = "DATA_DIR";
@@ -278,7 +278,7 @@ impl Environment {
                     self.names.insert("data_dir", name.into());
                 }
             }
-            _ => match SETTINGS.iter().find(|setting| setting.name.to_uppercase() == name) {
+            _ => match settings::all().find(|setting| setting.name.to_uppercase() == name) {
                 Some(setting) => {
                     setting.parse(&mut self.layer, value);
                     self.names.remove(setting.name);
@@ -317,7 +317,7 @@ impl Environment {
 }
 
 fn unknown_variable(name: &str) -> String {
-    let settings = SETTINGS.iter().map(|setting| setting.name.to_uppercase());
+    let settings = settings::all().map(|setting| setting.name.to_uppercase());
     let others = [
         DATA_DIR,
         CONFIG,
@@ -383,7 +383,7 @@ fn read_file(
             continue;
         }
         let Some(setting) = Setting::named(&name) else {
-            let known = SETTINGS.iter().map(|setting| setting.name).chain([PLUGIN]);
+            let known = settings::all().map(|setting| setting.name).chain([PLUGIN]);
             let hint = similar(&name, known);
             let hint = hint.map_or(String::new(), |hint| format!("; did you mean {hint}?"));
             problems.push(format!("{name}: no such setting{hint} (in {})", path.display()));

@@ -10,23 +10,24 @@ pub(crate) mod fuzzing;
 mod layer;
 mod load;
 mod options;
+mod parse;
 mod plugin;
 mod profile;
 mod security;
+mod settings;
 
 use std::fmt;
-use std::net::SocketAddr;
 use std::path::PathBuf;
-use std::time::Duration;
 
-use bitcraps_protocol::mesh::{self, Pattern};
+use bitcraps_protocol::mesh;
 
-pub use layer::{Flags, Layer};
+pub use layer::Flags;
 pub use load::{Choice, Loaded, Problems, explain, load};
 pub use options::{History, Options, RelayOptions};
 pub use plugin::{Plugin, Rights};
 pub use profile::Profile;
 pub use security::Security;
+pub use settings::{Config, Layer};
 
 /// Where peers are accepted by default.
 pub const DEFAULT_LISTEN: &str = "0.0.0.0:7711";
@@ -42,74 +43,6 @@ pub const FILE_NAME: &str = "bitcraps.toml";
 
 /// Turns off a setting that is an address, or a switch.
 const OFF: &str = "off";
-
-/// All settings of a node, checked.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Config {
-    /// The data directory, with the identity, genesis, journal and API socket.
-    pub data_dir: Sourced<PathBuf>,
-    /// The kind of machine, which decides other defaults.
-    pub profile: Sourced<Profile>,
-    /// The address on which peers are accepted over TCP, if any.
-    pub listen: Sourced<Option<SocketAddr>>,
-    /// The first peers to connect to, each `HOST:PORT`; the node finds further ones by itself.
-    pub peers: Sourced<Vec<String>>,
-    /// The addresses at which others can reach this node, each `HOST:PORT`; they also go into
-    /// invitations. If empty, the address of `listen` is used.
-    pub advertise: Sourced<Vec<String>>,
-    /// The loopback address on which the API is served in addition to its Unix socket, if any.
-    pub api: Sourced<Option<SocketAddr>>,
-    /// The address on which health and metrics are served to anybody, if any.
-    pub monitor: Sourced<Option<SocketAddr>>,
-    /// The address on which the page for browsers is served, if any.
-    pub web: Sourced<Option<SocketAddr>>,
-    /// Where others find that page, if that is not its address: `https://craps.example/`.
-    pub web_url: Sourced<Option<String>>,
-    /// Whether this node's player takes part in the chat.
-    pub chat: Sourced<bool>,
-    /// The programs that the node runs beside itself.
-    pub plugins: Sourced<Vec<Plugin>>,
-    /// Whether the node announces itself on the local network and looks for others there.
-    pub lan: Sourced<bool>,
-    /// Whether the node connects to others over Bluetooth.
-    pub bluetooth: Sourced<bool>,
-    /// The Bluetooth adapters to use, by the system's names; all of them if empty.
-    pub adapters: Sourced<Vec<String>>,
-    /// The size of the longest Bluetooth frame in bytes; smaller for adapters that lose long
-    /// frames.
-    pub frame: Sourced<u16>,
-    /// The most peers that the node connects to.
-    pub links: Sourced<usize>,
-    /// Whether the node exchanges the addresses of other nodes with its peers.
-    pub exchange: Sourced<bool>,
-    /// Peers that are always admitted and never banned, even if `deny` matches them: patterns of
-    /// keys and addresses.
-    pub allow: Sourced<Vec<Pattern>>,
-    /// Peers that are not admitted.
-    pub deny: Sourced<Vec<Pattern>>,
-    /// How many blocks the node keeps.
-    pub history: Sourced<History>,
-    /// Whether to run a light node, which follows headers and proofs only.
-    pub light: Sourced<bool>,
-    /// Where hourly backups are written, if anywhere: a directory, or `s3://BUCKET/PREFIX`.
-    pub backup: Sourced<Option<String>>,
-    /// What is logged, in the syntax of `tracing_subscriber::EnvFilter`.
-    pub log: Sourced<String>,
-    /// How each line of the log is written.
-    pub log_format: Sourced<LogFormat>,
-    /// The addresses of `monitor` at all nodes with which this one founds a network, itself included,
-    /// each `HOST:PORT`; empty if it founds none.
-    pub found: Sourced<Vec<String>>,
-    /// What the node demands before it starts.
-    pub security: Sourced<Security>,
-    /// The most open tables that this node's player may own; `None` for as many as the chain takes.
-    pub max_games: Sourced<Option<usize>>,
-    /// How long a connection that others opened may last. They can connect again.
-    pub session_timeout: Sourced<Option<Duration>>,
-    /// The most that all connections over TCP receive, and the most that they send, in megabits a
-    /// second.
-    pub max_bandwidth_mbps: Sourced<Option<u32>>,
-}
 
 /// A value and its source.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -165,7 +98,7 @@ impl Config {
         let data_dir = Sourced { value: data_dir.into(), source: Source::Flag };
         let off = || Some(OFF.to_owned());
         let layer = Layer { listen: off(), lan: off(), bluetooth: off(), ..Layer::default() };
-        check::check(data_dir, &[(Source::Flag, layer)]).expect("the defaults are valid")
+        check::choose(data_dir, &[(Source::Flag, layer)]).0.expect("the defaults are valid")
     }
 }
 

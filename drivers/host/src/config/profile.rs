@@ -1,6 +1,7 @@
 //! Profiles: named sets of defaults, kept as data in `profiles.toml`.
 
-use super::layer::{Layer, Setting};
+use super::Layer;
+use super::layer::Setting;
 use super::load::value_of;
 
 /// The profiles and what each sets.

@@ -1,6 +1,6 @@
-//! The locks and condition variables of this crate. With the feature `loom` they are those of loom, for
-//! the models in `models.rs`. No code from outside this crate ever runs while one of these locks is
-//! held.
+//! The locks and condition variables of this crate. With the feature `loom` they are those of loom,
+//! for the models in `runtime/models.rs`. No code from outside this crate ever runs while one of
+//! these locks is held.
 
 /// For closures, which the `Arc` of loom cannot hold.
 pub(crate) use std::sync::Arc as StdArc;
