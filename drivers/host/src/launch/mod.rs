@@ -148,7 +148,8 @@ fn demands(security: &Sourced<Security>, what: &str) -> LaunchError {
 }
 
 /// Leaves the port open if the node was invited and no address is configured, so that several nodes can
-/// share a machine. [`Places`](crate::net::tcp::Places) then reuses the port of the last run if it is free.
+/// share a machine. [`Places`](crate::net::tcp::Places) then reuses the port of the last run if
+/// it is free.
 pub fn choose_port(config: &mut Config, data_dir: &DataDir) {
     if config.listen.source == Source::Default
         && data_dir.was_invited()

@@ -162,7 +162,7 @@ impl Handle {
         Links::new(self.inbox.clone())
     }
 
-    /// Tells the node to stop, without waiting for it; see [`Host::join`](crate::runtime::Host::join).
+    /// Tells the node to stop, without waiting for it; see [`Host::join`](super::Host::join).
     pub fn shut_down(&self) {
         self.inbox.phase.is_to_stop();
         self.inbox.stop();

@@ -46,6 +46,7 @@ impl History {
 
 impl Past {
     /// What comes next; `None` if the node has not written it yet.
+    #[expect(clippy::should_implement_trait, reason = "it can fail, and resume after `None`")]
     pub fn next(&mut self) -> Result<Option<Told>, HistoryError> {
         let told = match self.replay.next()? {
             None => return Ok(None),

@@ -30,6 +30,7 @@ impl Follower {
     }
 
     /// The next record, or `None` if the node has not written one yet.
+    #[expect(clippy::should_implement_trait, reason = "it can fail, and resume after `None`")]
     pub fn next(&mut self) -> Result<Option<(Position, Record)>, JournalError> {
         // Set once a later segment is known to exist: what this one then still lacks never comes.
         let mut successor = None;

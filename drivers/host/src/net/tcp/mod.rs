@@ -171,7 +171,7 @@ pub fn unreachable(error: &io::Error) -> String {
 pub struct Batch {
     /// The bytes to write.
     pub bytes: Vec<u8>,
-    /// The number of frames, each of which must be [reported](crate::runtime::LinkOutbound::sent) once sent.
+    /// The number of frames, each of which must be [reported](crate::LinkOutbound::sent) once sent.
     pub frames: usize,
 }
 
