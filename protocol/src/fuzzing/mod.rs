@@ -66,6 +66,13 @@ pub const TARGETS: [Target; 12] = [
     Target { name: "receipts", body: receipts, seeds: receipts::seeds },
 ];
 
+/// Panics if a message is empty, or has control characters that a terminal would interpret.
+#[track_caller]
+pub fn assert_printable(message: &str) {
+    assert!(!message.is_empty(), "a message is empty");
+    assert!(!message.contains(char::is_control), "{message:?} has control characters");
+}
+
 impl Target {
     /// Carries out the inputs to begin with and the committed corpus; returns how many that holds.
     ///

@@ -27,8 +27,8 @@ async fn light() -> PathBuf {
 /// Whether no source of the light program is younger than the program.
 fn is_new(program: &Path) -> bool {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
-    let mut waiting =
-        ["protocol/src", "drivers/host/src", "drivers/smol/src"].map(|it| root.join(it)).to_vec();
+    let crates = ["protocol", "drivers/store", "drivers/practice", "drivers/host", "drivers/smol"];
+    let mut waiting = crates.map(|it| root.join(it).join("src")).to_vec();
     let age = |path: &Path| std::fs::metadata(path).and_then(|it| it.modified()).ok();
     let Some(built) = age(program) else { return false };
     while let Some(path) = waiting.pop() {
