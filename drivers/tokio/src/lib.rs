@@ -8,16 +8,15 @@
 pub mod api;
 pub mod backup;
 pub mod client;
+mod compat;
 pub mod fetch;
-mod found;
-mod monitor;
 pub mod plugin;
 pub mod radio;
 pub mod runtime;
-pub mod target;
+mod task;
 pub mod tcp;
 pub mod web;
 
-#[allow(deprecated, reason = "programs that use the former name of `data_dir` keep working")]
-pub use bitcraps_host::home;
 pub use bitcraps_host::{audit, config, data_dir, hands, house, lan, strategy, ticket};
+
+pub use self::compat::*;

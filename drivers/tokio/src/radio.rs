@@ -80,7 +80,7 @@ mod built {
 
     use super::{Config, Handle, Heard, RadioError};
     use crate::config::Profile;
-    use crate::runtime::blocking;
+    use crate::task::blocking;
 
     /// How often tables are counted.
     const TABLES_EVERY: Duration = Duration::from_secs(5);

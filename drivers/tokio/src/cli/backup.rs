@@ -4,10 +4,10 @@ use bitcraps_host::backup::{self, Backup, BackupError, Listing, Target};
 use bitcraps_host::lock::Lock;
 use bitcraps_host::{Identity, exit};
 use bitcraps_protocol::block::Height;
+use bitcraps_tokio::backup::target;
 use bitcraps_tokio::backup::{Source, Verified, hours_ago, unix_seconds, verify};
 use bitcraps_tokio::config::Config;
 use bitcraps_tokio::data_dir::DataDir;
-use bitcraps_tokio::target;
 use serde::Serialize;
 
 use super::args::{Backup as Command, Place};

@@ -6,10 +6,10 @@ use bitcraps_host::api::{Code, Failure};
 use bitcraps_host::exit::{self, INTERRUPTED, NO, UNREACHABLE, UNSAFE, USAGE};
 pub(crate) use bitcraps_host::exit::{Stopped, Usage};
 use bitcraps_tokio::backup::Unusable;
+use bitcraps_tokio::backup::target::TargetError;
 use bitcraps_tokio::client::ClientError;
 use bitcraps_tokio::fetch::FetchError;
 use bitcraps_tokio::runtime::RunError;
-use bitcraps_tokio::target::TargetError;
 use serde::Serialize;
 
 use super::output::{Output, aside};

@@ -7,10 +7,10 @@ use bitcraps_host::api::CheckView;
 use bitcraps_host::backup::{self, Listing};
 use bitcraps_host::identity::{IdentityError, given_passphrase};
 use bitcraps_host::{Identity, exit, journal};
+use bitcraps_tokio::backup::target;
 use bitcraps_tokio::backup::{EVERY, unix_seconds};
 use bitcraps_tokio::config::Config;
 use bitcraps_tokio::data_dir::{DataDir, DataDirError};
-use bitcraps_tokio::target;
 
 use super::check;
 

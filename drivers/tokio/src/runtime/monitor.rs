@@ -14,8 +14,8 @@ use hyper::Request;
 use hyper::body::Incoming;
 use tokio::sync::watch;
 
+use super::found;
 use crate::api::{Listeners, carried};
-use crate::found;
 use crate::tcp::Door;
 
 /// The listener. Dropping it closes it.

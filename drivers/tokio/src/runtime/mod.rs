@@ -1,6 +1,9 @@
 //! A complete node inside a program: [`Running`] starts the node of a data directory with its
 //! links, its local API, discovery on the local network and backups, and shuts it down.
 
+mod found;
+mod monitor;
+
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::Path;
@@ -24,16 +27,17 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::sleep;
 
+use self::found::found;
+use self::monitor::Monitor;
 use crate::api::{Api, ApiError, ApiOptions};
+use crate::backup::target::{self, TargetError};
 use crate::backup::{Source, keep_making_for};
 use crate::config::Config;
 use crate::data_dir::{DataDir, DataDirError};
-use crate::found::found;
 use crate::lan::Lan;
-use crate::monitor::Monitor;
 use crate::plugin::Plugins;
 use crate::radio::{Radio, RadioError};
-use crate::target::{self, TargetError};
+use crate::task::blocking;
 use crate::tcp::Tcp;
 use crate::ticket::Ticket;
 use crate::web::{Web, WebConfig};
@@ -411,14 +415,6 @@ impl Page {
         // With port 0 the operating system has chosen one.
         let url = url(web.local_addr());
         Ok(Some(Self { web, url }))
-    }
-}
-
-/// Runs what blocks, such as disk access and proof of work, outside the async tasks.
-pub(crate) async fn blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> T {
-    match tokio::task::spawn_blocking(work).await {
-        Ok(value) => value,
-        Err(error) => std::panic::resume_unwind(error.into_panic()),
     }
 }
 

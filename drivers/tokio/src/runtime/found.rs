@@ -26,9 +26,10 @@ use hyper_util::rt::TokioIo;
 use serde::{Deserialize, Serialize};
 use tokio::time::{sleep, timeout};
 
+use super::RunError;
 use crate::config::Config;
 use crate::data_dir::DataDir;
-use crate::runtime::{RunError, blocking};
+use crate::task::blocking;
 use crate::tcp::{Limits, connect};
 
 /// Where a node offers its card.

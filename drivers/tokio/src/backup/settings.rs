@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use bitcraps_host::secret::exposed;
 use serde::Deserialize;
 
-use super::TargetError;
+use super::target::TargetError;
 
 const FILE_NAME: &str = "s3.toml";
 

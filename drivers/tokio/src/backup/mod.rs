@@ -1,6 +1,12 @@
 //! Makes backups of a running node, one every hour and a full one every day, and verifies backups
 //! by replaying them.
 
+#[cfg(feature = "s3")]
+mod bucket;
+#[cfg(feature = "s3")]
+mod settings;
+pub mod target;
+
 use std::error::Error;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -159,7 +165,7 @@ pub(crate) async fn keep_making_for(
             };
             source.keep_up(&*to, &newest)
         };
-        let wait = match crate::runtime::blocking(work).await {
+        let wait = match crate::task::blocking(work).await {
             Ok(wait) => {
                 if let Some(handle) = &handle {
                     handle.services().works("backup");

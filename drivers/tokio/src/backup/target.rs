@@ -1,17 +1,12 @@
 //! Places for backups, as people write them: a directory, or `s3://BUCKET/PREFIX`.
 
-#[cfg(feature = "s3")]
-mod bucket;
-#[cfg(feature = "s3")]
-mod settings;
-
 use std::path::{Path, PathBuf};
 
 use bitcraps_host::backup::Directory;
 pub use bitcraps_host::backup::Target;
 
 /// The prefix of places in a bucket.
-const BUCKET: &str = "s3://";
+pub(super) const BUCKET: &str = "s3://";
 
 /// Why a place for backups cannot be used.
 #[derive(Debug, thiserror::Error)]
@@ -74,7 +69,7 @@ pub fn open(place: &str, data_dir: &Path) -> Result<Box<dyn Target>, TargetError
         return Ok(Box::new(Directory::new(Path::new(place))));
     }
     #[cfg(feature = "s3")]
-    return Ok(Box::new(bucket::Bucket::open(place, data_dir)?));
+    return Ok(Box::new(super::bucket::Bucket::open(place, data_dir)?));
     #[cfg(not(feature = "s3"))]
     {
         // Where its key would be.

@@ -29,7 +29,7 @@ use tokio::runtime::Handle;
 use tokio::task::{JoinSet, block_in_place};
 
 use super::settings::{self, Settings};
-use super::{BUCKET, TargetError};
+use super::target::{BUCKET, TargetError};
 
 /// Bytes of a part: few enough to be held in memory and sent again.
 const PART_BYTES: usize = 8 * 1024 * 1024;
