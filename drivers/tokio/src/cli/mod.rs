@@ -15,6 +15,7 @@ mod chat;
 mod configuration;
 mod dev;
 mod doctor;
+mod events;
 mod exit;
 mod hand;
 mod health;

@@ -12,6 +12,7 @@ use tokio::time::{sleep, timeout};
 
 use super::measure::Shared;
 use super::people::People;
+use crate::cli::events::non_table_event;
 
 /// How long a bot waits for news before it looks again.
 const PATIENCE: Duration = Duration::from_millis(500);
@@ -175,22 +176,9 @@ async fn news(events: &mut Events) -> Result<(), ClientError> {
                     | EventView::Missed { .. },
                 ) => return Ok(()),
                 Some(
-                    EventView::PeerUp { .. }
-                    | EventView::PeerDown { .. }
-                    | EventView::Misbehaved { .. }
-                    | EventView::Suspicious { .. }
-                    | EventView::Evidence { .. }
-                    | EventView::Entered { .. }
-                    | EventView::Done { .. }
-                    | EventView::Failed { .. }
+                    non_table_event!()
                     | EventView::Rolled { .. }
-                    | EventView::KeyProposed { .. }
-                    | EventView::KeyChanged { .. }
-                    | EventView::LeftOut {}
-                    | EventView::Abstains { .. }
                     | EventView::Said { .. }
-                    | EventView::Delivered { .. }
-                    | EventView::Undelivered { .. }
                     | EventView::Halted { .. },
                 ) => {}
                 None => return Err(ClientError::Broken("the node has stopped".into())),

@@ -24,6 +24,7 @@ use super::people::People;
 use super::report::{Figures, Report};
 use super::volume::{BytesPerBlock, Volume};
 use crate::cli::args::Dev;
+use crate::cli::events::non_table_event;
 use crate::cli::exit::sentence;
 use crate::cli::network::entropy;
 use crate::cli::output::words;
@@ -275,22 +276,9 @@ impl<'a> Game<'a> {
                 EventView::Halted { reason } => bail!("the first node has stopped: {reason}"),
                 EventView::Settled { .. }
                 | EventView::Finalized { .. }
-                | EventView::PeerUp { .. }
-                | EventView::PeerDown { .. }
-                | EventView::Misbehaved { .. }
-                | EventView::Suspicious { .. }
-                | EventView::Evidence { .. }
-                | EventView::Entered { .. }
-                | EventView::Done { .. }
-                | EventView::Failed { .. }
+                | non_table_event!()
                 | EventView::Rolled { .. }
-                | EventView::KeyProposed { .. }
-                | EventView::KeyChanged { .. }
-                | EventView::LeftOut {}
-                | EventView::Abstains { .. }
-                | EventView::Said { .. }
-                | EventView::Delivered { .. }
-                | EventView::Undelivered { .. } => {}
+                | EventView::Said { .. } => {}
             }
         }
     }

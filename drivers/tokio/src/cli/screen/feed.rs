@@ -12,6 +12,7 @@ use tokio::task::JoinHandle;
 use tokio::time::{sleep, sleep_until, timeout};
 
 use super::model::Game;
+use crate::cli::events::non_table_event;
 use crate::cli::output::absence;
 use crate::cli::session::end_of;
 
@@ -144,21 +145,7 @@ fn is_news(at: u32, event: EventView, thrown: &mut Thrown) -> bool {
         // A light node does not know how many there are; what it misses here is read in a moment.
         EventView::Finalized { transactions, .. } => transactions > 0,
         EventView::Missed { .. } | EventView::Halted { .. } => true,
-        EventView::Rolled { .. }
-        | EventView::PeerUp { .. }
-        | EventView::PeerDown { .. }
-        | EventView::Misbehaved { .. }
-        | EventView::Suspicious { .. }
-        | EventView::Evidence { .. }
-        | EventView::Entered { .. }
-        | EventView::Done { .. }
-        | EventView::Failed { .. }
-        | EventView::KeyProposed { .. }
-        | EventView::KeyChanged { .. }
-        | EventView::LeftOut {}
-        | EventView::Abstains { .. }
-        | EventView::Delivered { .. }
-        | EventView::Undelivered { .. } => false,
+        EventView::Rolled { .. } | non_table_event!() => false,
     }
 }
 

@@ -8,6 +8,7 @@ use bitcraps_host::api::{EventView, LineView, PlayerView, StatusView, TableView}
 use serde_json::json;
 use tokio::time::{MissedTickBehavior, interval};
 
+use crate::cli::events::non_table_event;
 use crate::cli::exit::Stopped;
 use crate::cli::output::{plain, seat};
 use crate::cli::session::Session;
@@ -109,21 +110,8 @@ impl<'s> Watch<'s> {
             EventView::Halted { reason } => return Err(Stopped::halted(reason).into()),
             EventView::Rolled { .. }
             | EventView::Finalized { transactions: 0, .. }
-            | EventView::PeerUp { .. }
-            | EventView::PeerDown { .. }
-            | EventView::Misbehaved { .. }
-            | EventView::Suspicious { .. }
-            | EventView::Evidence { .. }
-            | EventView::Entered { .. }
-            | EventView::Done { .. }
-            | EventView::Failed { .. }
-            | EventView::KeyProposed { .. }
-            | EventView::KeyChanged { .. }
-            | EventView::LeftOut {}
-            | EventView::Abstains { .. }
-            | EventView::Said { .. }
-            | EventView::Delivered { .. }
-            | EventView::Undelivered { .. } => {}
+            | non_table_event!()
+            | EventView::Said { .. } => {}
         }
         Ok(())
     }
