@@ -2,7 +2,7 @@
 //! the node wants. Limits and framing are those of [`bitcraps_host::tcp`].
 
 mod connection;
-mod door;
+mod listener;
 #[cfg(test)]
 mod tests;
 
@@ -12,7 +12,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 pub(crate) use self::connection::{deliver, keep_to};
-pub(crate) use self::door::Door;
+pub(crate) use self::listener::Door;
 pub use bitcraps_host::Links;
 use bitcraps_host::tcp::{ACCEPT_PAUSE, HEAD_START, REMIND, Seats, peer_of, race, unreachable};
 pub use bitcraps_host::tcp::{FRAME_BYTES, Limits, TRANSPORT, TcpConfig, endpoint_of};

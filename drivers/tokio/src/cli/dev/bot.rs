@@ -11,7 +11,7 @@ use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 
 use super::measure::Shared;
-use super::people::People;
+use super::humans::People;
 use crate::cli::events::non_table_event;
 
 /// How long a bot waits for news before it looks again.

@@ -25,7 +25,7 @@ use tokio::time::{sleep, timeout};
 use super::bot::Bot;
 use super::cluster::Cluster;
 use super::measure::{Measurements, Shared};
-use super::people::People;
+use super::humans::People;
 use super::play::{Agreement, LOOK, REST, STALL, conserves, open_table, rest};
 use super::proxy::{Proxies, Separation};
 use super::verdict::Verdict;

@@ -6,7 +6,7 @@ mod chaos;
 mod cluster;
 mod measure;
 mod members;
-mod people;
+mod humans;
 mod play;
 mod proxy;
 mod report;

@@ -20,7 +20,7 @@ use tokio::time::{sleep, timeout};
 use super::bot::{Bot, look};
 use super::cluster::Cluster;
 use super::measure::{Shared, binary_bytes, resident_bytes};
-use super::people::People;
+use super::humans::People;
 use super::report::{Figures, Report};
 use super::volume::{BytesPerBlock, Volume};
 use crate::cli::args::Dev;

@@ -9,7 +9,7 @@ use ratatui::layout::Rect;
 use ratatui::style::Style;
 use ratatui::text::{Line, Span};
 
-use super::look::{BOLD, FAINT, Look, REVERSED, to_ascii, wrap, write, write_both};
+use super::theme::{BOLD, FAINT, Look, REVERSED, to_ascii, wrap, write, write_both};
 use super::model::{Game, Mode, Screen};
 use super::{felt, help, side};
 use crate::cli::output::{grouped, plain, seat, words};

@@ -7,7 +7,7 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::text::{Line, Span};
 
-use super::look::{BOLD, FAINT, Look, REVERSED, write_both};
+use super::theme::{BOLD, FAINT, Look, REVERSED, write_both};
 use super::model::{Game, KEYS, Screen, Sent, bet_name, title};
 
 /// Lines of a number's box: its name, what it pays, and three bets.

@@ -8,7 +8,7 @@ use ratatui::style::Style;
 use ratatui::text::{Line, Span};
 
 use super::felt::brief;
-use super::look::{BOLD, FAINT, Look, REVERSED, wrap, write};
+use super::theme::{BOLD, FAINT, Look, REVERSED, wrap, write};
 use super::model::{Game, KEYS, title};
 
 /// Columns of the keys.

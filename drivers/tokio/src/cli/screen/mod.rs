@@ -7,7 +7,7 @@ mod draw;
 mod feed;
 mod felt;
 mod help;
-mod look;
+mod theme;
 mod model;
 mod pick;
 mod plain;
@@ -26,7 +26,7 @@ use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::time::{MissedTickBehavior, interval};
 
 use self::feed::{Action, Deed, Feed, Hands, News};
-use self::look::Look;
+use self::theme::Look;
 use self::model::{Request, Screen};
 use self::terminal::Tty;
 use super::args;

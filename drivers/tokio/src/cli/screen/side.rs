@@ -8,7 +8,7 @@ use ratatui::text::{Line, Span};
 
 use super::draw::faces;
 use super::felt::{brief, more_bets, short};
-use super::look::{BOLD, FAINT, Look, REVERSED, broken, wrap, write, write_both};
+use super::theme::{BOLD, FAINT, Look, REVERSED, broken, wrap, write, write_both};
 use super::model::{Game, Screen, bet_name};
 use super::pick::{Task, help};
 use crate::cli::output::plain;

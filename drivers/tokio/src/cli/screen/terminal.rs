@@ -15,7 +15,7 @@ use ratatui::backend::CrosstermBackend;
 use rustix::process::{Signal, getpid, kill_process};
 
 use super::draw::draw;
-use super::look::Look;
+use super::theme::Look;
 use super::model::Screen;
 
 /// The exit code of a program that panicked.

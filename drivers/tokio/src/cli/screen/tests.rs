@@ -25,7 +25,7 @@ use ratatui::style::{Color, Modifier};
 use serde_json::json;
 
 use super::draw::draw;
-use super::look::Look;
+use super::theme::Look;
 use super::model::{Game, Mode, Request, Screen};
 
 const ANNA: PeerId = PeerId([0xa1; 32]);
