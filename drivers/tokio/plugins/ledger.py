@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
-"""Writes down what happens to your chips, in ledger.csv, which any spreadsheet opens.
+"""Appends your account history to ledger.csv, for use in a spreadsheet.
 
 [[plugin]]
 name = "ledger"
-run = ["python3", "/where/you/keep/ledger.py"]
+run = ["python3", "/path/to/ledger.py"]
 """
 import csv
 import http.client
@@ -19,7 +19,7 @@ COLUMNS = ["time", "block", "event", "table", "name", "round", "bet", "amount", 
 
 
 class Node(http.client.HTTPConnection):
-    """The node, at the socket in this plugin's folder."""
+    """A connection to the node's socket in this plugin's directory."""
 
     def connect(self):
         self.sock = socket.socket(socket.AF_UNIX)
@@ -35,11 +35,11 @@ def history(since):
             sys.exit(found["error"]["message"])
         if "account" in found and found["height"] >= found["newest"]:
             return found["account"]
-        time.sleep(1)  # the node still reads its blocks
+        time.sleep(1)  # the node is still indexing its history
 
 
 def text(value):
-    """Spreadsheets take a text that begins like this for a formula, unless an apostrophe comes first."""
+    """Prefixes an apostrophe to text that a spreadsheet would evaluate as a formula."""
     return "'" + value if value.startswith(("=", "+", "-", "@", "\t", "\r", "\n")) else value
 
 
@@ -51,30 +51,30 @@ def row(entry):
 
 
 def last_block():
-    """The newest block in the file, which may be sorted in any way."""
+    """Returns the highest block in the file, whose rows may be in any order."""
     if not os.path.exists(FILE):
         with open(FILE, "w", encoding="utf-8-sig", newline="") as file:
             csv.writer(file).writerow(COLUMNS)
     with open(FILE, encoding="utf-8-sig", newline="") as file:
         lines = csv.DictReader(file)
         if lines.fieldnames != COLUMNS:
-            sys.exit(f"{FILE} was saved in another form: give it another name, and a new one begins")
+            sys.exit(f"{FILE} has different columns; rename it to start a new file")
         return max((int(line["block"]) for line in lines), default=-1)
 
 
-def write_down(block, since):
-    """Adds what came after this block; returns the newest block and its time."""
+def append_entries(block, since):
+    """Appends the entries after `block`, and returns the newest block and its time."""
     account = history(since)
     new = [entry for entry in account["entries"] if entry["height"] > block]
     if account["more"] and len(new) == len(account["entries"]):
-        print("older entries are missing: this plugin was away for too long", file=sys.stderr)
+        print("older entries are missing: this plugin was stopped for too long", file=sys.stderr)
     with open(FILE, "a", encoding="utf-8", newline="") as file:
         csv.writer(file).writerows(map(row, new))
     return (new[-1]["height"], new[-1]["time_ms"]) if new else (block, since)
 
 
-newest = write_down(last_block(), 0)
+newest = append_entries(last_block(), 0)
 for line in sys.stdin:
     event = json.loads(line)
     if event["type"] in ("settled", "missed") or event.get("transactions"):
-        newest = write_down(*newest)
+        newest = append_entries(*newest)

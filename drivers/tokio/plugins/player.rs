@@ -1,9 +1,9 @@
-//! Plays at a table by a strategy, until its bankroll is lost.
+//! A plugin that plays a betting strategy at a table until its bankroll is lost.
 //!
 //! ```toml
 //! [[plugin]]
 //! name = "molly"
-//! run = ["bitcraps-player", "3-point molly", "1", "500"]   # or the path of a file; table; chips
+//! run = ["bitcraps-player", "3-point molly", "1", "500"]   # strategy or file, table, bankroll
 //! rights = ["read", "play"]
 //! budget = 500
 //! ```
@@ -17,28 +17,29 @@ use bitcraps_host::strategy::Strategy;
 use bitcraps_tokio::client::{Client, ClientError};
 use tokio::time::timeout;
 
-/// How long it waits for news before it looks again.
-const PATIENCE: Duration = Duration::from_secs(1);
+/// The polling interval while there are no events.
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 #[tokio::main(flavor = "current_thread")]
 async fn main() -> anyhow::Result<()> {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
     let [strategy, table, bankroll] = &arguments[..] else {
-        anyhow::bail!("usage: bitcraps-player STRATEGY TABLE CHIPS, as a plugin of a node");
+        anyhow::bail!("usage: bitcraps-player STRATEGY TABLE CHIPS (run it as a node's plugin)");
     };
     let strategy = match Strategy::named(strategy) {
         Some(strategy) => strategy,
         None => {
             let names = Strategy::names().collect::<Vec<_>>().join(", ");
             let file = std::fs::read(strategy);
-            let file =
-                file.with_context(|| format!("{strategy} is no file, and none of {names}"))?;
+            let file = file.with_context(|| {
+                format!("cannot read {strategy}; give a file, or one of: {names}")
+            })?;
             Strategy::parse(&file).with_context(|| strategy.clone())?
         }
     };
-    let table = table.parse().context("the table is a number")?;
-    let bankroll = bankroll.parse().context("the bankroll is a number of chips")?;
-    // The node's socket is in the folder of the plugin, which is this one.
+    let table = table.parse().context("TABLE must be a number")?;
+    let bankroll = bankroll.parse().context("CHIPS must be a number")?;
+    // The node starts the plugin in the directory that contains its socket.
     let node = Client::new(Path::new(".")).with_retries(u32::MAX);
     play(&node, table, &strategy, bankroll).await
 }
@@ -46,18 +47,18 @@ async fn main() -> anyhow::Result<()> {
 async fn play(node: &Client, table: u32, strategy: &Strategy, bankroll: u64) -> anyhow::Result<()> {
     let mut events = node.events().await?;
     let mut seat = node.seat(table, None).await?;
-    let begun = seat.balance + seat.on_table;
+    let initial = seat.balance + seat.on_table;
     let mut ready_for = None;
     loop {
         let (round, has_bets) = (seat.round, !seat.bets.is_empty());
-        let left = (bankroll + seat.balance).saturating_sub(begun);
+        let left = (bankroll + seat.balance).saturating_sub(initial);
         let next = match strategy.next(&seat) {
             _ if seat.rolling => None,
             _ if !seat.seated => Some(OperationRequest::Sit { table }),
             Some((bet, amount)) if amount.0 <= left => {
                 Some(OperationRequest::Bet { table, round, bet: bet.to_string(), amount: amount.0 })
             }
-            // The next bet costs more than is left, and nothing can be won any more.
+            // The next bet is unaffordable, and no open bet can still win.
             Some(_) if !has_bets => {
                 node.carry_out(OperationRequest::Stand { table }, |_| {}).await?;
                 return Ok(());
@@ -80,8 +81,8 @@ async fn play(node: &Client, table: u32, strategy: &Strategy, bankroll: u64) -> 
             },
         };
         if !is_done {
-            // Others were quicker, or have to do something first.
-            let _ = timeout(PATIENCE, events.next()).await;
+            // The action was rejected, or it is another player's turn.
+            let _ = timeout(POLL_INTERVAL, events.next()).await;
         }
         seat = node.seat(table, None).await?;
     }

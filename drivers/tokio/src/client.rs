@@ -1,6 +1,6 @@
-//! A client of a running node, over the Unix socket in its data directory.
+//! A client for a running node's API, over the Unix socket in its data directory.
 //!
-//! Requests and answers are the types in [`api`](crate::api).
+//! The request and response types are in [`api`](crate::api).
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -26,19 +26,20 @@ use serde::de::DeserializeOwned;
 use tokio::net::UnixStream;
 use tokio::time::{sleep, timeout};
 
-/// Bytes of the longest answer that is read.
-const ANSWER_BYTES: usize = 16 * 1024 * 1024;
-/// Bytes of the longest line that is read.
-const LINE_BYTES: usize = 256 * 1024;
-/// How long a node may take to answer; more than its own longest wait.
-const ANSWER_TIMEOUT: Duration = Duration::from_secs(40);
-/// How long it may take to compute the odds of rules that it has not computed before.
+/// The maximum size of a response body.
+const MAX_RESPONSE_BYTES: usize = 16 * 1024 * 1024;
+/// The maximum size of a line in a streamed response.
+const MAX_LINE_BYTES: usize = 256 * 1024;
+/// The default request timeout; longer than the node's own longest wait.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(40);
+/// The timeout for odds, which the node may have to compute for new rules.
 const ODDS_TIMEOUT: Duration = Duration::from_secs(300);
 /// The timeout for a member list, for which the node may read all its blocks.
 const NEW_KEY_TIMEOUT: Duration = Duration::from_secs(1800);
 
-/// A client of one node. Opens a connection for each request, so that it can outlive the node and
-/// be used again after a restart.
+/// An API client for one node.
+///
+/// Opens a connection per request, so it keeps working after the node restarts.
 #[derive(Clone, Debug)]
 pub struct Client {
     socket: PathBuf,
@@ -46,10 +47,10 @@ pub struct Client {
     retries: u32,
 }
 
-/// Why a request failed.
+/// An error from a [`Client`] request.
 #[derive(Debug, thiserror::Error)]
 pub enum ClientError {
-    /// No node is running there.
+    /// The node's socket cannot be reached.
     #[error(
         "no node is running in {at} ({source}); start one with: bitcraps node --data-dir {at}",
         at = data_dir.display()
@@ -60,11 +61,11 @@ pub enum ClientError {
         /// The operating system's error.
         source: io::Error,
     },
-    /// The node refused, with a reason.
+    /// The node rejected the request.
     #[error(transparent)]
     Refused(#[from] Failure),
-    /// The connection broke, timed out, or carried something else than this API.
-    #[error("the exchange with the node failed: {0}")]
+    /// The connection failed or timed out, or the response was malformed.
+    #[error("request to the node failed: {0}")]
     Broken(String),
 }
 
@@ -74,43 +75,43 @@ pub struct Events {
     last_id: Option<String>,
 }
 
-/// An answer that arrives line by line.
+/// A response that is streamed line by line.
 pub struct Lines {
     body: Incoming,
     rest: BytesMut,
 }
 
 impl Client {
-    /// Creates a client of the node with this data directory. Does not connect yet.
+    /// Creates a client for the node with this data directory. Does not connect yet.
     pub fn new(data_dir: &Path) -> Self {
         Self { socket: data_dir.join(SOCKET_NAME), key: None, retries: 0 }
     }
 
-    /// Returns a client for one transaction or invitation, which takes effect at most once however
-    /// often it is sent with this key.
+    /// Returns a client that sends `key` with its requests, so that a transaction or invitation
+    /// takes effect at most once. Use each key for only one operation.
     #[must_use]
     pub fn with_idempotency_key(&self, key: Option<IdempotencyKey>) -> Self {
         Self { key, ..self.clone() }
     }
 
-    /// Returns a client that repeats a request up to `retries` times if the node refuses it with a
+    /// Returns a client that retries a request up to `retries` times if the node rejects it with a
     /// retry hint. Streams are not retried.
     #[must_use]
     pub fn with_retries(&self, retries: u32) -> Self {
         Self { retries, ..self.clone() }
     }
 
-    /// Returns the state of the node and its network.
+    /// Returns the status of the node and its network.
     pub async fn status(&self) -> Result<StatusView, ClientError> {
         self.get("/v1/status").await
     }
 
-    /// Returns the state of the node and its network, and whom the node misses.
+    /// Returns the status with further details, such as unreachable peers and the web URL.
     pub async fn condition(&self) -> Result<ConditionView, ClientError> {
         self.get("/v1/status").await
     }
 
-    /// Asks whether the node is `live` or `ready`, or has finished its `startup`.
+    /// Runs the health check `probe`: `live`, `ready` or `startup`.
     pub async fn health(&self, probe: &str) -> Result<HealthView, ClientError> {
         self.get(&format!("/v1/health/{}", segment(probe))).await
     }
@@ -120,7 +121,7 @@ impl Client {
         self.lines("/v1/metrics").await
     }
 
-    /// Returns how many chips there are, in accounts and on tables.
+    /// Returns the total chips in accounts and on tables.
     pub async fn supply(&self) -> Result<SupplyView, ClientError> {
         self.get("/v1/supply").await
     }
@@ -140,45 +141,46 @@ impl Client {
         self.get(&format!("/v1/tables/{table}")).await
     }
 
-    /// Returns a table as one player sees it (an address or key), or else this node's own.
+    /// Returns a table from the point of view of `player` (an address or key), which defaults to
+    /// the node's own account.
     pub async fn seat(&self, table: u32, player: Option<&str>) -> Result<PlayerView, ClientError> {
-        let whose = player.map_or(String::new(), |id| format!("?player={}", segment(id)));
-        self.get(&format!("/v1/tables/{table}/seat{whose}")).await
+        let query = player.map_or(String::new(), |id| format!("?player={}", segment(id)));
+        self.get(&format!("/v1/tables/{table}/seat{query}")).await
     }
 
-    /// Returns the odds and house edge of every bet that a table takes.
+    /// Returns the odds and house edge of every bet that a table offers.
     pub async fn odds(&self, table: u32) -> Result<Vec<OddsView>, ClientError> {
         let path = format!("/v1/tables/{table}/odds");
-        self.ask(Method::GET, &path, Bytes::new(), ODDS_TIMEOUT).await
+        self.request(Method::GET, &path, Bytes::new(), ODDS_TIMEOUT).await
     }
 
-    /// Returns the hands played at a table, line by line in the format of hand files.
+    /// Streams the hands played at a table, in the hand file format.
     pub async fn hands(&self, table: u32) -> Result<Lines, ClientError> {
         self.lines(&format!("/v1/tables/{table}/hands")).await
     }
 
-    /// Returns the header of the newest final block.
+    /// Returns the header of the latest final block.
     pub async fn header(&self) -> Result<HeaderView, ClientError> {
         self.get("/v1/header").await
     }
 
-    /// Returns final blocks from the height `from` on, as many as fit one answer.
+    /// Returns one page of final blocks, starting at height `from`.
     pub async fn blocks(&self, from: u64) -> Result<BlocksView, ClientError> {
         self.get(&format!("/v1/blocks?from={from}")).await
     }
 
-    /// Returns the receipt of a roll: of one player's bets (an address or key), or of everybody's.
+    /// Returns a roll's receipt for the bets of `player` (an address or key), or for all bets.
     pub async fn receipt(
         &self,
         table: u32,
         round: u64,
         player: Option<&str>,
     ) -> Result<ReceiptView, ClientError> {
-        let whose = player.map_or(String::new(), |id| format!("?player={}", segment(id)));
-        self.get(&format!("/v1/tables/{table}/rolls/{round}/receipt{whose}")).await
+        let query = player.map_or(String::new(), |id| format!("?player={}", segment(id)));
+        self.get(&format!("/v1/tables/{table}/rolls/{round}/receipt{query}")).await
     }
 
-    /// Returns what happened to an account's chips.
+    /// Returns an account's history.
     pub async fn history(&self, query: &HistoryQuery) -> Result<HistoryView, ClientError> {
         let HistoryQuery { table, last, since, player } = query;
         let pairs = [
@@ -196,7 +198,7 @@ impl Client {
         self.post("/v1/chat", request).await
     }
 
-    /// Returns the recent chat messages at a table, or else those with a peer (an address or key).
+    /// Returns the recent chat messages of `table`, or else of `peer` (an address or key).
     pub async fn lines_of(
         &self,
         table: Option<u32>,
@@ -222,26 +224,26 @@ impl Client {
     /// Proposes a new key for a private network, or previews it, and returns its member list.
     pub async fn new_key(&self, request: &NewKeyRequest) -> Result<NewKeyView, ClientError> {
         let body = serde_json::json!({ "make": request }).to_string();
-        self.ask(Method::POST, "/v1/rotations", body.into(), NEW_KEY_TIMEOUT).await
+        self.request(Method::POST, "/v1/rotations", body.into(), NEW_KEY_TIMEOUT).await
     }
 
-    /// Returns who validates, and what is to change.
+    /// Returns the validator set and the pending changes.
     pub async fn changes(&self) -> Result<ChangesView, ClientError> {
         self.get("/v1/changes").await
     }
 
-    /// Proposes a change of the validators or the rules, or approves one. Returns when that is final.
+    /// Proposes or approves a change of validators or rules, and waits until the request is final.
     pub async fn change(&self, request: &ChangeRequest) -> Result<ChangesView, ClientError> {
         self.post("/v1/changes", request).await
     }
 
-    /// Asks for a snapshot of the next final block's state; returns at once.
+    /// Requests a snapshot at the next final block, without waiting for it.
     pub async fn make_snapshot(&self) -> Result<SnapshotView, ClientError> {
-        self.ask(Method::POST, "/v1/snapshots", Bytes::new(), ANSWER_TIMEOUT).await
+        self.request(Method::POST, "/v1/snapshots", Bytes::new(), REQUEST_TIMEOUT).await
     }
 
-    /// Submits a transaction. With `wait` it returns when the transaction is final, or after a
-    /// while if it is not (see [`TransactionRequest`]).
+    /// Submits a transaction. With `wait`, returns once it is final or the node's wait times out
+    /// (see [`TransactionRequest`]).
     pub async fn submit(
         &self,
         operation: OperationRequest,
@@ -250,26 +252,25 @@ impl Client {
         self.post("/v1/transactions", &TransactionRequest { operation, wait }).await
     }
 
-    /// Returns a transaction that was submitted to the node. With `wait` it returns when the
-    /// transaction is final or has failed, or after a while if it has not.
+    /// Returns the state of a transaction submitted to this node. With `wait`, returns once it is
+    /// final or has failed, or the node's wait times out.
     pub async fn transaction(&self, id: &str, wait: bool) -> Result<TransactionView, ClientError> {
         self.get(&format!("/v1/transactions/{}?wait={wait}", segment(id))).await
     }
 
-    /// Returns the same, and for a settled roll also what it did to this node's player.
+    /// Like [`transaction`](Self::transaction), with the player's result for a settled roll.
     pub async fn played(&self, id: &str, wait: bool) -> Result<PlayedView, ClientError> {
         self.get(&format!("/v1/transactions/{}?wait={wait}", segment(id))).await
     }
 
-    /// Takes back the node's own transactions that are not final yet, and returns what came of each:
-    /// it has failed, or it was too late and is final, or it is still open.
+    /// Cancels the node's own pending transactions and returns the state of each: failed
+    /// (cancelled), final (too late) or still pending.
     pub async fn cancel(&self) -> Result<Vec<TransactionView>, ClientError> {
-        self.ask(Method::POST, "/v1/cancellations", Bytes::new(), ANSWER_TIMEOUT).await
+        self.request(Method::POST, "/v1/cancellations", Bytes::new(), REQUEST_TIMEOUT).await
     }
 
-    /// Submits a transaction and waits until it is final, and for a roll until the bets are paid,
-    /// however long that takes. Every now and then `still_waiting` is called with what the network is
-    /// waiting for.
+    /// Submits a transaction and waits, without a timeout, until it is final and, for a roll,
+    /// settled. Calls `still_waiting` periodically with the reason for the delay.
     pub async fn carry_out(
         &self,
         operation: OperationRequest,
@@ -283,14 +284,13 @@ impl Client {
         Ok(view)
     }
 
-    /// Subscribes to events. From when this returns, every event is delivered, or reported as
-    /// missed.
+    /// Subscribes to events. Every later event is either delivered or reported as missed.
     pub async fn events(&self) -> Result<Events, ClientError> {
         Ok(Events { lines: self.lines("/v1/events").await?, last_id: None })
     }
 
-    /// Subscribes to the events that came after the one with this id, which an earlier stream told
-    /// ([`Events::last_id`]), also if the node was started again since then.
+    /// Resumes the event stream after the event `id` (see [`Events::last_id`]), even across a
+    /// restart of the node.
     pub async fn events_after(&self, id: &str) -> Result<Events, ClientError> {
         let lines = self.lines(&format!("/v1/events?after={}", event_id(id))).await?;
         Ok(Events { lines, last_id: Some(id.to_owned()) })
@@ -305,7 +305,7 @@ impl Client {
     }
 
     async fn get<T: DeserializeOwned>(&self, path: &str) -> Result<T, ClientError> {
-        self.ask(Method::GET, path, Bytes::new(), ANSWER_TIMEOUT).await
+        self.request(Method::GET, path, Bytes::new(), REQUEST_TIMEOUT).await
     }
 
     async fn post<T: DeserializeOwned>(
@@ -313,33 +313,34 @@ impl Client {
         path: &str,
         body: &impl Serialize,
     ) -> Result<T, ClientError> {
-        let body = serde_json::to_vec(body).expect("our own plain types have a JSON form");
-        self.ask(Method::POST, path, body.into(), ANSWER_TIMEOUT).await
+        let body = serde_json::to_vec(body).expect("request types serialize to JSON");
+        self.request(Method::POST, path, body.into(), REQUEST_TIMEOUT).await
     }
 
-    async fn ask<T: DeserializeOwned>(
+    async fn request<T: DeserializeOwned>(
         &self,
         method: Method,
         path: &str,
         body: Bytes,
-        patience: Duration,
+        time_limit: Duration,
     ) -> Result<T, ClientError> {
         for _ in 0..self.retries {
-            let delay = match self.ask_once(method.clone(), path, body.clone(), patience).await {
-                Err(ClientError::Refused(failure)) => failure.retry_after().ok_or(failure)?,
-                result => return result,
-            };
+            let delay =
+                match self.request_once(method.clone(), path, body.clone(), time_limit).await {
+                    Err(ClientError::Refused(failure)) => failure.retry_after().ok_or(failure)?,
+                    result => return result,
+                };
             sleep(delay).await;
         }
-        self.ask_once(method, path, body, patience).await
+        self.request_once(method, path, body, time_limit).await
     }
 
-    async fn ask_once<T: DeserializeOwned>(
+    async fn request_once<T: DeserializeOwned>(
         &self,
         method: Method,
         path: &str,
         body: Bytes,
-        patience: Duration,
+        time_limit: Duration,
     ) -> Result<T, ClientError> {
         let exchange = async {
             let response = self.send(method, path, body).await?;
@@ -350,8 +351,8 @@ impl Client {
             }
             serde_json::from_slice(&answer).map_err(broken)
         };
-        let answer = timeout(patience, exchange).await;
-        answer.map_err(|_| ClientError::Broken("it did not answer in time".into()))?
+        let answer = timeout(time_limit, exchange).await;
+        answer.map_err(|_| ClientError::Broken("timed out".into()))?
     }
 
     async fn send(
@@ -369,7 +370,7 @@ impl Client {
         drop(short);
         let (mut sender, connection) =
             http1::handshake(TokioIo::new(stream)).await.map_err(broken)?;
-        // Ends with the connection; its error reaches us through the response.
+        // Drives the connection; its errors surface through the response.
         tokio::spawn(connection);
         let mut request = Request::builder().method(method).uri(path).header(HOST, "localhost");
         if !body.is_empty() {
@@ -392,7 +393,7 @@ impl Events {
         Ok(Some(event))
     }
 
-    /// The id of the last event, after which another stream can go on; `None` before the first one.
+    /// Returns the id of the last event for [`Client::events_after`], or `None` before the first.
     pub fn last_id(&self) -> Option<&str> {
         self.last_id.as_deref()
     }
@@ -409,8 +410,8 @@ impl Lines {
                 }
                 return Ok(Some(line));
             }
-            if self.rest.len() > LINE_BYTES {
-                return Err(ClientError::Broken("a line of its answer is too long".into()));
+            if self.rest.len() > MAX_LINE_BYTES {
+                return Err(ClientError::Broken("a response line is too long".into()));
             }
             let Some(frame) = self.body.frame().await else { return Ok(None) };
             if let Ok(data) = frame.map_err(broken)?.into_data() {
@@ -420,21 +421,21 @@ impl Lines {
     }
 }
 
-/// `text` as the id of an event in a query. Ids have no other characters.
+/// Sanitizes an event id for a query string. Valid ids are unchanged.
 fn event_id(text: &str) -> String {
     text.chars().map(|c| if c.is_ascii_alphanumeric() || c == '-' { c } else { '_' }).collect()
 }
 
-/// `text` as one segment of a path. Ids have no other characters; anything else becomes an id that
-/// does not exist instead of another path.
+/// Sanitizes an id for use as a path segment. Valid ids are unchanged; anything else becomes an
+/// unknown id instead of a different path.
 fn segment(text: &str) -> String {
     text.chars().map(|c| if c.is_ascii_alphanumeric() { c } else { '_' }).collect()
 }
 
 async fn collect(response: Response<Incoming>) -> Result<Bytes, ClientError> {
-    let collected = Limited::new(response.into_body(), ANSWER_BYTES).collect().await;
+    let collected = Limited::new(response.into_body(), MAX_RESPONSE_BYTES).collect().await;
     let collected = collected.map_err(|error| match error.is::<LengthLimitError>() {
-        true => ClientError::Broken("its answer is too long".into()),
+        true => ClientError::Broken("the response is too large".into()),
         false => ClientError::Broken(error.to_string()),
     })?;
     Ok(collected.to_bytes())

@@ -1,5 +1,5 @@
-//! Fetches the genesis of a network that is known only by its id, from any of its nodes. The id is
-//! the hash of the genesis, so it does not matter who answers.
+//! Fetches a network's genesis from any of its nodes. The network id is the hash of the genesis, so
+//! the node need not be trusted.
 
 use std::io;
 use std::time::Duration;
@@ -21,24 +21,24 @@ use tokio::time::timeout;
 
 use crate::tcp::{FRAME_BYTES, Limits, connect, endpoint_of};
 
-/// How long one node may take to send the genesis.
-const PATIENCE: Duration = Duration::from_secs(15);
+/// The timeout for fetching from one node.
+const FETCH_TIMEOUT: Duration = Duration::from_secs(15);
 
-/// The only link there is.
+/// The id of the only link.
 const LINK: LinkId = LinkId(1);
 
-/// Why the genesis could not be fetched.
+/// An error from [`fetch_genesis`].
 #[derive(Debug, thiserror::Error)]
 pub enum FetchError {
     /// No endpoints were given.
-    #[error("there is no node to ask")]
+    #[error("no node addresses were given")]
     NoEndpoints,
-    /// No endpoint sent it; one reason for each.
+    /// Every endpoint failed; holds one reason per endpoint.
     #[error("{}", .0.join("; "))]
     NobodyAnswered(Vec<String>),
 }
 
-/// Why one endpoint did not send it.
+/// The reason that one endpoint failed.
 #[derive(Debug, thiserror::Error)]
 enum Failure {
     #[error("cannot be reached ({0})")]
@@ -49,8 +49,8 @@ enum Failure {
     OldKey,
     #[error("lost the connection ({0})")]
     Broken(#[from] io::Error),
-    #[error("did not answer in time")]
-    TooSlow,
+    #[error("timed out")]
+    TimedOut,
     #[error("is on another network")]
     OtherNetwork,
     #[error("does not speak this protocol ({0:?})")]
@@ -59,12 +59,12 @@ enum Failure {
     Invalid(GenesisRefusal),
 }
 
-/// Asks `endpoints`, each a `host:port`, one after the other for the genesis of `network`, under
-/// its `key` if it is private, and checks the answer. Must be called within a tokio runtime with
-/// I/O and time enabled.
+/// Fetches and verifies the genesis of `network`, trying each `host:port` in `endpoints` in turn. A
+/// private network needs its `key`. Must be called within a tokio runtime with I/O and time
+/// enabled.
 ///
-/// It connects with a temporary identity that has the default proof of work; networks that demand
-/// more do not answer it.
+/// Connects with a temporary identity that has the default proof of work, so networks that require
+/// more do not respond.
 pub async fn fetch_genesis(
     endpoints: &[String],
     network: NetworkId,
@@ -91,8 +91,9 @@ async fn fetch_from(
     let stream = connect(endpoint, &Limits::default()).await.map_err(Failure::Unreachable)?;
     let mut seed = [0; 32];
     getrandom::fill(&mut seed).map_err(|error| io::Error::other(error.to_string()))?;
-    let newcomer = Newcomer::new(stream, endpoint, network, key, Rng::new(seed));
-    let genesis = timeout(PATIENCE, newcomer.ask()).await.map_err(|_| Failure::TooSlow)??;
+    let fetcher = Fetcher::new(stream, endpoint, network, key, Rng::new(seed));
+    let genesis =
+        timeout(FETCH_TIMEOUT, fetcher.request()).await.map_err(|_| Failure::TimedOut)??;
     if genesis.network() != network {
         return Err(Failure::OtherNetwork);
     }
@@ -100,20 +101,20 @@ async fn fetch_from(
     Ok(genesis)
 }
 
-/// A mesh of one link.
-struct Newcomer {
+/// A mesh with a single link, used to request the genesis.
+struct Fetcher {
     network: NetworkId,
     key: Option<NetworkKey>,
     keypair: Keypair,
-    /// Once it is known who answers.
-    talk: Option<Introduction>,
+    /// Set once the peer's identity is known.
+    introduction: Option<Introduction>,
     mesh: Mesh,
     clock: Clock,
     stream: TcpStream,
     received: BytesMut,
 }
 
-impl Newcomer {
+impl Fetcher {
     fn new(
         stream: TcpStream,
         endpoint: &str,
@@ -123,7 +124,7 @@ impl Newcomer {
     ) -> Self {
         let keypair = Keypair::from_seed(rng.fork("key").bytes32());
         let proof = ProofOfWork::mine(keypair.peer(), ProofOfWork::DEFAULT_BITS);
-        // What the other side's identity has cost does not matter: its answer proves itself.
+        // The peer needs no proof of work: the genesis is verified by its hash.
         let identity = LocalIdentity::new(&keypair, proof, network, 0);
         let mut mesh = Mesh::new(identity, rng.fork("mesh"), Config::default());
         let clock = Clock::start();
@@ -137,11 +138,11 @@ impl Newcomer {
                 endpoint: endpoint_of(endpoint),
             },
         );
-        let (key, talk, received) = (key.cloned(), None, BytesMut::new());
-        Self { network, key, keypair, talk, mesh, clock, stream, received }
+        let (key, introduction, received) = (key.cloned(), None, BytesMut::new());
+        Self { network, key, keypair, introduction, mesh, clock, stream, received }
     }
 
-    async fn ask(mut self) -> Result<Genesis, Failure> {
+    async fn request(mut self) -> Result<Genesis, Failure> {
         loop {
             while let Some(output) = self.mesh.poll() {
                 if let Some(genesis) = self.perform(output).await? {
@@ -161,15 +162,15 @@ impl Newcomer {
             }
             Output::PeerUp { link, peer } => {
                 let (key, peer) = (self.key.clone(), peer.peer);
-                let talk = Introduction::new(self.network, key, &self.keypair, peer);
-                let message = talk.request();
-                self.talk = Some(talk);
-                let ask = Input::Unicast { link, lane: Lane::Control, message };
-                self.mesh.handle(self.clock.now(), ask);
+                let introduction = Introduction::new(self.network, key, &self.keypair, peer);
+                let message = introduction.request();
+                self.introduction = Some(introduction);
+                let request = Input::Unicast { link, lane: Lane::Control, message };
+                self.mesh.handle(self.clock.now(), request);
             }
             Output::Deliver { message, .. } => {
-                let Some(talk) = &self.talk else { return Ok(None) };
-                return talk.read_answer(message).map_err(|OldKey| Failure::OldKey);
+                let Some(introduction) = &self.introduction else { return Ok(None) };
+                return introduction.read_answer(message).map_err(|OldKey| Failure::OldKey);
             }
             Output::Misbehaved { fault: Fault::WrongNetwork, .. } => {
                 return Err(Failure::OtherNetwork);
@@ -192,7 +193,7 @@ impl Newcomer {
 
     async fn next_input(&mut self) -> Result<Input, Failure> {
         let wait = self.mesh.deadline().map(|deadline| deadline.since(self.clock.now()));
-        match timeout(wait.unwrap_or(PATIENCE), self.next_frame()).await {
+        match timeout(wait.unwrap_or(FETCH_TIMEOUT), self.next_frame()).await {
             Ok(frame) => Ok(Input::Received { link: LINK, frame: frame? }),
             Err(_) => Ok(Input::Tick),
         }
@@ -234,7 +235,7 @@ mod tests {
         Genesis::insecure(name, vec![card], vec![], BlockTime(1), 4, rng).unwrap()
     }
 
-    /// A node that knows nothing but how to answer with a genesis; where it listens.
+    /// Starts a node that only serves the genesis, and returns its address.
     fn serve(genesis: Genesis, network: NetworkId, key: Option<NetworkKey>) -> (Tcp, String) {
         let inbox = Inbox::new();
         let listen = Some("127.0.0.1:0".parse().unwrap());
@@ -276,10 +277,10 @@ mod tests {
                     }
                     Output::Close { link, .. } => drop(sinks.remove(&link)),
                     Output::Deliver { link, peer, message, .. } => {
-                        let talk = Introduction::new(network, key.clone(), &keypair, peer);
-                        // What it cannot read it answers too, for the sake of the test.
-                        assert!(talk.is_request(message) || key.is_some());
-                        let message = talk.answer(genesis);
+                        let introduction = Introduction::new(network, key.clone(), &keypair, peer);
+                        // Also answers requests that it cannot decrypt, to test the client's error.
+                        assert!(introduction.is_request(message) || key.is_some());
+                        let message = introduction.answer(genesis);
                         let answer = Input::Unicast { link, lane: Lane::Sync, message };
                         mesh.handle(clock.now(), answer);
                     }
@@ -289,22 +290,26 @@ mod tests {
         }
     }
 
+    fn closed_port() -> String {
+        std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().to_string()
+    }
+
     async fn failure(endpoint: String, network: NetworkId) -> String {
         let error = fetch_genesis(&[endpoint], network, None).await.unwrap_err().to_string();
         error.split_once(' ').unwrap().1.to_owned()
     }
 
     #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-    async fn the_genesis_comes_from_the_first_endpoint_that_has_it() {
+    async fn genesis_comes_from_the_first_endpoint_that_has_it() {
         let wanted = genesis("wanted");
         let network = wanted.network();
         let (_tcp, right) = serve(wanted.clone(), network, None);
-        let endpoints = ["127.0.0.1:1".to_owned(), right];
+        let endpoints = [closed_port(), right];
         assert_eq!(fetch_genesis(&endpoints, network, None).await.unwrap(), wanted);
     }
 
     #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-    async fn that_of_a_private_network_is_for_those_who_have_its_key() {
+    async fn private_genesis_requires_the_network_key() {
         let wanted = genesis("wanted");
         let network = wanted.network();
         let key = NetworkKey::first(&mut Rng::new([1; 32]));
@@ -316,7 +321,7 @@ mod tests {
     }
 
     #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-    async fn whoever_does_not_have_it_is_named_with_the_reason() {
+    async fn each_failed_endpoint_is_reported_with_its_reason() {
         let network = genesis("wanted").network();
         let other = genesis("other");
         let (_tcp, liar) = serve(other.clone(), network, None);
@@ -333,11 +338,8 @@ mod tests {
         });
         assert_eq!(failure(nonsense, network).await, "does not speak this protocol (Malformed)");
 
-        let silent = TcpListener::bind("127.0.0.1:0").await.unwrap();
-        let address = silent.local_addr().unwrap().to_string();
-        drop(silent);
-        assert!(failure(address, network).await.starts_with("cannot be reached ("));
+        assert!(failure(closed_port(), network).await.starts_with("cannot be reached ("));
         let nobody = fetch_genesis(&[], Hash([0; 32]), None).await.unwrap_err();
-        assert_eq!(nobody.to_string(), "there is no node to ask");
+        assert_eq!(nobody.to_string(), "no node addresses were given");
     }
 }

@@ -1,9 +1,15 @@
-//! Runs a BitCraps node inside a tokio program: [`runtime::Running`] starts the node of a data
-//! directory, with TCP links, and Bluetooth ones if built with them; [`client::Client`] asks it
-//! questions and submits transactions, in the types of [`api`].
+//! Runs a BitCraps node inside a tokio program.
 //!
-//! The `bitcraps` command is made of these modules. The node itself runs on a plain thread of its
-//! own (`bitcraps-host`); nothing here takes part in its decisions.
+//! [`runtime::Running`] starts the node of a data directory, with TCP links and optionally
+//! Bluetooth. [`client::Client`] queries a running node and submits transactions, using the types
+//! in [`api`]. The node itself runs on a dedicated thread (`bitcraps-host`); this crate only
+//! provides its I/O.
+//!
+//! # Features
+//!
+//! * `cli` (default): the `bitcraps` and `bitcraps-player` binaries. Not needed to embed a node.
+//! * `bluetooth`, `bluetooth-vendored`: Bluetooth LE links, with the system's or a bundled libdbus.
+//! * `s3`: backups to an S3-compatible store.
 
 pub mod api;
 pub mod backup;

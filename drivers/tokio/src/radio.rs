@@ -1,32 +1,31 @@
-//! Bluetooth LE links, in programs built with the feature `bluetooth`.
+//! Bluetooth LE links, available with the `bluetooth` feature.
 
 use bitcraps_host::Handle;
 
 use crate::config::Config;
 
-/// Why Bluetooth cannot be started. A radio that does not work is not an error: it is tried again
-/// and again.
+/// An error from starting Bluetooth. A missing or failing adapter is not an error; it is retried.
 #[derive(Debug, thiserror::Error)]
 pub enum RadioError {
-    /// The program was built without Bluetooth.
+    /// The crate was built without the `bluetooth` feature.
     #[error(
-        "this program was built without Bluetooth; build it with --features bluetooth-vendored, \
+        "this build has no Bluetooth support; rebuild with --features bluetooth-vendored, \
          or use --bluetooth off"
     )]
     NotBuilt,
-    /// The operating system provides no thread or no entropy.
+    /// The operating system could not provide a thread or random bytes.
     #[error("cannot start Bluetooth: {0}")]
     Start(std::io::Error),
 }
 
-/// A node found over Bluetooth.
+/// A node discovered over Bluetooth.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Heard {
-    /// The first bytes of its network's id, in hexadecimal.
+    /// A prefix of the network id, in hexadecimal.
     pub network: String,
-    /// The first bytes of its key, in hexadecimal.
+    /// A prefix of the node's key, in hexadecimal.
     pub node: String,
-    /// The number of open tables in its network, according to the node; 255 means 255 or more.
+    /// The number of open tables that the node advertises; 255 means 255 or more.
     pub tables: u8,
     /// The address of its Bluetooth device.
     pub device: String,
@@ -42,7 +41,7 @@ mod built {
 
     use super::{Config, Handle, Heard, RadioError};
 
-    /// The Bluetooth links of a node; this build cannot have any.
+    /// The Bluetooth links of a node; uninhabited in this build.
     pub enum Radio {}
 
     impl Radio {
@@ -55,11 +54,11 @@ mod built {
         }
     }
 
-    /// Searches for nodes; this build cannot.
+    /// Scans for nodes; not supported in this build.
     ///
     /// # Errors
     ///
-    /// Always, with a sentence for people.
+    /// Always fails, with a message for the user.
     pub async fn look_around(_span: Duration) -> Result<Vec<Heard>, String> {
         Err(RadioError::NotBuilt.to_string())
     }
@@ -82,18 +81,18 @@ mod built {
     use crate::config::Profile;
     use crate::task::blocking;
 
-    /// How often tables are counted.
-    const TABLES_EVERY: Duration = Duration::from_secs(5);
+    /// The interval for updating the advertised table count.
+    const TABLE_COUNT_INTERVAL: Duration = Duration::from_secs(5);
 
     /// The Bluetooth links of a node.
     pub struct Radio {
         bluetooth: Bluetooth,
-        /// Ends when this is dropped.
+        /// Aborted on drop.
         _tables: JoinSet<()>,
     }
 
     impl Radio {
-        /// Starts connecting to others, if configured.
+        /// Starts Bluetooth if it is enabled.
         pub(crate) fn start(config: &Config, handle: &Handle) -> Result<Option<Self>, RadioError> {
             if !config.bluetooth.value {
                 return Ok(None);
@@ -121,7 +120,7 @@ mod built {
         }
     }
 
-    /// Advertises how many tables are open, until it is dropped.
+    /// Keeps the advertised number of open tables up to date.
     async fn count_tables(handle: Handle, advertised: watch::Sender<u8>) {
         loop {
             let advertised = advertised.clone();
@@ -129,15 +128,15 @@ mod built {
                 let open = node.state().tables().take(u8::MAX.into()).count() as u8;
                 advertised.send_if_modified(|before| std::mem::replace(before, open) != open);
             });
-            sleep(TABLES_EVERY).await;
+            sleep(TABLE_COUNT_INTERVAL).await;
         }
     }
 
-    /// Searches for nodes for the time `span`.
+    /// Scans for nodes for the duration `span`.
     ///
     /// # Errors
     ///
-    /// If there is no usable radio, with a sentence that says what to do.
+    /// Fails if there is no usable adapter, with a message that suggests a fix.
     pub async fn look_around(span: Duration) -> Result<Vec<Heard>, String> {
         let heard = bitcraps_btleplug::look_around(System::default(), span).await?;
         let heard = heard.into_iter().map(|one| Heard {

@@ -1,13 +1,13 @@
-//! Backups in the bucket of an S3-compatible store.
+//! Backups in an S3-compatible bucket.
 //!
 //! ```text
 //! PREFIX/CREATED-….backup                index: header · parts u32 · bytes u64
 //! PREFIX/CREATED-SALT.parts/00000000     up to 8 MiB of the backup, and so on
 //! ```
 //!
-//! The index is written last and removed first: where there is one, the parts are. Parts without an
-//! index are a leftover. A store's own multipart uploads would do the same, but what they leave
-//! behind is in no list of objects, and not every store removes it.
+//! The index is written last and removed first, so its parts exist whenever it does. Parts without
+//! an index are leftovers. S3 multipart uploads would also work, but abandoned ones do not appear
+//! in object listings, and not every store cleans them up.
 
 use std::io::{self, Read, Write};
 use std::path::{Path, PathBuf};
@@ -29,22 +29,22 @@ use tokio::runtime::Handle;
 use tokio::task::{JoinSet, block_in_place};
 
 use super::settings::{self, Settings};
-use super::target::{BUCKET, TargetError};
+use super::target::{S3_SCHEME, TargetError};
 
-/// Bytes of a part: few enough to be held in memory and sent again.
+/// The size of a part: small enough to buffer in memory for retries.
 const PART_BYTES: usize = 8 * 1024 * 1024;
-/// The names of the folders of parts end in it.
+/// The suffix of folders that contain parts.
 const PARTS: &str = ".parts";
 const INDEX_BYTES: usize = HEADER_BYTES + 4 + 8;
-/// Indexes that are read at the same time.
-const AT_ONCE: usize = 16;
-/// How often a request that failed for a passing reason is made again.
+/// The number of indexes read concurrently.
+const CONCURRENT_READS: usize = 16;
+/// The maximum number of retries after a transient error.
 const RETRIES: usize = 5;
-/// After how long it is not.
-const RETRY_FOR: Duration = Duration::from_secs(60);
-/// How long one request may take: a part at 0.3 Mbit/s.
-const REQUEST: Duration = Duration::from_secs(4 * 60);
-const CONNECT: Duration = Duration::from_secs(10);
+/// The time after which a request is no longer retried.
+const RETRY_TIMEOUT: Duration = Duration::from_secs(60);
+/// The request timeout: enough for one part at 0.3 Mbit/s.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(4 * 60);
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// A folder in a bucket.
 #[derive(Clone, Debug)]
@@ -56,44 +56,48 @@ pub(super) struct Bucket {
 }
 
 impl Bucket {
-    /// The folder that `place` names, in the store that the environment or the data directory's
-    /// file names.
+    /// Opens the folder `place`, with settings from the environment or the data directory.
     pub(super) fn open(place: &str, data_dir: &Path) -> Result<Self, TargetError> {
         let not_place = |reason: String| TargetError::NotPlace { place: place.to_owned(), reason };
-        let path = place.strip_prefix(BUCKET).unwrap_or_default();
+        let path = place.strip_prefix(S3_SCHEME).unwrap_or_default();
         let (name, prefix) = path.split_once('/').unwrap_or((path, ""));
         if name.is_empty() {
-            return Err(not_place("it names no bucket".into()));
+            return Err(not_place("the bucket name is missing".into()));
         }
         let prefix = prefix.trim_end_matches('/');
         let prefix = Key::parse(prefix).map_err(|error| not_place(error.to_string()))?;
-        let said = Settings::load(data_dir, variable)?;
-        let keys = Keys { place: place.to_owned(), data_dir: data_dir.to_owned() };
+        let loaded = Settings::load(data_dir, variable)?;
+        let keys = Credentials { place: place.to_owned(), data_dir: data_dir.to_owned() };
         keys.read()?;
         #[expect(
             deprecated,
             reason = "the other provider compiles for minutes; backups are sealed"
         )]
         let provider = rustls::crypto::ring::default_provider();
-        // Whoever was first has chosen the same.
+        // Fails only if this provider is already installed.
         let _ = provider.install_default();
-        let client = ClientOptions::new().with_timeout(REQUEST).with_connect_timeout(CONNECT);
-        let retry =
-            RetryConfig { max_retries: RETRIES, retry_timeout: RETRY_FOR, ..Default::default() };
+        let client = ClientOptions::new()
+            .with_timeout(REQUEST_TIMEOUT)
+            .with_connect_timeout(CONNECT_TIMEOUT);
+        let retry = RetryConfig {
+            max_retries: RETRIES,
+            retry_timeout: RETRY_TIMEOUT,
+            ..Default::default()
+        };
         let mut builder = AmazonS3Builder::new()
             .with_bucket_name(name)
             .with_credentials(Arc::new(keys))
-            // Buckets with object lock take nothing without one.
+            // Buckets with object lock require a checksum.
             .with_checksum_algorithm(Checksum::SHA256)
-            // Objects are removed one by one here, and not every store can remove many at once.
+            // Not every store supports bulk deletes, and they are not needed here.
             .with_disable_bulk_delete(true)
             .with_client_options(client)
             .with_retry(retry);
-        if let Some(region) = said.region {
+        if let Some(region) = loaded.region {
             builder = builder.with_region(region);
         }
-        if let Some(endpoint) = said.endpoint {
-            // Backups are sealed and the key never leaves: who writes http:// may have it.
+        if let Some(endpoint) = loaded.endpoint {
+            // Backups are encrypted and the secret key is never sent, so plain HTTP is allowed.
             builder = builder.with_allow_http(endpoint.starts_with("http://"));
             builder = builder.with_endpoint(endpoint);
         }
@@ -122,8 +126,8 @@ impl Bucket {
         Index::decode(&bytes).ok_or_else(not)
     }
 
-    /// What a list says of the backup called so.
-    async fn look_at(self, name: String, is_index: bool) -> Result<Found, BackupError> {
+    /// Returns the listing entry of the backup `name`.
+    async fn stat(self, name: String, is_index: bool) -> Result<Found, BackupError> {
         let bytes = match is_index {
             true => read(&*self.store, &self.key(&name)).await,
             false => Ok(Bytes::new()),
@@ -150,28 +154,28 @@ fn variable(name: &str) -> Option<String> {
     std::env::var(name).ok()
 }
 
-/// The keys of a store. They are read again for each request: temporary ones are replaced every few
-/// hours, while a node runs for months.
+/// Provides credentials, reloading them for each request: temporary ones rotate every few hours,
+/// while a node runs for months.
 #[derive(Debug)]
-struct Keys {
+struct Credentials {
     place: String,
     data_dir: PathBuf,
 }
 
-impl Keys {
+impl Credentials {
     fn read(&self) -> Result<AwsCredential, TargetError> {
-        let said = Settings::load(&self.data_dir, variable)?;
+        let loaded = Settings::load(&self.data_dir, variable)?;
         let (place, path) = (self.place.clone(), settings::path(&self.data_dir));
-        let key = said.access_key_id.zip(said.secret_access_key);
+        let key = loaded.access_key_id.zip(loaded.secret_access_key);
         let (key_id, secret_key) = key.ok_or(TargetError::NoKey { place, path })?;
-        Ok(AwsCredential { key_id, secret_key, token: said.session_token })
+        Ok(AwsCredential { key_id, secret_key, token: loaded.session_token })
     }
 }
 
-impl CredentialProvider for Keys {
+impl CredentialProvider for Credentials {
     type Credential = AwsCredential;
 
-    // As `async_trait` writes it.
+    // The signature that `async_trait` expands to.
     fn get_credential<'this, 'future>(
         &'this self,
     ) -> BoxFuture<'future, object_store::Result<Arc<AwsCredential>>>
@@ -185,7 +189,7 @@ impl CredentialProvider for Keys {
     }
 }
 
-/// What stands under a backup's name.
+/// The object stored under a backup's name.
 #[derive(Clone, Copy)]
 struct Index {
     header: [u8; HEADER_BYTES],
@@ -213,7 +217,7 @@ impl Index {
     }
 }
 
-/// Where the parts of the backup with this header are.
+/// Returns the folder of parts for the backup with this header.
 fn folder(header: &Header) -> String {
     format!("{}-{}{PARTS}", header.created, HEXLOWER.encode(&header.salt))
 }
@@ -237,14 +241,14 @@ impl Target for Bucket {
         });
         let mut found = Vec::new();
         loop {
-            let mut looking = JoinSet::new();
-            for (name, is_index) in names.by_ref().take(AT_ONCE) {
-                looking.spawn_on(self.clone().look_at(name, is_index), &Handle::current());
+            let mut reads = JoinSet::new();
+            for (name, is_index) in names.by_ref().take(CONCURRENT_READS) {
+                reads.spawn_on(self.clone().stat(name, is_index), &Handle::current());
             }
-            if looking.is_empty() {
+            if reads.is_empty() {
                 return Ok(found);
             }
-            found.extend(wait(looking.join_all()));
+            found.extend(wait(reads.join_all()));
         }
     }
 
@@ -270,7 +274,7 @@ impl Target for Bucket {
     }
 
     fn leftovers(&self, began: u64) -> Result<Vec<String>, BackupError> {
-        // Folders first: what is finished meanwhile has an index by the time those are read.
+        // List folders first: a backup that finishes meanwhile then shows up with its index.
         let listed = wait(self.store.list_with_delimiter(Some(&self.prefix)));
         let folders = listed.map_err(self.failed("", "list"))?.common_prefixes;
         let mut left: Vec<String> = folders
@@ -286,7 +290,7 @@ impl Target for Bucket {
         }
         for found in self.list()? {
             let Found { name, header, .. } = found?;
-            // Whose parts are whose cannot be said then.
+            // Without a valid index, any folder might belong to this backup.
             let header = header.as_ref().and_then(Header::decode);
             let header = header.ok_or(BackupError::NotBackup { name })?;
             left.retain(|name| *name != folder(&header));
@@ -304,7 +308,7 @@ struct Upload<'a> {
     folder: String,
     index: Index,
     buffer: BytesMut,
-    /// Whether the parts must stay: they are a backup's, or may be.
+    /// Whether the parts must be kept because an index may refer to them.
     is_kept: bool,
 }
 
@@ -313,7 +317,7 @@ impl Upload<'_> {
         let bytes = self.buffer.split().freeze();
         let length = bytes.len() as u64;
         let key = part(&self.bucket.key(&self.folder), self.index.parts);
-        // Counted before it is known to be there, so that it is removed in any case.
+        // Count the part before uploading it, so that it is cleaned up even after an error.
         self.index.parts += 1;
         wait(self.bucket.store.put(&key, bytes.into())).map_err(io_error)?;
         self.index.bytes += length;
@@ -349,7 +353,7 @@ impl Unfinished for Upload<'_> {
         let put = wait(self.bucket.store.put(&key, self.index.encode().into()));
         self.is_kept = match &put {
             Ok(_) => true,
-            // It may be there although nobody heard of it: then its parts must be.
+            // The index may exist despite the error; keep the parts unless deleting it succeeds.
             Err(_) => ignore_missing(wait(self.bucket.store.delete(&key))).is_err(),
         };
         put.map(|_| ()).map_err(io_error)
@@ -359,7 +363,7 @@ impl Unfinished for Upload<'_> {
 impl Drop for Upload<'_> {
     fn drop(&mut self) {
         if !self.is_kept && self.index.parts > 0 {
-            // What cannot be removed is a leftover.
+            // Parts that cannot be removed now are pruned later as leftovers.
             let _ = self.bucket.remove_parts(&self.folder);
         }
     }
@@ -370,7 +374,7 @@ struct Download<'a> {
     folder: Key,
     index: Index,
     next: u32,
-    /// Of the parts so far.
+    /// The total size of the parts read so far.
     bytes: u64,
     part: Bytes,
 }
@@ -396,17 +400,17 @@ impl Read for Download<'_> {
     }
 }
 
-/// A whole object, which is a part or less.
+/// Reads a whole object of at most one part's size.
 async fn read(store: &dyn ObjectStore, key: &Key) -> object_store::Result<Bytes> {
     let found = store.get(key).await?;
     if found.meta.size > PART_BYTES as u64 {
-        let source = "it is longer than any that was written".into();
+        let source = "the object is larger than a backup part".into();
         return Err(Error::Generic { store: "S3", source });
     }
     found.bytes().await
 }
 
-/// Many stores call it a success to remove what is not there.
+/// Treats deleting a missing object as success, as many stores do.
 fn ignore_missing(removed: object_store::Result<()>) -> object_store::Result<()> {
     match removed {
         Err(Error::NotFound { .. }) => Ok(()),
@@ -418,7 +422,7 @@ fn io_error(error: Error) -> io::Error {
     io::Error::other(error)
 }
 
-/// Waits on a thread that may be one of the runtime's.
+/// Blocks on `future`, even on a runtime worker thread.
 fn wait<F: Future>(future: F) -> F::Output {
     block_in_place(|| Handle::current().block_on(future))
 }

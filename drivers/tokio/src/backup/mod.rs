@@ -1,5 +1,5 @@
-//! Makes backups of a running node, one every hour and a full one every day, and verifies backups
-//! by replaying them.
+//! Scheduled backups of a running node (incremental every hour, full every day), and verification
+//! of backups by replay. [`target`] opens a backup location.
 
 #[cfg(feature = "s3")]
 mod bucket;
@@ -24,69 +24,69 @@ use bitcraps_protocol::node::{CannotStart, Config, Node, Past, Setup};
 use bitcraps_protocol::time::Time;
 use bitcraps_protocol::wire::Hash;
 
-/// How often a running node backs up what is new.
+/// The interval between incremental backups.
 pub const EVERY: Duration = Duration::from_secs(60 * 60);
-/// How often it makes a full backup.
+/// The interval between full backups.
 pub const FULL_EVERY: Duration = Duration::from_secs(24 * 60 * 60);
-/// How long backups are kept.
+/// The retention period of backups, in days.
 pub const KEPT_DAYS: u64 = 30;
-/// After how many hours an unfinished backup counts as abandoned.
+/// The age in hours at which an incomplete backup counts as abandoned.
 pub const UNFINISHED_HOURS: u64 = 24;
-/// How long a running node waits after a failed backup.
-const AFTER_FAILURE: Duration = Duration::from_secs(5 * 60);
+/// The retry delay after a failed backup.
+const RETRY_DELAY: Duration = Duration::from_secs(5 * 60);
 
-/// What to do about backups that fail.
-const BACKUP_NEXT: &str = "check the place that `backup` in the settings names, and its room and \
-                           permissions; `bitcraps backup create` tries at once";
+/// The suggested fix for failing backups.
+const FAILURE_HINT: &str = "check the `backup` setting, and the target's free space and \
+                           permissions; `bitcraps backup create` retries immediately";
 
-/// Why a backup cannot be used.
+/// An error from [`verify`].
 #[derive(Debug, thiserror::Error)]
 pub enum Unusable {
-    /// It cannot be read.
+    /// The backup cannot be read.
     #[error(transparent)]
     Backup(#[from] BackupError),
-    /// It can be read, but no node can start from it.
-    #[error("no node can start from {name}: {reason}")]
+    /// The backup is readable, but a node cannot start from it.
+    #[error("cannot start a node from {name}: {reason}")]
     Refused {
-        /// The backup.
+        /// The backup's name.
         name: String,
-        /// Why.
+        /// The reason.
         reason: String,
     },
 }
 
-/// The end of the chain in a verified backup.
+/// The tip of the chain in a verified backup.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Verified {
-    /// The network.
+    /// The network's genesis.
     pub genesis: Genesis,
-    /// The height of its last block.
+    /// The height of the last block.
     pub height: Height,
-    /// The state root after that block, which agrees with its header.
+    /// The state root after that block, which matches the block's header.
     pub state_root: Hash,
 }
 
-/// The node whose backups are made.
+/// The node to back up.
 #[derive(Clone, Debug)]
 pub struct Source {
-    /// Its data directory.
+    /// The node's data directory.
     pub data_dir: PathBuf,
-    /// Its network.
+    /// The genesis of the node's network.
     pub genesis: Genesis,
-    /// Its key.
+    /// The node's key, which encrypts the backups.
     pub keypair: Keypair,
 }
 
 impl Source {
-    /// Returns the newest backup of this node in `target` on which another one can build.
+    /// Returns this node's newest backup in `target` that can be the base of an incremental one.
     pub fn newest(&self, target: &dyn Target) -> Result<Option<Backup>, BackupError> {
         let mut backups = backup::list(target)?.backups;
         backups.retain(|it| self.is_own(it));
-        let whole = |it: &&Backup| backup::chain(&backups, it).is_ok();
-        Ok(backups.iter().rev().find(whole).cloned())
+        let is_complete = |it: &&Backup| backup::chain(&backups, it).is_ok();
+        Ok(backups.iter().rev().find(is_complete).cloned())
     }
 
-    /// Backs up what is new since the newest backup in `target`, or everything if `full`.
+    /// Creates an incremental backup in `target`, or a full one if `full` or there is no base.
     pub fn create(&self, target: &dyn Target, full: bool) -> Result<Backup, BackupError> {
         let before = if full { None } else { self.newest(target)? };
         let after = before.map_or(Height(0), |before| before.newest);
@@ -99,9 +99,9 @@ impl Source {
         (origin.network, origin.peer) == (self.genesis.network(), self.keypair.peer())
     }
 
-    /// Makes the backup that is due and deletes old ones. Returns how long to wait for the next, and
-    /// tells `newest` when the newest one was made.
-    fn keep_up(
+    /// Creates the backup that is due, prunes old ones, and returns the time until the next. Calls
+    /// `newest` with the newest backup.
+    fn run_due(
         &self,
         target: &dyn Target,
         newest: &dyn Fn(&Backup),
@@ -116,7 +116,7 @@ impl Source {
             let error = bitcraps_host::exit::sentence(chain_of(error));
             tracing::warn!(
                 error,
-                "cannot read a backup; remove it: until then no old one is deleted"
+                "cannot read a backup; old backups are not pruned until it is removed"
             );
         }
         own.last().into_iter().for_each(newest);
@@ -128,7 +128,7 @@ impl Source {
         } else {
             return Ok(EVERY - age(own.last()));
         }
-        // What an unreadable one needs cannot be said.
+        // An unreadable backup may depend on any of the others.
         if !unreadable.is_empty() {
             return Ok(EVERY);
         }
@@ -143,27 +143,23 @@ impl Source {
     }
 }
 
-/// Makes backups in `target` until the future is dropped.
+/// Runs the backup schedule for `target` until the future is dropped.
 pub async fn keep_making(source: Source, target: Box<dyn Target>) {
-    keep_making_for(None, source, target).await;
+    run_schedule(None, source, target).await;
 }
 
-/// Does the same for the node behind `handle`, whose health and metrics then tell of it.
-pub(crate) async fn keep_making_for(
-    handle: Option<Handle>,
-    source: Source,
-    target: Box<dyn Target>,
-) {
+/// Like [`keep_making`], and reports to the health checks and metrics of the node behind `handle`.
+pub(crate) async fn run_schedule(handle: Option<Handle>, source: Source, target: Box<dyn Target>) {
     let target: Arc<dyn Target> = target.into();
     loop {
-        let (source, to, told) = (source.clone(), Arc::clone(&target), handle.clone());
+        let (source, to, reporter) = (source.clone(), Arc::clone(&target), handle.clone());
         let work = move || {
             let newest = |backup: &Backup| {
-                if let Some(handle) = &told {
+                if let Some(handle) = &reporter {
                     handle.note_backup(backup.created);
                 }
             };
-            source.keep_up(&*to, &newest)
+            source.run_due(&*to, &newest)
         };
         let wait = match crate::task::blocking(work).await {
             Ok(wait) => {
@@ -175,19 +171,20 @@ pub(crate) async fn keep_making_for(
             Err(error) => {
                 let error = bitcraps_host::exit::sentence(chain_of(&error));
                 match &handle {
-                    Some(handle) => handle.services().fails("backup", error, BACKUP_NEXT),
-                    None => tracing::error!(error, next = BACKUP_NEXT, "the backup failed"),
+                    Some(handle) => handle.services().fails("backup", error, FAILURE_HINT),
+                    None => tracing::error!(error, next = FAILURE_HINT, "backup failed"),
                 }
-                AFTER_FAILURE
+                RETRY_DELAY
             }
         };
         tokio::time::sleep(wait).await;
     }
 }
 
-/// Replays a backup (the last of `chain`, after those it builds on) as a starting node would, and
-/// checks every state against its block's header. The votes behind the blocks are not checked
-/// again.
+/// Verifies the last backup of `chain`, and those it depends on, by replaying them as a starting
+/// node would.
+///
+/// Checks every state root against its block's header. Does not re-verify the votes.
 pub fn verify(
     (target, chain): (&dyn Target, &[Backup]),
     keypair: &Keypair,
@@ -201,7 +198,7 @@ pub fn verify(
     if chain.iter().any(|backup| backup.origin.network != genesis.network()) {
         return Err(refused("its genesis belongs to another network".into()));
     }
-    // Somebody who takes no part: nothing that is read is signed or sent.
+    // A non-validator identity, so that the replay signs and sends nothing.
     let Hash(observer) = Hash::of_bytes("bitcraps 2026 observer", &*keypair.seed());
     let observer = Keypair::from_seed(observer);
     let setup = Setup {
@@ -219,17 +216,17 @@ pub fn verify(
     let node = node.map_err(|CannotStart(reason)| refused(reason))?;
     let status = node.status();
     if status.height < newest {
-        return Err(refused(format!("it reaches height {} only", status.height)));
+        return Err(refused(format!("it only reaches height {}", status.height)));
     }
     Ok(Verified { genesis, height: status.height, state_root: node.state().root() })
 }
 
-/// The current time in seconds since the Unix epoch.
+/// Returns the current time in seconds since the Unix epoch.
 pub fn unix_seconds() -> u64 {
     SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| since.as_secs())
 }
 
-/// The time `hours` ago, in seconds since the Unix epoch.
+/// Returns the time `hours` ago, in seconds since the Unix epoch.
 pub fn hours_ago(hours: u64) -> u64 {
     unix_seconds().saturating_sub(hours.saturating_mul(60 * 60))
 }

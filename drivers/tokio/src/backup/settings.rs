@@ -1,5 +1,5 @@
-//! The address and credentials of an S3-compatible store: the usual `AWS_…` variables, or else
-//! `s3.toml` in the data directory, which only its owner may read.
+//! The endpoint and credentials of an S3-compatible store, from the standard `AWS_…` variables or
+//! from `s3.toml` in the data directory, which only its owner may read.
 
 use std::fs;
 use std::io;
@@ -16,7 +16,7 @@ const FILE_NAME: &str = "s3.toml";
 #[derive(Clone, Default, Deserialize)]
 #[serde(rename_all = "kebab-case", deny_unknown_fields)]
 pub(super) struct Settings {
-    /// `AWS_ENDPOINT_URL`; Amazon's by default.
+    /// `AWS_ENDPOINT_URL`; defaults to Amazon S3.
     pub(super) endpoint: Option<String>,
     /// `AWS_REGION`.
     pub(super) region: Option<String>,
@@ -28,13 +28,13 @@ pub(super) struct Settings {
     pub(super) session_token: Option<String>,
 }
 
-/// The path of the file.
+/// Returns the path of `s3.toml`.
 pub(super) fn path(data_dir: &Path) -> PathBuf {
     data_dir.join(FILE_NAME)
 }
 
 impl Settings {
-    /// Reads the variables, and from the file what they leave open.
+    /// Loads the settings; environment variables take precedence over the file.
     pub(super) fn load(
         data_dir: &Path,
         variable: impl Fn(&str) -> Option<String>,
@@ -45,7 +45,7 @@ impl Settings {
             (None, Some(path)) => read_secret(Path::new(&path)).map(Some),
             (value, _) => Ok(value),
         };
-        // A key in the environment comes with its own token, or with none.
+        // Never combine a key from the environment with a token from the file.
         let key = secret("AWS_ACCESS_KEY_ID")?.zip(secret("AWS_SECRET_ACCESS_KEY")?);
         let (id, secret, token) = match key {
             Some((id, key)) => (Some(id), Some(key), secret("AWS_SESSION_TOKEN")?),
@@ -66,13 +66,13 @@ impl Settings {
         }
         let settings = |reason: String| TargetError::Settings { path: path.to_owned(), reason };
         let text = read_secret(path)?;
-        // The error's own text would quote the line.
+        // The error's `Display` output would quote the line, which may hold a secret.
         let read = toml::from_str(&text).map_err(|error| settings(error.message().to_owned()))?;
         Ok(Some(read))
     }
 }
 
-/// The content of a file that only its owner may read.
+/// Reads a file, failing if other users can read it.
 fn read_secret(path: &Path) -> Result<String, TargetError> {
     let failed = |error: io::Error| TargetError::Settings {
         path: path.to_owned(),
@@ -92,7 +92,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_key_in_the_environment_comes_before_the_file_which_only_its_owner_may_read() {
+    fn environment_overrides_the_file_which_must_be_private() {
         let directory = tempfile::tempdir().unwrap();
         let file = path(directory.path());
         let load = |variables: &[(&str, &str)]| {

@@ -1,78 +1,78 @@
-//! Places for backups, as people write them: a directory, or `s3://BUCKET/PREFIX`.
+//! Backup locations: a directory, or `s3://S3_SCHEME/PREFIX`.
 
 use std::path::{Path, PathBuf};
 
 use bitcraps_host::backup::Directory;
 pub use bitcraps_host::backup::Target;
 
-/// The prefix of places in a bucket.
-pub(super) const BUCKET: &str = "s3://";
+/// The scheme of S3 locations.
+pub(super) const S3_SCHEME: &str = "s3://";
 
-/// Why a place for backups cannot be used.
+/// An error from [`open`].
 #[derive(Debug, thiserror::Error)]
 pub enum TargetError {
-    /// The place is in a bucket, and the program was built without the feature `s3`.
+    /// The location is in S3, but the crate was built without the `s3` feature.
     #[error(
-        "{place} is in an S3 bucket, and this program was built without S3; install it with: \
-         cargo install --path drivers/tokio --features s3"
+        "{place} is in an S3 bucket, but this build has no S3 support; reinstall with: \
+         cargo install --locked --path drivers/tokio --features s3"
     )]
     NotBuilt {
-        /// The place.
+        /// The location.
         place: String,
     },
-    /// The text does not name a place in a bucket.
+    /// The string is not a valid S3 location.
     #[error("{place} is not s3://BUCKET or s3://BUCKET/PREFIX: {reason}")]
     NotPlace {
-        /// The text.
+        /// The string.
         place: String,
-        /// What is wrong with it.
+        /// The reason it is invalid.
         reason: String,
     },
-    /// The file with the store's credentials cannot be used.
+    /// The credentials file is unreadable or malformed.
     #[error("{path}: {reason}", path = .path.display())]
     Settings {
-        /// The file.
+        /// The file's path.
         path: PathBuf,
-        /// What is wrong with it. Never quotes the file.
+        /// The reason, which never quotes the file's contents.
         reason: String,
     },
-    /// The file with the store's credentials can be read by other users.
+    /// The credentials file is readable by other users.
     #[error(
-        "{path} can be read by others (mode {mode:o}); if nobody has read it, run: chmod 600 \
+        "{path} is readable by other users (mode {mode:o}); if nobody has read it, run: chmod 600 \
          {path}",
         path = .path.display()
     )]
     Exposed {
-        /// The file.
+        /// The file's path.
         path: PathBuf,
-        /// Its permission bits.
+        /// The file's permission bits.
         mode: u32,
     },
-    /// There are no credentials for the store.
+    /// No credentials are configured for the store.
     #[error(
         "no credentials for {place}: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or write \
-         access-key-id and secret-access-key into {path} (mode 600)",
+         access-key-id and secret-access-key to {path} (mode 600)",
         path = .path.display()
     )]
     NoKey {
-        /// The place.
+        /// The location.
         place: String,
-        /// The file that could hold them.
+        /// The path of the credentials file.
         path: PathBuf,
     },
 }
 
-/// Opens the place called `place`. The credentials of a bucket come from the environment, or from
-/// `s3.toml` in `data_dir`. Does not contact the store yet.
+/// Opens the backup location `place`, without contacting the store. S3 credentials come from the
+/// environment or from `s3.toml` in `data_dir`.
 pub fn open(place: &str, data_dir: &Path) -> Result<Box<dyn Target>, TargetError> {
-    if !place.starts_with(BUCKET) {
+    if !place.starts_with(S3_SCHEME) {
         return Ok(Box::new(Directory::new(Path::new(place))));
     }
     #[cfg(feature = "s3")]
     return Ok(Box::new(super::bucket::Bucket::open(place, data_dir)?));
     #[cfg(not(feature = "s3"))]
     {
-        // Where its key would be.
+        // Only needed for S3 credentials.
         let _ = data_dir;
         Err(TargetError::NotBuilt { place: place.to_owned() })
     }

@@ -1,4 +1,4 @@
-//! `balance` and `transfer`: chips in accounts.
+//! `balance` and `transfer`.
 
 use bitcraps_host::api::OperationRequest;
 

@@ -1,4 +1,4 @@
-//! `audit …`: verifying and reading the node's signed event log.
+//! `audit …`: verifies and reads the node's signed audit log.
 
 use std::collections::BTreeMap;
 use std::io::Write as _;
@@ -15,14 +15,14 @@ use super::output::{Output, grouped};
 #[derive(Debug, Default, Serialize)]
 struct View {
     entries: u64,
-    /// The number of the first entry; more than 0 if older files were removed.
+    /// The index of the first entry; nonzero if older files were removed.
     first: u64,
     from_ms: Option<u64>,
     to_ms: Option<u64>,
     events: BTreeMap<String, u64>,
 }
 
-/// `bitcraps audit …`. All of them verify what they read; the node may be running.
+/// `bitcraps audit …`. Every subcommand verifies what it reads; the node may be running.
 pub(crate) fn run(data_dir: &DataDir, command: Audit, output: Output) -> anyhow::Result<()> {
     let outside = Identity::outside(data_dir.directory())?;
     let outside = outside.ok_or_else(|| {

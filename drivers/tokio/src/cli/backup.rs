@@ -1,4 +1,4 @@
-//! `backup …`: making, listing, verifying, restoring and deleting backups.
+//! `backup …`: creates, lists, verifies, restores and prunes backups.
 
 use bitcraps_host::backup::{self, Backup, BackupError, Listing, Target};
 use bitcraps_host::lock::Lock;
@@ -10,7 +10,7 @@ use bitcraps_tokio::config::Config;
 use bitcraps_tokio::data_dir::DataDir;
 use serde::Serialize;
 
-use super::args::{Backup as Command, Place};
+use super::args::{Backup as Command, BackupTarget};
 use super::exit::{No, Usage};
 use super::key;
 use super::output::{Output, aside, grouped};
@@ -19,7 +19,7 @@ use super::output::{Output, aside, grouped};
 struct View {
     name: String,
     created: u64,
-    /// Of everything up to `height`, not only of what came since `after`.
+    /// Whether it covers everything up to `height`, not only the blocks after `after`.
     full: bool,
     after: u64,
     height: u64,
@@ -31,7 +31,7 @@ struct View {
 #[derive(Debug, Serialize)]
 struct PrunedView {
     removed: Vec<View>,
-    /// What was left of backups that were begun and never finished.
+    /// Leftovers of incomplete backups.
     unfinished: Vec<String>,
 }
 
@@ -60,8 +60,8 @@ pub(crate) fn run(config: &Config, command: Command, output: Output) -> anyhow::
                 let to = target.place();
                 return Ok(output.words(&format!("would back up {what} to {to}"))?);
             }
-            let made = source.create(&*target, full)?;
-            output.answer(&View::of(&made), || View::of(&made).words())?;
+            let created = source.create(&*target, full)?;
+            output.answer(&View::of(&created), || View::of(&created).words())?;
             Ok(())
         }
         Command::List { target } => {
@@ -76,9 +76,9 @@ pub(crate) fn run(config: &Config, command: Command, output: Output) -> anyhow::
             let (chain, identity) = chain_of(&data_dir, &*target, name.as_deref())?;
             let verified = verify((&*target, &chain), &identity.keypair)?;
             if let Err(error) = data_dir.note_verified(unix_seconds()) {
-                aside(&format!("warning: the node's metrics will not tell of this: {error}"));
+                aside(&format!("warning: cannot record the verification for metrics: {error}"));
             }
-            say(&chain, &verified, false, output)
+            print_verified(&chain, &verified, false, output)
         }
         Command::Restore { target, name, dry_run } => {
             let target = target_of(config, &target)?;
@@ -90,14 +90,14 @@ pub(crate) fn run(config: &Config, command: Command, output: Output) -> anyhow::
                 backup::restore(data_dir.directory(), (&*target, &chain), &identity.keypair)?;
                 data_dir.adopt(&verified.genesis)?;
             }
-            say(&chain, &verified, !dry_run, output)
+            print_verified(&chain, &verified, !dry_run, output)
         }
         Command::Prune { target, keep_days, unfinished_hours, dry_run } => {
             let target = target_of(config, &target)?;
             let Listing { backups, unreadable } = backup::list(&*target)?;
             if !unreadable.is_empty() {
-                // What an unreadable one needs cannot be said.
-                return Err(anyhow::Error::msg(reasons(&unreadable)).context("nothing is deleted"));
+                // An unreadable backup may depend on any of the others.
+                return Err(anyhow::Error::msg(reasons(&unreadable)).context("nothing was deleted"));
             }
             let obsolete = backup::obsolete(&backups, hours_ago(keep_days.saturating_mul(24)));
             let unfinished = target.leftovers(hours_ago(unfinished_hours))?;
@@ -111,14 +111,14 @@ pub(crate) fn run(config: &Config, command: Command, output: Output) -> anyhow::
             let words = || {
                 let (removed, unfinished) = (view.removed.len(), view.unfinished.len());
                 let all = backups.len();
-                format!("{verb} {removed} of {all} backups and {unfinished} unfinished ones")
+                format!("{verb} {removed} of {all} backups and {unfinished} incomplete ones")
             };
             Ok(output.answer(&view, words)?)
         }
     }
 }
 
-/// Refuses to end well where something could not be read, after the answer was printed.
+/// Fails if any backup was unreadable. Called after the listing is printed.
 fn all_readable(unreadable: &[BackupError]) -> anyhow::Result<()> {
     if unreadable.is_empty() { Ok(()) } else { Err(No(reasons(unreadable)).into()) }
 }
@@ -128,11 +128,11 @@ fn reasons(unreadable: &[BackupError]) -> String {
     unreadable.iter().map(each).collect::<Vec<_>>().join("; ")
 }
 
-fn target_of(config: &Config, place: &Place) -> anyhow::Result<Box<dyn Target>> {
+fn target_of(config: &Config, place: &BackupTarget) -> anyhow::Result<Box<dyn Target>> {
     let configured = config.backup.value.as_ref();
     let place = place.target.as_ref().or(configured).ok_or_else(|| {
         Usage(
-            "no place for backups is given: use --target DIR, or set backup = \"DIR\" in \
+            "no backup target is configured: use --target DIR, or set backup = \"DIR\" in \
              bitcraps.toml"
                 .into(),
         )
@@ -145,7 +145,7 @@ fn identity(data_dir: &DataDir) -> anyhow::Result<Identity> {
     loaded.ok_or_else(|| {
         let directory = data_dir.directory().display();
         Usage(format!(
-            "there is no identity in {directory}, and only the identity that made a backup can \
+            "there is no identity in {directory}, and only the identity that created a backup can \
              decrypt it; restore it from its recovery phrase with: bitcraps key import"
         ))
         .into()
@@ -157,7 +157,7 @@ fn source(data_dir: &DataDir) -> anyhow::Result<Source> {
     Ok(Source { data_dir: data_dir.directory().to_owned(), genesis, keypair })
 }
 
-/// The backup called `name`, or the newest of this identity's, with those it needs.
+/// Returns the backup `name`, or this identity's newest, with the backups it depends on.
 fn chain_of(
     data_dir: &DataDir,
     target: &dyn Target,
@@ -170,13 +170,13 @@ fn chain_of(
         None => backup.origin.peer == identity.keypair.peer(),
     };
     let found = backups.iter().rfind(is_wanted).ok_or_else(|| {
-        let name = name.map_or("of this identity".to_owned(), |name| format!("called {name}"));
+        let name = name.map_or("of this identity".to_owned(), |name| format!("named {name}"));
         Usage(format!("there is no backup {name} in {}", target.place()))
     })?;
     Ok((backup::chain(&backups, found)?, identity))
 }
 
-fn say(
+fn print_verified(
     chain: &[Backup],
     verified: &Verified,
     restored: bool,
@@ -192,13 +192,13 @@ fn say(
     output.answer(&view, || {
         let VerifiedView { backup, files, height, state_root, .. } = &view;
         let height = grouped(*height);
-        let sound =
+        let summary =
             format!("{backup} is intact: height {height}, state {state_root}, files read: {files}");
         match restored {
-            false => sound,
+            false => summary,
             true => format!(
-                "{sound}\nrestored; a validator does not vote at first, until the others have \
-                 told it how far it had voted"
+                "{summary}\nrestored; a validator does not vote until its peers have reported how \
+                 far it had voted"
             ),
         }
     })?;

@@ -1,5 +1,4 @@
-//! `bugreport`: packs what helps to find a fault into one file, without secrets, and lists what is in
-//! it.
+//! `bugreport`: collects diagnostics into one archive, without secrets, and lists its contents.
 
 use std::fs;
 use std::path::PathBuf;
@@ -13,20 +12,20 @@ use flate2::write::GzEncoder;
 use serde::Serialize;
 use serde_json::json;
 
-use super::doctor::{Examination, examine};
+use super::doctor::{Diagnosis, diagnose};
 use super::output::{Output, grouped};
 
-/// What begins a ticket, before the digit of its version. With it one can join, and take its chips.
+/// The prefix of a ticket, before its version digit. Tickets grant access and carry chips.
 const TICKET: &str = "ticket";
 
 #[derive(Serialize)]
 struct View {
     file: String,
-    contains: Vec<Part>,
+    contains: Vec<ArchiveEntry>,
 }
 
 #[derive(Serialize)]
-struct Part {
+struct ArchiveEntry {
     name: &'static str,
     bytes: usize,
     about: &'static str,
@@ -34,17 +33,17 @@ struct Part {
 
 /// `bitcraps bugreport`
 pub(crate) async fn run(flags: Flags, out: Option<PathBuf>, output: Output) -> anyhow::Result<()> {
-    let Examination { health, mut settings, config } = examine(flags).await;
-    // The command of a plugin may hold a password.
+    let Diagnosis { health, mut settings, config } = diagnose(flags).await;
+    // A plugin's command line may contain a password.
     for plugin in settings.iter_mut().filter(|setting| setting.name == "plugin") {
         plugin.value.truncate(plugin.value.find(':').unwrap_or_default());
     }
     let data_dir = DataDir::new(&config.data_dir.value);
     let client = Client::new(data_dir.directory());
     let mut parts = vec![
-        ("doctor.json", "what `bitcraps doctor` found", pretty(&health)),
-        ("settings.json", "all settings, and where each comes from", pretty(&settings)),
-        ("machine.json", "program, system, processors and memory", pretty(&machine())),
+        ("doctor.json", "output of `bitcraps doctor`", pretty(&health)),
+        ("settings.json", "all settings and their sources", pretty(&settings)),
+        ("machine.json", "version, OS, CPU count and memory", pretty(&machine())),
         (
             "files.json",
             "names and sizes of the files in the data directory",
@@ -52,7 +51,7 @@ pub(crate) async fn run(flags: Flags, out: Option<PathBuf>, output: Output) -> a
         ),
     ];
     if let Ok(mut condition) = client.condition().await {
-        // So may its last words.
+        // So may its error output.
         condition.plugins.iter_mut().for_each(|plugin| plugin.reason = None);
         parts.push(("status.json", "the node's view of its network", pretty(&condition)));
     }
@@ -67,25 +66,25 @@ pub(crate) async fn run(flags: Flags, out: Option<PathBuf>, output: Output) -> a
     let mut archive = tar::Builder::new(GzEncoder::new(Vec::new(), Compression::default()));
     let mut contains = Vec::new();
     for (name, about, text) in parts {
-        let text = without_tickets(&text);
+        let text = redact_tickets(&text);
         let mut header = tar::Header::new_gnu();
         header.set_size(text.len() as u64);
         header.set_mode(0o600);
         header.set_mtime(unix_seconds());
         archive.append_data(&mut header, format!("bitcraps-report/{name}"), text.as_bytes())?;
-        contains.push(Part { name, bytes: text.len(), about });
+        contains.push(ArchiveEntry { name, bytes: text.len(), about });
     }
     let packed = archive.into_inner()?.finish()?;
     bitcraps_tokio::data_dir::write_whole(&path, &packed)?;
     let view = View { file: path.display().to_string(), contains };
     output.answer(&view, || {
-        let line = |part: &Part| {
+        let line = |part: &ArchiveEntry| {
             format!("  {:<14} {:>8} bytes: {}", part.name, grouped(part.bytes as u64), part.about)
         };
         let lines = view.contains.iter().map(line).collect::<Vec<_>>().join("\n");
         format!(
-            "wrote {}, which holds\n{lines}\nIt names addresses of peers, and no keys, passphrases \
-             or tickets. Add the end of the node's log.",
+            "wrote {}, containing:\n{lines}\nIt includes peer addresses but no keys, passphrases \
+             or tickets. Please also attach the end of the node's log.",
             view.file
         )
     })?;
@@ -96,7 +95,7 @@ fn pretty(value: &impl Serialize) -> String {
     serde_json::to_string_pretty(value).unwrap_or_default()
 }
 
-/// The system as far as it matters.
+/// Describes the program and the machine.
 fn machine() -> serde_json::Value {
     let line = |path: &str| fs::read_to_string(path).ok().map(|text| text.trim().to_owned());
     let memory = line("/proc/meminfo").and_then(|text| text.lines().next().map(str::to_owned));
@@ -123,8 +122,8 @@ fn files(data_dir: &DataDir) -> serde_json::Value {
     json!({ "": list(directory.to_owned()), "journal": list(directory.join("journal")) })
 }
 
-/// The text with the rest of each ticket removed.
-fn without_tickets(text: &str) -> String {
+/// Redacts every ticket in `text`.
+fn redact_tickets(text: &str) -> String {
     let mut pieces = text.split(TICKET);
     let mut clean = pieces.next().unwrap_or_default().to_owned();
     for piece in pieces {
@@ -142,9 +141,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn nothing_is_left_of_a_ticket_but_that_there_was_one() {
+    fn tickets_are_redacted() {
         let text = "join ticket1pgmkhq7, \"ticket2abc\"; a ticket or tickets, ticket1";
         let clean = "join ticket…, \"ticket…\"; a ticket or tickets, ticket…";
-        assert_eq!(without_tickets(text), clean);
+        assert_eq!(redact_tickets(text), clean);
     }
 }

@@ -1,17 +1,16 @@
-//! `cancel`: takes back what was sent and is not final yet.
+//! `cancel`: withdraws pending transactions.
 
 use bitcraps_host::api::{TransactionState, TransactionView};
 
 use super::output::words::short;
 use super::session::Session;
 
-/// Takes back this node's transactions as far as possible, and says what came of each.
+/// Cancels this node's pending transactions where possible, and prints each outcome.
 pub(crate) async fn run(session: &Session) -> anyhow::Result<()> {
     let views = session.client.cancel().await?;
     session.output.answer(&views, || {
         if views.is_empty() {
-            return "nothing to take back: all that this node has sent is final or has failed"
-                .into();
+            return "nothing to cancel: this node has no pending transactions".into();
         }
         views.iter().map(outcome).collect::<Vec<_>>().join("\n")
     })?;
@@ -24,10 +23,10 @@ fn outcome(view: &TransactionView) -> String {
         TransactionState::Final { height, .. } => {
             format!("{id}: too late, it is final in block {height}")
         }
-        TransactionState::Failed { .. } => format!("{id}: taken back, it will never count"),
+        TransactionState::Failed { .. } => format!("{id}: cancelled, it will never be executed"),
         TransactionState::Waiting { .. } | TransactionState::Unknown => format!(
-            "{id}: taken back on this node, but others may hold a copy. Which of the two counts is \
-             decided when the network goes on. Your chips are safe."
+            "{id}: cancelled on this node, but peers may still have a copy. The outcome is decided \
+             when the network makes progress. Your chips are safe."
         ),
     }
 }

@@ -10,7 +10,7 @@ use super::exit::Stopped;
 use super::output::words;
 use super::output::{Output, aside};
 
-/// Where messages are sent and read.
+/// A conversation: at a table or with one peer.
 enum Room {
     Table(u32),
     Peer(String),
@@ -28,7 +28,7 @@ pub(crate) async fn run(client: &Client, chat: Chat, output: Output) -> anyhow::
         },
     };
     let own = client.status().await?.peer;
-    // Before anything is said, so that nothing is missed.
+    // Subscribe before sending, so that no event is missed.
     let mut events = client.events().await?;
     if text.is_empty() || follow {
         for line in client.lines_of(room.table(), room.peer()).await?.lines {
@@ -37,9 +37,9 @@ pub(crate) async fn run(client: &Client, chat: Chat, output: Output) -> anyhow::
     }
     if !text.is_empty() {
         let (table, peer) = (room.table(), room.peer().map(Into::into));
-        let said = client.chat(&ChatRequest { table, peer, text: text.join(" ") }).await?;
+        let sent = client.chat(&ChatRequest { table, peer, text: text.join(" ") }).await?;
         if room.peer().is_some() && !no_wait && !follow {
-            return delivered(&mut events, &said.id, output).await;
+            return delivered(&mut events, &sent.id, output).await;
         }
     }
     if !follow {
@@ -73,7 +73,7 @@ fn show(line: &LineView, own: &str, output: Output) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Waits until a message to a peer is delivered or given up.
+/// Waits until a message to a peer is delivered or times out.
 async fn delivered(events: &mut Events, of: &str, output: Output) -> anyhow::Result<()> {
     while let Some(event) = events.next().await? {
         if let EventView::Delivered { id, .. } = &event
@@ -85,7 +85,7 @@ async fn delivered(events: &mut Events, of: &str, output: Output) -> anyhow::Res
         if let EventView::Undelivered { id, .. } = &event
             && id == of
         {
-            return Err(anyhow!("not delivered: the peer did not answer"));
+            return Err(anyhow!("not delivered: the peer did not respond"));
         }
         if let EventView::Halted { reason } = event {
             return Err(Stopped::halted(reason).into());

@@ -1,4 +1,4 @@
-//! `config …`: what is set, by what, whether it is right, and what could be set.
+//! `config …`: shows and validates the settings, and prints a template.
 
 use bitcraps_tokio::config::{self, Choice, Flags, Loaded, Problems};
 use bitcraps_tokio::plugin;
@@ -10,20 +10,20 @@ use super::output::{Output, aside};
 use super::variables;
 
 #[derive(Serialize)]
-struct Shown {
+struct SettingsView {
     settings: Vec<Choice>,
     problems: Vec<String>,
     warnings: Vec<String>,
 }
 
 #[derive(Serialize)]
-struct Sound {
+struct ValidView {
     ok: bool,
 }
 
 /// `bitcraps config …`
-pub(crate) fn run(asked: Settings, flags: Flags, output: Output) -> anyhow::Result<()> {
-    match asked {
+pub(crate) fn run(command: Settings, flags: Flags, output: Output) -> anyhow::Result<()> {
+    match command {
         Settings::Show => show(flags, output),
         Settings::Check => {
             let Loaded { warnings, config } = config::load(flags, variables())?;
@@ -34,7 +34,7 @@ pub(crate) fn run(asked: Settings, flags: Flags, output: Output) -> anyhow::Resu
             if !problems.is_empty() {
                 return Err(Problems { problems, warnings: Vec::new() }.into());
             }
-            Ok(output.answer(&Sound { ok: true }, || "all settings are right".into())?)
+            Ok(output.answer(&ValidView { ok: true }, || "the configuration is valid".into())?)
         }
         Settings::Template => {
             let text = template();
@@ -43,47 +43,48 @@ pub(crate) fn run(asked: Settings, flags: Flags, output: Output) -> anyhow::Resu
     }
 }
 
-/// Shows what counts also if it is wrong, because that is when people look.
+/// Shows the effective settings, even if they are invalid: that is when users need them.
 fn show(flags: Flags, output: Output) -> anyhow::Result<()> {
     let (loaded, settings) = config::explain(flags, variables());
     let (problems, warnings) = match &loaded {
         Ok(Loaded { warnings, .. }) => (Vec::new(), warnings.clone()),
         Err(Problems { problems, warnings }) => (problems.clone(), warnings.clone()),
     };
-    let shown = Shown { settings, problems, warnings };
-    output.answer(&shown, || {
+    let view = SettingsView { settings, problems, warnings };
+    output.answer(&view, || {
         let longest = |text: fn(&Choice) -> &str| {
-            shown.settings.iter().map(|it| text(it).chars().count()).max().unwrap_or_default()
+            view.settings.iter().map(|it| text(it).chars().count()).max().unwrap_or_default()
         };
         let (name, value) = (longest(|it| &it.name), longest(|it| &it.value).min(40));
         let line = |it: &Choice| {
             format!("{:<name$}  {:<value$}  {}", it.name, it.value.escape_debug(), it.origin)
         };
-        shown.settings.iter().map(line).collect::<Vec<_>>().join("\n")
+        view.settings.iter().map(line).collect::<Vec<_>>().join("\n")
     })?;
-    for warning in &shown.warnings {
+    for warning in &view.warnings {
         aside(&format!("warning: {warning}"));
     }
     loaded?;
     Ok(())
 }
 
-/// A configuration file with every setting at its default, explained as by `--help`.
+/// Returns a configuration file with every setting at its default, commented from `--help`.
 fn template() -> String {
-    let mut text = "# Settings of a BitCraps node. Each line that begins with # and a name shows a \
-                    default: remove the # to\n# change it. `bitcraps config check` finds mistakes.\n"
-        .to_owned();
-    let nowhere = Flags { without_data_dir: true, ..Flags::default() };
-    let (_, defaults) = config::explain(nowhere, []);
+    let mut text =
+        "# BitCraps node configuration. Each #name line shows a default: remove the # to \
+                    change it.\n# Validate this file with `bitcraps config check`.\n"
+            .to_owned();
+    let flags = Flags { without_data_dir: true, ..Flags::default() };
+    let (_, defaults) = config::explain(flags, []);
     let command = Cli::command();
-    let node = command.find_subcommand("node").expect("there is such a command");
+    let node = command.find_subcommand("node").expect("`node` is a subcommand");
     for choice in defaults {
         let Some(help) = help(node, &choice.name).or_else(|| help(&command, &choice.name)) else {
             continue;
         };
         let value = match (choice.is_list, choice.value.is_empty()) {
             (true, _) => "[]".to_owned(),
-            // Where there is nothing by default, `false` says so.
+            // `false` stands for an unset value.
             (false, true) => "false".to_owned(),
             (false, false) => format!("{:?}", choice.value),
         };
@@ -92,11 +93,11 @@ fn template() -> String {
     text + PLUGINS
 }
 
-/// What the template says of plugins, which have no flag. A file has them at its end.
+/// The template's section on plugins, which have no flag. TOML tables must come last.
 const PLUGINS: &str = "
-# A program that the node runs beside itself, in the folder plugins/NAME of the data directory. It gets
-# each event as a line of JSON, and a socket with these rights: read, chat, and play, which needs a
-# budget: the chips that it may lose. Write such a part for each, after all other settings.
+# A plugin is a program that the node runs in plugins/NAME under the data directory. It receives
+# each event as a JSON line, and an API socket limited to its rights: read, chat and play. play
+# requires a budget, the most chips it may lose. Add one section per plugin, after other settings.
 #[[plugin]]
 #name = \"ledger\"
 #run = [\"python3\", \"ledger.py\"]
@@ -104,9 +105,9 @@ const PLUGINS: &str = "
 #enabled = false
 ";
 
-/// What the help says of a flag, as comments.
+/// Returns a flag's help text as TOML comments.
 fn help(command: &Command, name: &str) -> Option<String> {
-    // These two say where the file is, so they cannot stand in it.
+    // These two locate the file, so they cannot be set in it.
     if matches!(name, "data_dir" | "config") {
         return None;
     }
@@ -115,7 +116,7 @@ fn help(command: &Command, name: &str) -> Option<String> {
     let help = help.split(" [env: ").next().unwrap_or_default();
     let mut lines = vec![String::from("#")];
     for word in help.split_whitespace() {
-        let line = lines.last_mut().expect("there is one");
+        let line = lines.last_mut().expect("`lines` is never empty");
         if line.len() + word.len() > 100 {
             lines.push(format!("# {word}"));
         } else {
@@ -131,7 +132,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_template_explains_every_setting_and_changes_nothing() {
+    fn template_covers_every_setting_with_its_default() {
         let template = template();
         let all: String = template
             .lines()

@@ -14,27 +14,27 @@ use serde::Serialize;
 
 use super::output::{Output, aside};
 
-/// Something is damaged or unsafe to use.
+/// Data is damaged or unsafe to use.
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]
 pub(crate) struct Unsafe(pub(crate) String);
 
-/// The answer is "no", and was printed already.
+/// A negative result whose details have already been printed.
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]
 pub(crate) struct No(pub(crate) String);
 
-/// The player stopped waiting with Ctrl-C, and was told what that means.
+/// The user interrupted a wait with Ctrl-C; the consequences have already been printed.
 #[derive(Debug, thiserror::Error)]
 #[error("interrupted")]
 pub(crate) struct Interrupted;
 
-/// Prints an error, and returns the exit code of its kind.
+/// Prints an error and returns its exit code.
 pub(crate) fn report(error: &anyhow::Error, output: Output) -> ExitCode {
     if let Some(error) = error.downcast_ref::<std::io::Error>()
         && error.kind() == std::io::ErrorKind::BrokenPipe
     {
-        // Whoever read the output has seen enough.
+        // The reader closed the pipe, as `head` does.
         return ExitCode::SUCCESS;
     }
     if error.is::<Interrupted>() {
@@ -47,7 +47,7 @@ pub(crate) fn report(error: &anyhow::Error, output: Output) -> ExitCode {
             Some(ClientError::Refused(failure)) => failure.clone(),
             _ => Failure::new(api_code(code), text),
         };
-        // The exit code says the same.
+        // If printing fails, the exit code still reports the error.
         let _ = output.answer(&Body { error: failure }, String::new);
     }
     ExitCode::from(code)
@@ -58,7 +58,7 @@ struct Body {
     error: Failure,
 }
 
-/// An error with its causes as one text.
+/// Formats an error and its causes on one line.
 pub(crate) fn sentence(error: &anyhow::Error) -> String {
     exit::sentence(error.chain())
 }

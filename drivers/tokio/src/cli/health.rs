@@ -1,16 +1,16 @@
-//! `health`: whether the node is well, by exit code.
+//! `health`: reports the node's health through the exit code.
 
 use bitcraps_host::api::HealthView;
 
 use super::args::Probe;
 use super::session::Session;
 
-/// Prints what was checked; an error if something is wrong.
+/// Prints the checks, and fails if any of them failed.
 pub(crate) async fn run(session: &Session, probe: Probe) -> anyhow::Result<()> {
     let name = probe.name();
     let health = session.client.health(name).await?;
     session.output.answer(&health, || words(&health))?;
-    if health.ok { Ok(()) } else { Err(anyhow::anyhow!("the node fails the check `{name}`")) }
+    if health.ok { Ok(()) } else { Err(anyhow::anyhow!("health check `{name}` failed")) }
 }
 
 fn words(health: &HealthView) -> String {

@@ -1,4 +1,4 @@
-//! `history`: what happened to an account and to a table's bank, in words or for a spreadsheet.
+//! `history`: the history of an account and of a table's bank, as text or CSV.
 
 use std::fmt::Write as _;
 use std::io::Write as _;
@@ -16,16 +16,16 @@ use super::output::words::{dice_text, short};
 use super::output::{aside, grouped, signed};
 use super::session::Session;
 
-/// The columns of the spreadsheet.
+/// The CSV columns.
 const COLUMNS: [&str; 14] = [
     "ledger", "time", "event", "change", "balance", "table", "name", "round", "bet", "amount",
     "dice", "results", "peer", "block",
 ];
 
 /// `bitcraps history`.
-pub(crate) async fn run(session: &Session, wanted: args::History) -> anyhow::Result<()> {
-    let args::History { table, last, since, player, csv } = wanted;
-    let since = since.map(|said| moment(&said, &ZonedDateTime::now())).transpose()?;
+pub(crate) async fn run(session: &Session, arguments: args::History) -> anyhow::Result<()> {
+    let args::History { table, last, since, player, csv } = arguments;
+    let since = since.map(|input| parse_time(&input, &ZonedDateTime::now())).transpose()?;
     let player = player.map(|player| api::peer(&player)).transpose();
     let query = HistoryQuery {
         table,
@@ -36,36 +36,36 @@ pub(crate) async fn run(session: &Session, wanted: args::History) -> anyhow::Res
     let view = session.client.history(&query).await?;
     if view.height < view.newest {
         aside(&format!(
-            "the node still reads its blocks: history reaches block {} of {}",
+            "the node is still indexing its history: at block {} of {}",
             view.height, view.newest
         ));
     }
     if csv {
         let mut out = std::io::stdout().lock();
-        out.write_all(&table_of(&view)?)?;
+        out.write_all(&to_csv(&view)?)?;
         return Ok(out.flush()?);
     }
     session.output.answer(&view, || words(&view, &TimeZone::system()))?;
     Ok(())
 }
 
-/// A time as people type it, in Unix milliseconds.
-fn moment(said: &str, now: &ZonedDateTime) -> Result<u64, Usage> {
-    let said = said.trim();
-    let wrong = || {
+/// Parses a date, a date and time, or a duration before `now` into Unix milliseconds.
+fn parse_time(input: &str, now: &ZonedDateTime) -> Result<u64, Usage> {
+    let input = input.trim();
+    let invalid = || {
         Usage(format!(
-            "{said:?} is no time: say a date such as 2026-12-17, a date and time such as \
-             \"2026-12-17 20:30\", or how long ago, such as 3h or 2d"
+            "{input:?} is not a valid time: use a date such as 2026-12-17, a date and time such as \
+             \"2026-12-17 20:30\", or a duration such as 3h or 2d"
         ))
     };
-    let time = if let Ok(span) = said.parse::<Span>() {
+    let time = if let Ok(span) = input.parse::<Span>() {
         // `-2d` means the same as `2d`.
-        now.checked_sub(span.abs()).map_err(|_| wrong())?.timestamp()
-    } else if let Ok(time) = said.parse::<Timestamp>() {
+        now.checked_sub(span.abs()).map_err(|_| invalid())?.timestamp()
+    } else if let Ok(time) = input.parse::<Timestamp>() {
         time
     } else {
-        let local: DateTime = said.parse().map_err(|_| wrong())?;
-        local.to_zoned_datetime(now.time_zone().clone()).map_err(|_| wrong())?.timestamp()
+        let local: DateTime = input.parse().map_err(|_| invalid())?;
+        local.to_zoned_datetime(now.time_zone().clone()).map_err(|_| invalid())?.timestamp()
     };
     Ok(u64::try_from(time.as_millisecond()).unwrap_or(0))
 }
@@ -75,7 +75,7 @@ fn time(unix_ms: u64) -> Timestamp {
     ms.and_then(|ms| Timestamp::from_millisecond(ms).ok()).unwrap_or(Timestamp::MAX)
 }
 
-/// The history in lines: first the entries, then the sessions.
+/// Formats the history as text: entries first, then sessions.
 fn words(view: &HistoryView, zone: &TimeZone) -> String {
     let mut text = String::new();
     let mut line = |line: &str| {
@@ -85,15 +85,15 @@ fn words(view: &HistoryView, zone: &TimeZone) -> String {
     let mut ledger = |name: &str, ledger: &LedgerView| {
         line(&format!("{name}: {} chips", grouped(ledger.balance)));
         if ledger.more {
-            line("  earlier entries are left out; say how many with: --last N");
+            line("  earlier entries omitted; use --last N to show more");
         }
         for entry in &ledger.entries {
             let (change, balance) = (signed(entry.change), grouped(entry.balance));
-            let what = what(entry);
-            line(&format!("  {}  {change:>10}  {balance:>12}  {what}", at(entry.time_ms)));
+            let describe = describe(entry);
+            line(&format!("  {}  {change:>10}  {balance:>12}  {describe}", at(entry.time_ms)));
         }
         if ledger.entries.is_empty() {
-            line("  nothing happened in this time");
+            line("  no entries in this period");
         }
         for session in &ledger.sessions {
             let until = session.ended_ms.map_or("now".to_owned(), &at);
@@ -102,11 +102,11 @@ fn words(view: &HistoryView, zone: &TimeZone) -> String {
     };
     ledger("account", &view.account);
     if let Some(bank) = &view.bank {
-        ledger("bank of the table", bank);
+        ledger("table bank", bank);
     }
     if view.begins > 0 {
         line(&format!(
-            "history begins at block {} ({}): this node does not have earlier ones",
+            "history begins at block {} ({}): this node does not have earlier blocks",
             view.begins,
             at(view.begins_ms)
         ));
@@ -115,17 +115,17 @@ fn words(view: &HistoryView, zone: &TimeZone) -> String {
 }
 
 fn result(session: &SessionView) -> String {
-    let place = place(Some(session.table), session.name.as_deref());
+    let table_label = table_label(Some(session.table), session.name.as_deref());
     let rolls = if session.rolls == 1 { "roll" } else { "rolls" };
     let up = match session.up {
         0 => String::new(),
         up => format!(", {} of it on the table", grouped(up)),
     };
-    let incomplete = if session.complete { "" } else { ", without blocks that are not here" };
-    format!("{place}, {} {rolls}, net {}{up}{incomplete}", session.rolls, signed(session.net))
+    let incomplete = if session.complete { "" } else { ", incomplete: some blocks are missing" };
+    format!("{table_label}, {} {rolls}, net {}{up}{incomplete}", session.rolls, signed(session.net))
 }
 
-fn place(table: Option<u32>, name: Option<&str>) -> String {
+fn table_label(table: Option<u32>, name: Option<&str>) -> String {
     match (table, name) {
         (Some(table), Some(name)) => format!("table {table} \"{name}\""),
         (Some(table), None) => format!("table {table}"),
@@ -133,39 +133,39 @@ fn place(table: Option<u32>, name: Option<&str>) -> String {
     }
 }
 
-/// What an entry says, in a few words.
-fn what(entry: &EntryView) -> String {
-    let place = place(entry.table, entry.name.as_deref());
+/// Describes an entry in a few words.
+fn describe(entry: &EntryView) -> String {
+    let table_label = table_label(entry.table, entry.name.as_deref());
     let peer = entry.peer.as_deref().map(short).unwrap_or_default();
     let bet = entry.bet.as_deref().unwrap_or_default();
     let round = entry.round.unwrap_or_default();
     match entry.event.as_str() {
         "carried" => match entry.missing {
-            None => "the network began".to_owned(),
+            None => "network created".to_owned(),
             Some([first, last]) => {
-                format!("carried in: blocks {first} to {last} are not here")
+                format!("carried forward: blocks {first} to {last} are missing")
             }
         },
-        "sit" => format!("sat down at {place}"),
-        "stand" => format!("left {place}"),
+        "sit" => format!("sat down at {table_label}"),
+        "stand" => format!("left {table_label}"),
         "bet" => {
             let amount = entry.amount.map(grouped).unwrap_or_default();
-            format!("bet {bet} {amount} on roll {round}, {place}")
+            format!("bet {bet} {amount} on roll {round}, {table_label}")
         }
-        "down" => format!("took down {bet} before roll {round}, {place}"),
+        "down" => format!("took down {bet} before roll {round}, {table_label}"),
         "roll" => {
             let dice = entry.dice.map(dice_text).unwrap_or_default();
             let results = results(&entry.bets);
             let results = if results.is_empty() { results } else { format!(": {results}") };
-            format!("roll {round} was {dice}{results}, {place}")
+            format!("roll {round} was {dice}{results}, {table_label}")
         }
         "sent" => format!("sent to {peer}"),
         "received" => format!("received from {peer}"),
-        "opened" => format!("opened {place}"),
-        "closed" => format!("closed {place}"),
-        "funded" => format!("put into the bank of {place} by {peer}"),
-        "drew" => format!("drawn out of the bank of {place}"),
-        other => format!("{other} {place}"),
+        "opened" => format!("opened {table_label}"),
+        "closed" => format!("closed {table_label}"),
+        "funded" => format!("added to the bank of {table_label} by {peer}"),
+        "drew" => format!("withdrawn from the bank of {table_label}"),
+        other => format!("{other} {table_label}"),
     }
 }
 
@@ -181,15 +181,15 @@ fn results(bets: &[ResultView]) -> String {
     bets.iter().map(result).collect::<Vec<_>>().join(", ")
 }
 
-/// The entries as comma-separated values, with one line of headings.
-fn table_of(view: &HistoryView) -> anyhow::Result<Vec<u8>> {
+/// Formats the entries as CSV with a header row.
+fn to_csv(view: &HistoryView) -> anyhow::Result<Vec<u8>> {
     let mut table = csv::Writer::from_writer(Vec::new());
     table.write_record(COLUMNS)?;
     let bank = view.bank.iter().map(|bank| ("bank", bank));
     for (name, ledger) in [("account", &view.account)].into_iter().chain(bank) {
         for entry in &ledger.entries {
             let number = |number: Option<u64>| number.map(|it| it.to_string()).unwrap_or_default();
-            let text = |text: &Option<String>| harmless(text.as_deref().unwrap_or_default());
+            let text = |text: &Option<String>| escape_formula(text.as_deref().unwrap_or_default());
             let dice = entry.dice.map(|[first, second]| format!("{first} {second}"));
             table.write_record([
                 name.to_owned(),
@@ -203,7 +203,7 @@ fn table_of(view: &HistoryView) -> anyhow::Result<Vec<u8>> {
                 text(&entry.bet),
                 number(entry.amount),
                 dice.unwrap_or_default(),
-                harmless(&results(&entry.bets)),
+                escape_formula(&results(&entry.bets)),
                 text(&entry.peer),
                 entry.height.to_string(),
             ])?;
@@ -212,8 +212,8 @@ fn table_of(view: &HistoryView) -> anyhow::Result<Vec<u8>> {
     Ok(table.into_inner()?)
 }
 
-/// Text that a spreadsheet takes for text: one that begins like a formula gets an apostrophe.
-fn harmless(text: &str) -> String {
+/// Prefixes an apostrophe to text that a spreadsheet would evaluate as a formula.
+fn escape_formula(text: &str) -> String {
     let is_formula = text.starts_with(['=', '+', '-', '@', '\t', '\r', '\n']);
     if is_formula { format!("'{text}") } else { text.to_owned() }
 }
@@ -223,10 +223,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_time_is_a_date_a_date_with_time_or_a_span() {
+    fn since_accepts_dates_times_and_durations() {
         let now: ZonedDateTime = "2026-12-18T12:00:00+01:00[Europe/Berlin]".parse().unwrap();
-        let at = |said: &str| {
-            let ms = moment(said, &now).unwrap_or_else(|_| panic!("{said}"));
+        let at = |input: &str| {
+            let ms = parse_time(input, &now).unwrap_or_else(|_| panic!("{input}"));
             time(ms).to_string()
         };
         let cases = [
@@ -240,16 +240,16 @@ mod tests {
             (" 2026-12-17T20:30:05 ", "2026-12-17T19:30:05Z"),
             ("2026-12-17T20:30:05Z", "2026-12-17T20:30:05Z"),
         ];
-        for (said, expected) in cases {
-            assert_eq!(at(said), expected, "{said}");
+        for (input, expected) in cases {
+            assert_eq!(at(input), expected, "{input}");
         }
-        for wrong in ["", "soon", "2026-13-01", "17.12.", "99999999999y"] {
-            assert!(moment(wrong, &now).is_err(), "{wrong}");
+        for invalid in ["", "soon", "2026-13-01", "17.12.", "99999999999y"] {
+            assert!(parse_time(invalid, &now).is_err(), "{invalid}");
         }
     }
 
     #[test]
-    fn a_table_called_like_a_formula_stays_a_name() {
+    fn csv_escapes_formula_like_table_names() {
         let entry = EntryView {
             time_ms: 1_800_000_000_000,
             event: "bet".into(),
@@ -276,7 +276,7 @@ mod tests {
             account,
             bank: None,
         };
-        let text = String::from_utf8(table_of(&view).unwrap()).unwrap();
+        let text = String::from_utf8(to_csv(&view).unwrap()).unwrap();
         let (head, rest) = text.split_once('\n').unwrap();
         assert_eq!(head, COLUMNS.join(","));
         let start = "account,2027-01-15T08:00:00Z,bet,-10,90,1,\"'=1+1, \"\"x\"\"\",";

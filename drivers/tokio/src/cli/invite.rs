@@ -1,4 +1,4 @@
-//! `invite`: tickets for others.
+//! `invite`: creates tickets.
 
 use bitcraps_host::api::{InvitationRequest, InvitationView};
 use serde::Serialize;
@@ -8,7 +8,7 @@ use super::exit::Usage;
 use super::output::{aside, grouped, qr};
 use super::session::Session;
 
-/// An invitation, and where to play with it in a browser.
+/// An invitation with its optional browser link.
 #[derive(Serialize)]
 struct Invited {
     #[serde(flatten)]
@@ -17,7 +17,7 @@ struct Invited {
     link: Option<String>,
 }
 
-/// Prints a ticket or a link with one, and as a QR code if wanted.
+/// Prints a ticket or a link that contains it, optionally with a QR code.
 pub(crate) async fn run(session: &Session, invite: Invite) -> anyhow::Result<()> {
     let Invite { chips, table, relay, link, qr, idempotency_key } = invite;
     let page = if link { Some(page(session).await?) } else { None };
@@ -33,7 +33,7 @@ pub(crate) async fn run(session: &Session, invite: Invite) -> anyhow::Result<()>
     if qr {
         aside(&qr::code(page.as_deref(), &invitation.ticket)?);
     }
-    // The part after # stays in the browser: no server or proxy reads it.
+    // Browsers do not send the fragment, so no server or proxy sees the ticket.
     let link = page.map(|page| format!("{page}#{}", invitation.ticket));
     let invited = Invited { invitation, link };
     session.output.answer(&invited, || {
@@ -42,10 +42,10 @@ pub(crate) async fn run(session: &Session, invite: Invite) -> anyhow::Result<()>
     Ok(())
 }
 
-/// Where the node's page is.
+/// Returns the URL of the node's web page.
 async fn page(session: &Session) -> anyhow::Result<String> {
     let web = session.client.condition().await?.web;
-    let missing = "this node does not serve the page for browsers; start it with --web, or set `web` in \
+    let missing = "this node does not serve the web page; start it with --web, or set `web` in \
                    bitcraps.toml";
     Ok(web.ok_or_else(|| Usage(missing.into()))?)
 }

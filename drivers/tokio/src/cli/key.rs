@@ -18,7 +18,7 @@ use super::args::{Key, NewPassphrase};
 use super::exit::Usage;
 use super::output::{Output, aside};
 
-/// Bytes of the longest text that can be a recovery phrase.
+/// The maximum length of a recovery phrase, in bytes.
 const PHRASE_BYTES: u64 = 1024;
 
 #[derive(Serialize)]
@@ -48,7 +48,7 @@ pub(crate) fn run(data_dir: &DataDir, command: Key, output: Output) -> anyhow::R
             let _lock = Lock::take(directory)?;
             if outside(data_dir)?.is_sealed {
                 return Err(Usage(
-                    "the identity has a passphrase already; change it with: bitcraps key passphrase"
+                    "the identity already has a passphrase; change it with: bitcraps key passphrase"
                         .into(),
                 )
                 .into());
@@ -63,7 +63,7 @@ pub(crate) fn run(data_dir: &DataDir, command: Key, output: Output) -> anyhow::R
             }
             let identity = load(data_dir, passphrase(data_dir)?.as_ref())?;
             store(data_dir, &identity, None, output)?;
-            aside("only the file's permissions protect the key now");
+            aside("the key is now protected only by file permissions");
             Ok(())
         }
         Key::Passphrase { new } => {
@@ -75,13 +75,13 @@ pub(crate) fn run(data_dir: &DataDir, command: Key, output: Output) -> anyhow::R
                 .into());
             }
             let identity = load(data_dir, passphrase(data_dir)?.as_ref())?;
-            // The environment holds the old one.
+            // The environment holds the old passphrase.
             store(data_dir, &identity, Some(&new_passphrase(&new, false)?), output)
         }
         Key::Export => {
             let identity = load(data_dir, passphrase(data_dir)?.as_ref())?;
             aside(
-                "anybody who reads these words can use the key and spend its chips: write them on \
+                "anyone who reads these words can use the key and spend its chips: write them on \
                  paper, and keep them secret",
             );
             let phrase = identity.phrase();
@@ -93,8 +93,8 @@ pub(crate) fn run(data_dir: &DataDir, command: Key, output: Output) -> anyhow::R
 }
 
 fn card(data_dir: &DataDir, output: Output) -> anyhow::Result<()> {
-    let (identity, made) = load_or_create(data_dir, passphrase(data_dir)?.as_ref())?;
-    if made {
+    let (identity, created) = load_or_create(data_dir, passphrase(data_dir)?.as_ref())?;
+    if created {
         aside(&format!("created an identity in {}", data_dir.directory().display()));
     }
     let card = ValidatorCard::new(&identity.keypair, identity.proof).to_string();
@@ -104,11 +104,11 @@ fn card(data_dir: &DataDir, output: Output) -> anyhow::Result<()> {
 
 fn import(directory: &Path, new: &NewPassphrase, output: Output) -> anyhow::Result<()> {
     if io::stdin().is_terminal() {
-        aside("type the 24 words, then Enter:");
+        aside("type the 24 words, then press Enter:");
     }
     let mut phrase = Zeroizing::new(String::with_capacity(PHRASE_BYTES as usize));
     if io::stdin().is_terminal() {
-        // They may come in several lines; an empty one says that there are no more.
+        // The words may span several lines; an empty line ends the input.
         while phrase.split(char::is_whitespace).filter(|word| has_letters(word)).count() < 24 {
             let read = io::stdin().read_line(&mut phrase)?;
             if read == 0 || read == 1 && has_letters(&phrase) {
@@ -129,15 +129,15 @@ fn import(directory: &Path, new: &NewPassphrase, output: Output) -> anyhow::Resu
     if passphrase.is_none() {
         aside("the identity has no passphrase; set one with: bitcraps key seal");
     }
-    tell(&identity, passphrase.is_some(), output)
+    print_identity(&identity, passphrase.is_some(), output)
 }
 
 fn has_letters(text: &str) -> bool {
     text.contains(char::is_alphabetic)
 }
 
-/// The passphrase of the identity in `data_dir`, if it is encrypted: from the environment, or asked
-/// for. For an identity that is yet to be created, from the environment only.
+/// Returns the passphrase of an encrypted identity, from the environment or a prompt. For an
+/// identity that does not exist yet, only the environment is used.
 pub(crate) fn passphrase(data_dir: &DataDir) -> anyhow::Result<Option<Passphrase>> {
     let outside = Identity::outside(data_dir.directory())?;
     if outside.is_some_and(|outside| !outside.is_sealed) {
@@ -147,11 +147,10 @@ pub(crate) fn passphrase(data_dir: &DataDir) -> anyhow::Result<Option<Passphrase
     if given.is_some() || outside.is_none() || !io::stdin().is_terminal() {
         return Ok(given);
     }
-    Ok(Some(ask("Passphrase: ")?))
+    Ok(Some(parse_zeroizing(read("Passphrase: ")?)?))
 }
 
-/// A passphrase that is to be set: from a file, from the environment if `environment` may say it,
-/// or asked for twice.
+/// Reads a new passphrase from a file, the environment (if `environment`) or a double prompt.
 fn new_passphrase(new: &NewPassphrase, environment: bool) -> anyhow::Result<Passphrase> {
     if let Some(file) = &new.new_passphrase_file {
         return Ok(read_passphrase(file)?);
@@ -161,22 +160,18 @@ fn new_passphrase(new: &NewPassphrase, environment: bool) -> anyhow::Result<Pass
     }
     if !io::stdin().is_terminal() {
         return Err(Usage(
-            "there is no terminal to ask for the new passphrase; give it with \
+            "cannot prompt for the new passphrase without a terminal; use \
              --new-passphrase-file"
                 .into(),
         )
         .into());
     }
     let first = read("New passphrase: ")?;
-    let second = read("Repeat it: ")?;
+    let second = read("Repeat passphrase: ")?;
     if first != second {
-        return Err(Usage("the two passphrases differ; nothing was changed".into()).into());
+        return Err(Usage("the passphrases do not match; nothing was changed".into()).into());
     }
     Ok(parse_zeroizing(first)?)
-}
-
-fn ask(prompt: &str) -> anyhow::Result<Passphrase> {
-    Ok(parse_zeroizing(read(prompt)?)?)
 }
 
 fn read(prompt: &str) -> anyhow::Result<Zeroizing<String>> {
@@ -188,7 +183,7 @@ fn parse_zeroizing(text: Zeroizing<String>) -> Result<Passphrase, Usage> {
     Passphrase::new(text).map_err(|bad| Usage(bad.to_string()))
 }
 
-/// The identity of a data directory, which may have no network yet, and whether it was made.
+/// Loads or creates the identity, and returns whether it was created. Needs no network.
 pub(crate) fn load_or_create(
     data_dir: &DataDir,
     passphrase: Option<&Passphrase>,
@@ -197,15 +192,15 @@ pub(crate) fn load_or_create(
 }
 
 fn outside(data_dir: &DataDir) -> anyhow::Result<bitcraps_host::identity::Outside> {
-    Identity::outside(data_dir.directory())?.ok_or_else(|| nobody(data_dir).into())
+    Identity::outside(data_dir.directory())?.ok_or_else(|| no_identity(data_dir).into())
 }
 
 fn load(data_dir: &DataDir, passphrase: Option<&Passphrase>) -> anyhow::Result<Identity> {
     let loaded: Result<_, IdentityError> = Identity::load(data_dir.directory(), passphrase);
-    loaded?.ok_or_else(|| nobody(data_dir).into())
+    loaded?.ok_or_else(|| no_identity(data_dir).into())
 }
 
-fn nobody(data_dir: &DataDir) -> Usage {
+fn no_identity(data_dir: &DataDir) -> Usage {
     let directory = data_dir.directory().display();
     Usage(format!("there is no identity in {directory}; create one with: bitcraps key card"))
 }
@@ -217,10 +212,10 @@ fn store(
     output: Output,
 ) -> anyhow::Result<()> {
     identity.store(data_dir.directory(), passphrase, Cost::RECOMMENDED)?;
-    tell(identity, passphrase.is_some(), output)
+    print_identity(identity, passphrase.is_some(), output)
 }
 
-fn tell(identity: &Identity, sealed: bool, output: Output) -> anyhow::Result<()> {
+fn print_identity(identity: &Identity, sealed: bool, output: Output) -> anyhow::Result<()> {
     let view = View { address: identity.address().to_string(), sealed };
     let how = if sealed { "encrypted with a passphrase" } else { "no passphrase" };
     output.answer(&view, || format!("{}: {how}", view.address))?;

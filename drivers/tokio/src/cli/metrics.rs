@@ -1,10 +1,10 @@
-//! The metrics of a running node, as numbers.
+//! Parses a running node's metrics.
 
 use std::collections::BTreeMap;
 
 use bitcraps_tokio::client::{Client, ClientError};
 
-/// Each value by its name, which its labels follow if it has any.
+/// Returns each sample's value, keyed by its name followed by its labels, if any.
 pub(super) async fn read(client: &Client) -> Result<BTreeMap<String, f64>, ClientError> {
     let mut lines = client.metrics().await?;
     let mut metrics = BTreeMap::new();

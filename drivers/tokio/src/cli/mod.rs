@@ -1,8 +1,8 @@
-//! The `bitcraps` command. Each group of subcommands has a file of its name: `table show` is in
-//! [`table`], `network new` in [`network`], and what players do at a table (`bet`, `roll`, …) in
-//! [`play`], and the whole table on one screen, `play`, in [`screen`].
+//! The `bitcraps` command. Each subcommand group has a module of the same name, such as [`table`]
+//! and [`network`]. Table actions (`bet`, `roll`, …) are in [`play`], and the `play` command's
+//! terminal UI is in [`screen`].
 //!
-//! [`args`] defines what can be typed, [`output`] prints answers, and [`exit`] turns errors into
+//! [`args`] defines the command line, [`output`] prints results, and [`exit`] maps errors to
 //! messages and exit codes.
 
 mod account;
@@ -53,10 +53,10 @@ use self::exit::Usage;
 use self::output::{Output, aside};
 use self::session::Session;
 
-/// The log level of `dev` by default: it shows its many nodes in other ways.
+/// The default log level of `dev`, which reports on its nodes itself.
 const DEV_LOG: &str = "warn";
 
-/// Runs the command line, and returns its exit code.
+/// Runs the command and returns its exit code.
 pub(crate) fn main() -> ExitCode {
     let names = TableNames::default();
     let cli = Cli::read(&names);
@@ -67,13 +67,13 @@ pub(crate) fn main() -> ExitCode {
     }
 }
 
-/// Carries out what was typed, with these names of tables.
+/// Executes the command. `tables` lists the table names that must be resolved first.
 fn run(cli: Cli, tables: &[String], output: Output) -> anyhow::Result<()> {
     shell::set_data_dir(cli.global.data_dir.as_deref());
     if let Command::Config(asked) = cli.command {
         return configuration::run(asked, cli.flags(), output);
     }
-    // These say what is wrong with the settings, too.
+    // These must run with an invalid configuration, which they report.
     let flags = cli.flags();
     match cli.command {
         Command::Doctor => return start_runtime()?.block_on(doctor::run(flags, output)),
@@ -94,11 +94,11 @@ fn run(cli: Cli, tables: &[String], output: Output) -> anyhow::Result<()> {
             cli.command
         } else {
             let client = Client::new(DataDir::new(&config.data_dir.value).directory());
-            Cli::read(&TableNames::new(numbers(&client, tables).await?)).command
+            Cli::read(&TableNames::new(table_numbers(&client, tables).await?)).command
         };
-        carry_out(command, config, output).await
+        dispatch(command, config, output).await
     });
-    // What still blocks a thread then has nothing left to lose.
+    // Blocking tasks that are still running have no state left to save.
     runtime.shutdown_timeout(std::time::Duration::from_secs(1));
     done
 }
@@ -107,17 +107,17 @@ fn start_runtime() -> std::io::Result<tokio::runtime::Runtime> {
     tokio::runtime::Builder::new_multi_thread().enable_all().build()
 }
 
-/// The numbers of the open tables with these names.
-async fn numbers(client: &Client, names: &[String]) -> anyhow::Result<BTreeMap<String, u32>> {
+/// Resolves the names of open tables to their numbers.
+async fn table_numbers(client: &Client, names: &[String]) -> anyhow::Result<BTreeMap<String, u32>> {
     let tables = client.tables().await?;
-    let mut numbers = BTreeMap::new();
+    let mut table_numbers = BTreeMap::new();
     for name in names {
-        numbers.insert(name.clone(), table_named(&tables, name).map_err(Usage)?);
+        table_numbers.insert(name.clone(), table_named(&tables, name).map_err(Usage)?);
     }
-    Ok(numbers)
+    Ok(table_numbers)
 }
 
-async fn carry_out(command: Command, config: Config, output: Output) -> anyhow::Result<()> {
+async fn dispatch(command: Command, config: Config, output: Output) -> anyhow::Result<()> {
     let data_dir = DataDir::new(&config.data_dir.value);
     let session = Session { client: Client::new(data_dir.directory()), output };
     match command {
@@ -151,7 +151,7 @@ async fn carry_out(command: Command, config: Config, output: Output) -> anyhow::
         Command::Store(command) => store::run(&data_dir, &session, command).await,
         Command::Backup(command) => backup::run(&config, command, output),
         Command::Audit(command) => audit::run(&data_dir, command, output),
-        // Carried out before the settings are known to be right.
+        // Handled in `run`, before the configuration is validated.
         Command::Config(_) | Command::Doctor | Command::Bugreport { .. } => Ok(()),
         Command::Completions { shell } => {
             shell::completions(shell);
@@ -161,7 +161,7 @@ async fn carry_out(command: Command, config: Config, output: Output) -> anyhow::
     }
 }
 
-/// The environment variables; those that are not UTF-8 are not ours.
+/// Returns the environment variables, skipping any that are not UTF-8.
 pub(crate) fn variables() -> impl Iterator<Item = (String, String)> {
     std::env::vars_os()
         .filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)))

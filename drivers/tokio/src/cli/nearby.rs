@@ -13,17 +13,17 @@ use super::output::words::short;
 #[derive(Serialize)]
 struct NearbyView {
     networks: Vec<NetworkView>,
-    /// Why nothing was heard over Bluetooth, if there is a reason.
+    /// The reason the Bluetooth scan failed, if it did.
     no_bluetooth: Option<String>,
 }
 
 #[derive(Serialize)]
 struct NetworkView {
-    /// Its id; only the beginning, if it was only heard over the radio.
+    /// The network id; only a prefix if it was discovered over Bluetooth alone.
     network: String,
-    /// As its nodes say; nobody has proven it. Not said over the radio.
+    /// The name its nodes advertise, unverified. Not advertised over Bluetooth.
     name: Option<String>,
-    /// Its open tables, as the node says that knows of the most.
+    /// Its open tables, according to the node that reports the most.
     tables: TablesView,
     nodes: Vec<NodeView>,
 }
@@ -31,7 +31,7 @@ struct NetworkView {
 #[derive(Default, Serialize)]
 struct TablesView {
     open: u32,
-    /// Some of them; none if they were only heard of over the radio.
+    /// A subset of the tables; empty if discovered over Bluetooth alone.
     named: Vec<TableView>,
 }
 
@@ -44,9 +44,9 @@ struct TableView {
 #[derive(Serialize)]
 struct NodeView {
     node: String,
-    /// Where it accepts links over TCP.
+    /// The node's TCP listen addresses.
     addresses: Vec<String>,
-    /// Its Bluetooth device, and how strongly that was heard, in dBm.
+    /// Its Bluetooth device and signal strength in dBm.
     #[serde(skip_serializing_if = "Option::is_none")]
     device: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -61,7 +61,7 @@ pub(crate) async fn run(seconds: u64, output: Output) -> anyhow::Result<()> {
     let (found, heard) = tokio::join!(found, radio::look_around(span));
     let mut view = by_network(found??);
     match heard {
-        Ok(heard) => add_heard(&mut view, heard),
+        Ok(heard) => add_bluetooth(&mut view, heard),
         Err(reason) => view.no_bluetooth = Some(reason),
     }
     output.answer(&view, || words(&view))?;
@@ -69,8 +69,8 @@ pub(crate) async fn run(seconds: u64, output: Output) -> anyhow::Result<()> {
 }
 
 impl TablesView {
-    /// Takes over what another node says if it knows of more.
-    fn learn(&mut self, tables: Tables) {
+    /// Adopts another node's report if it lists more tables.
+    fn merge(&mut self, tables: Tables) {
         if (tables.open, tables.named.len()) > (self.open, self.named.len()) {
             let named = tables.named.into_iter().map(|(id, name)| TableView { id, name });
             *self = Self { open: tables.open, named: named.collect() };
@@ -87,14 +87,13 @@ fn by_network(found: Vec<Found>) -> NearbyView {
         });
         let addresses = addresses.iter().map(ToString::to_string).collect();
         known.nodes.push(NodeView { node, addresses, device: None, rssi: None });
-        known.tables.learn(tables);
+        known.tables.merge(tables);
     }
     NearbyView { networks: networks.into_values().collect(), no_bluetooth: None }
 }
 
-/// Over the radio nodes only say how the names of their network and of their key begin, and how many
-/// tables are open.
-fn add_heard(view: &mut NearbyView, heard: Vec<Heard>) {
+/// Merges Bluetooth results, which carry only id and key prefixes and a count of open tables.
+fn add_bluetooth(view: &mut NearbyView, heard: Vec<Heard>) {
     for Heard { network, node, tables, device, rssi } in heard {
         let index = view.networks.iter().position(|known| known.network.starts_with(&network));
         let index = index.unwrap_or_else(|| {
@@ -105,9 +104,9 @@ fn add_heard(view: &mut NearbyView, heard: Vec<Heard>) {
         let known = &mut view.networks[index];
         let addresses = Vec::new();
         known.nodes.push(NodeView { node, addresses, device: Some(device), rssi });
-        // Names that are known are worth more than a number.
+        // Prefer a report with names to a bare count.
         if known.tables.named.is_empty() {
-            known.tables.learn(Tables { open: tables.into(), named: Vec::new() });
+            known.tables.merge(Tables { open: tables.into(), named: Vec::new() });
         }
     }
 }
@@ -115,7 +114,7 @@ fn add_heard(view: &mut NearbyView, heard: Vec<Heard>) {
 fn words(view: &NearbyView) -> String {
     let mut lines = Vec::new();
     if view.networks.is_empty() {
-        lines.push("no network was found; ask a friend for a ticket".to_owned());
+        lines.push("no networks found; ask a friend for a ticket".to_owned());
     }
     for NetworkView { network, name, tables, nodes } in &view.networks {
         let name = name.as_ref().map_or("unnamed".to_owned(), |name| format!("\"{name}\""));
@@ -133,11 +132,11 @@ fn words(view: &NearbyView) -> String {
         for NodeView { node, addresses, device, rssi } in nodes {
             let rssi = rssi.map_or(String::new(), |rssi| format!(" ({rssi} dBm)"));
             let device = device.iter().map(|device| format!("Bluetooth {device}{rssi}"));
-            let places: Vec<String> = addresses.iter().cloned().chain(device).collect();
-            lines.push(format!("  {node}  {}", places.join(", ")));
+            let endpoints: Vec<String> = addresses.iter().cloned().chain(device).collect();
+            lines.push(format!("  {node}  {}", endpoints.join(", ")));
         }
     }
-    lines.extend(view.no_bluetooth.iter().map(|reason| format!("no Bluetooth: {reason}")));
+    lines.extend(view.no_bluetooth.iter().map(|reason| format!("Bluetooth unavailable: {reason}")));
     lines.join("\n")
 }
 
@@ -170,7 +169,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_heard_is_shown_with_the_network_it_belongs_to() {
+    fn bluetooth_results_are_merged_by_network_prefix() {
         let mut view = by_network(vec![found("00ff", "a", &["kitchen"])]);
         let heard = |network: &str| Heard {
             network: network.into(),
@@ -179,7 +178,7 @@ mod tests {
             device: "AA:BB".into(),
             rssi: Some(-60),
         };
-        add_heard(&mut view, vec![heard("00"), heard("11")]);
+        add_bluetooth(&mut view, vec![heard("00"), heard("11")]);
         assert_eq!(
             words(&view),
             "\"friends\" (00ff): to play, ask one of its players for a ticket\n  table 1  \

@@ -1,4 +1,4 @@
-//! `network …`: creating a network, its newest block header, and the keys of a private one.
+//! `network …`: creates a network, prints its latest header, and changes its validators and key.
 
 use std::path::PathBuf;
 
@@ -54,8 +54,8 @@ pub(crate) async fn run(
                     return describe(&view);
                 }
                 format!(
-                    "this node votes for newer rules; they begin once the owners of {} of {} \
-                     validators want them",
+                    "this node voted to upgrade the rules; the upgrade takes effect once {} of {} \
+                     validators have voted",
                     view.approvals_needed,
                     view.validators.len()
                 )
@@ -65,7 +65,7 @@ pub(crate) async fn run(
     }
 }
 
-/// Proposes or approves a change, and prints how things stand.
+/// Proposes or approves a change, and prints the resulting state.
 async fn change(session: &Session, request: ChangeRequest) -> anyhow::Result<()> {
     let view = session.client.change(&request).await?;
     Ok(session.output.answer(&view, || describe(&view))?)
@@ -74,7 +74,7 @@ async fn change(session: &Session, request: ChangeRequest) -> anyhow::Result<()>
 fn describe(view: &ChangesView) -> String {
     let called: Vec<&str> = view.validators.iter().map(|it| it.called.as_str()).collect();
     let mut lines = vec![format!(
-        "{} validators, of whom {} decide: {}",
+        "{} validators, {} approvals needed: {}",
         called.len(),
         view.approvals_needed,
         called.join(", ")
@@ -85,7 +85,7 @@ fn describe(view: &ChangesView) -> String {
             _ => format!("bitcraps network change --rules {}", view.known_rules),
         };
         let (rules, known) = (view.rules, view.known_rules);
-        lines.push(format!("rules {rules}; this program knows rules {known}: {how}"));
+        lines.push(format!("rules {rules}; this version supports rules {known}: {how}"));
     }
     if let Some(preparing) = &view.preparing {
         let next: Vec<&str> = preparing.validators.iter().map(|it| it.called.as_str()).collect();
@@ -100,8 +100,8 @@ fn describe(view: &ChangesView) -> String {
     {
         let key = words::short(&first.validator.peer);
         lines.push(format!(
-            "marked validators leave with the next change. One that does only that needs no approval: \
-             bitcraps network change --remove {key}"
+            "marked validators are removed by the next change. A change that only removes them \
+             needs no approval: bitcraps network change --remove {key}"
         ));
     }
     lines.join("\n")
@@ -115,7 +115,7 @@ struct View {
     tolerated_faults: usize,
     insecure_dealer: bool,
     genesis: String,
-    /// The file with its key, if it is private.
+    /// The key file of a private network.
     network_key: Option<String>,
 }
 
@@ -148,14 +148,14 @@ fn new(data_dir: &DataDir, network: NewNetwork, output: Output) -> anyhow::Resul
     };
     let network_key = if private {
         let key = NetworkKey::first(&mut entropy()?);
-        let mut beside = path.clone().into_os_string();
-        beside.push(".key");
-        let beside = PathBuf::from(beside);
-        write_whole(&beside, format!("{key}\n").as_bytes())?;
+        let mut key_path = path.clone().into_os_string();
+        key_path.push(".key");
+        let key_path = PathBuf::from(key_path);
+        write_whole(&key_path, format!("{key}\n").as_bytes())?;
         if path == data_dir.genesis_path() {
             data_dir.adopt_key(key)?;
         }
-        Some(beside.display().to_string())
+        Some(key_path.display().to_string())
     } else {
         None
     };
@@ -176,8 +176,8 @@ fn new(data_dir: &DataDir, network: NewNetwork, output: Output) -> anyhow::Resul
     }
     if insecure_dealer {
         aside(
-            "warning: the dice key was generated on this machine, and whoever runs it could know \
-             every roll: use it for play money only",
+            "warning: the dice key was generated on this machine, and whoever runs it could \
+             predict every roll: use it for play money only",
         );
     }
     output.answer(&view, || {
@@ -199,16 +199,16 @@ fn new(data_dir: &DataDir, network: NewNetwork, output: Output) -> anyhow::Resul
     Ok(())
 }
 
-/// The wall clock, which dates a network.
+/// Returns the wall-clock time, for the genesis.
 pub(crate) fn now() -> BlockTime {
     let since = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH);
     // A clock before 1970 is wrong anyway; consensus will correct it.
     BlockTime(since.map_or(0, |since| since.as_millis() as u64))
 }
 
-/// A stream of random numbers from the operating system's entropy.
+/// Returns a random number generator seeded by the operating system.
 pub(crate) fn entropy() -> anyhow::Result<Rng> {
     let mut seed = [0; 32];
-    getrandom::fill(&mut seed).context("cannot draw random bytes")?;
+    getrandom::fill(&mut seed).context("cannot get random bytes from the OS")?;
     Ok(Rng::new(seed))
 }

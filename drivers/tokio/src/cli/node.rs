@@ -1,4 +1,4 @@
-//! `node`, `join` and `relay`: run a node until it is told to stop.
+//! `node`, `join` and `relay`: run a node until it receives a signal.
 
 use std::time::Duration;
 
@@ -21,12 +21,12 @@ use super::output::words::short;
 use super::output::{Output, aside, grouped};
 use super::supervisor;
 
-/// How long a start waits for the ticket's chips before it says that it is ready.
-const CHIPS_WAIT: Duration = Duration::from_secs(30);
+/// How long startup waits for the ticket's chips before reporting ready.
+const REDEEM_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// How long a node may take to stop. Docker waits for ten seconds before it kills, and what still blocks
-/// a thread gets one more.
-const DRAIN: Duration = Duration::from_secs(6);
+/// The shutdown timeout. Docker sends SIGKILL after ten seconds, and blocking tasks get one more
+/// second after this.
+const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(6);
 
 #[derive(Serialize)]
 struct Ready {
@@ -34,14 +34,14 @@ struct Ready {
     address: String,
     network: String,
     name: String,
-    /// Where peers are accepted over TCP, if they are.
+    /// The TCP listen address for peers, if any.
     listen: Option<String>,
     bluetooth: bool,
     api: Option<String>,
-    /// Where health and metrics are served, if they are.
+    /// The address for health checks and metrics, if any.
     #[serde(skip_serializing_if = "Option::is_none")]
     monitor: Option<String>,
-    /// Where the page for browsers is, if it is served, and the hash of its files.
+    /// The URL of the web page, if it is served, and the hash of its files.
     #[serde(skip_serializing_if = "Option::is_none")]
     web: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -106,11 +106,11 @@ pub(crate) async fn relay(
     if ticket.key.is_some() || ticket.voucher.is_some() {
         aside(
             "warning: this ticket is for a member; the relay uses neither its key nor its chips. \
-             Tickets for relays come from: bitcraps invite --relay",
+             Create a relay ticket with: bitcraps invite --relay",
         );
     }
     if !config.plugins.value.is_empty() {
-        aside("warning: a relay runs no plugins");
+        aside("warning: relays do not run plugins");
     }
     let for_relay = Ticket { key: None, voucher: None, ..ticket };
     data_dir.accept(&for_relay)?;
@@ -119,20 +119,20 @@ pub(crate) async fn relay(
     let passphrase = key::passphrase(&data_dir)?;
     let (identity, _) = key::load_or_create(&data_dir, passphrase.as_ref())?;
     let running = Running::relay(&config, &for_relay, identity).await?;
-    say_ready(&running, output)?;
+    print_ready(&running, output)?;
     tokio::select! {
         exit = running.ended() => Stopped::check(exit)?,
         () = supervisor::watch(running.handle().clone()) => {}
         () = signals.recv() => {}
     }
-    supervisor::stops();
+    supervisor::notify_stopping();
     let carried = running.handle().status().relay.map_or(0, |relay| relay.carried);
-    let said = output.words(&format!("stopping; relayed {carried} messages"));
+    let printed = output.words(&format!("stopping; relayed {carried} messages"));
     stop(running).await?;
-    Ok(said?)
+    Ok(printed?)
 }
 
-/// Runs the node until a signal, or until it cannot go on.
+/// Runs the node until it receives a signal or halts.
 async fn serve(
     mut config: Config,
     accept_lost_journal: bool,
@@ -142,18 +142,18 @@ async fn serve(
     let data_dir = DataDir::new(&config.data_dir.value);
     choose_port(&mut config, &data_dir);
     let passphrase = key::passphrase(&data_dir)?;
-    let (identity, made) = key::load_or_create(&data_dir, passphrase.as_ref())?;
-    if made {
+    let (identity, created) = key::load_or_create(&data_dir, passphrase.as_ref())?;
+    if created {
         let directory = data_dir.directory().display();
         output.words(&format!("created an identity in {directory}: {}", identity.address()))?;
     }
     if passphrase.is_none() {
         aside(
-            "warning: the identity has no passphrase: anybody who can read its file can spend its \
+            "warning: the identity has no passphrase: anyone who can read its file can spend its \
              chips. Set one with: bitcraps key seal",
         );
     }
-    // Reading a long journal takes minutes, and can be broken off at any time.
+    // Replaying a long journal takes minutes, and can be interrupted at any time.
     let running = tokio::select! {
         running = Running::start(&config, passphrase, accept_lost_journal) => running?,
         () = signals.recv() => return Ok(output.words("stopping")?),
@@ -165,32 +165,32 @@ async fn serve(
             || anyhow::anyhow!("the node has stopped"), Into::into)),
         () = signals.recv() => Ok(()),
     };
-    supervisor::stops();
-    let said = output.words("stopping");
+    supervisor::notify_stopping();
+    let printed = output.words("stopping");
     let stopped = stop(running).await;
-    // Why it stops matters more than whether anybody listens.
+    // Report why the node stopped in preference to an output error.
     played?;
     stopped?;
-    Ok(said?)
+    Ok(printed?)
 }
 
-/// Stops the node in time for those who would kill it otherwise.
+/// Stops the node before a supervisor would kill it.
 async fn stop(running: Running) -> anyhow::Result<()> {
-    let Ok(exit) = timeout(DRAIN, running.stop()).await else {
-        let seconds = DRAIN.as_secs();
+    let Ok(exit) = timeout(SHUTDOWN_TIMEOUT, running.stop()).await else {
+        let seconds = SHUTDOWN_TIMEOUT.as_secs();
         let text = format!(
-            "the node did not stop within {seconds} seconds and was cut off; what it had confirmed is \
-             stored. Check the disk: it probably waits for a write"
+            "the node did not stop within {seconds} seconds and was aborted; all confirmed data is \
+             stored. Check the disk: the node is probably blocked on a write"
         );
         return Err(anyhow::anyhow!(text));
     };
     Ok(Stopped::check(exit)?)
 }
 
-/// Redeems the ticket's chips, says that the node is ready, and goes on for ever.
+/// Redeems the ticket's chips, reports ready, and then waits forever.
 async fn play(running: &Running, output: Output) -> anyhow::Result<()> {
-    let chips = timeout(CHIPS_WAIT, take_chips(running, output)).await;
-    say_ready(running, output)?;
+    let chips = timeout(REDEEM_TIMEOUT, take_chips(running, output)).await;
+    print_ready(running, output)?;
     if chips.is_err() {
         aside("the ticket's chips have not arrived yet; still trying");
         take_chips(running, output).await;
@@ -199,24 +199,23 @@ async fn play(running: &Running, output: Output) -> anyhow::Result<()> {
 }
 
 async fn take_chips(running: &Running, output: Output) {
-    let said = match running.claim_chips().await {
+    let printed = match running.claim_chips().await {
         Ok(Claim::Received(amount)) => output.words(&format!("received {} chips", grouped(amount))),
-        Ok(Claim::ReceivedBefore(amount)) => {
-            output.words(&format!("you have already received its {} chips", grouped(amount)))
-        }
+        Ok(Claim::ReceivedBefore(amount)) => output
+            .words(&format!("you have already received this ticket's {} chips", grouped(amount))),
         Ok(Claim::TakenBefore) => {
-            output.words("somebody else has already redeemed this ticket's chips")
+            output.words("someone else has already redeemed this ticket's chips")
         }
         Ok(Claim::Gone) => output.words("this ticket's chips have already been redeemed"),
         Ok(_) => Ok(()),
         Err(error) => output.words(&format!("cannot redeem the ticket's chips: {error}")),
     };
-    if let Err(error) = said {
-        tracing::debug!(%error, "nobody reads the output");
+    if let Err(error) = printed {
+        tracing::debug!(%error, "cannot write to standard output");
     }
 }
 
-fn say_ready(running: &Running, output: Output) -> anyhow::Result<()> {
+fn print_ready(running: &Running, output: Output) -> anyhow::Result<()> {
     let status = running.handle().status();
     let ready = Ready {
         ready: true,
@@ -232,16 +231,16 @@ fn say_ready(running: &Running, output: Output) -> anyhow::Result<()> {
         data_dir: running.data_dir().display().to_string(),
     };
     if let Some(reason) = status.abstains {
-        aside(&format!("this validator does not vote: {reason}"));
+        aside(&format!("this validator is not voting: {reason}"));
     }
     if running.voted_without_journal() {
         aside(
-            "WARNING: this validator votes although its journal was lost (--accept-lost-journal). \
+            "WARNING: this validator is voting despite a lost journal (--accept-lost-journal). \
              If it contradicts an earlier vote, that is evidence against it",
         );
     }
     let role = match status.validator {
-        Some(index) => format!("validator {index} of {}, counted from 0", status.validators),
+        Some(index) => format!("validator {index} of {} (zero-based)", status.validators),
         None if status.light => "a light node".into(),
         None if status.relay.is_some() => "a relay".into(),
         None => "a player".into(),
@@ -252,7 +251,7 @@ fn say_ready(running: &Running, output: Output) -> anyhow::Result<()> {
         let bluetooth = if ready.bluetooth { ", on Bluetooth" } else { "" };
         let page = ready.web.as_ref().zip(ready.web_hash.as_ref());
         let page = page.map_or(String::new(), |(url, hash)| {
-            format!("\nplay in a browser: {url} (its files have the SHA-256 hash {hash})")
+            format!("\nplay in a browser: {url} (SHA-256 of its files: {hash})")
         });
         let api = ready.api.as_ref().map_or(String::new(), |api| format!(", API on {api}"));
         let monitor = ready.monitor.as_ref();
@@ -268,7 +267,7 @@ fn say_ready(running: &Running, output: Output) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// SIGINT and SIGTERM, from when this is made.
+/// Receives SIGINT and SIGTERM from the moment it is created.
 pub(crate) struct Signals {
     interrupt: Signal,
     terminate: Signal,
@@ -280,7 +279,7 @@ impl Signals {
         Ok(Self { interrupt, terminate: signal(SignalKind::terminate())? })
     }
 
-    /// Waits for the next one of them.
+    /// Waits for the next signal.
     pub(crate) async fn recv(&mut self) {
         tokio::select! {
             _ = self.interrupt.recv() => {}

@@ -8,7 +8,7 @@ use super::exit::Usage;
 use super::hand;
 use super::output::Output;
 
-/// Prints the odds of one bet or, without one, of all that such a table offers.
+/// Prints the odds of one bet, or of every bet that the rules allow.
 pub(crate) fn run(arguments: &args::Odds, output: Output) -> anyhow::Result<()> {
     let rules = hand::rules(arguments.rules.as_deref())?;
     if arguments.bet.is_empty() {
@@ -18,13 +18,13 @@ pub(crate) fn run(arguments: &args::Odds, output: Output) -> anyhow::Result<()> 
     }
     let typed = arguments.bet.join(" ");
     let bet = whole_bet(&typed).map_err(|error| Usage(format!("{typed:?}: {error}")))?;
-    let not_offered = || Usage(format!("a table with these rules does not take {bet}"));
+    let not_offered = || Usage(format!("these rules do not allow {bet}"));
     let view = OddsView::of(bet, &rules).ok_or_else(not_offered)?;
     output.answer(&view, || in_words(&view))?;
     Ok(())
 }
 
-/// One line for each bet, with the house edge in percent.
+/// Formats one line per bet, with the house edge in percent.
 fn sheet(views: &[OddsView]) -> String {
     let mut text = format!(
         "house edge in percent, per bet made, per bet resolved and per roll\n{:<18} {:>6} {:>6} \
@@ -47,7 +47,7 @@ fn sheet(views: &[OddsView]) -> String {
     text
 }
 
-/// The edges of a table's bets: those of one kind and one edge in one line.
+/// Formats a table's house edges, grouping bets of the same kind and edge on one line.
 pub(crate) fn edges(views: &[OddsView]) -> String {
     let mut lines: Vec<(&OddsView, Vec<&str>)> = Vec::new();
     for view in views {
@@ -62,7 +62,7 @@ pub(crate) fn edges(views: &[OddsView]) -> String {
     let mut text = String::from("house edge per resolved bet\n");
     for (view, bets) in lines {
         let Share { fraction, percent } = &view.per_bet_resolved;
-        // Those of hand-long bets are fractions of many digits: `bitcraps odds BET` prints them.
+        // Bets that last a whole hand have very long fractions; `bitcraps odds BET` prints them.
         let fraction = if fraction.len() > 16 { "" } else { fraction };
         text.push_str(&format!("{percent:>9} %  {fraction:<16}  {}\n", bets.join(" ")));
     }
@@ -73,7 +73,7 @@ fn in_words(view: &OddsView) -> String {
     let share = |share: &Share| format!("{} % = {}", share.percent, share.fraction);
     let mut lines = vec![
         format!("{}: {}", view.bet, view.help),
-        format!("can be made {}, in multiples of {}", view.when, view.unit),
+        format!("can be placed {}, in multiples of {}", view.when, view.unit),
         format!("a stake of {} costs {}", view.possible_stake, view.possible_price),
         format!("house edge per bet made      {}", share(&view.per_bet_made)),
         format!("house edge per bet resolved  {}", share(&view.per_bet_resolved)),

@@ -2,11 +2,11 @@
 
 use bitcraps_host::api::OperationRequest;
 
-use super::args::{BetName, Call, Part, Play, Stake};
+use super::args::{BetName, Call, PartialStake, Play, Stake};
 use super::output::{grouped, seat};
 use super::session::Session;
 
-/// Submits what the player wants to do.
+/// Submits the player's action.
 pub(crate) async fn run(session: &Session, command: Play) -> anyhow::Result<()> {
     let mut done = String::new();
     let (table, operation, change) = match command {
@@ -18,7 +18,7 @@ pub(crate) async fn run(session: &Session, command: Play) -> anyhow::Result<()> 
             done = format!("{} more on {name}, ", grouped(amount));
             (table, OperationRequest::Bet { table, round, bet, amount }, change)
         }
-        Play::Down { table, part: Part { bet, amount }, round, change } => {
+        Play::Down { table, part: PartialStake { bet, amount }, round, change } => {
             let round = session.round(table, round).await?;
             (table, OperationRequest::TakeDown { table, round, bet, amount }, change)
         }

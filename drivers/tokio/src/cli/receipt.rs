@@ -1,4 +1,4 @@
-//! `receipt` and `verify`: proving a roll, and checking the proof offline.
+//! `receipt` and `verify`: export the proof of a roll, and verify it offline.
 
 use std::fmt::Write as _;
 use std::io::Read as _;
@@ -23,13 +23,13 @@ use super::session::Session;
 /// The size limit for input files. The JSON form has two hexadecimal digits for each byte of the
 /// longest receipt; as much again is allowed for its other fields.
 const FILE_BYTES: usize = 4 * (RECEIPT_BYTES + ENDS_BYTES);
-/// Bytes of the longest encoded header.
+/// The maximum size of an encoded header, in bytes.
 const HEADER_BYTES: usize = 1024;
 
 /// `bitcraps receipt`.
-pub(crate) async fn write(session: &Session, wanted: args::Receipt) -> anyhow::Result<()> {
+pub(crate) async fn write(session: &Session, arguments: args::Receipt) -> anyhow::Result<()> {
     let Session { client, output } = session;
-    let args::Receipt { roll: Roll { table, round }, player, anybody, out } = wanted;
+    let args::Receipt { roll: Roll { table, round }, player, anybody, out } = arguments;
     let player = match player {
         Some(player) => Some(player),
         None if anybody => None,
@@ -45,12 +45,12 @@ pub(crate) async fn write(session: &Session, wanted: args::Receipt) -> anyhow::R
     }
     output.answer(&view, || {
         let path = out.map(|out| out.display().to_string()).unwrap_or_default();
-        format!("{}written to {path}; check it with: bitcraps verify {path}", words(&view))
+        format!("{}written to {path}; verify it with: bitcraps verify {path}", words(&view))
     })?;
     Ok(())
 }
 
-/// What the receipt of a roll is called.
+/// Returns the default file name of a roll's receipt.
 pub(crate) fn file_name(table: u32, round: u64) -> String {
     format!("table-{table}-roll-{round}.receipt")
 }
@@ -61,7 +61,7 @@ pub(crate) fn save(view: &ReceiptView, path: &Path) -> anyhow::Result<()> {
     Ok(write_whole(path, &bytes)?)
 }
 
-/// What the reader trusts, as a value of its own.
+/// An owned trust anchor.
 enum Trusted {
     Genesis(Box<Genesis>),
     Header(Box<Header>),
@@ -70,10 +70,10 @@ enum Trusted {
 /// `bitcraps verify`.
 pub(crate) fn verify(
     data_dir: &DataDir,
-    wanted: args::Verify,
+    arguments: args::Verify,
     output: Output,
 ) -> anyhow::Result<()> {
-    let args::Verify { file, genesis, header, roll, player } = wanted;
+    let args::Verify { file, genesis, header, roll, player } = arguments;
     let trusted = match (&genesis, &header) {
         (Some(path), _) => Trusted::Genesis(Box::new(read_genesis(path)?)),
         (None, Some(header)) => Trusted::Header(Box::new(read_header(header)?)),
@@ -114,13 +114,13 @@ fn read(path: &Path) -> Result<Vec<u8>, Usage> {
     Ok(bytes)
 }
 
-/// A header in hexadecimal as people copy it, or in a file.
+/// Parses a header given as pasted hexadecimal or as a file name.
 fn read_header(text: &str) -> Result<Header, Usage> {
     let digits = match header_digits(text) {
         Some(digits) => digits,
         None => header_digits(&String::from_utf8_lossy(&decoded(&read(Path::new(text))?)))
             .ok_or_else(|| {
-                Usage("this is not a block header as `bitcraps network header` prints it".into())
+                Usage("not a block header; get one with `bitcraps network header`".into())
             })?,
     };
     let whole = &digits.as_bytes()[..digits.len() / 2 * 2];
@@ -128,19 +128,19 @@ fn read_header(text: &str) -> Result<Header, Usage> {
     if whole.len() < digits.len() || is_cut_short::<Header>(&bytes) {
         let digits = digits.len();
         return Err(Usage(format!(
-            "the header is incomplete: only its first {digits} characters are there. Copy all of it"
+            "the header is incomplete: only its first {digits} characters were given. Copy it again"
         )));
     }
-    decode(&bytes, HEADER_BYTES).map_err(|_| Usage("the header was mistyped: copy it again".into()))
+    decode(&bytes, HEADER_BYTES).map_err(|_| Usage("the header is malformed: copy it again".into()))
 }
 
-/// The digits of a text that has nothing else but spaces, line breaks, quotes, a label and a full
-/// stop. Nothing shorter than a header is taken for one, because it could be the name of a file.
+/// Extracts hexadecimal digits, ignoring whitespace, quotes, a label and punctuation. Short strings
+/// are rejected because they could be file names.
 fn header_digits(text: &str) -> Option<String> {
     let text = text.rsplit_once(':').map_or(text, |(_, digits)| digits);
-    let is_around =
+    let is_ignored =
         |symbol: &char| symbol.is_whitespace() || "<>\"'`“”„«».,\u{200b}\u{feff}".contains(*symbol);
-    let digits: String = text.chars().filter(|symbol| !is_around(symbol)).collect();
+    let digits: String = text.chars().filter(|symbol| !is_ignored(symbol)).collect();
     let is_hex = digits.bytes().all(|digit| digit.is_ascii_hexdigit());
     (is_hex && digits.len() > 64).then_some(digits)
 }
@@ -160,7 +160,7 @@ fn verdict_words(verdict: &VerdictView) -> String {
     format!("{text}{shows}")
 }
 
-/// What a receipt shows, in a few lines.
+/// Summarizes a receipt in a few lines.
 fn words(view: &ReceiptView) -> String {
     let mut text = format!(
         "roll {} of table {} \"{}\": {}\n",

@@ -13,8 +13,9 @@ pub(crate) async fn propose(
     mut request: NewKeyRequest,
     yes: bool,
 ) -> anyhow::Result<()> {
-    let asks = !yes && !request.dry_run && session.output.is_screen() && io::stdin().is_terminal();
-    if asks {
+    let needs_confirmation =
+        !yes && !request.dry_run && session.output.is_screen() && io::stdin().is_terminal();
+    if needs_confirmation {
         let mut preview = request.clone();
         preview.dry_run = true;
         let view = session.client.new_key(&preview).await?;
@@ -29,7 +30,7 @@ pub(crate) async fn propose(
         Some(id) => approvals(session, id).await?,
         None => "dry run: no key was proposed".to_owned(),
     };
-    let list = if asks { String::new() } else { member_list(&view) };
+    let list = if needs_confirmation { String::new() } else { member_list(&view) };
     Ok(session.output.answer(&view, || format!("{list}{outcome}"))?)
 }
 
@@ -40,7 +41,7 @@ pub(crate) async fn endorse(session: &Session, id: String) -> anyhow::Result<()>
     Ok(session.output.answer(&rotation, || outcome)?)
 }
 
-/// The lines of `status` about the member list, and how each proposed key would change it.
+/// Formats the member list for `status`, and how each proposed key would change it.
 pub(crate) fn member_status(condition: &ConditionView) -> String {
     let Some(members) = &condition.members else { return String::new() };
     let difference = |these: &[String], those: &[String]| {
@@ -61,7 +62,7 @@ pub(crate) fn member_status(condition: &ConditionView) -> String {
 fn member_list(view: &NewKeyView) -> String {
     let line = |it: &MemberView| format!("  {}  {}: {}\n", it.peer, it.called, it.explanation);
     let sections =
-        [("members", &view.members), ("left out (keep one with --with KEY)", &view.left_out)];
+        [("members", &view.members), ("excluded (keep one with --with KEY)", &view.left_out)];
     let mut text = String::new();
     for (title, keys) in sections.into_iter().filter(|(_, keys)| !keys.is_empty()) {
         text.push_str(&format!("{title}:\n"));
@@ -78,7 +79,7 @@ async fn approvals(session: &Session, id: &str) -> anyhow::Result<String> {
     });
     Ok(match pending {
         Some((by, needed)) => format!(
-            "the new key is approved by {by} of the {needed} validators it needs; others approve \
+            "the new key is approved by {by} of the {needed} validators required; others approve \
              it with: bitcraps network endorse {id}"
         ),
         None => "the new key is in use".to_owned(),

@@ -1,4 +1,4 @@
-//! The running node that a command talks to, and the output for its answers.
+//! A command's connection to the running node, and its output.
 
 use std::convert::Infallible;
 use std::time::Duration;
@@ -14,11 +14,10 @@ use super::args::{Change, Round};
 use super::exit::Interrupted;
 use super::output::{Output, absence, aside, grouped, seat, words};
 
-/// How long a transaction may take before people are told what it waits for, and how often they are
-/// told what has changed.
-const TELL_EVERY: Duration = Duration::from_secs(3);
+/// The interval between checks for a stalled network while a transaction is pending.
+const STALL_CHECK_INTERVAL: Duration = Duration::from_secs(3);
 
-/// What became of a player's command, for programs.
+/// The JSON result of a player's command.
 #[derive(Serialize)]
 struct Played<'a> {
     #[serde(flatten)]
@@ -27,7 +26,7 @@ struct Played<'a> {
     standing: Option<Standing>,
 }
 
-/// How the player stands after a command; of a roll the answer itself says it.
+/// The player's position after a command. Omitted for a roll, whose result includes it.
 #[derive(Serialize)]
 struct Standing {
     balance: u64,
@@ -35,7 +34,7 @@ struct Standing {
     betting_left_ms: Option<u64>,
 }
 
-/// The node of the data directory, and the output of this command.
+/// The API client for the data directory's node, and this command's output.
 pub(crate) struct Session {
     pub(crate) client: Client,
     pub(crate) output: Output,
@@ -48,13 +47,12 @@ impl Session {
         operation: OperationRequest,
         change: Change,
     ) -> anyhow::Result<()> {
-        let view = self.carry_out(operation, change).await?.transaction;
+        let view = self.submit(operation, change).await?.transaction;
         self.output.answer(&view, || words::transaction(&view))?;
         failure(view.state)
     }
 
-    /// Submits what a player does at a table, and prints what became of it: `done` in words, and how
-    /// the player then stands.
+    /// Submits a table action, then prints `done`, the outcome and the player's position.
     pub(crate) async fn play(
         &self,
         table: u32,
@@ -62,10 +60,10 @@ impl Session {
         change: Change,
         done: &str,
     ) -> anyhow::Result<()> {
-        let view = self.carry_out(operation, change).await?;
+        let view = self.submit(operation, change).await?;
         let is_final = matches!(view.transaction.state, TransactionState::Final { .. });
         let seat = match is_final && view.roll.is_none() {
-            // It is done, whether the node can say more or not.
+            // The action succeeded even if this query fails.
             true => self.client.seat(table, None).await.ok(),
             false => None,
         };
@@ -85,53 +83,53 @@ impl Session {
         failure(view.transaction.state)
     }
 
-    async fn carry_out(
+    async fn submit(
         &self,
         operation: OperationRequest,
         change: Change,
     ) -> anyhow::Result<PlayedView> {
-        let until = counts_until(&operation);
+        let until = validity(&operation);
         let client = self.client.with_idempotency_key(change.idempotency_key);
         let sent = client.submit(operation, false).await?;
         if change.no_wait { Ok(sent.into()) } else { self.settled(&sent.id, &until).await }
     }
 
-    /// Waits until a transaction is final, and for a roll until the bets are paid. Says what it waits
-    /// for if that takes long, and what comes of the transaction if the player stops waiting.
+    /// Waits until a transaction is final and, for a roll, settled. Reports stalls, and explains
+    /// the consequences if the user presses Ctrl-C.
     async fn settled(&self, id: &str, until: &str) -> anyhow::Result<PlayedView> {
         let interrupted = tokio::signal::ctrl_c();
         tokio::select! {
-            view = end_of(&self.client, id) => Ok(view?),
-            never = self.tell_what_it_waits_for() => match never {},
+            view = wait_until_final(&self.client, id) => Ok(view?),
+            never = self.report_stalls() => match never {},
             signal = interrupted => {
                 signal.context("cannot wait for Ctrl-C")?;
                 aside(&format!(
-                    "\nIt was sent, and is not final yet. It can still count {until}.\n\
-                     To take it back: bitcraps cancel"
+                    "\nThe transaction was sent but is not final yet. It remains valid {until}.\n\
+                     To cancel it: bitcraps cancel"
                 ));
                 Err(Interrupted.into())
             }
         }
     }
 
-    /// Says who or what the network waits for while it makes no blocks, whenever that has changed.
-    async fn tell_what_it_waits_for(&self) -> Infallible {
-        let (mut told, mut height, mut next) = (String::new(), None, Instant::now());
+    /// Prints why the network is not producing blocks, each time the reason changes.
+    async fn report_stalls(&self) -> Infallible {
+        let (mut reported, mut height, mut next) = (String::new(), None, Instant::now());
         loop {
-            next += TELL_EVERY;
+            next += STALL_CHECK_INTERVAL;
             sleep_until(next).await;
-            // If the node does not answer, whoever waits for the transaction hears why.
+            // The caller's wait for the transaction reports an unreachable node.
             let Ok(condition) = self.client.condition().await else { continue };
             let before = height.replace(condition.status.height);
             let sentence = absence::waiting_for(&condition);
-            if before == height && !sentence.is_empty() && sentence != told {
+            if before == height && !sentence.is_empty() && sentence != reported {
                 aside(&sentence);
-                told = sentence;
+                reported = sentence;
             }
         }
     }
 
-    /// The roll that a command is for: the one that was named, or the table's current one.
+    /// Returns the roll given with `--round`, or the table's current roll.
     pub(crate) async fn round(&self, table: u32, round: Round) -> Result<u64, ClientError> {
         match round.round {
             Some(round) => Ok(round),
@@ -140,8 +138,8 @@ impl Session {
     }
 }
 
-/// Waits until a transaction is final, and for a roll until the bets are paid.
-pub(crate) async fn end_of(client: &Client, id: &str) -> Result<PlayedView, ClientError> {
+/// Waits until a transaction is final and, for a roll, settled.
+pub(crate) async fn wait_until_final(client: &Client, id: &str) -> Result<PlayedView, ClientError> {
     loop {
         let view = client.played(id, true).await?;
         match view.transaction.state {
@@ -154,8 +152,8 @@ pub(crate) async fn end_of(client: &Client, id: &str) -> Result<PlayedView, Clie
     }
 }
 
-/// Until when a transaction that was sent may become final.
-fn counts_until(operation: &OperationRequest) -> String {
+/// Describes how long a submitted transaction remains valid.
+fn validity(operation: &OperationRequest) -> String {
     let blocks = grouped(EXPIRES_AFTER_BLOCKS);
     match operation {
         OperationRequest::Bet { table, round, .. }

@@ -1,5 +1,4 @@
-//! What shells are given: commands in hints that can be pasted as they stand, completions, and manual
-//! pages.
+//! Shell integration: hints that can be pasted as commands, completions and man pages.
 
 use std::borrow::Cow;
 use std::env;
@@ -15,18 +14,18 @@ use super::output::Output;
 
 const NAME: &str = "bitcraps";
 
-/// How hints begin a command: with the data directory, if this command line named one.
-static START: OnceLock<String> = OnceLock::new();
+/// The command prefix used in hints, including `--data-dir` if it was given.
+static COMMAND_PREFIX: OnceLock<String> = OnceLock::new();
 
-/// Notes the data directory that this command line named, for [`pasteable`].
+/// Records the `--data-dir` argument for [`pasteable`].
 pub(super) fn set_data_dir(directory: Option<&Path>) {
-    START.get_or_init(|| start(directory));
+    COMMAND_PREFIX.get_or_init(|| start(directory));
 }
 
-/// Replaces `bitcraps` in hints such as "take a seat with: bitcraps sit 1" by what starts this
-/// program for the same data directory.
+/// Replaces `bitcraps` in hints such as "take a seat with: bitcraps sit 1" with a command that runs
+/// this binary on the same data directory.
 pub(super) fn pasteable(text: &str) -> Cow<'_, str> {
-    match START.get() {
+    match COMMAND_PREFIX.get() {
         Some(start) => with_start(text, start),
         None => text.into(),
     }
@@ -40,7 +39,7 @@ fn with_start<'a>(text: &'a str, start: &str) -> Cow<'a, str> {
     text.replace("`bitcraps ", &format!("`{start} ")).into()
 }
 
-/// The beginning of a command for the node in `directory`, quoted for a shell.
+/// Returns the shell-quoted command prefix for the node in `directory`.
 pub(super) fn start(directory: Option<&Path>) -> String {
     let paths = env::var_os("PATH").unwrap_or_default();
     let is_installed = env::split_paths(&paths).any(|path| path.join(NAME).is_file());
@@ -70,11 +69,11 @@ pub(super) fn manual(directory: Option<PathBuf>, output: Output) -> anyhow::Resu
     let Some(directory) = directory else {
         return Ok(clap_mangen::Man::new(Cli::command()).render(&mut std::io::stdout())?);
     };
-    let place = directory.display();
+    let path = directory.display();
     std::fs::create_dir_all(&directory)
         .and_then(|()| clap_mangen::generate_to(Cli::command(), &directory))
-        .with_context(|| format!("cannot write manual pages to {place}"))?;
-    Ok(output.words(&format!("manual pages written to {place}"))?)
+        .with_context(|| format!("cannot write man pages to {path}"))?;
+    Ok(output.words(&format!("man pages written to {path}"))?)
 }
 
 #[cfg(test)]
@@ -82,7 +81,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn hints_name_the_data_directory_that_the_command_line_named() {
+    fn hints_include_the_given_data_directory() {
         let start = format!("bitcraps --data-dir {}", quoted(Path::new("/home/a/my node")));
         let hint = with_start("take a seat with: bitcraps sit 1", &start);
         assert_eq!(hint, "take a seat with: bitcraps --data-dir '/home/a/my node' sit 1");
@@ -92,7 +91,7 @@ mod tests {
     }
 
     #[test]
-    fn every_shell_and_the_manual_know_every_command() {
+    fn completions_and_man_pages_cover_every_command() {
         for shell in [Shell::Bash, Shell::Zsh, Shell::Fish] {
             let mut text = Vec::new();
             clap_complete::generate(shell, &mut Cli::command(), NAME, &mut text);

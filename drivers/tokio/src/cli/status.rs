@@ -6,7 +6,7 @@ use super::exit::Stopped;
 use super::output::{absence, words};
 use super::session::Session;
 
-/// Prints the node's status; an error if the node has halted.
+/// Prints the node's status, and fails if the node has halted.
 pub(crate) async fn run(session: &Session) -> anyhow::Result<()> {
     let condition = session.client.condition().await?;
     session.output.answer(&condition, || {
@@ -14,7 +14,7 @@ pub(crate) async fn run(session: &Session) -> anyhow::Result<()> {
         status.waiting_for = absence::waiting_for(&condition);
         let mut text = words::status(&status);
         for peer in absence::unreachable(&condition) {
-            text.push_str(&format!("no way to {peer}\n"));
+            text.push_str(&format!("cannot reach {peer}\n"));
         }
         text.push_str(&super::rotate::member_status(&condition));
         for marked in &condition.marked {
@@ -27,16 +27,16 @@ pub(crate) async fn run(session: &Session) -> anyhow::Result<()> {
             text.push_str(&format!("{failure}; this is a bug, please report it\n"));
         }
         if condition.congested {
-            text.push_str("the network is congested: clients that send a lot are told to retry\n");
+            text.push_str("the network is congested: busy clients are asked to retry\n");
         }
         for plugin in &condition.plugins {
             text.push_str(&format!("{}\n", words::plugin(plugin)));
         }
         let reasons = condition.life.iter().flat_map(|life| &life.reasons);
-        // What the network waits for, and how plugins are, is said above.
-        let is_said = |part: &str| matches!(part, "blocks" | "plugins");
-        for ReasonView { part, reason, next, .. } in reasons.filter(|it| !is_said(&it.part)) {
-            text.push_str(&format!("{part} does not work: {reason}; {next}\n"));
+        // Stalled blocks and plugins are reported above.
+        let is_reported = |part: &str| matches!(part, "blocks" | "plugins");
+        for ReasonView { part, reason, next, .. } in reasons.filter(|it| !is_reported(&it.part)) {
+            text.push_str(&format!("{part} is failing: {reason}; {next}\n"));
         }
         text
     })?;

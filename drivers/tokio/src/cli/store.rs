@@ -1,4 +1,4 @@
-//! `store …`: checking and repairing the journal of a stopped node, and snapshots of a running one.
+//! `store …`: checks and repairs a stopped node's journal, and snapshots a running node.
 
 use std::time::{Duration, Instant};
 
@@ -16,12 +16,12 @@ use super::exit::Unsafe;
 use super::output::{Output, aside, grouped};
 use super::session::Session;
 
-/// How often the node is asked whether the snapshot is there.
-const SNAPSHOT_LOOK: Duration = Duration::from_millis(100);
-/// How long to wait for it before saying so.
-const STILL_WAITING: Duration = Duration::from_secs(2);
+/// The interval for polling whether the snapshot exists.
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
+/// How long to wait before printing a progress message.
+const PROGRESS_DELAY: Duration = Duration::from_secs(2);
 
-/// What `store check` and `store repair` say.
+/// The result of `store check` and `store repair`.
 #[derive(Debug, Serialize)]
 struct View {
     sound: bool,
@@ -31,24 +31,24 @@ struct View {
     blocks: u64,
     newest_block: Option<u64>,
     votes: u64,
-    /// What a crash tore; harmless.
+    /// Bytes of a write torn by a crash; harmless.
     torn_bytes: u64,
-    /// Whether the journal was begun after an earlier one was lost.
+    /// Whether the journal was created after an earlier one was lost.
     after_loss: bool,
     damage: Option<String>,
     advice: String,
-    /// Where a repair put, or would put, the damaged files.
+    /// The directory to which a repair moved, or would move, the damaged files.
     aside: Option<String>,
     /// Whether anything was changed.
     changed: bool,
 }
 
-/// What records turn out to be.
+/// Counts of the journal's records.
 #[derive(Debug, Default)]
 struct Contents {
     votes: u64,
     records: u64,
-    /// The first that is no entry, by its position.
+    /// The index of the first record that cannot be decoded.
     unreadable: Option<u64>,
 }
 
@@ -89,7 +89,7 @@ fn repair(data_dir: &DataDir, dry_run: bool, output: Output) -> anyhow::Result<(
     let directory = journal::directory(data_dir.directory());
     let Some(repaired) = journal::repair_start(data_dir, dry_run)? else {
         let view = View::of(&journal::check(&directory, |_| {})?);
-        output.answer(&view, || "nothing is damaged, and nothing was changed".into())?;
+        output.answer(&view, || "no damage found; nothing was changed".into())?;
         return Ok(());
     };
     let mut view = View::of(&repaired.findings);
@@ -98,26 +98,26 @@ fn repair(data_dir: &DataDir, dry_run: bool, output: Output) -> anyhow::Result<(
     let (kept, aside) = (repaired.findings.blocks, repaired.aside.display());
     output.answer(&view, || {
         let kept = match kept {
-            0 => "no block; the next start begins an empty journal".to_owned(),
+            0 => "no blocks; the next start creates an empty journal".to_owned(),
             kept => format!("{} blocks", grouped(kept)),
         };
         if dry_run {
             format!("would keep {kept}, and move the damaged files to {aside}")
         } else {
             format!(
-                "kept {kept}; the damaged files are in {aside}\na validator does not vote at \
-                 first after its next start, until the others have told it how far it had voted"
+                "kept {kept}; the damaged files are in {aside}\nafter the next start, a validator \
+                 does not vote until its peers have reported how far it had voted"
             )
         }
     })?;
     Ok(())
 }
 
-/// Waits until the node has a snapshot that is newer than those it has.
+/// Requests a snapshot and waits until the node has written it.
 async fn snapshot(session: &Session) -> anyhow::Result<()> {
     let before = session.client.make_snapshot().await?.newest;
-    let begun = Instant::now();
-    let mut told = false;
+    let started = Instant::now();
+    let mut reported = false;
     loop {
         let status = session.client.status().await?;
         if status.snapshot > before {
@@ -126,11 +126,11 @@ async fn snapshot(session: &Session) -> anyhow::Result<()> {
             let words = || format!("saved a snapshot of height {}", grouped(height));
             return Ok(session.output.answer(&view, words)?);
         }
-        if !told && begun.elapsed() > STILL_WAITING {
-            aside("waiting for the next block, whose state it saves; Ctrl-C does not cancel it");
-            told = true;
+        if !reported && started.elapsed() > PROGRESS_DELAY {
+            aside("waiting for the next block; Ctrl-C does not cancel the snapshot");
+            reported = true;
         }
-        sleep(SNAPSHOT_LOOK).await;
+        sleep(POLL_INTERVAL).await;
     }
 }
 

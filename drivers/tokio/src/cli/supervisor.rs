@@ -1,5 +1,4 @@
-//! Tells systemd how the node is, where systemd has started it (`Type=notify`). Elsewhere this does
-//! nothing.
+//! Reports the node's state to systemd (`Type=notify`). Does nothing outside systemd.
 
 use std::time::Duration;
 
@@ -8,38 +7,38 @@ use bitcraps_host::api::{LifeView, Probe};
 use sd_notify::{NotifyState, notify, watchdog_enabled};
 use tokio::time::sleep;
 
-/// How often the state is looked at, if there is no watchdog that wants to know more often.
-const EVERY: Duration = Duration::from_secs(10);
+/// The interval between status updates, unless the watchdog needs a shorter one.
+const STATUS_INTERVAL: Duration = Duration::from_secs(10);
 
-/// The node has started. Tells how it is from then on; only a live node keeps the watchdog quiet.
+/// Reports readiness, then the status periodically. Pings the watchdog only while the node is live.
 pub(super) async fn watch(handle: Handle) {
-    tell(&[NotifyState::Ready]);
-    // Half of the time after which the watchdog bites, as its manual advises.
+    send(&[NotifyState::Ready]);
+    // Half the watchdog timeout, as sd_watchdog_enabled(3) recommends.
     let watchdog = watchdog_enabled().map(|limit| limit / 2);
     loop {
-        tell(&[NotifyState::Status(&words(&handle.life(), &handle))]);
+        send(&[NotifyState::Status(&words(&handle.life(), &handle))]);
         if watchdog.is_some() && Probe::Live.examine(Some(&handle)).ok {
-            tell(&[NotifyState::Watchdog]);
+            send(&[NotifyState::Watchdog]);
         }
-        sleep(watchdog.map_or(EVERY, |often| often.min(EVERY))).await;
+        sleep(watchdog.map_or(STATUS_INTERVAL, |period| period.min(STATUS_INTERVAL))).await;
     }
 }
 
-/// The node stops because it was told to.
-pub(super) fn stops() {
-    tell(&[NotifyState::Stopping]);
+/// Reports that an orderly shutdown has begun.
+pub(super) fn notify_stopping() {
+    send(&[NotifyState::Stopping]);
 }
 
-fn tell(state: &[NotifyState<'_>]) {
+fn send(state: &[NotifyState<'_>]) {
     if let Err(error) = notify(state) {
-        tracing::debug!(%error, "systemd cannot be told how the node is");
+        tracing::debug!(%error, "cannot notify systemd");
     }
 }
 
-/// What `systemctl status` shows.
+/// Returns the line that `systemctl status` shows.
 fn words(life: &LifeView, handle: &Handle) -> String {
     let state = format!("{:?} at height {}", life.state, handle.status().height);
     let reasons = life.reasons.iter().map(|it| format!("; {}: {}", it.part, it.reason));
-    // A line break would begin another message.
+    // A newline would start another notification field.
     format!("{state}{}", reasons.collect::<String>()).replace('\n', " ")
 }

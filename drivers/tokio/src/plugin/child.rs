@@ -1,4 +1,4 @@
-//! One run of a program: its process, the events on its standard input, and what it prints.
+//! One run of a plugin: its process, the events on its standard input, and its output.
 
 use std::ffi::OsString;
 use std::io;
@@ -18,24 +18,23 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
 
-use super::{LASTING, Supervised, program, search_path};
+use super::{STABLE_AFTER, Supervisor, program, search_path};
 
-/// How long a program may take to stop.
-const GRACE: Duration = Duration::from_secs(2);
-/// How long what it has printed is read after its end.
-const LAST_WORDS: Duration = Duration::from_millis(500);
-/// How long an event may wait in vain before `status` says so.
-const UNREAD: Duration = Duration::from_secs(10);
-/// Bytes of the longest line in the log; the rest is the next one.
-const LINE: u64 = 1000;
-/// Lines that a program may print at once, and the time that each further one waits. Until then a
-/// flood stands in its own pipe.
-const LINES: u32 = 100;
-const LINE_EVERY: Duration = Duration::from_millis(100);
-/// How much less urgent than the node it is, as `nice` counts.
+/// The time between SIGTERM and SIGKILL.
+const STOP_TIMEOUT: Duration = Duration::from_secs(2);
+/// How long output is still read after the process exits.
+const DRAIN_TIMEOUT: Duration = Duration::from_millis(500);
+/// How long a write of an event may block before `status` reports it.
+const UNREAD_THRESHOLD: Duration = Duration::from_secs(10);
+/// The maximum length of a logged line; longer lines are split.
+const MAX_LINE_BYTES: u64 = 1000;
+/// The output rate limit: a burst, then one line per interval. Excess output waits in the pipe.
+const BURST_LINES: u32 = 100;
+const LINE_INTERVAL: Duration = Duration::from_millis(100);
+/// The plugin's `nice` value.
 const NICE: i32 = 10;
-/// What it may know of the node's environment. Nothing else, such as a passphrase, is for it.
-const VARIABLES: [&str; 16] = [
+/// The environment variables that a plugin inherits; others may hold secrets.
+const INHERITED_VARIABLES: [&str; 16] = [
     "HOME",
     "USER",
     "LANG",
@@ -54,18 +53,18 @@ const VARIABLES: [&str; 16] = [
     "XDG_RUNTIME_DIR",
 ];
 
-/// How a run ended.
+/// The outcome of one run.
 pub(super) enum Ended {
-    /// The node stops.
+    /// The node is shutting down.
     Stopped,
-    /// The program was done.
+    /// The plugin exited successfully.
     Finished,
-    /// It failed, for this reason.
+    /// The plugin failed for this reason.
     Failed(String),
 }
 
-impl Supervised {
-    /// Runs the program until it ends or is to stop. `seen` is the last event that it was given.
+impl Supervisor {
+    /// Runs the plugin until it exits or the node stops. `seen` is the last event delivered to it.
     pub(super) async fn run(
         &self,
         seen: &mut Option<EventId>,
@@ -74,20 +73,20 @@ impl Supervised {
         let mut child = match self.start() {
             Ok(child) => child,
             Err(error) => {
-                return Ended::Failed(format!("{:?} does not start: {error}", self.plugin.run[0]));
+                return Ended::Failed(format!("cannot start {:?}: {error}", self.plugin.run[0]));
             }
         };
         let group = child.id().and_then(|id| Pid::from_raw(id.cast_signed()));
-        // It goes on as urgent as the node if this is not possible.
+        // If this fails, the plugin runs at the node's priority.
         let _ = setpriority_process(group, NICE);
-        let last_words = Arc::<Mutex<String>>::default();
+        let last_error = Arc::<Mutex<String>>::default();
         let mut printed = JoinSet::new();
         if let (Some(out), Some(err)) = (child.stdout.take(), child.stderr.take()) {
             printed.spawn(log(out, self.plugin.name.clone(), Arc::default()));
-            printed.spawn(log(err, self.plugin.name.clone(), last_words.clone()));
+            printed.spawn(log(err, self.plugin.name.clone(), last_error.clone()));
         }
-        let lasting = async {
-            sleep(LASTING).await;
+        let stable = async {
+            sleep(STABLE_AFTER).await;
             self.works();
             std::future::pending::<()>().await;
         };
@@ -95,7 +94,7 @@ impl Supervised {
         let ended = tokio::select! {
             status = child.wait() => Some(status),
             () = self.feed(stdin, seen) => None,
-            () = lasting => None,
+            () = stable => None,
             _ = stop.wait_for(|stopping| *stopping) => None,
         };
         let ended = match ended {
@@ -103,16 +102,17 @@ impl Supervised {
             None => {
                 // Its standard input is closed by now.
                 signal(group, Signal::TERM);
-                let _ = timeout(GRACE, child.wait()).await;
+                let _ = timeout(STOP_TIMEOUT, child.wait()).await;
                 signal(group, Signal::KILL);
                 let _ = child.wait().await;
                 return Ended::Stopped;
             }
         };
-        // Also what it has started itself.
+        // Kill any child processes that it left behind.
         signal(group, Signal::KILL);
-        let _ = timeout(LAST_WORDS, async { while printed.join_next().await.is_some() {} }).await;
-        let words = last_words.lock().unwrap_or_else(PoisonError::into_inner).clone();
+        let _ =
+            timeout(DRAIN_TIMEOUT, async { while printed.join_next().await.is_some() {} }).await;
+        let words = last_error.lock().unwrap_or_else(PoisonError::into_inner).clone();
         match ended {
             Ok(status) if status.success() => Ended::Finished,
             Ok(status) => Ended::Failed(reason(status, &words)),
@@ -125,30 +125,31 @@ impl Supervised {
         let mut command = Command::new(program(&self.plugin, &self.directory));
         command.args(&self.plugin.run[1..]).current_dir(&self.directory).env_clear();
         let path = std::env::join_paths(search_path()).unwrap_or_else(|_| OsString::new());
-        let known = VARIABLES.iter().filter_map(|name| Some((name, std::env::var_os(name)?)));
+        let known =
+            INHERITED_VARIABLES.iter().filter_map(|name| Some((name, std::env::var_os(name)?)));
         command.env("PATH", path).envs(known);
-        // With this, the commands of `bitcraps` speak to the plugin's own socket.
+        // Points `bitcraps` commands at the plugin's own socket.
         command.env("BITCRAPS_DATA_DIR", std::path::absolute(&self.directory)?);
         command.envs(&self.plugin.environment);
         command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
-        // In a group of its own, Ctrl-C in a terminal reaches the node alone, which ends it in order.
+        // With a separate process group, Ctrl-C reaches only the node, which then stops the plugin.
         command.process_group(0).kill_on_drop(true).spawn()
     }
 
-    /// Writes events to the program for as long as it runs.
+    /// Writes events to the plugin's standard input while it runs.
     async fn feed(&self, stdin: Option<ChildStdin>, seen: &mut Option<EventId>) {
         let mut events = self.service.events_for(&self.guest, *seen);
         *seen = Some(events.id());
         if let Some(mut stdin) = stdin {
             while let Some(line) = events.next().await {
                 let mut writing = std::pin::pin!(stdin.write_all(&line));
-                let written = match timeout(UNREAD, &mut writing).await {
+                let written = match timeout(UNREAD_THRESHOLD, &mut writing).await {
                     Ok(written) => written,
                     Err(_) => {
-                        let since = unix_ms() - UNREAD.as_millis() as u64;
-                        self.shown.change(|view| view.unread_since_ms = Some(since));
+                        let since = unix_ms() - UNREAD_THRESHOLD.as_millis() as u64;
+                        self.status.change(|view| view.unread_since_ms = Some(since));
                         let written = writing.await;
-                        self.shown.change(|view| view.unread_since_ms = None);
+                        self.status.change(|view| view.unread_since_ms = None);
                         written
                     }
                 };
@@ -158,29 +159,29 @@ impl Supervised {
                 *seen = Some(events.id());
             }
         }
-        // It does not want them, or there are no more. Its end is waited for elsewhere.
+        // The plugin closed its input or the stream ended; `run` waits for the exit.
         std::future::pending().await
     }
 }
 
-/// Sends a signal to a program and to what it has started. If nobody is left, that is as well.
+/// Signals a plugin's process group, which may already be gone.
 fn signal(group: Option<Pid>, signal: Signal) {
     if let Some(group) = group {
         let _ = kill_process_group(group, signal);
     }
 }
 
-fn reason(status: ExitStatus, last_words: &str) -> String {
-    if last_words.is_empty() { status.to_string() } else { format!("{status}: {last_words}") }
+fn reason(status: ExitStatus, last_error: &str) -> String {
+    if last_error.is_empty() { status.to_string() } else { format!("{status}: {last_error}") }
 }
 
-/// Logs what a program prints, and remembers its last line.
+/// Logs a plugin's output and records its last line.
 async fn log(stream: impl AsyncRead + Unpin, plugin: String, last: Arc<Mutex<String>>) {
     let mut reader = BufReader::new(stream);
     let mut due = Instant::now();
     loop {
         let mut line = Vec::new();
-        match (&mut reader).take(LINE).read_until(b'\n', &mut line).await {
+        match (&mut reader).take(MAX_LINE_BYTES).read_until(b'\n', &mut line).await {
             Ok(0) | Err(_) => return,
             Ok(_) => {}
         }
@@ -191,7 +192,7 @@ async fn log(stream: impl AsyncRead + Unpin, plugin: String, last: Arc<Mutex<Str
         }
         tracing::info!(plugin, "{text}");
         *last.lock().unwrap_or_else(PoisonError::into_inner) = text;
-        due = due.max(Instant::now()) + LINE_EVERY;
-        sleep(due.duration_since(Instant::now()).saturating_sub(LINES * LINE_EVERY)).await;
+        due = due.max(Instant::now()) + LINE_INTERVAL;
+        sleep(due.duration_since(Instant::now()).saturating_sub(BURST_LINES * LINE_INTERVAL)).await;
     }
 }

@@ -1,5 +1,5 @@
-//! The programs that a node runs beside itself (`[[plugin]]` in `bitcraps.toml`): starts them, and
-//! starts them again when they have failed. Whatever they do, the node waits for none of them.
+//! Supervises plugins (`[[plugin]]` in `bitcraps.toml`): starts their processes and restarts them
+//! after a failure. The node never blocks on a plugin.
 
 mod child;
 
@@ -20,70 +20,71 @@ use self::child::Ended;
 use crate::api::{Api, ApiError};
 use crate::config::Config;
 
-/// The folder of all plugins in the data directory.
-const FOLDER: &str = "plugins";
-/// How long a program that has failed rests before it is started again: twice as long each time.
-const SHORTEST_REST: Duration = Duration::from_secs(1);
-const LONGEST_REST: Duration = Duration::from_secs(60);
-/// A program that has run for so long did not fail because it was started.
-const LASTING: Duration = Duration::from_secs(60);
-/// Where programs are if the environment does not say.
-const USUAL_PATH: &str = "/usr/local/bin:/usr/bin:/bin";
-/// What to do about a program that fails.
-const NEXT: &str = "`bitcraps status` says how, and its last lines are in the log of the node";
+/// The plugins' parent directory within the data directory.
+const PLUGINS_DIR: &str = "plugins";
+/// The bounds of the restart delay, which doubles after each failure.
+const MIN_BACKOFF: Duration = Duration::from_secs(1);
+const MAX_BACKOFF: Duration = Duration::from_secs(60);
+/// The uptime after which a plugin counts as healthy and its backoff is reset.
+const STABLE_AFTER: Duration = Duration::from_secs(60);
+/// The search path if `PATH` is unset or empty.
+const DEFAULT_PATH: &str = "/usr/local/bin:/usr/bin:/bin";
+/// The suggested fix for a failing plugin.
+const FAILURE_HINT: &str =
+    "see `bitcraps status` for the reason, and the node's log for its output";
 
-/// The running programs of a node.
+/// A node's running plugins.
 pub(crate) struct Plugins {
     stop: watch::Sender<bool>,
     tasks: JoinSet<()>,
 }
 
 impl Plugins {
-    /// Starts all that are switched on.
+    /// Starts all enabled plugins.
     pub(crate) fn start(config: &Config, api: &mut Api, handle: &Handle) -> Result<Self, ApiError> {
         let (stop, stopped) = watch::channel(false);
         let (mut tasks, failing) = (JoinSet::new(), Arc::default());
         for plugin in &config.plugins.value {
-            let folder = config.data_dir.value.join(FOLDER);
+            let folder = config.data_dir.value.join(PLUGINS_DIR);
             let directory = folder.join(&plugin.name);
             let record = folder.join(format!("{}.budget", plugin.name));
             let guest = Arc::new(Guest::new(&plugin.name, plugin.rights, record));
-            let shown = Arc::new(Shown::new(plugin, &guest, api.service()));
+            let status = Arc::new(StatusReporter::new(plugin, &guest, api.service()));
             let state = if plugin.enabled { "running" } else { "off" };
-            shown.change(|view| view.state = state.into());
+            status.change(|view| view.state = state.into());
             if !plugin.enabled {
                 continue;
             }
             api.serve_guest(&guest, &directory)?;
-            let supervised = Supervised {
+            let supervisor = Supervisor {
                 plugin: plugin.clone(),
                 directory,
                 guest,
                 service: api.service().clone(),
                 handle: handle.clone(),
                 failing: Arc::clone(&failing),
-                shown,
+                status,
             };
-            tasks.spawn(supervised.keep_running(stopped.clone()));
+            tasks.spawn(supervisor.keep_running(stopped.clone()));
         }
         Ok(Self { stop, tasks })
     }
 
-    /// Ends all of them, first politely.
+    /// Stops all plugins with SIGTERM, then SIGKILL.
     pub(crate) async fn stop(mut self) {
         self.stop.send_replace(true);
         while self.tasks.join_next().await.is_some() {}
     }
 }
 
-/// What `status` shows of a program.
-struct Shown {
+/// Publishes a plugin's state for `status`.
+struct StatusReporter {
     view: Mutex<PluginView>,
     guest: Arc<Guest>,
     service: Arc<Service>,
 }
 
-impl Shown {
+impl StatusReporter {
     fn new(plugin: &Plugin, guest: &Arc<Guest>, service: &Arc<Service>) -> Self {
         let mut view = PluginView::default();
         view.name.clone_from(&plugin.name);
@@ -98,7 +99,7 @@ impl Shown {
         self.service.note_plugin(view.clone(), &self.guest);
     }
 
-    fn enters(&self, state: &str) {
+    fn set_state(&self, state: &str) {
         self.change(|view| {
             view.state = state.into();
             view.since_ms = unix_ms();
@@ -107,57 +108,57 @@ impl Shown {
     }
 }
 
-/// A program that is kept running.
-struct Supervised {
+/// The supervisor of one plugin.
+struct Supervisor {
     plugin: Plugin,
-    /// Where it runs, and finds its socket.
+    /// The plugin's working directory, which contains its socket.
     directory: PathBuf,
     guest: Arc<Guest>,
     service: Arc<Service>,
     handle: Handle,
-    /// The names of all programs that have failed and wait.
+    /// The names of all plugins that are currently failing.
     failing: Arc<Mutex<BTreeSet<String>>>,
-    shown: Arc<Shown>,
+    status: Arc<StatusReporter>,
 }
 
-impl Supervised {
+impl Supervisor {
     async fn keep_running(self, mut stop: watch::Receiver<bool>) {
-        let (mut rest, mut seen) = (SHORTEST_REST, None::<EventId>);
+        let (mut backoff, mut seen) = (MIN_BACKOFF, None::<EventId>);
         loop {
-            self.shown.enters("running");
-            let begun = Instant::now();
+            self.status.set_state("running");
+            let started = Instant::now();
             let reason = match self.run(&mut seen, &mut stop).await {
                 Ended::Stopped => return,
                 Ended::Finished => {
                     self.works();
-                    self.shown.enters("finished");
+                    self.status.set_state("finished");
                     return;
                 }
                 Ended::Failed(reason) => reason,
             };
-            if begun.elapsed() > LASTING {
-                rest = SHORTEST_REST;
+            if started.elapsed() > STABLE_AFTER {
+                backoff = MIN_BACKOFF;
             }
             self.fails(&reason);
-            self.shown.enters("waiting");
-            self.shown.change(|view| view.reason = Some(reason));
+            self.status.set_state("waiting");
+            self.status.change(|view| view.reason = Some(reason));
             tokio::select! {
-                () = sleep(rest) => {}
+                () = sleep(backoff) => {}
                 _ = stop.wait_for(|stopping| *stopping) => return,
             }
-            rest = LONGEST_REST.min(2 * rest);
-            self.shown.change(|view| view.restarts += 1);
+            backoff = MAX_BACKOFF.min(2 * backoff);
+            self.status.change(|view| view.restarts += 1);
         }
     }
 
     fn fails(&self, reason: &str) {
         let name = &self.plugin.name;
-        tracing::warn!(plugin = name, reason, "a plugin has failed, and is started again later");
+        tracing::warn!(plugin = name, reason, "plugin failed; restarting it after a delay");
         self.failing.lock().unwrap_or_else(PoisonError::into_inner).insert(name.clone());
-        self.handle.services().fails("plugins", format!("{name} has failed"), NEXT);
+        self.handle.services().fails("plugins", format!("{name} has failed"), FAILURE_HINT);
     }
 
-    /// The program has run for a while, or has finished.
+    /// Marks the plugin as healthy, once it is stable or has exited successfully.
     fn works(&self) {
         let mut failing = self.failing.lock().unwrap_or_else(PoisonError::into_inner);
         failing.remove(&self.plugin.name);
@@ -167,32 +168,32 @@ impl Supervised {
     }
 }
 
-/// The program of a plugin as the system finds it: relative paths begin at the plugin's folder.
+/// Resolves a plugin's executable; relative paths start at the plugin's directory.
 fn program(plugin: &Plugin, directory: &Path) -> PathBuf {
     let program = Path::new(&plugin.run[0]);
     if program.components().count() > 1 { directory.join(program) } else { program.into() }
 }
 
-/// What is wrong with the programs of the plugins that are switched on: those that are not there.
+/// Returns an error message for each enabled plugin whose executable cannot be found.
 pub fn missing(config: &Config) -> Vec<String> {
     let enabled = config.plugins.value.iter().filter(|plugin| plugin.enabled);
-    let lacks = enabled.filter_map(|plugin| {
-        let directory = config.data_dir.value.join(FOLDER).join(&plugin.name);
+    let errors = enabled.filter_map(|plugin| {
+        let directory = config.data_dir.value.join(PLUGINS_DIR).join(&plugin.name);
         let program = program(plugin, &directory);
-        let is_there = match program.components().count() {
+        let exists = match program.components().count() {
             1 => search_path().any(|folder| folder.join(&program).is_file()),
             _ => program.is_file(),
         };
         let (name, program) = (&plugin.name, program.display());
-        (!is_there).then(|| format!("plugin {name}: run: there is no program {program}"))
+        (!exists).then(|| format!("plugin {name}: run: cannot find {program}"))
     });
-    lacks.collect()
+    errors.collect()
 }
 
-/// Where programs are looked for: as everywhere, and then beside this one.
+/// Returns the directories in `PATH`, followed by the directory of this executable.
 fn search_path() -> impl Iterator<Item = PathBuf> {
     let path = std::env::var_os("PATH").filter(|path| !path.is_empty());
-    let path = path.unwrap_or_else(|| USUAL_PATH.into());
+    let path = path.unwrap_or_else(|| DEFAULT_PATH.into());
     let own = std::env::current_exe().ok().and_then(|program| Some(program.parent()?.to_owned()));
     std::env::split_paths(&path).collect::<Vec<_>>().into_iter().chain(own)
 }

@@ -1,8 +1,8 @@
-//! Lets the validators of a new network find one another: each offers its card on the listener for
-//! health, and makes the genesis once it has the cards of all. The same cards give the same genesis.
+//! Bootstraps a new network: each validator publishes its card on its monitor listener, and builds
+//! the genesis once it has all cards. The same cards give the same genesis.
 //!
-//! Whoever answers at the addresses becomes a validator, so this is for networks on which nobody else
-//! can answer there, such as those of containers.
+//! Any node that answers at the configured addresses becomes a validator, so use this only on
+//! trusted networks, such as a private container network.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -32,17 +32,17 @@ use crate::data_dir::DataDir;
 use crate::task::blocking;
 use crate::tcp::{Limits, connect};
 
-/// Where a node offers its card.
+/// The HTTP path at which a node publishes its card.
 pub(crate) const PATH: &str = "/founding";
-/// Chips for each validator to start with, as `network new` has them.
+/// Each validator's initial chips; the same default as `network new`.
 const CHIPS: Chips = Chips(1_000_000);
-/// How long one node may take to answer, and how often all are asked.
-const PATIENCE: Duration = Duration::from_secs(5);
-const EVERY: Duration = Duration::from_millis(500);
-/// Bytes of the longest answer: a genesis of 100 validators in hexadecimal.
-const ANSWER_BYTES: usize = 256 * 1024;
+/// The timeout for one request, and the polling interval.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
+/// The maximum response size, enough for a genesis of 100 validators in hexadecimal.
+const MAX_RESPONSE_BYTES: usize = 256 * 1024;
 
-/// What a node offers to those with which it founds a network.
+/// The data that a node publishes to the other founders.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Offer {
     /// Its card, once it has an identity.
@@ -51,61 +51,61 @@ pub(crate) struct Offer {
     genesis: Option<String>,
 }
 
-/// The offer that the listener shows.
-pub(crate) type Shown = Arc<Mutex<Offer>>;
+/// The offer, shared with the monitor listener.
+pub(crate) type SharedOffer = Arc<Mutex<Offer>>;
 
-/// Founds the network of `config` with the others, or joins it if they have it already.
+/// Bootstraps the network of `config` with the other founders, or joins it if it already exists.
 pub(crate) async fn found(
     config: &Config,
     passphrase: Option<&Passphrase>,
-    shown: &Shown,
+    shared: &SharedOffer,
 ) -> Result<(), RunError> {
-    let home = DataDir::new(&config.data_dir.value);
-    let show = |change: &dyn Fn(&mut Offer)| {
-        change(&mut shown.lock().unwrap_or_else(PoisonError::into_inner));
+    let data_dir = DataDir::new(&config.data_dir.value);
+    let update = |change: &dyn Fn(&mut Offer)| {
+        change(&mut shared.lock().unwrap_or_else(PoisonError::into_inner));
     };
-    if !home.has_genesis() {
-        let (directory, passphrase) = (home.clone(), passphrase.cloned());
+    if !data_dir.has_genesis() {
+        let (directory, passphrase) = (data_dir.clone(), passphrase.cloned());
         let load = move || {
             let bits = ProofOfWork::DEFAULT_BITS;
             Identity::load_or_create(directory.directory(), bits, passphrase.as_ref())
         };
         let (identity, _) = blocking(load).await.map_err(LaunchError::from)?;
         let card = ValidatorCard::new(&identity.keypair, identity.proof).to_string();
-        show(&|offer| offer.card = Some(card.clone()));
+        update(&|offer| offer.card = Some(card.clone()));
         let genesis = gather(&config.found.value).await;
-        home.adopt(&genesis)?;
+        data_dir.adopt(&genesis)?;
     }
-    let genesis = HEXLOWER.encode(&home.genesis()?.encode());
-    show(&|offer| offer.genesis = Some(genesis.clone()));
+    let genesis = HEXLOWER.encode(&data_dir.genesis()?.encode());
+    update(&|offer| offer.genesis = Some(genesis.clone()));
     Ok(())
 }
 
-/// Asks the others until they have a genesis, or until all cards are there.
-async fn gather(places: &[String]) -> Genesis {
-    let mut said = 0;
+/// Polls the founders until a majority has a genesis or all cards are known.
+async fn gather(founders: &[String]) -> Genesis {
+    let mut logged = 0;
     loop {
         let mut offers = Vec::new();
-        for place in places {
-            match timeout(PATIENCE, ask(place)).await {
+        for place in founders {
+            match timeout(REQUEST_TIMEOUT, fetch_offer(place)).await {
                 Ok(Ok(offer)) => offers.push(offer),
                 Ok(Err(error)) => tracing::debug!(place, error, "no card yet"),
-                Err(_) => tracing::debug!(place, "no answer"),
+                Err(_) => tracing::debug!(place, "request timed out"),
             }
         }
-        if let Some(genesis) = agreed(&offers, places.len()) {
+        if let Some(genesis) = agreed(&offers, founders.len()) {
             return genesis;
         }
         let cards = offers.iter().filter(|offer| offer.card.is_some()).count();
-        if cards != said {
-            said = cards;
-            tracing::info!(cards, of = places.len(), "waiting for the other founders");
+        if cards != logged {
+            logged = cards;
+            tracing::info!(cards, of = founders.len(), "waiting for the other founders");
         }
-        sleep(EVERY).await;
+        sleep(POLL_INTERVAL).await;
     }
 }
 
-/// The genesis that more than half of them have, or that follows from all their cards.
+/// Returns the genesis that a majority has, or the one built from all cards.
 fn agreed(offers: &[Offer], founders: usize) -> Option<Genesis> {
     let mut known = BTreeMap::<&str, usize>::new();
     for genesis in offers.iter().filter_map(|offer| offer.genesis.as_deref()) {
@@ -117,7 +117,8 @@ fn agreed(offers: &[Offer], founders: usize) -> Option<Genesis> {
         return genesis.check().is_ok().then_some(genesis);
     }
     let cards = offers.iter().filter_map(|offer| offer.card.as_ref()?.parse().ok());
-    let cards: BTreeMap<_, ValidatorCard> = cards.map(|card| (peer_of(&card), card)).collect();
+    let cards: BTreeMap<_, _> =
+        cards.map(|card: ValidatorCard| (card.address.peer.0, card)).collect();
     if cards.len() < founders {
         return None;
     }
@@ -128,27 +129,24 @@ fn agreed(offers: &[Offer], founders: usize) -> Option<Genesis> {
     Genesis::new(name, cards, chips, BlockTime(0), ProofOfWork::DEFAULT_BITS).ok()
 }
 
-fn peer_of(card: &ValidatorCard) -> [u8; 32] {
-    card.address.peer.0
-}
-
-async fn ask(place: &str) -> Result<Offer, String> {
+async fn fetch_offer(place: &str) -> Result<Offer, String> {
     let failed = |error: &dyn std::fmt::Display| error.to_string();
     let stream = connect(place, &Limits::default()).await.map_err(|error| failed(&error))?;
-    let shaken = http1::handshake(TokioIo::new(stream)).await;
-    let (mut sender, connection) = shaken.map_err(|error| failed(&error))?;
-    // Ends with the connection; its error reaches us through the answer.
+    let handshake = http1::handshake(TokioIo::new(stream)).await;
+    let (mut sender, connection) = handshake.map_err(|error| failed(&error))?;
+    // Drives the connection; its errors surface through the response.
     tokio::spawn(connection);
     let request = Request::get(PATH).header(HOST, place).body(Empty::<Bytes>::new());
     let answer = sender.send_request(request.map_err(|error| failed(&error))?).await;
-    let body = Limited::new(answer.map_err(|error| failed(&error))?.into_body(), ANSWER_BYTES);
+    let body =
+        Limited::new(answer.map_err(|error| failed(&error))?.into_body(), MAX_RESPONSE_BYTES);
     let body = body.collect().await.map_err(|error| failed(&error))?.to_bytes();
     serde_json::from_slice(&body).map_err(|error| failed(&error))
 }
 
-/// What the listener answers; nothing if the node founds no network.
-pub(crate) fn answer(shown: &Shown) -> Offer {
-    shown.lock().unwrap_or_else(PoisonError::into_inner).clone()
+/// Returns the current offer.
+pub(crate) fn answer(shared: &SharedOffer) -> Offer {
+    shared.lock().unwrap_or_else(PoisonError::into_inner).clone()
 }
 
 #[cfg(test)]
@@ -164,7 +162,7 @@ mod tests {
     }
 
     #[test]
-    fn the_same_cards_found_the_same_network_and_latecomers_join_it() {
+    fn same_cards_give_the_same_genesis_and_late_nodes_adopt_it() {
         let mut offers = offers(3);
         assert_eq!(agreed(&offers[..2], 3), None, "a card is missing");
         let genesis = agreed(&offers, 3).unwrap();

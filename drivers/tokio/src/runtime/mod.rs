@@ -1,5 +1,5 @@
-//! A complete node inside a program: [`Running`] starts the node of a data directory with its
-//! links, its local API, discovery on the local network and backups, and shuts it down.
+//! An embeddable node: [`Running`] starts and stops the node of a data directory together with its
+//! links, local API, LAN discovery and backups.
 
 mod found;
 mod monitor;
@@ -31,7 +31,7 @@ use self::found::found;
 use self::monitor::Monitor;
 use crate::api::{Api, ApiError, ApiOptions};
 use crate::backup::target::{self, TargetError};
-use crate::backup::{Source, keep_making_for};
+use crate::backup::{Source, run_schedule};
 use crate::config::Config;
 use crate::data_dir::{DataDir, DataDirError};
 use crate::lan::Lan;
@@ -43,17 +43,17 @@ use crate::ticket::Ticket;
 use crate::web::{Web, WebConfig};
 
 /// How long dropping a [`Running`] waits for the node to release its data directory.
-const RELEASE: Duration = Duration::from_millis(100);
-/// How often it looks whether that has happened.
-const RELEASE_LOOK: Duration = Duration::from_millis(1);
+const RELEASE_TIMEOUT: Duration = Duration::from_millis(100);
+/// The polling interval during that wait.
+const RELEASE_POLL_INTERVAL: Duration = Duration::from_millis(1);
 
 /// A running node.
 ///
-/// [`stop`](Self::stop) shuts it down in order and returns how it ended. Dropping it stops the
-/// node as well: links and API are cut off, and the data directory is unlocked, so that a node can
-/// start there again. The drop waits for that, but blocks its thread for at most 100 ms; a node
-/// that is still writing to a slow disk unlocks the directory when it is done. Dropping the future
-/// of [`start`](Self::start) or [`relay`](Self::relay) stops the node too.
+/// [`stop`](Self::stop) shuts it down gracefully and returns its exit status. Dropping it also
+/// stops the node: links and API are aborted and the data directory is unlocked, so that another
+/// node can start there. The drop blocks its thread for at most 100 ms; a node that is still
+/// writing to a slow disk unlocks the directory when it finishes. Dropping the future of
+/// [`start`](Self::start) or [`relay`](Self::relay) stops the node too.
 pub struct Running {
     home: DataDir,
     address: Address,
@@ -63,41 +63,41 @@ pub struct Running {
     radio: Option<Radio>,
     listens_on: Option<SocketAddr>,
     api: Api,
-    web: Option<Page>,
+    web: Option<WebServer>,
     plugins: Option<Plugins>,
     monitor: Option<Monitor>,
     voted_without_journal: bool,
-    /// Ends when this is dropped.
+    /// Aborted on drop.
     _backups: JoinSet<()>,
 }
 
-/// The page for browsers, and where others find it.
-struct Page {
+/// The web server and its public URL.
+struct WebServer {
     web: Web,
     url: String,
 }
 
 /// A node's links, discovery and API.
-struct Around {
+struct Services {
     tcp: Tcp,
     lan: Option<Lan>,
     radio: Option<Radio>,
     listens_on: Option<SocketAddr>,
     api: Api,
-    /// What all connections share.
+    /// The limits shared by all connections.
     limits: Limits,
 }
 
-/// Why a node could not be started.
+/// An error from starting a node.
 #[derive(Debug, thiserror::Error)]
 pub enum RunError {
-    /// The node itself did not start.
+    /// The node itself failed to start.
     #[error(transparent)]
     Launch(#[from] LaunchError),
-    /// The peers in its data directory cannot be read.
+    /// The data directory, such as its list of peers, cannot be read or written.
     #[error(transparent)]
     Home(#[from] DataDirError),
-    /// It cannot listen for peers or for browsers.
+    /// A listen address for peers, browsers or monitoring cannot be bound.
     #[error(
         "cannot listen on {at}: {source}; choose another address with --listen, --web or --monitor"
     )]
@@ -110,7 +110,7 @@ pub enum RunError {
     /// The API cannot be served.
     #[error(transparent)]
     Api(#[from] ApiError),
-    /// The place for backups cannot be used.
+    /// The backup target cannot be opened.
     #[error(transparent)]
     Target(#[from] TargetError),
     /// Bluetooth is configured, but cannot be started.
@@ -119,13 +119,13 @@ pub enum RunError {
 }
 
 impl Running {
-    /// Starts the node of `config`'s data directory, which must know its network (see
+    /// Starts the node in `config`'s data directory, which must already have a genesis (see
     /// [`DataDir::adopt`]).
     ///
-    /// Creates an identity if there is none, and a new proof of work if the network demands more
-    /// than the identity has. `passphrase` is needed if the identity is encrypted. With
-    /// `accept_lost_journal` a validator whose journal was lost votes at once, without asking the
-    /// others how far it had voted; it may contradict itself and be punished.
+    /// Creates an identity if there is none, and a new proof of work if the network requires a
+    /// higher difficulty. `passphrase` is required if the identity is encrypted. With
+    /// `accept_lost_journal`, a validator whose journal was lost votes immediately, without asking
+    /// its peers how far it had voted; it may equivocate and be penalized.
     pub async fn start(
         config: &Config,
         passphrase: Option<Passphrase>,
@@ -140,10 +140,10 @@ impl Running {
         let target = target.map(|place| target::open(place, &config.data_dir.value)).transpose()?;
         let launch = {
             let config = config.clone();
-            let told = monitor.as_ref().map(Monitor::has_keys);
+            let flag = monitor.as_ref().map(Monitor::has_keys);
             let has_keys = move || {
-                if let Some(told) = told {
-                    told.store(true, Relaxed);
+                if let Some(flag) = flag {
+                    flag.store(true, Relaxed);
                 }
             };
             move || {
@@ -155,34 +155,24 @@ impl Running {
         let handle = launched.host.handle();
 
         let (home, auditor) = (&launched.home, launched.auditor.clone());
-        let around = Self::start_around(config, home, &handle, auditor).await;
-        let Around { tcp, lan, radio, listens_on, mut api, limits } = match around {
-            Ok(around) => around,
-            Err(error) => {
-                NodeThread::watch(launched.host).stop().await;
-                return Err(error);
-            }
+        let services = Self::start_services(config, home, &handle, auditor).await;
+        let Services { tcp, lan, radio, listens_on, mut api, limits } = match services {
+            Ok(services) => services,
+            Err(error) => return abort_start(launched.host, error).await,
         };
-        let web = match Page::start(config, home, &handle, &launched.genesis, limits) {
+        let web = match WebServer::start(config, home, &handle, &launched.genesis, limits) {
             Ok(web) => web,
-            Err(error) => {
-                NodeThread::watch(launched.host).stop().await;
-                return Err(error);
-            }
+            Err(error) => return abort_start(launched.host, error).await,
         };
         if let Some(page) = &web {
             api.serves_page_at(page.url.clone());
         }
         let plugins = match Plugins::start(config, &mut api, &handle) {
             Ok(plugins) => plugins,
-            Err(error) => {
-                NodeThread::watch(launched.host).stop().await;
-                return Err(error.into());
-            }
+            Err(error) => return abort_start(launched.host, error).await,
         };
         if let Err(error) = launched.start_audit(&handle, config, listens_on) {
-            NodeThread::watch(launched.host).stop().await;
-            return Err(error.into());
+            return abort_start(launched.host, error).await;
         }
         let Launched { host, home, genesis, keypair, address, voted_without_journal, .. } =
             launched;
@@ -191,7 +181,7 @@ impl Running {
         if let Some(target) = target {
             let data_dir = home.directory().to_owned();
             let source = Source { data_dir, genesis, keypair };
-            backups.spawn(keep_making_for(Some(handle.clone()), source, target));
+            backups.spawn(run_schedule(Some(handle.clone()), source, target));
         }
         handle.note_start(began.elapsed());
         if let Some(monitor) = &monitor {
@@ -214,7 +204,7 @@ impl Running {
         })
     }
 
-    /// Starts a relay, which passes on the encrypted traffic of the network in `ticket`.
+    /// Starts a relay, which forwards the encrypted traffic of the network in `ticket`.
     pub async fn relay(
         config: &Config,
         ticket: &Ticket,
@@ -233,15 +223,12 @@ impl Running {
         };
         let host = Host::start_relay(home.directory(), options).map_err(LaunchError::from)?;
         let handle = host.handle();
-        // Nothing it does is worth a signed log.
+        // A relay writes no audit log.
         let (auditor, _) = Auditor::new();
-        let around = Self::start_around(config, &home, &handle, auditor).await;
-        let Around { tcp, lan, radio, listens_on, api, .. } = match around {
-            Ok(around) => around,
-            Err(error) => {
-                NodeThread::watch(host).stop().await;
-                return Err(error);
-            }
+        let services = Self::start_services(config, &home, &handle, auditor).await;
+        let Services { tcp, lan, radio, listens_on, api, .. } = match services {
+            Ok(services) => services,
+            Err(error) => return abort_start(host, error).await,
         };
         handle.note_start(began.elapsed());
         if let Some(monitor) = &monitor {
@@ -264,19 +251,20 @@ impl Running {
         })
     }
 
-    async fn start_around(
+    async fn start_services(
         config: &Config,
         home: &DataDir,
         handle: &Handle,
         auditor: Auditor,
-    ) -> Result<Around, RunError> {
+    ) -> Result<Services, RunError> {
         let places = Places::of(config, home)?;
         let at = config.listen.value;
         let limits = Limits::of(config);
         let tcp = TcpConfig { limits: limits.clone(), ..places.tcp(at) };
         let tcp = Tcp::start(handle.links(), tcp);
-        let nowhere = SocketAddr::from((Ipv4Addr::UNSPECIFIED, 0));
-        let tcp = tcp.map_err(|source| RunError::Listen { at: at.unwrap_or(nowhere), source })?;
+        let unspecified = SocketAddr::from((Ipv4Addr::UNSPECIFIED, 0));
+        let tcp =
+            tcp.map_err(|source| RunError::Listen { at: at.unwrap_or(unspecified), source })?;
         let listens_on = tcp.local_addr();
         places.tell(&handle.links(), listens_on);
         let options = ApiOptions {
@@ -294,78 +282,76 @@ impl Running {
         }
         let lan = listens_on.and_then(|address| Lan::join(config, handle, address));
         let radio = Radio::start(config, handle)?;
-        Ok(Around { tcp, lan, radio, listens_on, api, limits })
+        Ok(Services { tcp, lan, radio, listens_on, api, limits })
     }
 
-    /// The node's address.
+    /// Returns the node's account address.
     pub fn address(&self) -> Address {
         self.address
     }
 
-    /// Whether it is a validator that votes although its journal was lost, because it was started
-    /// with `accept_lost_journal`.
+    /// Returns whether this validator votes despite a lost journal (`accept_lost_journal`).
     pub fn voted_without_journal(&self) -> bool {
         self.voted_without_journal
     }
 
-    /// Its data directory.
+    /// Returns the data directory.
     pub fn data_dir(&self) -> &Path {
         self.home.directory()
     }
 
-    /// The address on which it accepts peers over TCP, if it does.
+    /// Returns the TCP listen address for peers, if any.
     pub fn listens_on(&self) -> Option<SocketAddr> {
         self.listens_on
     }
 
-    /// Whether it connects over Bluetooth.
+    /// Returns whether Bluetooth is enabled.
     pub fn is_on_bluetooth(&self) -> bool {
         self.radio.is_some()
     }
 
-    /// The address on which it serves the API over TCP, if it does.
+    /// Returns the API's TCP address, if any.
     pub fn api_tcp_addr(&self) -> Option<SocketAddr> {
         self.api.tcp_addr()
     }
 
-    /// The address on which the page for browsers is served, if it is.
+    /// Returns the web server's listen address, if any.
     pub fn page_addr(&self) -> Option<SocketAddr> {
         self.web.as_ref().map(|page| page.web.local_addr())
     }
 
-    /// Where others find the page for browsers, if it is served.
+    /// Returns the public URL of the web page, if it is served.
     pub fn page_url(&self) -> Option<&str> {
         self.web.as_ref().map(|page| page.url.as_str())
     }
 
-    /// The address on which health and metrics are served to anybody, if they are.
+    /// Returns the address of the unauthenticated health and metrics listener, if any.
     pub fn monitor_addr(&self) -> Option<SocketAddr> {
         self.monitor.as_ref().map(Monitor::local_addr)
     }
 
-    /// The handle with which other threads talk to the node.
+    /// Returns a handle for communicating with the node from other threads.
     pub fn handle(&self) -> &Handle {
         &self.node.handle
     }
 
-    /// Redeems the chips of the ticket with which the data directory joined, as soon as this node
-    /// sees them on the chain. Can be cancelled and called again.
+    /// Redeems the chips of the ticket this node joined with, once they are on chain. Cancel-safe.
     pub async fn take_chips(&self) -> Result<Chips, TakeError> {
         take_chips(&self.home, self.handle(), self.api.hub(), self.address, sleep).await
     }
 
-    /// Like [`take_chips`](Self::take_chips), and tells chips that this node received earlier from
-    /// those that somebody else has taken.
+    /// Like [`take_chips`](Self::take_chips), but distinguishes chips that this node redeemed
+    /// earlier from chips that someone else redeemed.
     pub async fn claim_chips(&self) -> Result<Claim, TakeError> {
         claim(&self.home, self.handle(), self.api.hub(), self.address, sleep).await
     }
 
-    /// Waits until the node ends, and returns how.
+    /// Waits until the node exits, and returns its exit status.
     pub async fn ended(&self) -> Exit {
         self.node.ended().await
     }
 
-    /// Shuts the node down with its links and its API, and returns how it ended.
+    /// Shuts down the node, its links and its API, and returns its exit status.
     pub async fn stop(self) -> Exit {
         let plugins = async {
             if let Some(plugins) = self.plugins {
@@ -389,14 +375,20 @@ impl Running {
     }
 }
 
-/// Listens from the beginning, so that a long start can be told from a dead node.
+/// Stops a node whose services failed to start, and returns `error`.
+async fn abort_start(host: Host, error: impl Into<RunError>) -> Result<Running, RunError> {
+    NodeThread::watch(host).stop().await;
+    Err(error.into())
+}
+
+/// Starts the monitor before the node, so that a slow start is distinguishable from a dead node.
 fn start_monitor(config: &Config) -> Result<Option<Monitor>, RunError> {
     let founds = !config.found.value.is_empty();
     let listen = |at| Monitor::start(at, founds).map_err(|source| RunError::Listen { at, source });
     config.monitor.value.map(listen).transpose()
 }
 
-impl Page {
+impl WebServer {
     fn start(
         config: &Config,
         home: &DataDir,
@@ -412,7 +404,7 @@ impl Page {
         let options = WebConfig { at, url: url(at), is_proxied, limits };
         let web = Web::start(handle, genesis, options);
         let web = web.map_err(|source| RunError::Listen { at, source })?;
-        // With port 0 the operating system has chosen one.
+        // Use the actual port, in case port 0 was requested.
         let url = url(web.local_addr());
         Ok(Some(Self { web, url }))
     }
@@ -428,22 +420,22 @@ impl NodeThread {
     fn watch(host: Host) -> Self {
         let handle = host.handle();
         let (sender, exit) = watch::channel(None);
-        // A thread of its own: a runtime that is dropped would wait for a blocking task.
+        // Not a blocking task, because dropping the runtime would wait for it.
         thread::spawn(move || sender.send_replace(Some(host.join())));
         Self { handle, exit }
     }
 
-    /// Stops the node, and waits until it has ended.
+    /// Stops the node and waits until it has exited.
     async fn stop(&self) -> Exit {
         self.handle.shut_down();
         self.ended().await
     }
 
-    /// Waits until the node has ended.
+    /// Waits until the node has exited.
     async fn ended(&self) -> Exit {
         let mut exit = self.exit.clone();
         let ended = exit.wait_for(Option::is_some).await.expect("joining a thread does not panic");
-        ended.clone().expect("that is what was waited for")
+        ended.clone().expect("`wait_for` checked this")
     }
 }
 
@@ -451,8 +443,8 @@ impl Drop for NodeThread {
     fn drop(&mut self) {
         self.handle.shut_down();
         let began = Instant::now();
-        while self.exit.borrow().is_none() && began.elapsed() < RELEASE {
-            thread::sleep(RELEASE_LOOK);
+        while self.exit.borrow().is_none() && began.elapsed() < RELEASE_TIMEOUT {
+            thread::sleep(RELEASE_POLL_INTERVAL);
         }
     }
 }

@@ -1,5 +1,5 @@
-//! Health and metrics on a listener of their own, which others may reach: supervisors, balancers and
-//! Prometheus. It answers from before the node starts until it has stopped.
+//! A separate listener for health checks and metrics, for supervisors, load balancers and
+//! Prometheus. It responds from before the node starts until after it stops.
 
 use std::io;
 use std::net::SocketAddr;
@@ -16,15 +16,15 @@ use tokio::sync::watch;
 
 use super::found;
 use crate::api::{Listeners, carried};
-use crate::tcp::Door;
+use crate::tcp::RebindingListener;
 
-/// The listener. Dropping it closes it.
+/// The monitor listener, which closes on drop.
 pub(crate) struct Monitor {
     at: SocketAddr,
     node: Arc<OnceLock<Handle>>,
-    /// Whether the node has its keys and reads its journal.
+    /// Whether the node has loaded its keys and is replaying its journal.
     has_keys: Arc<AtomicBool>,
-    founding: found::Shown,
+    founding: found::SharedOffer,
     _stop: watch::Sender<bool>,
     _listeners: Listeners,
 }
@@ -32,22 +32,22 @@ pub(crate) struct Monitor {
 impl Monitor {
     /// Listens on `at` for a node that is about to start.
     ///
-    /// With `founds`, it also offers what others need to found a network with this node.
+    /// With `founds`, it also publishes this node's offer for bootstrapping a network.
     pub(crate) fn start(at: SocketAddr, founds: bool) -> io::Result<Self> {
-        let door = Door::open(at)?;
-        let at = door.local_addr();
+        let listener = RebindingListener::open(at)?;
+        let at = listener.local_addr();
         let node = Arc::new(OnceLock::<Handle>::new());
         let (stop, stopped) = watch::channel(false);
-        let witness = node.clone();
-        let witness = move |accepted: &io::Result<()>| {
-            if let Some(node) = witness.get() {
+        let on_accept = node.clone();
+        let on_accept = move |accepted: &io::Result<()>| {
+            if let Some(node) = on_accept.get() {
                 node.services().accepts("monitor", accepted);
             }
         };
-        let mut listeners = Listeners::new(stopped, Arc::new(witness));
+        let mut listeners = Listeners::new(stopped, Arc::new(on_accept));
         let has_keys = Arc::<AtomicBool>::default();
         let (examined, reads) = (node.clone(), has_keys.clone());
-        let founding = found::Shown::default();
+        let founding = found::SharedOffer::default();
         let offered = founding.clone();
         let answers = move |request: Request<Incoming>, _| {
             let (method, path) = (request.method().as_str(), request.uri().path());
@@ -55,27 +55,27 @@ impl Monitor {
                 let answer = carried(Answer::of(&found::answer(&offered)));
                 return std::future::ready(Ok(answer)).boxed();
             }
-            let begins = if reads.load(Relaxed) { "starting" } else { "initializing" };
-            let answer = carried(monitor(method, path, examined.get().ok_or(begins)));
+            let phase = if reads.load(Relaxed) { "starting" } else { "initializing" };
+            let answer = carried(monitor(method, path, examined.get().ok_or(phase)));
             std::future::ready(Ok(answer)).boxed()
         };
-        listeners.serve_tcp(door, Arc::new(answers));
+        listeners.serve_tcp(listener, Arc::new(answers));
         Ok(Self { at, node, has_keys, founding, _stop: stop, _listeners: listeners })
     }
 
-    /// What it offers to others that found a network with this node.
-    pub(crate) fn founding(&self) -> &found::Shown {
+    /// Returns the offer published to the other founders.
+    pub(crate) fn founding(&self) -> &found::SharedOffer {
         &self.founding
     }
 
-    /// The node has its keys, and reads its journal.
+    /// Returns the flag to set once the node has loaded its keys.
     pub(crate) fn has_keys(&self) -> Arc<AtomicBool> {
         self.has_keys.clone()
     }
 
-    /// The node has started.
+    /// Attaches the node once it has started.
     pub(crate) fn has_started(&self, node: &Handle) {
-        // It starts once.
+        // Called only once.
         let _ = self.node.set(node.clone());
     }
 

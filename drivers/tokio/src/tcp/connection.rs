@@ -1,4 +1,4 @@
-//! One TCP connection as one link of the node.
+//! Runs one TCP connection as a link of the node.
 
 use std::io;
 use std::sync::Arc;
@@ -16,7 +16,7 @@ use tokio::net::tcp::{ReadHalf, WriteHalf};
 use tokio::sync::{Notify, mpsc};
 use tokio::time::{sleep, timeout};
 
-/// Serves `stream` as a link of the node until either of them ends.
+/// Serves `stream` as a link until the connection closes or the node closes the link.
 pub(super) async fn serve(
     mut stream: TcpStream,
     direction: Direction,
@@ -48,7 +48,7 @@ pub(super) async fn serve(
     tracing::debug!(?result, ?lived, reason = ?reason.get(), "connection ended");
 }
 
-/// Reads frames, no faster than the node takes them, until the peer closes the connection.
+/// Reads frames, with backpressure from the node, until the peer closes the connection.
 async fn receive(
     mut reader: ReadHalf<'_>,
     inbound: &LinkInbound,
@@ -65,19 +65,19 @@ async fn receive(
         if count == 0 {
             return Ok(());
         }
-        keep_to(pace, count).await;
+        throttle(pace, count).await;
     }
 }
 
-/// Waits until more than these `bytes` may pass.
-pub(crate) async fn keep_to(pace: &Pace, bytes: usize) {
+/// Charges `bytes` to the bandwidth limit, and waits until more may be transferred.
+pub(crate) async fn throttle(pace: &Pace, bytes: usize) {
     let wait = pace.pass(bytes);
     if !wait.is_zero() {
         sleep(wait).await;
     }
 }
 
-/// Hands a frame over as soon as the node takes it.
+/// Passes a frame to the node, waiting for credit if necessary.
 pub(crate) async fn deliver(mut frame: Bytes, inbound: &LinkInbound, credit: &Notify) {
     while let Err(refused) = inbound.try_receive(frame) {
         frame = refused;
@@ -85,7 +85,7 @@ pub(crate) async fn deliver(mut frame: Bytes, inbound: &LinkInbound, credit: &No
     }
 }
 
-/// Writes the node's frames, batching those that wait, until the node closes the link.
+/// Writes the node's frames in batches until the node closes the link.
 async fn send(
     mut writer: WriteHalf<'_>,
     mut frames: mpsc::Receiver<Bytes>,
@@ -95,7 +95,7 @@ async fn send(
     while let Some(first) = frames.recv().await {
         let batch = Batch::of(&first, || frames.try_recv().ok());
         timeout(limits.write_timeout, writer.write_all(&batch.bytes)).await??;
-        keep_to(&limits.sending, batch.bytes.len()).await;
+        throttle(&limits.sending, batch.bytes.len()).await;
         for _ in 0..batch.frames {
             inbound.sent();
         }

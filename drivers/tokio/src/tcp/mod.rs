@@ -1,5 +1,5 @@
-//! TCP links on tokio: accepts peers, tells the node about configured ones, and dials those that
-//! the node wants. Limits and framing are those of [`bitcraps_host::tcp`].
+//! The TCP transport on tokio: accepts peers, reports the configured ones to the node, and dials on
+//! its request. Limits and framing come from [`bitcraps_host::tcp`].
 
 mod connection;
 mod listener;
@@ -11,8 +11,8 @@ use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-pub(crate) use self::connection::{deliver, keep_to};
-pub(crate) use self::listener::Door;
+pub(crate) use self::connection::{deliver, throttle};
+pub(crate) use self::listener::RebindingListener;
 pub use bitcraps_host::Links;
 use bitcraps_host::tcp::{ACCEPT_PAUSE, HEAD_START, REMIND, Seats, peer_of, race, unreachable};
 pub use bitcraps_host::tcp::{FRAME_BYTES, Limits, TRANSPORT, TcpConfig, endpoint_of};
@@ -22,7 +22,7 @@ use tokio::runtime::Handle as Runtime;
 use tokio::sync::{Semaphore, watch};
 use tokio::time::{sleep, timeout};
 
-/// The TCP links of one node. Dropping it ends them all.
+/// The TCP links of one node. Dropping it closes them all.
 pub struct Tcp {
     shared: Arc<Shared>,
     stop: Arc<watch::Sender<()>>,
@@ -30,7 +30,7 @@ pub struct Tcp {
     local_addr: Option<SocketAddr>,
 }
 
-/// What all tasks share.
+/// State shared by all tasks.
 struct Shared {
     links: Links,
     limits: Limits,
@@ -43,8 +43,8 @@ impl Tcp {
     /// runtime with I/O and time enabled. Fails if it cannot listen.
     pub fn start(links: Links, config: TcpConfig) -> io::Result<Self> {
         let TcpConfig { listen, peers, limits } = config;
-        let door = listen.map(Door::open).transpose()?;
-        let local_addr = door.as_ref().map(Door::local_addr);
+        let listener = listen.map(RebindingListener::open).transpose()?;
+        let local_addr = listener.as_ref().map(RebindingListener::local_addr);
         let shared = Arc::new(Shared {
             links,
             seats: Seats::new(limits.inbound, limits.inbound_per_source),
@@ -53,21 +53,21 @@ impl Tcp {
         });
         let stop = Arc::new(watch::Sender::new(()));
         let tcp = Self { shared, stop, runtime: Runtime::current(), local_addr };
-        if let Some(door) = door {
+        if let Some(listener) = listener {
             tcp.shared.links.services().works("peers");
-            tcp.spawn(accept(door, tcp.shared.clone(), tcp.stop.subscribe()));
+            tcp.spawn(accept(listener, tcp.shared.clone(), tcp.stop.subscribe()));
         }
-        tcp.obey_dials();
-        tcp.spawn(remind(peers, tcp.shared.clone()));
+        tcp.register_dialer();
+        tcp.spawn(announce_peers(peers, tcp.shared.clone()));
         Ok(tcp)
     }
 
-    /// The address on which it listens, if it does.
+    /// Returns the listen address, if any.
     pub fn local_addr(&self) -> Option<SocketAddr> {
         self.local_addr
     }
 
-    /// Closes all links, and returns when they are closed.
+    /// Closes all links and waits until they are closed.
     pub async fn shut_down(self) {
         self.stop.send_replace(());
         self.stop.closed().await;
@@ -77,8 +77,8 @@ impl Tcp {
         self.runtime.spawn(until(self.stop.subscribe(), work));
     }
 
-    /// Dials whom the node asks for, until this is dropped.
-    fn obey_dials(&self) {
+    /// Registers the dialer, which serves the node's dial requests until `self` is dropped.
+    fn register_dialer(&self) {
         let (shared, runtime) = (self.shared.clone(), self.runtime.clone());
         let stop = Arc::downgrade(&self.stop);
         self.shared.links.dialer(TRANSPORT, move |endpoint| {
@@ -102,15 +102,15 @@ async fn until(mut stop: watch::Receiver<()>, work: impl Future<Output = ()>) {
     }
 }
 
-async fn accept(mut door: Door, shared: Arc<Shared>, stop: watch::Receiver<()>) {
+async fn accept(mut listener: RebindingListener, shared: Arc<Shared>, stop: watch::Receiver<()>) {
     loop {
-        let accepted = door.accept().await;
+        let accepted = listener.accept().await;
         shared.links.services().accepts("peers", &accepted);
         let Ok((stream, source)) = accepted else {
             sleep(ACCEPT_PAUSE).await;
             continue;
         };
-        let Some(seat) = shared.seats.take(source.ip()) else {
+        let Some(permit) = shared.seats.take(source.ip()) else {
             tracing::debug!(%source, "too many connections");
             continue;
         };
@@ -118,13 +118,13 @@ async fn accept(mut door: Door, shared: Arc<Shared>, stop: watch::Receiver<()>) 
         tokio::spawn(until(stop.clone(), async move {
             let endpoint = endpoint_of(&source.to_string());
             shared.serve(stream, Direction::Inbound, endpoint).await;
-            drop(seat);
+            drop(permit);
         }));
     }
 }
 
-/// Tells the node about the configured peers again and again; it decides when to dial them.
-async fn remind(peers: Vec<String>, shared: Arc<Shared>) {
+/// Reports the configured peers to the node periodically; the node decides when to dial them.
+async fn announce_peers(peers: Vec<String>, shared: Arc<Shared>) {
     while !shared.links.are_over() {
         peers.iter().for_each(|peer| shared.links.discovered(endpoint_of(peer)));
         sleep(REMIND).await;
@@ -144,7 +144,7 @@ async fn dial_once(endpoint: Endpoint, shared: &Shared) {
     }
 }
 
-/// Connects to the first address of `peer` that answers.
+/// Connects to the first address of `peer` that accepts.
 pub(crate) async fn connect(peer: &str, limits: &Limits) -> io::Result<TcpStream> {
     timeout(limits.connect_timeout, async {
         race(lookup_host(peer).await?, TcpStream::connect, || sleep(HEAD_START)).await

@@ -1,4 +1,4 @@
-//! The cases of every TCP driver, on tokio.
+//! Runs the shared TCP driver tests on tokio.
 
 #[path = "../../../host/tests/shared/tcp.rs"]
 mod cases;

@@ -32,7 +32,7 @@ fn write(bucket: &Bucket, created: u64, count: usize, name: Option<&str>) {
     upload.write_all(&bytes(count)).unwrap();
     match name {
         Some(name) => upload.finish(name).unwrap(),
-        // As a crash leaves it.
+        // Simulates a crash.
         None => std::mem::forget(upload),
     }
 }
@@ -51,7 +51,7 @@ fn objects(bucket: &Bucket) -> usize {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_was_written_in_parts_is_read_whole() {
+async fn multipart_backup_round_trips() {
     let bucket = bucket();
     for count in [0, 1, 99, 100, 101, 250, 300] {
         write(&bucket, 10, count, Some(NAME));
@@ -67,7 +67,7 @@ async fn what_was_written_in_parts_is_read_whole() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_was_not_finished_is_in_no_list_and_can_be_removed() {
+async fn incomplete_backup_is_unlisted_and_removable() {
     let bucket = bucket();
     write(&bucket, 10, 300, Some(NAME));
     write(&bucket, 20, 300, None);
@@ -101,7 +101,7 @@ async fn missing_parts_and_wrong_lengths_are_noticed() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn every_index_that_is_not_whole_or_means_another_length_is_refused() {
+async fn truncated_or_corrupt_index_is_rejected() {
     let bucket = bucket();
     write(&bucket, 10, 300, Some(NAME));
     let key = bucket.key(NAME);
@@ -109,9 +109,9 @@ async fn every_index_that_is_not_whole_or_means_another_length_is_refused() {
     for length in 0..index.len() {
         wait(bucket.store.put(&key, index.slice(..length).into())).unwrap();
         assert!(content(&bucket, NAME).is_err(), "cut to {length}");
-        assert!(bucket.leftovers(u64::MAX).is_err(), "whose the parts are cannot be said");
+        assert!(bucket.leftovers(u64::MAX).is_err(), "the parts' owner is unknown");
     }
-    // What the header says beyond its folder is compared with what the first part says.
+    // The rest of the header is checked against the first part.
     for position in HEADER_BYTES..index.len() {
         let mut changed = index.to_vec();
         changed[position] ^= 1;
@@ -120,19 +120,19 @@ async fn every_index_that_is_not_whole_or_means_another_length_is_refused() {
     }
 }
 
-/// A request that a store got.
-struct Asked {
+/// A request received by the mock store.
+struct Received {
     line: String,
     headers: Vec<(String, String)>,
 }
 
-impl Asked {
+impl Received {
     fn header(&self, name: &str) -> Option<&str> {
         let header = self.headers.iter().find(|(known, _)| known.eq_ignore_ascii_case(name));
         header.map(|(_, value)| value.as_str())
     }
 
-    /// The answer of a store whose bucket has object lock, and that cannot remove many at once.
+    /// Returns the response of a store with object lock and without bulk deletes.
     fn answer(&self) -> &'static str {
         let has_checksum = ["content-md5", "x-amz-checksum-sha256"];
         match self.line.split(' ').next() {
@@ -146,11 +146,11 @@ impl Asked {
     }
 }
 
-/// A store that answers one request after the other, and passes on what it was asked.
-fn strict_store() -> (SocketAddr, mpsc::Receiver<Asked>) {
+/// Starts a mock store that serves requests sequentially and reports each one.
+fn strict_store() -> (SocketAddr, mpsc::Receiver<Received>) {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let at = listener.local_addr().unwrap();
-    let (sender, asked) = mpsc::channel();
+    let (sender, received) = mpsc::channel();
     std::thread::spawn(move || {
         for stream in listener.incoming() {
             let mut stream = BufReader::new(stream.unwrap());
@@ -166,25 +166,26 @@ fn strict_store() -> (SocketAddr, mpsc::Receiver<Asked>) {
             let Some((line, headers)) = lines.split_first() else { continue };
             let headers = headers.iter().filter_map(|line| line.split_once(": "));
             let headers = headers.map(|(name, value)| (name.to_owned(), value.to_owned()));
-            let asked = Asked { line: line.clone(), headers: headers.collect() };
-            let length = asked.header("content-length").map_or(0, |length| length.parse().unwrap());
+            let received = Received { line: line.clone(), headers: headers.collect() };
+            let length =
+                received.header("content-length").map_or(0, |length| length.parse().unwrap());
             stream.read_exact(&mut vec![0; length]).unwrap();
-            let answer = asked.answer();
+            let answer = received.answer();
             let answer =
                 format!("HTTP/1.1 {answer}\r\nconnection: close\r\ncontent-length: 0\r\n\r\n");
             stream.get_mut().write_all(answer.as_bytes()).unwrap();
-            if sender.send(asked).is_err() {
+            if sender.send(received).is_err() {
                 return;
             }
         }
     });
-    (at, asked)
+    (at, received)
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_strict_store_takes_backups_and_keys_are_read_again() {
+async fn strict_store_accepts_backups_and_credentials_are_reloaded() {
     let directory = tempfile::tempdir().unwrap();
-    let (at, asked) = strict_store();
+    let (at, received) = strict_store();
     let settings = settings::path(directory.path());
     let write_keys = |id: &str, token: &str| {
         let text = format!(
@@ -197,14 +198,14 @@ async fn a_strict_store_takes_backups_and_keys_are_read_again() {
     let bucket = Bucket::open("s3://bucket/prefix", directory.path()).unwrap();
     write(&bucket, 10, 100, Some(NAME));
     for _part_and_index in 0..2 {
-        let put = asked.recv().unwrap();
+        let put = received.recv().unwrap();
         assert!(put.line.starts_with("PUT /bucket/prefix/"), "{}", put.line);
         assert!(put.header("authorization").unwrap().contains("Credential=first/"));
         assert_eq!(put.header("x-amz-security-token"), Some("morning"));
     }
     write_keys("second", "noon");
     wait(bucket.store.delete(&bucket.key(NAME))).unwrap();
-    let delete = asked.recv().unwrap();
+    let delete = received.recv().unwrap();
     assert!(delete.line.starts_with("DELETE /bucket/prefix/10-0-7.backup "), "{}", delete.line);
     assert!(delete.header("authorization").unwrap().contains("Credential=second/"));
     assert_eq!(delete.header("x-amz-security-token"), Some("noon"));

@@ -1,4 +1,4 @@
-//! What can be typed: commands, arguments, flags and their help.
+//! Command-line definitions: commands, arguments, flags and help text.
 
 mod dev;
 mod help;
@@ -22,18 +22,19 @@ use help::{
 pub(crate) use dev::{Dev, Fault};
 pub(crate) use history::History;
 pub(crate) use network::{Invite, Network, NewNetwork};
-pub(crate) use node::{Audit, Backup, Join, Key, NewPassphrase, NodeArgs, Place, Settings, Store};
+pub(crate) use node::{
+    Audit, Backup, BackupTarget, Join, Key, NewPassphrase, NodeArgs, Settings, Store,
+};
 pub(crate) use play::{Call, Play, Screen};
 pub(crate) use table::{
     Hand, HandPlay, HandSimulate, Odds, OpenTable, Receipt, Roll, Table, Verify,
 };
-pub(crate) use words::{BetName, Part, Stake, TableNames, TicketText};
+pub(crate) use words::{BetName, PartialStake, Stake, TableNames, TicketText};
 use words::{any_chips, chips};
 
 const GLOBAL: &str = "Options for every command";
 
-/// A craps table that nobody owns: nodes that need not trust each other agree on bets, dice and
-/// chips
+/// A peer-to-peer craps table: nodes agree on bets, dice and chips without trusting each other
 #[derive(Debug, Parser)]
 #[command(name = "bitcraps", version, after_help = EXAMPLES, max_term_width = 100)]
 pub(crate) struct Cli {
@@ -44,16 +45,15 @@ pub(crate) struct Cli {
 }
 
 impl Cli {
-    /// Reads the command line, or prints what is wrong with it and exits. Tables whose numbers are not
-    /// among `names` get 0.
+    /// Parses the command line, or exits with a usage error. Unknown table names resolve to 0.
     pub(crate) fn read(names: &TableNames) -> Self {
-        let mut command = names.read_by(Self::command());
+        let mut command = names.attach_to(Self::command());
         let mut matches = command.get_matches_mut();
         Self::from_arg_matches_mut(&mut matches)
             .unwrap_or_else(|error| error.format(&mut command).exit())
     }
 
-    /// What the command line says about configuration.
+    /// Returns the settings given on the command line.
     pub(crate) fn flags(&self) -> Flags {
         let layer = match &self.command {
             Command::Node(arguments) => arguments.flags.layer(),
@@ -66,7 +66,7 @@ impl Cli {
                 | Command::Nearby { .. }
                 | Command::Completions { .. }
                 | Command::Man { .. }
-        ) || matches!(&self.command, Command::Verify(verify) if verify.names_what_to_trust());
+        ) || matches!(&self.command, Command::Verify(verify) if verify.has_trust_anchor());
         Flags {
             data_dir: self.global.data_dir.clone(),
             config: self.global.config.clone(),
@@ -92,63 +92,62 @@ pub(crate) struct Global {
     /// Print JSON instead of text
     #[arg(long, global = true, help_heading = GLOBAL)]
     pub(crate) json: bool,
-    /// What to log to standard error, such as `debug` or `bitcraps=trace` [env: BITCRAPS_LOG=]
+    /// Log filter, such as `debug` or `bitcraps=trace`; logs go to stderr [env: BITCRAPS_LOG=]
     #[arg(long, global = true, help_heading = GLOBAL, value_name = "FILTER")]
     pub(crate) log: Option<String>,
-    /// How to write the log [env: BITCRAPS_LOG_FORMAT=] [default: text]
+    /// Log format [env: BITCRAPS_LOG_FORMAT=] [default: text]
     #[arg(long, global = true, help_heading = GLOBAL, value_name = "text|json|logfmt")]
     pub(crate) log_format: Option<String>,
 }
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
-    /// Run a test network on this machine, with bots that play
+    /// Run a local test network with bot players
     Dev(Dev),
-    /// Join a network with a ticket: run a node there and collect the ticket's chips
+    /// Join a network with a ticket: run a node and redeem the ticket's chips
     Join(Join),
     /// Run a node
     Node(NodeArgs),
-    /// Show the state of the node and its network, and what they are waiting for
+    /// Show node and network status, and anything that blocks progress
     Status,
-    /// Check the node for a supervisor: exit code 0 if all is well, 1 if not, 3 if no node answers
+    /// Run a health check: exit code 0 if it passes, 1 if it fails, 3 if the node is unreachable
     Health {
-        /// What to check: whether it runs, is caught up, or has started
+        /// The check to run
         #[arg(value_enum, default_value = "live")]
         probe: Probe,
     },
-    /// Look for what is wrong with the node and its machine, and say what to do; exit code 1 if
-    /// anything is wrong
+    /// Diagnose the node and its machine and suggest fixes; exit code 1 if a check fails
     Doctor,
-    /// Pack what helps to find a fault into one file, without secrets
+    /// Collect diagnostics for a bug report into one archive, without secrets
     Bugreport {
-        /// Where to write it [default: bitcraps-report-TIME.tar.gz in this directory]
+        /// Output file [default: bitcraps-report-TIME.tar.gz in the current directory]
         #[arg(long, value_name = "FILE")]
         out: Option<PathBuf>,
     },
-    /// Find networks on the local network and over Bluetooth; needs no running node
+    /// Discover networks on the LAN and over Bluetooth; does not need a running node
     Nearby {
-        /// How long to search
+        /// Search duration in seconds
         #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u64).range(1..=600))]
         seconds: u64,
     },
-    /// Show how many chips an account has
+    /// Show an account's balance
     Balance {
-        /// An address or key [default: this node's own]
+        /// An address or key [default: this node's account]
         address: Option<String>,
     },
     /// Send chips to another account
     Transfer {
-        /// The recipient's address, which begins with craps1
+        /// The recipient's address, which starts with craps1
         address: String,
-        /// How many chips
+        /// Number of chips
         #[arg(value_parser = chips)]
         amount: u64,
         #[command(flatten)]
         change: Change,
     },
-    /// Choose the name by which other players see you; it can be changed once a day
+    /// Set the name that other players see; it can be changed once a day
     Name {
-        /// The name
+        /// The new name
         name: String,
         #[command(flatten)]
         change: Change,
@@ -156,14 +155,14 @@ pub(crate) enum Command {
     /// Open, fund, show, watch and close tables
     #[command(subcommand)]
     Table(Table),
-    /// Play at a table on one screen: bets, dice, players and chat, by keys that `?` explains
+    /// Play in a full-screen terminal UI with bets, dice, players and chat; press ? for help
     #[command(name = "play", after_help = PLAY_HELP)]
     Screen(Screen),
     #[command(flatten)]
     Play(Play),
-    /// Take back what you have sent and what is not final yet, as far as possible
+    /// Cancel your pending transactions, where still possible
     Cancel,
-    /// Show what happened to your chips: bets, rolls, transfers, and the net of each session
+    /// Show your account history: bets, rolls, transfers and the net result of each session
     #[command(after_help = history::EXAMPLES)]
     History(History),
     /// Chat at a table, or with one peer
@@ -172,16 +171,16 @@ pub(crate) enum Command {
     /// Show the exact odds and house edge of bets
     #[command(after_help = ODDS_EXAMPLES)]
     Odds(Odds),
-    /// Save the receipt of a roll, which proves it to anybody, offline
+    /// Save a roll's receipt, a proof that anyone can verify offline
     #[command(after_help = RECEIPT_EXAMPLES)]
     Receipt(Receipt),
-    /// Check a receipt offline, step by step
+    /// Verify a receipt offline, step by step
     #[command(after_help = VERIFY_EXAMPLES)]
     Verify(Verify),
-    /// Replay hands from a file, export those of a table, or simulate a strategy
+    /// Replay hands from a file, export a table's hands, or simulate a strategy
     #[command(subcommand)]
     Hand(Hand),
-    /// Print a ticket that lets somebody join the network
+    /// Create a ticket that lets someone join the network
     Invite(Invite),
     /// Create networks, and change their validators, rules and keys
     #[command(subcommand)]
@@ -194,36 +193,36 @@ pub(crate) enum Command {
     /// Check, repair and snapshot the node's journal
     #[command(subcommand)]
     Store(Store),
-    /// Make, list, verify and restore encrypted backups
+    /// Create, list, verify and restore encrypted backups
     #[command(subcommand)]
     Backup(Backup),
-    /// Show, check and explain the settings
+    /// Show or validate the configuration, or print a template
     #[command(subcommand)]
     Config(Settings),
-    /// Verify and read the node's signed event log
+    /// Verify and read the node's signed audit log
     #[command(subcommand)]
     Audit(Audit),
-    /// Print completions for a shell
+    /// Print a shell completion script
     #[command(after_help = COMPLETIONS_HELP)]
     Completions {
-        /// The shell
+        /// The shell to generate it for
         shell: clap_complete::Shell,
     },
-    /// Print the manual page, or write those of all commands
+    /// Print the man page, or write man pages for all commands
     Man {
-        /// Write a page for each command into this directory
+        /// Write one page per command to this directory
         #[arg(long, value_name = "DIR")]
         out: Option<PathBuf>,
     },
 }
 
-/// A message to send, or a conversation to read.
+/// Arguments of `chat`.
 #[derive(Debug, Args)]
 pub(crate) struct Chat {
     /// A table's number or name, or a peer's address or key
     #[arg(value_name = "TABLE|PEER")]
     pub(crate) room: String,
-    /// The message [default: none; show recent messages]
+    /// The message to send [default: none; show recent messages]
     pub(crate) text: Vec<String>,
     /// Show recent messages, then new ones as they arrive, until Ctrl-C
     #[arg(long)]
@@ -233,21 +232,21 @@ pub(crate) struct Chat {
     pub(crate) no_wait: bool,
 }
 
-/// Of a command that submits a transaction.
+/// Options of commands that submit a transaction.
 #[derive(Clone, Debug, Args)]
 pub(crate) struct Change {
-    /// A name for this request: repeated with the same key within 24 hours, it counts only once
+    /// Idempotency key: requests that repeat it within 24 hours are executed only once
     #[arg(long, value_name = "KEY")]
     pub(crate) idempotency_key: Option<IdempotencyKey>,
-    /// Print the transaction's id at once instead of waiting until it is final
+    /// Print the transaction id immediately instead of waiting until it is final
     #[arg(long)]
     pub(crate) no_wait: bool,
 }
 
-/// Of a command that applies to one roll of a table.
+/// Options of commands that apply to one roll of a table.
 #[derive(Clone, Copy, Debug, Args)]
 pub(crate) struct Round {
-    /// The roll this is for; refused if the table is at another one [default: the next roll]
+    /// The roll number; the command fails if the table is on another roll [default: the next roll]
     #[arg(long, value_name = "N")]
     pub(crate) round: Option<u64>,
 }
@@ -256,19 +255,19 @@ fn positive() -> clap::builder::RangedU64ValueParser<u64> {
     clap::value_parser!(u64).range(1..)
 }
 
-/// What `health` checks.
+/// The check that `health` runs.
 #[derive(Clone, Copy, Debug, clap::ValueEnum)]
 pub(crate) enum Probe {
-    /// The node runs; only a restart would help one that does not
+    /// The node is running; if this fails, restart it
     Live,
-    /// It is caught up, and players can use it
+    /// The node is caught up and can serve players
     Ready,
-    /// Its start is over
+    /// The node has finished starting
     Startup,
 }
 
 impl Probe {
-    /// Its name in the API.
+    /// Returns the probe's name in the API.
     pub(crate) const fn name(self) -> &'static str {
         match self {
             Self::Live => "live",
@@ -285,19 +284,19 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_definitions_are_consistent() {
+    fn definitions_pass_clap_assertions() {
         Cli::command().debug_assert();
     }
 
     #[test]
-    fn bets_are_typed_in_words_or_in_one() {
+    fn bet_parses_from_one_or_several_arguments() {
         let bet = |words: &[&str]| {
             let line = ["bitcraps", "bet", "1"].iter().chain(words);
             match Cli::try_parse_from(line).map(|cli| cli.command) {
                 Ok(Command::Play(Play::Bet { stake, .. })) => {
                     format!("{} {}", stake.bet, stake.amount)
                 }
-                Ok(other) => panic!("{other:?} is no bet"),
+                Ok(other) => panic!("{other:?} is not a bet"),
                 Err(error) => error.to_string(),
             }
         };
@@ -312,13 +311,13 @@ mod tests {
     }
 
     #[test]
-    fn tables_have_names() {
+    fn table_names_resolve_to_numbers() {
         let read = |names: &TableNames| {
             let line = ["bitcraps", "table", "show", "kitchen"];
-            let mut matches = names.read_by(Cli::command()).get_matches_from(line);
+            let mut matches = names.attach_to(Cli::command()).get_matches_from(line);
             match Cli::from_arg_matches_mut(&mut matches).unwrap().command {
                 Command::Table(Table::Show { table }) => table,
-                other => panic!("{other:?} shows no table"),
+                other => panic!("{other:?} is not `table show`"),
             }
         };
         let names = TableNames::default();
@@ -328,7 +327,7 @@ mod tests {
     }
 
     #[test]
-    fn a_stake_of_nothing_is_a_mistake_of_usage() {
+    fn zero_or_negative_stake_is_a_usage_error() {
         let parse = |line: &str| Cli::try_parse_from(line.split(' '));
         assert!(parse("bitcraps bet 1 pass 10 --round 3").is_ok());
         assert!(parse("bitcraps bet 1 pass 0").is_err());

@@ -1,4 +1,4 @@
-//! Creating networks, changing the key of a private one, and inviting people.
+//! Arguments of `network` and `invite`.
 
 use std::path::PathBuf;
 
@@ -13,24 +13,24 @@ pub(crate) enum Network {
     /// Create a network from its validators' cards
     #[command(after_help = NETWORK_EXAMPLES)]
     New(NewNetwork),
-    /// Print the newest final block header, for checking receipts without the genesis file
+    /// Print the latest final block header, for verifying receipts without the genesis file
     Header,
-    /// Propose a new key for a private network, as one of its validators
+    /// Propose a new key for a private network (validators only)
     #[command(after_help = ROTATE_HELP)]
     Rotate {
-        /// Leave out this member, an address or key; validators cannot be left out
-        #[arg(long, value_name = "WHO")]
+        /// Exclude this member (an address or key); validators cannot be excluded
+        #[arg(long, value_name = "MEMBER")]
         without: Vec<String>,
-        /// Add or keep this member, an address or key
-        #[arg(long, value_name = "WHO")]
+        /// Add or keep this member (an address or key)
+        #[arg(long, value_name = "MEMBER")]
         with: Vec<String>,
         /// Show the member list without proposing a key
         #[arg(long)]
         dry_run: bool,
-        /// Leave out accounts whose origin this node cannot trace
+        /// Exclude accounts whose origin this node cannot trace
         #[arg(long)]
         without_undecided: bool,
-        /// Do not ask for confirmation in a terminal
+        /// Skip the confirmation prompt
         #[arg(long)]
         yes: bool,
     },
@@ -39,75 +39,74 @@ pub(crate) enum Network {
         /// The proposal's id, 64 hexadecimal digits
         rotation: String,
     },
-    /// Show who validates, and which changes wait for approval
+    /// Show the validators and the changes that await approval
     Changes,
-    /// Propose that validators join or leave, as one of them
+    /// Propose adding or removing validators (validators only)
     #[command(after_help = CHANGE_HELP)]
     Change {
-        /// Let somebody join: the card that `key card` prints there
+        /// Add a validator: the card that `key card` prints on its node
         #[arg(long = "add", value_name = "CARD")]
         add: Vec<String>,
-        /// Let a validator leave: a name, an address, a key or its first digits
+        /// Remove a validator: a name, an address, a key or a key prefix
         #[arg(long = "remove", value_name = "NAME")]
         remove: Vec<String>,
-        /// Go on by newer rules, whose number `network changes` shows
+        /// Switch to this version of the protocol rules; see `network changes`
         #[arg(long, value_name = "NUMBER")]
         rules: Option<u32>,
     },
     /// Approve a change that another validator proposed
     Approve {
-        /// Who proposed it; not needed if there is one proposal only
+        /// The proposer; optional if there is only one proposal
         proposer: Option<String>,
     },
-    /// Leave the first rules, under which validators cannot change, as the owner of one
+    /// Vote to upgrade from rules 1, under which validators cannot change (validators only)
     #[command(after_help = UPGRADE_HELP)]
     Upgrade,
 }
 
 #[derive(Debug, Args)]
 pub(crate) struct NewNetwork {
-    /// A validator's card, as `key card` prints it; repeat the flag for each validator
+    /// A validator's card, from `key card`; repeat the flag for each validator
     #[arg(long = "validator", value_name = "CARD", required = true)]
     pub(crate) validators: Vec<String>,
     /// The network's name
     #[arg(long, default_value = "bitcraps")]
     pub(crate) name: String,
-    /// Chips for each validator to start with; none are ever added later
+    /// Initial chips for each validator; the total supply is fixed
     #[arg(long, default_value_t = 1_000_000, value_parser = any_chips)]
     pub(crate) chips: u64,
     /// Where to write the genesis file [default: genesis in the data directory]
     #[arg(long, value_name = "FILE")]
     pub(crate) out: Option<PathBuf>,
-    /// Generate the dice key on this machine instead of jointly by the validators: whoever runs
-    /// this could know every roll
+    /// Generate the dice key on this machine instead of by distributed key generation. Insecure:
+    /// whoever runs this could predict every roll
     #[arg(long)]
     pub(crate) insecure_dealer: bool,
-    /// Make the network private: its traffic is encrypted with a key that only invited members
-    /// get. The key is written beside the genesis file. Give both files to the other validators,
-    /// and keep the key secret
+    /// Make the network private: its traffic is encrypted with a key that only invited members get.
+    /// The key is written next to the genesis file. Give both files to the other validators, and
+    /// keep the key secret
     #[arg(long)]
     pub(crate) private: bool,
 }
 
 #[derive(Debug, Args)]
 pub(crate) struct Invite {
-    /// Chips from this node's account, for whoever redeems the ticket first
+    /// Chips to attach from this node's account; whoever redeems the ticket first gets them
     #[arg(long, default_value_t = 0, value_parser = any_chips)]
     pub(crate) chips: u64,
-    /// A table to invite to, by number or name
+    /// The table to invite to, by number or name
     #[arg(long)]
     pub(crate) table: Option<u32>,
-    /// Make a ticket for `bitcraps relay`, without the key of a private network
+    /// Create a ticket for `bitcraps relay`; it omits a private network's key
     #[arg(long)]
     pub(crate) relay: bool,
-    /// Print a link with the ticket, for somebody who plays in a browser; the node must serve the page
-    /// (`--web`)
+    /// Print a link for playing in a browser; the node must run with `--web`
     #[arg(long, conflicts_with = "relay")]
     pub(crate) link: bool,
-    /// Show the ticket or the link as a QR code too; needs about 70 columns and 36 lines
+    /// Also show the ticket or link as a QR code; needs about 70 columns and 36 lines
     #[arg(long)]
     pub(crate) qr: bool,
-    /// A name for this request: repeated with the same key within 24 hours, it counts only once
+    /// Idempotency key: requests that repeat it within 24 hours are executed only once
     #[arg(long, value_name = "KEY")]
     pub(crate) idempotency_key: Option<IdempotencyKey>,
 }

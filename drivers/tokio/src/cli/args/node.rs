@@ -1,4 +1,4 @@
-//! What operators type: the flags of a node, and commands for its key, journal, log and backups.
+//! Arguments for operators: node flags, and the commands for keys, journal, audit log and backups.
 
 use std::path::PathBuf;
 
@@ -11,31 +11,31 @@ use super::help::{IMPORT_HELP, REPAIR_HELP, RESTORE_HELP, SEAL_HELP, SNAPSHOT_HE
 
 #[derive(Clone, Debug, Default, Args)]
 pub(crate) struct NodeFlags {
-    /// The kind of machine, which decides other defaults; `config show` tells which. `mobile` turns
-    /// Bluetooth on and saves power, and leaves TCP off unless --listen or --peers is given [env:
-    /// BITCRAPS_PROFILE=, or BITCRAPS_MOBILE_MODE=true] [default: desktop]
+    /// A preset for other defaults; see `config show`. `mobile` enables Bluetooth, saves power, and
+    /// disables TCP unless --listen or --peers is given [env: BITCRAPS_PROFILE=, or
+    /// BITCRAPS_MOBILE_MODE=true] [default: desktop]
     #[arg(long, value_name = "desktop|mobile|server|testing")]
     pub(crate) profile: Option<String>,
-    /// Address on which to accept peers, or off [env: BITCRAPS_LISTEN=] [default: 0.0.0.0:7711,
+    /// Address to listen on for peers, or off [env: BITCRAPS_LISTEN=] [default: 0.0.0.0:7711,
     /// or after `join` a free port that later starts reuse, or off if mobile]
     #[arg(long, value_name = "IP:PORT")]
     pub(crate) listen: Option<String>,
-    /// Peers to connect to at first, separated by commas [env: BITCRAPS_PEERS=]
+    /// Initial peers to connect to, comma-separated [env: BITCRAPS_PEERS=]
     #[arg(long, value_name = "HOST:PORT", value_delimiter = ',', alias = "peer")]
     pub(crate) peers: Option<Vec<String>>,
-    /// Addresses at which others can reach this node, separated by commas; they go into tickets
-    /// [env: BITCRAPS_ADVERTISE=] [default: what it listens on]
+    /// Public addresses of this node, comma-separated; included in tickets [env:
+    /// BITCRAPS_ADVERTISE=] [default: the listen address]
     #[arg(long, value_name = "HOST:PORT", value_delimiter = ',')]
     pub(crate) advertise: Option<Vec<String>>,
-    /// Announce this node on the local network and look for others there. A node that listens
-    /// on loopback only is never announced [env: BITCRAPS_LAN=] [default: on, or off if mobile]
+    /// Announce this node and discover others on the local network. A node that listens only on
+    /// loopback is never announced [env: BITCRAPS_LAN=] [default: on, or off if mobile]
     #[arg(long, value_name = "on|off")]
     pub(crate) lan: Option<String>,
-    /// Connect over Bluetooth LE too; needs a program built with `--features bluetooth` [env:
+    /// Also connect over Bluetooth LE; requires a build with `--features bluetooth` [env:
     /// BITCRAPS_BLUETOOTH=] [default: off, or on if mobile]
     #[arg(long, value_name = "on|off")]
     pub(crate) bluetooth: Option<String>,
-    /// Bluetooth adapters to use, separated by commas [env: BITCRAPS_ADAPTERS=] [default: all]
+    /// Bluetooth adapters to use, comma-separated [env: BITCRAPS_ADAPTERS=] [default: all]
     #[arg(long, value_name = "NAME", value_delimiter = ',')]
     pub(crate) adapters: Option<Vec<String>>,
     /// Maximum size of a Bluetooth frame, 18 to 510 bytes; lower it if an adapter loses long
@@ -48,71 +48,71 @@ pub(crate) struct NodeFlags {
     /// Exchange the addresses of known nodes with peers [env: BITCRAPS_EXCHANGE=] [default: on]
     #[arg(long, value_name = "on|off")]
     pub(crate) exchange: Option<String>,
-    /// Peers and addresses to admit always and never ban, even if --deny matches them;
-    /// separated by commas, * matches any text [env: BITCRAPS_ALLOW=]
+    /// Peers and addresses to always accept and never ban, even if --deny matches them;
+    /// comma-separated, * is a wildcard [env: BITCRAPS_ALLOW=]
     #[arg(long, value_name = "peer:HEX|address:HOST", value_delimiter = ',')]
     pub(crate) allow: Option<Vec<String>>,
-    /// Peers and addresses to refuse; written like --allow [env: BITCRAPS_DENY=]
+    /// Peers and addresses to reject; same syntax as --allow [env: BITCRAPS_DENY=]
     #[arg(long, value_name = "peer:HEX|address:HOST", value_delimiter = ',')]
     pub(crate) deny: Option<Vec<String>>,
-    /// Which blocks to keep: all (archive), or at least the newest 131,072 (full) or 4,096
-    /// (light). Receipts, statistics and exports reach back no further [env: BITCRAPS_HISTORY=]
+    /// Block retention: all (archive), or at least the latest 131,072 (full) or 4,096 (light).
+    /// Receipts, statistics and exports cover only retained blocks [env: BITCRAPS_HISTORY=]
     /// [default: archive]
     #[arg(long, value_name = "archive|full|light")]
     pub(crate) history: Option<String>,
-    /// Run a light node: it plays without keeping blocks, never votes, and has other nodes prove
-    /// accounts and tables [env: BITCRAPS_LIGHT=on]
+    /// Run a light node: it stores no blocks, never votes, and gets proofs of accounts and tables
+    /// from other nodes [env: BITCRAPS_LIGHT=on]
     #[arg(long)]
     pub(crate) light: bool,
-    /// Back up to this directory or s3://BUCKET/PREFIX every hour, in full once a day, and keep
-    /// backups for 30 days [env: BITCRAPS_BACKUP=]
-    #[arg(long, value_name = "PLACE")]
+    /// Back up to this directory or s3://BUCKET/PREFIX: incrementally every hour, in full once a
+    /// day. Backups are retained for 30 days [env: BITCRAPS_BACKUP=]
+    #[arg(long, value_name = "TARGET")]
     pub(crate) backup: Option<String>,
-    /// Serve the API on this loopback address too, to clients that send the token in api.token
-    /// [env: BITCRAPS_API=]
+    /// Also serve the API on this loopback address; clients must send the token in api.token [env:
+    /// BITCRAPS_API=]
     #[arg(long, value_name = "IP:PORT")]
     pub(crate) api: Option<String>,
-    /// Serve health and metrics on this address, to anybody who can reach it [env:
+    /// Serve health checks and metrics on this address, without authentication [env:
     /// BITCRAPS_MONITOR=] [default: off; 127.0.0.1:7714 if no address is given]
     #[arg(long, value_name = "IP:PORT", num_args = 0..=1, default_missing_value = "on")]
     pub(crate) monitor: Option<String>,
-    /// Found a network with these nodes, itself included, if there is none yet: the address of
-    /// --monitor at each, separated by commas. Whoever answers there becomes a validator [env:
+    /// Bootstrap a network with these nodes if there is none yet: the --monitor address of each,
+    /// including this one, comma-separated. Any node that answers there becomes a validator [env:
     /// BITCRAPS_FOUND=]
     #[arg(long, value_name = "HOST:PORT", value_delimiter = ',')]
     pub(crate) found: Option<Vec<String>>,
-    /// Serve the page with which people play in a browser, and its links to this node [env:
+    /// Serve the web page, and accept its WebSocket connections, on this address [env:
     /// BITCRAPS_WEB=] [default: off; 0.0.0.0:7713 if no address is given]
     #[arg(long, value_name = "IP:PORT", num_args = 0..=1, default_missing_value = "on")]
     pub(crate) web: Option<String>,
-    /// Where others find that page, such as the HTTPS address of a proxy [env:
-    /// BITCRAPS_WEB_URL=] [default: its address]
+    /// Public URL of the web page, such as the HTTPS address of a reverse proxy [env:
+    /// BITCRAPS_WEB_URL=] [default: the --web address]
     #[arg(long, value_name = "URL")]
     pub(crate) web_url: Option<String>,
-    /// Take part in the chat; without, this node says nothing and shows nothing that others say
-    /// [env: BITCRAPS_CHAT=] [default: on]
+    /// Enable chat; when off, this node neither sends nor shows messages [env: BITCRAPS_CHAT=]
+    /// [default: on]
     #[arg(long, value_name = "on|off")]
     pub(crate) chat: Option<String>,
-    /// What to demand before the node starts, such as a sealed identity [env: BITCRAPS_SECURITY=]
-    /// [default: development]
+    /// Security level: requirements checked at startup, such as a sealed identity [env:
+    /// BITCRAPS_SECURITY=] [default: development]
     #[arg(long, value_name = "development|staging|production|high")]
     pub(crate) security: Option<String>,
-    /// The most open tables that this node's player may own [env: BITCRAPS_MAX_GAMES=] [default:
-    /// off]
+    /// Maximum number of open tables that this node's player may own [env: BITCRAPS_MAX_GAMES=]
+    /// [default: off]
     #[arg(long, value_name = "N")]
     pub(crate) max_games: Option<String>,
-    /// How long a connection that others opened may last, such as 3600 or 12h; they can connect
-    /// again [env: BITCRAPS_SESSION_TIMEOUT=] [default: off]
+    /// Maximum lifetime of an inbound connection, such as 3600 or 12h; the peer can reconnect [env:
+    /// BITCRAPS_SESSION_TIMEOUT=] [default: off]
     #[arg(long, value_name = "TIME")]
     pub(crate) session_timeout: Option<String>,
-    /// The most that all connections over TCP send, and the most that they receive, in megabits a
-    /// second [env: BITCRAPS_MAX_BANDWIDTH_MBPS=] [default: off]
+    /// Bandwidth limit for all TCP connections together, in megabits per second in each direction
+    /// [env: BITCRAPS_MAX_BANDWIDTH_MBPS=] [default: off]
     #[arg(long, value_name = "MBPS")]
     pub(crate) max_bandwidth_mbps: Option<String>,
 }
 
 impl NodeFlags {
-    /// The same as a layer of the configuration.
+    /// Converts the flags to a configuration layer.
     pub(super) fn layer(&self) -> Layer {
         let flags = self.clone();
         Layer {
@@ -152,16 +152,15 @@ impl NodeFlags {
 pub(crate) struct NodeArgs {
     #[command(flatten)]
     pub(crate) flags: NodeFlags,
-    /// The network's genesis file, as `network new` writes it; needed only once
+    /// The genesis file written by `network new`; needed only on the first start
     #[arg(long, value_name = "FILE")]
     pub(crate) genesis: Option<PathBuf>,
-    /// The key file of a private network, as `network new --private` writes it; needed only
-    /// once
+    /// The key file written by `network new --private`; needed only on the first start
     #[arg(long, value_name = "FILE")]
     pub(crate) network_key: Option<PathBuf>,
-    /// Vote although this validator's journal was lost, without asking the others how far it
-    /// had voted. It may contradict an earlier vote and be punished for that: use it only if
-    /// they cannot tell (three validators or fewer, or too many lost journals)
+    /// Vote even though this validator's journal was lost, without asking its peers how far it had
+    /// voted. It may contradict an earlier vote and be penalized. Use only if the peers cannot
+    /// answer (three validators or fewer, or too many lost journals)
     #[arg(long)]
     pub(crate) accept_lost_journal: bool,
 }
@@ -184,7 +183,7 @@ pub(crate) enum Key {
         #[command(flatten)]
         new: NewPassphrase,
     },
-    /// Remove the passphrase; only the file's permissions protect the key then
+    /// Remove the passphrase; the key is then protected only by file permissions
     Unseal,
     /// Change the passphrase
     Passphrase {
@@ -203,8 +202,8 @@ pub(crate) enum Key {
 
 #[derive(Clone, Debug, Default, Args)]
 pub(crate) struct NewPassphrase {
-    /// File with the new passphrase on its first line, readable by its owner only [default:
-    /// ask]
+    /// Read the new passphrase from the first line of this file, which only its owner may read
+    /// [default: prompt]
     #[arg(long, value_name = "FILE")]
     pub(crate) new_passphrase_file: Option<PathBuf>,
 }
@@ -213,9 +212,9 @@ pub(crate) struct NewPassphrase {
 pub(crate) enum Settings {
     /// Show every setting and where its value comes from
     Show,
-    /// Check all settings, and name everything that is wrong; exit code 2 if anything is
+    /// Validate the configuration and list all problems; exit code 2 if there are any
     Check,
-    /// Print a configuration file that explains every setting
+    /// Print a commented configuration file with every setting
     Template,
 }
 
@@ -225,25 +224,24 @@ pub(crate) enum Audit {
     Verify,
     /// Count the events of each kind
     Report,
-    /// Print all events as lines of JSON
+    /// Print all events as JSON lines
     Export,
 }
 
 #[derive(Clone, Debug, Args)]
-pub(crate) struct Place {
-    /// Where the backups are: a directory, or s3://BUCKET/PREFIX [default: `backup` in the
-    /// configuration]
-    #[arg(long, value_name = "PLACE")]
+pub(crate) struct BackupTarget {
+    /// Backup location: a directory, or s3://BUCKET/PREFIX [default: the `backup` setting]
+    #[arg(long, value_name = "TARGET")]
     pub(crate) target: Option<String>,
 }
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum Backup {
-    /// Back up what is new since the last backup; the node may be running
+    /// Create an incremental backup; the node may be running
     Create {
         #[command(flatten)]
-        target: Place,
-        /// Back up everything, whatever backups there are
+        target: BackupTarget,
+        /// Create a full backup, even if earlier backups exist
         #[arg(long)]
         full: bool,
         /// Only show what would be backed up
@@ -253,34 +251,34 @@ pub(crate) enum Backup {
     /// List the backups, oldest first
     List {
         #[command(flatten)]
-        target: Place,
+        target: BackupTarget,
     },
-    /// Check a backup and those it builds on, by replaying them as a starting node would
+    /// Verify a backup and those it depends on by replaying them as a starting node would
     Verify {
         #[command(flatten)]
-        target: Place,
+        target: BackupTarget,
         /// Name of the backup [default: the newest of this identity]
         name: Option<String>,
     },
-    /// Verify a backup and write it into the data directory
+    /// Verify a backup and restore it into the data directory
     #[command(after_help = RESTORE_HELP)]
     Restore {
         #[command(flatten)]
-        target: Place,
+        target: BackupTarget,
         /// Name of the backup [default: the newest of this identity]
         name: Option<String>,
-        /// Verify only, and write nothing
+        /// Only verify; write nothing
         #[arg(long)]
         dry_run: bool,
     },
-    /// Delete old backups that no newer one needs, and the remains of unfinished ones
+    /// Delete old backups that no newer one depends on, and incomplete backups
     Prune {
         #[command(flatten)]
-        target: Place,
+        target: BackupTarget,
         /// Keep backups younger than this many days
         #[arg(long, default_value_t = 30)]
         keep_days: u64,
-        /// Keep unfinished backups begun within this many hours: they may still be in progress
+        /// Keep incomplete backups started within this many hours, which may still be in progress
         #[arg(long, default_value_t = UNFINISHED_HOURS)]
         unfinished_hours: u64,
         /// Only show what would be deleted
@@ -291,7 +289,7 @@ pub(crate) enum Backup {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum Store {
-    /// Check the whole journal of a stopped node; changes nothing
+    /// Check the whole journal of a stopped node, without modifying it
     Check,
     /// Repair the journal of a stopped node by keeping the blocks before the damage
     #[command(after_help = REPAIR_HELP)]
@@ -300,7 +298,7 @@ pub(crate) enum Store {
         #[arg(long)]
         dry_run: bool,
     },
-    /// Save the state of the next final block, so that the next start is fast
+    /// Take a snapshot at the next final block, to speed up the next start
     #[command(after_help = SNAPSHOT_HELP)]
     Snapshot,
 }

@@ -1,9 +1,9 @@
-//! What players type at a table.
+//! Arguments of the commands for playing at a table.
 
 use clap::{Args, Subcommand};
 
 use super::help::bets;
-use super::{BetName, Change, Part, Round, Stake};
+use super::{BetName, Change, PartialStake, Round, Stake};
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum Play {
@@ -21,7 +21,7 @@ pub(crate) enum Play {
         #[command(flatten)]
         change: Change,
     },
-    /// Make a bet, or add to one
+    /// Place a bet, or add to one
     #[command(after_help = bets(), override_usage = "bitcraps bet [OPTIONS] <TABLE> <BET> <AMOUNT>")]
     Bet {
         /// The table's number or name
@@ -33,23 +33,23 @@ pub(crate) enum Play {
         #[command(flatten)]
         change: Change,
     },
-    /// Take a bet down, or part of it
+    /// Take down all or part of a bet
     #[command(override_usage = "bitcraps down [OPTIONS] <TABLE> <BET> [AMOUNT]")]
     Down {
         /// The table's number or name
         table: u32,
         #[command(flatten)]
-        part: Part,
+        part: PartialStake,
         #[command(flatten)]
         round: Round,
         #[command(flatten)]
         change: Change,
     },
-    /// Turn a bet on: it wins and loses, on the come-out roll too
+    /// Turn a bet on: it works on every roll, including the come-out
     On(Call),
     /// Turn a bet off: it neither wins nor loses until you turn it on again
     Off(Call),
-    /// Say that you are done betting: once everybody is, the dice can roll early
+    /// Finish betting; once all players are ready, the dice can be rolled early
     Ready {
         /// The table's number or name
         table: u32,
@@ -58,7 +58,7 @@ pub(crate) enum Play {
         #[command(flatten)]
         change: Change,
     },
-    /// Roll the dice, if you are the shooter, and show them
+    /// Roll the dice and show the result (shooter only)
     Roll {
         /// The table's number or name
         table: u32,
@@ -67,7 +67,7 @@ pub(crate) enum Play {
         #[command(flatten)]
         change: Change,
     },
-    /// Pass the dice to the next player, if you are the shooter
+    /// Pass the dice to the next player (shooter only)
     PassDice {
         /// The table's number or name
         table: u32,
@@ -78,21 +78,20 @@ pub(crate) enum Play {
     },
 }
 
-/// The whole table on one screen.
+/// Arguments of `play`.
 #[derive(Debug, Args)]
 pub(crate) struct Screen {
-    /// The table's number or name [default: the only one, or choose from a list]
+    /// The table's number or name [default: the only open table, or choose from a list]
     pub(crate) table: Option<u32>,
-    /// Say everything line by line, for screen readers and pipes, and read commands such as
-    /// `bet pass 10`
+    /// Line mode for screen readers and pipes: print events, read commands such as `bet pass 10`
     #[arg(long)]
     pub(crate) plain: bool,
-    /// Draw with ASCII signs only [default: what the locale says]
+    /// Use only ASCII characters [default: depends on the locale]
     #[arg(long, conflicts_with = "plain")]
     pub(crate) ascii: bool,
 }
 
-/// A bet to be turned on or off.
+/// Arguments of `on` and `off`.
 #[derive(Debug, Args)]
 pub(crate) struct Call {
     /// The table's number or name

@@ -1,5 +1,4 @@
-//! What clap cannot read word by word: bets of several words, amounts as people write them, and tables
-//! by name.
+//! Custom argument parsers: multi-word bets, formatted amounts and table names.
 
 use std::collections::BTreeMap;
 use std::ffi::OsStr;
@@ -14,21 +13,21 @@ use clap::{Arg, ArgAction, ArgMatches, Args, Command, Error, FromArgMatches};
 
 use super::Roll;
 
-/// A bet and its stake, typed as `pass 10` or `place 6 12`.
+/// A bet and its stake, written as `pass 10` or `place 6 12`.
 #[derive(Debug)]
 pub(crate) struct Stake {
     pub(crate) bet: String,
     pub(crate) amount: u64,
 }
 
-/// A bet, and how much of it if that was typed.
+/// A bet with an optional amount.
 #[derive(Debug)]
-pub(crate) struct Part {
+pub(crate) struct PartialStake {
     pub(crate) bet: String,
     pub(crate) amount: Option<u64>,
 }
 
-/// A bet alone.
+/// A bet without an amount.
 #[derive(Debug)]
 pub(crate) struct BetName(pub(crate) String);
 
@@ -44,13 +43,13 @@ impl Deref for TicketText {
     }
 }
 
-/// Implements clap's traits for a type that is read from all words that are left.
-macro_rules! read_from_words {
+/// Implements clap's traits for a type that is parsed from all remaining arguments.
+macro_rules! parse_from_words {
     ($($type:ident: $name:literal, $help:literal, $read:expr;)+) => {$(
         impl Args for $type {
             fn augment_args(command: Command) -> Command {
                 let words = Arg::new("words").value_name($name).help($help);
-                // Flags may stand between them.
+                // Flags may appear between the words.
                 command.arg(words.num_args(1..).action(ArgAction::Append).required(true))
             }
 
@@ -77,39 +76,39 @@ macro_rules! read_from_words {
     )+};
 }
 
-read_from_words! {
-    Stake: "BET AMOUNT", "Which bet, and how many chips: pass 10, or place 6 12", |text| {
+parse_from_words! {
+    Stake: "BET AMOUNT", "The bet and the number of chips: pass 10, or place 6 12", |text| {
         let (bet, Chips(amount)) = spoken::stake(text)?;
         spoken::some(Chips(amount))?;
         Ok(Stake { bet: bet.to_string(), amount })
     };
-    Part: "BET [AMOUNT]", "Which bet, and how many of its chips [default: all]", |text| {
+    PartialStake: "BET [AMOUNT]", "The bet and the chips to take down [default: all]", |text| {
         let (bet, amount) = spoken::part(text)?;
         let amount = amount.map(spoken::some).transpose()?;
-        Ok(Part { bet: bet.to_string(), amount: amount.map(|Chips(amount)| amount) })
+        Ok(PartialStake { bet: bet.to_string(), amount: amount.map(|Chips(amount)| amount) })
     };
-    TicketText: "TICKET", "The ticket: one word that begins with ticket", |text| {
+    TicketText: "TICKET", "The ticket: a string that starts with `ticket`", |text| {
         Ok(TicketText(text.to_owned()))
     };
-    BetName: "BET", "Which bet, such as place 6", |text| {
+    BetName: "BET", "The bet, such as place 6", |text| {
         Ok(BetName(spoken::bet(text)?.to_string()))
     };
 }
 
-/// Reads at least one chip, such as `1,000` or `$10`.
+/// Parses a positive number of chips, such as `1,000` or `$10`.
 pub(super) fn chips(text: &str) -> Result<u64, Misread> {
     spoken::chips(text).and_then(spoken::some).map(|Chips(number)| number)
 }
 
-/// Reads a number of chips that may be zero.
+/// Parses a number of chips that may be zero.
 pub(super) fn any_chips(text: &str) -> Result<u64, Misread> {
     spoken::chips(text).map(|Chips(number)| number)
 }
 
-/// The names of tables on a command line.
+/// Resolves table names on a command line.
 ///
-/// Only a node knows their numbers, and which node that is depends on the rest of the line. So the
-/// line is read twice if it has names: first to find them, then with their numbers.
+/// Only a node can map names to numbers, and the command line selects the node. A line with names
+/// is therefore parsed twice: first to collect them, then with their numbers.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct TableNames {
     numbers: BTreeMap<String, u32>,
@@ -117,32 +116,32 @@ pub(crate) struct TableNames {
 }
 
 impl TableNames {
-    /// The names with their numbers.
+    /// Creates a resolver from a map of names to numbers.
     pub(crate) fn new(numbers: BTreeMap<String, u32>) -> Self {
         Self { numbers, unknown: Arc::default() }
     }
 
-    /// The names whose numbers were missing.
+    /// Returns the names that could not be resolved.
     pub(crate) fn unknown(&self) -> Vec<String> {
         self.unknown.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
-    /// Lets every argument for a table be a name.
-    pub(super) fn read_by(&self, command: Command) -> Command {
+    /// Makes every table argument of `command` accept a name.
+    pub(super) fn attach_to(&self, command: Command) -> Command {
         let command = command.mut_args(|argument| match argument.get_id().as_str() {
             "table" => argument.value_parser(self.clone()),
-            "roll" => argument.value_parser(Rolls(self.clone())),
+            "roll" => argument.value_parser(RollParser(self.clone())),
             _ => argument,
         });
-        command.mut_subcommands(|command| self.read_by(command))
+        command.mut_subcommands(|command| self.attach_to(command))
     }
 }
 
-/// Reads one roll of a table, which may have a name: `kitchen:17`.
+/// Parses a roll whose table may be given by name: `kitchen:17`.
 #[derive(Clone)]
-struct Rolls(TableNames);
+struct RollParser(TableNames);
 
-impl TypedValueParser for Rolls {
+impl TypedValueParser for RollParser {
     type Value = Roll;
 
     fn parse_ref(

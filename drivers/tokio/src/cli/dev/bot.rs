@@ -1,5 +1,5 @@
-//! A bot: sits down at the table, bets a random mix, says that it is ready, and throws the dice
-//! when it is its turn. It plays through a node's API like anybody else.
+//! A bot that sits down, places random bets, signals ready, and rolls when it is the shooter. It
+//! uses a node's API like any other player.
 
 use std::pin::pin;
 use std::time::{Duration, Instant};
@@ -10,27 +10,27 @@ use bitcraps_tokio::client::{Client, ClientError, Events};
 use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 
+use super::humans::Humans;
 use super::measure::Shared;
-use super::humans::People;
 use crate::cli::events::non_table_event;
 
-/// How long a bot waits for news before it looks again.
-const PATIENCE: Duration = Duration::from_millis(500);
-/// How many bets a bot makes for one roll at most.
-const BETS: u64 = 3;
+/// The polling interval while there are no events.
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
+/// The maximum number of bets per roll.
+const MAX_BETS: u64 = 3;
 
 #[derive(Clone)]
 pub(super) struct Bot {
     pub(super) client: Client,
     pub(super) table: u32,
     pub(super) rng: Rng,
-    pub(super) people: People,
-    /// How long it shakes the dice.
-    pub(super) pace: Duration,
+    pub(super) humans: Humans,
+    /// The delay before rolling.
+    pub(super) roll_delay: Duration,
     pub(super) measurements: Shared,
 }
 
-/// Where a bot is in the game.
+/// A bot's progress in the current round.
 struct Turn {
     own: String,
     /// The round for which it has bet.
@@ -38,7 +38,7 @@ struct Turn {
 }
 
 impl Bot {
-    /// Plays until `stop`, or until its node no longer answers.
+    /// Plays until `stop` is set or the node fails.
     pub(super) async fn play(mut self, mut stop: watch::Receiver<bool>) -> Result<(), ClientError> {
         self.client = self.client.with_retries(u32::MAX);
         let play = async {
@@ -47,7 +47,7 @@ impl Bot {
             let mut turn = Turn { own, bet_for: None };
             loop {
                 self.act(&mut turn).await?;
-                news(&mut events).await?;
+                wait_for_change(&mut events).await?;
             }
         };
         tokio::select! {
@@ -59,7 +59,7 @@ impl Bot {
     async fn act(&mut self, turn: &mut Turn) -> Result<(), ClientError> {
         let table = self.table;
         // A player's node may still be catching up.
-        let Some(view) = look(&self.client, table).await? else { return Ok(()) };
+        let Some(view) = find_table(&self.client, table).await? else { return Ok(()) };
         let is_seated = view.seats.iter().any(|seat| seat.player == turn.own && !seat.leaving);
         if view.rolling {
             return Ok(());
@@ -69,19 +69,19 @@ impl Bot {
             return Ok(());
         }
         let round = view.round;
-        if view.shooter.as_ref() == Some(&turn.own) && self.people.want_the_dice(&view) {
+        if view.shooter.as_ref() == Some(&turn.own) && self.humans.want_the_dice(&view) {
             self.attempt(OperationRequest::PassDice { table, round }).await?;
             return Ok(());
         }
         if turn.bet_for != Some(round) {
             turn.bet_for = Some(round);
             for operation in choose(&mut self.rng, &view, &turn.own) {
-                let begun = Instant::now();
+                let started = Instant::now();
                 let is_bet = matches!(operation, OperationRequest::Bet { .. });
                 if self.attempt(operation).await? && is_bet {
                     let mut measurements = self.measurements.lock();
                     measurements.bets += 1;
-                    measurements.bet_to_final.add(begun.elapsed());
+                    measurements.bet_to_final.add(started.elapsed());
                 }
             }
             self.attempt(OperationRequest::Ready { table, round }).await?;
@@ -92,28 +92,28 @@ impl Bot {
         Ok(())
     }
 
-    /// Throws the dice as soon as all others are ready.
+    /// Rolls the dice once all other players are ready.
     async fn shoot(&self, turn: &Turn, round: u64) -> Result<(), ClientError> {
         let view = self.client.table(self.table).await?;
         let waits = view.seats.iter().any(|seat| {
             let has_bets = view.bets.iter().any(|bet| bet.player == seat.player);
             seat.player != turn.own && !seat.ready && !seat.leaving && has_bets
         });
-        // After its window the table no longer waits for those who are not ready.
+        // After the betting window, the table no longer waits for players who are not ready.
         let is_open = view.window_ends_ms.is_some_and(|end| end > now_ms());
-        let people_bet = self.people.are_betting(&view, now_ms());
-        if view.round != round || view.rolling || (waits && is_open) || people_bet {
+        let humans_betting = self.humans.are_betting(&view, now_ms());
+        if view.round != round || view.rolling || (waits && is_open) || humans_betting {
             return Ok(());
         }
-        sleep(self.pace).await;
+        sleep(self.roll_delay).await;
         let mut events = self.client.events().await?;
-        let begun = Instant::now();
+        let started = Instant::now();
         let mut roll = pin!(self.attempt(OperationRequest::Roll { table: self.table, round }));
-        // The answer comes when the bets are paid; the dice are known before that.
+        // The response arrives after settlement; the dice are known earlier.
         let dice = async {
             while let Some(event) = events.next().await? {
                 if matches!(event, EventView::Rolled { table, .. } if table == self.table) {
-                    return Ok(begun.elapsed());
+                    return Ok(started.elapsed());
                 }
             }
             Err(ClientError::Broken("the node has stopped".into()))
@@ -128,7 +128,7 @@ impl Bot {
         Ok(())
     }
 
-    /// Carries an operation out; false if it was refused, which is part of the game.
+    /// Executes an operation. Returns `false` if it was rejected, which is normal in play.
     async fn attempt(&self, operation: OperationRequest) -> Result<bool, ClientError> {
         match self.client.carry_out(operation, |_| {}).await {
             Ok(view) => {
@@ -141,7 +141,7 @@ impl Bot {
             Err(ClientError::Refused(failure))
                 if matches!(failure.code, Code::Refused | Code::Failed | Code::Busy) =>
             {
-                tracing::debug!(%failure, "a bot was refused");
+                tracing::debug!(%failure, "a bot's action was rejected");
                 self.measurements.lock().refusals += 1;
                 Ok(false)
             }
@@ -150,8 +150,11 @@ impl Bot {
     }
 }
 
-/// The table as its node knows it, if it does.
-pub(super) async fn look(client: &Client, table: u32) -> Result<Option<TableView>, ClientError> {
+/// Returns the table, or `None` if the node does not know it yet.
+pub(super) async fn find_table(
+    client: &Client,
+    table: u32,
+) -> Result<Option<TableView>, ClientError> {
     match client.table(table).await {
         Ok(view) => Ok(Some(view)),
         Err(ClientError::Refused(failure)) if failure.code == Code::NotFound => Ok(None),
@@ -159,13 +162,13 @@ pub(super) async fn look(client: &Client, table: u32) -> Result<Option<TableView
     }
 }
 
-/// The wall clock; agreed time follows it.
+/// Returns the wall-clock time, which the agreed time tracks.
 fn now_ms() -> u64 {
     crate::cli::network::now().as_millis()
 }
 
-/// Waits until something happened at the table, or for a while.
-async fn news(events: &mut Events) -> Result<(), ClientError> {
+/// Waits for an event that may change the table, or for the polling interval.
+async fn wait_for_change(events: &mut Events) -> Result<(), ClientError> {
     let something = async {
         loop {
             match events.next().await? {
@@ -185,10 +188,10 @@ async fn news(events: &mut Events) -> Result<(), ClientError> {
             }
         }
     };
-    timeout(PATIENCE, something).await.unwrap_or(Ok(()))
+    timeout(POLL_INTERVAL, something).await.unwrap_or(Ok(()))
 }
 
-/// A random mix of what makes sense now; the shooter's line bet first.
+/// Chooses a random set of valid bets, starting with a line bet.
 fn choose(rng: &mut Rng, view: &TableView, own: &str) -> Vec<OperationRequest> {
     let (table, round) = (view.id, view.round);
     let mine = view.bets.iter().filter(|bet| bet.player == own).map(|bet| bet.bet.as_str());
@@ -199,7 +202,7 @@ fn choose(rng: &mut Rng, view: &TableView, own: &str) -> Vec<OperationRequest> {
         let line = if rng.below(4) == 0 { "dont_pass" } else { "pass" };
         bets.push((line.to_owned(), 10));
     }
-    for _ in 0..rng.below(BETS) {
+    for _ in 0..rng.below(MAX_BETS) {
         bets.push(candidate(rng, view.point, &mine));
     }
     let bets = bets.into_iter();
@@ -219,7 +222,7 @@ fn choose(rng: &mut Rng, view: &TableView, own: &str) -> Vec<OperationRequest> {
     operations
 }
 
-/// One bet with a stake in its units.
+/// Chooses one bet, with a stake that is a multiple of its unit.
 fn candidate(rng: &mut Rng, point: Option<u8>, mine: &[&str]) -> (String, u64) {
     const ANY_TIME: [(&str, u64); 18] = [
         ("field", 5),
@@ -245,7 +248,7 @@ fn candidate(rng: &mut Rng, point: Option<u8>, mine: &[&str]) -> (String, u64) {
         let is_line = point.is_some() && (**bet == "pass" || **bet == "dont_pass");
         is_line || bet.starts_with("come:") || bet.starts_with("dont_come:")
     });
-    // Odds are the best bet on the table; 30 is a whole number of every unit of odds.
+    // Odds are the best bet on the table; 30 is a multiple of every odds unit.
     let odds = flats.map(|flat| (format!("odds:{flat}"), 30)).collect::<Vec<_>>();
     match rng.below(4) {
         0 if !odds.is_empty() => {
@@ -270,7 +273,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn bots_know_the_names_of_bets() {
+    fn bots_choose_valid_bet_names() {
         let mut rng = Rng::new([5; 32]);
         let mine = ["pass", "come:6", "dont_come:10", "dont_pass", "field"];
         for round in 0..1000 {

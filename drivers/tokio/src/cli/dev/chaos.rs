@@ -1,10 +1,10 @@
-//! `dev --chaos`: faults in running nodes at random moments while bots play, and a verdict.
+//! `dev --chaos`: injects faults into running nodes at random times while bots play.
 //!
-//! One round is one fault: it is injected, the others must go on where they can, it is healed, and
-//! whoever was hit must catch up. Most rounds hit as many nodes as the network tolerates; some hit
-//! one more, and then nothing may become final until they are back. At the end all nodes must be
-//! in one state with all chips in it, and every transaction that any node ever called final must
-//! be in every node's journal.
+//! Each round injects one fault, checks that the other nodes make progress where they can, heals
+//! the fault, and waits for the victims to catch up. Most rounds hit as many nodes as the network
+//! tolerates; some hit one more, and then nothing may become final until they recover. At the end
+//! all nodes must have the same state, chips must be conserved, and every transaction that any node
+//! reported as final must be in every node's journal.
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -24,9 +24,11 @@ use tokio::time::{sleep, timeout};
 
 use super::bot::Bot;
 use super::cluster::Cluster;
+use super::humans::Humans;
 use super::measure::{Measurements, Shared};
-use super::humans::People;
-use super::play::{Agreement, LOOK, REST, STALL, conserves, open_table, rest};
+use super::play::{
+    Agreement, CONVERGE_TIMEOUT, POLL_INTERVAL, STALL_TIMEOUT, conserves, converge, open_table,
+};
 use super::proxy::{Proxies, Separation};
 use super::verdict::Verdict;
 use crate::cli::args::{Dev, Fault};
@@ -34,18 +36,18 @@ use crate::cli::exit::sentence;
 use crate::cli::network::entropy;
 use crate::cli::output::{Output, aside};
 
-/// Longest quiet time before a fault.
-const CALM: Duration = Duration::from_millis(400);
-/// Longest time that a fault lasts, besides what it takes to see that the others go on.
-const TROUBLE: Duration = Duration::from_millis(1500);
-/// What was on its way when a fault began has arrived after this long.
-const SETTLING: Duration = Duration::from_millis(250);
-/// How long nothing may become final where there is no quorum.
-const STANDSTILL: Duration = Duration::from_millis(700);
-/// One round in so many hits one node more than the network tolerates.
-const BEYOND: u64 = 10;
-/// How long one look at a node may take; one that is stopped does not answer.
-const GLANCE: Duration = Duration::from_secs(2);
+/// The maximum delay before a fault.
+const MAX_FAULT_DELAY: Duration = Duration::from_millis(400);
+/// The maximum duration of a fault, on top of the time taken by the progress checks.
+const MAX_FAULT_DURATION: Duration = Duration::from_millis(1500);
+/// The time allowed for in-flight messages to arrive after a fault begins.
+const IN_FLIGHT_DELAY: Duration = Duration::from_millis(250);
+/// How long to check that nothing becomes final without a quorum.
+const HALT_CHECK_DURATION: Duration = Duration::from_millis(700);
+/// One in this many rounds hits one node more than the network tolerates.
+const QUORUM_LOSS_ONE_IN: u64 = 10;
+/// The timeout for a status request; a paused node does not respond.
+const STATUS_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// `bitcraps dev --chaos …`
 pub(super) async fn run(
@@ -70,7 +72,7 @@ pub(super) async fn run(
     let mut rng_seed = [0; 32];
     rng_seed[..8].copy_from_slice(&seed.to_le_bytes());
     let started = cluster.start(&measurements).await;
-    let watched = Watched::default();
+    let tracker = ProgressTracker::default();
     let mut chaos = Chaos {
         rng: Rng::new(rng_seed),
         verdict: Verdict::new(seed, &arguments),
@@ -80,7 +82,7 @@ pub(super) async fn run(
         output,
         measurements,
         agreement: Agreement::default(),
-        watched,
+        tracker,
     };
     let played = match started {
         Ok(()) => chaos.play(stop).await,
@@ -89,17 +91,17 @@ pub(super) async fn run(
     chaos.conclude(played).await
 }
 
-/// Puts a relay between every node and each one that it dials.
+/// Puts a proxy between every node and each peer that it dials.
 async fn relay_all(cluster: &mut Cluster) -> anyhow::Result<Proxies> {
     let mut proxies = Proxies::new();
     let configured = cluster.configured()?;
     for (from, (_, peers)) in configured.iter().enumerate() {
         let mut dials = Vec::new();
         for peer in peers {
-            let place = peer.parse()?;
-            let to = configured.iter().position(|(listens, _)| *listens == place);
-            let to = to.with_context(|| format!("{peer} is none of the nodes"))?;
-            dials.push(proxies.relay(from, to, place).await?.to_string());
+            let address = peer.parse()?;
+            let to = configured.iter().position(|(listens, _)| *listens == address);
+            let to = to.with_context(|| format!("{peer} is not a node of this network"))?;
+            dials.push(proxies.relay(from, to, address).await?.to_string());
         }
         cluster.redirect(from, dials);
     }
@@ -114,23 +116,23 @@ struct Chaos {
     output: Output,
     measurements: Shared,
     agreement: Agreement,
-    watched: Watched,
+    tracker: ProgressTracker,
     verdict: Verdict,
 }
 
-/// What is seen of the network's progress while it is hit.
+/// Tracks the network's progress during faults.
 #[derive(Clone, Default)]
-struct Watched(Arc<Mutex<Progress>>);
+struct ProgressTracker(Arc<Mutex<Progress>>);
 
 #[derive(Default)]
 struct Progress {
-    /// When any node last finalized something that none had before.
+    /// When a new height was last finalized by any node.
     last: Option<Instant>,
     longest: Duration,
     height: u64,
 }
 
-impl Watched {
+impl ProgressTracker {
     fn lock(&self) -> MutexGuard<'_, Progress> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -147,7 +149,7 @@ impl Watched {
         (progress.height, progress.last) = (height, Some(now));
     }
 
-    /// What follows is no longer under load, or the silence was intended.
+    /// Excludes the current gap from the measurement: the load has ended or the halt was expected.
     fn pause(&self) {
         self.lock().last = None;
     }
@@ -160,10 +162,10 @@ impl Chaos {
         let watchers = self.watch_all();
         let (bots_stop, bots_stopped) = watch::channel(false);
         let mut bots = self.start_bots(table, &bots_stopped)?;
-        let begun = Instant::now();
+        let started_at = Instant::now();
         let mut played = Ok(());
         for round in 1..=self.arguments.rounds {
-            // Only between rounds: whoever is hit is healed first.
+            // Stop only between rounds, so that every fault is healed first.
             if *stop.borrow() {
                 break;
             }
@@ -174,13 +176,13 @@ impl Chaos {
             self.verdict.rounds = round;
         }
         self.proxies.heal();
-        self.watched.pause();
-        self.verdict.seconds = begun.elapsed().as_secs_f64();
+        self.tracker.pause();
+        self.verdict.seconds = started_at.elapsed().as_secs_f64();
         bots_stop.send_replace(true);
         bots.shutdown().await;
         played?;
-        let supplies = timeout(REST, rest(&self.cluster, table)).await;
-        let supplies = supplies.context("the nodes do not agree in time")??;
+        let supplies = timeout(CONVERGE_TIMEOUT, converge(&self.cluster, table)).await;
+        let supplies = supplies.context("the nodes did not converge in time")??;
         drop(watchers);
         let first = supplies.first().context("there are no nodes")?;
         self.verdict.height = first.height;
@@ -196,88 +198,94 @@ impl Chaos {
         let mut watchers = JoinSet::new();
         for member in self.cluster.members() {
             let (client, name) = (member.client.clone(), member.name.clone());
-            let (agreement, watched) = (self.agreement.clone(), self.watched.clone());
+            let (agreement, tracker) = (self.agreement.clone(), self.tracker.clone());
             watchers.spawn(async move {
                 loop {
-                    // A node that is down is asked again.
+                    // Reconnect if the node is down.
                     let _: Result<(), ClientError> = async {
                         let mut events = client.events().await?;
                         while let Some(event) = events.next().await? {
                             if let EventView::Finalized { height, hash, .. } = event {
                                 agreement.note(&name, height, hash);
-                                watched.note(height);
+                                tracker.note(height);
                             }
                         }
                         Ok(())
                     }
                     .await;
-                    sleep(LOOK).await;
+                    sleep(POLL_INTERVAL).await;
                 }
             });
         }
         watchers
     }
 
-    /// Bots that go on as soon as their nodes are back.
+    /// Starts bots that resume as soon as their nodes are back.
     fn start_bots(&self, table: u32, stop: &watch::Receiver<bool>) -> anyhow::Result<JoinSet<()>> {
         let mut bots = JoinSet::new();
         for member in self.cluster.players().take(usize::from(self.arguments.bots)) {
             let bot = Bot {
-                people: People::default(),
+                humans: Humans::default(),
                 client: member.client.clone(),
                 table,
                 rng: entropy()?,
-                pace: Duration::ZERO,
+                roll_delay: Duration::ZERO,
                 measurements: self.measurements.clone(),
             };
             let stop = stop.clone();
             bots.spawn(async move {
                 while !*stop.borrow() {
-                    // Its node is down; what it asked for is in doubt, and so acknowledged by nobody.
+                    // On an error the node is down; requests in flight count as unconfirmed.
                     let _ = bot.clone().play(stop.clone()).await;
-                    sleep(LOOK).await;
+                    sleep(POLL_INTERVAL).await;
                 }
             });
         }
         Ok(bots)
     }
 
-    /// One fault, from its beginning to its being forgotten.
+    /// Runs one round: injects a fault, heals it and waits for recovery.
     async fn round(&mut self, round: u64) -> anyhow::Result<()> {
-        sleep(self.moment(CALM)).await;
+        sleep(self.random_delay(MAX_FAULT_DELAY)).await;
         let faults = &self.arguments.chaos;
         let fault = faults[self.rng.below(faults.len() as u64) as usize];
         let validators = self.cluster.validators();
         let tolerated = (validators - 1) / 3;
-        let beyond = tolerated + 1 < validators && self.rng.below(BEYOND) == 0;
+        let beyond = tolerated + 1 < validators && self.rng.below(QUORUM_LOSS_ONE_IN) == 0;
         let count = (tolerated + usize::from(beyond)).max(1);
         let victims = self.choose(count, validators);
         let halts = count > tolerated;
-        self.say(round, fault, &victims, halts)?;
+        self.print_round(round, fault, &victims, halts)?;
 
         let separation = if self.rng.below(2) == 0 { Separation::Cut } else { Separation::Silent };
         self.inject(fault, &victims, separation).await?;
         let others: Vec<usize> = (0..validators).filter(|it| !victims.contains(it)).collect();
         if halts {
-            self.stands_still(&others).await?;
-            self.watched.pause();
+            self.expect_halt(&others).await?;
+            self.tracker.pause();
         } else {
-            self.goes_on(&others).await?;
+            self.expect_progress(&others).await?;
             if fault == Fault::Partition {
-                self.stands_still(&victims).await?;
+                self.expect_halt(&victims).await?;
             }
         }
-        sleep(self.moment(TROUBLE)).await;
-        let goal = self.watched.lock().height;
+        sleep(self.random_delay(MAX_FAULT_DURATION)).await;
+        let goal = self.tracker.lock().height;
         self.heal(fault, &victims).await?;
         for victim in victims {
-            self.reaches(victim, goal).await?;
+            self.expect_height(victim, goal).await?;
         }
-        // If there was no quorum, there is one again.
-        self.goes_on(&others).await
+        // The quorum, if it was lost, must be back.
+        self.expect_progress(&others).await
     }
 
-    fn say(&self, round: u64, fault: Fault, victims: &[usize], halts: bool) -> anyhow::Result<()> {
+    fn print_round(
+        &self,
+        round: u64,
+        fault: Fault,
+        victims: &[usize],
+        halts: bool,
+    ) -> anyhow::Result<()> {
         let names = victims.iter().map(|victim| self.cluster.members()[*victim].name.as_str());
         let names = names.collect::<Vec<_>>().join(", ");
         let what = match fault {
@@ -286,9 +294,8 @@ impl Chaos {
             Fault::Partition => "partition",
             Fault::Power => "cut the power of",
         };
-        let note =
-            if halts { "   more than the network tolerates: it must stand still" } else { "" };
-        let height = self.watched.lock().height;
+        let note = if halts { "   no quorum: the network must halt" } else { "" };
+        let height = self.tracker.lock().height;
         self.output
             .words(&format!("round {round:>4}   height {height:>6}   {what} {names}{note}"))?;
         Ok(())
@@ -349,7 +356,7 @@ impl Chaos {
         Ok(())
     }
 
-    /// Some different validators.
+    /// Picks `count` distinct validators at random.
     fn choose(&mut self, count: usize, validators: usize) -> Vec<usize> {
         let mut candidates: Vec<usize> = (0..validators).collect();
         let mut chosen = Vec::new();
@@ -360,44 +367,44 @@ impl Chaos {
         chosen
     }
 
-    fn moment(&mut self, longest: Duration) -> Duration {
+    fn random_delay(&mut self, longest: Duration) -> Duration {
         Duration::from_micros(self.rng.below(longest.as_micros() as u64))
     }
 
     /// Waits until one of these nodes finalizes another block.
-    async fn goes_on(&self, nodes: &[usize]) -> anyhow::Result<()> {
+    async fn expect_progress(&self, nodes: &[usize]) -> anyhow::Result<()> {
         let before = self.highest(nodes).await;
         let began = Instant::now();
         while self.highest(nodes).await <= before {
-            if began.elapsed() > STALL {
+            if began.elapsed() > STALL_TIMEOUT {
                 let waiting_for = match nodes.first() {
                     Some(node) => self.waits_for(*node).await,
                     None => String::new(),
                 };
-                bail!("nothing was final for {} s: {waiting_for}", STALL.as_secs());
+                bail!("no block was finalized for {} s: {waiting_for}", STALL_TIMEOUT.as_secs());
             }
-            sleep(LOOK / 5).await;
+            sleep(POLL_INTERVAL / 5).await;
         }
         Ok(())
     }
 
-    /// Sees to it that none of these nodes finalizes anything; what was decided before may arrive.
-    async fn stands_still(&self, nodes: &[usize]) -> anyhow::Result<()> {
-        sleep(SETTLING).await;
+    /// Checks that none of these nodes finalizes a block, once earlier decisions have arrived.
+    async fn expect_halt(&self, nodes: &[usize]) -> anyhow::Result<()> {
+        sleep(IN_FLIGHT_DELAY).await;
         let before = self.highest(nodes).await;
-        sleep(STANDSTILL).await;
+        sleep(HALT_CHECK_DURATION).await;
         let after = self.highest(nodes).await;
         ensure!(after <= before, "blocks {before} to {after} became final without a quorum");
         Ok(())
     }
 
-    /// Waits until a node that was hit knows what the others knew before it was healed.
-    async fn reaches(&self, node: usize, goal: u64) -> anyhow::Result<()> {
+    /// Waits until a victim has caught up to `goal`, the network's height before healing.
+    async fn expect_height(&self, node: usize, goal: u64) -> anyhow::Result<()> {
         let began = Instant::now();
         while self.height(node).await.is_none_or(|height| height < goal) {
             let name = &self.cluster.members()[node].name;
-            ensure!(began.elapsed() < STALL, "{name} has not caught up with height {goal}");
-            sleep(LOOK / 5).await;
+            ensure!(began.elapsed() < STALL_TIMEOUT, "{name} has not caught up with height {goal}");
+            sleep(POLL_INTERVAL / 5).await;
         }
         Ok(())
     }
@@ -412,22 +419,22 @@ impl Chaos {
 
     async fn height(&self, node: usize) -> Option<u64> {
         let client: &Client = &self.cluster.members()[node].client;
-        let status = timeout(GLANCE, client.status()).await.ok()?.ok()?;
+        let status = timeout(STATUS_TIMEOUT, client.status()).await.ok()?.ok()?;
         Some(status.height)
     }
 
     async fn waits_for(&self, node: usize) -> String {
-        let status = timeout(GLANCE, self.cluster.members()[node].client.status()).await;
+        let status = timeout(STATUS_TIMEOUT, self.cluster.members()[node].client.status()).await;
         status.ok().and_then(Result::ok).map_or_else(String::new, |status| status.waiting_for)
     }
 
-    /// Stops the nodes, looks into their journals, and says how it all went.
+    /// Stops the nodes, checks their journals and prints the summary.
     async fn conclude(mut self, played: anyhow::Result<()>) -> anyhow::Result<()> {
         let mut problems = Vec::new();
         if let Err(error) = played {
             problems.push(sentence(&error));
             for member in self.cluster.members() {
-                // One that a fault stopped would not hear that it is to stop.
+                // A paused process would not handle SIGTERM.
                 let _ = member.signal(Signal::CONT);
             }
         }
@@ -442,16 +449,16 @@ impl Chaos {
         let missing = searched?;
         self.verdict.acknowledged = acknowledged.len() as u64;
         self.verdict.missing = missing.len() as u64;
-        self.verdict.longest_pause_ms = self.watched.lock().longest.as_secs_f64() * 1000.0;
+        self.verdict.longest_pause_ms = self.tracker.lock().longest.as_secs_f64() * 1000.0;
         self.verdict.restart = self.measurements.lock().start.figure();
         let (compared, differences) = self.agreement.verdict();
         self.verdict.blocks_compared = compared;
         problems.extend(differences);
         self.verdict.judge(problems, missing.first());
-        let is_well = self.verdict.problems.is_empty();
-        self.cluster.tidy(is_well)?;
+        let succeeded = self.verdict.problems.is_empty();
+        self.cluster.clean_up(succeeded)?;
         self.output.answer(&self.verdict, || self.verdict.words())?;
-        if is_well {
+        if succeeded {
             return Ok(());
         }
         aside(&format!("repeat these faults with: --seed {}", self.verdict.seed));
@@ -459,7 +466,7 @@ impl Chaos {
     }
 }
 
-/// The acknowledged transactions that some node's journal does not hold, with the node's name.
+/// Lists the confirmed transactions that are missing from a node's journal, with the node's name.
 fn missing(
     directories: &[std::path::PathBuf],
     acknowledged: &BTreeSet<String>,
@@ -491,16 +498,16 @@ mod tests {
 
     #[test]
     fn the_longest_pause_is_between_two_new_blocks_under_load() {
-        let watched = Watched::default();
-        watched.note(1);
+        let tracker = ProgressTracker::default();
+        tracker.note(1);
         std::thread::sleep(Duration::from_millis(20));
-        watched.note(1);
-        watched.note(2);
-        let longest = watched.lock().longest;
+        tracker.note(1);
+        tracker.note(2);
+        let longest = tracker.lock().longest;
         assert!(longest >= Duration::from_millis(20), "{longest:?}");
-        watched.pause();
+        tracker.pause();
         std::thread::sleep(Duration::from_millis(60));
-        watched.note(3);
-        assert_eq!(watched.lock().longest, longest);
+        tracker.note(3);
+        assert_eq!(tracker.lock().longest, longest);
     }
 }

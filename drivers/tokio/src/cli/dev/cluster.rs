@@ -24,18 +24,18 @@ use crate::cli::exit::{Usage, sentence};
 use crate::cli::network::{entropy, now};
 use crate::cli::output::aside;
 
-/// The network's genesis, for whoever checks receipts.
+/// The file name of the genesis copy, for verifying receipts.
 const GENESIS: &str = "genesis";
-/// The data directory of whoever watches, whose node plays with them.
+/// The data directory of the user's own node.
 const GUEST: &str = "you";
-/// Chips that every node's account starts with, except the guest's.
+/// The initial balance of every node except the guest.
 const CHIPS: u64 = 1_000_000;
-/// Room for the most validators and bots. Only votes with a direct way to their gatherer are gathered.
+/// The link limit: enough for a full mesh, since votes are aggregated only over direct links.
 const LINKS: usize = 128;
-/// Half of the most validators.
+/// Half the maximum number of validators.
 const NEAR: usize = 50;
-/// Open files of a node and its clients, without its links.
-const FILES_OF_A_NODE: u64 = 16;
+/// The file descriptors that a node and its clients need, excluding links.
+const FILES_PER_NODE: u64 = 16;
 
 /// A network on this machine.
 pub(super) struct Cluster {
@@ -44,18 +44,18 @@ pub(super) struct Cluster {
     nodes: Vec<PathBuf>,
     validators: usize,
     as_processes: bool,
-    /// For each node, whom it dials instead of those its configuration names.
+    /// For each node, the peers that override its configured ones.
     dials: Vec<Option<Vec<String>>>,
     members: Vec<Member>,
-    /// Where the first node serves the page for browsers, if it does.
+    /// The address of the first node's web server, if any.
     web: Option<String>,
 }
 
 impl Cluster {
-    /// Prepares the data directories, or finds them as an earlier run left them.
+    /// Creates the data directories, or reuses those of an earlier run.
     pub(super) async fn prepare(arguments: &Dev, measurements: &Shared) -> anyhow::Result<Self> {
         let validators = usize::from(arguments.nodes);
-        // The last validator owns the table; bots beyond the other validators are mere players.
+        // The last validator owns the table. Bots that do not fit on the others get player nodes.
         let players = usize::from(arguments.bots).saturating_sub(validators - 1);
         allow_open_files((validators + players) as u64, arguments.processes)?;
         let (directory, is_temporary) = match &arguments.state {
@@ -78,7 +78,7 @@ impl Cluster {
         if let (Some(receipts), true) = (&arguments.receipts, is_temporary) {
             let receipts = receipts.display();
             aside(&format!(
-                "warning: the receipts in {receipts} can be checked only with the genesis file, \
+                "warning: the receipts in {receipts} can be verified only with the genesis file, \
                  which is deleted at the end of the run; keep it with --state"
             ));
         }
@@ -93,10 +93,10 @@ impl Cluster {
         if arguments.has_guest() {
             let guest = cluster.directory.join(GUEST);
             if !guest.exists() {
-                let places = cluster.configured()?.into_iter().take(validators);
-                let places = places.map(|(listen, _)| listen).collect::<Vec<_>>();
+                let addresses = cluster.configured()?.into_iter().take(validators);
+                let addresses = addresses.map(|(listen, _)| listen).collect::<Vec<_>>();
                 let (first, guest) = (cluster.nodes[0].clone(), guest.clone());
-                let make = move || make_guest(&guest, &first, &places);
+                let make = move || make_guest(&guest, &first, &addresses);
                 tokio::task::spawn_blocking(make).await??;
             }
             cluster.nodes.push(guest);
@@ -107,7 +107,7 @@ impl Cluster {
         Ok(cluster)
     }
 
-    /// Checks that what an earlier run left is a network of this size.
+    /// Checks that the data of an earlier run is a network of this size.
     fn check(&self, validators: usize) -> anyhow::Result<()> {
         let genesis = DataDir::new(&self.nodes[0]).genesis()?;
         let missing = self.nodes.iter().find(|node| !node.exists());
@@ -127,76 +127,76 @@ impl Cluster {
         &self.directory
     }
 
-    /// Every node, the validators first.
+    /// Returns all nodes, validators first.
     pub(super) fn members(&self) -> &[Member] {
         &self.members
     }
 
-    /// The answers of all nodes, in their order. They are asked at once, because on a busy machine each may
-    /// take as long as a block.
-    pub(super) async fn ask_all<T, F>(
+    /// Queries all nodes concurrently, since each query may take a block time on a busy machine,
+    /// and returns the results in node order.
+    pub(super) async fn query_all<T, F>(
         &self,
-        ask: impl Fn(Client) -> F,
+        query: impl Fn(Client) -> F,
     ) -> Result<Vec<T>, ClientError>
     where
         T: Send + 'static,
         F: Future<Output = Result<T, ClientError>> + Send + 'static,
     {
-        let mut asking = JoinSet::new();
+        let mut queries = JoinSet::new();
         for (index, member) in self.members.iter().enumerate() {
-            let answer = ask(member.client.clone());
-            asking.spawn(async move { (index, answer.await) });
+            let answer = query(member.client.clone());
+            queries.spawn(async move { (index, answer.await) });
         }
-        let mut answers = asking.join_all().await;
+        let mut answers = queries.join_all().await;
         answers.sort_by_key(|(index, _)| *index);
         answers.into_iter().map(|(_, answer)| answer).collect()
     }
 
-    /// How many nodes validate; they are the first ones.
+    /// Returns the number of validators, which are the first nodes.
     pub(super) const fn validators(&self) -> usize {
         self.validators
     }
 
-    /// The node that owns the table: the last validator.
+    /// Returns the node that owns the table: the last validator.
     pub(super) fn house(&self) -> &Client {
         &self.members[self.validators - 1].client
     }
 
-    /// The node for whoever watches, if there is one, and its data directory.
+    /// Returns the user's node and its data directory, if there is one.
     pub(super) fn guest(&self) -> Option<(&Member, &Path)> {
         let (member, directory) = (self.members.last()?, self.nodes.last()?);
         directory.ends_with(GUEST).then_some((member, directory.as_path()))
     }
 
-    /// The nodes whose owners may sit down: all but the house.
+    /// Returns the nodes that may play: all except the table's owner.
     pub(super) fn players(&self) -> impl Iterator<Item = &Member> {
         let house = self.validators - 1;
         let members = self.members.iter().enumerate();
         members.filter(move |(index, _)| *index != house).map(|(_, member)| member)
     }
 
-    /// What each node's configuration says: where it listens, and whom it dials.
+    /// Returns each node's configured listen address and peers.
     pub(super) fn configured(&self) -> anyhow::Result<Vec<(SocketAddr, Vec<String>)>> {
         let read = |directory: &PathBuf| {
             let flags = Flags { data_dir: Some(directory.clone()), ..Flags::default() };
             let config = config::load(flags, [])?.config;
-            let listen = config.listen.value.context("a node of `dev` listens")?;
+            let listen = config.listen.value.context("every `dev` node needs a listen address")?;
             Ok((listen, config.peers.value))
         };
         self.nodes.iter().map(read).collect()
     }
 
-    /// From its next start on, node `index` dials `peers` instead of those it is configured with.
+    /// Overrides the peers of node `index`, effective from its next start.
     pub(super) fn redirect(&mut self, index: usize, peers: Vec<String>) {
         self.dials[index] = Some(peers);
     }
 
-    /// Ends a node's process without a warning.
+    /// Kills a node's process with SIGKILL.
     pub(super) async fn kill(&mut self, index: usize) -> anyhow::Result<()> {
         self.members[index].kill().await
     }
 
-    /// Starts a node again whose process was killed; how long it took to be ready.
+    /// Restarts a killed node and returns its startup time.
     pub(super) async fn restart(&mut self, index: usize) -> anyhow::Result<Duration> {
         let (directory, peers) = (self.nodes[index].clone(), self.dials[index].clone());
         let web = self.web_of(index);
@@ -234,14 +234,14 @@ impl Cluster {
         failed.map_or(Ok(()), Err)
     }
 
-    /// Stops all nodes, and removes what was temporary unless something is to be found out from it.
-    pub(super) async fn stop(mut self, is_well: bool) -> anyhow::Result<()> {
+    /// Stops all nodes, and removes temporary data unless the run failed.
+    pub(super) async fn stop(mut self, succeeded: bool) -> anyhow::Result<()> {
         let problems = self.stop_nodes().await?;
-        self.tidy(is_well && problems.is_empty())?;
+        self.clean_up(succeeded && problems.is_empty())?;
         if problems.is_empty() { Ok(()) } else { bail!("{}", problems.join("; ")) }
     }
 
-    /// Stops all nodes; what went wrong.
+    /// Stops all nodes and returns any errors.
     pub(super) async fn stop_nodes(&mut self) -> anyhow::Result<Vec<String>> {
         let mut stopping = JoinSet::new();
         for member in self.members.drain(..) {
@@ -256,9 +256,9 @@ impl Cluster {
         Ok(problems)
     }
 
-    /// Removes what was temporary unless something is to be found out from it.
-    pub(super) fn tidy(&self, is_well: bool) -> io::Result<()> {
-        if self.is_temporary && is_well {
+    /// Removes temporary data, or keeps it for debugging if the run failed.
+    pub(super) fn clean_up(&self, succeeded: bool) -> io::Result<()> {
+        if self.is_temporary && succeeded {
             std::fs::remove_dir_all(&self.directory)?;
         } else if self.is_temporary {
             aside(&format!("the nodes' data is kept in {}", self.directory.display()));
@@ -266,7 +266,7 @@ impl Cluster {
         Ok(())
     }
 
-    /// The data directories, the validators' first.
+    /// Returns the data directories, validators first.
     pub(super) fn data_dirs(&self) -> &[PathBuf] {
         &self.nodes
     }
@@ -280,7 +280,7 @@ fn temporary_directory() -> io::Result<PathBuf> {
     Ok(directory)
 }
 
-/// Makes identities, a genesis and configurations.
+/// Creates the identities, the genesis and the configuration files.
 fn make_network(
     nodes: &[PathBuf],
     validators: usize,
@@ -290,10 +290,10 @@ fn make_network(
     let bits = ProofOfWork::DEFAULT_BITS;
     let mut identities = Vec::new();
     for node in nodes {
-        let begun = Instant::now();
-        let (identity, made) = Identity::load_or_create(node, bits, None)?;
-        ensure!(made, "there is an identity in {} already", node.display());
-        measurements.lock().identity.add(begun.elapsed());
+        let started_at = Instant::now();
+        let (identity, created) = Identity::load_or_create(node, bits, None)?;
+        ensure!(created, "{} already contains an identity", node.display());
+        measurements.lock().identity.add(started_at.elapsed());
         identities.push(identity);
     }
     let cards = identities.iter().take(validators);
@@ -307,26 +307,26 @@ fn make_network(
         Genesis::new(name, cards, chips, now(), bits)
     };
     let genesis = genesis.map_err(anyhow::Error::msg)?;
-    let places = free_places(nodes.len()).context("cannot listen on the loopback address")?;
+    let addresses = free_addresses(nodes.len()).context("cannot listen on the loopback address")?;
     for (index, node) in nodes.iter().enumerate() {
         let dialled = (0..validators).filter(|other| dials(index, *other));
-        let peers: Vec<_> = dialled.map(|other| places[other]).collect();
-        configure(node, &genesis, places[index], &peers)?;
+        let peers: Vec<_> = dialled.map(|other| addresses[other]).collect();
+        configure(node, &genesis, addresses[index], &peers)?;
     }
     Ok(())
 }
 
-/// Whether one node dials another: the later one does, unless they are far apart. So none is dialled by
-/// more nodes than it accepts from one address.
+/// Returns whether node `one` dials `other`: the higher index dials unless the two are far apart.
+/// This keeps every node within its limit of inbound connections per address.
 const fn dials(one: usize, other: usize) -> bool {
     if one.abs_diff(other) > NEAR { one < other } else { one > other }
 }
 
-/// Lets this process open the files and sockets of so many nodes.
+/// Raises the open file limit as needed for this many nodes.
 fn allow_open_files(nodes: u64, as_processes: bool) -> anyhow::Result<()> {
-    let needed = (nodes + FILES_OF_A_NODE) * if as_processes { 4 } else { nodes };
+    let needed = (nodes + FILES_PER_NODE) * if as_processes { 4 } else { nodes };
     let limit = getrlimit(Resource::Nofile);
-    // Two nodes that dial each other have two links for a moment.
+    // Two nodes that dial each other briefly have two links.
     let wanted = limit.maximum.unwrap_or(u64::MAX).min(2 * needed);
     if limit.current.is_none_or(|current| current >= wanted.max(needed)) {
         return Ok(());
@@ -340,11 +340,11 @@ fn allow_open_files(nodes: u64, as_processes: bool) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Makes a node that joins the network of the node in `first`, and has no chips yet.
+/// Creates a node without chips on the network of the node in `first`.
 fn make_guest(guest: &Path, first: &Path, validators: &[SocketAddr]) -> anyhow::Result<()> {
     Identity::load_or_create(guest, ProofOfWork::DEFAULT_BITS, None)?;
-    let places = free_places(1).context("cannot listen on the loopback address")?;
-    configure(guest, &DataDir::new(first).genesis()?, places[0], validators)
+    let addresses = free_addresses(1).context("cannot listen on the loopback address")?;
+    configure(guest, &DataDir::new(first).genesis()?, addresses[0], validators)
 }
 
 fn configure(
@@ -363,7 +363,7 @@ fn configure(
     Ok(())
 }
 
-/// Where to serve the page for browsers: for the person who started the network, or as they say.
+/// Returns the web server's address: `--web`, or a loopback address if there is a guest.
 fn web_address(arguments: &Dev) -> io::Result<Option<String>> {
     if let Some(web) = &arguments.web {
         return Ok(Some(web.clone()));
@@ -377,8 +377,8 @@ fn web_address(arguments: &Dev) -> io::Result<Option<String>> {
     Ok(Some(free.local_addr()?.to_string()))
 }
 
-/// Loopback addresses that nobody uses right now; nodes keep theirs across restarts.
-fn free_places(count: usize) -> io::Result<Vec<SocketAddr>> {
+/// Returns unused loopback addresses; nodes keep theirs across restarts.
+fn free_addresses(count: usize) -> io::Result<Vec<SocketAddr>> {
     let bound = (0..count).map(|_| TcpListener::bind("127.0.0.1:0")).collect::<Result<Vec<_>, _>>();
     bound?.iter().map(TcpListener::local_addr).collect()
 }

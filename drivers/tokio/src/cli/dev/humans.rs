@@ -1,5 +1,4 @@
-//! The bots' manners towards people at their table: whoever sits down gets the dice soon, and the dice
-//! wait while people bet.
+//! How bots treat human players: a new player gets the dice soon, and bots wait while humans bet.
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -7,23 +6,23 @@ use std::time::Duration;
 
 use bitcraps_host::api::{SeatView, TableView};
 
-/// How long people have to bet or to say that they are ready, as at a table with the usual rules.
+/// The time humans get to bet or signal ready, the same as under the default rules.
 const BETTING_TIME: Duration = Duration::from_secs(20);
 
-/// The people at the bots' table; the default is a table at which none are expected.
+/// The human players at the bots' table. The default expects none.
 #[derive(Clone, Debug, Default)]
-pub(super) struct People(Arc<Mutex<Known>>);
+pub(super) struct Humans(Arc<Mutex<Known>>);
 
 #[derive(Debug, Default)]
 struct Known {
-    /// Keys of the bots; everybody else is a person.
+    /// The bots' keys; all other players are human.
     bots: Option<BTreeSet<String>>,
-    /// People who have had the dice.
+    /// The players who have been the shooter.
     shooters: BTreeSet<String>,
 }
 
-impl People {
-    /// All who sit at the table, except these `bots`.
+impl Humans {
+    /// Treats every seated player except `bots` as human.
     pub(super) fn except(bots: BTreeSet<String>) -> Self {
         let known = Known { bots: Some(bots), ..Known::default() };
         Self(Arc::new(Mutex::new(known)))
@@ -33,22 +32,23 @@ impl People {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Whether a bot that has the dice passes them on, because somebody has not thrown them yet.
+    /// Returns whether a bot should pass the dice because a human has not been the shooter yet.
     pub(super) fn want_the_dice(&self, view: &TableView) -> bool {
         let mut known = self.lock();
         known.shooters.extend(view.shooter.clone());
-        people(&known, view).any(|seat| !known.shooters.contains(&seat.player))
+        humans(&known, view).any(|seat| !known.shooters.contains(&seat.player))
     }
 
-    /// Whether somebody may still want to bet on the next roll.
+    /// Returns whether a human may still bet on the next roll.
     pub(super) fn are_betting(&self, view: &TableView, now_ms: u64) -> bool {
-        let patience = u64::try_from(BETTING_TIME.as_millis()).unwrap_or(u64::MAX);
-        let has_time = view.window_ends_ms.is_some_and(|end| now_ms < end.saturating_add(patience));
-        has_time && people(&self.lock(), view).any(|seat| !seat.ready)
+        let window_ms = u64::try_from(BETTING_TIME.as_millis()).unwrap_or(u64::MAX);
+        let has_time =
+            view.window_ends_ms.is_some_and(|end| now_ms < end.saturating_add(window_ms));
+        has_time && humans(&self.lock(), view).any(|seat| !seat.ready)
     }
 }
 
-fn people<'a>(known: &'a Known, view: &'a TableView) -> impl Iterator<Item = &'a SeatView> {
-    let is_person = |player| known.bots.as_ref().is_some_and(|bots| !bots.contains(player));
-    view.seats.iter().filter(move |seat| !seat.leaving && is_person(&seat.player))
+fn humans<'a>(known: &'a Known, view: &'a TableView) -> impl Iterator<Item = &'a SeatView> {
+    let is_human = |player| known.bots.as_ref().is_some_and(|bots| !bots.contains(player));
+    view.seats.iter().filter(move |seat| !seat.leaving && is_human(&seat.player))
 }

@@ -6,36 +6,35 @@ use std::time::Duration;
 
 use serde::Serialize;
 
-/// Samples of one kind that are kept; the oldest is forgotten first.
-const SAMPLES: usize = 65_536;
+/// The maximum number of samples per kind; the oldest is evicted first.
+const MAX_SAMPLES: usize = 65_536;
 
-/// Everything that is measured while a network runs.
+/// All measurements of a run.
 #[derive(Debug, Default)]
 pub(super) struct Measurements {
-    /// From handing in a bet to its being final.
+    /// From submitting a bet until it is final.
     pub(super) bet_to_final: Samples,
-    /// From handing in a roll to its dice.
+    /// From submitting a roll until its dice are known.
     pub(super) roll_to_dice: Samples,
-    /// From a throw's block being final to its dice, on the first node: what the dice add to
-    /// finality.
+    /// From a roll's block becoming final until its dice are known, on the first node.
     pub(super) final_to_dice: Samples,
     /// From one final block to the next, on the first node.
     pub(super) block_time: Samples,
-    /// From starting a node to its being ready.
+    /// From starting a node until it is ready.
     pub(super) start: Samples,
-    /// Making an identity with its proof of work.
+    /// Creating an identity with its proof of work.
     pub(super) identity: Samples,
     /// Rolls that were settled.
     pub(super) rolls: u64,
     /// Bets that became final.
     pub(super) bets: u64,
-    /// Bets, and rolls, that were refused: part of the game.
+    /// Bets and rolls that were rejected, which is normal in play.
     pub(super) refusals: u64,
-    /// Every transaction that a node said is final, if somebody wants to look for them afterwards.
+    /// The ids of all transactions reported as final; collected only for `--chaos`.
     pub(super) acknowledged: Option<Vec<String>>,
 }
 
-/// Measurements that several tasks add to.
+/// Measurements shared between tasks.
 #[derive(Clone, Debug)]
 pub(super) struct Shared(Arc<Mutex<Measurements>>);
 
@@ -43,7 +42,7 @@ pub(super) struct Shared(Arc<Mutex<Measurements>>);
 #[derive(Debug, Default)]
 pub(super) struct Samples(VecDeque<Duration>);
 
-/// What samples come to, in milliseconds.
+/// Summary statistics of samples, in milliseconds.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize)]
 pub(super) struct Figure {
     pub(super) median_ms: f64,
@@ -65,7 +64,7 @@ impl Shared {
 
 impl Samples {
     pub(super) fn add(&mut self, sample: Duration) {
-        if self.0.len() == SAMPLES {
+        if self.0.len() == MAX_SAMPLES {
             self.0.pop_front();
         }
         self.0.push_back(sample);
@@ -80,7 +79,7 @@ impl Samples {
     }
 }
 
-/// Resident memory of a process in bytes, where the system tells.
+/// Returns a process's resident memory in bytes, on Linux.
 pub(super) fn resident_bytes(process: u32) -> Option<u64> {
     let status = std::fs::read_to_string(format!("/proc/{process}/status")).ok()?;
     let line = status.lines().find_map(|line| line.strip_prefix("VmRSS:"))?;
@@ -88,7 +87,7 @@ pub(super) fn resident_bytes(process: u32) -> Option<u64> {
     Some(kilobytes * 1024)
 }
 
-/// Size of this program in bytes.
+/// Returns the size of this executable in bytes.
 pub(super) fn binary_bytes() -> Option<u64> {
     let path = std::env::current_exe().ok()?;
     Some(std::fs::metadata(path).ok()?.len())

@@ -1,5 +1,5 @@
-//! One node of the network: inside this process, or a process of its own. Either way it is started
-//! from its data directory like any other node, and spoken to through its API.
+//! One node of the test network, in this process or in a child process. Either way it starts from
+//! its data directory and is controlled through its API.
 
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
@@ -17,103 +17,103 @@ use tokio::time::timeout;
 use super::measure::resident_bytes;
 use crate::cli::exit::Stopped;
 
-/// How long a node may take to be ready.
-const START: Duration = Duration::from_secs(120);
-/// How long a process may take to stop before it is killed.
-const STOP: Duration = Duration::from_secs(10);
-/// The file in a node's data directory that holds the log of its process.
+/// The startup timeout.
+const START_TIMEOUT: Duration = Duration::from_secs(120);
+/// The time between SIGTERM and SIGKILL.
+const STOP_TIMEOUT: Duration = Duration::from_secs(10);
+/// The name of a child process's log file in its data directory.
 const LOG_NAME: &str = "log";
 
-/// What a node is told where it could find its way around the relays that it dials.
+/// Disables peer exchange and LAN discovery, which would let nodes bypass the proxies.
 const OFF: &str = "off";
 
 /// A running node.
 pub(super) struct Member {
     pub(super) name: String,
     pub(super) client: Client,
-    body: Body,
+    instance: Instance,
 }
 
-enum Body {
-    Inside(Box<Running>),
+enum Instance {
+    Embedded(Box<Running>),
     Process(Child),
 }
 
 impl Member {
-    /// Starts the node whose data directory is `directory`, which dials `peers` instead of those it
-    /// is configured with, and serves the page on `web`; returns it and how long that took.
+    /// Starts the node in `directory` and returns it with its startup time. `peers` overrides its
+    /// configured peers, and `web` is its web server's address.
     pub(super) async fn start(
         directory: PathBuf,
         as_process: bool,
         peers: Option<Vec<String>>,
         web: Option<String>,
     ) -> anyhow::Result<(Self, Duration)> {
-        let begun = Instant::now();
+        let started_at = Instant::now();
         let name = directory.file_name().unwrap_or_default().to_string_lossy().into_owned();
         let started = match as_process {
             true => process(&directory, peers, web).await,
-            false => inside(&directory, peers, web).await,
+            false => embedded(&directory, peers, web).await,
         };
-        let body = started.with_context(|| format!("{name} does not start"))?;
+        let instance = started.with_context(|| format!("{name} failed to start"))?;
         let client = Client::new(&directory);
-        Ok((Self { name, client, body }, begun.elapsed()))
+        Ok((Self { name, client, instance }, started_at.elapsed()))
     }
 
-    /// The process that this node is, if it is one.
+    /// Returns the process id if the node is a child process.
     pub(super) fn process(&self) -> Option<u32> {
-        match &self.body {
-            Body::Inside(_) => None,
-            Body::Process(child) => child.id(),
+        match &self.instance {
+            Instance::Embedded(_) => None,
+            Instance::Process(child) => child.id(),
         }
     }
 
-    /// Resident memory in bytes, of a node that is a process.
+    /// Returns a child process's resident memory in bytes.
     pub(super) fn resident_bytes(&self) -> Option<u64> {
         resident_bytes(self.process()?)
     }
 
-    /// Ends the process without a warning.
+    /// Kills the process with SIGKILL.
     pub(super) async fn kill(&mut self) -> anyhow::Result<()> {
-        match &mut self.body {
-            Body::Inside(_) => bail!("{} is no process of its own", self.name),
-            Body::Process(child) => Ok(child.kill().await?),
+        match &mut self.instance {
+            Instance::Embedded(_) => bail!("{} is not a separate process", self.name),
+            Instance::Process(child) => Ok(child.kill().await?),
         }
     }
 
     /// Sends a signal to the process.
     pub(super) fn signal(&self, signal: Signal) -> anyhow::Result<()> {
         let process = self.process().and_then(|id| Pid::from_raw(id.cast_signed()));
-        let process = process.with_context(|| format!("{} is no running process", self.name))?;
+        let process = process.with_context(|| format!("{} is not a running process", self.name))?;
         Ok(kill_process(process, signal)?)
     }
 
     pub(super) async fn stop(self) -> anyhow::Result<()> {
         let name = self.name;
-        match self.body {
-            Body::Inside(running) => Stopped::check(running.stop().await).context(name),
-            Body::Process(child) => stop_process(child).await.context(name),
+        match self.instance {
+            Instance::Embedded(running) => Stopped::check(running.stop().await).context(name),
+            Instance::Process(child) => stop_process(child).await.context(name),
         }
     }
 }
 
-async fn inside(
+async fn embedded(
     directory: &Path,
     peers: Option<Vec<String>>,
     web: Option<String>,
-) -> anyhow::Result<Body> {
+) -> anyhow::Result<Instance> {
     let off = || peers.is_some().then(|| OFF.to_owned());
     let layer = Layer { exchange: off(), lan: off(), peers, web, ..Layer::default() };
     let flags = Flags { data_dir: Some(directory.to_owned()), layer, ..Flags::default() };
-    // The environment is for the `dev` command, not for each of its nodes.
+    // Environment variables configure `dev` itself, not its nodes.
     let config = config::load(flags, [])?.config;
-    Ok(Body::Inside(Box::new(Running::start(&config, None, false).await?)))
+    Ok(Instance::Embedded(Box::new(Running::start(&config, None, false).await?)))
 }
 
 async fn process(
     directory: &Path,
     peers: Option<Vec<String>>,
     web: Option<String>,
-) -> anyhow::Result<Body> {
+) -> anyhow::Result<Instance> {
     let log = directory.join(LOG_NAME);
     let log_file = std::fs::OpenOptions::new().append(true).create(true).open(&log)?;
     let mut command = Command::new(std::env::current_exe()?);
@@ -133,7 +133,7 @@ async fn process(
         }
     }
     command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(log_file).kill_on_drop(true);
-    // Ctrl-C in the terminal is for `dev`, which then stops its nodes in order.
+    // Ctrl-C should reach only `dev`, which then stops its nodes gracefully.
     command.process_group(0);
     let mut child = command.spawn()?;
     let mut lines = BufReader::new(child.stdout.take().context("no output")?).lines();
@@ -143,11 +143,11 @@ async fn process(
                 return Ok(());
             }
         }
-        bail!("it ended; see {}", log.display())
+        bail!("the process exited; see {}", log.display())
     };
-    timeout(START, ready).await.context("it is not ready in time")??;
+    timeout(START_TIMEOUT, ready).await.context("timed out waiting for it to become ready")??;
     tokio::spawn(async move { while let Ok(Some(_)) = lines.next_line().await {} });
-    Ok(Body::Process(child))
+    Ok(Instance::Process(child))
 }
 
 async fn stop_process(mut child: Child) -> anyhow::Result<()> {
@@ -155,10 +155,10 @@ async fn stop_process(mut child: Child) -> anyhow::Result<()> {
     if let Some(process) = process {
         kill_process(process, Signal::TERM)?;
     }
-    let Ok(status) = timeout(STOP, child.wait()).await else {
+    let Ok(status) = timeout(STOP_TIMEOUT, child.wait()).await else {
         child.kill().await?;
-        bail!("it did not stop and was killed");
+        bail!("the process did not stop in time and was killed");
     };
     let status = status?;
-    if status.success() { Ok(()) } else { bail!("it ended with {status}") }
+    if status.success() { Ok(()) } else { bail!("the process ended with {status}") }
 }

@@ -1,12 +1,12 @@
-//! `dev`: a test network on this machine. Real nodes with their own data directories connect over
-//! TCP, bots play through the nodes' APIs, and at the end all nodes are compared.
+//! `dev`: a local test network. Real nodes with their own data directories connect over TCP, bots
+//! play through their APIs, and all nodes are compared at the end.
 
 mod bot;
 mod chaos;
 mod cluster;
+mod humans;
 mod measure;
 mod members;
-mod humans;
 mod play;
 mod proxy;
 mod report;
@@ -27,8 +27,8 @@ use crate::cli::args::Dev;
 use crate::cli::node::Signals;
 use crate::cli::output::Output;
 
-/// How long after the first signal to stop another one counts as impatience.
-const GRACE: Duration = Duration::from_secs(1);
+/// The delay after the first signal before a second one forces an exit.
+const FORCE_EXIT_DELAY: Duration = Duration::from_secs(1);
 
 /// `bitcraps dev`.
 pub(crate) async fn run(arguments: Dev, output: Output) -> anyhow::Result<()> {
@@ -48,23 +48,23 @@ pub(crate) async fn run(arguments: Dev, output: Output) -> anyhow::Result<()> {
         Ok(()) => Game::new(&arguments, &cluster, output, measurements).play(stop).await,
         Err(error) => Err(error),
     };
-    let is_well = played.as_ref().is_ok_and(|report| report.problems.is_empty());
-    let stopped = cluster.stop(is_well).await;
+    let succeeded = played.as_ref().is_ok_and(|report| report.problems.is_empty());
+    let stopped = cluster.stop(succeeded).await;
     let report = played?;
     output.answer(&report, || report.words())?;
     stopped?;
-    if is_well { Ok(()) } else { bail!(report.problems.join("; ")) }
+    if succeeded { Ok(()) } else { bail!(report.problems.join("; ")) }
 }
 
-/// Becomes true at the first signal to stop; another one, a while later, ends the process at once.
+/// Returns a flag that the first SIGINT or SIGTERM sets. A later one exits immediately.
 fn stop_signal() -> io::Result<watch::Receiver<bool>> {
     let mut first = Signals::new()?;
     let (sender, receiver) = watch::channel(false);
     tokio::spawn(async move {
         first.recv().await;
         sender.send_replace(true);
-        // Some senders say it twice.
-        sleep(GRACE).await;
+        // Some process managers send the signal twice.
+        sleep(FORCE_EXIT_DELAY).await;
         if let Ok(mut second) = Signals::new() {
             second.recv().await;
             std::process::exit(130);

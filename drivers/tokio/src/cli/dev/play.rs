@@ -1,5 +1,5 @@
-//! The game on a running network: opening the table, letting the bots play, watching every node,
-//! and comparing them at the end.
+//! The game on a running test network: opens the table, runs the bots, watches every node and
+//! compares them at the end.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -17,10 +17,10 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 
-use super::bot::{Bot, look};
+use super::bot::{Bot, find_table};
 use super::cluster::Cluster;
+use super::humans::Humans;
 use super::measure::{Shared, binary_bytes, resident_bytes};
-use super::humans::People;
 use super::report::{Figures, Report};
 use super::volume::{BytesPerBlock, Volume};
 use crate::cli::args::Dev;
@@ -34,28 +34,28 @@ use crate::cli::shell::start;
 
 /// Chips in the bank of the bots' table.
 const BANK: u64 = 500_000;
-/// What the bots' table is called.
+/// The name of the bots' table.
 const TABLE_NAME: &str = "bots";
-/// Chips of whoever started the network, and those that the printed ticket carries.
+/// The chips given to the user, and attached to each printed ticket.
 const PLAY_CHIPS: u64 = 1_000;
-/// How long bots shake the dice when there is somebody to watch.
-const PACE: Duration = Duration::from_secs(2);
-/// How long nothing may be settled before the run counts as failed.
-pub(super) const STALL: Duration = Duration::from_secs(120);
-/// How often progress is shown while the dice key is made.
-const PROGRESS: Duration = Duration::from_secs(5);
-/// How long the nodes have to come to rest and agree at the end.
-pub(super) const REST: Duration = Duration::from_secs(60);
-/// How often they are looked at meanwhile.
-pub(super) const LOOK: Duration = Duration::from_millis(50);
-/// Final views whose time is remembered until their dice are known; the lowest is forgotten first.
-const LATEST: usize = 64;
-/// How often a receipt is asked for again that cannot be made yet.
+/// The bots' delay before rolling when a user is watching.
+const ROLL_DELAY: Duration = Duration::from_secs(2);
+/// The time without progress after which the run fails.
+pub(super) const STALL_TIMEOUT: Duration = Duration::from_secs(120);
+/// The interval between progress messages during dice key generation.
+const PROGRESS_INTERVAL: Duration = Duration::from_secs(5);
+/// The timeout for the nodes to become idle and agree at the end.
+pub(super) const CONVERGE_TIMEOUT: Duration = Duration::from_secs(60);
+/// The interval for polling nodes.
+pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(50);
+/// The number of finalized views whose timestamps are stored; the lowest is evicted first.
+const MAX_VIEWS: usize = 64;
+/// The number of retries for a receipt that is not available yet.
 const RECEIPT_ATTEMPTS: usize = 20;
-/// Heights whose blocks are remembered for comparison; the lowest is forgotten first.
-const HEIGHTS: usize = 4096;
+/// The number of block hashes stored for comparison; the lowest height is evicted first.
+const MAX_HEIGHTS: usize = 4096;
 
-/// A game with everything it needs.
+/// The state of one run.
 pub(super) struct Game<'a> {
     arguments: &'a Dev,
     cluster: &'a Cluster,
@@ -97,12 +97,12 @@ impl<'a> Game<'a> {
         };
         let (mut watchers, table) = tokio::select! {
             prepared = prepared => prepared?,
-            _ = stop.wait_for(|stopping| *stopping) => bail!("stopped before anything was played"),
+            _ = stop.wait_for(|stopping| *stopping) => bail!("stopped before play began"),
         };
         let mut events = self.first().events().await?;
-        // Making the dice key is no part of the figures.
+        // Measurements start after dice key generation.
         let volume = Volume::of(self.cluster).await?;
-        let begun = Instant::now();
+        let started = Instant::now();
         let invitation = self.invite(table).await?;
         self.output.words(&invitation)?;
         if self.first().status().await?.insecure_dealer {
@@ -118,19 +118,22 @@ impl<'a> Game<'a> {
         };
         bots_stop.send_replace(true);
         while bots.join_next().await.is_some() {}
-        let supplies = match timeout(REST, rest(self.cluster, table)).await {
+        let supplies = match timeout(CONVERGE_TIMEOUT, converge(self.cluster, table)).await {
             Ok(Ok(supplies)) => supplies,
             Ok(Err(error)) => {
                 problems.push(sentence(&error.into()));
                 Vec::new()
             }
             Err(_) => {
-                problems.push(format!("the nodes do not agree after {} s", REST.as_secs()));
+                problems.push(format!(
+                    "the nodes did not converge within {} s",
+                    CONVERGE_TIMEOUT.as_secs()
+                ));
                 Vec::new()
             }
         };
         watchers.shutdown().await;
-        let took = begun.elapsed();
+        let took = started.elapsed();
         let bytes = Volume::of(self.cluster).await.ok().and_then(|end| end.since(volume));
         self.report(took, bytes, &supplies, problems).await
     }
@@ -138,7 +141,7 @@ impl<'a> Game<'a> {
     /// Compares the blocks of all nodes as they become final.
     async fn watch_all(&self) -> anyhow::Result<JoinSet<Result<(), ClientError>>> {
         let mut watchers = JoinSet::new();
-        let all = self.cluster.ask_all(|node| async move { node.events().await }).await?;
+        let all = self.cluster.query_all(|node| async move { node.events().await }).await?;
         for (index, (member, mut events)) in self.cluster.members().iter().zip(all).enumerate() {
             let (name, agreement) = (member.name.clone(), self.agreement.clone());
             let measurements = (index == 0).then(|| self.measurements.clone());
@@ -153,7 +156,7 @@ impl<'a> Game<'a> {
                             measurements.lock().block_time.add(now - last);
                         }
                         latest.insert(view, now);
-                        if latest.len() > LATEST {
+                        if latest.len() > MAX_VIEWS {
                             latest.pop_first();
                         }
                     } else if let (EventView::Rolled { view, .. }, Some(measurements)) =
@@ -169,11 +172,11 @@ impl<'a> Game<'a> {
         Ok(watchers)
     }
 
-    /// The commands with which people can play from other terminals.
+    /// Returns the instructions for playing from other terminals.
     async fn invite(&self, table: u32) -> anyhow::Result<String> {
-        // The house knows of its table a moment before the first node does.
-        while look(self.first(), table).await?.is_none() {
-            sleep(LOOK).await;
+        // The owner's node may learn of the table before the first node does.
+        while find_table(self.first(), table).await?.is_none() {
+            sleep(POLL_INTERVAL).await;
         }
         let link = self.link(table).await?;
         let ticket = self.ticket(table).await?;
@@ -186,15 +189,15 @@ impl<'a> Game<'a> {
             let to = status.address;
             let give = OperationRequest::Transfer { to, amount: PLAY_CHIPS };
             self.first().with_retries(u32::MAX).carry_out(give, |_| {}).await?;
-            // The guest's node hears of it a moment later.
+            // The guest's node may finalize the transfer slightly later.
             while guest.client.account(&status.peer).await?.balance == 0 {
-                sleep(LOOK).await;
+                sleep(POLL_INTERVAL).await;
             }
         }
         let play = start(Some(directory));
         Ok(format!(
-            "{link}Play on one screen, in another terminal:\n  {play} play\n\
-             Play from another terminal, command by command:\n  \
+            "{link}Play full-screen in another terminal:\n  {play} play\n\
+             Play from another terminal with single commands:\n  \
              {play} sit {table}\n  {play} bet {table} pass 10\n  {play} roll {table}\nA friend joins with:\n  {join}"
         ))
     }
@@ -204,7 +207,7 @@ impl<'a> Game<'a> {
         Ok(self.first().invite(&request).await?.ticket)
     }
 
-    /// The link with which somebody plays in a browser, if the page is served.
+    /// Returns a link for playing in a browser, if the page is served.
     async fn link(&self, table: u32) -> anyhow::Result<String> {
         let Some(page) = self.first().condition().await?.web else { return Ok(String::new()) };
         let link = format!("{page}#{}", self.ticket(table).await?);
@@ -221,23 +224,27 @@ impl<'a> Game<'a> {
     ) -> anyhow::Result<JoinSet<Result<(), ClientError>>> {
         let members = self.cluster.players().take(usize::from(self.arguments.bots));
         let members = members.collect::<Vec<_>>();
-        let people = if self.cluster.guest().is_some() {
+        let humans = if self.cluster.guest().is_some() {
             let mut keys = BTreeSet::new();
             for member in &members {
                 keys.insert(member.client.status().await?.peer);
             }
-            People::except(keys)
+            Humans::except(keys)
         } else {
-            People::default()
+            Humans::default()
         };
         let mut bots = JoinSet::new();
         for member in members {
             let bot = Bot {
-                people: people.clone(),
+                humans: humans.clone(),
                 client: member.client.clone(),
                 table,
                 rng: entropy()?,
-                pace: if self.arguments.rolls.is_some() { Duration::ZERO } else { PACE },
+                roll_delay: if self.arguments.rolls.is_some() {
+                    Duration::ZERO
+                } else {
+                    ROLL_DELAY
+                },
                 measurements: self.measurements.clone(),
             };
             bots.spawn(bot.play(stop.clone()));
@@ -245,7 +252,7 @@ impl<'a> Game<'a> {
         Ok(bots)
     }
 
-    /// Shows every roll that is settled, until there were enough.
+    /// Shows each settled roll until `--rolls` is reached.
     async fn follow(
         &self,
         table: u32,
@@ -253,9 +260,9 @@ impl<'a> Game<'a> {
         events: &mut Events,
     ) -> anyhow::Result<()> {
         loop {
-            let Ok(event) = timeout(STALL, events.next()).await else {
+            let Ok(event) = timeout(STALL_TIMEOUT, events.next()).await else {
                 let waiting_for = self.first().status().await?.waiting_for;
-                bail!("nothing happened for {} s: {waiting_for}", STALL.as_secs());
+                bail!("no progress for {} s: {waiting_for}", STALL_TIMEOUT.as_secs());
             };
             match event?.context("the first node has stopped")? {
                 EventView::Settled { table: at, round, dice } if at == table => {
@@ -264,14 +271,14 @@ impl<'a> Game<'a> {
                         measurements.rolls += 1;
                         measurements.rolls
                     };
-                    self.keep_receipt(table, round).await?;
+                    self.save_receipt(table, round).await?;
                     self.show(table, invitation, round, dice).await?;
                     if self.arguments.rolls.is_some_and(|wanted| rolls >= wanted) {
                         return Ok(());
                     }
                 }
                 EventView::Missed { events } => {
-                    bail!("this program missed {events} events of the first node")
+                    bail!("missed {events} events from the first node")
                 }
                 EventView::Halted { reason } => bail!("the first node has stopped: {reason}"),
                 EventView::Settled { .. }
@@ -283,18 +290,18 @@ impl<'a> Game<'a> {
         }
     }
 
-    /// Writes the receipt of a roll that is settled, if receipts are wanted.
-    async fn keep_receipt(&self, table: u32, round: u64) -> anyhow::Result<()> {
+    /// Saves the receipt of a settled roll if `--receipts` was given.
+    async fn save_receipt(&self, table: u32, round: u64) -> anyhow::Result<()> {
         let Some(directory) = &self.arguments.receipts else { return Ok(()) };
         let mut attempts = 0;
         let receipt = loop {
             match self.first().receipt(table, round, None).await {
-                // Another block after it may have to be signed first.
+                // The next block may have to be certified first.
                 Err(ClientError::Refused(failure))
                     if failure.code == Code::Busy && attempts < RECEIPT_ATTEMPTS =>
                 {
                     attempts += 1;
-                    sleep(LOOK).await;
+                    sleep(POLL_INTERVAL).await;
                 }
                 other => break other?,
             }
@@ -396,9 +403,9 @@ impl<'a> Game<'a> {
     }
 }
 
-/// Waits until the validators have a dice key, and says how far they are if that takes long.
+/// Waits until the validators have a dice key, printing progress if that is slow.
 async fn wait_for_dice(node: &Client) -> anyhow::Result<()> {
-    let (mut view, mut entered, mut said) = (0, Instant::now(), Instant::now());
+    let (mut view, mut entered, mut reported) = (0, Instant::now(), Instant::now());
     loop {
         let status = node.status().await?;
         if status.dice.version.is_some() {
@@ -406,19 +413,19 @@ async fn wait_for_dice(node: &Client) -> anyhow::Result<()> {
         }
         if status.view > view {
             (view, entered) = (status.view, Instant::now());
-        } else if entered.elapsed() > STALL {
-            bail!("nothing happened for {} s: {}", STALL.as_secs(), status.waiting_for);
+        } else if entered.elapsed() > STALL_TIMEOUT {
+            bail!("no progress for {} s: {}", STALL_TIMEOUT.as_secs(), status.waiting_for);
         }
-        if said.elapsed() >= PROGRESS {
-            said = Instant::now();
+        if reported.elapsed() >= PROGRESS_INTERVAL {
+            reported = Instant::now();
             let (peers, state) = (status.peers.len(), status.dice.state);
             aside(&format!("still waiting: {peers} peers, view {view}; dice key {state}"));
         }
-        sleep(LOOK).await;
+        sleep(POLL_INTERVAL).await;
     }
 }
 
-/// The bots' table, opened by the house unless an earlier run did.
+/// Returns the bots' table, opening it unless an earlier run did.
 pub(super) async fn open_table(house: &Client) -> anyhow::Result<u32> {
     let tables = house.tables().await?;
     if let Some(table) = tables.iter().find(|table| table.name == TABLE_NAME) {
@@ -430,30 +437,35 @@ pub(super) async fn open_table(house: &Client) -> anyhow::Result<u32> {
         rules: Some(Box::new(rules)),
         bank: BANK,
     };
-    let say_waiting = |waiting_for: &str| aside(&format!("still waiting: {waiting_for}"));
-    let opened = house.with_retries(u32::MAX).carry_out(open, say_waiting).await?;
+    let report_waiting = |waiting_for: &str| aside(&format!("still waiting: {waiting_for}"));
+    let opened = house.with_retries(u32::MAX).carry_out(open, report_waiting).await?;
     match opened.state {
         TransactionState::Final { table: Some(table), .. } => Ok(table),
-        state => bail!("no table was opened: {state:?}"),
+        state => bail!("cannot open the table: {state:?}"),
     }
 }
 
-/// Waits until no roll is pending and all nodes are at the same height; what each then says.
-pub(super) async fn rest(cluster: &Cluster, table: u32) -> Result<Vec<SupplyView>, ClientError> {
+/// Waits until no roll is pending and all nodes are at one height, and returns each node's supply.
+pub(super) async fn converge(
+    cluster: &Cluster,
+    table: u32,
+) -> Result<Vec<SupplyView>, ClientError> {
     loop {
-        let ask = |node: Client| async move { tokio::try_join!(look(&node, table), node.supply()) };
-        let (views, supplies): (Vec<_>, Vec<_>) = cluster.ask_all(ask).await?.into_iter().unzip();
+        let query =
+            |node: Client| async move { tokio::try_join!(find_table(&node, table), node.supply()) };
+        let (views, supplies): (Vec<_>, Vec<_>) =
+            cluster.query_all(query).await?.into_iter().unzip();
         let is_busy = views.into_iter().any(|view| view.is_none_or(|view| view.rolling));
         let height = supplies.first().map(|supply| supply.height);
         let are_equal = supplies.iter().all(|supply| Some(supply.height) == height);
         if are_equal && !is_busy {
             return Ok(supplies);
         }
-        sleep(LOOK).await;
+        sleep(POLL_INTERVAL).await;
     }
 }
 
-/// Whether `one` counts all chips and no others, and as many as `first`.
+/// Returns whether `one` conserves chips and has the same supply as `first`.
 pub(super) fn conserves(one: &SupplyView, first: &SupplyView) -> bool {
     one.conserved && one.supply == first.supply && one.accounts + one.tables == first.supply
 }
@@ -463,7 +475,7 @@ impl Agreement {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Notes that the node called `name` finalized block `hash` at `height`.
+    /// Records that the node `name` finalized block `hash` at `height`.
     pub(super) fn note(&self, name: &str, height: u64, hash: String) {
         let mut blocks = self.lock();
         match blocks.by_height.get(&height) {
@@ -472,14 +484,14 @@ impl Agreement {
                 let (hash, first) = (words::short(&hash), words::short(first));
                 let difference =
                     format!("at height {height} {name} has {hash}, {other} has {first}");
-                // One difference is as bad as many.
+                // Only the first difference is reported.
                 if blocks.differences.is_empty() {
                     blocks.differences.push(difference);
                 }
             }
             None => {
                 blocks.by_height.insert(height, (name.to_owned(), hash));
-                if blocks.by_height.len() > HEIGHTS {
+                if blocks.by_height.len() > MAX_HEIGHTS {
                     blocks.by_height.pop_first();
                 }
             }
@@ -506,7 +518,7 @@ fn problem(result: anyhow::Result<()>) -> Vec<String> {
     result.err().map(|error| sentence(&error)).into_iter().collect()
 }
 
-/// How the first of these tasks ends; each of them ends only with an error.
+/// Waits for the first task to end; these tasks end only with an error.
 async fn first_end(tasks: &mut JoinSet<Result<(), ClientError>>) -> anyhow::Result<()> {
     match tasks.join_next().await {
         Some(ended) => Ok(ended??),
@@ -519,7 +531,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn two_blocks_at_one_height_are_a_difference() {
+    fn conflicting_blocks_at_one_height_are_reported() {
         let agreement = Agreement::default();
         agreement.note("node-1", 1, "aa".into());
         agreement.note("node-2", 1, "aa".into());

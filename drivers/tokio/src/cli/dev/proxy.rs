@@ -1,5 +1,5 @@
 //! Network partitions without privileges: every connection between two nodes goes through a proxy
-//! that passes bytes on, holds them back, or refuses connections.
+//! that forwards bytes, holds them back, or refuses connections.
 
 use std::collections::BTreeSet;
 use std::io;
@@ -11,26 +11,26 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 
-/// Bytes passed on at once.
+/// The size of the forwarding buffer.
 const CHUNK_BYTES: usize = 16 * 1024;
 
-/// How two parts of a network are kept apart.
+/// The kind of partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Separation {
-    /// Connections break, and new ones do too.
+    /// Existing and new connections are closed.
     Cut,
-    /// Connections stay, and nothing arrives on them.
+    /// Connections stay open but deliver nothing.
     Silent,
 }
 
-/// Who is separated from all others, and how; nobody at first.
+/// The isolated nodes and the kind of partition; initially none.
 #[derive(Clone, Debug, Default)]
 struct Partition {
-    apart: BTreeSet<usize>,
+    isolated: BTreeSet<usize>,
     separation: Option<Separation>,
 }
 
-/// All relays between the nodes of one network.
+/// All proxies of one network.
 pub(super) struct Proxies {
     state: Arc<watch::Sender<Partition>>,
     relays: JoinSet<()>,
@@ -42,48 +42,48 @@ impl Proxies {
         Self { state: Arc::new(state), relays: JoinSet::new() }
     }
 
-    /// Sets up a relay over which node `from` reaches node `to`, which listens at `place`; where
-    /// `from` must dial.
+    /// Starts a proxy from node `from` to node `to`, which listens at `address`, and returns the
+    /// address that `from` must dial.
     pub(super) async fn relay(
         &mut self,
         from: usize,
         to: usize,
-        place: SocketAddr,
+        address: SocketAddr,
     ) -> io::Result<SocketAddr> {
         let listener = TcpListener::bind("127.0.0.1:0").await?;
         let dial = listener.local_addr()?;
         let state = self.state.subscribe();
-        self.relays.spawn(serve(listener, place, Between { from, to, state }));
+        self.relays.spawn(serve(listener, address, Route { from, to, state }));
         Ok(dial)
     }
 
-    /// Separates these nodes from all others; among themselves they can talk.
-    pub(super) fn separate(&self, apart: &[usize], separation: Separation) {
-        let apart = apart.iter().copied().collect();
-        self.state.send_replace(Partition { apart, separation: Some(separation) });
+    /// Isolates these nodes from all others; they can still reach each other.
+    pub(super) fn separate(&self, isolated: &[usize], separation: Separation) {
+        let isolated = isolated.iter().copied().collect();
+        self.state.send_replace(Partition { isolated, separation: Some(separation) });
     }
 
-    /// Lets everybody talk to everybody.
+    /// Removes the partition.
     pub(super) fn heal(&self) {
         self.state.send_replace(Partition::default());
     }
 }
 
-/// The two ends of a relay.
+/// The two nodes that a proxy connects.
 #[derive(Clone)]
-struct Between {
+struct Route {
     from: usize,
     to: usize,
     state: watch::Receiver<Partition>,
 }
 
-impl Between {
-    /// How the two are kept apart now, if they are.
+impl Route {
+    /// Returns the kind of partition between the two nodes, if any.
     fn separation(&self) -> Option<Separation> {
         separation(&self.state.borrow(), self.from, self.to)
     }
 
-    /// Waits until the two can talk; false if their connection must break.
+    /// Waits until bytes may be forwarded; returns `false` if the connection must be closed.
     async fn passes(&mut self) -> bool {
         let (from, to) = (self.from, self.to);
         let decided = |state: &Partition| separation(state, from, to) != Some(Separation::Silent);
@@ -91,61 +91,61 @@ impl Between {
         separation(&state, from, to).is_none()
     }
 
-    /// Waits until their connection must break.
+    /// Waits until the connection must be closed.
     async fn breaks(&mut self) {
         let (from, to) = (self.from, self.to);
         let is_cut = |state: &Partition| separation(state, from, to) == Some(Separation::Cut);
-        // If nobody can separate them any more, the relay itself is about to end.
+        // An error means that the proxies are being dropped.
         let _ = self.state.wait_for(is_cut).await;
     }
 }
 
 fn separation(state: &Partition, from: usize, to: usize) -> Option<Separation> {
-    let are_apart = state.apart.contains(&from) != state.apart.contains(&to);
+    let are_apart = state.isolated.contains(&from) != state.isolated.contains(&to);
     state.separation.filter(|_| are_apart)
 }
 
-async fn serve(listener: TcpListener, place: SocketAddr, between: Between) {
+async fn serve(listener: TcpListener, address: SocketAddr, route: Route) {
     let mut connections = JoinSet::new();
     loop {
         tokio::select! {
             accepted = listener.accept() => {
                 let Ok((near, _)) = accepted else { continue };
-                if between.separation() == Some(Separation::Cut) {
+                if route.separation() == Some(Separation::Cut) {
                     continue;
                 }
-                connections.spawn(connect(near, place, between.clone()));
+                connections.spawn(connect(near, address, route.clone()));
             }
             Some(_) = connections.join_next() => {}
         }
     }
 }
 
-async fn connect(near: TcpStream, place: SocketAddr, between: Between) {
-    let Ok(far) = TcpStream::connect(place).await else { return };
-    // Votes are small, and a relay should not add to what they take.
+async fn connect(near: TcpStream, address: SocketAddr, route: Route) {
+    let Ok(far) = TcpStream::connect(address).await else { return };
+    // Disable Nagle's algorithm, so that the proxy does not delay small messages.
     if near.set_nodelay(true).is_err() || far.set_nodelay(true).is_err() {
         return;
     }
     let (near_in, near_out) = near.into_split();
     let (far_in, far_out) = far.into_split();
-    let mut cut = between.clone();
+    let mut cut = route.clone();
     tokio::select! {
-        _ = pass_on(near_in, far_out, between.clone()) => {}
-        _ = pass_on(far_in, near_out, between) => {}
+        _ = forward(near_in, far_out, route.clone()) => {}
+        _ = forward(far_in, near_out, route) => {}
         () = cut.breaks() => {}
     }
 }
 
-async fn pass_on(
+async fn forward(
     mut from: impl AsyncRead + Unpin,
     mut to: impl AsyncWrite + Unpin,
-    mut between: Between,
+    mut route: Route,
 ) -> io::Result<()> {
     let mut chunk = vec![0; CHUNK_BYTES];
     loop {
         let count = from.read(&mut chunk).await?;
-        if count == 0 || !between.passes().await {
+        if count == 0 || !route.passes().await {
             return Ok(());
         }
         to.write_all(&chunk[..count]).await?;

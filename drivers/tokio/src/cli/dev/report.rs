@@ -15,43 +15,43 @@ pub(super) struct Report {
     pub(super) validators: u16,
     pub(super) bots: u16,
     pub(super) processes: bool,
-    /// Whether a dealer made the dice key, who could know every roll.
+    /// Whether the dice key came from a trusted dealer, who could predict every roll.
     pub(super) insecure_dealer: bool,
     pub(super) rolls: u64,
     pub(super) bets: u64,
     pub(super) refusals: u64,
     pub(super) seconds: f64,
-    /// Of the first node, at rest.
+    /// The first node's view at the end of the run.
     pub(super) view: u64,
     pub(super) height: u64,
     pub(super) state_root: String,
-    /// Whether every node was found at this height with this state root.
+    /// Whether every node reached this height with this state root.
     pub(super) roots_equal: bool,
-    /// Heights at which the blocks of all nodes were compared.
+    /// The number of matching block hashes reported by the nodes.
     pub(super) blocks_compared: u64,
     pub(super) chips: u64,
-    /// Whether every node then counted all chips and no others.
+    /// Whether every node reported the correct chip supply.
     pub(super) chips_conserved: bool,
     pub(super) figures: Figures,
-    /// Everything that differs from what must be; empty if all is well.
+    /// The failed checks; empty on success.
     pub(super) problems: Vec<String>,
 }
 
-/// What was measured.
+/// The measurements of a run.
 #[derive(Clone, Debug, Serialize)]
 pub(super) struct Figures {
     pub(super) bet_to_final: Option<Figure>,
     pub(super) roll_to_dice: Option<Figure>,
-    /// From a throw's block being final to its dice.
+    /// The time from a roll's block becoming final until its dice are known.
     pub(super) final_to_dice: Option<Figure>,
     pub(super) block_time: Option<Figure>,
-    /// While the bots played.
+    /// Measured while the bots played.
     pub(super) bytes_per_block: Option<BytesPerBlock>,
-    /// From starting a node, whose identity exists, to its being ready.
+    /// The startup time of a node whose identity exists.
     pub(super) start: Option<Figure>,
-    /// Making an identity with a proof of work of 16 bits.
+    /// The time to create an identity with a 16-bit proof of work.
     pub(super) identity: Option<Figure>,
-    /// Of the largest node; without `--processes`, of this process by node.
+    /// The largest node's resident memory; without `--processes`, the average per node.
     pub(super) resident_bytes_per_node: Option<u64>,
     pub(super) binary_bytes: Option<u64>,
 }
@@ -62,18 +62,14 @@ impl Report {
         let yes = |holds| if holds { "yes" } else { "NO" };
         let figure = |figure: &Option<Figure>| {
             figure.map_or("-".into(), |figure| {
-                format!("{:.1} ms, 95% within {:.1} ms", figure.median_ms, figure.p95_ms)
+                format!("median {:.1} ms, p95 {:.1} ms", figure.median_ms, figure.p95_ms)
             })
         };
         let bytes = |bytes: Option<u64>| {
             bytes.map_or("-".into(), |bytes| format!("{:.1} MB", bytes as f64 / 1e6))
         };
         let volume = self.figures.bytes_per_block.map_or("-".into(), |bytes| {
-            format!(
-                "{} sent, {} stored by a validator",
-                grouped(bytes.sent),
-                grouped(bytes.journal)
-            )
+            format!("{} sent, {} stored per validator", grouped(bytes.sent), grouped(bytes.journal))
         });
         let lines = [
             ("rolls settled", format!("{} in {:.1} s", grouped(self.rolls), self.seconds)),
@@ -98,7 +94,7 @@ impl Report {
             ("start to ready", figure(&self.figures.start)),
             ("new identity", figure(&self.figures.identity)),
             ("memory per node", bytes(self.figures.resident_bytes_per_node)),
-            ("program", bytes(self.figures.binary_bytes)),
+            ("binary size", bytes(self.figures.binary_bytes)),
         ];
         for (label, value) in lines {
             writeln!(text, "{label:<16} {value}").expect("writing to a string cannot fail");

@@ -15,33 +15,33 @@ pub(super) struct Verdict {
     pub(super) seed: u64,
     pub(super) validators: u16,
     pub(super) bots: u16,
-    /// Rounds that were completed.
+    /// The number of completed rounds.
     pub(super) rounds: u64,
     #[serde(skip)]
     wanted: u64,
     pub(super) faults: Counts,
-    /// Bytes of journals that power cuts took or spoilt.
+    /// Journal bytes dropped or corrupted by power cuts.
     pub(super) lost_bytes: u64,
     pub(super) seconds: f64,
     pub(super) rolls: u64,
-    /// Longest time between two final blocks while there was a quorum.
+    /// The longest gap between two final blocks while there was a quorum.
     pub(super) longest_pause_ms: f64,
-    /// From starting a killed node to its being ready.
+    /// The time from restarting a killed node until it is ready.
     pub(super) restart: Option<Figure>,
     pub(super) height: u64,
     pub(super) state_root: String,
     pub(super) roots_equal: bool,
     pub(super) blocks_compared: u64,
-    /// Transactions that a node said are final.
+    /// The number of transactions that a node reported as final.
     pub(super) acknowledged: u64,
-    /// Of those, how many some node's journal does not hold.
+    /// The number of those that are missing from some node's journal.
     pub(super) missing: u64,
     pub(super) chips_conserved: bool,
-    /// Everything that differs from what must be; empty if all is well.
+    /// The failed checks; empty on success.
     pub(super) problems: Vec<String>,
 }
 
-/// How many faults of each kind were injected.
+/// The number of injected faults of each kind.
 #[derive(Clone, Copy, Debug, Default, Serialize)]
 pub(super) struct Counts {
     pub(super) kill: u64,
@@ -51,7 +51,7 @@ pub(super) struct Counts {
 }
 
 impl Verdict {
-    /// Nothing is shown yet.
+    /// Creates an empty summary.
     pub(super) fn new(seed: u64, arguments: &Dev) -> Self {
         Self {
             seed,
@@ -76,7 +76,7 @@ impl Verdict {
         }
     }
 
-    /// Adds to `problems` what the figures say.
+    /// Stores `problems` and adds any that follow from the figures.
     pub(super) fn judge(&mut self, problems: Vec<String>, missing: Option<&String>) {
         self.problems = problems;
         let mut must = |holds: bool, problem: String| {
@@ -90,7 +90,7 @@ impl Verdict {
         must(self.rolls > 0, "no roll was settled".into());
         must(self.acknowledged > 0, "no transaction was confirmed".into());
         if let Some(missing) = missing {
-            must(false, format!("confirmed and lost: {missing}"));
+            must(false, format!("a confirmed transaction was lost: {missing}"));
         }
     }
 
@@ -98,7 +98,7 @@ impl Verdict {
         let yes = |holds| if holds { "yes" } else { "NO" };
         let Counts { kill, pause, partition, power } = self.faults;
         let restart = self.restart.map_or("-".into(), |figure| {
-            format!("{:.1} ms, 95% within {:.1} ms", figure.median_ms, figure.p95_ms)
+            format!("median {:.1} ms, p95 {:.1} ms", figure.median_ms, figure.p95_ms)
         });
         let lines = [
             (

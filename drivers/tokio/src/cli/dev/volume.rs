@@ -1,4 +1,4 @@
-//! How many bytes the validators send and store for a block.
+//! Measures the bytes that validators send and store per block.
 
 use bitcraps_host::journal;
 use bitcraps_tokio::client::{Client, ClientError};
@@ -7,7 +7,7 @@ use serde::Serialize;
 use super::cluster::Cluster;
 use crate::cli::metrics;
 
-/// Sums over all validators at one moment.
+/// Totals over all validators at one point in time.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Volume {
     blocks: u64,
@@ -15,7 +15,7 @@ pub(super) struct Volume {
     journal: u64,
 }
 
-/// Bytes for one block, at the average validator.
+/// The average bytes per block and validator.
 #[derive(Clone, Copy, Debug, Serialize)]
 pub(super) struct BytesPerBlock {
     pub(super) sent: u64,
@@ -25,9 +25,9 @@ pub(super) struct BytesPerBlock {
 impl Volume {
     pub(super) async fn of(cluster: &Cluster) -> Result<Self, ClientError> {
         let mut sum = Self::default();
-        let ask =
+        let query =
             |node: Client| async move { tokio::try_join!(metrics::read(&node), node.status()) };
-        let nodes = cluster.ask_all(ask).await?.into_iter().zip(cluster.data_dirs());
+        let nodes = cluster.query_all(query).await?.into_iter().zip(cluster.data_dirs());
         for ((metrics, status), data_dir) in nodes.take(cluster.validators()) {
             sum.sent += metrics.get("bitcraps_sent_bytes_total").map_or(0, |sent| *sent as u64);
             sum.blocks += status.height;
@@ -36,7 +36,7 @@ impl Volume {
         Ok(sum)
     }
 
-    /// `None` if no block was added, or if journals have shrunk.
+    /// Returns the averages since `earlier`; `None` without new blocks or if journals shrank.
     pub(super) fn since(self, earlier: Self) -> Option<BytesPerBlock> {
         let blocks = self.blocks.checked_sub(earlier.blocks)?;
         Some(BytesPerBlock {

@@ -1,5 +1,4 @@
-//! `doctor`: looks for what is wrong with a node and its machine, whether the node runs or not, and
-//! says what to do about each thing.
+//! `doctor`: diagnoses a running or stopped node and its machine, and suggests fixes.
 
 mod machine;
 mod running;
@@ -14,8 +13,8 @@ use super::exit::No;
 use super::output::Output;
 use super::variables;
 
-/// What was found, and the settings behind it.
-pub(super) struct Examination {
+/// The results of all checks, and the settings they ran with.
+pub(super) struct Diagnosis {
     pub(super) health: HealthView,
     pub(super) settings: Vec<Choice>,
     pub(super) config: Config,
@@ -23,29 +22,29 @@ pub(super) struct Examination {
 
 /// `bitcraps doctor`
 pub(crate) async fn run(flags: Flags, output: Output) -> anyhow::Result<()> {
-    let Examination { health, .. } = examine(flags).await;
+    let Diagnosis { health, .. } = diagnose(flags).await;
     output.answer(&health, || words(&health))?;
     match health.checks.iter().filter(|check| !check.ok).count() {
         0 => Ok(()),
-        1 => Err(No("one thing is wrong".into()).into()),
-        wrong => Err(No(format!("{wrong} things are wrong")).into()),
+        1 => Err(No("1 check failed".into()).into()),
+        failed => Err(No(format!("{failed} checks failed")).into()),
     }
 }
 
-/// Looks at everything.
-pub(super) async fn examine(flags: Flags) -> Examination {
+/// Runs all checks.
+pub(super) async fn diagnose(flags: Flags) -> Diagnosis {
     let (loaded, settings) = config::explain(flags, variables());
     let mut checks = Vec::new();
     let config = match loaded {
         Ok(Loaded { config, warnings }) => {
-            let state = if warnings.is_empty() { "all right".into() } else { warnings.join("; ") };
+            let state = if warnings.is_empty() { "valid".into() } else { warnings.join("; ") };
             checks.push(CheckView::passed("settings", &state));
             config
         }
         Err(Problems { problems, .. }) => {
-            let next = "correct them; `bitcraps config show` tells where each comes from";
+            let next = "fix them; `bitcraps config show` lists the source of each";
             checks.push(CheckView::failed("settings", problems.join("; "), None, next));
-            // The rest is examined as if nothing but the data directory were set.
+            // Run the remaining checks with the defaults and only the data directory set.
             let data_dir = settings.iter().find(|it| it.name == "data_dir");
             Config::embedded(data_dir.map(|it| it.value.clone()).unwrap_or_default())
         }
@@ -58,20 +57,23 @@ pub(super) async fn examine(flags: Flags) -> Examination {
         Err(error) => checks.extend(stopped::checks(&config, &data_dir, &error).await),
     }
     let health = HealthView { ok: checks.iter().all(|check| check.ok), checks };
-    Examination { health, settings, config }
+    Diagnosis { health, settings, config }
 }
 
 fn words(health: &HealthView) -> String {
     let line = |check: &CheckView| match &check.next {
         None => format!("ok     {}: {}", check.name, check.state),
-        Some(next) => format!("WRONG  {}: {}\n       {next}", check.name, check.state),
+        Some(next) => format!("FAIL   {}: {}\n       {next}", check.name, check.state),
     };
     health.checks.iter().map(line).collect::<Vec<_>>().join("\n")
 }
 
-/// A check of one thing: what is right about it, or what is wrong and what to do.
-pub(super) fn check(name: &str, found: Result<String, (String, &str)>) -> CheckView {
-    match found {
+/// The state if a check passed; otherwise the problem and a suggested fix.
+type Finding = Result<String, (String, &'static str)>;
+
+/// Converts a finding to a named check.
+fn check(name: &str, finding: Finding) -> CheckView {
+    match finding {
         Ok(state) => CheckView::passed(name, &state),
         Err((state, next)) => CheckView::failed(name, state, None, next),
     }

@@ -1,4 +1,4 @@
-//! What a running node says of itself, its network and its clock.
+//! Checks of a running node, its network and its clock.
 
 use std::collections::BTreeMap;
 
@@ -6,20 +6,18 @@ use bitcraps_host::api::{CheckView, ConditionView};
 use bitcraps_tokio::client::Client;
 
 use super::super::output::absence;
-use super::check;
+use super::{Finding, check};
 use crate::cli::metrics;
 
-/// How far the clock may be from the time on which the validators agree, in seconds.
-const CLOCK: f64 = 10.0;
-
-type Found = Result<String, (String, &'static str)>;
+/// The maximum offset from the validators' agreed time, in seconds.
+const MAX_CLOCK_OFFSET_SECS: f64 = 10.0;
 
 pub(super) async fn checks(client: &Client, condition: &ConditionView) -> Vec<CheckView> {
     let metrics = metrics::read(client).await.unwrap_or_default();
     let mut checks = match client.health("ready").await {
         Ok(health) => health.checks,
         Err(error) => {
-            let next = "restart it, and check the disk: it may wait for a write";
+            let next = "restart it, and check the disk: it may be blocked on a write";
             vec![CheckView::failed("node", error.to_string(), None, next)]
         }
     };
@@ -42,22 +40,23 @@ pub(super) async fn checks(client: &Client, condition: &ConditionView) -> Vec<Ch
     if let Some(offset) = metrics.get("bitcraps_clock_offset_seconds") {
         checks.push(check("time", time(*offset)));
     }
-    if let Some(reached) = metrics.get("bitcraps_inbound_peers_total") {
-        checks.push(check("reachability", reachability(condition, *reached)));
+    if let Some(inbound) = metrics.get("bitcraps_inbound_peers_total") {
+        checks.push(check("reachability", reachability(condition, *inbound)));
     }
     checks.push(check("version", version(&metrics)));
     checks
 }
 
-fn quorum(condition: &ConditionView) -> Found {
+fn quorum(condition: &ConditionView) -> Finding {
     let status = &condition.status;
     let (all, away) = (usize::from(status.validators), condition.away.len());
-    let state = format!("{} of {all} validators are there, {} needed", all - away, status.quorum);
+    let state =
+        format!("{} of {all} validators are reachable, {} needed", all - away, status.quorum);
     if all - away >= usize::from(status.quorum) {
         return Ok(state);
     }
     let missing = absence::waiting_for(condition);
-    let next = "start them, or look at the network between; nothing becomes final until then";
+    let next = "start them or check connectivity; nothing becomes final until then";
     Err((format!("{state}; {missing}"), next))
 }
 
@@ -71,51 +70,51 @@ fn load(condition: &ConditionView) -> (String, &'static str) {
     (state, "send less, or give the validators more CPU; occasional bets still get through")
 }
 
-fn peers(condition: &ConditionView) -> Found {
+fn peers(condition: &ConditionView) -> Finding {
     let unreachable = absence::unreachable(condition);
     let connected = condition.status.peers.len();
-    // A peer that has connected by itself may still be listed as one that could not be dialled.
-    let misses_nobody = connected > 0 && condition.away.is_empty();
-    if unreachable.is_empty() || misses_nobody {
-        return Ok(format!("{connected} are connected"));
+    // A peer with an inbound connection may still be listed as a failed dial.
+    let is_well_connected = connected > 0 && condition.away.is_empty();
+    if unreachable.is_empty() || is_well_connected {
+        return Ok(format!("{connected} connected"));
     }
-    let next = "check the address, and whether that node runs";
-    Err((format!("no way to {}", unreachable.join("; no way to ")), next))
+    let next = "check the address, and that the peer is running";
+    Err((format!("cannot reach {}", unreachable.join("; cannot reach ")), next))
 }
 
-fn time(offset: f64) -> Found {
-    let state = format!("{:.1} s from the time of the validators", offset.abs());
-    if offset.abs() <= CLOCK {
+fn time(offset: f64) -> Finding {
+    let state = format!("{:.1} s offset from the validators' time", offset.abs());
+    if offset.abs() <= MAX_CLOCK_OFFSET_SECS {
         return Ok(state);
     }
     let direction = if offset > 0.0 { "ahead" } else { "behind" };
     let state = format!("this machine's clock is {:.0} s {direction}", offset.abs());
-    Err((state, "switch on time synchronisation: `timedatectl set-ntp true`"))
+    Err((state, "enable time synchronisation: `timedatectl set-ntp true`"))
 }
 
-/// Nodes that nobody can dial work, as long as others can be dialled.
-fn reachability(condition: &ConditionView, reached: f64) -> Found {
-    if reached > 0.0 {
-        return Ok("others have connected to this node".into());
+/// A node without inbound connections still works, as long as it can dial others.
+fn reachability(condition: &ConditionView, inbound: f64) -> Finding {
+    if inbound > 0.0 {
+        return Ok("has accepted inbound connections".into());
     }
     let is_alone = condition.status.peers.is_empty();
     if is_alone || condition.status.validator.is_none() || condition.status.validators == 1 {
-        return Ok("nobody has connected to this node, and nobody needs to".into());
+        return Ok("no inbound connections, and none are needed".into());
     }
     let state = "no other node has connected to this validator since it started".into();
-    let next = "open the port of `listen` in the firewall or router, and name the address that \
-                others can reach in `advertise`";
+    let next = "open the `listen` port in the firewall or router, and set `advertise` to the \
+                node's public address";
     Err((state, next))
 }
 
-fn version(metrics: &BTreeMap<String, f64>) -> Found {
+fn version(metrics: &BTreeMap<String, f64>) -> Finding {
     let own = env!("CARGO_PKG_VERSION");
     let prefix = "bitcraps_build_info{version=\"";
     let running = metrics.keys().find_map(|name| name.strip_prefix(prefix)?.strip_suffix("\"}"));
     match running {
         Some(running) if running != own => {
-            let state = format!("the node runs version {running}, and this program is {own}");
-            Err((state, "restart the node with the new program"))
+            let state = format!("the node runs version {running}, but this command is {own}");
+            Err((state, "restart the node with the new binary"))
         }
         Some(_) | None => Ok(own.into()),
     }

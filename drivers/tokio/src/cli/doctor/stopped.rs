@@ -1,4 +1,4 @@
-//! What would keep a node that is not running from starting or from finding others.
+//! Checks of a stopped node: whether it could start and reach its peers.
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -14,14 +14,12 @@ use bitcraps_tokio::data_dir::DataDir;
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 
-use super::check;
+use super::{Finding, check};
 
-/// How much of a journal is read in a few seconds.
-const QUICK: u64 = 512 * 1024 * 1024;
-/// How long a peer may take to accept a connection.
-const PATIENCE: Duration = Duration::from_secs(5);
-
-type Found = Result<String, (String, &'static str)>;
+/// The largest journal that is checked here; reading it takes a few seconds.
+const MAX_JOURNAL_BYTES: u64 = 512 * 1024 * 1024;
+/// The timeout for connecting to a peer.
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 
 pub(super) async fn checks(
     config: &Config,
@@ -31,13 +29,13 @@ pub(super) async fn checks(
     let lock = match Lock::take(data_dir.directory()) {
         Ok(lock) => lock,
         Err(held @ LockError::Held { .. }) => {
-            let state = format!("{held}; its API does not answer: {error}");
+            let state = format!("{held}; its API is not responding: {error}");
             let next = "wait if it has just started; otherwise stop that process, and start the \
                         node again";
             return vec![CheckView::failed("node", state, None, next)];
         }
         Err(error) => {
-            let next = "give the node's user the data directory, or name another one";
+            let next = "fix the data directory's permissions, or use another --data-dir";
             return vec![CheckView::failed("node", error.to_string(), None, next)];
         }
     };
@@ -56,14 +54,14 @@ pub(super) async fn checks(
     checks
 }
 
-fn read(data_dir: &DataDir) -> Found {
+fn read(data_dir: &DataDir) -> Finding {
     let directory = journal::directory(data_dir.directory());
     let length = journal::bytes(&directory);
-    if length > QUICK {
+    if length > MAX_JOURNAL_BYTES {
         let size = length / 1_000_000;
-        return Ok(format!("{size} MB, not read here: `bitcraps store check` does that"));
+        return Ok(format!("{size} MB, too large to check here; run `bitcraps store check`"));
     }
-    let next = "run `bitcraps store check`, which says what is left and how to keep it";
+    let next = "run `bitcraps store check`, which shows what is intact and how to recover it";
     match journal::check_start(data_dir, |_| {}) {
         Ok(findings) => match findings.damage {
             None => Ok(format!("{} blocks, all intact", findings.blocks)),
@@ -73,8 +71,8 @@ fn read(data_dir: &DataDir) -> Found {
     }
 }
 
-/// Whether the node could listen where it is told to.
-fn ports(config: &Config, data_dir: &DataDir) -> Found {
+/// Checks that the configured addresses can be bound.
+fn ports(config: &Config, data_dir: &DataDir) -> Finding {
     let mut config = config.clone();
     choose_port(&mut config, data_dir);
     let wanted = [
@@ -91,21 +89,21 @@ fn ports(config: &Config, data_dir: &DataDir) -> Found {
     if taken.is_empty() {
         return Ok("free".into());
     }
-    let next = "stop what uses the port (`ss -ltnp` names it), or choose another address";
+    let next = "stop the process using the port (see `ss -ltnp`), or choose another address";
     Err((taken.join("; "), next))
 }
 
-/// Whether anybody whom the node would look for is there.
-async fn reach(peers: &[String]) -> Found {
+/// Checks that at least one known peer accepts a connection.
+async fn reach(peers: &[String]) -> Finding {
     let mut reasons = Vec::new();
     for peer in peers {
-        let reason = match timeout(PATIENCE, TcpStream::connect(peer.as_str())).await {
-            Ok(Ok(_)) => return Ok(format!("{peer} answers")),
+        let reason = match timeout(CONNECT_TIMEOUT, TcpStream::connect(peer.as_str())).await {
+            Ok(Ok(_)) => return Ok(format!("{peer} is reachable")),
             Ok(Err(error)) => unreachable(&error),
-            Err(_) => "no answer".into(),
+            Err(_) => "timed out".into(),
         };
         reasons.push(format!("{peer}: {reason}"));
     }
-    let next = "check their addresses, whether those nodes run, and this machine's network";
+    let next = "check their addresses, that they are running, and this machine's network";
     Err((reasons.join("; "), next))
 }

@@ -1,4 +1,4 @@
-//! How many hands won how much, as a chart for a terminal or a page.
+//! A histogram of net results per hand, as text or SVG.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -7,13 +7,13 @@ use bitcraps_tokio::strategy::simulation::Report;
 
 use crate::cli::output::{grouped, signed};
 
-/// The most bars.
-const BARS: i64 = 20;
-/// Columns of the longest bar in a terminal.
+/// The maximum number of bars.
+const MAX_BARS: i64 = 20;
+/// The width of the longest bar in a terminal.
 const COLUMNS: f64 = 50.0;
-/// How many hands in a thousand may lie below and above, so that a few do not shrink the others. Losses
-/// end sooner than wins.
-const OUTSIDE: [u64; 2] = [1, 10];
+/// The share of hands, per thousand, folded into the lowest and highest bars so that outliers do
+/// not squeeze the rest. Wins have the longer tail.
+const OUTLIERS_PER_MILLE: [u64; 2] = [1, 10];
 
 /// Bars of equal width, from the lowest result to the highest.
 pub(super) struct Chart {
@@ -22,14 +22,14 @@ pub(super) struct Chart {
 }
 
 struct Bar {
-    /// The results that it counts; the outer ones count everything beyond, too.
+    /// The range of results that it counts; the outer bars also count outliers.
     from: i64,
     to: i64,
     hands: u64,
     end: End,
 }
 
-/// Whether a bar counts everything beyond it.
+/// Whether a bar includes the outliers beyond it.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum End {
     Below,
@@ -38,13 +38,13 @@ enum End {
 }
 
 impl Chart {
-    /// The chart of how many hands had each result.
+    /// Builds the histogram from the number of hands per result.
     pub(super) fn of(results: &BTreeMap<i64, u64>) -> Self {
         let hands: u64 = results.values().sum();
-        let [below, above] = OUTSIDE.map(|outside| hands * outside / 1000);
+        let [below, above] = OUTLIERS_PER_MILLE.map(|outside| hands * outside / 1000);
         let low = beyond(results.iter(), below);
         let high = beyond(results.iter().rev(), above).max(low);
-        let width = width((high - low) / BARS + 1);
+        let width = width((high - low) / MAX_BARS + 1);
         let first = low.div_euclid(width);
         let last = high.div_euclid(width);
         let mut bars: Vec<Bar> = (first..=last)
@@ -68,27 +68,27 @@ impl Chart {
         Self { bars, hands }
     }
 
-    /// A line for each bar.
+    /// Renders one line per bar.
     pub(super) fn text(&self, has_unicode: bool) -> String {
-        let most = self.most();
+        let tallest = self.tallest();
         let labels: Vec<String> = self.bars.iter().map(Bar::label).collect();
         let space = labels.iter().map(String::len).max().unwrap_or(0);
-        let mut text = String::from("What a hand won, and how many of a hundred did:\n");
+        let mut text = String::from("Net result per hand, and percent of hands:\n");
         for (bar, label) in self.bars.iter().zip(labels) {
-            let drawn = draw(bar.hands as f64 / most * COLUMNS, has_unicode);
+            let drawn = draw(bar.hands as f64 / tallest * COLUMNS, has_unicode);
             let line = format!("{label:>space$}  {:>5.1}  {drawn}", self.percent(bar));
             writeln!(text, "{}", line.trim_end()).expect("writing to a string cannot fail");
         }
         text
     }
 
-    /// The chart as a picture that browsers show.
+    /// Renders the chart as SVG.
     pub(super) fn svg(&self, title: &str, report: &Report) -> String {
         const WIDE: f64 = 800.0;
         const HIGH: f64 = 300.0;
         let title = title.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;");
         let about = format!(
-            "{} hands: {:.2} a hand on average, standard deviation {:.1}",
+            "{} hands: {:.2} per hand on average, standard deviation {:.1}",
             grouped(report.hands),
             report.mean.value,
             report.deviation
@@ -102,7 +102,7 @@ impl Chart {
         );
         let step = WIDE / self.bars.len().max(1) as f64;
         for (index, bar) in self.bars.iter().enumerate() {
-            let high = bar.hands as f64 / self.most() * HIGH;
+            let high = bar.hands as f64 / self.tallest() * HIGH;
             let (x, y) = (20.0 + index as f64 * step, 70.0 + HIGH - high);
             let fill = if bar.from >= 0 { "#2a7d46" } else { "#b3423a" };
             let (label, percent) = (bar.label(), self.percent(bar));
@@ -119,7 +119,7 @@ impl Chart {
         svg + "</svg>\n"
     }
 
-    fn most(&self) -> f64 {
+    fn tallest(&self) -> f64 {
         self.bars.iter().map(|bar| bar.hands).max().unwrap_or(0).max(1) as f64
     }
 
@@ -139,7 +139,7 @@ impl Bar {
     }
 }
 
-/// The first result with more than so many hands before it.
+/// Returns the first result after skipping `outside` hands.
 fn beyond<'a>(results: impl Iterator<Item = (&'a i64, &'a u64)>, outside: u64) -> i64 {
     let mut left = outside;
     for (net, count) in results {
@@ -151,11 +151,11 @@ fn beyond<'a>(results: impl Iterator<Item = (&'a i64, &'a u64)>, outside: u64) -
     0
 }
 
-/// The next larger of 1, 2, 5, 10, 20, 25, 50, 100 …
+/// Rounds up to one of 1, 2, 5, 10, 20, 25, 50, 100 …
 fn width(least: i64) -> i64 {
     let mut scale = 1;
     loop {
-        // A quarter of a hundred is round, a quarter of ten is not.
+        // 25 is a round width, but 2.5 is not.
         let quarter = if scale == 1 { 5 } else { scale * 5 / 2 };
         let round = [scale, scale * 2, quarter, scale * 5];
         if let Some(width) = round.into_iter().find(|width| *width >= least) {
@@ -165,7 +165,7 @@ fn width(least: i64) -> i64 {
     }
 }
 
-/// A bar of so many columns; Unicode has eighths of them.
+/// Draws a bar `columns` wide, to an eighth of a column with Unicode.
 fn draw(columns: f64, has_unicode: bool) -> String {
     const EIGHTHS: [&str; 8] = ["", "▏", "▎", "▍", "▌", "▋", "▊", "▉"];
     if !has_unicode {

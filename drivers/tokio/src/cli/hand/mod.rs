@@ -1,4 +1,4 @@
-//! `hand …`: playing hands from a file, exporting those of a table, and simulating many.
+//! `hand …`: replays hands from a file, exports a table's hands, and simulates strategies.
 
 mod chart;
 mod simulate;
@@ -25,7 +25,7 @@ pub(crate) async fn run(session: &Session, command: Hand) -> anyhow::Result<()> 
     }
 }
 
-/// Prints a table's hands as they come; the format is JSON whatever the output is otherwise.
+/// Streams a table's hands, always as JSON.
 async fn export(session: &Session, table: u32) -> anyhow::Result<()> {
     let mut lines = session.client.hands(table).await?;
     let mut output = BufWriter::new(io::stdout().lock());
@@ -36,7 +36,7 @@ async fn export(session: &Session, table: u32) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Plays a hand file; answers are JSON, whatever the output is otherwise.
+/// Replays a hand file; the output is always JSON.
 fn play(arguments: &HandPlay) -> anyhow::Result<()> {
     let rules = rules(arguments.rules.as_deref())?;
     let output = BufWriter::new(io::stdout().lock());
@@ -57,13 +57,13 @@ fn play(arguments: &HandPlay) -> anyhow::Result<()> {
     }
 }
 
-/// The rules of a preset or a file, or the standard ones.
+/// Returns the validated rules of a preset or a file, or the standard rules.
 pub(crate) fn rules(named: Option<&Path>) -> anyhow::Result<Rules> {
     let house = house(named)?;
-    Ok(house.rules("").map_err(|bad| wrong(named, &bad))?)
+    Ok(house.rules("").map_err(|bad| invalid_rules(named, &bad))?)
 }
 
-/// The same, not checked yet, so that it can be changed.
+/// Like [`rules`], but not validated yet, so that options can override them.
 pub(crate) fn house(named: Option<&Path>) -> anyhow::Result<House> {
     let Some(path) = named else { return Ok(House::default()) };
     let preset = path.to_str().filter(|name| House::preset(name).unchecked("").is_ok());
@@ -74,11 +74,11 @@ pub(crate) fn house(named: Option<&Path>) -> anyhow::Result<House> {
         let presets = Rules::PRESETS.join(" or ");
         Usage(format!("cannot read {}: {error}; give a file, or {presets}", path.display()))
     })?;
-    Ok(House::parse(&text).map_err(|bad| wrong(named, &bad))?)
+    Ok(House::parse(&text).map_err(|bad| invalid_rules(named, &bad))?)
 }
 
-/// An error in house rules, with the name of their file.
-pub(crate) fn wrong(named: Option<&Path>, bad: &BadField) -> Usage {
+/// Creates a usage error for invalid house rules, naming their file.
+pub(crate) fn invalid_rules(named: Option<&Path>, bad: &BadField) -> Usage {
     Usage(match named {
         Some(path) => format!("{}: {bad}", path.display()),
         None => bad.reason.clone(),

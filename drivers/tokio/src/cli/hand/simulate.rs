@@ -1,4 +1,4 @@
-//! `hand simulate`: how a strategy fares over many hands.
+//! `hand simulate`: simulates a strategy over many hands.
 
 use std::io::{self, IsTerminal as _, Read as _, Write as _};
 use std::num::NonZero;
@@ -17,14 +17,14 @@ use crate::cli::args::HandSimulate;
 use crate::cli::exit::Usage;
 use crate::cli::output::{Output, grouped, has_unicode, signed};
 
-/// How often the progress is shown.
-const TELL_EVERY: Duration = Duration::from_millis(200);
-/// The most bytes of a strategy that are read; more are refused anyway.
-const MOST_BYTES: u64 = 1 << 20;
+/// The interval between progress updates.
+const PROGRESS_INTERVAL: Duration = Duration::from_millis(200);
+/// The read limit for a strategy; the parser rejects longer ones anyway.
+const MAX_STRATEGY_BYTES: u64 = 1 << 20;
 
-/// What is answered in JSON.
+/// The JSON output.
 #[derive(Serialize)]
-struct Answer<'a> {
+struct SimulationView<'a> {
     strategy: &'a str,
     #[serde(flatten)]
     report: &'a Report,
@@ -36,8 +36,8 @@ pub(super) fn run(arguments: &HandSimulate, output: Output) -> anyhow::Result<()
     let rules = super::rules(arguments.rules.as_deref())?;
     let seed = match arguments.seed {
         Some(seed) => seed,
-        // Short, because people type it again.
-        None => u64::from(getrandom::u32().context("the system has no random numbers")?),
+        // 32 bits, so that it is easy to type again.
+        None => u64::from(getrandom::u32().context("cannot get random bytes from the OS")?),
     };
     let threads = arguments.threads.or_else(|| available_parallelism().ok());
     let plan = Plan {
@@ -48,7 +48,7 @@ pub(super) fn run(arguments: &HandSimulate, output: Output) -> anyhow::Result<()
         threads: threads.map_or(1, NonZero::get),
     };
     let progress = Progress::new(plan.hands);
-    let report = simulation::run(&strategy, &rules, &plan, |played| progress.tell(played));
+    let report = simulation::run(&strategy, &rules, &plan, |played| progress.update(played));
     progress.end();
     let report = report.map_err(|bad| Usage(format!("{name}: {bad}")))?;
     let chart = Chart::of(&report.results);
@@ -57,22 +57,22 @@ pub(super) fn run(arguments: &HandSimulate, output: Output) -> anyhow::Result<()
         std::fs::write(path, chart.svg(title, &report))
             .with_context(|| format!("cannot write {}", path.display()))?;
     }
-    output.answer(&Answer { strategy: &name, report: &report }, || {
+    output.answer(&SimulationView { strategy: &name, report: &report }, || {
         let about = if strategy.about().is_empty() { &name } else { strategy.about() };
         format!("{about}\n\n{}\n\n{}", words(&report), chart.text(has_unicode()))
     })?;
     Ok(())
 }
 
-/// The strategy in a file, on standard input, or of this name.
+/// Reads a strategy from a file or standard input, or looks up a built-in one.
 fn read(name: &str) -> anyhow::Result<Strategy> {
     let mut text = Vec::new();
     if name == "-" {
-        io::stdin().lock().take(MOST_BYTES).read_to_end(&mut text)?;
+        io::stdin().lock().take(MAX_STRATEGY_BYTES).read_to_end(&mut text)?;
     } else {
         match std::fs::File::open(name) {
             Ok(file) => {
-                let read = file.take(MOST_BYTES).read_to_end(&mut text);
+                let read = file.take(MAX_STRATEGY_BYTES).read_to_end(&mut text);
                 read.with_context(|| format!("cannot read {name}"))?;
             }
             Err(error) => {
@@ -87,35 +87,35 @@ fn read(name: &str) -> anyhow::Result<Strategy> {
     Ok(Strategy::parse(&text).map_err(|bad| Usage(format!("{name}: {bad}")))?)
 }
 
-/// The figures, a line for each question.
+/// Formats the report, one statistic per line.
 fn words(report: &Report) -> String {
     let Report { hands, rolls, seed, mean, deviation, .. } = report;
     let mut lines = vec![
         format!(
-            "{} hands with {} rolls; the same again with --seed {seed}",
+            "{} hands, {} rolls; reproduce with --seed {seed}",
             grouped(*hands),
             grouped(*rolls)
         ),
-        format!("mean      {} a hand, 95 % sure", between(mean, 2)),
+        format!("mean      {} per hand, 95 % confidence interval", between(mean, 2)),
     ];
     if let Some(computed) = report.computed_mean {
-        lines.push(format!("computed  {computed:.2} a hand, by the exact edges of its bets"));
+        lines.push(format!("computed  {computed:.2} per hand, from the exact edges of its bets"));
     }
     if let (Some(edge), Some(computed), Some(bet)) =
         (&report.edge_percent, report.computed_edge_percent, report.bet_per_hand)
     {
         let edge = edge.value;
         lines.push(format!(
-            "edge      {edge:.2} % of {bet:.0} bet in a hand; computed {computed:.2} %"
+            "edge      {edge:.2} % of {bet:.0} wagered per hand; computed {computed:.2} %"
         ));
     }
     lines.push(format!(
-        "spread    {deviation:.1} is the standard deviation; 9 of 10 hands end between {} and {}",
+        "spread    standard deviation {deviation:.1}; 90 % of hands end between {} and {}",
         signed(report.bad_hand),
         signed(report.good_hand)
     ));
     lines.push(format!(
-        "hands     typically {} rolls, the longest {}; the worst {}, the best {}",
+        "hands     typically {} rolls, longest {}; worst {}, best {}",
         report.typical_rolls,
         report.most_rolls,
         signed(report.extremes[0]),
@@ -137,36 +137,36 @@ fn between(Interval { value, low, high }: &Interval, decimals: usize) -> String 
     format!("{value:.decimals$} ({low:.decimals$} to {high:.decimals$})")
 }
 
-/// Tells people how far it is, on standard error.
+/// A progress indicator on standard error.
 struct Progress {
     hands: u64,
-    begun: Instant,
-    /// When that was last told; none if nobody looks.
-    told: Option<Mutex<Instant>>,
+    started: Instant,
+    /// The time of the last update; `None` if standard error is not a terminal.
+    updated: Option<Mutex<Instant>>,
 }
 
 impl Progress {
     fn new(hands: u64) -> Self {
-        let begun = Instant::now();
-        let is_seen = io::stderr().is_terminal();
-        Self { hands, begun, told: is_seen.then(|| Mutex::new(begun)) }
+        let started = Instant::now();
+        let is_terminal = io::stderr().is_terminal();
+        Self { hands, started, updated: is_terminal.then(|| Mutex::new(started)) }
     }
 
-    fn tell(&self, played: u64) {
-        // Whoever finds somebody else telling plays on.
-        let Some(Ok(mut told)) = self.told.as_ref().map(Mutex::try_lock) else { return };
-        if told.elapsed() < TELL_EVERY {
+    fn update(&self, played: u64) {
+        // Skip the update if another thread is printing one.
+        let Some(Ok(mut updated)) = self.updated.as_ref().map(Mutex::try_lock) else { return };
+        if updated.elapsed() < PROGRESS_INTERVAL {
             return;
         }
-        *told = Instant::now();
+        *updated = Instant::now();
         let share = played as f64 / self.hands as f64;
-        let left = self.begun.elapsed().as_secs_f64() * (1.0 - share) / share;
+        let left = self.started.elapsed().as_secs_f64() * (1.0 - share) / share;
         let text = format!("\r{:.0} % played, {left:.0} s left\u{1b}[K", share * 100.0);
         let _ = io::stderr().write_all(text.as_bytes());
     }
 
     fn end(&self) {
-        if self.told.is_some() {
+        if self.updated.is_some() {
             let _ = io::stderr().write_all(b"\r\x1b[K");
         }
     }

@@ -1,21 +1,21 @@
-//! Who is missing, since when, and why, in sentences.
+//! Describes unreachable peers and validators.
 
 use bitcraps_host::api::{AwayView, ConditionView, UnreachableView};
 use jiff::{Timestamp, ZonedDateTime};
 
 use super::words::short;
 
-/// The peers that cannot be reached, one a line.
+/// Formats one line per unreachable peer.
 pub(crate) fn unreachable(view: &ConditionView) -> Vec<String> {
     let now = ZonedDateTime::now();
     let line = |it: &UnreachableView| {
-        format!("{} since {}: {}", it.endpoint, moment(it.since_ms, &now), it.reason)
+        format!("{} since {}: {}", it.endpoint, local_time(it.since_ms, &now), it.reason)
     };
     view.unreachable.iter().map(line).collect()
 }
 
-/// What the network waits for: the people who are missing, if too few are there to decide, or else
-/// what the node says.
+/// Describes what blocks progress: the unreachable validators if there is no quorum, otherwise the
+/// node's own explanation.
 pub(crate) fn waiting_for(view: &ConditionView) -> String {
     sentence(view, &ZonedDateTime::now())
 }
@@ -24,22 +24,22 @@ fn sentence(view: &ConditionView, now: &ZonedDateTime) -> String {
     let status = &view.status;
     let here = usize::from(status.validators).saturating_sub(view.away.len());
     let needed = usize::from(status.quorum).saturating_sub(here);
-    // What concerns this node itself comes first.
+    // This node's own problems take priority.
     let own_trouble = status.halted.is_some() || status.abstains.is_some();
     let is_left_out = status.private.as_ref().is_some_and(|private| private.left_out);
     if needed == 0 || status.waiting_for.is_empty() || own_trouble || is_left_out {
         return status.waiting_for.clone();
     }
     let name = |away: &AwayView| {
-        format!("{} (not reachable since {})", short(&away.peer), moment(away.since_ms, now))
+        format!("{} (not reachable since {})", short(&away.peer), local_time(away.since_ms, now))
     };
     let names: Vec<String> = view.away.iter().map(name).collect();
     let any = if needed < names.len() { format!("{needed} of: ") } else { String::new() };
     format!("Waiting for {any}{}. Your chips are safe.", names.join(", "))
 }
 
-/// The local time of day, with the date unless it is today's.
-fn moment(unix_ms: u64, now: &ZonedDateTime) -> String {
+/// Formats a local time, with the date unless it is today.
+fn local_time(unix_ms: u64, now: &ZonedDateTime) -> String {
     let at = i64::try_from(unix_ms).ok().and_then(|ms| Timestamp::from_millisecond(ms).ok());
     let Some(at) = at else { return "an unknown time".into() };
     let at = at.to_zoned_datetime(now.time_zone().clone());
@@ -54,7 +54,7 @@ mod tests {
 
     use super::*;
 
-    /// The condition of a node that sees all validators but those that are `away`.
+    /// The condition of a node that reaches all validators except those in `away`.
     fn condition(quorum: u16, away: &[(u16, &str, u64)]) -> ConditionView {
         let away = away.iter().map(|(validator, peer, since_ms)| {
             json!({"validator": validator, "peer": peer, "since_ms": since_ms})
@@ -71,7 +71,7 @@ mod tests {
     }
 
     #[test]
-    fn who_is_missing_is_named_with_the_time_if_nothing_can_be_decided_without_them() {
+    fn unreachable_validators_are_listed_only_without_a_quorum() {
         let now = Timestamp::from_second(1_800_000_000).unwrap().to_zoned_datetime(TimeZone::UTC);
         let (at, yesterday) = (1_799_999_000_000, 1_799_900_000_000);
         let (anna, bert) = ((1, "aaaaaaaa11", at), (2, "bbbbbbbb22", yesterday));

@@ -1,4 +1,4 @@
-//! Output for people and programs: text or JSON on standard output, remarks on standard error.
+//! Command output: text or JSON on standard output, notices on standard error.
 
 pub(crate) mod absence;
 pub(crate) mod qr;
@@ -11,16 +11,16 @@ use serde::Serialize;
 
 use super::shell::pasteable;
 
-/// Standard output, in words or in JSON.
+/// Standard output, as text or JSON.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Output {
     pub(crate) json: bool,
-    /// Whether everything is said line by line, also on a screen.
+    /// Whether to print line by line even on a terminal.
     pub(crate) plain: bool,
 }
 
 impl Output {
-    /// Prints an answer: as one line of JSON, or in words.
+    /// Prints a result as one line of JSON, or as text.
     pub(crate) fn answer(
         self,
         value: &impl Serialize,
@@ -32,32 +32,32 @@ impl Output {
         print(pasteable(words().trim_end()).as_ref())
     }
 
-    /// Prints a line of words, unless a program reads.
+    /// Prints a line of text, unless the output is JSON.
     pub(crate) fn words(self, text: &str) -> io::Result<()> {
         if self.json { Ok(()) } else { print(&pasteable(text)) }
     }
 
-    /// Whether somebody looks at a screen, so that it can be redrawn.
+    /// Returns whether the output is a terminal that may be redrawn.
     pub(crate) fn is_screen(self) -> bool {
         !self.json && !self.plain && io::stdout().is_terminal()
     }
 
-    /// Redraws the screen. Each line replaces the one that was there, so that nothing flickers.
+    /// Redraws the screen, overwriting each line in place to avoid flicker.
     pub(crate) fn redraw(self, text: &str) -> io::Result<()> {
         const HOME: &str = "\u{1b}[H";
         const CLEAR_LINE: &str = "\u{1b}[K";
         const CLEAR_BELOW: &str = "\u{1b}[J";
         let lines = text.trim_end().lines().map(|line| format!("{line}{CLEAR_LINE}\n"));
         let mut out = io::stdout().lock();
-        // In one piece, or a terminal may show half of it.
+        // A single write, so that the terminal does not show a partial frame.
         out.write_all(format!("{HOME}{}{CLEAR_BELOW}", lines.collect::<String>()).as_bytes())?;
         out.flush()
     }
 }
 
-/// Prints a remark for people to standard error.
+/// Prints a notice to standard error.
 pub(crate) fn aside(text: &str) {
-    // If even standard error is gone, there is nobody to tell.
+    // There is nowhere to report a failure to write to standard error.
     let _ = writeln!(io::stderr().lock(), "{}", pasteable(text));
 }
 
@@ -67,7 +67,7 @@ fn print(text: &str) -> io::Result<()> {
     out.flush()
 }
 
-/// `number` with commas between thousands.
+/// Formats `number` with thousands separators.
 pub(crate) fn grouped(number: u64) -> String {
     let digits = number.to_string();
     let mut text = String::new();
@@ -80,13 +80,13 @@ pub(crate) fn grouped(number: u64) -> String {
     text
 }
 
-/// What other people wrote, without signs that turn the order of letters around.
+/// Strips control and bidirectional control characters from untrusted text.
 pub(crate) fn plain(text: &str) -> String {
-    let turns = |symbol: &char| matches!(symbol, '\u{200e}' | '\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}');
-    text.chars().filter(|symbol| !turns(symbol) && !symbol.is_control()).collect()
+    let is_bidi = |symbol: &char| matches!(u32::from(*symbol), 0x200e | 0x200f | 0x202a..=0x202e | 0x2066..=0x2069);
+    text.chars().filter(|symbol| !is_bidi(symbol) && !symbol.is_control()).collect()
 }
 
-/// What somebody won, or lost if negative: `+1,200` or `-5`.
+/// Formats a net result with its sign: `+1,200` or `-5`.
 pub(crate) fn signed(net: impl Into<i128>) -> String {
     let net = net.into();
     let sign = match net {
@@ -98,7 +98,7 @@ pub(crate) fn signed(net: impl Into<i128>) -> String {
     format!("{sign}{}", grouped(chips))
 }
 
-/// Whether the terminal shows more than ASCII, by the locale of POSIX.
+/// Returns whether the POSIX locale uses UTF-8.
 pub(crate) fn has_unicode() -> bool {
     let set = |name| std::env::var(name).ok().filter(|value: &String| !value.is_empty());
     let locale = set("LC_ALL").or_else(|| set("LC_CTYPE")).or_else(|| set("LANG"));
@@ -119,7 +119,7 @@ mod tests {
     }
 
     #[test]
-    fn other_peoples_text_cannot_turn_the_screen_around() {
+    fn control_characters_are_stripped() {
         assert_eq!(plain("a\u{202e}b\u{1b}[2Jc"), "ab[2Jc");
     }
 }

@@ -1,12 +1,11 @@
-//! A ticket as a QR code made of half-block characters, for a terminal and a camera.
+//! Renders a ticket as a QR code of half-block characters.
 
 use anyhow::Context as _;
 use qrcode::render::unicode::Dense1x2;
 use qrcode::{EcLevel, QrCode};
 
-/// The code of a ticket, or of the link to a page with it. Two modules a character, light on dark as
-/// terminals are. Upper-case letters and digits take the least space; tickets and hosts are read in
-/// either case, but paths are not.
+/// Renders a ticket, or a link to `page` with it, light on dark at two modules per character. Upper
+/// case encodes most compactly; tickets and host names are case-insensitive, but paths are not.
 pub(crate) fn code(page: Option<&str>, ticket: &str) -> anyhow::Result<String> {
     let mut text = ticket.to_uppercase();
     if let Some(page) = page {
@@ -25,7 +24,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_long_ticket_fits_a_window_of_usual_size() {
+    fn long_ticket_fits_72_columns_and_36_lines() {
         let ticket = format!("ticket1{}", "a7".repeat(150));
         let code = code(None, &ticket).unwrap();
         let lines: Vec<_> = code.lines().collect();
@@ -34,7 +33,7 @@ mod tests {
     }
 
     #[test]
-    fn what_fits_no_code_is_said_to() {
+    fn oversized_ticket_is_an_error() {
         assert!(code(None, &"a".repeat(5_000)).is_err());
     }
 }

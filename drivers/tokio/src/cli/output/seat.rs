@@ -1,4 +1,4 @@
-//! What a player reads at a table: what a roll did, how they stand, and the table on one screen.
+//! Text for players: roll results, their position, and a one-screen view of the table.
 
 use bitcraps_host::api::{PlayerView, RolledView, TableView};
 use bitcraps_protocol::craps::{Bet, BetChoice, BetResult, Call, Chips, Dice, Outcome, RollResult};
@@ -6,18 +6,18 @@ use bitcraps_protocol::craps::{Bet, BetChoice, BetResult, Call, Chips, Dice, Out
 use super::words::{INSECURE, short};
 use super::{grouped, plain};
 
-/// Columns of the smallest usual terminal.
+/// The width of a standard terminal.
 const COLUMNS: usize = 80;
-/// Its lines, less one for the prompt.
+/// The height of a standard terminal, less one line for the prompt.
 const LINES: usize = 23;
-/// Columns of the labels on the left.
+/// The width of the label column.
 const LABEL: usize = 10;
-/// Lines that seats may take; the others are only counted.
+/// The maximum number of lines for seats; further seats are only counted.
 const SEATS: usize = 5;
-/// Rolls shown of a table's history.
+/// The number of recent rolls shown.
 const ROLLS: usize = 12;
 
-/// What a roll did to the player: `5-2 = 7, seven out. You lose 54 (pass 10, odds 20, place 6 24).`
+/// Formats a roll's result: `5-2 = 7, seven out. You lose 54 (pass 10, odds 20, place 6 24).`
 pub(crate) fn rolled(result: &RollResult) -> String {
     let mut text = match (result.call, result.point) {
         (Call::PointSet, Some(point)) => format!("{}, the point is {point}", dice(result.dice)),
@@ -59,8 +59,7 @@ pub(crate) fn rolled(result: &RollResult) -> String {
     text
 }
 
-/// The answer to `roll`: what it did to the player, their balance, and who has the dice if that is
-/// somebody else.
+/// Formats the output of `roll`: the result, the balance, and the next shooter if that changed.
 pub(crate) fn after_roll(view: &RolledView) -> String {
     let text = format!("{} Balance {}.", rolled(&view.result), grouped(view.balance));
     match &view.shooter {
@@ -69,21 +68,21 @@ pub(crate) fn after_roll(view: &RolledView) -> String {
     }
 }
 
-/// How a player stands: `You have 34 on the table and 876 off it. 12 s left to bet.`
+/// Formats a player's position: `You have 34 on the table and 876 off it. 12 s left to bet.`
 pub(crate) fn standing(view: &PlayerView) -> String {
     let (on, off) = (grouped(view.on_table), grouped(view.balance));
     let next = capital(&time(view, &roll(view)));
-    // A command stands alone, so that it can be copied with the end of its line.
+    // No full stop after a command, so that it can be copied to the end of the line.
     let stop = if next.contains(": bitcraps ") { "" } else { "." };
     format!("You have {on} on the table and {off} off it. {next}{stop}")
 }
 
-/// The command that throws the dice.
+/// Returns the command that rolls the dice.
 fn roll(view: &PlayerView) -> String {
     format!("bitcraps roll {}", view.table)
 }
 
-/// What the table waits for; `roll` is how the player throws the dice.
+/// Describes what the table is waiting for; `roll` is the command or key that rolls the dice.
 pub(crate) fn time(view: &PlayerView, roll: &str) -> String {
     let seconds = |ms: u64| ms.div_ceil(1000);
     let has_dice = view.shooter.as_ref() == Some(&view.player);
@@ -93,14 +92,14 @@ pub(crate) fn time(view: &PlayerView, roll: &str) -> String {
         (.., Some(why)) if has_dice => why.clone(),
         (.., None) if has_dice => format!("the dice are yours: {roll}"),
         (_, None, _) => "place your bets".to_owned(),
-        (_, Some(0), _) => "the house throws now".to_owned(),
+        (_, Some(0), _) => "the house is rolling".to_owned(),
         (_, Some(ms), _) => {
-            format!("the shooter may throw, and the house does in {} s", seconds(ms))
+            format!("waiting for the shooter; auto-roll in {} s", seconds(ms))
         }
     }
 }
 
-/// What a player is called by the one who looks: by their name, or else by the first digits of the key.
+/// Returns a player's display name: "you", their name, or a prefix of their key.
 pub(crate) fn who(view: &PlayerView, key: &str) -> String {
     if key == view.player {
         return "you".into();
@@ -108,13 +107,12 @@ pub(crate) fn who(view: &PlayerView, key: &str) -> String {
     view.names.get(key).map_or_else(|| short(key).to_owned(), |name| plain(name))
 }
 
-/// The table on a screen of 80 columns and 24 lines, with `further` lines of a caller's own below.
-/// `table` is as the view's player sees it.
+/// Formats the player's view of the table for an 80×24 screen, less `reserved_lines`.
 pub(crate) fn screen(
     table: &TableView,
     view: &PlayerView,
     waiting_for: &str,
-    further: usize,
+    reserved_lines: usize,
 ) -> String {
     let whose = |key: &str| who(view, key);
     let puck = match table.point {
@@ -122,7 +120,8 @@ pub(crate) fn screen(
         None => "come-out roll".to_owned(),
     };
     let mut lines = Vec::new();
-    let mut add = |label: &str, text: &str, most| lines.extend(paragraph(label, text, most));
+    let mut add =
+        |label: &str, text: &str, max_lines| lines.extend(paragraph(label, text, max_lines));
     add("table", &format!("{} \"{}\"", table.id, table.name), 1);
     add("roll", &format!("{}, {puck}; {}", table.round, time(view, &roll(view))), 2);
     let bank = format!(
@@ -158,12 +157,12 @@ pub(crate) fn screen(
     if !waiting_for.is_empty() {
         add("waiting", waiting_for, 1);
     }
-    let room = LINES.saturating_sub(lines.len() + further);
+    let room = LINES.saturating_sub(lines.len() + reserved_lines);
     lines.extend(choices(view, room));
     lines.join("\n")
 }
 
-/// Each seat with its bets, and whose it is.
+/// Returns each seat's player key and a line with their bets.
 pub(crate) fn seats(table: &TableView, view: &PlayerView) -> Vec<(String, String)> {
     let seats = table.seats.iter().map(|seat| {
         let whose = who(view, &seat.player);
@@ -179,14 +178,13 @@ pub(crate) fn seats(table: &TableView, view: &PlayerView) -> Vec<(String, String
     seats.collect()
 }
 
-/// The usual bets that the player can make, those with equal terms in one line, and how many others
-/// there are.
+/// Lists the common bets available to the player, grouped by equal terms, and counts the rest.
 fn choices(view: &PlayerView, room: usize) -> Vec<String> {
     if view.choices.is_empty() || room < 2 {
         return Vec::new();
     }
     let (usual, others): (Vec<&BetChoice>, Vec<&BetChoice>) =
-        view.choices.iter().partition(|choice| is_usual(choice.bet));
+        view.choices.iter().partition(|choice| is_common(choice.bet));
     let mut groups: Vec<(&BetChoice, Vec<String>)> = Vec::new();
     for choice in &usual {
         let terms = |it: &BetChoice| (it.unit, it.minimum, it.maximum, it.pays.clone());
@@ -212,8 +210,8 @@ fn choices(view: &PlayerView, room: usize) -> Vec<String> {
     lines
 }
 
-/// Whether most players make this bet.
-const fn is_usual(bet: Bet) -> bool {
+/// Returns whether this is a common bet.
+const fn is_common(bet: Bet) -> bool {
     matches!(
         bet,
         Bet::Pass
@@ -230,14 +228,14 @@ const fn is_usual(bet: Bet) -> bool {
     )
 }
 
-/// A text beside its label, broken between words, in so many lines at most.
-pub(crate) fn paragraph(label: &str, text: &str, most: usize) -> Vec<String> {
+/// Word-wraps `text` next to its label, truncated to `max_lines` lines.
+pub(crate) fn paragraph(label: &str, text: &str, max_lines: usize) -> Vec<String> {
     let width = COLUMNS - LABEL;
     let mut rest = text.trim_end();
     let mut lines = Vec::new();
     while !rest.is_empty() || lines.is_empty() {
         let label = if lines.is_empty() { label } else { "" };
-        let is_last = lines.len() + 1 == most;
+        let is_last = lines.len() + 1 == max_lines;
         let end = match rest.char_indices().nth(width) {
             None => rest.len(),
             Some((end, _)) if is_last => {
@@ -254,7 +252,7 @@ pub(crate) fn paragraph(label: &str, text: &str, most: usize) -> Vec<String> {
     lines
 }
 
-/// A bet as players say it: `odds` for those behind the pass line, `place 6`.
+/// Returns a bet's spoken name: `place 6`, or `odds` for pass line odds.
 pub(crate) fn name(bet: Bet) -> String {
     match bet {
         Bet::PassOdds => "odds".to_owned(),
@@ -266,7 +264,7 @@ fn chips(chips: Chips) -> String {
     grouped(chips.0)
 }
 
-/// Dice and their total: `5-2 = 7`.
+/// Formats dice with their total: `5-2 = 7`.
 fn dice(dice: Dice) -> String {
     format!("{dice} = {}", dice.total())
 }
@@ -292,7 +290,7 @@ mod tests {
     /// Bets, and the dice thrown after them.
     type Step<'a> = (&'a [(&'a str, u64)], (u8, u8));
 
-    /// A table at which Anna has made these bets, one after the other and with these dice between them.
+    /// Plays `steps` as Anna and returns the text for the last roll.
     fn play(steps: &[Step<'_>]) -> String {
         let at = Moment { height: Height(1), time: BlockTime(1) };
         let owner = Player([9; 32]);
@@ -312,7 +310,7 @@ mod tests {
     }
 
     #[test]
-    fn a_roll_is_told_in_a_sentence() {
+    fn roll_results_are_formatted_as_sentences() {
         let (pass, point) = (("pass", 10), (&[("pass", 10)][..], (2, 2)));
         let behind = &[("odds:pass", 20), ("place:6", 24)][..];
         let out = "5-2 = 7, seven out. You lose 54 (pass 10, odds 20, place 6 24).";

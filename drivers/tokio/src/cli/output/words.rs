@@ -1,4 +1,4 @@
-//! Answers as text: the status, tables, and what became of a transaction.
+//! Text formatting of the status, tables and transaction outcomes.
 
 use std::fmt::Write as _;
 
@@ -9,30 +9,30 @@ use bitcraps_host::api::{
 
 use super::grouped;
 
-/// Rolls shown of a table's history.
+/// The number of recent rolls shown.
 const ROLLS: usize = 12;
 
-/// What is said wherever dice under a dealt key are shown.
+/// The warning shown wherever the dice key came from a trusted dealer.
 pub(crate) const INSECURE: &str =
-    "INSECURE: whoever made the network could know every roll; play money only";
+    "INSECURE: the network's creator could predict every roll; play money only";
 
-/// How a program is that the node runs beside itself.
+/// Formats a plugin's status.
 pub(crate) fn plugin(view: &PluginView) -> String {
     let mut text = format!("plugin {}: {}", view.name, view.state);
     if view.state == "waiting" {
-        text.push_str(" to be started again");
+        text.push_str(" to restart");
     }
     if view.restarts > 0 {
         text.push_str(&format!(", restarts: {}", view.restarts));
     }
     if let Some(left) = view.left {
-        text.push_str(&format!(", {} chips left to play with", grouped(left)));
+        text.push_str(&format!(", {} chips of budget left", grouped(left)));
     }
     if view.unread_since_ms.is_some() {
-        text.push_str(", reads no events");
+        text.push_str(", not reading events");
     }
     if let Some(reason) = &view.reason {
-        text.push_str(&format!("; it failed: {reason}"));
+        text.push_str(&format!("; last failure: {reason}"));
     }
     text
 }
@@ -40,12 +40,12 @@ pub(crate) fn plugin(view: &PluginView) -> String {
 pub(crate) fn status(view: &StatusView) -> String {
     let mut text = String::new();
     let role = match view.validator {
-        Some(index) => format!("validator {index} of {}, counted from 0", view.validators),
+        Some(index) => format!("validator {index} of {} (zero-based)", view.validators),
         None if view.light => "light node: follows headers only, and never votes".to_owned(),
         None => "player, not a validator".to_owned(),
     };
     if let Some(relay) = &view.relay {
-        let role = "relay: passes on encrypted traffic that it cannot read";
+        let role = "relay: forwards encrypted traffic that it cannot read";
         line(&mut text, "address", &view.address);
         line(&mut text, "network", short(&view.network));
         line(&mut text, "role", role);
@@ -63,7 +63,7 @@ pub(crate) fn status(view: &StatusView) -> String {
     line(&mut text, "network", &format!("{} ({})", view.name, short(&view.network)));
     line(&mut text, "role", &role);
     let faults = match view.tolerated_faults {
-        0 => "tolerates no fault".to_owned(),
+        0 => "tolerates no faults".to_owned(),
         faults => format!("tolerates {faults} faulty or dishonest"),
     };
     line(
@@ -86,7 +86,7 @@ pub(crate) fn status(view: &StatusView) -> String {
             let (by, needed) = (it.endorsed_by.len(), private.endorsements_needed);
             let members = it.members.iter().map(|member| short(member)).collect::<Vec<_>>();
             line(&mut text, "proposed", &format!("network key {}", it.id));
-            line(&mut text, "", &format!("approved by {by} of the {needed} validators it needs"));
+            line(&mut text, "", &format!("approved by {by} of the {needed} validators required"));
             line(&mut text, "", &format!("for {}", members.join(", ")));
         }
     }
@@ -111,7 +111,7 @@ pub(crate) fn status(view: &StatusView) -> String {
     text
 }
 
-/// A peer, how it is reached, and how fast.
+/// Formats a peer with its transport and round-trip time.
 fn peer(view: &PeerView) -> String {
     let role = view.validator.map_or(String::new(), |index| format!(", validator {index}"));
     let way = match view.path {
@@ -124,14 +124,14 @@ fn peer(view: &PeerView) -> String {
     let time = tenths.map_or(String::new(), |it| format!(", {}.{} ms", it / 10, it % 10));
     let points = match view.points {
         0 => String::new(),
-        points => format!(", {points} of 100 penalty points to a ban"),
+        points => format!(", {points} penalty points (banned at 100)"),
     };
     format!("{} {way}{time}{role}{points}", short(&view.peer))
 }
 
 pub(crate) fn tables(tables: &[TableSummary]) -> String {
     if tables.is_empty() {
-        return "no table is open; open one with: bitcraps table open NAME BANK".into();
+        return "no open tables; open one with: bitcraps table open NAME BANK".into();
     }
     let lines = tables.iter().map(|table| {
         let puck = table.point.map_or("come-out".into(), |point| format!("point {point}"));
@@ -149,7 +149,7 @@ pub(crate) fn tables(tables: &[TableSummary]) -> String {
     lines.chain(warning).collect::<Vec<_>>().join("\n")
 }
 
-/// A table; `own` is the key that is called "you".
+/// Formats a table; the key `own` is shown as "you".
 pub(crate) fn table(view: &TableView, own: &str, waiting_for: &str) -> String {
     let name = |peer: &str| if peer == own { "you".to_owned() } else { short(peer).to_owned() };
     let mut text = String::new();
@@ -192,7 +192,7 @@ pub(crate) fn table(view: &TableView, own: &str, waiting_for: &str) -> String {
     text
 }
 
-/// What became of a change, in a sentence.
+/// Formats a transaction's outcome.
 pub(crate) fn transaction(view: &TransactionView) -> String {
     match &view.state {
         TransactionState::Final { height, table, dice } => {
@@ -214,12 +214,12 @@ pub(crate) fn dice_text([first, second]: [u8; 2]) -> String {
     format!("{first}-{second} = {}", first + second)
 }
 
-/// The first eight digits of a key or hash.
-/// Who is marked, and for what.
+/// Formats a marked validator and its offence.
 pub(crate) fn mark(marked: &MarkView) -> String {
     format!("marked: {} {}", marked.validator.called, marked.what)
 }
 
+/// Returns the first eight digits of a key or hash.
 pub(crate) fn short(id: &str) -> &str {
     id.get(..8).unwrap_or(id)
 }

@@ -1,7 +1,7 @@
-//! Draws the state of the screen. The same state gives the same picture.
+//! Renders the screen state. The output depends only on that state.
 //!
-//! From top to bottom: the table and the player's chips; the dice, the call and what everybody waits for;
-//! the felt, with players, rolls, votes and chat beside it; what became of the last request; and the keys.
+//! From top to bottom: the table and the player's chips; the dice, the call and the countdown; the
+//! felt, with players, rolls, votes and chat beside it; the status line; and the key hints.
 
 use bitcraps_protocol::craps::Dice;
 use ratatui::buffer::Buffer;
@@ -9,73 +9,73 @@ use ratatui::layout::Rect;
 use ratatui::style::Style;
 use ratatui::text::{Line, Span};
 
-use super::theme::{BOLD, FAINT, Look, REVERSED, to_ascii, wrap, write, write_both};
 use super::model::{Game, Mode, Screen};
+use super::theme::{BOLD, FAINT, REVERSED, Theme, to_ascii, wrap, write, write_both};
 use super::{felt, help, side};
 use crate::cli::output::{grouped, plain, seat, words};
 
-/// The smallest terminal on which everything has a place, and a line less for a bar of tmux.
-pub(super) const LEAST: (u16, u16) = (80, 23);
-/// From this height on the dice are drawn large.
-const TALL: u16 = 32;
-/// Columns of the bar that shows how much time is left.
-const BAR: u16 = 20;
+/// The minimum terminal size: 80×24, less one line for tmux's status bar.
+pub(super) const MIN_SIZE: (u16, u16) = (80, 23);
+/// The minimum height for large dice.
+const LARGE_DICE_HEIGHT: u16 = 32;
+/// The width of the countdown bar.
+const BAR_WIDTH: u16 = 20;
 
-/// Draws everything.
-pub(super) fn draw(screen: &Screen, look: Look, buffer: &mut Buffer) {
+/// Draws the whole screen.
+pub(super) fn draw(screen: &Screen, theme: Theme, buffer: &mut Buffer) {
     let area = buffer.area;
-    let (width, height) = LEAST;
+    let (width, height) = MIN_SIZE;
     if area.width < width || area.height < height {
         let text = format!(
-            "The table needs a terminal of {width} columns and {height} lines; this one has {} and {}. \
-             Make it larger, or leave with q and try: bitcraps play --plain",
+            "The terminal is too small: {width}x{height} is needed, and this one is {}x{}. Resize \
+             it, or quit with q and try: bitcraps play --plain",
             area.width, area.height
         );
         wrap(buffer, area, 0, &text, Style::new(), area.height);
     } else {
         match (&screen.mode, &screen.game) {
-            (Mode::Help { page }, game) => help::draw(*page, game.as_ref(), look, buffer, area),
-            (_, Some(game)) => table(screen, game, look, buffer, area),
+            (Mode::Help { page }, game) => help::draw(*page, game.as_ref(), theme, buffer, area),
+            (_, Some(game)) => table(screen, game, theme, buffer, area),
             (mode, None) => {
                 let chosen = if let Mode::Tables { chosen } = mode { *chosen } else { 0 };
-                tables(screen, chosen, look, buffer, area);
+                tables(screen, chosen, theme, buffer, area);
             }
         }
     }
-    if !look.has_unicode {
+    if !theme.has_unicode {
         to_ascii(buffer);
     }
 }
 
-fn table(screen: &Screen, game: &Game, look: Look, buffer: &mut Buffer, area: Rect) {
+fn table(screen: &Screen, game: &Game, theme: Theme, buffer: &mut Buffer, area: Rect) {
     head(game, buffer, area);
-    let news = if area.height >= TALL { 5 } else { 2 };
+    let news = if area.height >= LARGE_DICE_HEIGHT { 5 } else { 2 };
     let below = |row: u16, height: u16| Rect { y: area.y + row, height, ..area };
-    self::news(game, look, buffer, below(1, news));
+    self::news(game, theme, buffer, below(1, news));
     let keys = 2;
-    let notes = if area.height > LEAST.1 { 2 } else { 1 };
+    let notes = if area.height > MIN_SIZE.1 { 2 } else { 1 };
     let middle = below(1 + news, area.height - 1 - news - notes - keys);
-    // A multiple of six columns for the numbers, and one for the last line.
+    // Six equal cells for the numbers, plus one column for the right border.
     let wide = (area.width * 7 / 10 - 1) / 6 * 6 + 1;
     let board = Rect { width: wide, ..middle };
-    felt::draw(screen, game, look, buffer, board);
+    felt::draw(screen, game, theme, buffer, board);
     let more = Rect {
         y: board.y + felt::HEIGHT.min(board.height),
         height: board.height.saturating_sub(felt::HEIGHT),
         ..board
     };
-    side::open_bets(game, look, buffer, more);
+    side::open_bets(game, theme, buffer, more);
     let beside = Rect { x: middle.x + wide + 1, width: middle.width - wide - 1, ..middle };
-    side::draw(game, look, buffer, beside);
+    side::draw(game, theme, buffer, beside);
     if let Mode::Pick { task, text, chosen } = &screen.mode {
-        side::pick(screen, *task, text, *chosen, look, buffer, board);
+        side::pick(screen, *task, text, *chosen, theme, buffer, board);
     }
     let foot = below(area.height - keys - notes, notes + keys);
-    self::notes(screen, game, look, buffer, Rect { height: notes, ..foot });
-    self::keys(screen, look, buffer, Rect { y: foot.y + notes, height: keys, ..foot });
+    self::notes(screen, game, theme, buffer, Rect { height: notes, ..foot });
+    self::keys(screen, theme, buffer, Rect { y: foot.y + notes, height: keys, ..foot });
 }
 
-/// The table's name and state, and the player's chips.
+/// Draws the table's name and state, and the player's chips.
 fn head(game: &Game, buffer: &mut Buffer, area: Rect) {
     let seat = &game.seat;
     let puck =
@@ -90,8 +90,8 @@ fn head(game: &Game, buffer: &mut Buffer, area: Rect) {
     buffer.set_style(Rect { height: 1, ..area }, REVERSED);
 }
 
-/// The dice, what they did, and what everybody waits for.
-fn news(game: &Game, look: Look, buffer: &mut Buffer, area: Rect) {
+/// Draws the dice, their result and the countdown.
+fn news(game: &Game, theme: Theme, buffer: &mut Buffer, area: Rect) {
     let seat = game.seat_now();
     let last = seat.last_roll.as_ref();
     let faces = game.thrown.or_else(|| last.map(|roll| roll.dice.faces().into()));
@@ -100,13 +100,13 @@ fn news(game: &Game, look: Look, buffer: &mut Buffer, area: Rect) {
         (None, _) if seat.rolling => ("No more bets.".to_owned(), BOLD),
         (None, Some(roll)) => {
             let style = match roll.net {
-                ..0 => look.bad(),
+                ..0 => theme.bad(),
                 0 => BOLD,
-                1.. => look.good(),
+                1.. => theme.good(),
             };
             (seat::rolled(roll), style)
         }
-        (None, None) => ("Nobody has rolled here yet.".to_owned(), FAINT),
+        (None, None) => ("No rolls yet.".to_owned(), FAINT),
     };
     let is_tall = area.height >= 5;
     let indent = if is_tall { 21 } else { 4 };
@@ -124,26 +124,26 @@ fn news(game: &Game, look: Look, buffer: &mut Buffer, area: Rect) {
     let lines = wrap(buffer, text, u16::from(is_tall), &call, style, if is_tall { 2 } else { 1 });
     let row = if is_tall { 1 + lines } else { lines };
     let waits = seat::capital(&seat::time(&seat, "press the space bar"));
-    write_both(buffer, text, row, Line::from(waits), &time_bar(game, look));
+    write_both(buffer, text, row, Line::from(waits), &time_bar(game, theme));
 }
 
-/// How much of the time for bets, or of the shooter's, is left.
-fn time_bar(game: &Game, look: Look) -> Line<'static> {
+/// Returns a bar showing the time left to bet, or for the shooter to roll.
+fn time_bar(game: &Game, theme: Theme) -> Line<'static> {
     let (seat, rules) = (game.seat_now(), &game.table.rules);
     let (left, all) = match (seat.betting_left_ms, seat.house_throws_in_ms) {
         (Some(left @ 1..), _) => (left, rules.window_ms),
         (_, Some(left @ 1..)) => (left, rules.shooter_ms),
         _ => return Line::default(),
     };
-    let columns = u64::from(BAR);
+    let columns = u64::from(BAR_WIDTH);
     let full = (left.min(all) * columns).div_ceil(all.max(1)) as usize;
     Line::from(vec![
-        Span::styled("█".repeat(full), look.felt()),
-        Span::styled("░".repeat(usize::from(BAR) - full), FAINT),
+        Span::styled("█".repeat(full), theme.felt()),
+        Span::styled("░".repeat(usize::from(BAR_WIDTH) - full), FAINT),
     ])
 }
 
-/// Two large dice, without pips while they roll.
+/// Draws two large dice, blank while they roll.
 fn dice(faces: Option<[u8; 2]>, buffer: &mut Buffer, area: Rect) {
     for (index, at) in [(0, 1), (1, 11)] {
         let pips = faces.map_or([""; 3], |faces| pips(faces[index]));
@@ -167,25 +167,25 @@ const fn pips(face: u8) -> [&'static str; 3] {
     }
 }
 
-/// What is wrong with the network, and what became of the player's last request.
-fn notes(screen: &Screen, game: &Game, look: Look, buffer: &mut Buffer, area: Rect) {
-    let network = match &screen.trouble {
-        Some(trouble) => Some((seat::capital(trouble), look.bad())),
-        None if !game.stuck.is_empty() => Some((seat::capital(&game.stuck), look.bad())),
+/// Draws network problems and the outcome of the player's last request.
+fn notes(screen: &Screen, game: &Game, theme: Theme, buffer: &mut Buffer, area: Rect) {
+    let network = match &screen.connection_error {
+        Some(connection_error) => Some((seat::capital(connection_error), theme.bad())),
+        None if !game.stall.is_empty() => Some((seat::capital(&game.stall), theme.bad())),
         None if game.seat.insecure_dealer => Some((format!("Dice: {}", words::INSECURE), FAINT)),
         None => None,
     };
-    let note = &screen.note;
-    let style = if note.is_bad { look.bad() } else { Style::new() };
-    let own = (!note.text.is_empty()).then(|| (plain(&note.text), style));
+    let notice = &screen.notice;
+    let style = if notice.is_error { theme.bad() } else { Style::new() };
+    let own = (!notice.text.is_empty()).then(|| (plain(&notice.text), style));
     let lines: Vec<(String, Style)> = match area.height {
-        // With one line the newest matters most.
+        // With one line, the player's own request takes priority.
         1 => own.or(network).into_iter().collect(),
         _ => network.into_iter().chain(own).collect(),
     };
     let text = Rect { x: area.x + 1, width: area.width - 2, ..area };
     match &lines[..] {
-        // A long answer has the room for itself.
+        // A single message may wrap over all lines.
         [(one, style)] => drop(wrap(buffer, text, 0, one, *style, area.height)),
         several => {
             for (row, (line, style)) in (0..).zip(several) {
@@ -195,28 +195,29 @@ fn notes(screen: &Screen, game: &Game, look: Look, buffer: &mut Buffer, area: Re
     }
 }
 
-/// What the keys do, those that matter now first.
-fn keys(screen: &Screen, look: Look, buffer: &mut Buffer, area: Rect) {
+/// Draws the key hints, most relevant first.
+fn keys(screen: &Screen, theme: Theme, buffer: &mut Buffer, area: Rect) {
     let area = Rect { x: area.x + 1, width: area.width - 2, ..area };
     let typing = |buffer: &mut Buffer, label: &str, text: &str| {
         let line = vec![
-            Span::styled(label.to_owned(), look.key()),
+            Span::styled(label.to_owned(), theme.key()),
             Span::raw(tail(text, usize::from(area.width) - label.len() - 1)),
             Span::styled(" ", REVERSED),
         ];
         write(buffer, area, 0, &Line::from(line));
     };
     match &screen.mode {
-        Mode::Talk { text } => {
+        Mode::Chat { text } => {
             typing(buffer, "say: ", text);
-            write(buffer, area, 1, &hints(look, &[("Enter", "send"), ("Esc", "back")]));
+            write(buffer, area, 1, &hints(theme, &[("Enter", "send"), ("Esc", "back")]));
         }
         Mode::Pick { text, task, .. } => {
-            typing(buffer, task.question(), text);
-            let amount = if *task == super::pick::Task::Call { "" } else { "such as: place 6 12" };
+            typing(buffer, task.prompt(), text);
+            let amount =
+                if *task == super::pick::Task::Toggle { "" } else { "such as: place 6 12" };
             let all = [("↑↓", "choose"), ("Enter", task.verb()), ("Esc", "back"), ("type", amount)];
             let shown = if amount.is_empty() { &all[..3] } else { &all };
-            write(buffer, area, 1, &hints(look, shown));
+            write(buffer, area, 1, &hints(theme, shown));
         }
         Mode::Table | Mode::Tables { .. } | Mode::Help { .. } => {
             let chip = grouped(screen.chip);
@@ -229,38 +230,38 @@ fn keys(screen: &Screen, look: Look, buffer: &mut Buffer, area: Rect) {
             first.push(("w", "on or off".into()));
             let first: Vec<(&str, &str)> =
                 first.iter().map(|(key, what)| (*key, &**what)).collect();
-            write(buffer, area, 0, &hints(look, &first));
+            write(buffer, area, 0, &hints(theme, &first));
             let second = [
                 ("b", "any bet"),
-                ("t", "talk"),
+                ("t", "chat"),
                 ("g", "pass the dice"),
                 ("S", "leave"),
                 ("m", "tables"),
                 ("?", "help"),
                 ("q", "quit"),
             ];
-            write(buffer, area, 1, &hints(look, &second));
+            write(buffer, area, 1, &hints(theme, &second));
         }
     }
 }
 
-fn hints(look: Look, keys: &[(&str, &str)]) -> Line<'static> {
+fn hints(theme: Theme, keys: &[(&str, &str)]) -> Line<'static> {
     let mut spans = Vec::new();
     for (key, what) in keys {
-        spans.push(Span::styled((*key).to_owned(), look.key()));
+        spans.push(Span::styled((*key).to_owned(), theme.key()));
         spans.push(Span::raw(format!(" {what}   ")));
     }
     spans.into()
 }
 
-/// The end of a text, in so many letters.
+/// Returns the last `width` characters of `text`.
 fn tail(text: &str, width: usize) -> String {
     let letters = text.chars().count();
     text.chars().skip(letters.saturating_sub(width)).collect()
 }
 
-/// The open tables, to choose one.
-fn tables(screen: &Screen, chosen: usize, look: Look, buffer: &mut Buffer, area: Rect) {
+/// Draws the table picker.
+fn tables(screen: &Screen, chosen: usize, theme: Theme, buffer: &mut Buffer, area: Rect) {
     buffer.set_string(area.x, area.y, " Tables", Style::new());
     buffer.set_style(Rect { height: 1, ..area }, REVERSED);
     let list = Rect { y: area.y + 2, height: area.height - 5, ..area };
@@ -273,13 +274,13 @@ fn tables(screen: &Screen, chosen: usize, look: Look, buffer: &mut Buffer, area:
     }
     let foot =
         Rect { x: area.x + 1, y: area.y + area.height - 2, width: area.width - 2, height: 2 };
-    let trouble = screen.trouble.clone().unwrap_or_default();
-    write(buffer, foot, 0, &Line::from(Span::styled(trouble, look.bad())));
-    let all = [("↑↓", "choose"), ("Enter", "go there"), ("?", "help"), ("q", "quit")];
-    write(buffer, foot, 1, &hints(look, &all));
+    let connection_error = screen.connection_error.clone().unwrap_or_default();
+    write(buffer, foot, 0, &Line::from(Span::styled(connection_error, theme.bad())));
+    let all = [("↑↓", "choose"), ("Enter", "open"), ("?", "help"), ("q", "quit")];
+    write(buffer, foot, 1, &hints(theme, &all));
 }
 
-/// The faces of dice.
+/// Formats two dice faces.
 pub(super) fn faces(dice: [u8; 2]) -> String {
     Dice::try_from((dice[0], dice[1])).map_or_else(|_| "?".into(), |dice| dice.to_string())
 }

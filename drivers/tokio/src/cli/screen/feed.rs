@@ -1,4 +1,4 @@
-//! Talks to the node: reads the table whenever something happened there, and sends what the player does.
+//! The screen's connection to the node: refreshes the table on events and submits actions.
 
 use std::convert::Infallible;
 use std::time::{Duration, Instant};
@@ -14,37 +14,37 @@ use tokio::time::{sleep, sleep_until, timeout};
 use super::model::Game;
 use crate::cli::events::non_table_event;
 use crate::cli::output::absence;
-use crate::cli::session::end_of;
+use crate::cli::session::wait_until_final;
 
-/// The pause between two readings: blocks may come faster than people look.
-const PAUSE: Duration = Duration::from_millis(150);
-/// How often the table is read if nothing happens there.
-const REFRESH: Duration = Duration::from_secs(1);
-/// How often the list of tables is read, and how long a node that does not answer is left alone.
-const AGAIN: Duration = Duration::from_secs(1);
-/// After what time without a block it matters what the network waits for.
-const STUCK: Duration = Duration::from_secs(5);
+/// The minimum time between refreshes; blocks can arrive faster than anyone can read.
+const MIN_REFRESH_INTERVAL: Duration = Duration::from_millis(150);
+/// The refresh interval while there are no events.
+const IDLE_REFRESH_INTERVAL: Duration = Duration::from_secs(1);
+/// The polling interval of the table list, and the delay before reconnecting.
+const RETRY_INTERVAL: Duration = Duration::from_secs(1);
+/// The time without a new block after which the network is reported as stalled.
+const STALL_THRESHOLD: Duration = Duration::from_secs(5);
 
-/// What the node says.
+/// An update from the node.
 #[derive(Debug)]
-pub(super) enum News {
+pub(super) enum Update {
     Table(Box<Game>),
     Tables(Vec<TableSummary>),
-    /// The table is not open any more.
+    /// The table has closed.
     Closed,
-    /// The node does not answer. It is asked again.
-    Trouble(String),
+    /// A request failed; the feed retries.
+    Error(String),
 }
 
-/// Reads one table, or the list of all, until it is dropped.
+/// Follows one table, or the table list, until it is dropped.
 pub(super) struct Feed {
     task: JoinHandle<()>,
-    news: Receiver<News>,
+    update: Receiver<Update>,
 }
 
 impl Feed {
     pub(super) fn start(client: Client, table: Option<u32>) -> Self {
-        let (sender, news) = channel(1);
+        let (sender, update) = channel(1);
         let task = tokio::spawn(async move {
             loop {
                 let ended = match table {
@@ -52,25 +52,27 @@ impl Feed {
                     None => list(&client, &sender).await,
                 };
                 let Err(error) = ended;
-                let news = match error {
-                    ClientError::Refused(failure) if failure.code == Code::NotFound => News::Closed,
-                    ClientError::Unreachable { .. } => News::Trouble(
-                        "the node does not answer; it is asked again and again".into(),
-                    ),
-                    error => News::Trouble(error.to_string()),
+                let update = match error {
+                    ClientError::Refused(failure) if failure.code == Code::NotFound => {
+                        Update::Closed
+                    }
+                    ClientError::Unreachable { .. } => {
+                        Update::Error("cannot reach the node; reconnecting…".into())
+                    }
+                    error => Update::Error(error.to_string()),
                 };
-                if sender.send(news).await.is_err() {
+                if sender.send(update).await.is_err() {
                     return;
                 }
-                sleep(AGAIN).await;
+                sleep(RETRY_INTERVAL).await;
             }
         });
-        Self { task, news }
+        Self { task, update }
     }
 
-    /// What the node says next. Cancel-safe.
-    pub(super) async fn next(&mut self) -> Option<News> {
-        self.news.recv().await
+    /// Returns the next update. Cancel-safe.
+    pub(super) async fn next(&mut self) -> Option<Update> {
+        self.update.recv().await
     }
 }
 
@@ -80,22 +82,22 @@ impl Drop for Feed {
     }
 }
 
-async fn list(client: &Client, news: &Sender<News>) -> Result<Infallible, ClientError> {
+async fn list(client: &Client, update: &Sender<Update>) -> Result<Infallible, ClientError> {
     loop {
         let tables = client.tables().await?;
-        // Nobody reads it any more only while this task is being stopped.
-        let _ = news.send(News::Tables(tables)).await;
-        sleep(AGAIN).await;
+        // Sending fails only while this task is being aborted.
+        let _ = update.send(Update::Tables(tables)).await;
+        sleep(RETRY_INTERVAL).await;
     }
 }
 
-/// The dice of a roll that may not be paid yet.
+/// The round and dice of a roll that may not be settled yet.
 type Thrown = Option<(u64, [u8; 2])>;
 
 async fn follow(
     client: &Client,
     table: u32,
-    news: &Sender<News>,
+    update: &Sender<Update>,
 ) -> Result<Infallible, ClientError> {
     let mut events = client.events().await?;
     let mut thrown: Thrown = None;
@@ -106,22 +108,22 @@ async fn follow(
         if height.replace(game.condition.status.height) != Some(game.condition.status.height) {
             since = Instant::now();
         }
-        if since.elapsed() > STUCK {
-            game.stuck = absence::waiting_for(&game.condition);
+        if since.elapsed() > STALL_THRESHOLD {
+            game.stall = absence::waiting_for(&game.condition);
         }
-        let _ = news.send(News::Table(Box::new(game))).await;
-        let quiet = tokio::time::Instant::now() + PAUSE;
+        let _ = update.send(Update::Table(Box::new(game))).await;
+        let quiet = tokio::time::Instant::now() + MIN_REFRESH_INTERVAL;
         let happened = async {
-            while !is_news(table, next(&mut events).await?, &mut thrown) {}
+            while !needs_refresh(table, next(&mut events).await?, &mut thrown) {}
             Ok::<(), ClientError>(())
         };
-        if let Ok(happened) = timeout(REFRESH, happened).await {
+        if let Ok(happened) = timeout(IDLE_REFRESH_INTERVAL, happened).await {
             happened?;
         }
-        // What else happens until then is in the next reading.
+        // Coalesce further events into the next refresh.
         loop {
             tokio::select! {
-                event = next(&mut events) => drop(is_news(table, event?, &mut thrown)),
+                event = next(&mut events) => drop(needs_refresh(table, event?, &mut thrown)),
                 () = sleep_until(quiet) => break,
             }
         }
@@ -133,8 +135,8 @@ async fn next(events: &mut Events) -> Result<EventView, ClientError> {
     events.next().await?.ok_or_else(stopped)
 }
 
-/// Whether the table may look different after an event.
-fn is_news(at: u32, event: EventView, thrown: &mut Thrown) -> bool {
+/// Returns whether an event may have changed the table's display.
+fn needs_refresh(at: u32, event: EventView, thrown: &mut Thrown) -> bool {
     match event {
         EventView::Rolled { table, round, dice, .. } if table == at => {
             *thrown = Some((round, dice));
@@ -142,7 +144,7 @@ fn is_news(at: u32, event: EventView, thrown: &mut Thrown) -> bool {
         }
         EventView::Settled { table, .. } => table == at,
         EventView::Said { table, .. } => table == Some(at),
-        // A light node does not know how many there are; what it misses here is read in a moment.
+        // A light node reports no transaction counts; the periodic refresh covers it.
         EventView::Finalized { transactions, .. } => transactions > 0,
         EventView::Missed { .. } | EventView::Halted { .. } => true,
         EventView::Rolled { .. } | non_table_event!() => false,
@@ -152,58 +154,58 @@ fn is_news(at: u32, event: EventView, thrown: &mut Thrown) -> bool {
 async fn read(client: &Client, table: u32) -> Result<Game, ClientError> {
     let (view, seat, condition) =
         tokio::try_join!(client.table(table), client.seat(table, None), client.condition())?;
-    // The table works without its chat.
+    // A chat error must not hide the table.
     let chat = client.lines_of(Some(table), None).await.map_or_else(|_| vec![], |it| it.lines);
-    Ok(Game { table: view, seat, condition, chat, thrown: None, stuck: String::new(), age_ms: 0 })
+    Ok(Game { table: view, seat, condition, chat, thrown: None, stall: String::new(), age_ms: 0 })
 }
 
-/// What became of a request.
+/// The outcome of a request.
 #[derive(Debug)]
-pub(super) struct Done {
+pub(super) struct Completion {
     pub(super) id: u64,
-    pub(super) what: String,
+    pub(super) label: String,
     pub(super) outcome: Result<(), String>,
 }
 
-/// Sends what the player does, in its order, and says what becomes of it.
-pub(super) struct Hands {
+/// Submits the player's actions in order and reports their outcomes.
+pub(super) struct Submitter {
     actions: UnboundedSender<Action>,
-    done: UnboundedReceiver<Done>,
+    done: UnboundedReceiver<Completion>,
 }
 
-/// Something that the player does.
+/// A player's action.
 pub(super) struct Action {
     pub(super) id: u64,
-    pub(super) what: String,
-    pub(super) deed: Deed,
+    pub(super) label: String,
+    pub(super) payload: Payload,
 }
 
-pub(super) enum Deed {
-    /// Operations, of which each needs the one before it.
+pub(super) enum Payload {
+    /// Operations, each of which depends on the previous one.
     Play(Vec<OperationRequest>),
     Say(ChatRequest),
 }
 
-impl Hands {
+impl Submitter {
     pub(super) fn new(client: Client) -> Self {
         let (actions, mut waiting) = unbounded_channel::<Action>();
         let (sender, done) = unbounded_channel();
         tokio::spawn(async move {
-            while let Some(Action { id, what, deed }) = waiting.recv().await {
-                let begun = match deed {
-                    Deed::Play(operations) => begin(&client, operations).await,
-                    Deed::Say(line) => client.chat(&line).await.map(|_| None),
+            while let Some(Action { id, label, payload }) = waiting.recv().await {
+                let submitted = match payload {
+                    Payload::Play(operations) => submit_all(&client, operations).await,
+                    Payload::Say(line) => client.chat(&line).await.map(|_| None),
                 };
                 let (client, sender) = (client.clone(), sender.clone());
-                // The next one need not wait until this one is final.
+                // Submit the next action without waiting for this one to become final.
                 tokio::spawn(async move {
-                    let outcome = match begun {
-                        Ok(Some(id)) => end_of(&client, &id).await.map(drop),
+                    let outcome = match submitted {
+                        Ok(Some(id)) => wait_until_final(&client, &id).await.map(drop),
                         Ok(None) => Ok(()),
                         Err(error) => Err(error),
                     };
                     let outcome = outcome.map_err(|error| error.to_string());
-                    let _ = sender.send(Done { id, what, outcome });
+                    let _ = sender.send(Completion { id, label, outcome });
                 });
             }
         });
@@ -211,32 +213,32 @@ impl Hands {
     }
 
     pub(super) fn act(&self, action: Action) {
-        // The other end lives as long as this one.
+        // The receiving task runs as long as this sender exists.
         let _ = self.actions.send(action);
     }
 
-    /// What became of the next request that is done. Cancel-safe.
-    pub(super) async fn next(&mut self) -> Option<Done> {
+    /// Returns the outcome of the next completed request. Cancel-safe.
+    pub(super) async fn next(&mut self) -> Option<Completion> {
         self.done.recv().await
     }
 }
 
-/// Submits operations; each but the last must be final before the next one. Returns the last one, if it
-/// may not be final yet.
-async fn begin(
+/// Submits operations, waiting for each but the last to become final. Returns the id of the last
+/// one if it may still be pending.
+async fn submit_all(
     client: &Client,
     operations: Vec<OperationRequest>,
 ) -> Result<Option<String>, ClientError> {
     let mut last: Option<String> = None;
     for operation in operations {
         if let Some(id) = last.take() {
-            end_of(client, &id).await?;
+            wait_until_final(client, &id).await?;
         }
         if let OperationRequest::Sit { table } = operation {
-            // What the screen showed when the key was pressed may have been older than the seat.
+            // The screen may have been stale when the key was pressed.
             if !client.seat(table, None).await?.seated {
                 let id = client.submit(operation, false).await?.id;
-                end_of(client, &id).await?;
+                wait_until_final(client, &id).await?;
             }
             continue;
         }

@@ -1,5 +1,4 @@
-//! The felt: every usual bet in its place, with its key while the table takes it, what it pays, and what
-//! the player has on it.
+//! The felt: each common bet with its key (while it is open), its payout and the player's stake.
 
 use bitcraps_protocol::craps::odds::Offer;
 use bitcraps_protocol::craps::{Bar, Bet, BetChoice, Number};
@@ -7,24 +6,24 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::text::{Line, Span};
 
-use super::theme::{BOLD, FAINT, Look, REVERSED, write_both};
-use super::model::{Game, KEYS, Screen, Sent, bet_name, title};
+use super::model::{Game, KEYS, PendingRequest, Screen, bet_name, title};
+use super::theme::{BOLD, FAINT, REVERSED, Theme, write_both};
 
-/// Lines of a number's box: its name, what it pays, and three bets.
-const BOX: usize = 5;
+/// The height of a number's box: its name, its payout and three bets.
+const BOX_HEIGHT: usize = 5;
 
-/// How many lines the felt takes.
+/// The height of the felt.
 pub(super) const HEIGHT: u16 = 17;
 
-/// Cells beside one another, of equal height.
+/// A row of cells of equal height.
 struct Band(Vec<Cell>);
 
-/// The lines of a cell: what stands on the left, and what on the right.
+/// A cell's lines, each with a left-aligned and a right-aligned part.
 type Cell = Vec<(Line<'static>, Line<'static>)>;
 
 /// Draws the felt.
-pub(super) fn draw(screen: &Screen, game: &Game, look: Look, buffer: &mut Buffer, area: Rect) {
-    let felt = Felt { screen, game, look };
+pub(super) fn draw(screen: &Screen, game: &Game, theme: Theme, buffer: &mut Buffer, area: Rect) {
+    let felt = Felt { screen, game, theme };
     let numbers: Vec<Number> =
         Number::ALL.into_iter().filter(|on| felt.is_offered(Bet::Place(*on))).collect();
     let bands = [
@@ -37,13 +36,13 @@ pub(super) fn draw(screen: &Screen, game: &Game, look: Look, buffer: &mut Buffer
         ]),
         Band(vec![felt.others()]),
     ];
-    grid(&bands, look, buffer, area);
+    grid(&bands, theme, buffer, area);
 }
 
-/// Draws bands one below the other, with lines between all cells.
-fn grid(bands: &[Band], look: Look, buffer: &mut Buffer, area: Rect) {
+/// Draws the bands from top to bottom, with borders between all cells.
+fn grid(bands: &[Band], theme: Theme, buffer: &mut Buffer, area: Rect) {
     let width = usize::from(area.width.saturating_sub(1));
-    // The columns of the lines between cells.
+    // The columns of the vertical borders.
     let edges = |band: &Band| -> Vec<usize> {
         let count = band.0.len().max(1);
         (0..=count).map(|index| width * index / count).collect()
@@ -52,34 +51,34 @@ fn grid(bands: &[Band], look: Look, buffer: &mut Buffer, area: Rect) {
     let mut above: Vec<usize> = Vec::new();
     for band in bands {
         let below = edges(band);
-        rule(buffer, area, row, &above, &below, look);
+        rule(buffer, area, row, &above, &below, theme);
         let height = band.0.iter().map(Vec::len).max().unwrap_or(0);
         for line in 0..height {
             row += 1;
             for (cell, edge) in band.0.iter().zip(below.windows(2)) {
                 let [from, to] = [edge[0], edge[1]].map(|column| area.x + column as u16);
-                bar(buffer, area, from, row, look);
+                bar(buffer, area, from, row, theme);
                 let inner = Rect { x: from + 1, width: to - from - 1, ..area };
                 if let Some((left, right)) = cell.get(line) {
                     write_both(buffer, inner, row, left.clone(), right);
                 }
             }
-            bar(buffer, area, area.x + width as u16, row, look);
+            bar(buffer, area, area.x + width as u16, row, theme);
         }
         row += 1;
         above = below;
     }
-    rule(buffer, area, row, &above, &[], look);
+    rule(buffer, area, row, &above, &[], theme);
 }
 
-fn bar(buffer: &mut Buffer, area: Rect, x: u16, row: u16, look: Look) {
+fn bar(buffer: &mut Buffer, area: Rect, x: u16, row: u16, theme: Theme) {
     if row < area.height {
-        buffer.set_string(x, area.y + row, "│", look.felt());
+        buffer.set_string(x, area.y + row, "│", theme.felt());
     }
 }
 
-/// A horizontal line that joins the vertical ones above and below it.
-fn rule(buffer: &mut Buffer, area: Rect, row: u16, above: &[usize], below: &[usize], look: Look) {
+/// Draws a horizontal border that joins the vertical ones above and below it.
+fn rule(buffer: &mut Buffer, area: Rect, row: u16, above: &[usize], below: &[usize], theme: Theme) {
     if row >= area.height {
         return;
     }
@@ -98,13 +97,13 @@ fn rule(buffer: &mut Buffer, area: Rect, row: u16, above: &[usize], below: &[usi
             (false, false) => '─',
         })
         .collect();
-    buffer.set_string(area.x, area.y + row, line, look.felt());
+    buffer.set_string(area.x, area.y + row, line, theme.felt());
 }
 
 struct Felt<'a> {
     screen: &'a Screen,
     game: &'a Game,
-    look: Look,
+    theme: Theme,
 }
 
 impl Felt<'_> {
@@ -117,7 +116,7 @@ impl Felt<'_> {
         self.is_open(bet) || self.game.seat.closed.iter().any(|closed| closed.bets.contains(&name))
     }
 
-    /// What a bet pays, as it stands on a felt: `7:6`.
+    /// Returns a bet's payout in short form: `7:6`.
     fn pays(&self, bet: Bet) -> String {
         let open = self.game.seat.choices.iter().find(|choice| choice.bet == bet);
         let pays =
@@ -125,12 +124,12 @@ impl Felt<'_> {
         brief(&pays)
     }
 
-    /// A key, if the table takes the bet, and its name.
+    /// Returns a bet's name, preceded by its key while the bet is open.
     fn name(&self, key: char, name: &str, bet: Bet) -> Vec<Span<'static>> {
         let name = name.to_owned();
         if self.is_open(bet) {
             vec![
-                Span::styled(key.to_string(), self.look.key()),
+                Span::styled(key.to_string(), self.theme.key()),
                 Span::raw(" "),
                 Span::styled(name, BOLD),
             ]
@@ -139,17 +138,17 @@ impl Felt<'_> {
         }
     }
 
-    /// The player's chips on a bet, and those on their way.
+    /// Returns the player's confirmed and pending stakes on a bet.
     fn chips(&self, bet: &str) -> Vec<Span<'static>> {
         let up = self.game.seat.bets.iter().find(|up| up.bet == bet);
-        let sent: u64 = self.screen.sent.iter().map(|sent| sent.on(bet)).sum();
+        let pending: u64 = self.screen.pending.iter().map(|pending| pending.on(bet)).sum();
         let mut spans = Vec::new();
         if let Some(up) = up {
             let sign = if up.working { "●" } else { "○" };
-            spans.push(Span::styled(format!("{sign}{}", short(up.amount)), self.look.chips()));
+            spans.push(Span::styled(format!("{sign}{}", short(up.amount)), self.theme.chips()));
         }
-        if sent > 0 {
-            spans.push(Span::styled(format!("+{}…", short(sent)), FAINT));
+        if pending > 0 {
+            spans.push(Span::styled(format!("+{}…", short(pending)), FAINT));
         }
         spans
     }
@@ -167,7 +166,7 @@ impl Felt<'_> {
         let key = KEYS.iter().find(|(_, name)| *name == bet.to_string()).map(|(key, _)| *key);
         let mut pays = Vec::new();
         if let Some(key) = key.filter(|_| self.is_open(bet)) {
-            pays.push(Span::styled(key.to_string(), self.look.key()));
+            pays.push(Span::styled(key.to_string(), self.theme.key()));
             pays.push(Span::raw(" "));
         }
         pays.push(Span::styled(self.pays(bet), FAINT));
@@ -175,7 +174,7 @@ impl Felt<'_> {
             vec![(Line::from(Span::styled(name, BOLD)), puck), (Line::from(pays), Line::default())];
         let on = format!(":{}", number.total());
         let bets = self.known_bets().into_iter().filter(|bet| is_in_box(bet) && bet.ends_with(&on));
-        for bet in bets.take(BOX - 2) {
+        for bet in bets.take(BOX_HEIGHT - 2) {
             let label = match &bet[..bet.len() - on.len()] {
                 "place" => "",
                 "odds:come" | "odds:dont_come" | "odds:put" => "odds",
@@ -185,15 +184,15 @@ impl Felt<'_> {
             };
             cell.push((Line::from(label.to_owned()), Line::from(self.chips(&bet))));
         }
-        cell.resize(BOX, (Line::default(), Line::default()));
+        cell.resize(BOX_HEIGHT, (Line::default(), Line::default()));
         cell
     }
 
-    /// The bets that are up or on their way.
+    /// Returns the player's confirmed and pending bets.
     fn known_bets(&self) -> Vec<String> {
         let up = self.game.seat.bets.iter().map(|up| up.bet.clone());
         let mut known: Vec<String> = up.collect();
-        for bet in self.screen.sent.iter().flat_map(Sent::bets) {
+        for bet in self.screen.pending.iter().flat_map(PendingRequest::bets) {
             if !known.contains(&bet) {
                 known.push(bet);
             }
@@ -218,11 +217,11 @@ impl Felt<'_> {
         vec![(Line::from(left), Line::from(self.chips(&name)))]
     }
 
-    /// A line bet, and the odds behind it.
+    /// Returns the cell of a line bet and its odds.
     fn line(&self, bet: Bet, odds: Bet) -> Cell {
         let mut cell = self.flat(bet);
         let mut left = self.name('o', "odds", odds);
-        // What closed odds pay depends on a point that may not be known.
+        // The payout of odds depends on the point, which may not be set while they are closed.
         if self.is_open(odds) {
             left.push(Span::styled(format!(" {}", self.pays(odds)), FAINT));
         }
@@ -239,7 +238,7 @@ impl Felt<'_> {
         vec![(Line::from(left), Line::from(self.chips("field")))]
     }
 
-    /// The hardways, and what the player has on bets that have no place here.
+    /// Returns the cell for the hardways and for the player's bets that have no cell of their own.
     fn others(&self) -> Cell {
         let hard: Vec<Bet> =
             Bet::all().filter(|bet| matches!(bet, Bet::Hard(_)) && self.is_offered(*bet)).collect();
@@ -261,7 +260,7 @@ impl Felt<'_> {
         let open = more_bets(self.game).count();
         let mut second = Vec::new();
         if open > 0 {
-            second.push(Span::styled("b", self.look.key()));
+            second.push(Span::styled("b", self.theme.key()));
             second.push(Span::styled(format!(" {open} more bets"), BOLD));
         }
         for bet in mine {
@@ -272,7 +271,7 @@ impl Felt<'_> {
     }
 }
 
-/// Whether a bet lies in the box of its number.
+/// Returns whether a bet is shown in its number's box.
 fn is_in_box(bet: &str) -> bool {
     let family = bet.rsplit_once(':').map_or("", |(family, _)| family);
     matches!(
@@ -292,7 +291,7 @@ fn is_in_box(bet: &str) -> bool {
     )
 }
 
-/// The bets that the table takes now and that have no place on the felt.
+/// Returns the open bets that are not shown on the felt.
 pub(super) fn more_bets(game: &Game) -> impl Iterator<Item = &BetChoice> {
     game.seat.choices.iter().filter(|choice| {
         let bet = choice.bet.to_string();
@@ -300,25 +299,25 @@ pub(super) fn more_bets(game: &Game) -> impl Iterator<Item = &BetChoice> {
     })
 }
 
-/// Whether the player's chips on a bet lie somewhere else than in the last line.
+/// Returns whether a bet is shown anywhere other than the last line.
 fn is_placed(bet: &str) -> bool {
     is_in_box(bet) || is_on_felt(bet)
 }
 
-/// Whether a bet has another place of its own.
+/// Returns whether a bet has a fixed position on the felt.
 fn is_on_felt(bet: &str) -> bool {
     matches!(bet, "odds:pass" | "odds:dont_pass")
         || bet.starts_with("hard:")
         || KEYS.iter().any(|(_, it)| *it == bet)
 }
 
-/// What a bet pays, as it stands on a felt: `7:6`.
+/// Shortens a payout to the form `7:6`.
 pub(super) fn brief(pays: &str) -> String {
     let pays = pays.replace(", less commission", "").replace(" up to ", "-");
     pays.replace(" to ", ":").replace(" or ", "/")
 }
 
-/// An amount that fits a chip: `12.5k` for 12,500. It is cut, never rounded up.
+/// Abbreviates an amount, rounding down: `12.5k` for 12,500.
 pub(super) fn short(amount: u64) -> String {
     let tenths = |unit: u64, name: &str| match (amount / unit, amount / (unit / 10) % 10) {
         (whole @ 0..100, tenth @ 1..) => format!("{whole}.{tenth}{name}"),

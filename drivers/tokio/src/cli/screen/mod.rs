@@ -1,13 +1,12 @@
-//! `play`: the whole table on one screen, or line by line.
+//! `play`: the full-screen terminal UI, and its line mode.
 //!
-//! [`model`] is the state and what keys do to it, [`draw`] turns it into a picture, [`feed`] talks to the
-//! node, and [`terminal`] to the terminal. This file lets them take turns.
+//! [`model`] holds the state and handles keys, [`draw`] renders it, [`feed`] talks to the node, and
+//! [`terminal`] manages the terminal. This file runs the event loop.
 
 mod draw;
 mod feed;
 mod felt;
 mod help;
-mod theme;
 mod model;
 mod pick;
 mod plain;
@@ -15,6 +14,7 @@ mod side;
 mod terminal;
 #[cfg(test)]
 mod tests;
+mod theme;
 
 use std::io::{self, IsTerminal as _};
 use std::time::{Duration, Instant};
@@ -25,19 +25,19 @@ use futures_util::StreamExt as _;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::time::{MissedTickBehavior, interval};
 
-use self::feed::{Action, Deed, Feed, Hands, News};
-use self::theme::Look;
+use self::feed::{Action, Feed, Payload, Submitter, Update};
 use self::model::{Request, Screen};
 use self::terminal::Tty;
+use self::theme::Theme;
 use super::args;
 use super::exit::Interrupted;
 use super::output::{Output, aside, has_unicode, words};
 use super::session::Session;
 
-/// How often the time that is left is drawn.
+/// The redraw interval of the countdown.
 const TICK: Duration = Duration::from_millis(250);
-/// The chip that a player begins with.
-const CHIP: u64 = 10;
+/// The initial chip value.
+const INITIAL_CHIP: u64 = 10;
 
 /// `bitcraps play …`
 pub(crate) async fn run(session: Session, arguments: args::Screen) -> anyhow::Result<()> {
@@ -55,34 +55,34 @@ pub(crate) async fn run(session: Session, arguments: args::Screen) -> anyhow::Re
         return plain::run(&Session { output, ..session }, table, &tables).await;
     }
     if let Some(table) = table {
-        // What is wrong with the table is said before the screen changes.
+        // Report an unknown table before switching to the alternate screen.
         session.client.table(table).await?;
     }
     let is_coloured = std::env::var_os("NO_COLOR").is_none_or(|value| value.is_empty());
-    let look = Look { has_colour: is_coloured, has_unicode: has_unicode() && !arguments.ascii };
-    let seat = Play::begin(session, table, tables, look)?.run().await?;
+    let theme = Theme { has_colour: is_coloured, has_unicode: has_unicode() && !arguments.ascii };
+    let seat = App::start(session, table, tables, theme)?.run().await?;
     if let Some(seat) = seat {
         aside(&seat);
     }
     Ok(())
 }
 
-/// The parts that take turns.
-struct Play {
+/// The state of the event loop.
+struct App {
     session: Session,
     screen: Screen,
     tty: Tty,
     feed: Feed,
-    hands: Hands,
-    /// The table that is followed.
+    submitter: Submitter,
+    /// The table being followed.
     table: Option<u32>,
     read_at: Instant,
 }
 
-/// Signals that end the program.
-struct Ends([Signal; 3]);
+/// The signals that terminate the program.
+struct ExitSignals([Signal; 3]);
 
-impl Ends {
+impl ExitSignals {
     fn new() -> io::Result<Self> {
         let kinds = [SignalKind::terminate(), SignalKind::hangup(), SignalKind::interrupt()];
         let [one, two, three] = kinds.map(signal);
@@ -99,30 +99,30 @@ impl Ends {
     }
 }
 
-impl Play {
-    fn begin(
+impl App {
+    fn start(
         session: Session,
         table: Option<u32>,
         tables: Vec<TableSummary>,
-        look: Look,
+        theme: Theme,
     ) -> io::Result<Self> {
-        let mut screen = Screen::new(CHIP);
+        let mut screen = Screen::new(INITIAL_CHIP);
         screen.list(tables);
         Ok(Self {
             screen,
             feed: Feed::start(session.client.clone(), table),
-            hands: Hands::new(session.client.clone()),
-            tty: Tty::take(look)?,
+            submitter: Submitter::new(session.client.clone()),
+            tty: Tty::take(theme)?,
             table,
             read_at: Instant::now(),
             session,
         })
     }
 
-    /// Plays until the player quits; returns what to say about the seat that is left behind.
+    /// Runs until the player quits, and returns a reminder if they are still seated.
     async fn run(mut self) -> anyhow::Result<Option<String>> {
         let mut keys = EventStream::new();
-        let mut ends = Ends::new()?;
+        let mut signals = ExitSignals::new()?;
         let mut tick = interval(TICK);
         tick.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
@@ -144,50 +144,50 @@ impl Play {
                     // The terminal is gone.
                     Some(Err(_)) | None => Some(Request::Quit),
                 },
-                Some(news) = self.feed.next() => {
-                    self.hear(news);
+                Some(update) = self.feed.next() => {
+                    self.apply(update);
                     None
                 }
-                Some(done) = self.hands.next() => {
-                    self.screen.done(done.id, &done.what, done.outcome);
+                Some(done) = self.submitter.next() => {
+                    self.screen.done(done.id, &done.label, done.outcome);
                     None
                 }
                 _ = tick.tick() => None,
-                () = ends.next() => return Err(Interrupted.into()),
+                () = signals.next() => return Err(Interrupted.into()),
             };
             if let Some(request) = request
-                && self.carry_out(request)?
+                && self.execute(request)?
             {
-                return Ok(self.screen.left_behind());
+                return Ok(self.screen.seat_reminder());
             }
         }
     }
 
-    fn hear(&mut self, news: News) {
-        match news {
-            News::Table(game) => {
+    fn apply(&mut self, update: Update) {
+        match update {
+            Update::Table(game) => {
                 self.read_at = Instant::now();
                 self.screen.show(*game);
             }
-            News::Tables(tables) => self.screen.list(tables),
-            News::Closed => {
+            Update::Tables(tables) => self.screen.list(tables),
+            Update::Closed => {
                 self.visit(None);
-                self.screen.complain("this table has closed");
+                self.screen.show_error("this table has closed");
             }
-            News::Trouble(why) => self.screen.trouble = Some(why),
+            Update::Error(why) => self.screen.connection_error = Some(why),
         }
     }
 
-    /// Does what the player wants; returns whether that is to quit.
-    fn carry_out(&mut self, request: Request) -> io::Result<bool> {
+    /// Executes a request, and returns whether to quit.
+    fn execute(&mut self, request: Request) -> io::Result<bool> {
         match request {
-            Request::Act { id, what, operations } => {
-                self.hands.act(Action { id, what, deed: Deed::Play(operations) });
+            Request::Act { id, label, operations } => {
+                self.submitter.act(Action { id, label, payload: Payload::Play(operations) });
             }
             Request::Say { id, text } => {
                 let Some(table) = self.table else { return Ok(false) };
-                let deed = Deed::Say(ChatRequest::at(table, text));
-                self.hands.act(Action { id, what: "your message".into(), deed });
+                let payload = Payload::Say(ChatRequest::at(table, text));
+                self.submitter.act(Action { id, label: "your message".into(), payload });
             }
             Request::Visit(table) => self.visit(table),
             Request::Redraw => self.tty.redraw()?,

@@ -1,4 +1,4 @@
-//! What the screen knows, and what keys do to it. Nothing here talks to a node or a terminal.
+//! The screen's state and key handling. Does no I/O.
 
 use bitcraps_host::api::{
     ConditionView, LineView, OperationRequest, PlayerView, TableSummary, TableView,
@@ -9,113 +9,113 @@ use crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
 use super::pick::{Item, Task};
 use crate::cli::output::{grouped, seat};
 
-/// The chips that a player can take into the hand.
+/// The selectable chip values.
 const CHIPS: [u64; 8] = [1, 5, 10, 25, 100, 500, 1000, 5000];
-/// The most letters of a text that is typed.
-const TEXT: usize = 512;
+/// The maximum length of typed text, in bytes.
+const MAX_TEXT_BYTES: usize = 512;
 
 /// The whole state of the screen.
 #[derive(Clone, Debug)]
 pub(super) struct Screen {
-    /// The open tables, while one is chosen.
+    /// The open tables, for the table picker.
     pub(super) tables: Vec<TableSummary>,
-    /// The table at which the player is.
+    /// The table being shown.
     pub(super) game: Option<Game>,
     pub(super) mode: Mode,
-    /// How many chips a key puts on a bet, or the next amount that the table takes.
+    /// The stake that a key bets, before rounding to the table's unit and limits.
     pub(super) chip: u64,
-    /// What became of the player's last request.
-    pub(super) note: Note,
-    /// Requests that are not answered yet.
-    pub(super) sent: Vec<Sent>,
-    /// Why the node does not answer, if it does not.
-    pub(super) trouble: Option<String>,
-    /// Bets that were made in this round, the newest last.
-    made: Vec<Made>,
-    /// How many requests there were.
-    count: u64,
+    /// The outcome of the player's last request.
+    pub(super) notice: Notice,
+    /// Requests in flight.
+    pub(super) pending: Vec<PendingRequest>,
+    /// The reason the node is unreachable, if it is.
+    pub(super) connection_error: Option<String>,
+    /// The bets placed in this round, oldest first, for undo.
+    placed: Vec<PlacedBet>,
+    /// The id of the last request.
+    last_id: u64,
 }
 
-/// The newest answers of the node.
+/// The latest state fetched from the node.
 #[derive(Clone, Debug)]
 pub(super) struct Game {
     pub(super) table: TableView,
     pub(super) seat: PlayerView,
     pub(super) condition: ConditionView,
     pub(super) chat: Vec<LineView>,
-    /// The dice that are known but not paid yet.
+    /// Dice that have been rolled but not settled yet.
     pub(super) thrown: Option<[u8; 2]>,
-    /// What the network waits for, if it has made no block for a while.
-    pub(super) stuck: String,
-    /// How long ago the seat was read.
+    /// The reason the network has stalled; empty if it has not.
+    pub(super) stall: String,
+    /// The time since `seat` was fetched.
     pub(super) age_ms: u64,
 }
 
-/// What the keys mean.
+/// The input mode.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Mode {
-    /// They bet, roll and open the others.
+    /// Keys bet, roll and switch to the other modes.
     Table,
-    /// They choose a table.
+    /// The table picker.
     Tables { chosen: usize },
-    /// They write what a list of bets is searched for.
+    /// The bet search.
     Pick { task: Task, text: String, chosen: usize },
-    /// They write a chat message.
-    Talk { text: String },
-    /// They turn the pages of the help.
+    /// Typing a chat message.
+    Chat { text: String },
+    /// The help pages.
     Help { page: usize },
 }
 
-/// A sentence for the player.
+/// A message in the status line.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(super) struct Note {
+pub(super) struct Notice {
     pub(super) text: String,
-    pub(super) is_bad: bool,
+    pub(super) is_error: bool,
 }
 
-/// What the player has to do next.
+/// The player's next action.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Step {
-    /// What to do.
+    /// The key hint.
     pub(super) hint: &'static str,
-    /// What it is called once it is done.
+    /// The label in the status line.
     name: &'static str,
     operation: OperationRequest,
 }
 
-/// A request that is on its way.
+/// A request in flight.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Sent {
+pub(super) struct PendingRequest {
     id: u64,
     operations: Vec<OperationRequest>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-struct Made {
+struct PlacedBet {
     bet: String,
     amount: u64,
     round: u64,
 }
 
-/// What the node is asked for.
+/// An effect for the event loop to perform.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Request {
-    /// Operations, one after the other.
+    /// Submit these operations in order.
     Act {
         id: u64,
-        what: String,
+        label: String,
         operations: Vec<OperationRequest>,
     },
-    /// A message to the table.
+    /// Send a chat message to the table.
     Say {
         id: u64,
         text: String,
     },
-    /// Another table or, without one, the list of them.
+    /// Switch to a table, or to the table picker.
     Visit(Option<u32>),
-    /// To draw everything again.
+    /// Redraw the whole screen.
     Redraw,
-    /// To let the shell have the terminal for a while.
+    /// Suspend to the shell.
     Suspend,
     Quit,
 }
@@ -127,75 +127,79 @@ impl Screen {
             game: None,
             mode: Mode::Tables { chosen: 0 },
             chip,
-            note: Note::default(),
-            sent: Vec::new(),
-            trouble: None,
-            made: Vec::new(),
-            count: 0,
+            notice: Notice::default(),
+            pending: Vec::new(),
+            connection_error: None,
+            placed: Vec::new(),
+            last_id: 0,
         }
     }
 
-    /// Takes up what the node says of the table.
+    /// Updates the table state.
     pub(super) fn show(&mut self, game: Game) {
         if matches!(self.mode, Mode::Tables { .. }) {
             self.mode = Mode::Table;
         }
-        self.made.retain(|made| made.round == game.seat.round);
-        self.trouble = None;
+        self.placed.retain(|placed| placed.round == game.seat.round);
+        self.connection_error = None;
         self.game = Some(game);
     }
 
-    /// Takes up the open tables.
+    /// Updates the list of open tables.
     pub(super) fn list(&mut self, tables: Vec<TableSummary>) {
-        self.trouble = None;
+        self.connection_error = None;
         self.tables = tables;
         if let Mode::Tables { chosen } = &mut self.mode {
             *chosen = (*chosen).min(self.tables.len().saturating_sub(1));
         }
     }
 
-    /// Leaves the table for the list of them.
+    /// Returns to the table picker.
     pub(super) fn leave(&mut self) {
         self.game = None;
-        self.made.clear();
+        self.placed.clear();
         self.mode = Mode::Tables { chosen: 0 };
     }
 
-    /// What to say of the seat at which the player stays after quitting, if there is one.
-    pub(super) fn left_behind(&self) -> Option<String> {
+    /// Returns a reminder to print on exit if the player is still seated.
+    pub(super) fn seat_reminder(&self) -> Option<String> {
         let seat = &self.game.as_ref().filter(|game| game.seat.seated)?.seat;
         let id = seat.table;
         Some(format!(
-            "You still sit at table {id}, with {} on it. To leave: bitcraps stand {id}",
+            "You are still seated at table {id}, with {} in bets. To leave: bitcraps stand {id}",
             grouped(seat.on_table)
         ))
     }
 
-    /// Tells what became of a request.
-    pub(super) fn done(&mut self, id: u64, what: &str, outcome: Result<(), String>) {
-        let sent = self.sent.iter().position(|sent| sent.id == id).map(|at| self.sent.remove(at));
+    /// Records the outcome of a request.
+    pub(super) fn done(&mut self, id: u64, label: &str, outcome: Result<(), String>) {
+        let pending = self
+            .pending
+            .iter()
+            .position(|pending| pending.id == id)
+            .map(|at| self.pending.remove(at));
         match outcome {
             Ok(()) => {
-                self.tell(&format!("{what}: final"));
-                for operation in sent.into_iter().flat_map(|sent| sent.operations) {
+                self.show_info(&format!("{label}: final"));
+                for operation in pending.into_iter().flat_map(|pending| pending.operations) {
                     if let OperationRequest::Bet { bet, amount, round, .. } = operation {
-                        self.made.push(Made { bet, amount, round });
+                        self.placed.push(PlacedBet { bet, amount, round });
                     }
                 }
             }
-            Err(why) => self.complain(&format!("{what}: {why}")),
+            Err(why) => self.show_error(&format!("{label}: {why}")),
         }
     }
 
-    pub(super) fn tell(&mut self, text: &str) {
-        self.note = Note { text: seat::capital(text), is_bad: false };
+    pub(super) fn show_info(&mut self, text: &str) {
+        self.notice = Notice { text: seat::capital(text), is_error: false };
     }
 
-    pub(super) fn complain(&mut self, text: &str) {
-        self.note = Note { text: seat::capital(text), is_bad: true };
+    pub(super) fn show_error(&mut self, text: &str) {
+        self.notice = Notice { text: seat::capital(text), is_error: true };
     }
 
-    /// Does what a key says.
+    /// Handles a key press.
     pub(super) fn press(&mut self, key: KeyEvent) -> Option<Request> {
         if key.modifiers.contains(KeyModifiers::CONTROL) {
             return match key.code {
@@ -213,7 +217,7 @@ impl Screen {
             Mode::Table => self.press_at_table(key.code),
             Mode::Tables { chosen } => self.press_in_list(key.code, chosen),
             Mode::Pick { task, text, chosen } => self.press_in_pick(key.code, task, &text, chosen),
-            Mode::Talk { text } => self.press_in_talk(key.code, &text),
+            Mode::Chat { text } => self.press_in_chat(key.code, &text),
             Mode::Help { page } => {
                 self.mode = match key.code {
                     KeyCode::Char(' ') | KeyCode::Down | KeyCode::Right | KeyCode::PageDown => {
@@ -229,17 +233,17 @@ impl Screen {
         }
     }
 
-    /// Takes up text that was pasted.
+    /// Handles pasted text.
     pub(super) fn paste(&mut self, pasted: &str) {
         let line = pasted.lines().map(str::trim).collect::<Vec<_>>().join(" ");
         self.edit(|text| text.extend(line.chars().filter(|symbol| !symbol.is_control())));
     }
 
-    /// Changes the text that is being typed, if there is one.
+    /// Edits the input text, if the mode has one.
     fn edit(&mut self, change: impl FnOnce(&mut String)) {
-        if let Mode::Pick { text, .. } | Mode::Talk { text } = &mut self.mode {
+        if let Mode::Pick { text, .. } | Mode::Chat { text } = &mut self.mode {
             change(text);
-            while text.len() > TEXT {
+            while text.len() > MAX_TEXT_BYTES {
                 text.pop();
             }
         }
@@ -248,7 +252,7 @@ impl Screen {
         }
     }
 
-    /// What is shown when nothing else is.
+    /// Returns the default mode.
     const fn home(&self) -> Mode {
         if self.game.is_some() { Mode::Table } else { Mode::Tables { chosen: 0 } }
     }
@@ -258,7 +262,7 @@ impl Screen {
             return match code {
                 KeyCode::Backspace => self.undo(),
                 KeyCode::Esc => {
-                    self.note = Note::default();
+                    self.notice = Notice::default();
                     None
                 }
                 _ => None,
@@ -266,7 +270,7 @@ impl Screen {
         };
         let pick = |task, text: &str| Mode::Pick { task, text: text.into(), chosen: 0 };
         match letter {
-            ' ' => return self.go_on(),
+            ' ' => return self.take_next_step(),
             'o' => return self.odds(false),
             'O' => return self.odds(true),
             'u' => return self.undo(),
@@ -279,8 +283,8 @@ impl Screen {
             'b' | '/' => self.mode = pick(Task::Bet, ""),
             'h' => self.mode = pick(Task::Bet, "hard "),
             'x' => self.mode = pick(Task::Down, ""),
-            'w' => self.mode = pick(Task::Call, ""),
-            't' => self.mode = Mode::Talk { text: String::new() },
+            'w' => self.mode = pick(Task::Toggle, ""),
+            't' => self.mode = Mode::Chat { text: String::new() },
             '?' => self.mode = Mode::Help { page: 0 },
             'm' => return Some(Request::Visit(None)),
             'q' => return Some(Request::Quit),
@@ -294,7 +298,7 @@ impl Screen {
             }
             letter => match bet_of(letter) {
                 Some(bet) => return self.bet(bet, None),
-                None => self.complain(&format!("no key {letter}: ? shows all")),
+                None => self.show_error(&format!("unknown key {letter}; press ? for help")),
             },
         }
         None
@@ -319,7 +323,7 @@ impl Screen {
         None
     }
 
-    fn press_in_talk(&mut self, code: KeyCode, text: &str) -> Option<Request> {
+    fn press_in_chat(&mut self, code: KeyCode, text: &str) -> Option<Request> {
         match code {
             KeyCode::Esc => self.mode = self.home(),
             KeyCode::Enter => {
@@ -327,8 +331,8 @@ impl Screen {
                 if text.trim().is_empty() {
                     return None;
                 }
-                self.count += 1;
-                return Some(Request::Say { id: self.count, text: text.trim().to_owned() });
+                self.last_id += 1;
+                return Some(Request::Say { id: self.last_id, text: text.trim().to_owned() });
             }
             KeyCode::Backspace => self.edit(pop),
             KeyCode::Char(letter) => self.edit(|text| text.push(letter)),
@@ -355,7 +359,7 @@ impl Screen {
             KeyCode::Char(letter) => self.edit(|text| text.push(letter)),
             KeyCode::Enter => {
                 let Some(item) = self.items(task, text).into_iter().nth(chosen) else {
-                    self.complain("nothing is called so");
+                    self.show_error("no matching bet");
                     return None;
                 };
                 self.mode = self.home();
@@ -366,56 +370,55 @@ impl Screen {
         None
     }
 
-    /// The bets that a search finds.
+    /// Returns the results of a bet search.
     pub(super) fn items(&self, task: Task, text: &str) -> Vec<Item> {
         self.game.as_ref().map_or_else(Vec::new, |game| task.items(&game.seat, text))
     }
 
-    /// Does with a bet what the list was for.
+    /// Applies `task` to the selected bet.
     fn take(&mut self, task: Task, item: Item) -> Option<Request> {
         let (table, round) = self.round()?;
         let Item { bet, name, amount, is_on, .. } = item;
         match task {
             Task::Bet => self.bet(&bet, amount),
             Task::Down => {
-                let what = format!("taking down {name}");
-                self.act(&what, OperationRequest::TakeDown { table, round, bet, amount })
+                let label = format!("taking down {name}");
+                self.act(&label, OperationRequest::TakeDown { table, round, bet, amount })
             }
-            Task::Call => {
-                let what = format!("calling {name} {}", if is_on { "off" } else { "on" });
-                self.act(&what, OperationRequest::SetWorking { table, round, bet, on: !is_on })
+            Task::Toggle => {
+                let label = format!("turning {name} {}", if is_on { "off" } else { "on" });
+                self.act(&label, OperationRequest::SetWorking { table, round, bet, on: !is_on })
             }
         }
     }
 
-    /// The table and the roll that requests are for.
+    /// Returns the current table and roll numbers.
     fn round(&mut self) -> Option<(u32, u64)> {
         self.game.as_ref().map(|game| (game.seat.table, game.seat.round))
     }
 
-    /// Makes a bet, or says why the table does not take it. Without an amount it is the chip in the
-    /// hand, or the next amount that the table takes.
+    /// Places a bet, or shows why the table rejects it. The amount defaults to the chip value,
+    /// rounded to the table's unit and limits.
     fn bet(&mut self, bet: &str, amount: Option<u64>) -> Option<Request> {
         let seat = &self.game.as_ref()?.seat;
         let name = bet_name(bet);
         let choice = seat.choices.iter().find(|choice| choice.bet.to_string() == bet);
         let Some(choice) = choice else {
             let closed = seat.closed.iter().find(|closed| closed.bets.iter().any(|it| it == bet));
-            let why =
-                closed.map_or("this table does not take it", |closed| &*closed.why).to_owned();
-            self.complain(&format!("{name}: {why}"));
+            let why = closed.map_or("not offered at this table", |closed| &*closed.why).to_owned();
+            self.show_error(&format!("{name}: {why}"));
             return None;
         };
-        let amount = amount.unwrap_or_else(|| fitting(self.chip, choice));
+        let amount = amount.unwrap_or_else(|| round_stake(self.chip, choice));
         let (table, round) = (seat.table, seat.round);
         let bet = OperationRequest::Bet { table, round, bet: bet.to_owned(), amount };
         let sit = OperationRequest::Sit { table };
-        let is_sitting = self.sent.iter().any(|sent| sent.operations.contains(&sit));
+        let is_sitting = self.pending.iter().any(|pending| pending.operations.contains(&sit));
         let sit = (!seat.seated && !is_sitting).then_some(sit);
         self.send(format!("{} on {name}", grouped(amount)), sit.into_iter().chain([bet]).collect())
     }
 
-    /// Bets odds behind the only bet that can carry them, or asks behind which.
+    /// Takes odds if exactly one bet can have them; with several, opens the search.
     fn odds(&mut self, is_full: bool) -> Option<Request> {
         let seat = &self.game.as_ref()?.seat;
         let odds: Vec<&BetChoice> =
@@ -433,23 +436,23 @@ impl Screen {
         }
     }
 
-    /// Takes the newest bet of this round back.
+    /// Takes down the last bet placed in this round.
     fn undo(&mut self) -> Option<Request> {
         let (table, _) = self.round()?;
-        let Some(Made { bet, amount, round }) = self.made.pop() else {
-            let is_early = self.sent.iter().any(|sent| sent.bets().next().is_some());
-            self.complain(if is_early {
+        let Some(PlacedBet { bet, amount, round }) = self.placed.pop() else {
+            let is_early = self.pending.iter().any(|pending| pending.bets().next().is_some());
+            self.show_error(if is_early {
                 "your last bet is not final yet: try again in a moment"
             } else {
                 "nothing to undo: x takes a bet down"
             });
             return None;
         };
-        let what = format!("taking back {} on {}", grouped(amount), bet_name(&bet));
-        self.act(&what, OperationRequest::TakeDown { table, round, bet, amount: Some(amount) })
+        let label = format!("taking down {} on {}", grouped(amount), bet_name(&bet));
+        self.act(&label, OperationRequest::TakeDown { table, round, bet, amount: Some(amount) })
     }
 
-    /// What the space bar does: what the player has to do next, if anything.
+    /// Returns the action of the space bar, if any.
     pub(super) fn next_step(&self) -> Option<Step> {
         let Game { seat, table: view, .. } = self.game.as_ref()?;
         let (table, round) = (seat.table, seat.round);
@@ -467,37 +470,37 @@ impl Screen {
         }
         let ready = OperationRequest::Ready { table, round };
         let can_agree = !seat.bets.is_empty() && !is_ready;
-        step("be ready for the roll", "your word that you are ready", ready).filter(|_| can_agree)
+        step("ready to roll", "ready", ready).filter(|_| can_agree)
     }
 
-    fn go_on(&mut self) -> Option<Request> {
+    fn take_next_step(&mut self) -> Option<Request> {
         if let Some(Step { name, operation, .. }) = self.next_step() {
             return self.act(name, operation);
         }
         let game = self.game.as_ref()?;
         let why = match &game.seat.cannot_roll {
             Some(why) if !game.seat.rolling => why.clone(),
-            _ => "there is nothing to do but wait".to_owned(),
+            _ => "nothing to do right now".to_owned(),
         };
-        self.complain(&why);
+        self.show_error(&why);
         None
     }
 
-    fn act(&mut self, what: &str, operation: OperationRequest) -> Option<Request> {
-        self.send(what.to_owned(), vec![operation])
+    fn act(&mut self, label: &str, operation: OperationRequest) -> Option<Request> {
+        self.send(label.to_owned(), vec![operation])
     }
 
-    fn send(&mut self, what: String, operations: Vec<OperationRequest>) -> Option<Request> {
-        self.count += 1;
-        let id = self.count;
-        self.sent.push(Sent { id, operations: operations.clone() });
-        self.tell(&format!("{what}: sent"));
-        Some(Request::Act { id, what, operations })
+    fn send(&mut self, label: String, operations: Vec<OperationRequest>) -> Option<Request> {
+        self.last_id += 1;
+        let id = self.last_id;
+        self.pending.push(PendingRequest { id, operations: operations.clone() });
+        self.show_info(&format!("{label}: sent"));
+        Some(Request::Act { id, label, operations })
     }
 }
 
 impl Game {
-    /// The seat with the time that is left by now.
+    /// Returns the seat with its countdowns advanced to now.
     pub(super) fn seat_now(&self) -> PlayerView {
         let mut seat = self.seat.clone();
         for left in [&mut seat.betting_left_ms, &mut seat.house_throws_in_ms] {
@@ -507,8 +510,8 @@ impl Game {
     }
 }
 
-impl Sent {
-    /// The bets to which chips are on their way.
+impl PendingRequest {
+    /// Returns the bets that this request places.
     pub(super) fn bets(&self) -> impl Iterator<Item = String> {
         self.operations.iter().filter_map(|operation| match operation {
             OperationRequest::Bet { bet, .. } => Some(bet.clone()),
@@ -516,7 +519,7 @@ impl Sent {
         })
     }
 
-    /// The chips that are on their way to a bet.
+    /// Returns the chips that this request adds to `bet`.
     pub(super) fn on(&self, bet: &str) -> u64 {
         let amounts = self.operations.iter().map(|operation| match operation {
             OperationRequest::Bet { bet: on, amount, .. } if on == bet => *amount,
@@ -534,7 +537,7 @@ fn pop(text: &mut String) {
     text.pop();
 }
 
-/// The bets with keys of their own. A capital letter bets against the shooter.
+/// The bets that have their own key. Capital letters bet against the shooter.
 pub(super) const KEYS: [(char, &str); 11] = [
     ('p', "pass"),
     ('P', "dont_pass"),
@@ -553,18 +556,18 @@ fn bet_of(key: char) -> Option<&'static str> {
     KEYS.iter().find(|(letter, _)| *letter == key).map(|(_, bet)| *bet)
 }
 
-/// A bet as players say it.
+/// Returns a bet's spoken name.
 pub(super) fn bet_name(bet: &str) -> String {
     bet.parse().map_or_else(|_| bet.to_owned(), seat::name)
 }
 
-/// The same at the beginning of a sentence.
+/// Returns a bet's spoken name, capitalized.
 pub(super) fn title(bet: &str) -> String {
     seat::capital(&bet_name(bet))
 }
 
-/// The chip in the hand as an amount that the table takes.
-fn fitting(chip: u64, choice: &BetChoice) -> u64 {
+/// Rounds the chip value to the bet's unit and limits.
+fn round_stake(chip: u64, choice: &BetChoice) -> u64 {
     let unit = choice.unit.0.max(1);
     let whole = chip.div_ceil(unit).saturating_mul(unit);
     whole.min(choice.maximum.0).max(choice.minimum.0)

@@ -1,5 +1,4 @@
-//! Finds any bet by a few letters of its name, or by what players call it, with an amount if that is
-//! typed, too.
+//! Searches bets by name prefix or by their spoken name, with an optional amount.
 
 use bitcraps_host::api::PlayerView;
 use bitcraps_protocol::craps::spoken::{self, Typed};
@@ -8,38 +7,38 @@ use bitcraps_protocol::craps::{Bet, BetChoice, Chips};
 use super::model::bet_name;
 use crate::cli::output::grouped;
 
-/// What is to be done with the bet that is found.
+/// The action to apply to the selected bet.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Task {
-    /// Make it.
+    /// Place it.
     Bet,
     /// Take it down.
     Down,
-    /// Call it on or off.
-    Call,
+    /// Turn it on or off.
+    Toggle,
 }
 
-/// A bet that was found.
+/// A search result.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Item {
     pub(super) bet: String,
     pub(super) name: String,
-    /// What it pays, how much is up, or why it is closed.
+    /// The payout, the current stake, or the reason the bet is closed.
     pub(super) detail: String,
-    /// How many chips were typed, if any were.
+    /// The amount that was typed, if any.
     pub(super) amount: Option<u64>,
     /// Whether it can win or lose on the next roll.
     pub(super) is_on: bool,
-    /// Whether the table would refuse it.
+    /// Whether the table would reject it.
     pub(super) is_closed: bool,
 }
 
 impl Task {
-    pub(super) const fn question(self) -> &'static str {
+    pub(super) const fn prompt(self) -> &'static str {
         match self {
             Self::Bet => "bet on: ",
             Self::Down => "take down: ",
-            Self::Call => "call on or off: ",
+            Self::Toggle => "turn on or off: ",
         }
     }
 
@@ -47,29 +46,29 @@ impl Task {
         match self {
             Self::Bet => "bet",
             Self::Down => "take down",
-            Self::Call => "call",
+            Self::Toggle => "toggle",
         }
     }
 
-    /// What to say if no bet is found.
-    pub(super) const fn nothing(self) -> &'static str {
+    /// Returns the message for an empty result.
+    pub(super) const fn empty_message(self) -> &'static str {
         match self {
-            Self::Bet => "no bet of this table is called so",
-            Self::Down | Self::Call => "you have no such bet up",
+            Self::Bet => "no matching bet at this table",
+            Self::Down | Self::Toggle => "you have no matching bet",
         }
     }
 
-    /// The bets that `text` may mean.
+    /// Returns the bets that match `text`.
     pub(super) fn items(self, seat: &PlayerView, text: &str) -> Vec<Item> {
         let all = match self {
             Self::Bet => open(seat).chain(closed(seat)).collect::<Vec<_>>(),
-            Self::Down | Self::Call => up(seat).collect(),
+            Self::Down | Self::Toggle => up(seat).collect(),
         };
         // An exact name with an amount finds one bet.
         let exact = match self {
             Self::Bet => spoken::stake(text).ok().map(|(typed, amount)| (typed, Some(amount))),
             Self::Down => spoken::part(text).ok(),
-            Self::Call => None,
+            Self::Toggle => None,
         };
         if let Some((Typed::Bet(bet), amount)) = exact {
             let bet = bet.to_string();
@@ -109,7 +108,7 @@ fn item(bet: String) -> Item {
     Item { bet, name, detail: String::new(), amount: None, is_on: true, is_closed: false }
 }
 
-/// Which amounts the table takes.
+/// Formats the amounts that the table accepts.
 fn limits(choice: &BetChoice) -> String {
     let range = format!("{} to {}", grouped(choice.minimum.0), grouped(choice.maximum.0));
     match choice.unit.0 {
@@ -125,13 +124,13 @@ fn words(text: &str) -> Vec<String> {
     words.filter(|word| !word.is_empty()).map(str::to_owned).collect()
 }
 
-/// Whether every word that was typed begins a word of the name.
+/// Returns whether every typed word is a prefix of some word in the name.
 fn matches(name: &str, typed: &[String]) -> bool {
     let name = words(name);
     typed.iter().all(|typed| name.iter().any(|word| word.starts_with(typed.as_str())))
 }
 
-/// What a bet is, for players.
+/// Returns a bet's description.
 pub(super) fn help(bet: &str) -> &'static str {
     bet.parse::<Bet>().map_or("", Bet::help)
 }

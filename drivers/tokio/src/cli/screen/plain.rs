@@ -1,5 +1,4 @@
-//! The table line by line: everything that happens is said once, and commands are read as they are typed
-//! after `bitcraps`, without the table.
+//! Line mode: prints each event once, and reads `bitcraps` commands without the table argument.
 
 use std::future::pending;
 use std::io::{self, BufRead as _, IsTerminal as _};
@@ -15,22 +14,23 @@ use super::pick::Task;
 use crate::cli::args::{Cli, Command};
 use crate::cli::exit::{Usage, sentence};
 use crate::cli::output::{aside, seat, words};
-use crate::cli::session::{Session, end_of};
-use crate::cli::{play, table as tables_command};
+use crate::cli::play;
+use crate::cli::session::{Session, wait_until_final};
+use crate::cli::table::watch;
 
 const HELP: &str = "\
-sit, stand            take a seat, leave it
-bet pass 10           bet; also: pass 10
+sit, stand            take or leave a seat
+bet pass 10           place a bet; also: pass 10
 down place 6          take a bet down
-on place 6, off …     call a bet on or off
-ready, roll           agree to roll, throw the dice
-pass-dice             give the dice to the next player
-table                 how the table stands
-bets, bets hard       what you can bet now, and why not the others
-say TEXT              chat
-quit                  leave this program; your seat and bets stay";
+on place 6, off …     turn a bet on or off
+ready, roll           finish betting, roll the dice
+pass-dice             pass the dice to the next player
+table                 show the table
+bets, bets hard       list the open bets, and why the others are closed
+say TEXT              send a chat message
+quit                  quit; you keep your seat and your bets";
 
-/// Says what happens at the table, and does what is typed, until the input ends.
+/// Prints the table's events and executes commands until the input ends.
 pub(super) async fn run(
     session: &Session,
     table: Option<u32>,
@@ -42,16 +42,16 @@ pub(super) async fn run(
         None => choose(session, tables, &mut lines).await?,
     };
     if io::stdin().is_terminal() {
-        aside("Type help to see what you can type here.");
+        aside("Type help for a list of commands.");
     }
     tokio::select! {
-        watched = tables_command::watch(session, table) => watched,
-        typed = obey(session, table, &mut lines) => typed,
+        watched = watch::run(session, table) => watched,
+        typed = read_commands(session, table, &mut lines) => typed,
         interrupted = ctrl_c() => Ok(interrupted?),
     }
 }
 
-/// The lines of standard input. They are read on a thread, which ends with the program.
+/// Reads lines from standard input on a detached thread.
 fn lines() -> Receiver<String> {
     let (sender, lines) = channel(1);
     thread::spawn(move || {
@@ -72,7 +72,7 @@ async fn choose(
     session.output.words(&words::tables(tables))?;
     aside("Which table? Type its number or name.");
     let Some(line) = lines.recv().await else {
-        return Err(Usage("say which table: bitcraps play TABLE".into()).into());
+        return Err(Usage("specify a table: bitcraps play TABLE".into()).into());
     };
     match line.trim().parse() {
         Ok(number) => Ok(number),
@@ -80,8 +80,12 @@ async fn choose(
     }
 }
 
-/// Carries out commands until the input ends. Who types none at all only wants to watch.
-async fn obey(session: &Session, table: u32, lines: &mut Receiver<String>) -> anyhow::Result<()> {
+/// Executes commands until the input ends. With empty input, keeps watching the table.
+async fn read_commands(
+    session: &Session,
+    table: u32,
+    lines: &mut Receiver<String>,
+) -> anyhow::Result<()> {
     let mut is_typed = false;
     while let Some(line) = lines.recv().await {
         is_typed = true;
@@ -114,11 +118,11 @@ async fn act(session: &Session, table: u32, line: &str) -> anyhow::Result<()> {
                 output.words(&format!("{}: {}", item.name, item.detail))?;
             }
         }
-        // The result is said to everybody who watches.
+        // The table watcher prints the result.
         "roll" => {
             let round = client.table(table).await?.round;
             let roll = client.submit(OperationRequest::Roll { table, round }, false).await?;
-            end_of(client, &roll.id).await?;
+            wait_until_final(client, &roll.id).await?;
         }
         "say" => drop(client.chat(&ChatRequest::at(table, rest.trim().to_owned())).await?),
         _ => {
@@ -132,7 +136,7 @@ async fn act(session: &Session, table: u32, line: &str) -> anyhow::Result<()> {
                     let text = error.to_string();
                     let first = text.lines().next().unwrap_or_default();
                     let why = first.strip_prefix("error: ").unwrap_or(first);
-                    return Err(Usage(format!("{why}; help lists what you can type")).into());
+                    return Err(Usage(format!("{why}; type help for a list of commands")).into());
                 }
             }
         }
@@ -140,12 +144,12 @@ async fn act(session: &Session, table: u32, line: &str) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Whether a line is meant as a bet without the word `bet`. It may still be invalid.
+/// Returns whether a line looks like a bet without the word `bet`. It may still be invalid.
 fn is_bare_bet(line: &str) -> bool {
     let first = line.split_whitespace().next().unwrap_or_default().to_lowercase();
     let has_number = line.contains(|symbol: char| symbol.is_ascii_digit());
     match first.as_str() {
-        // The parser of bets skips this word, but `on come 6` only turns a bet on.
+        // The bet parser skips this word, but `on come 6` only turns a bet on.
         "on" => false,
         "bet" if line.starts_with("bet") => false,
         first => spoken::stake(line).is_ok() || (has_number && !Command::has_subcommand(first)),
@@ -153,7 +157,7 @@ fn is_bare_bet(line: &str) -> bool {
 }
 
 fn unknown(command: &str) -> anyhow::Error {
-    Usage(format!("{command} is no command here; help lists them")).into()
+    Usage(format!("unknown command {command}; type help for a list")).into()
 }
 
 #[cfg(test)]
@@ -161,7 +165,7 @@ mod tests {
     use super::is_bare_bet;
 
     #[test]
-    fn commands_are_not_taken_for_bets() {
+    fn commands_are_not_parsed_as_bets() {
         for line in ["on odds come 6", "On come 6", "down place 6", "bet 10 on 5", "hello"] {
             assert!(!is_bare_bet(line), "{line}");
         }

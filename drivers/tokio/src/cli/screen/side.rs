@@ -1,4 +1,4 @@
-//! Beside and below the felt: players, rolls, votes, chat, and lists of bets.
+//! The panels around the felt: players, rolls, votes, chat and bet lists.
 
 use bitcraps_protocol::craps::BetChoice;
 use ratatui::buffer::Buffer;
@@ -8,31 +8,31 @@ use ratatui::text::{Line, Span};
 
 use super::draw::faces;
 use super::felt::{brief, more_bets, short};
-use super::theme::{BOLD, FAINT, Look, REVERSED, broken, wrap, write, write_both};
 use super::model::{Game, Screen, bet_name};
 use super::pick::{Task, help};
+use super::theme::{BOLD, FAINT, REVERSED, Theme, wrap, wrap_lines, write, write_both};
 use crate::cli::output::plain;
 use crate::cli::output::seat::who;
 
-/// The most players that are listed; the others are counted.
-const PLAYERS: usize = 6;
-/// From this height on everybody's bets are listed, too.
-const ROOMY: u16 = 24;
-/// Columns of one roll: `6-6 `.
-const ROLL: usize = 4;
-/// The most lines of rolls.
-const ROLLS: usize = 2;
-/// The most validators whose votes are shown one by one.
-const VALIDATORS: u16 = 20;
-/// Columns of a bet in the list below the felt.
-const BET: u16 = 24;
+/// The maximum number of players listed; the rest are counted.
+const MAX_PLAYERS: usize = 6;
+/// The minimum height for also listing other players' bets.
+const DETAIL_HEIGHT: u16 = 24;
+/// The width of one roll: `6-6 `.
+const ROLL_WIDTH: usize = 4;
+/// The maximum number of lines of rolls.
+const MAX_ROLL_LINES: usize = 2;
+/// The maximum number of validators whose votes are shown individually.
+const MAX_VALIDATORS: u16 = 20;
+/// The width of a bet in the list below the felt.
+const BET_WIDTH: u16 = 24;
 
-/// Draws everything beside the felt.
-pub(super) fn draw(game: &Game, look: Look, buffer: &mut Buffer, area: Rect) {
-    let mut row = players(game, look, buffer, area);
+/// Draws the side panel.
+pub(super) fn draw(game: &Game, theme: Theme, buffer: &mut Buffer, area: Rect) {
+    let mut row = players(game, theme, buffer, area);
     row += rolls(game, buffer, below(area, row));
-    row += votes(game, look, buffer, below(area, row));
-    chat(game, look, buffer, below(area, row));
+    row += votes(game, theme, buffer, below(area, row));
+    chat(game, theme, buffer, below(area, row));
 }
 
 const fn below(area: Rect, rows: u16) -> Rect {
@@ -40,7 +40,7 @@ const fn below(area: Rect, rows: u16) -> Rect {
     Rect { y: area.y + rows, height: area.height - rows, ..area }
 }
 
-/// A heading; returns how many lines it takes.
+/// Draws a heading and returns its height.
 fn heading(text: &str, buffer: &mut Buffer, area: Rect) -> u16 {
     let line = "─".repeat(usize::from(area.width).saturating_sub(text.chars().count() + 1));
     let line = vec![Span::styled(text.to_owned(), BOLD), Span::raw(" "), Span::styled(line, FAINT)];
@@ -48,26 +48,26 @@ fn heading(text: &str, buffer: &mut Buffer, area: Rect) -> u16 {
     1
 }
 
-fn players(game: &Game, look: Look, buffer: &mut Buffer, area: Rect) -> u16 {
+fn players(game: &Game, theme: Theme, buffer: &mut Buffer, area: Rect) -> u16 {
     let (table, seat) = (&game.table, &game.seat);
     let mut row = heading("Players", buffer, area);
     if table.seats.is_empty() {
-        write(buffer, area, row, &Line::from(Span::styled("nobody sits here", FAINT)));
+        write(buffer, area, row, &Line::from(Span::styled("no players", FAINT)));
         return row + 1;
     }
-    let shown = if table.seats.len() > PLAYERS { PLAYERS - 1 } else { table.seats.len() };
+    let shown = if table.seats.len() > MAX_PLAYERS { MAX_PLAYERS - 1 } else { table.seats.len() };
     for player in table.seats.iter().take(shown) {
         let has_dice = table.shooter.as_ref() == Some(&player.player);
         let bets = table.bets.iter().filter(|bet| bet.player == player.player);
         let chips: u64 = bets.map(|bet| bet.amount).sum();
         let state = match (player.leaving, player.ready) {
-            (true, _) => " leaves",
+            (true, _) => " leaving",
             (false, true) => " ready",
             (false, false) => "",
         };
         let style = if player.player == seat.player { BOLD } else { Style::new() };
         let left = vec![
-            Span::styled(if has_dice { "▶" } else { " " }, look.key()),
+            Span::styled(if has_dice { "▶" } else { " " }, theme.key()),
             Span::styled(who(seat, &player.player), style),
             Span::styled(state, FAINT),
         ];
@@ -77,10 +77,10 @@ fn players(game: &Game, look: Look, buffer: &mut Buffer, area: Rect) -> u16 {
             area,
             row,
             Line::from(left),
-            &Line::from(Span::styled(right, look.chips())),
+            &Line::from(Span::styled(right, theme.chips())),
         );
         row += 1;
-        if area.height >= ROOMY && chips > 0 && player.player != seat.player {
+        if area.height >= DETAIL_HEIGHT && chips > 0 && player.player != seat.player {
             let bets = table.bets.iter().filter(|bet| bet.player == player.player);
             let bets = bets.map(|bet| format!("{} {}", bet_name(&bet.bet), short(bet.amount)));
             let bets = format!("  {}", bets.collect::<Vec<_>>().join(", "));
@@ -96,15 +96,15 @@ fn players(game: &Game, look: Look, buffer: &mut Buffer, area: Rect) -> u16 {
     row
 }
 
-/// The last rolls, the newest first.
+/// Draws the recent rolls, newest first.
 fn rolls(game: &Game, buffer: &mut Buffer, area: Rect) -> u16 {
     if game.table.history.is_empty() {
         return 0;
     }
     let mut row = heading("Rolls", buffer, area);
     let rolls: Vec<[u8; 2]> = game.table.history.iter().rev().copied().collect();
-    let a_line = (usize::from(area.width) / ROLL).max(1);
-    for line in rolls.chunks(a_line).take(ROLLS) {
+    let per_line = (usize::from(area.width) / ROLL_WIDTH).max(1);
+    for line in rolls.chunks(per_line).take(MAX_ROLL_LINES) {
         let spans = line.iter().flat_map(|dice| {
             let style = if dice[0] + dice[1] == 7 { BOLD } else { Style::new() };
             [Span::styled(faces(*dice), style), Span::raw(" ")]
@@ -115,20 +115,20 @@ fn rolls(game: &Game, buffer: &mut Buffer, area: Rect) -> u16 {
     row
 }
 
-/// Whose votes for the next block have arrived.
-fn votes(game: &Game, look: Look, buffer: &mut Buffer, area: Rect) -> u16 {
+/// Draws the votes received for the next block.
+fn votes(game: &Game, theme: Theme, buffer: &mut Buffer, area: Rect) -> u16 {
     let (status, voted) = (&game.condition.status, &game.condition.voted);
     if status.light {
         return 0;
     }
     let row = heading(&format!("Votes, view {}", status.view), buffer, area);
     let spans: Vec<Span<'_>> = if voted.is_empty() && status.waiting_for.is_empty() {
-        vec![Span::styled("no vote is needed now", FAINT)]
-    } else if status.validators > VALIDATORS {
+        vec![Span::styled("idle", FAINT)]
+    } else if status.validators > MAX_VALIDATORS {
         vec![Span::raw(format!("{} of {} validators", voted.len(), status.validators))]
     } else {
         let each = (0..status.validators).map(|index| match voted.contains(&index) {
-            true => Span::styled(format!("{index}✓ "), look.good()),
+            true => Span::styled(format!("{index}✓ "), theme.good()),
             false => Span::styled(format!("{index}· "), FAINT),
         });
         each.collect()
@@ -137,27 +137,27 @@ fn votes(game: &Game, look: Look, buffer: &mut Buffer, area: Rect) -> u16 {
     row + 1
 }
 
-/// The newest messages that fit.
-fn chat(game: &Game, look: Look, buffer: &mut Buffer, area: Rect) {
+/// Draws the newest messages that fit.
+fn chat(game: &Game, theme: Theme, buffer: &mut Buffer, area: Rect) {
     let row = heading("Chat", buffer, area);
     let area = below(area, row);
     let width = usize::from(area.width);
     let mut lines = Vec::new();
     for line in &game.chat {
         let from = who(&game.seat, &line.from);
-        let text = broken(&format!("{from}: {}", plain(&line.text)), width);
+        let text = wrap_lines(&format!("{from}: {}", plain(&line.text)), width);
         for (index, text) in text.into_iter().enumerate() {
             let rest = if index == 0 { text.strip_prefix(&from).map(str::to_owned) } else { None };
             lines.push(match rest {
                 Some(rest) => {
-                    Line::from(vec![Span::styled(from.clone(), look.key()), Span::raw(rest)])
+                    Line::from(vec![Span::styled(from.clone(), theme.key()), Span::raw(rest)])
                 }
                 None => Line::from(text),
             });
         }
     }
     if lines.is_empty() {
-        lines.push(Line::from(Span::styled("t says something", FAINT)));
+        lines.push(Line::from(Span::styled("press t to chat", FAINT)));
     }
     let first = lines.len().saturating_sub(usize::from(area.height));
     for (row, line) in (0..).zip(&lines[first..]) {
@@ -165,46 +165,47 @@ fn chat(game: &Game, look: Look, buffer: &mut Buffer, area: Rect) {
     }
 }
 
-/// What else the player can bet, if there is room below the felt.
-pub(super) fn open_bets(game: &Game, look: Look, buffer: &mut Buffer, area: Rect) {
-    let columns = (area.width / BET).max(1);
+/// Draws the other open bets, if there is room below the felt.
+pub(super) fn open_bets(game: &Game, theme: Theme, buffer: &mut Buffer, area: Rect) {
+    let columns = (area.width / BET_WIDTH).max(1);
     let choices: Vec<&BetChoice> = more_bets(game).collect();
     if area.height < 3 || choices.is_empty() {
         return;
     }
-    heading("More bets that the table takes now", buffer, area);
+    heading("More bets available now", buffer, area);
     let list = below(area, 1);
     let room = usize::from(list.height * columns);
     let shown = if choices.len() > room { room - 1 } else { choices.len() };
-    let place = |index: usize| {
+    let position = |index: usize| {
         let index = index as u16;
-        let column = Rect { x: list.x + index / list.height * BET, width: BET - 2, ..list };
+        let column =
+            Rect { x: list.x + index / list.height * BET_WIDTH, width: BET_WIDTH - 2, ..list };
         (column, index % list.height)
     };
     for (index, choice) in choices.iter().take(shown).enumerate() {
-        let (column, row) = place(index);
+        let (column, row) = position(index);
         let pays = Line::from(Span::styled(brief(&choice.pays), FAINT));
         write_both(buffer, column, row, Line::from(bet_name(&choice.bet.to_string())), &pays);
     }
     if shown < choices.len() {
-        let (column, row) = place(shown);
+        let (column, row) = position(shown);
         let more = format!("and {} more", choices.len() - shown);
         write(
             buffer,
             column,
             row,
-            &Line::from(vec![Span::styled("b ", look.key()), Span::raw(more)]),
+            &Line::from(vec![Span::styled("b ", theme.key()), Span::raw(more)]),
         );
     }
 }
 
-/// The list in which a bet is looked for.
+/// Draws the bet search.
 pub(super) fn pick(
     screen: &Screen,
     task: Task,
     text: &str,
     chosen: usize,
-    look: Look,
+    theme: Theme,
     buffer: &mut Buffer,
     area: Rect,
 ) {
@@ -217,11 +218,11 @@ pub(super) fn pick(
         );
     }
     let items = screen.items(task, text);
-    heading(task.question().trim_end_matches([' ', ':']), buffer, area);
+    heading(task.prompt().trim_end_matches([' ', ':']), buffer, area);
     let explained = 3;
     let list = Rect { y: area.y + 1, height: area.height - 1 - explained, ..area };
     if items.is_empty() {
-        write(buffer, list, 0, &Line::from(Span::styled(task.nothing(), FAINT)));
+        write(buffer, list, 0, &Line::from(Span::styled(task.empty_message(), FAINT)));
         return;
     }
     let first = (chosen + 1).saturating_sub(usize::from(list.height));
@@ -239,8 +240,8 @@ pub(super) fn pick(
     let Some(item) = items.get(chosen) else { return };
     let foot = below(area, area.height - explained);
     if item.is_closed {
-        wrap(buffer, foot, 1, &item.detail, look.bad(), explained - 1);
+        wrap(buffer, foot, 1, &item.detail, theme.bad(), explained - 1);
     } else {
-        wrap(buffer, foot, 1, help(&item.bet), look.good(), explained - 1);
+        wrap(buffer, foot, 1, help(&item.bet), theme.good(), explained - 1);
     }
 }

@@ -1,4 +1,4 @@
-//! Takes the terminal over, and gives it back as it was, whatever ends the program.
+//! Puts the terminal in raw mode and restores it on exit, including on a panic.
 
 use std::io::{self, stdout};
 use std::panic;
@@ -15,45 +15,45 @@ use ratatui::backend::CrosstermBackend;
 use rustix::process::{Signal, getpid, kill_process};
 
 use super::draw::draw;
-use super::theme::Look;
 use super::model::Screen;
+use super::theme::Theme;
 
 /// The exit code of a program that panicked.
 const PANICKED: i32 = 101;
 
-/// The terminal, while the screen has it.
+/// A guard that owns the terminal and restores it when dropped.
 pub(super) struct Tty {
     terminal: Terminal<CrosstermBackend<io::Stdout>>,
-    look: Look,
+    theme: Theme,
 }
 
 impl Tty {
-    pub(super) fn take(look: Look) -> io::Result<Self> {
+    pub(super) fn take(theme: Theme) -> io::Result<Self> {
         static HOOK: Once = Once::new();
         HOOK.call_once(|| {
             let report = panic::take_hook();
             panic::set_hook(Box::new(move |panicked| {
-                // First, so that the report can be read. No thread goes on with half a screen.
+                // Restore first so that the panic message is readable, then stop all threads.
                 restore();
                 report(panicked);
                 process::exit(PANICKED);
             }));
         });
-        let tty = Self { terminal: Terminal::new(CrosstermBackend::new(stdout()))?, look };
+        let tty = Self { terminal: Terminal::new(CrosstermBackend::new(stdout()))?, theme };
         enter()?;
         Ok(tty)
     }
 
     pub(super) fn draw(&mut self, screen: &Screen) -> io::Result<()> {
-        self.terminal.draw(|frame| draw(screen, self.look, frame.buffer_mut())).map(drop)
+        self.terminal.draw(|frame| draw(screen, self.theme, frame.buffer_mut())).map(drop)
     }
 
-    /// Draws everything again at the next time, not only what has changed.
+    /// Makes the next draw repaint everything, not only the changes.
     pub(super) fn redraw(&mut self) -> io::Result<()> {
         self.terminal.clear()
     }
 
-    /// Stops the program, as Ctrl-Z does, until the shell lets it go on.
+    /// Suspends the process, as Ctrl-Z does, until the shell resumes it.
     pub(super) fn suspend(&mut self) -> io::Result<()> {
         restore();
         kill_process(getpid(), Signal::TSTP)?;
@@ -73,7 +73,7 @@ fn enter() -> io::Result<()> {
     execute!(stdout(), EnterAlternateScreen, EnableBracketedPaste, crossterm::cursor::Hide)
 }
 
-/// Best effort: if the terminal is gone, nobody misses it.
+/// Restores the terminal, ignoring errors: it may already be closed.
 fn restore() {
     let _ =
         execute!(stdout(), DisableBracketedPaste, LeaveAlternateScreen, crossterm::cursor::Show);
@@ -89,18 +89,18 @@ mod tests {
 
     use super::*;
 
-    const PATIENCE: Duration = Duration::from_secs(60);
+    const TIMEOUT: Duration = Duration::from_secs(60);
 
     #[test]
     #[ignore = "the test below runs it in a terminal"]
     fn panics_on_the_screen() {
-        let mut tty = Tty::take(Look { has_colour: true, has_unicode: true }).unwrap();
+        let mut tty = Tty::take(Theme { has_colour: true, has_unicode: true }).unwrap();
         tty.draw(&Screen::new(1)).unwrap();
         panic!("on purpose");
     }
 
     #[test]
-    fn a_panic_gives_the_terminal_back() {
+    fn panic_restores_the_terminal() {
         if Command::new("tmux").arg("-V").output().is_err() {
             writeln!(io::stderr(), "LEFT OUT: a panic in a terminal, which needs `tmux`").unwrap();
             return;
@@ -130,11 +130,11 @@ mod tests {
             "24",
         ]);
         assert!(tmux.arg(format!("sh {}", at("script"))).status().unwrap().success());
-        let begun = Instant::now();
+        let started = Instant::now();
         let told = loop {
             match std::fs::read_to_string(at("done")) {
                 Ok(told) => break told,
-                Err(_) if begun.elapsed() < PATIENCE => sleep(Duration::from_millis(20)),
+                Err(_) if started.elapsed() < TIMEOUT => sleep(Duration::from_millis(20)),
                 Err(error) => panic!("it did not end: {error}"),
             }
         };

@@ -1,7 +1,7 @@
-//! Pictures of the screen in every phase of a hand that is played at a real table, and keys.
+//! Snapshot tests of the screen in every phase of a hand at a real table, and tests of keys.
 //!
-//! `tests/screens/` has each picture as text, and in colour as a terminal shows it: `cat NAME.ansi`.
-//! `BITCRAPS_DRAW=1 cargo test -p bitcraps-tokio --bin bitcraps screen::` draws them again.
+//! `tests/screens/` has each snapshot as plain text and in colour (`cat NAME.ansi`). To update
+//! them: `BITCRAPS_DRAW=1 cargo test -p bitcraps-tokio --bin bitcraps screen::`.
 
 use std::fmt::Write as _;
 use std::path::Path;
@@ -25,22 +25,22 @@ use ratatui::style::{Color, Modifier};
 use serde_json::json;
 
 use super::draw::draw;
-use super::theme::Look;
 use super::model::{Game, Mode, Request, Screen};
+use super::theme::Theme;
 
 const ANNA: PeerId = PeerId([0xa1; 32]);
 const BERT: PeerId = PeerId([0xb2; 32]);
 const OWNER: PeerId = PeerId([0x0c; 32]);
 
-/// A table with Anna, who looks at it, and Bert.
-struct Hall {
+/// A table with two players, seen by Anna.
+struct Fixture {
     table: Table,
     balance: u64,
     seconds: u64,
     last: Option<Settlement>,
 }
 
-impl Hall {
+impl Fixture {
     fn new() -> Self {
         let at = Moment { height: Height(1), time: BlockTime(0) };
         let table = Table::open(Rules::default(), Player(OWNER.0), Chips(50_000), at).unwrap();
@@ -57,7 +57,7 @@ impl Hall {
         Moment { height: Height(1 + self.seconds), time: BlockTime(self.seconds * 1000) }
     }
 
-    /// Bets of Anna, or of Bert where that is said.
+    /// Places bets for Anna, or for Bert if prefixed with `bert `.
     fn bet(mut self, bets: &[(&str, u64)]) -> Self {
         let (round, at) = (self.table.round(), self.at());
         for (bet, amount) in bets {
@@ -127,7 +127,7 @@ impl Hall {
                 said(ANNA, "yo!"),
             ],
             thrown: None,
-            stuck: String::new(),
+            stall: String::new(),
             age_ms: 0,
         }
     }
@@ -145,9 +145,9 @@ fn condition() -> ConditionView {
     serde_json::from_value(view).unwrap()
 }
 
-fn screen(hall: &Hall) -> Screen {
+fn screen(fixture: &Fixture) -> Screen {
     let mut screen = Screen::new(10);
-    screen.show(hall.game());
+    screen.show(fixture.game());
     screen
 }
 
@@ -160,14 +160,14 @@ fn press(screen: &mut Screen, keys: &str) -> Option<Request> {
     request
 }
 
-fn drawn(screen: &Screen, look: Look, (width, height): (u16, u16)) -> Buffer {
+fn drawn(screen: &Screen, theme: Theme, (width, height): (u16, u16)) -> Buffer {
     let mut terminal = Terminal::new(TestBackend::new(width, height)).unwrap();
-    terminal.draw(|frame| draw(screen, look, frame.buffer_mut())).unwrap();
+    terminal.draw(|frame| draw(screen, theme, frame.buffer_mut())).unwrap();
     terminal.backend().buffer().clone()
 }
 
-/// A picture line by line. With colours it is what a terminal is sent.
-fn picture(buffer: &Buffer, has_colour: bool) -> String {
+/// Converts a buffer to text, with ANSI escapes if `has_colour`.
+fn snapshot(buffer: &Buffer, has_colour: bool) -> String {
     let mut text = String::new();
     for row in buffer.content.chunks(usize::from(buffer.area.width)) {
         let mut line = String::new();
@@ -195,43 +195,43 @@ fn style(cell: &Cell) -> String {
         Color::Green => ";32",
         Color::Yellow => ";33",
         Color::Cyan => ";36",
-        other => panic!("{other:?} is new: say how a terminal is told"),
+        other => panic!("{other:?} has no ANSI code here; add one"),
     };
     let modifiers = [(Modifier::BOLD, ";1"), (Modifier::DIM, ";2"), (Modifier::REVERSED, ";7")];
     let modifiers = modifiers.into_iter().filter(|(modifier, _)| cell.modifier.contains(*modifier));
     colour.to_owned() + &modifiers.map(|(_, code)| code).collect::<String>()
 }
 
-/// Compares a picture with the one that is kept, in both sizes, with colour and without.
+/// Compares the screen with its snapshots, in both sizes, with and without colour.
 fn expect(name: &str, screen: &Screen) {
     let mut wrong = Vec::new();
     for size in [(80, 24), (120, 40)] {
         for (has_colour, ending) in [(false, "txt"), (true, "ansi")] {
-            let look = Look { has_colour, has_unicode: true };
-            let picture = picture(&drawn(screen, look, size), has_colour);
-            wrong.extend(compare(&format!("{name}-{}x{}.{ending}", size.0, size.1), &picture));
+            let theme = Theme { has_colour, has_unicode: true };
+            let snapshot = snapshot(&drawn(screen, theme, size), has_colour);
+            wrong.extend(compare(&format!("{name}-{}x{}.{ending}", size.0, size.1), &snapshot));
         }
     }
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
 }
 
-fn compare(file: &str, picture: &str) -> Option<String> {
+fn compare(file: &str, snapshot: &str) -> Option<String> {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/screens").join(file);
     if std::env::var_os("BITCRAPS_DRAW").is_some() {
-        std::fs::write(&path, picture).unwrap();
+        std::fs::write(&path, snapshot).unwrap();
     }
-    let kept = std::fs::read_to_string(&path).unwrap_or_default();
-    (kept != picture).then(|| format!("{file} looks different:\n{picture}"))
+    let stored = std::fs::read_to_string(&path).unwrap_or_default();
+    (stored != snapshot).then(|| format!("{file} looks different:\n{snapshot}"))
 }
 
 #[test]
-fn every_phase_of_a_hand_has_its_picture() {
+fn every_phase_of_a_hand_matches_its_snapshot() {
     let bets = [("pass", 10), ("bert pass", 25)];
     let behind = [("odds:pass", 20), ("place:6", 24), ("field", 5), ("hard:8", 2), ("yo", 1)];
-    expect("watching", &screen(&Hall::new()));
-    expect("come-out", &screen(&Hall::new().sit()));
-    expect("betting", &screen(&Hall::new().sit().bet(&bets)));
-    let point = || Hall::new().sit().bet(&bets).roll(5, 4);
+    expect("watching", &screen(&Fixture::new()));
+    expect("come-out", &screen(&Fixture::new().sit()));
+    expect("betting", &screen(&Fixture::new().sit().bet(&bets)));
+    let point = || Fixture::new().sit().bet(&bets).roll(5, 4);
     expect("point", &screen(&point().bet(&behind)));
     expect("rolling", &screen(&point().bet(&behind).throw()));
     let travelled =
@@ -261,8 +261,8 @@ fn a_table_is_chosen_from_a_list() {
 }
 
 #[test]
-fn everything_that_opens_has_its_picture() {
-    let point = Hall::new().sit().bet(&[("pass", 10), ("bert pass", 25)]).roll(5, 4);
+fn every_overlay_matches_its_snapshot() {
+    let point = Fixture::new().sit().bet(&[("pass", 10), ("bert pass", 25)]).roll(5, 4);
     for (name, keys) in
         [("help", "?"), ("help-bets", "?  "), ("find", "bhard 8"), ("talk", "tnice")]
     {
@@ -277,42 +277,42 @@ fn everything_that_opens_has_its_picture() {
 
 #[test]
 fn a_terminal_without_unicode_gets_ascii() {
-    let hall = Hall::new().sit().bet(&[("pass", 10), ("bert pass", 25)]).roll(5, 4);
+    let fixture = Fixture::new().sit().bet(&[("pass", 10), ("bert pass", 25)]).roll(5, 4);
     for size in [(80, 24), (120, 40)] {
-        let look = Look { has_colour: false, has_unicode: false };
+        let theme = Theme { has_colour: false, has_unicode: false };
         let ascii = |keys: &str| {
-            let mut screen = screen(&hall);
+            let mut screen = screen(&fixture);
             press(&mut screen, keys);
-            let picture = picture(&drawn(&screen, look, size), false);
-            assert!(picture.is_ascii(), "{picture}");
-            // It stands for signs that nobody thought of, and for help.
-            let unknown = picture.lines().filter(|line| !line.contains("? help"));
-            assert!(!unknown.collect::<String>().contains('?'), "{picture}");
-            picture
+            let snapshot = snapshot(&drawn(&screen, theme, size), false);
+            assert!(snapshot.is_ascii(), "{snapshot}");
+            // `?` replaces unmapped characters, and is also the help key.
+            let unknown = snapshot.lines().filter(|line| !line.contains("? help"));
+            assert!(!unknown.collect::<String>().contains('?'), "{snapshot}");
+            snapshot
         };
         for keys in ["b", "t", "x"] {
             ascii(keys);
         }
-        let picture = ascii("");
-        let wrong = compare(&format!("ascii-{}x{}.txt", size.0, size.1), &picture);
+        let snapshot = ascii("");
+        let wrong = compare(&format!("ascii-{}x{}.txt", size.0, size.1), &snapshot);
         assert_eq!(wrong, None);
     }
 }
 
 #[test]
-fn no_terminal_is_too_small_to_say_so() {
-    let hall = Hall::new().sit();
-    let look = Look { has_colour: true, has_unicode: true };
+fn table_is_drawn_only_from_the_minimum_size() {
+    let fixture = Fixture::new().sit();
+    let theme = Theme { has_colour: true, has_unicode: true };
     for size in [(1, 1), (10, 3), (79, 24), (80, 22), (80, 23), (81, 23), (300, 100)] {
-        let picture = picture(&drawn(&screen(&hall), look, size), false);
+        let snapshot = snapshot(&drawn(&screen(&fixture), theme, size), false);
         let is_large = size.0 >= 80 && size.1 >= 23;
-        assert_eq!(picture.contains("Pass"), is_large, "{picture}");
+        assert_eq!(snapshot.contains("Pass"), is_large, "{snapshot}");
     }
 }
 
 #[test]
-fn a_key_bets_what_the_table_takes() {
-    let mut screen = screen(&Hall::new().sit());
+fn bet_keys_respect_the_table_rules() {
+    let mut screen = screen(&Fixture::new().sit());
     let bet = |bet: &str, amount| {
         vec![OperationRequest::Bet { table: 1, round: 1, bet: bet.into(), amount }]
     };
@@ -321,32 +321,32 @@ fn a_key_bets_what_the_table_takes() {
         other => panic!("{other:?}"),
     };
     assert_eq!(done(press(&mut screen, "p")), bet("pass", 10));
-    assert_eq!(done(press(&mut screen, "6")), bet("place:6", 12), "the table's steps are kept");
+    assert_eq!(done(press(&mut screen, "6")), bet("place:6", 12), "rounded to the bet's unit");
     assert_eq!(done(press(&mut screen, "+p")), bet("pass", 25));
     assert_eq!(done(press(&mut screen, "bplace 8 30\n")), bet("place:8", 30));
     assert_eq!(done(press(&mut screen, "byo\n")), bet("yo", 25));
     assert_eq!(press(&mut screen, "c"), None);
     assert!(
-        screen.note.is_bad && screen.note.text.contains("the puck is off"),
+        screen.notice.is_error && screen.notice.text.contains("the puck is off"),
         "{:?}",
-        screen.note
+        screen.notice
     );
 }
 
 #[test]
-fn who_has_no_seat_sits_down_with_the_first_bet() {
-    let mut screen = screen(&Hall::new());
+fn first_bet_takes_a_seat() {
+    let mut screen = screen(&Fixture::new());
     let Some(Request::Act { id, operations, .. }) = press(&mut screen, "p") else { panic!() };
     assert_eq!(operations.first(), Some(&OperationRequest::Sit { table: 1 }));
     let Some(Request::Act { operations, .. }) = press(&mut screen, "f") else { panic!() };
-    assert_eq!(operations.len(), 1, "once is enough");
+    assert_eq!(operations.len(), 1, "sits down only once");
     screen.done(id, "10 on pass", Err("all 20 seats are taken".into()));
-    assert_eq!(screen.note.text, "10 on pass: all 20 seats are taken");
+    assert_eq!(screen.notice.text, "10 on pass: all 20 seats are taken");
 }
 
 #[test]
-fn the_last_bet_can_be_taken_back() {
-    let mut screen = screen(&Hall::new().sit());
+fn undo_takes_down_the_last_bet() {
+    let mut screen = screen(&Fixture::new().sit());
     let Some(Request::Act { id, .. }) = press(&mut screen, "p") else { panic!() };
     screen.done(id, "10 on pass", Ok(()));
     let Some(Request::Act { operations, .. }) = press(&mut screen, "u") else { panic!() };
@@ -357,24 +357,24 @@ fn the_last_bet_can_be_taken_back() {
 }
 
 #[test]
-fn the_space_bar_does_what_comes_next() {
-    let next = |hall: &Hall| screen(hall).next_step().map(|step| step.hint);
-    assert_eq!(next(&Hall::new()), Some("sit down"));
-    assert_eq!(next(&Hall::new().sit()), None, "the shooter needs a bet");
-    assert_eq!(next(&Hall::new().sit().bet(&[("pass", 10)])), Some("roll the dice"));
-    let bert = Hall::new().sit().bet(&[("pass", 10), ("bert pass", 5)]).roll(4, 4).roll(4, 3);
+fn space_offers_the_next_step() {
+    let next = |fixture: &Fixture| screen(fixture).next_step().map(|step| step.hint);
+    assert_eq!(next(&Fixture::new()), Some("sit down"));
+    assert_eq!(next(&Fixture::new().sit()), None, "the shooter needs a bet");
+    assert_eq!(next(&Fixture::new().sit().bet(&[("pass", 10)])), Some("roll the dice"));
+    let bert = Fixture::new().sit().bet(&[("pass", 10), ("bert pass", 5)]).roll(4, 4).roll(4, 3);
     assert_eq!(next(&bert), None);
-    assert_eq!(next(&bert.bet(&[("pass", 10)])), Some("be ready for the roll"));
+    assert_eq!(next(&bert.bet(&[("pass", 10)])), Some("ready to roll"));
 }
 
 #[test]
-fn what_is_pasted_is_one_line_of_text() {
-    let mut screen = screen(&Hall::new().sit());
+fn pasted_text_is_joined_and_sanitized() {
+    let mut screen = screen(&Fixture::new().sit());
     press(&mut screen, "t");
     screen.paste("hello\r\nyou\u{1b}[2J");
-    assert_eq!(screen.mode, Mode::Talk { text: "hello you[2J".into() });
+    assert_eq!(screen.mode, Mode::Chat { text: "hello you[2J".into() });
     let sent = press(&mut screen, "\n");
     assert!(matches!(sent, Some(Request::Say { text, .. }) if text == "hello you[2J"));
     press(&mut screen, "bq");
-    assert!(matches!(screen.mode, Mode::Pick { .. }), "letters are text while a bet is looked for");
+    assert!(matches!(screen.mode, Mode::Pick { .. }), "q is text during a search");
 }

@@ -1,34 +1,34 @@
-//! Colours, signs and the few shapes that everything on the screen is made of.
+//! Colours, symbols and drawing helpers.
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::style::{Color, Modifier, Style};
 use ratatui::text::{Line, Span};
 
-/// What the terminal can show.
+/// The terminal's capabilities, and the styles that follow from them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Look {
+pub(super) struct Theme {
     pub(super) has_colour: bool,
-    /// Whether it has more signs than ASCII.
+    /// Whether it supports characters beyond ASCII.
     pub(super) has_unicode: bool,
 }
 
-impl Look {
+impl Theme {
     fn ink(self, colour: Color) -> Style {
         if self.has_colour { Style::new().fg(colour) } else { Style::new() }
     }
 
-    /// A key that does something.
+    /// The style of a key hint.
     pub(super) fn key(self) -> Style {
         self.ink(Color::Yellow).add_modifier(Modifier::BOLD)
     }
 
-    /// Chips of the player.
+    /// The style of the player's chips.
     pub(super) fn chips(self) -> Style {
         self.ink(Color::Cyan).add_modifier(Modifier::BOLD)
     }
 
-    /// The lines of the felt.
+    /// The style of the felt's borders.
     pub(super) fn felt(self) -> Style {
         self.ink(Color::Green)
     }
@@ -44,7 +44,7 @@ impl Look {
 
 pub(super) const BOLD: Style = Style::new().add_modifier(Modifier::BOLD);
 pub(super) const FAINT: Style = Style::new().add_modifier(Modifier::DIM);
-/// The puck, the title and what is chosen.
+/// The style of the puck, the title and the selection.
 pub(super) const REVERSED: Style = Style::new().add_modifier(Modifier::REVERSED);
 
 /// Writes a line, with an ellipsis if it does not fit.
@@ -59,7 +59,7 @@ pub(super) fn write(buffer: &mut Buffer, area: Rect, row: u16, line: &Line<'_>) 
     }
 }
 
-/// Writes one line from the left and another one to the right edge, which has precedence.
+/// Writes a left-aligned and a right-aligned line; the right one wins if they overlap.
 pub(super) fn write_both(
     buffer: &mut Buffer,
     area: Rect,
@@ -75,31 +75,31 @@ pub(super) fn write_both(
     write(buffer, edge, row, right);
 }
 
-/// Writes a text in as many lines as it needs, at most `most`; returns how many that were.
+/// Writes word-wrapped text in at most `max_lines` lines, and returns the number of lines.
 pub(super) fn wrap(
     buffer: &mut Buffer,
     area: Rect,
     row: u16,
     text: &str,
     style: Style,
-    most: u16,
+    max_lines: u16,
 ) -> u16 {
-    let lines = broken(text, usize::from(area.width));
-    let shown = lines.len().min(usize::from(most));
+    let lines = wrap_lines(text, usize::from(area.width));
+    let shown = lines.len().min(usize::from(max_lines));
     for (index, line) in (0..).zip(lines.iter().take(shown)) {
         let is_cut = usize::from(index) + 1 == shown && shown < lines.len();
         let rest = if is_cut { lines[shown - 1..].join(" ") } else { line.clone() };
         write(buffer, area, row + index, &Line::from(Span::styled(rest, style)));
     }
-    u16::try_from(shown).unwrap_or(most)
+    u16::try_from(shown).unwrap_or(max_lines)
 }
 
-/// A text in lines of at most `width` columns, broken between words where that is possible.
-pub(super) fn broken(text: &str, width: usize) -> Vec<String> {
+/// Word-wraps `text` to `width` columns.
+pub(super) fn wrap_lines(text: &str, width: usize) -> Vec<String> {
     let mut lines = vec![String::new()];
     let columns = |text: &str| Span::raw(text.to_owned()).width();
     for word in text.split_whitespace() {
-        let line = lines.last_mut().expect("there is always one");
+        let line = lines.last_mut().expect("`lines` is never empty");
         if line.is_empty() {
             line.push_str(word);
         } else if columns(line) + 1 + columns(word) <= width {
@@ -108,7 +108,7 @@ pub(super) fn broken(text: &str, width: usize) -> Vec<String> {
         } else {
             lines.push(word.to_owned());
         }
-        // A word that is longer than a line goes on in the next one.
+        // Split a word that is longer than a line.
         while let Some(line) = lines.last_mut()
             && width > 0
             && columns(line) > width
@@ -124,7 +124,7 @@ pub(super) fn broken(text: &str, width: usize) -> Vec<String> {
     lines
 }
 
-/// Replaces what a terminal without Unicode cannot show.
+/// Replaces non-ASCII characters with ASCII approximations.
 pub(super) fn to_ascii(buffer: &mut Buffer) {
     for cell in &mut buffer.content {
         if cell.symbol().is_ascii() {
@@ -156,9 +156,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn texts_are_broken_between_words() {
-        assert_eq!(broken("one two three", 7), ["one two", "three"]);
-        assert_eq!(broken("abcdefgh ij", 3), ["abc", "def", "gh", "ij"]);
-        assert_eq!(broken("", 3), [""]);
+    fn text_wraps_between_words() {
+        assert_eq!(wrap_lines("one two three", 7), ["one two", "three"]);
+        assert_eq!(wrap_lines("abcdefgh ij", 3), ["abc", "def", "gh", "ij"]);
+        assert_eq!(wrap_lines("", 3), [""]);
     }
 }

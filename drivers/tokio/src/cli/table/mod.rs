@@ -1,8 +1,8 @@
-//! `table …`: opening, funding, showing, watching and closing tables, and what their bets are worth.
+//! `table …`: opens, funds, shows, watches and closes tables.
 
 mod open;
 mod stats;
-mod watch;
+pub(super) mod watch;
 
 use bitcraps_host::api::{OddsView, OperationRequest, PlayerView, TableView};
 use serde::Serialize;
@@ -44,12 +44,7 @@ pub(crate) async fn run(session: &Session, command: Table) -> anyhow::Result<()>
     }
 }
 
-/// Shows everything that happens at a table, until the node stops.
-pub(crate) async fn watch(session: &Session, table: u32) -> anyhow::Result<()> {
-    watch::run(session, table).await
-}
-
-/// Refuses chips for the bank of somebody else, who could keep them.
+/// Fails if someone else owns the bank, because they would keep the chips.
 async fn expect_own(session: &Session, table: u32) -> anyhow::Result<()> {
     let owner = session.client.table(table).await?.owner;
     if owner == session.client.status().await?.peer {
@@ -57,8 +52,8 @@ async fn expect_own(session: &Session, table: u32) -> anyhow::Result<()> {
     }
     let owner = words::short(&owner);
     Err(Usage(format!(
-        "the bank of table {table} belongs to {owner}, who would keep the chips; to give them away, \
-         add --gift"
+        "the bank of table {table} belongs to {owner}, who would keep the chips; to give them \
+         away, add --gift"
     ))
     .into())
 }
@@ -66,16 +61,16 @@ async fn expect_own(session: &Session, table: u32) -> anyhow::Result<()> {
 async fn list(session: &Session) -> anyhow::Result<()> {
     let tables = session.client.tables().await?;
     session.output.answer(&tables, || words::tables(&tables))?;
-    // Programs rely on the exit code: a light node has never given the whole list.
+    // Scripts rely on this exit code: a light node's list may be incomplete.
     if session.client.status().await?.light {
-        anyhow::bail!("a light node looks at the newest 512 tables only: there may be others");
+        anyhow::bail!("a light node lists only the newest 512 tables; there may be others");
     }
     Ok(())
 }
 
-/// A table, how its player sees it, and the odds of its bets.
+/// The JSON output of `table show`.
 #[derive(Serialize)]
-struct Shown {
+struct ShowView {
     #[serde(flatten)]
     table: TableView,
     seat: PlayerView,
@@ -87,7 +82,7 @@ async fn show(session: &Session, table: u32) -> anyhow::Result<()> {
     let (view, seat) = (client.table(table).await?, client.seat(table, None).await?);
     if output.json {
         let odds = client.odds(table).await?;
-        return Ok(output.answer(&Shown { table: view, seat, odds }, String::new)?);
+        return Ok(output.answer(&ShowView { table: view, seat, odds }, String::new)?);
     }
     let waiting_for = client.status().await?.waiting_for;
     Ok(output.words(&seat::screen(&view, &seat, &waiting_for, 0))?)

@@ -1,5 +1,4 @@
-//! `table stats`: statistical tests of a table's dice. Which tests there are, and when they fail,
-//! is fixed in the command's help.
+//! `table stats`: statistical tests of a table's dice, as specified in the command's help.
 
 use std::fmt::Write as _;
 
@@ -12,39 +11,39 @@ use serde::Serialize;
 use crate::cli::exit::No;
 use crate::cli::output::{Output, grouped};
 
-/// How often fair dice may exceed a statistic before its test fails.
+/// The significance level of each test.
 const ALPHA: f64 = 0.001;
-/// Fewest rolls for the test of the faces: five for each of 36.
-const FACES_FROM: u64 = 180;
-/// Fewest rolls for the test of the sevens.
-const SEVENS_FROM: u64 = 36;
-/// Fewest gaps between sevens for their test.
-const GAPS_FROM: u64 = 60;
-/// How often the rarest gap of the test must be expected.
-const EXPECTED: f64 = 5.0;
-/// Longest gap that is counted apart.
+/// The minimum number of rolls for the faces test: five expected per outcome.
+const MIN_ROLLS_FACES: u64 = 180;
+/// The minimum number of rolls for the sevens test.
+const MIN_ROLLS_SEVENS: u64 = 36;
+/// The minimum number of gaps between sevens for the gaps test.
+const MIN_GAPS: u64 = 60;
+/// The minimum expected count of a bin in the gaps test.
+const MIN_EXPECTED: f64 = 5.0;
+/// Gaps of this length or more share one counter.
 const LONGEST_GAP: usize = 64;
 
-/// The rolls of a table, counted.
+/// Counts of a table's rolls.
 #[derive(Debug)]
 struct Counts {
     faces: [u64; 36],
     rolls: u64,
     sevens: u64,
-    /// How often so many rolls lay between two sevens; the last counts all longer ones.
+    /// A histogram of the number of rolls between two sevens; the last bin includes longer gaps.
     gaps: [u64; LONGEST_GAP + 1],
     since_seven: Option<usize>,
 }
 
-/// What is tested, and what came of it.
+/// The counts and test results.
 #[derive(Debug, PartialEq, Serialize)]
 struct Stats {
     table: u32,
-    /// The blocks that were read.
+    /// The range of blocks that were read.
     from_height: u64,
     to_height: u64,
     rolls: u64,
-    /// How often each outcome came, by the first die and then the second.
+    /// The count of each outcome, ordered by the first die and then the second.
     faces: Vec<u64>,
     sevens: u64,
     sevens_ratio: f64,
@@ -52,11 +51,11 @@ struct Stats {
     tests: Vec<Test>,
 }
 
-/// One test.
+/// One statistical test.
 #[derive(Debug, PartialEq, Serialize)]
 struct Test {
     name: &'static str,
-    /// What is tested, stated in advance.
+    /// A description of the test.
     what: String,
     /// `None` if there are too few rolls.
     result: Option<Outcome>,
@@ -65,7 +64,7 @@ struct Test {
 #[derive(Clone, Copy, Debug, PartialEq, Serialize)]
 struct Outcome {
     statistic: f64,
-    /// How often fair dice exceed it.
+    /// The p-value.
     p: f64,
     passed: bool,
 }
@@ -99,7 +98,7 @@ pub(crate) async fn run(client: &Client, table: u32, output: Output) -> anyhow::
     if failed.is_empty() {
         Ok(())
     } else {
-        Err(No(format!("the dice fail: {}", failed.join(", "))).into())
+        Err(No(format!("failed tests: {}", failed.join(", "))).into())
     }
 }
 
@@ -140,7 +139,7 @@ impl Counts {
 
     fn test_faces(&self) -> Test {
         let expected = self.rolls as f64 / 36.0;
-        let result = (self.rolls >= FACES_FROM).then(|| {
+        let result = (self.rolls >= MIN_ROLLS_FACES).then(|| {
             let cells = self.faces.iter().map(|count| (*count as f64, expected));
             judge(chi_square(cells), 35)
         });
@@ -150,7 +149,7 @@ impl Counts {
 
     fn test_sevens(&self) -> Test {
         let rolls = self.rolls as f64;
-        let result = (self.rolls >= SEVENS_FROM).then(|| {
+        let result = (self.rolls >= MIN_ROLLS_SEVENS).then(|| {
             let z = (self.sevens as f64 - rolls / 6.0) / (rolls * 5.0 / 36.0).sqrt();
             // The square of a standard normal variable is chi-square with one degree of freedom.
             let Outcome { p, passed, .. } = judge(z * z, 1);
@@ -163,10 +162,10 @@ impl Counts {
     fn test_gaps(&self) -> Test {
         let gaps: u64 = self.gaps.iter().sum();
         let probability = |gap: usize| (5.0f64 / 6.0).powi(gap as i32) / 6.0;
-        // The bins depend on how many gaps there are, never on how long they are.
-        let is_frequent = |gap: &usize| gaps as f64 * probability(*gap) >= EXPECTED;
+        // The bins depend only on the number of gaps, never on their lengths.
+        let is_frequent = |gap: &usize| gaps as f64 * probability(*gap) >= MIN_EXPECTED;
         let bins = (0..LONGEST_GAP).take_while(is_frequent).count();
-        let result = (gaps >= GAPS_FROM).then(|| {
+        let result = (gaps >= MIN_GAPS).then(|| {
             let single =
                 (0..bins).map(|gap| (self.gaps[gap] as f64, gaps as f64 * probability(gap)));
             let rest: u64 = self.gaps[bins..].iter().sum();
@@ -174,8 +173,8 @@ impl Counts {
             judge(chi_square(single.chain([(rest as f64, tail)])), bins)
         });
         let what = format!(
-            "chi-square over gaps 0 to {} between sevens and the longer ones, {bins} degrees of \
-             freedom",
+            "chi-square over gaps 0 to {} between sevens and one bin for the rest, {bins} \
+             degrees of freedom",
             bins.saturating_sub(1)
         );
         Test { name: "gaps", what, result }
@@ -191,16 +190,16 @@ fn judge(statistic: f64, degrees: usize) -> Outcome {
     Outcome { statistic, p, passed: p >= ALPHA }
 }
 
-/// How often a chi-square variable of so many degrees of freedom exceeds `x`: the closed sums of
-/// Abramowitz & Stegun 26.4.4 and 26.4.5, in logarithms where terms are small.
+/// Returns the probability that a chi-square variable exceeds `x`, by the finite sums of Abramowitz
+/// & Stegun 26.4.4 and 26.4.5. Terms are computed as logarithms to avoid underflow.
 fn upper_tail(x: f64, degrees: usize) -> f64 {
     let half = x / 2.0;
     if half <= 0.0 {
         return 1.0;
     }
     let odd = degrees % 2 == 1;
-    // The logarithm of the first term; each further one is the one before times x over 3, 5, 7 …
-    // where the degrees are odd, and over 2, 4, 6 … where they are even.
+    // `term` is a logarithm. Each term is the previous one times x divided by 3, 5, 7 … for odd
+    // degrees of freedom, or by 2, 4, 6 … for even ones.
     let (mut sum, mut term, mut over) = match odd {
         true => (erfc(half.sqrt()), (2.0 * x / std::f64::consts::PI).ln() / 2.0 - half, 1),
         false => (0.0, -half, 0),
@@ -213,8 +212,8 @@ fn upper_tail(x: f64, degrees: usize) -> f64 {
     sum.min(1.0)
 }
 
-/// The complementary error function of a number that is not negative, to about nine digits, by the
-/// continued fraction of Abramowitz & Stegun 7.1.14 or, near zero, the series 7.1.6.
+/// Returns the complementary error function of `x >= 0` to about nine digits, by the continued
+/// fraction of Abramowitz & Stegun 7.1.14 or, near zero, the series 7.1.6.
 fn erfc(x: f64) -> f64 {
     let root_pi = std::f64::consts::PI.sqrt();
     if x < 2.0 {
@@ -253,7 +252,7 @@ fn words(stats: &Stats) -> String {
         let result = match test.result {
             None => "too few rolls".into(),
             Some(Outcome { statistic, p, passed }) => {
-                let verdict = if passed { "ok" } else { "FAILS" };
+                let verdict = if passed { "ok" } else { "FAILED" };
                 format!("{statistic:.3}, p = {p:.4}: {verdict}")
             }
         };
@@ -273,7 +272,7 @@ mod tests {
     }
 
     #[test]
-    fn tails_are_those_of_the_published_table() {
+    fn upper_tail_matches_the_published_table() {
         // Abramowitz & Stegun, table 26.8.
         for (degrees, x, p) in [
             (1, 3.84146, 0.05),
@@ -301,7 +300,7 @@ mod tests {
     }
 
     #[test]
-    fn fair_dice_pass_and_others_fail_the_test_that_is_for_them() {
+    fn fair_dice_pass_and_biased_dice_fail_the_matching_test() {
         let mut rng = Rng::new([7; 32]);
         let mut fair = move |_| {
             let mut face = || u8::try_from(rng.below(6)).unwrap() + 1;
@@ -311,7 +310,7 @@ mod tests {
         assert_eq!(verdicts(&stats), [Some(true); 3], "{stats:?}");
         assert_eq!(verdicts(&thrown(35, &mut fair)), [None; 3]);
 
-        // Every outcome in turn: the faces are too even to fail, the sevens come like clockwork.
+        // Cycling through the outcomes passes the faces test, but makes the gaps regular.
         let in_turn = |roll: u64| {
             let outcome = u8::try_from(roll * 7 % 36).unwrap();
             Dice::new(outcome / 6 + 1, outcome % 6 + 1).unwrap()

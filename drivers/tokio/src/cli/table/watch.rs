@@ -1,5 +1,4 @@
-//! `table watch`: a table as it changes. On a screen it is drawn again and again, with the time that
-//! is left; into a pipe goes a line for everything that happens.
+//! `table watch`: redraws a terminal with a countdown, or writes one line per event to a pipe.
 
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
@@ -13,31 +12,31 @@ use crate::cli::exit::Stopped;
 use crate::cli::output::{plain, seat};
 use crate::cli::session::Session;
 
-/// Chat lines on the screen.
-const CHAT: usize = 4;
-/// How often the time that is left is drawn.
+/// The number of chat lines shown.
+const CHAT_LINES: usize = 4;
+/// The redraw interval of the countdown.
 const TICK: Duration = Duration::from_millis(250);
 
-/// What is shown.
+/// The state of the display.
 struct Watch<'s> {
     session: &'s Session,
     id: u32,
     table: TableView,
     seat: PlayerView,
-    /// When the table was like that.
+    /// When `table` was fetched.
     at: Instant,
     waiting_for: String,
     /// A light node does not know how many transactions a block has.
     is_light: bool,
     chat: VecDeque<String>,
-    /// What was drawn or printed last.
+    /// The last output, to skip identical updates.
     shown: String,
 }
 
 /// Shows the table, then every roll and change, until the node stops.
-pub(super) async fn run(session: &Session, table: u32) -> anyhow::Result<()> {
+pub(crate) async fn run(session: &Session, table: u32) -> anyhow::Result<()> {
     let mut events = session.client.events().await?;
-    let mut watch = Watch::begin(session, table).await?;
+    let mut watch = Watch::start(session, table).await?;
     let mut tick = interval(TICK);
     tick.set_missed_tick_behavior(MissedTickBehavior::Delay);
     loop {
@@ -51,12 +50,12 @@ pub(super) async fn run(session: &Session, table: u32) -> anyhow::Result<()> {
         let Some(event) = event else {
             return Err(Stopped::halted("it was shut down".into()).into());
         };
-        watch.note(event).await?;
+        watch.handle(event).await?;
     }
 }
 
 impl<'s> Watch<'s> {
-    async fn begin(session: &'s Session, id: u32) -> anyhow::Result<Self> {
+    async fn start(session: &'s Session, id: u32) -> anyhow::Result<Self> {
         let client = &session.client;
         let (table, seat) = (client.table(id).await?, client.seat(id, None).await?);
         let StatusView { waiting_for, light: is_light, .. } = client.status().await?;
@@ -74,7 +73,7 @@ impl<'s> Watch<'s> {
         if session.output.is_screen() {
             let lines =
                 client.lines_of(Some(id), None).await.map_or_else(|_| vec![], |it| it.lines);
-            lines.iter().for_each(|line| watch.hear(line));
+            lines.iter().for_each(|line| watch.push_chat(line));
             watch.draw()?;
         } else if session.output.json {
             watch.print_json()?;
@@ -84,7 +83,7 @@ impl<'s> Watch<'s> {
         Ok(watch)
     }
 
-    async fn note(&mut self, event: EventView) -> anyhow::Result<()> {
+    async fn handle(&mut self, event: EventView) -> anyhow::Result<()> {
         let output = self.session.output;
         match event {
             EventView::Rolled { table, .. } if table == self.id && output.json => {
@@ -93,13 +92,13 @@ impl<'s> Watch<'s> {
             EventView::Settled { table, .. } if table != self.id => {}
             EventView::Settled { .. }
             | EventView::Finalized { transactions: 1.., .. }
-            | EventView::Missed { .. } => self.look().await?,
-            EventView::Finalized { transactions: 0, .. } if self.is_light => self.look().await?,
+            | EventView::Missed { .. } => self.refresh().await?,
+            EventView::Finalized { transactions: 0, .. } if self.is_light => self.refresh().await?,
             EventView::Said { table: Some(table), ref from, at_ms, ref text, .. }
                 if table == self.id =>
             {
                 let line = LineView { from: from.clone(), at_ms, text: text.clone() };
-                self.hear(&line);
+                self.push_chat(&line);
                 match output.is_screen() {
                     true => self.draw()?,
                     false => {
@@ -116,8 +115,8 @@ impl<'s> Watch<'s> {
         Ok(())
     }
 
-    /// Asks how the table is, and shows what has changed.
-    async fn look(&mut self) -> anyhow::Result<()> {
+    /// Fetches the table and shows what has changed.
+    async fn refresh(&mut self) -> anyhow::Result<()> {
         let Session { client, output } = self.session;
         let table = client.table(self.id).await?;
         if table == self.table {
@@ -143,7 +142,7 @@ impl<'s> Watch<'s> {
         }
         let seats = seat::seats(&before, &self.seat);
         for (player, seat) in seat::seats(&self.table, &self.seat) {
-            // Who types commands here is answered by them.
+            // In line mode, the player's own commands have already printed their results.
             let is_known = output.plain && player == self.seat.player;
             if !is_known && !seats.contains(&(player, seat.clone())) {
                 output.words(&seat)?;
@@ -152,15 +151,15 @@ impl<'s> Watch<'s> {
         Ok(())
     }
 
-    fn hear(&mut self, line: &LineView) {
+    fn push_chat(&mut self, line: &LineView) {
         let from = seat::who(&self.seat, &line.from);
-        if self.chat.len() == CHAT {
+        if self.chat.len() == CHAT_LINES {
             self.chat.pop_front();
         }
         self.chat.push_back(format!("{from}: {}", plain(&line.text)));
     }
 
-    /// Draws the screen if it looks different.
+    /// Redraws the screen if its content has changed.
     fn draw(&mut self) -> anyhow::Result<()> {
         let since = u64::try_from(self.at.elapsed().as_millis()).unwrap_or(u64::MAX);
         let mut seat = self.seat.clone();
