@@ -289,8 +289,7 @@ impl Client {
         Ok(Events { lines: self.lines("/v1/events").await?, last_id: None })
     }
 
-    /// Resumes the event stream after the event `id` (see [`Events::last_id`]), even across a
-    /// restart of the node.
+    /// Resumes the event stream after `id` (see [`Events::last_id`]), even across a node restart.
     pub async fn events_after(&self, id: &str) -> Result<Events, ClientError> {
         let lines = self.lines(&format!("/v1/events?after={}", event_id(id))).await?;
         Ok(Events { lines, last_id: Some(id.to_owned()) })

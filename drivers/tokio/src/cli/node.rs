@@ -24,8 +24,7 @@ use super::supervisor;
 /// How long startup waits for the ticket's chips before reporting ready.
 const REDEEM_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// The shutdown timeout. Docker sends SIGKILL after ten seconds, and blocking tasks get one more
-/// second after this.
+/// The shutdown timeout. With one more second for blocking tasks, it stays within Docker's ten.
 const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(6);
 
 #[derive(Serialize)]

@@ -11,15 +11,13 @@ pub(crate) struct Dev {
     /// Number of validators
     #[arg(long, default_value_t = 4, value_parser = clap::value_parser!(u16).range(1..=100))]
     pub(crate) nodes: u16,
-    /// Number of bots. They use the validators' nodes, except the table owner's; additional bots
-    /// get their own nodes
+    /// Number of bots; they use the validators' nodes (except the table owner's), then their own
     #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u16).range(1..=16))]
     pub(crate) bots: u16,
     /// Stop after this many rolls [default: run until Ctrl-C]
     #[arg(long, value_name = "N", value_parser = positive())]
     pub(crate) rolls: Option<u64>,
-    /// Store the nodes' data directories here, and resume from them if they exist [default: a
-    /// temporary directory]
+    /// Store node data here, and resume from it if it exists [default: a temporary directory]
     #[arg(long, value_name = "DIR")]
     pub(crate) state: Option<PathBuf>,
     /// Run each node in a separate process

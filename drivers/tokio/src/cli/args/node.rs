@@ -89,16 +89,14 @@ pub(crate) struct NodeFlags {
     /// BITCRAPS_WEB_URL=] [default: the --web address]
     #[arg(long, value_name = "URL")]
     pub(crate) web_url: Option<String>,
-    /// Enable chat; when off, this node neither sends nor shows messages [env: BITCRAPS_CHAT=]
-    /// [default: on]
+    /// Send and show chat messages [env: BITCRAPS_CHAT=] [default: on]
     #[arg(long, value_name = "on|off")]
     pub(crate) chat: Option<String>,
     /// Security level: requirements checked at startup, such as a sealed identity [env:
     /// BITCRAPS_SECURITY=] [default: development]
     #[arg(long, value_name = "development|staging|production|high")]
     pub(crate) security: Option<String>,
-    /// Maximum number of open tables that this node's player may own [env: BITCRAPS_MAX_GAMES=]
-    /// [default: off]
+    /// Maximum open tables that this node may own [env: BITCRAPS_MAX_GAMES=] [default: off]
     #[arg(long, value_name = "N")]
     pub(crate) max_games: Option<String>,
     /// Maximum lifetime of an inbound connection, such as 3600 or 12h; the peer can reconnect [env:
