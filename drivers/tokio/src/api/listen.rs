@@ -19,7 +19,7 @@ use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 
 use super::serve::Carried;
-use crate::tcp::Door;
+use crate::tcp::RebindingListener;
 
 /// The size limit of a connection's buffers, and so of a request's head.
 const BUFFER_BYTES: usize = 64 * 1024;
@@ -52,7 +52,7 @@ impl Listeners {
         self.tasks.spawn(serve(accept, answer, self.witness.clone(), self.stop.clone(), most));
     }
 
-    pub(crate) fn serve_tcp(&mut self, mut door: Door, answer: Answers) {
+    pub(crate) fn serve_tcp(&mut self, mut door: RebindingListener, answer: Answers) {
         let accept = async move || door.accept().await.map(|(stream, _)| stream);
         let (witness, stop) = (self.witness.clone(), self.stop.clone());
         self.tasks.spawn(serve(accept, answer, witness, stop, CONNECTIONS));

@@ -40,7 +40,7 @@ pub(crate) use self::listen::Listeners;
 use self::serve::Server;
 pub(crate) use self::serve::carried;
 use self::visitor::Visitor;
-use crate::tcp::Door;
+use crate::tcp::RebindingListener;
 
 /// The name of the file with the TCP token in the data directory.
 pub const TOKEN_NAME: &str = "api.token";
@@ -110,7 +110,7 @@ impl Api {
             }
             let at = |source| ApiError::Io { at: address.to_string(), source };
             let token = guard::token(&data_dir.join(TOKEN_NAME)).map_err(at)?;
-            let door = Door::open(address).map_err(at)?;
+            let door = RebindingListener::open(address).map_err(at)?;
             tcp = Some(door.local_addr());
             let token = Some(Arc::from(token));
             listeners.serve_tcp(door, Server { token, ..server }.answers());

@@ -17,7 +17,7 @@ use tokio_tungstenite::WebSocketStream;
 use tokio_tungstenite::tungstenite::protocol::{Role, WebSocketConfig};
 use tokio_tungstenite::tungstenite::{self, Message};
 
-use crate::tcp::{deliver, keep_to};
+use crate::tcp::{deliver, throttle};
 
 type Socket = WebSocketStream<TokioIo<Upgraded>>;
 
@@ -89,7 +89,7 @@ async fn receive(
             Message::Binary(frame) if !frame.is_empty() => {
                 let bytes = frame.len();
                 deliver(frame, inbound, credit).await;
-                keep_to(&limits.receiving, bytes).await;
+                throttle(&limits.receiving, bytes).await;
             }
             Message::Ping(_) | Message::Pong(_) => {
                 if window.elapsed() >= CONTROL_WINDOW {
@@ -130,7 +130,7 @@ async fn send(
         };
         let (sent, bytes) =
             timeout(limits.write_timeout, write).await.map_err(|_| Broken::Slow)??;
-        keep_to(&limits.sending, bytes).await;
+        throttle(&limits.sending, bytes).await;
         for _ in 0..sent {
             inbound.sent();
         }

@@ -29,7 +29,7 @@ use tokio::time::{sleep, timeout};
 pub use self::files::fingerprint;
 use self::guard::Names;
 use self::respond::Site;
-use crate::tcp::Door;
+use crate::tcp::RebindingListener;
 
 /// How long a connection may take for all its requests, besides a WebSocket: long enough to load the
 /// page over a bad mobile connection.
@@ -71,7 +71,7 @@ impl Web {
     /// these links.
     pub fn serve(links: Links, genesis: &Genesis, config: WebConfig) -> io::Result<Self> {
         let WebConfig { at, url, is_proxied, limits } = config;
-        let door = Door::open(at)?;
+        let door = RebindingListener::open(at)?;
         let at = door.local_addr();
         tokio::task::spawn_blocking(files::prepare);
         let stop = watch::Sender::new(());
@@ -104,7 +104,7 @@ impl Web {
 }
 
 async fn accept(
-    mut door: Door,
+    mut door: RebindingListener,
     services: Links,
     seats: Seats,
     site: Arc<Site>,

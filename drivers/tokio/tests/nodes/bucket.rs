@@ -271,5 +271,5 @@ fn a_store_that_is_not_there_or_refuses_the_key_is_told_in_words() {
     assert_eq!(away.status.code(), Some(2));
     assert!(text(&away).contains("cannot list s3://chips/backups/alice"), "{}", text(&away));
     let other = world.run(&["backup", "list", "--target", "s3:///backups"]);
-    assert!(text(&other).contains("it names no bucket"), "{}", text(&other));
+    assert!(text(&other).contains("the bucket name is missing"), "{}", text(&other));
 }

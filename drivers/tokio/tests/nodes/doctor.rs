@@ -183,7 +183,7 @@ const CASES: [Case; 12] = [
             vec![("BITCRAPS_BACKUP", place)]
         },
         check: "backups",
-        cause: "there is none of this node",
+        cause: "no backup of this node",
     },
     Case {
         name: "the other validators are away",
@@ -201,7 +201,7 @@ const CASES: [Case; 12] = [
             vec![]
         },
         check: "quorum",
-        cause: "1 of 2 validators are there",
+        cause: "1 of 2 validators are reachable",
     },
 ];
 

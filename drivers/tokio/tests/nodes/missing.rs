@@ -40,17 +40,17 @@ async fn what_waits_for_somebody_says_for_whom_and_can_be_taken_back() {
     kill_process(process, Signal::INT).unwrap();
     assert_eq!(timeout(PATIENCE, paying.wait()).await.unwrap().unwrap().code(), Some(130));
     timeout(PATIENCE, stderr.read_to_string(&mut said)).await.unwrap().unwrap();
-    assert!(said.contains("It can still count for 10,000 blocks"), "{said}");
+    assert!(said.contains("It remains valid for 10,000 blocks"), "{said}");
 
     let (canceled, ()) = tokio::join!(answer(&home, &["cancel"]), async {
         tokio::time::sleep(Duration::from_millis(500)).await;
         cluster.restart(1).await;
     });
     // The node may have proposed the payment already, and then it was too late.
-    let is_taken_back = canceled.ends_with("taken back, it will never count");
+    let is_taken_back = canceled.ends_with("cancelled, it will never be executed");
     assert!(is_taken_back || canceled.contains("too late, it is final in block "), "{canceled}");
     assert_eq!(balance().await, if is_taken_back { before } else { before - 7 }, "{canceled}");
-    assert!(answer(&home, &["cancel"]).await.starts_with("nothing to take back"));
+    assert!(answer(&home, &["cancel"]).await.starts_with("nothing to cancel"));
     cluster.agreement.holds();
 }
 

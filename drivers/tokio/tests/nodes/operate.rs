@@ -151,7 +151,7 @@ fn a_part_that_fails_is_named_in_the_status_until_it_works() {
     });
     assert_eq!(life["state"], "degraded");
     let words = String::from_utf8(run(&home, &["status"]).stdout).unwrap();
-    assert!(words.contains("backup does not work: "), "{words}");
+    assert!(words.contains("backup is failing: "), "{words}");
 }
 
 #[test]

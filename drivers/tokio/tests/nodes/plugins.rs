@@ -367,7 +367,7 @@ async fn settings_and_status_tell_of_plugins() {
     let output = command(Path::new(BITCRAPS), &home, &["config", "check"]).output().await.unwrap();
     let said = String::from_utf8_lossy(&output.stderr);
     assert_eq!(output.status.code(), Some(2), "{said}");
-    assert!(said.contains("plugin b: run: there is no program"), "{said}");
+    assert!(said.contains("plugin b: run: cannot find"), "{said}");
 }
 
 #[tokio::test]

@@ -109,7 +109,7 @@ async fn keys_lead_from_the_seat_to_a_paid_bet() {
     assert!(seat.last_roll.is_some_and(|roll| roll.net > 0));
 
     terminal.press(&["q"]).await;
-    let picture = terminal.wait_for("You still sit at table 1").await;
+    let picture = terminal.wait_for("You are still seated at table 1").await;
     assert!(picture.contains("ready>") && !picture.contains("Players"), "{picture}");
     // The shell reads lines and shows them, as before.
     terminal.press(&["clear; stty -a", "Enter"]).await;

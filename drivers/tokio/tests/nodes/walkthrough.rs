@@ -156,7 +156,7 @@ fn two_friends_make_a_network_and_a_third_joins_plays_and_leaves() {
     // A second reader of the ticket joins, but the chips are gone.
     let dave = home("dave");
     let dave_node = Node::start(&dave, &["join", &ticket, "--listen", "127.0.0.1:0"]);
-    let taken = "somebody else has already redeemed this ticket's chips".to_owned();
+    let taken = "someone else has already redeemed this ticket's chips".to_owned();
     assert!(dave_node.said.contains(&taken), "{:?}", dave_node.said);
 
     assert_eq!(dave_node.stop(rustix::process::Signal::INT), Some(0));
@@ -164,7 +164,7 @@ fn two_friends_make_a_network_and_a_third_joins_plays_and_leaves() {
     // Whoever starts with the same ticket every day is told so, also by a node that has no note of it.
     for day in 0..2 {
         let carol_node = Node::start(&carol, &["join", &ticket, "--listen", "127.0.0.1:0"]);
-        let received = "you have already received its 500 chips".to_owned();
+        let received = "you have already received this ticket's 500 chips".to_owned();
         assert!(carol_node.said.contains(&received), "day {day}: {:?}", carol_node.said);
         assert_eq!(carol_node.stop(rustix::process::Signal::TERM), Some(0));
         std::fs::remove_file(carol.join("received")).unwrap();
