@@ -18,8 +18,10 @@ mod follow;
 mod format;
 mod index;
 mod power;
+#[path = "watermark.rs"]
 mod reached;
 mod recovery;
+#[path = "dedup.rs"]
 mod repeats;
 mod trial;
 
