@@ -1,5 +1,5 @@
-//! The data directory: the network's genesis and keys, and an accepted invitation. Identity,
-//! journal, audit log and API socket are in the same directory and belong to their own modules.
+//! The data directory: the network's genesis and keys, and an accepted invitation. The identity,
+//! journal, audit log and API socket share the directory but are managed by their own modules.
 
 use std::io::{self, Read as _};
 use std::path::{Path, PathBuf};
@@ -25,12 +25,12 @@ const MILESTONE: &str = "milestone";
 const REMEMBERED: &str = "known-peers";
 const PORT: &str = "port";
 const VERIFIED: &str = "backup-verified";
-/// Bytes of the longest small text file that is read.
+/// The read limit for small text files.
 const TEXT_BYTES: u64 = 16 * 1024;
-/// The most peers that are remembered from earlier runs.
-const MOST_REMEMBERED: usize = 16;
-/// The most invitations whose chips are noted as received.
-const MOST_RECEIVED: usize = 100;
+/// The maximum number of peers remembered across runs.
+const MAX_REMEMBERED: usize = 16;
+/// The maximum number of redeemed invitations on record.
+const MAX_RECEIVED: usize = 100;
 
 /// A node's data directory.
 #[derive(Clone, Debug)]
@@ -38,7 +38,7 @@ pub struct DataDir {
     path: PathBuf,
 }
 
-/// What is wrong with a data directory, or with a genesis or key file.
+/// An error accessing a data directory, a genesis file or a key file.
 #[derive(Debug, thiserror::Error)]
 pub enum DataDirError {
     /// A file could not be read or written.
@@ -54,15 +54,15 @@ pub enum DataDirError {
     NotGenesis {
         /// The file.
         path: PathBuf,
-        /// Why it cannot be decoded.
+        /// The decoding error.
         reason: Malformed,
     },
-    /// The file is a genesis, but no network can start from it.
+    /// The genesis decodes but fails validation.
     #[error("the genesis in {path} is invalid: {reason}", path = path.display())]
     BadGenesis {
         /// The file.
         path: PathBuf,
-        /// The rule that it breaks.
+        /// The violated rule.
         reason: GenesisRefusal,
     },
     /// The file is not a network key.
@@ -70,19 +70,19 @@ pub enum DataDirError {
     NotKey {
         /// The file.
         path: PathBuf,
-        /// Why it cannot be decoded.
+        /// The parse error.
         reason: BadText,
     },
     /// The file does not hold the keys of a private network.
     #[error(
-        "{path} does not hold a network's keys: {reason}; move the file away, ask a member for an \
-         invitation and join again",
+        "{path} is not a valid network key file: {reason}; move the file away, ask a member for \
+         an invitation and join again",
         path = path.display()
     )]
     NotKeys {
         /// The file.
         path: PathBuf,
-        /// Why it cannot be decoded.
+        /// The decoding error.
         reason: Malformed,
     },
     /// The data directory belongs to another network.
@@ -98,7 +98,7 @@ pub enum DataDirError {
         name: String,
         /// The id of its network.
         there: NetworkId,
-        /// The network that was asked for.
+        /// The requested network.
         wanted: NetworkId,
     },
     /// The data directory has no genesis yet.
@@ -119,12 +119,12 @@ impl DataDir {
         Self { path: directory.to_owned() }
     }
 
-    /// Its path.
+    /// Returns the directory's path.
     pub fn directory(&self) -> &Path {
         &self.path
     }
 
-    /// The path of the genesis file.
+    /// Returns the path of the genesis file.
     pub fn genesis_path(&self) -> PathBuf {
         self.path.join(GENESIS)
     }
@@ -139,27 +139,27 @@ impl DataDir {
         }
     }
 
-    /// The room on its disk in bytes; the most there can be if the system does not say.
+    /// Returns the free disk space in bytes, or `u64::MAX` if unknown.
     pub fn free_bytes(&self) -> u64 {
         files::free_bytes(&self.path)
     }
 
-    /// Notes that a backup was verified at this Unix time in seconds.
+    /// Records that a backup was verified at `at`, in Unix seconds.
     pub fn note_verified(&self, at: u64) -> io::Result<()> {
         files::create_whole(&self.path.join(VERIFIED), format!("{at}\n").as_bytes())
     }
 
-    /// When a backup was last verified, in seconds of Unix time, if that is known.
+    /// Returns when a backup was last verified, in Unix seconds, if known.
     pub fn verified_at(&self) -> Option<u64> {
         std::fs::read_to_string(self.path.join(VERIFIED)).ok()?.trim().parse().ok()
     }
 
-    /// Whether there is a genesis file, valid or not.
+    /// Returns whether a genesis file exists, valid or not.
     pub fn has_genesis(&self) -> bool {
         self.genesis_path().exists()
     }
 
-    /// Whether an invitation was accepted here.
+    /// Returns whether an invitation was accepted in this directory.
     pub fn was_invited(&self) -> bool {
         self.path.join(PEERS).exists()
     }
@@ -170,7 +170,7 @@ impl DataDir {
         self.write(GENESIS, &genesis.encode())
     }
 
-    /// Fails if the directory belongs to another network than `wanted`.
+    /// Fails if the directory belongs to a network other than `wanted`.
     pub fn check_network(&self, wanted: NetworkId) -> Result<(), DataDirError> {
         let present = match self.genesis() {
             Ok(present) => present,
@@ -188,31 +188,30 @@ impl DataDir {
         })
     }
 
-    /// The peers named in the accepted invitation, each `HOST:PORT`.
+    /// Returns the peers listed in the accepted invitation, as `HOST:PORT`.
     pub fn peers(&self) -> Result<Vec<String>, DataDirError> {
         let text = self.read(PEERS)?.unwrap_or_default();
         let lines = text.lines().map(str::trim).filter(|line| is_endpoint(line));
         Ok(lines.take(HINTS).map(Into::into).collect())
     }
 
-    /// The peers that earlier runs were told of or reached, each `HOST:PORT`.
+    /// Returns the peers that earlier runs were given or connected to, as `HOST:PORT`.
     pub fn remembered_peers(&self) -> Result<Vec<String>, DataDirError> {
         Ok(self.remembered()?.into_iter().map(|(_, peer)| peer).collect())
     }
 
-    /// Remembers the peers that this run was told of, in place of those that an earlier one was told
-    /// of and never reached.
+    /// Stores the peers given to this run, replacing earlier ones that were never reached.
     pub fn remember_given_peers(&self, peers: &[String]) -> Result<(), DataDirError> {
         let before = self.remembered()?;
         let reached: Vec<_> =
             before.iter().filter(|(is_reached, _)| *is_reached).cloned().collect();
         let is_new = |peer: &&String| reached.iter().all(|(_, other)| other != *peer);
         let given = peers.iter().filter(is_new).map(|peer| (false, peer.clone()));
-        let known: Vec<_> = given.chain(reached.iter().cloned()).take(MOST_REMEMBERED).collect();
+        let known: Vec<_> = given.chain(reached.iter().cloned()).take(MAX_REMEMBERED).collect();
         if known == before { Ok(()) } else { self.write_remembered(&known) }
     }
 
-    /// Remembers a peer that was reached.
+    /// Records a successful connection to `peer`.
     pub fn remember_peer(&self, peer: &str) -> Result<(), DataDirError> {
         let mut known = self.remembered()?;
         if !is_endpoint(peer)
@@ -225,25 +224,25 @@ impl DataDir {
         self.write_remembered(&known)
     }
 
-    /// The remembered peers, and whether each was ever reached.
+    /// Returns the stored peers, each with whether it was ever reached.
     fn remembered(&self) -> Result<Vec<(bool, String)>, DataDirError> {
         let text = self.read(REMEMBERED)?.unwrap_or_default();
         let peer = |line: &str| {
             let (word, peer) = line.split_once(' ')?;
             is_endpoint(peer).then(|| (word == "reached", peer.to_owned()))
         };
-        Ok(text.lines().filter_map(peer).take(MOST_REMEMBERED).collect())
+        Ok(text.lines().filter_map(peer).take(MAX_REMEMBERED).collect())
     }
 
     fn write_remembered(&self, peers: &[(bool, String)]) -> Result<(), DataDirError> {
         let line = |(is_reached, peer): &(bool, String)| {
             format!("{} {peer}\n", if *is_reached { "reached" } else { "given" })
         };
-        let lines: String = peers.iter().take(MOST_REMEMBERED).map(line).collect();
+        let lines: String = peers.iter().take(MAX_REMEMBERED).map(line).collect();
         self.write(REMEMBERED, lines.as_bytes())
     }
 
-    /// The port on which the last run accepted peers, if it stored one.
+    /// Returns the port on which the last run listened for peers, if stored.
     pub fn last_port(&self) -> Option<u16> {
         self.read(PORT).ok()??.trim().parse().ok()
     }
@@ -253,7 +252,7 @@ impl DataDir {
         self.write(PORT, format!("{port}\n").as_bytes())
     }
 
-    /// The keys of a private network; empty if the network is public.
+    /// Reads the keys of a private network. The result is empty for a public network.
     pub fn keys(&self) -> Result<Kept, DataDirError> {
         let path = self.path.join(KEYS);
         match std::fs::read(&path) {
@@ -270,8 +269,7 @@ impl DataDir {
         self.write(KEYS, keys)
     }
 
-    /// Stores the `key` of a private network that a member was given, unless there is a newer one or
-    /// the same already.
+    /// Stores a private network's `key`, unless the same or a newer key is already stored.
     pub fn adopt_key(&self, key: NetworkKey) -> Result<(), DataDirError> {
         let before = self.keys()?;
         let after = before.clone().with(key);
@@ -295,8 +293,8 @@ impl DataDir {
             let peers = hints.iter().map(|hint| format!("{hint}\n")).collect::<String>();
             self.write(PEERS, peers.as_bytes())?;
         } else {
-            // A node has run here without an invitation, as its audit log shows. It stays what it was,
-            // perhaps the host: others know at which port it listens.
+            // The audit log shows that a node has run here without an invitation. It may be the
+            // host, whose port others know, so do not mark it as invited.
             self.remember_given_peers(&hints)?;
         }
         if let Some(key) = &ticket.key {
@@ -318,25 +316,25 @@ impl DataDir {
         self.write(MILESTONE, format!("{} {closing}\n", epoch.0).as_bytes())
     }
 
-    /// How the epoch began in which the newest invitation was made; `None` if that was in epoch 0.
+    /// Returns the start of the newest invitation's epoch, or `None` for epoch 0.
     pub fn milestone(&self) -> Result<Option<Milestone>, DataDirError> {
         let Some(text) = self.read(MILESTONE)? else { return Ok(None) };
         let milestone = text.trim().split_once(' ').and_then(|(epoch, closing)| {
             Some(Milestone { epoch: Epoch(epoch.parse().ok()?), closing: closing.parse().ok()? })
         });
-        // It protects against forgers, so it is not left out silently.
+        // The milestone protects against forged chains, so damage must not be ignored.
         let damaged = || {
-            let what = "it is damaged: move the file away, ask a friend in the network for a new \
-                        ticket and join again";
+            let what = "it is damaged: move the file away, ask a member of the network for a new \
+                ticket and join again";
             let source = io::Error::new(io::ErrorKind::InvalidData, what);
             DataDirError::Io { path: self.path.join(MILESTONE), source }
         };
         milestone.ok_or_else(damaged).map(Some)
     }
 
-    /// The accepted invitation whose chips have not been claimed yet, if there is one.
+    /// Returns the accepted invitation whose chips are still unclaimed, if any.
     pub fn ticket(&self) -> Result<Option<Ticket>, DataDirError> {
-        // The file was written whole, so one that does not parse is damaged and of no use.
+        // The file is written atomically, so one that does not parse is corrupt and unusable.
         Ok(self.read(TICKET)?.and_then(|text| text.parse().ok()))
     }
 
@@ -351,8 +349,7 @@ impl DataDir {
         }
     }
 
-    /// How many chips were received from the invitation whose one-time key is `from`; `None` if the
-    /// data directory does not know of any.
+    /// Returns the chips received from the invitation with the one-time key `from`, if recorded.
     pub fn received_from(&self, from: &PeerId) -> Result<Option<u64>, DataDirError> {
         let text = self.read(RECEIVED)?.unwrap_or_default();
         let key = from.to_string();
@@ -360,15 +357,14 @@ impl DataDir {
         Ok(text.lines().find_map(amount))
     }
 
-    /// Notes that so many chips were received from the invitation whose one-time key is `from`, so
-    /// that they are not asked for again.
+    /// Records the chips received from an invitation's one-time key, to avoid a second claim.
     pub fn note_received(&self, from: &PeerId, amount: u64) -> Result<(), DataDirError> {
         if self.received_from(from)?.is_some() {
             return Ok(());
         }
         let text = self.read(RECEIVED)?.unwrap_or_default();
         let known: Vec<&str> = text.lines().collect();
-        let newest = &known[known.len().saturating_sub(MOST_RECEIVED - 1)..];
+        let newest = &known[known.len().saturating_sub(MAX_RECEIVED - 1)..];
         let mut lines: String = newest.iter().map(|line| format!("{line}\n")).collect();
         lines.push_str(&format!("{from} {amount}\n"));
         self.write(RECEIVED, lines.as_bytes())
@@ -397,12 +393,12 @@ impl DataDir {
     }
 }
 
-/// Reads and checks the genesis file at `path`.
+/// Reads and validates the genesis file at `path`.
 pub fn read_genesis(path: &Path) -> Result<Genesis, DataDirError> {
     let mut bytes = Vec::new();
-    let most = limits::GENESIS_BYTES as u64 + 1;
+    let limit = limits::GENESIS_BYTES as u64 + 1;
     std::fs::File::open(path)
-        .and_then(|file| file.take(most).read_to_end(&mut bytes))
+        .and_then(|file| file.take(limit).read_to_end(&mut bytes))
         .map_err(|source| DataDirError::Io { path: path.to_owned(), source })?;
     let genesis = Genesis::decode(&bytes)
         .map_err(|reason| DataDirError::NotGenesis { path: path.to_owned(), reason })?;
@@ -410,8 +406,7 @@ pub fn read_genesis(path: &Path) -> Result<Genesis, DataDirError> {
     Ok(genesis)
 }
 
-/// Writes a file that only its owner can read, creating its directory if needed. After a crash the
-/// file is either complete or as it was.
+/// Atomically writes a file that only its owner can read, creating its directory if needed.
 pub fn write_whole(path: &Path, bytes: &[u8]) -> Result<(), DataDirError> {
     let directory = path.parent().map_or(Ok(()), files::create_private_directory);
     let written = directory.and_then(|()| files::create_whole(path, bytes));

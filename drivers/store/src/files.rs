@@ -1,4 +1,4 @@
-//! Writes files that only their owner can read, and that are never left incomplete.
+//! Atomic, durable writes of owner-only files.
 
 use std::fs::{self, DirBuilder, File, OpenOptions};
 use std::io::{self, Write as _};
@@ -10,14 +10,13 @@ use std::os::unix::fs::{DirBuilderExt as _, OpenOptionsExt as _};
 /// The extension of the temporary files of [`create_whole`].
 const UNFINISHED: &str = "unfinished";
 
-/// Whether an error of this kind says that the disk or the quota is full.
+/// Returns whether `kind` indicates a full disk or an exceeded quota.
 pub const fn is_full(kind: io::ErrorKind) -> bool {
     use io::ErrorKind::{FileTooLarge, QuotaExceeded, StorageFull};
     matches!(kind, StorageFull | QuotaExceeded | FileTooLarge)
 }
 
-/// The bytes that are free for this user on the disk of `directory`; the most there can be if the
-/// system does not say.
+/// Returns the bytes available to this user on the disk of `directory`, or `u64::MAX` if unknown.
 pub fn free_bytes(directory: &Path) -> u64 {
     #[cfg(unix)]
     if let Ok(disk) = rustix::fs::statvfs(directory) {
@@ -27,13 +26,13 @@ pub fn free_bytes(directory: &Path) -> u64 {
     u64::MAX
 }
 
-/// The size of all files in `directory`; 0 if it cannot be read.
+/// Returns the total size of the files in `directory`, or 0 if it cannot be read.
 pub(crate) fn bytes_in(directory: &Path) -> u64 {
     let Ok(entries) = fs::read_dir(directory) else { return 0 };
     entries.flatten().filter_map(|entry| Some(entry.metadata().ok()?.len())).sum()
 }
 
-/// Creates `directory` and its parents durably, for the owner only, unless they exist.
+/// Durably creates `directory` and any missing parents, accessible to the owner only.
 pub fn create_private_directory(directory: &Path) -> io::Result<()> {
     let changed = changed_by_creating(directory);
     let mut builder = DirBuilder::new();
@@ -44,14 +43,14 @@ pub fn create_private_directory(directory: &Path) -> io::Result<()> {
     changed.into_iter().try_for_each(sync_directory)
 }
 
-/// The directories that get a new entry when `directory` is created with its parents. Until they are
-/// synced, a power cut can take everything below it.
+/// Returns the directories that gain an entry when `directory` and its parents are created. Until
+/// they are synced, a power failure can lose everything below them.
 fn changed_by_creating(directory: &Path) -> Vec<&Path> {
     let missing = directory.ancestors().take_while(|it| !it.as_os_str().is_empty() && !it.exists());
     missing.filter_map(Path::parent).collect()
 }
 
-/// Options that create files which only the owner can read.
+/// Returns options that create files readable only by their owner.
 pub fn private() -> OpenOptions {
     let mut options = OpenOptions::new();
     #[cfg(unix)]
@@ -59,8 +58,7 @@ pub fn private() -> OpenOptions {
     options
 }
 
-/// Writes `bytes` to `path` durably, replacing an existing file. A crash leaves the old or the new
-/// content.
+/// Durably creates or replaces the file at `path`. A crash leaves the old or the new content.
 pub fn create_whole(path: &Path, bytes: &[u8]) -> io::Result<()> {
     let unfinished = unfinished(path);
     match fs::remove_file(&unfinished) {
@@ -82,7 +80,7 @@ pub(crate) fn sync_directory(directory: &Path) -> io::Result<()> {
     let is_here = directory.as_os_str().is_empty();
     let directory = File::open(if is_here { Path::new(".") } else { directory })?;
     match sync(&directory) {
-        // Some network file systems cannot, and do not need to.
+        // Some network file systems neither support nor need this.
         Err(error) if is_unsupported(&error) => Ok(()),
         synced => synced,
     }
@@ -90,19 +88,22 @@ pub(crate) fn sync_directory(directory: &Path) -> io::Result<()> {
 
 /// Makes the content of a file durable.
 pub(crate) fn sync(file: &File) -> io::Result<()> {
-    or_plainly(file.sync_all(), || plain_sync(file))
+    or_fallback(file.sync_all(), || plain_sync(file))
 }
 
-/// The same without what only tells when the file was changed.
+/// Like `sync`, but skips metadata such as the modification time (`fdatasync`).
 pub fn sync_data(file: &File) -> io::Result<()> {
-    or_plainly(file.sync_data(), || plain_sync(file))
+    or_fallback(file.sync_data(), || plain_sync(file))
 }
 
-/// On Apple's systems the standard library has the disk empty its cache (`F_FULLFSYNC`). File systems
-/// on a network, such as SMB, refuse that, and take a plain `fsync`.
-fn or_plainly(synced: io::Result<()>, plainly: impl FnOnce() -> io::Result<()>) -> io::Result<()> {
+/// On Apple platforms the standard library flushes the disk's cache (`F_FULLFSYNC`). Network file
+/// systems such as SMB reject that but accept a plain `fsync`.
+fn or_fallback(
+    synced: io::Result<()>,
+    fallback: impl FnOnce() -> io::Result<()>,
+) -> io::Result<()> {
     match synced {
-        Err(error) if is_unsupported(&error) => plainly(),
+        Err(error) if is_unsupported(&error) => fallback(),
         synced => synced,
     }
 }
@@ -117,7 +118,7 @@ fn plain_sync(file: &File) -> io::Result<()> {
     file.sync_all()
 }
 
-/// Whether the file system does not know the operation. All other errors mean that it failed.
+/// Returns whether the operation is unsupported. Any other error is a real failure.
 #[cfg(unix)]
 fn is_unsupported(error: &io::Error) -> bool {
     use rustix::io::Errno;
@@ -130,7 +131,7 @@ fn is_unsupported(error: &io::Error) -> bool {
     error.kind() == io::ErrorKind::Unsupported
 }
 
-/// Whether `path` is a leftover of an interrupted [`create_whole`].
+/// Returns whether `path` was left by an interrupted [`create_whole`].
 pub(crate) fn is_unfinished(path: &Path) -> bool {
     path.extension().is_some_and(|extension| extension == UNFINISHED)
 }
@@ -149,10 +150,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_plain_sync_does_where_the_disk_s_cache_cannot_be_emptied() {
+    fn unsupported_full_sync_falls_back_to_fsync() {
         let sync = |errno: Errno| {
             let mut plain = 0;
-            let synced = or_plainly(Err(errno.into()), || {
+            let synced = or_fallback(Err(errno.into()), || {
                 plain += 1;
                 Ok(())
             });
@@ -160,13 +161,13 @@ mod tests {
         };
         assert_eq!(sync(Errno::NOTSUP), (true, 1));
         assert_eq!(sync(Errno::INVAL), (true, 1));
-        // What a failed sync did not write, a second one would not either.
+        // Retrying would not write the data that the failed sync dropped.
         assert_eq!(sync(Errno::IO), (false, 0));
         assert_eq!(sync(Errno::NOSPC), (false, 0));
     }
 
     #[test]
-    fn every_directory_that_gets_a_new_one_is_synced() {
+    fn parents_of_new_directories_are_synced() {
         let home = tempfile::tempdir().unwrap();
         let home = home.path();
         let deep = home.join("a/b/c");

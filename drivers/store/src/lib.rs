@@ -1,4 +1,4 @@
-//! The files of a BitCraps node. This crate has no network code and needs no async runtime.
+//! On-disk storage for a BitCraps node. This crate has no network code and needs no async runtime.
 //!
 //! * [`data_dir`] holds the genesis, the network keys and known peers.
 //! * [`journal`] makes votes durable before they are sent, and stores final blocks.
@@ -6,8 +6,7 @@
 //! * [`identity`] and [`lock`] ensure that each data directory has one key and one process that
 //!   uses it. [`secret`] protects keys in memory.
 //!
-//! Items that are hidden from this documentation are public only for `bitcraps-host`, and may change
-//! in any release.
+//! Hidden items are public only for `bitcraps-host`, and may change in any release.
 
 pub mod backup;
 pub mod data_dir;

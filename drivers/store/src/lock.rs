@@ -7,17 +7,16 @@ use std::path::{Path, PathBuf};
 
 use crate::files;
 
-/// The exclusive right to use a data directory. It ends when dropped, or when the process ends in
-/// any way.
+/// An exclusive lock on a data directory, released on drop or when the process dies.
 #[derive(Debug)]
 pub struct Lock {
     file: File,
 }
 
-/// Why a data directory could not be locked.
+/// An error locking a data directory.
 #[derive(Debug, thiserror::Error)]
 pub enum LockError {
-    /// Another process uses it.
+    /// Another process holds the lock.
     #[error("{path} is in use by {}; stop it first", holder(.process.as_deref()), path = .path.display())]
     Held {
         /// The data directory.
@@ -67,8 +66,8 @@ impl Lock {
 
 impl Drop for Lock {
     fn drop(&mut self) {
-        // Closing is not enough while a child that another thread is starting has a copy of the file.
-        // If this fails, the lock ends with the last copy.
+        // Closing is not enough while a child spawned by another thread holds a copy of the
+        // descriptor. If unlocking fails, the lock is released with the last copy.
         let _ = self.file.unlock();
     }
 }
@@ -79,7 +78,7 @@ fn write_process(file: &mut File) -> io::Result<()> {
     writeln!(file, "{}", std::process::id())
 }
 
-/// The id in the lock file. It is missing if the holder has not written it yet.
+/// Reads the process id from the lock file. The holder may not have written it yet.
 fn read_process(file: &mut File) -> Option<String> {
     let mut text = String::new();
     file.take(32).read_to_string(&mut text).ok()?;
@@ -93,7 +92,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_second_user_is_told_who_the_first_is() {
+    fn lock_error_names_the_holder() {
         let directory = tempfile::tempdir().unwrap();
         let data_dir = directory.path().join("new");
         let first = Lock::take(&data_dir).unwrap();
@@ -111,7 +110,7 @@ mod tests {
     }
 
     #[test]
-    fn a_lock_ends_although_a_child_still_has_its_file() {
+    fn lock_is_released_while_a_child_holds_its_descriptor() {
         let directory = tempfile::tempdir().unwrap();
         let first = Lock::take(directory.path()).unwrap();
         let _inherited = first.file.try_clone().unwrap();
@@ -120,7 +119,7 @@ mod tests {
     }
 
     #[test]
-    fn a_lock_file_that_names_nobody_is_no_obstacle_to_the_message() {
+    fn garbage_in_the_lock_file_yields_a_generic_message() {
         let directory = tempfile::tempdir().unwrap();
         let _first = Lock::take(directory.path()).unwrap();
         std::fs::write(directory.path().join("lock"), "garbage\u{1b}[2J").unwrap();

@@ -1,20 +1,20 @@
-//! Whether a file with a secret can be read by others.
+//! Checks whether other users can read a secret file.
 //!
-//! Permission bits alone do not say so. systemd gives a service its credentials by an access control
-//! list, whose mask shows up as the permissions of the group. Docker's secrets are readable by
-//! everybody in the container, and only there.
+//! Permission bits alone are not enough. systemd grants a service its credentials through an
+//! access control list (ACL), whose mask appears as the group's permissions. Docker secrets are
+//! world-readable, but only inside the container.
 
 use std::fs::Metadata;
 use std::path::Path;
 
-/// The permission bits of the file at `path`, if users other than root and this one can read it.
-/// Files that only its owner can read are not exposed, and neither are those that systemd
-/// (`$CREDENTIALS_DIRECTORY`) or Docker (`/run/secrets`) manages.
+/// Returns the permission bits of the file at `path` if users other than root and the current one
+/// can read it. Owner-only files are not exposed, nor are files managed by systemd
+/// (`$CREDENTIALS_DIRECTORY`) or Docker (`/run/secrets`).
 #[cfg(unix)]
 pub fn exposed(path: &Path, metadata: &Metadata) -> Option<u32> {
     use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _};
     let mode = metadata.permissions().mode() & 0o777;
-    if mode & 0o077 == 0 || list::admits_only_this_user(path, mode) {
+    if mode & 0o077 == 0 || acl::admits_only_this_user(path, mode) {
         return None;
     }
     let systemd = std::env::var_os("CREDENTIALS_DIRECTORY");
@@ -29,7 +29,7 @@ pub fn exposed(_path: &Path, _metadata: &Metadata) -> Option<u32> {
     None
 }
 
-/// Whether the file is in one of these directories, and nobody but root can have put it there.
+/// Returns whether the file is in one of `directories`, and owned and writable only by root.
 #[cfg(unix)]
 fn is_managed<'a>(
     path: &Path,
@@ -40,14 +40,13 @@ fn is_managed<'a>(
     const ROOT: u32 = 0;
     const OTHERS_WRITE: u32 = 0o022;
     let Ok(path) = path.canonicalize() else { return false };
-    let holds = |directory: &Path| directory.canonicalize().is_ok_and(|it| path.starts_with(it));
-    owner == ROOT && mode & OTHERS_WRITE == 0 && directories.any(holds)
+    let contains = |directory: &Path| directory.canonicalize().is_ok_and(|it| path.starts_with(it));
+    owner == ROOT && mode & OTHERS_WRITE == 0 && directories.any(contains)
 }
 
-/// Access control lists as Linux stores them (`linux/posix_acl_xattr.h`): a version, then entries of
-/// tag, permissions and user or group.
+/// Linux ACLs (`linux/posix_acl_xattr.h`): a version, then entries of tag, permissions and id.
 #[cfg(target_os = "linux")]
-mod list {
+mod acl {
     use std::path::Path;
 
     const NAME: &str = "system.posix_acl_access";
@@ -56,10 +55,10 @@ mod list {
     const GROUP_OWNER: u16 = 0x04;
     const GROUP: u16 = 0x08;
     const OTHER: u16 = 0x20;
-    /// More than any list that names a user or two.
+    /// Large enough for any ACL that names a few users.
     const BYTES: usize = 1024;
 
-    /// Whether the file has a list, and by it nobody but its owner, root and this user any right.
+    /// Returns whether the file has an ACL that admits only its owner, root and the current user.
     pub(super) fn admits_only_this_user(path: &Path, mode: u32) -> bool {
         let mut list = [0; BYTES];
         let length = rustix::fs::getxattr(path, NAME, &mut list);
@@ -68,8 +67,8 @@ mod list {
         mode & 0o007 == 0 && list.is_some_and(|list| admits_only(list, me))
     }
 
-    /// Whether the list gives no right to a group, to others or to users but `me` and root. What its
-    /// mask takes away again counts as given.
+    /// Returns whether the ACL grants nothing to groups, others or users except `me` and root. The
+    /// mask is ignored.
     pub(super) fn admits_only(list: &[u8], me: u32) -> bool {
         let Some((version, entries)) = list.split_first_chunk() else { return false };
         let (entries, rest) = entries.as_chunks::<8>();
@@ -90,8 +89,8 @@ mod list {
 }
 
 #[cfg(all(unix, not(target_os = "linux")))]
-mod list {
-    /// Elsewhere the permission bits do not show what a list gives.
+mod acl {
+    /// On other systems the permission bits do not reflect ACLs.
     pub(super) fn admits_only_this_user(_path: &std::path::Path, _mode: u32) -> bool {
         false
     }
@@ -106,7 +105,7 @@ mod tests {
 
     const ME: u32 = 1000;
 
-    /// A list of entries: tag, rights, user or group.
+    /// Encodes an ACL from entries of tag, permissions and user or group id.
     fn list(entries: &[(u16, u16, u32)]) -> Vec<u8> {
         let mut bytes = 2_u32.to_le_bytes().to_vec();
         for (tag, rights, id) in entries {
@@ -116,28 +115,28 @@ mod tests {
         bytes
     }
 
-    /// The list that systemd sets: its owner and one user may read, the group and others may not.
+    /// The ACL that systemd sets: only the owner and one user may read.
     fn credential(user: u32) -> Vec<u8> {
         let nobody = u32::MAX;
         list(&[(1, 4, nobody), (2, 4, user), (4, 0, nobody), (16, 4, nobody), (32, 0, nobody)])
     }
 
     #[test]
-    fn a_list_that_admits_only_this_user_exposes_nothing() {
-        assert!(list::admits_only(&credential(ME), ME));
-        assert!(!list::admits_only(&credential(ME + 1), ME));
+    fn acl_for_only_this_user_is_private() {
+        assert!(acl::admits_only(&credential(ME), ME));
+        assert!(!acl::admits_only(&credential(ME + 1), ME));
         for open in [(4, 4, u32::MAX), (8, 4, 7), (32, 4, u32::MAX)] {
             let open = [credential(ME), list(&[open])[4..].to_vec()].concat();
-            assert!(!list::admits_only(&open, ME));
+            assert!(!acl::admits_only(&open, ME));
         }
         for length in 0..credential(ME).len() {
             let is_whole = length > 4 && length % 8 == 4;
-            assert_eq!(list::admits_only(&credential(ME)[..length], ME), is_whole, "{length}");
+            assert_eq!(acl::admits_only(&credential(ME)[..length], ME), is_whole, "{length}");
         }
     }
 
     #[test]
-    fn a_file_with_such_a_list_is_not_exposed_and_one_of_the_group_is() {
+    fn group_readable_file_is_exposed_unless_its_acl_is_private() {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("passphrase");
         fs::write(&path, "secret").unwrap();
@@ -147,7 +146,7 @@ mod tests {
         let me = rustix::process::geteuid().as_raw();
         let (name, flags) = ("system.posix_acl_access", rustix::fs::XattrFlags::empty());
         if rustix::fs::setxattr(&path, name, &credential(me), flags).is_err() {
-            // Not every file system has such lists.
+            // Not every file system supports ACLs.
             return;
         }
         assert_eq!(fs::metadata(&path).unwrap().permissions().mode() & 0o777, 0o440);
@@ -155,7 +154,7 @@ mod tests {
     }
 
     #[test]
-    fn what_root_put_into_a_managed_directory_is_not_exposed() {
+    fn root_owned_file_in_a_managed_directory_is_not_exposed() {
         let directory = tempfile::tempdir().unwrap();
         let (managed, other) = (directory.path().join("secrets"), directory.path().join("other"));
         fs::create_dir_all(&managed).unwrap();

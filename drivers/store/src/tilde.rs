@@ -1,24 +1,24 @@
-//! Paths that begin with `~`. A shell expands it only at the beginning of a word, so it arrives
-//! unchanged from files, variables and `--flag=~/path`.
+//! Tilde expansion. Shells expand `~` only at the start of a word, so it arrives unexpanded from
+//! files, variables and `--flag=~/path`.
 
 use std::path::{Component, Path, PathBuf};
 
-/// Replaces a leading `~` by the directory `home`. `./~` names a directory called `~`.
+/// Replaces a leading `~` with `home`. Use `./~` for a directory named `~`.
 ///
 /// # Errors
 ///
-/// If there is no home directory, or if the path begins with that of another user (`~name`).
+/// Fails if there is no home directory, or if the path starts with another user's (`~name`).
 pub fn expand(path: &Path, home: Option<&Path>) -> Result<PathBuf, &'static str> {
     let mut parts = path.components();
     match parts.next() {
         Some(Component::Normal(first)) if first == "~" => {
-            let home = home.ok_or("there is no home directory for ~: write the whole path")?;
+            let home = home.ok_or("cannot expand ~ without a home directory: use the full path")?;
             let rest = parts.as_path();
             let is_home = rest.as_os_str().is_empty();
             Ok(if is_home { home.to_owned() } else { home.join(rest) })
         }
         Some(Component::Normal(first)) if first.as_encoded_bytes().starts_with(b"~") => {
-            Err("~ stands only for your own home directory: write the whole path")
+            Err("~user is not supported: use the full path")
         }
         _ => Ok(path.to_owned()),
     }
@@ -29,7 +29,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_tilde_is_the_home_directory_or_refused() {
+    fn tilde_expands_to_home_or_is_rejected() {
         let home = Some(Path::new("/home/player"));
         let cases = [
             ("~", "/home/player"),

@@ -1,10 +1,9 @@
-//! Hand files: scripts of craps hands, one JSON object after the other. They are played object by
-//! object, in bounded memory however long the file is.
+//! Hand files: scripted craps hands, as a stream of JSON objects. Playback uses bounded memory.
 //!
-//! For hands exported from real tables, an action may name its `player`, take only an `amount` of a
-//! bet `down`, and have the op `stand` (the player leaves), `fund` or `draw` (chips go into or out
-//! of the bank). A hand may state the chips in its `bank`. It may also state the `table` and the
-//! first `round`, which are only informative.
+//! For hands exported from real tables, an action may name its `player`, take `down` only an
+//! `amount` of a bet, and have the op `stand` (the player leaves), `fund` or `draw` (chips go into
+//! or out of the bank). A hand may state its `bank`. It may also state the `table` and the first
+//! `round`, which are informational.
 
 mod typed;
 
@@ -19,10 +18,10 @@ use serde::{Deserialize, Serialize};
 
 use typed::{TypedAction, TypedStep};
 
-/// The most bytes of an object. A longer hand continues in objects with single steps.
+/// The maximum size of an object. A longer hand continues in single-step objects.
 pub const LINE_BYTES: u64 = 1 << 20;
 
-/// A part of a hand file.
+/// A line of a hand file.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum HandLine {
     /// A hand begins.
@@ -33,7 +32,7 @@ pub enum HandLine {
         round: Round,
         /// The table's house rules.
         rules: Box<Rules>,
-        /// The chips with which every player begins.
+        /// Each player's starting chips.
         bankroll: Chips,
         /// The chips in the table's bank.
         bank: Chips,
@@ -42,22 +41,22 @@ pub enum HandLine {
     Step(Step),
 }
 
-/// What is wrong with a file, and where.
+/// An error in a file, with its location.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, thiserror::Error)]
 #[error("line {line}: {}{error}", if field.is_empty() { String::new() } else { format!("{field}: ") })]
 pub struct BadLine {
-    /// The number of the line, from 1.
+    /// The line number, from 1.
     pub line: u64,
     /// The path of the field, such as `steps[0].do[1].bet`; empty for the whole line.
     pub field: String,
-    /// What is wrong.
+    /// The error message.
     pub error: String,
 }
 
-/// Why a file was not played to its end.
+/// An error playing a hand file.
 #[derive(Debug, thiserror::Error)]
 pub enum PlayError {
-    /// Reading the file or writing the answers failed.
+    /// Reading the file or writing the results failed.
     #[error(transparent)]
     Io(#[from] io::Error),
     /// A line cannot be played.
@@ -65,16 +64,16 @@ pub enum PlayError {
     Bad(#[from] BadLine),
 }
 
-/// How much was played.
+/// Statistics of a played file.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Played {
     /// The number of steps played.
     pub steps: u64,
-    /// The number of lines that could not be played to their end.
+    /// The number of invalid lines.
     pub bad_lines: u64,
 }
 
-/// A line: a hand, or a further step of the hand before it.
+/// A line: a new hand, or the next step of the current one.
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields, bound(deserialize = "S: Deserialize<'de>, A: Deserialize<'de>"))]
 struct Line<S = Step, A = Action> {
@@ -109,7 +108,7 @@ impl Line {
     };
 }
 
-/// Writes a part of an exported hand as a line of a hand file.
+/// Encodes part of an exported hand as a line of a hand file.
 pub fn line(played: HandLine) -> Vec<u8> {
     let line = match played {
         HandLine::Begins { table, round, rules, bankroll, bank } => Line {
@@ -129,11 +128,10 @@ pub fn line(played: HandLine) -> Vec<u8> {
     text
 }
 
-/// Plays every line of `input` and writes a line for every step to `output`. Hands without rules of
-/// their own are played by `rules`.
+/// Plays `input` and writes one line per step to `output`. `rules` is the default for each hand.
 ///
-/// An invalid line ends it. With `keep_going`, an invalid line is answered with what is wrong
-/// instead. It also ends its hand, so that further steps of that hand are invalid, too.
+/// Stops at the first invalid line, unless `keep_going` is set, in which case the error is written
+/// to `output`. An invalid line also ends its hand, so that hand's later steps are invalid too.
 pub fn play(
     input: impl BufRead,
     mut output: impl Write,
@@ -152,7 +150,7 @@ pub fn play(
             Ok(()) => {}
             Err(Stop::Io(error)) => return Err(error.into()),
             Err(Stop::Bad(BadField { field, reason }, line)) => {
-                // The line is counted from that on which the object begins.
+                // `line` is relative to the start of the object.
                 let line = first + line.saturating_sub(1);
                 let bad = BadLine { line, field, error: reason };
                 if !keep_going {
@@ -160,7 +158,7 @@ pub fn play(
                     return Err(bad.into());
                 }
                 played.bad_lines += 1;
-                answer(&mut output, &bad)?;
+                write_line(&mut output, &bad)?;
             }
         }
     }
@@ -170,7 +168,7 @@ pub fn play(
 
 enum Stop {
     Io(io::Error),
-    /// A field is wrong, on this line of its object, if that is known.
+    /// An invalid field, and its line within the object (0 if unknown).
     Bad(BadField, u64),
 }
 
@@ -198,7 +196,7 @@ impl Script<'_> {
             match parsed {
                 Ok(parsed) => parsed,
                 Err((bad, line)) => {
-                    // Without this step, what follows would be another hand.
+                    // Skipping this step would change the rest of the hand.
                     self.hand = None;
                     return Err(Stop::Bad(bad, line));
                 }
@@ -225,13 +223,13 @@ impl Script<'_> {
         for (index, typed) in script.iter().enumerate() {
             let at = if is_hand { format!("steps[{index}].") } else { String::new() };
             let at = |action: usize, field: &str| format!("{at}do[{action}].{field}");
-            // With any odds in place of those that only a table's bets tell.
+            // Validate with placeholder odds, since the real ones depend on the table's bets.
             if let Err(BadAction { index: action, field, reason }) = typed.outline().check() {
                 self.hand = None;
                 return Err(bad(&at(action, field), reason.into()).into());
             }
             let Some(hand) = &mut self.hand else {
-                let reason = "no hand to go on with: begin one with a line with a bankroll";
+                let reason = "no hand in progress: start one with a line that sets a bankroll";
                 return Err(bad("", reason.into()).into());
             };
             let step = match typed.at(hand) {
@@ -241,7 +239,7 @@ impl Script<'_> {
                     return Err(bad(&at(action, "bet"), misread.to_string()).into());
                 }
             };
-            answer(output, &hand.step(&step).expect("its actions were checked above"))?;
+            write_line(output, &hand.step(&step).expect("its actions were checked above"))?;
             *steps += 1;
         }
         Ok(())
@@ -268,7 +266,7 @@ fn bad(field: &str, reason: String) -> BadField {
     BadField { field: field.into(), reason }
 }
 
-fn answer(output: &mut impl Write, value: &impl Serialize) -> io::Result<()> {
+fn write_line(output: &mut impl Write, value: &impl Serialize) -> io::Result<()> {
     serde_json::to_writer(&mut *output, value)?;
     output.write_all(b"\n")
 }
@@ -284,7 +282,7 @@ mod tests {
     }
 
     #[test]
-    fn a_step_is_answered_with_a_line() {
+    fn each_step_outputs_one_line() {
         let text = r#"{"bankroll":100,"steps":[{"do":[{"op":"bet","bet":"pass","amount":10},
             {"op":"bet","bet":"place:6","amount":5},{"op":"bet","bet":"come","amount":200}],
             "dice":[3,3]}]}"#;
@@ -303,7 +301,7 @@ mod tests {
     }
 
     #[test]
-    fn several_players_are_told_apart_by_name() {
+    fn players_are_identified_by_name() {
         let text = concat!(
             r#"{"bankroll":100,"bank":500}"#,
             "\n",
@@ -352,7 +350,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_wrong_is_named_by_line_field_and_reason() {
+    fn errors_name_line_field_and_reason() {
         let wrong = |line: &str| {
             let (result, answers) = played(&format!("{{\"bankroll\":9}}\n\n{line}\n"), false);
             assert_eq!(answers, "");
@@ -380,9 +378,9 @@ mod tests {
             (r#"{"bankroll":1,"dice":[1,1]}"#, "a line is a hand or a step, not both"),
             (r#"{}"#, "a line needs a bankroll and steps, or do and dice"),
         ];
-        for (line, told) in wrongs {
+        for (line, message) in wrongs {
             let (result, _) = played(line, false);
-            assert_eq!(result, Err(format!("line 1: {told}")));
+            assert_eq!(result, Err(format!("line 1: {message}")));
         }
         assert!(wrong(r#"{"dise":[1,1]}"#).starts_with("line 3: dise: unknown field"));
         assert!(wrong("nonsense").starts_with("line 3: expected"), "{}", wrong("nonsense"));
@@ -391,7 +389,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_is_played_as_it_was_typed_and_saved() {
+    fn informal_syntax_and_encodings_are_accepted() {
         let plain = concat!(
             r#"{"bankroll":100}"#,
             r#"{"do":[{"op":"bet","bet":"pass","amount":10}],"dice":[3,3]}"#,
@@ -420,13 +418,13 @@ mod tests {
     }
 
     #[test]
-    fn who_keeps_going_answers_bad_lines_and_plays_the_good_ones() {
+    fn keep_going_reports_bad_lines_and_plays_the_rest() {
         let text = "{\"bankroll\":9}\n{\"dice\":[0,1]}\n{\"dice\":[1,1]}\n{\"bankroll\":9}\n{\"dice\":[1,1]}";
         let (steps, answers) = played(text, true);
         assert_eq!(steps, Ok(Played { steps: 1, bad_lines: 2 }));
         let answers: Vec<&str> = answers.lines().collect();
         assert!(answers[0].starts_with(r#"{"line":2,"field":"dice","error":"not two dice"#));
-        assert!(answers[1].starts_with(r#"{"line":3,"field":"","error":"no hand to go on with"#));
+        assert!(answers[1].starts_with(r#"{"line":3,"field":"","error":"no hand in progress"#));
         assert_eq!(
             answers[2],
             r#"{"do":[],"dice":[1,1],"point":0,"bankroll":9,"up":{},"settled":[]}"#

@@ -1,4 +1,4 @@
-//! Steps as people type them: bets in their words, and `odds` behind whatever carries them.
+//! Lenient parsing of steps: informal bet names, and `odds` without naming the flat bet.
 
 use std::fmt;
 
@@ -8,7 +8,7 @@ use bitcraps_protocol::craps::{Bet, Chips, Dice, NotDice};
 use serde::de::{Error, IntoDeserializer as _, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer};
 
-/// A step whose bets may need the table to be understood.
+/// A step whose bets may be ambiguous without the table's state.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct TypedStep {
@@ -34,7 +34,7 @@ pub(super) struct TypedAction {
 }
 
 impl TypedStep {
-    /// The step with some odds wherever only the table tells which.
+    /// Returns the step with a placeholder for each ambiguous odds bet.
     pub(super) fn outline(&self) -> Step {
         let any = |odds: &Typed| match odds {
             Typed::Bet(bet) => *bet,
@@ -44,7 +44,7 @@ impl TypedStep {
         Step { actions: actions.collect(), dice: self.dice }
     }
 
-    /// The step as it is meant at this point of the hand; otherwise the action that is unclear.
+    /// Resolves the step against `hand`, or returns the index and error of the ambiguous action.
     pub(super) fn at(&self, hand: &Hand) -> Result<Step, (usize, Misread)> {
         let mut step = Step { actions: Vec::with_capacity(self.actions.len()), dice: None };
         for (index, typed) in self.actions.iter().enumerate() {
@@ -85,7 +85,7 @@ fn op<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Op, D::Error> {
     Op::deserialize(text.trim().to_lowercase().into_deserializer())
 }
 
-/// Reads dice, written `[3, 4]` or `"3-4"`.
+/// Parses dice written as `[3, 4]` or `"3-4"`.
 pub(super) fn dice<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Dice>, D::Error> {
     struct Faces;
 
@@ -108,7 +108,7 @@ pub(super) fn dice<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<
 
         fn visit_seq<A: SeqAccess<'de>>(self, mut all: A) -> Result<Option<Dice>, A::Error> {
             let mut faces = Vec::new();
-            // A number that was saved as text is read like one.
+            // Also accepts numbers saved as strings.
             while let Some(Chips(face)) = all.next_element()? {
                 faces.push(face);
             }

@@ -1,4 +1,4 @@
-//! The fuzz target `strategy`: strategy files, and what they bet.
+//! The fuzz target `strategy`: strategy files and the bets that they produce.
 
 use std::sync::LazyLock;
 
@@ -8,13 +8,13 @@ use bitcraps_protocol::craps::{Bet, Chips, Number, Rules};
 use bitcraps_protocol::fuzzing::{Target, assert_printable};
 
 use super::simulation::{self, Plan};
-use super::{KNOWN, Part, Size, Stakes, Strategy, What, When};
+use super::{BUILT_IN, Part, Phase, Size, Stakes, Strategy, Wager};
 use crate::hands::BadLine;
 
-/// Lines are parsed one by one, so longer files are slower without reaching more.
+/// Lines are parsed independently, so longer files are slower without adding coverage.
 const FILE_BYTES: usize = 256;
 
-/// The names of odds that can mean several bets, each with those bets.
+/// The ambiguous names of odds, each with the bets that it can mean.
 static AMBIGUOUS_ODDS: LazyLock<Vec<(String, Vec<Bet>)>> = LazyLock::new(|| {
     let numbered = (2..=12).map(|number| format!("odds on {number}"));
     let names = ["odds", "come odds", "dont_come odds"].map(String::from);
@@ -30,9 +30,9 @@ pub const TARGET: Target = Target { name: "strategy", body: strategy, seeds };
 
 /// Fuzzes strategies. The input is the file.
 ///
-/// An error names a line of the file. A strategy that is accepted parses to the same bets from its
-/// canonical form, saved as UTF-16. It asks for no bet that is up and no odds that the table does
-/// not take, and a hand can be simulated with it. No text for the terminal has control characters.
+/// An error names a line of the file. An accepted strategy round-trips through its canonical form,
+/// saved as UTF-16. It requests no bet that is already up and no odds that the table rejects, and
+/// a hand can be simulated with it. No terminal output contains control characters.
 pub fn strategy(bytes: &[u8]) {
     let file = &bytes[..bytes.len().min(FILE_BYTES)];
     let lines = saved_text::decoded(file).split(|byte| *byte == b'\n').count() as u64;
@@ -57,23 +57,23 @@ fn check_round_trip(strategy: &Strategy) {
     let text: String = strategy.parts.iter().map(canonical).collect();
     let file = format!("\u{feff}{text}");
     let file: Vec<u8> = file.encode_utf16().flat_map(u16::to_le_bytes).collect();
-    let bets = |it: &Strategy| -> Vec<(When, What)> {
+    let bets = |it: &Strategy| -> Vec<(Phase, Wager)> {
         it.parts.iter().map(|part| (part.when, part.what.clone())).collect()
     };
     assert_eq!(Strategy::parse(&file).as_ref().map(bets), Ok(bets(strategy)), "{text}");
 }
 
-/// The line that means `part`.
+/// Formats `part` as a line of a strategy file.
 fn canonical(part: &Part) -> String {
     let when = match part.when {
-        When::Open => "always",
-        When::ComeOut => "come-out",
-        When::Point => "point",
+        Phase::Open => "always",
+        Phase::ComeOut => "come-out",
+        Phase::Point => "point",
     };
     let what = match &part.what {
-        What::Flat { bet, amount, most: usize::MAX } => format!("{} on {bet}", amount.0),
-        What::Flat { bet, amount, most } => format!("{} on {bet}; at most {most}", amount.0),
-        What::Odds { among, size } => {
+        Wager::Flat { bet, amount, most: usize::MAX } => format!("{} on {bet}", amount.0),
+        Wager::Flat { bet, amount, most } => format!("{} on {bet}; at most {most}", amount.0),
+        Wager::Odds { among, size } => {
             let ambiguous = AMBIGUOUS_ODDS.iter().find(|(_, bets)| bets == among);
             let name = ambiguous.map_or_else(|| among[0].to_string(), |(name, _)| name.clone());
             match size {
@@ -110,7 +110,7 @@ fn seeds() -> Vec<Vec<u8>> {
         "come-out: dont pass 10\nfull odds\ncome odds 5\nodds on 6 double\nodds:pass 20",
         "later: pass 10",
     ];
-    KNOWN.iter().map(|(_, text)| *text).chain(others).map(Vec::from).collect()
+    BUILT_IN.iter().map(|(_, text)| *text).chain(others).map(Vec::from).collect()
 }
 
 #[cfg(test)]

@@ -1,4 +1,4 @@
-//! Strategies: which bets a player keeps on the table, as a small text that people write.
+//! Betting strategies: short text files that list the bets a player keeps on the table.
 //!
 //! ```text
 //! # 3-point molly: up to three numbers at work, each with odds.
@@ -7,9 +7,9 @@
 //! odds 2x
 //! ```
 //!
-//! A strategy knows nothing of nodes and chains. [`Strategy::missing`] says which bets it misses on any
-//! table, and [`Strategy::next`] what to do with the view of a seat. [`simulation`] plays many hands by
-//! one. The format is described in `protocol/docs/craps.md`, "Strategies".
+//! A strategy is independent of nodes and chains. [`Strategy::missing`] lists the bets to place on
+//! any table, [`Strategy::next`] picks the next one from a player's view, and [`simulation`] plays
+//! many hands. The format is described in `protocol/docs/craps.md`, "Strategies".
 
 #[cfg(any(test, feature = "fuzzing"))]
 pub mod fuzzing;
@@ -21,27 +21,27 @@ use bitcraps_protocol::craps::{Bet, BetChoice, Chips, Number};
 
 use crate::hands::BadLine;
 
-/// The bets that a player keeps up. Before each roll, those that are missing are made in their order.
+/// The bets that a player keeps up. Before each roll, the missing ones are placed in order.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Strategy {
-    /// What its first comment says.
+    /// The text of its first comment.
     about: String,
     parts: Vec<Part>,
 }
 
-/// One kind of bet of a strategy.
+/// One rule of a strategy.
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct Part {
     /// Its line in the file, from 1.
     line: u64,
-    when: When,
-    what: What,
+    when: Phase,
+    what: Wager,
 }
 
-/// When a bet is made.
+/// The phase in which a bet is placed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum When {
-    /// Whenever the table takes it.
+enum Phase {
+    /// Whenever the table accepts it.
     Open,
     /// On the come-out.
     ComeOut,
@@ -50,19 +50,19 @@ enum When {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-enum What {
+enum Wager {
     /// A bet that does not depend on others.
     Flat {
         bet: Bet,
         amount: Chips,
-        /// How many may be up, those that have travelled to a number counted.
+        /// The maximum number of these bets up at once, including those moved to a number.
         most: usize,
     },
     /// Odds behind each of these bets that is up.
     Odds { among: Vec<Bet>, size: Size },
 }
 
-/// How large odds are. They are rounded down to a stake that the table takes.
+/// The size of an odds bet, rounded down to a stake that the table accepts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Size {
     Chips(Chips),
@@ -72,42 +72,42 @@ enum Size {
     Full,
 }
 
-/// A bet that a strategy misses.
+/// A bet that a strategy requires and that is not up.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Missing {
     /// The bet.
     pub bet: Bet,
-    /// How many chips.
+    /// The stake.
     pub amount: Chips,
-    /// The line of the strategy that asks for it, from 1.
+    /// The line of the strategy that requires it, from 1.
     pub line: u64,
 }
 
-/// Which stakes a table takes for a bet.
+/// The stakes that a table accepts for a bet.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Stakes {
     /// Stakes are multiples of this.
     pub unit: Chips,
-    /// The smallest.
+    /// The minimum stake.
     pub minimum: Chips,
-    /// The largest.
+    /// The maximum stake.
     pub maximum: Chips,
 }
 
-/// The strategies that come with the program, by name.
-const KNOWN: [(&str, &str); 3] = [
+/// The built-in strategies, by name.
+const BUILT_IN: [(&str, &str); 3] = [
     ("pass line with odds", include_str!("../../strategies/pass line with odds")),
     ("iron cross", include_str!("../../strategies/iron cross")),
     ("3-point molly", include_str!("../../strategies/3-point molly")),
 ];
 
 impl Strategy {
-    /// The names of the strategies that come with the program.
+    /// Returns the names of the built-in strategies.
     pub fn names() -> impl Iterator<Item = &'static str> {
-        KNOWN.iter().map(|(name, _)| *name)
+        BUILT_IN.iter().map(|(name, _)| *name)
     }
 
-    /// The strategy of this name, if it comes with the program. Case, spaces and hyphens do not matter.
+    /// Returns the built-in strategy `name`, ignoring case, spaces and hyphens.
     pub fn named(name: &str) -> Option<Self> {
         let key = |name: &str| -> String {
             name.chars()
@@ -116,29 +116,29 @@ impl Strategy {
                 .to_lowercase()
         };
         let wanted = key(name);
-        let (_, text) = KNOWN.iter().find(|(name, _)| key(name) == wanted)?;
+        let (_, text) = BUILT_IN.iter().find(|(name, _)| key(name) == wanted)?;
         Some(Self::parse(text.as_bytes()).expect("the tests read these files"))
     }
 
-    /// Reads a strategy, as editors save it.
+    /// Parses a strategy file, in UTF-8 or UTF-16.
     ///
     /// # Errors
     ///
-    /// The first line that cannot be read, with what is wrong.
+    /// Returns the first invalid line and the reason.
     pub fn parse(file: &[u8]) -> Result<Self, BadLine> {
         read::strategy(file)
     }
 
-    /// What its first comment says; empty if it has none.
+    /// Returns the text of its first comment, or an empty string.
     pub fn about(&self) -> &str {
         &self.about
     }
 
-    /// The bets that are missing while the puck is on `point` and these bets are `up`, in the order in
-    /// which to make them. `odds` says what the table takes behind a flat bet.
+    /// Returns the missing bets in the order to place them, given the `point` and the bets that
+    /// are `up`. `odds` returns the stakes that the table accepts for an odds bet.
     ///
-    /// The table may refuse some of them because they are not open yet. Bets that others make possible
-    /// are missing only after those: ask again until nothing new is.
+    /// The table may refuse bets that are not open yet. Placing a bet can enable others, so call
+    /// this again until it returns nothing new.
     pub fn missing(
         &self,
         point: Option<Number>,
@@ -148,21 +148,21 @@ impl Strategy {
         let mut missing = Vec::new();
         for Part { line, when, what } in &self.parts {
             let is_time = match when {
-                When::Open => true,
-                When::ComeOut => point.is_none(),
-                When::Point => point.is_some(),
+                Phase::Open => true,
+                Phase::ComeOut => point.is_none(),
+                Phase::Point => point.is_some(),
             };
             if !is_time {
                 continue;
             }
             match what {
-                What::Flat { bet, amount, most } => {
+                Wager::Flat { bet, amount, most } => {
                     let is_up = up.iter().any(|(up, _)| up == bet);
                     if !is_up && up.iter().filter(|(up, _)| is_kind(*up, *bet)).count() < *most {
                         missing.push(Missing { bet: *bet, amount: *amount, line: *line });
                     }
                 }
-                What::Odds { among, size } => {
+                Wager::Odds { among, size } => {
                     for (flat, stake) in up {
                         let Some(behind) = flat.odds().filter(|odds| among.contains(odds)) else {
                             continue;
@@ -183,8 +183,7 @@ impl Strategy {
         missing
     }
 
-    /// The next bet to make, for a player who sees the table like this; `None` if none is missing that
-    /// the table takes and the player can pay.
+    /// Returns the first missing bet that the table accepts and the player can afford.
     pub fn next(&self, view: &PlayerView) -> Option<(Bet, Chips)> {
         let up = view.bets.iter().filter_map(|up| Some((up.bet.parse().ok()?, Chips(up.amount))));
         let up: Vec<(Bet, Chips)> = up.collect();
@@ -197,7 +196,7 @@ impl Strategy {
     }
 }
 
-/// Whether `up` counts as one of `bet`: a come bet does, wherever it has travelled.
+/// Returns whether `up` counts toward the limit of `bet`. Come bets count on any number.
 const fn is_kind(up: Bet, bet: Bet) -> bool {
     matches!(
         (up, bet),
@@ -207,7 +206,7 @@ const fn is_kind(up: Bet, bet: Bet) -> bool {
 }
 
 impl Size {
-    /// The odds behind a flat bet of `flat`; `None` if the table takes none that are so small.
+    /// Returns the odds behind a stake of `flat`, or `None` if below the table's minimum.
     fn of(self, flat: Chips, stakes: Stakes) -> Option<Chips> {
         let wanted = match self {
             Self::Chips(amount) => amount.0,
@@ -221,12 +220,12 @@ impl Size {
 }
 
 impl Stakes {
-    /// Those of a bet that a player can make.
+    /// Returns the stakes that `choice` allows.
     pub const fn of(choice: &BetChoice) -> Self {
         Self { unit: choice.unit, minimum: choice.minimum, maximum: choice.maximum }
     }
 
-    /// Whether the table takes this amount.
+    /// Returns whether the table accepts `amount`.
     pub const fn take(self, amount: Chips) -> bool {
         self.minimum.0 <= amount.0
             && amount.0 <= self.maximum.0
@@ -252,7 +251,7 @@ mod tests {
     }
 
     #[test]
-    fn the_bets_that_are_missing_are_made() {
+    fn missing_bets_are_listed_in_order() {
         let molly = "pass 10\ncome 10, at most 2\nodds 2x";
         assert_eq!(missing(molly, None, &[]), "pass 10, come 10");
         assert_eq!(missing(molly, Some(6), &[("pass", 10)]), "come 10, odds:pass 20");
@@ -277,7 +276,7 @@ mod tests {
     }
 
     #[test]
-    fn what_comes_with_the_program_is_found_by_name() {
+    fn built_in_strategies_are_found_by_name() {
         for name in Strategy::names() {
             assert!(Strategy::named(name).is_some_and(|it| !it.parts.is_empty()), "{name}");
         }

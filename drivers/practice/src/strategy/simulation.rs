@@ -1,11 +1,11 @@
-//! Plays many hands by a strategy, at the table's own engine, and counts what comes of them.
+//! Monte Carlo simulation of a strategy on the real table engine.
 //!
-//! A hand lasts until the shooter sevens out. Hands are played in sessions. Each session has dice of its
-//! own and everything is counted in whole numbers, so the result depends on the seed, but not on how many
-//! threads share the work.
+//! A hand lasts until the shooter sevens out, and hands are grouped into sessions. Each session
+//! has its own dice and all counts are integers, so the result depends on the seed but not on the
+//! number of threads.
 //!
-//! The player never runs out of chips, which keeps every hand comparable. Besides it is counted in how
-//! many sessions a given bankroll would not have paid for all bets.
+//! The player never runs out of chips, which keeps hands comparable. The simulation separately
+//! counts the sessions in which a given bankroll would not have covered all bets.
 
 mod report;
 
@@ -22,45 +22,45 @@ use super::{Stakes, Strategy};
 use crate::hands::BadLine;
 pub use report::{Interval, Report};
 
-/// What is simulated.
+/// The parameters of a simulation.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Plan {
-    /// How many hands.
+    /// The number of hands.
     pub hands: u64,
-    /// How many of them make a session.
+    /// The number of hands per session.
     pub session: u64,
-    /// With how many chips a player begins a session.
+    /// The starting bankroll of each session.
     pub bankroll: Chips,
-    /// Decides all dice.
+    /// The seed for all dice.
     pub seed: u64,
-    /// How many threads share the work.
+    /// The number of worker threads.
     pub threads: usize,
 }
 
-/// The bets whose edge is the same: a stake on one bet, with the puck there.
+/// Groups bets with the same house edge: by bet, stake and point.
 type Kind = (Bet, Chips, Option<Number>);
 
-/// What came of some hands. All of it can be added up in any order.
+/// Aggregated results. Tallies can be merged in any order.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 struct Tally {
     rolls: u64,
-    /// What each hand won or lost, and how many did.
+    /// The number of hands by net result.
     nets: BTreeMap<i64, u64>,
-    /// How many rolls each hand had, and how many hands had so many.
+    /// The number of hands by length in rolls.
     lengths: BTreeMap<u64, u64>,
-    /// How often each bet was made.
+    /// The number of times that each bet was placed.
     made: BTreeMap<Kind, u64>,
-    /// Whole sessions.
+    /// The number of complete sessions.
     sessions: u64,
-    /// Sessions in which the bankroll did not suffice.
+    /// The number of sessions that exhausted the bankroll.
     ruined: u64,
 }
 
-/// Plays as planned. `progress` is told now and then how many hands are played.
+/// Runs the simulation. Calls `progress` after each session with the number of hands played.
 ///
 /// # Errors
 ///
-/// If a table with these rules does not take a bet of the strategy, whatever the dice do.
+/// Fails if a table with these rules never accepts one of the strategy's bets.
 pub fn run(
     strategy: &Strategy,
     rules: &Rules,
@@ -82,8 +82,8 @@ pub fn run(
             let hands = length.min(plan.hands - session * length);
             if let Err(bad) = player.play(session, hands) {
                 is_over.store(true, Ordering::Relaxed);
-                let mut refused = refused.lock().expect("nobody panics with it");
-                // Sessions begin in order, so this is the same one on any number of threads.
+                let mut refused = refused.lock().expect("the lock is not poisoned");
+                // Sessions start in order, so the same error wins for any number of threads.
                 if refused.as_ref().is_none_or(|(first, _)| session < *first) {
                     *refused = Some((session, bad));
                 }
@@ -99,20 +99,20 @@ pub fn run(
             tally.add(thread.join().expect("a simulation does not panic"));
         }
     });
-    match refused.into_inner().expect("nobody panics with it") {
+    match refused.into_inner().expect("the lock is not poisoned") {
         Some((_, bad)) => Err(bad),
         None => Ok(Report::of(&tally, rules, plan)),
     }
 }
 
-/// A player who keeps to a strategy.
+/// A player who follows a strategy.
 struct Player<'a> {
     strategy: &'a Strategy,
     plan: &'a Plan,
-    /// A table on which nothing has happened.
+    /// The initial state of the table.
     fresh: Hand,
     rng: Rng,
-    /// What the table takes behind flat bets that were up already. To ask it takes long.
+    /// A cache of the accepted odds by flat bet, which are slow to compute.
     odds: BTreeMap<(Bet, Chips, Option<Number>), Option<Stakes>>,
     tally: Tally,
 }
@@ -127,7 +127,7 @@ impl<'a> Player<'a> {
         Self { strategy, plan, fresh, rng, odds: BTreeMap::new(), tally: Tally::default() }
     }
 
-    /// Plays a session of so many hands.
+    /// Plays one session of `hands` hands.
     fn play(&mut self, session: u64, hands: u64) -> Result<(), BadLine> {
         let mut dice = self.rng.fork(&format!("session {session}"));
         let mut hand = self.fresh.clone();
@@ -143,13 +143,13 @@ impl<'a> Player<'a> {
                 }
                 let settlement = hand.roll(throw(&mut dice));
                 rolls += 1;
-                // If nothing has, no bet is missing that was not missing before. A 7 opens some.
+                // If nothing changed, no new bet can be missing. A 7 opens some bets.
                 has_changed = !settlement.resolved.is_empty()
                     || !settlement.moved.is_empty()
                     || settlement.point_before != settlement.point_after
                     || settlement.dice.total() == 7;
                 for stays in settlement.resolved.iter().filter(|resolved| resolved.stays) {
-                    // A winner that stays up is made once more.
+                    // A winning bet that stays up counts as placed again.
                     let kind = (stays.bet, stays.stake, settlement.point_before);
                     *self.tally.made.entry(kind).or_default() += 1;
                 }
@@ -173,7 +173,7 @@ impl<'a> Player<'a> {
         Ok(())
     }
 
-    /// Makes every bet that is missing and open.
+    /// Places every missing bet that is open.
     fn bet(&mut self, hand: &mut Hand, up: &mut Vec<(Bet, Chips)>) -> Result<(), BadLine> {
         loop {
             up.clear();
@@ -192,7 +192,7 @@ impl<'a> Player<'a> {
                     Ok(()) => {
                         let kind = (wanted.bet, wanted.amount, point);
                         *self.tally.made.entry(kind).or_default() += 1;
-                        // Only behind these can odds go at once.
+                        // Only put bets can take odds immediately.
                         is_done &= !matches!(wanted.bet, Bet::Put(_));
                     }
                     Err(Why::Table(refusal)) if is_early(&refusal) => {}
@@ -209,7 +209,7 @@ impl<'a> Player<'a> {
     }
 }
 
-/// Whether a bet is only not open yet.
+/// Returns whether the bet was refused only because it is not open yet.
 const fn is_early(refusal: &Refusal) -> bool {
     matches!(
         refusal,
@@ -265,7 +265,7 @@ mod tests {
     }
 
     #[test]
-    fn the_mean_is_what_the_house_keeps_of_the_bets() {
+    fn mean_matches_the_exact_house_edge() {
         for strategy in
             ["pass 10\nodds 2x", "point: place 5 10, place 6 12, field 5", "dont pass 10"]
         {
@@ -281,7 +281,7 @@ mod tests {
     }
 
     #[test]
-    fn a_bet_that_the_table_never_takes_is_named() {
+    fn bet_that_is_never_accepted_is_an_error() {
         let strategy = Strategy::parse(b"pass 10\nplace 6 10").unwrap();
         let bad = run(&strategy, &Rules::default(), &plan(1_000, 2), |_| {}).unwrap_err();
         assert!(

@@ -9,8 +9,8 @@
 //! item    kind u8 · length u32 · bytes
 //! ```
 //!
-//! Integers are little-endian. A missing, repeated, moved or changed frame cannot be decrypted, and
-//! an incomplete file has no last frame.
+//! Integers are little-endian. A missing, repeated, reordered or modified frame fails decryption,
+//! and a truncated file has no last frame.
 
 use std::io::{ErrorKind, Read, Write as _};
 
@@ -25,27 +25,28 @@ use crate::journal::Origin;
 
 const MAGIC: [u8; 8] = *b"BITCRBAK";
 const VERSION: u32 = 1;
-/// Bytes of a header.
+/// The size of a header.
 pub const HEADER_BYTES: usize = 8 + 4 + 32 + 32 + 8 + 8 + 16;
-/// The bytes of items after which a frame is written.
+/// A frame is written once its items reach this size.
 const FRAME_BYTES: usize = 1024 * 1024;
-/// The most bytes of a frame: its items, the longest record and the tag.
-const LONGEST_FRAME: usize = 8 * 1024 * 1024;
+/// The maximum size of a frame: its items, the longest record and the tag.
+const MAX_FRAME_BYTES: usize = 8 * 1024 * 1024;
 pub(super) const GENESIS: u8 = 0;
 pub(super) const RECORD: u8 = 1;
 const ITEM_BYTES: usize = 5;
 const _: () = assert!(
-    FRAME_BYTES + ITEM_BYTES + bitcraps_protocol::wire::limits::RECORD_BYTES + 16 <= LONGEST_FRAME
+    FRAME_BYTES + ITEM_BYTES + bitcraps_protocol::wire::limits::RECORD_BYTES + 16
+        <= MAX_FRAME_BYTES
 );
 
-/// The unencrypted beginning of a backup.
+/// The unencrypted header of a backup.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Header {
     /// Its network and key.
     pub origin: Origin,
-    /// When it was made, in seconds since the Unix epoch.
+    /// The creation time, in Unix seconds.
     pub created: u64,
-    /// It contains what came after this height; everything if that is 0.
+    /// The backup covers the blocks above this height; 0 for a full backup.
     pub after: Height,
     /// A random value that makes the encryption key unique.
     pub salt: [u8; 16],
@@ -65,7 +66,7 @@ impl Header {
         bytes.try_into().expect("the fields above are as long as the header")
     }
 
-    /// Decodes a header; `None` if the bytes are not a valid one.
+    /// Decodes a header, or returns `None` if it is invalid.
     pub fn decode(bytes: &[u8; HEADER_BYTES]) -> Option<Self> {
         let mut rest = &bytes[..];
         let mut take = |count: usize| {
@@ -82,7 +83,7 @@ impl Header {
         is_ours.then_some(Self { origin: Origin { network, peer }, created, after, salt })
     }
 
-    /// The cipher of this backup. The salt gives each backup its own key.
+    /// Derives the cipher. The salt gives each backup its own key.
     fn cipher(&self, keypair: &Keypair) -> ChaCha20Poly1305 {
         let secret = Hash::of_bytes("bitcraps 2026 backup key", &*keypair.seed());
         let mut hasher = Hasher::new_keyed(&secret.0);
@@ -99,7 +100,7 @@ fn nonce(number: u64, is_last: bool) -> [u8; 12] {
     nonce
 }
 
-/// Writes a backup from front to back.
+/// Writes a backup sequentially.
 pub(super) struct Writer<'a> {
     file: Box<dyn Unfinished + 'a>,
     header: [u8; HEADER_BYTES],
@@ -135,7 +136,7 @@ impl<'a> Writer<'a> {
         if self.items.len() >= FRAME_BYTES { self.frame(false) } else { Ok(()) }
     }
 
-    /// Appends bytes that need not be a whole item, and ends the frame.
+    /// Appends raw bytes, which need not form an item, and ends the frame.
     #[cfg(any(test, feature = "fuzzing"))]
     pub(super) fn end_frame_with(&mut self, bytes: &[u8]) -> Result<(), BackupError> {
         self.items.extend_from_slice(bytes);
@@ -165,7 +166,7 @@ impl<'a> Writer<'a> {
     }
 }
 
-/// Reads a backup from front to back.
+/// Reads a backup sequentially.
 pub(super) struct Reader<'a> {
     pub(super) backup: Backup,
     file: Box<dyn Read + 'a>,
@@ -197,7 +198,7 @@ impl<'a> Reader<'a> {
         if (decoded.origin, decoded.created, decoded.after) != claims {
             return Err(BackupError::Damaged {
                 name: name.clone(),
-                what: "it was replaced by another one",
+                what: "it was replaced after it was listed",
             });
         }
         let cipher = decoded.cipher(keypair);
@@ -205,7 +206,7 @@ impl<'a> Reader<'a> {
         Ok(Self { backup, file, header, cipher, number: 0, items, at: 0, was_last: false })
     }
 
-    /// The next item; `None` at the end of a complete file.
+    /// Returns the next item, or `None` at the end of a complete file.
     pub(super) fn item(&mut self) -> Result<Option<(u8, Vec<u8>)>, BackupError> {
         while self.at == self.items.len() {
             if self.was_last {
@@ -227,14 +228,14 @@ impl<'a> Reader<'a> {
     fn at_end(&mut self) -> Result<Option<(u8, Vec<u8>)>, BackupError> {
         let mut more = [0];
         let follows = read_exact(&mut self.file, &mut more, &self.backup.name)?;
-        if follows { Err(self.damaged("there is more after its end")) } else { Ok(None) }
+        if follows { Err(self.damaged("it has trailing data")) } else { Ok(None) }
     }
 
     fn frame(&mut self) -> Result<(), BackupError> {
         let mut length = [0; 4];
         self.fill(&mut length)?;
         let length = u32::from_le_bytes(length) as usize;
-        if length > LONGEST_FRAME {
+        if length > MAX_FRAME_BYTES {
             return Err(self.damaged("a frame is too long"));
         }
         let mut sealed = vec![0; length];
@@ -247,7 +248,7 @@ impl<'a> Reader<'a> {
             Ok(items) => (items, false),
             Err(_) => match open(true) {
                 Ok(items) => (items, true),
-                Err(_) => return Err(self.damaged("its content was changed")),
+                Err(_) => return Err(self.damaged("its content was modified")),
             },
         };
         (self.items, self.at, self.was_last) = (items, 0, was_last);
@@ -265,15 +266,14 @@ impl<'a> Reader<'a> {
     }
 }
 
-/// Fills `bytes`. Returns false if the file ends before; other errors are returned as such.
+/// Fills `bytes`. Returns `false` on an early end of file.
 fn read_exact(file: &mut dyn Read, bytes: &mut [u8], name: &str) -> Result<bool, BackupError> {
     match file.read_exact(bytes) {
         Ok(()) => Ok(true),
         Err(error) if error.kind() == ErrorKind::UnexpectedEof => Ok(false),
-        Err(error) if error.kind() == ErrorKind::InvalidData => Err(BackupError::Damaged {
-            name: name.to_owned(),
-            what: "its parts do not fit together",
-        }),
+        Err(error) if error.kind() == ErrorKind::InvalidData => {
+            Err(BackupError::Damaged { name: name.to_owned(), what: "its parts are inconsistent" })
+        }
         Err(error) => Err(BackupError::io(name, "read")(error)),
     }
 }

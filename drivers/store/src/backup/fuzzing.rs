@@ -1,4 +1,4 @@
-//! The fuzz target `backup`: sets of backups with any content behind valid encryption.
+//! The fuzz target `backup`: sets of validly encrypted backups with arbitrary content.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Read, Write};
@@ -25,7 +25,7 @@ use crate::journal::Origin;
 const MAX_BACKUPS: u64 = 4;
 const MAX_STEPS: u64 = 8;
 const STEP_KINDS: u64 = 8;
-/// Heights and times are small, so that backups often fit together.
+/// Heights and times are small, so that backups often form chains.
 const HEIGHTS: u64 = 12;
 const TIMES: u64 = 4;
 
@@ -38,13 +38,13 @@ pub const TARGET: fuzzing::Target = fuzzing::Target { name: "backup", body: back
 
 /// Fuzzes the listing and reading of backups.
 ///
-/// The input chooses up to four backups: their names, headers and frames, and items that are
-/// genuine, changed or arbitrary. They are encrypted with the right key, and then perhaps damaged.
+/// The input selects up to four backups: their names, headers, frames, and genuine, modified or
+/// arbitrary items. They are encrypted with the right key and may then be corrupted.
 ///
-/// Every file is listed or reported. A chain goes back to a full backup without a gap or a repeat,
-/// and nothing that the newest backup needs is obsolete. Reading a chain agrees with a reference
-/// that knows what was written: it fails if a file is damaged or malformed, and otherwise yields
-/// the written genesis and records.
+/// Every file is listed or reported. A chain leads back to a full backup without gaps or repeats,
+/// and nothing that the newest backup needs is obsolete. Reading a chain matches a reference
+/// model: it fails if a file is damaged or malformed, and otherwise yields the genesis and records
+/// that were written.
 pub fn backup(bytes: &[u8]) {
     let mut choices = Choices::new(bytes);
     // Also for the empty input, which the fuzzer runs first to fill caches.
@@ -142,8 +142,8 @@ fn check_reading(store: &Memory, chain: &[Backup], written: &BTreeMap<String, Wr
     assert_eq!(read.ok(), expected(chain, written), "{chain:?}");
 }
 
-/// The reference: the genesis, records and height of a chain, or `None` if it must be refused.
-/// Leaves out the records that complete a snapshot, which are kept only if its parts match.
+/// The reference model: the genesis, records and height of a chain, or `None` if it must be
+/// rejected. Omits the records that complete a snapshot, which are read only if its parts match.
 fn expected(
     chain: &[Backup],
     written: &BTreeMap<String, Written>,
@@ -199,7 +199,7 @@ fn genuine_records() -> Vec<Record> {
     records
 }
 
-/// A target in memory.
+/// An in-memory target.
 #[derive(Debug, Default)]
 struct Memory(Mutex<BTreeMap<String, Vec<u8>>>);
 

@@ -1,13 +1,11 @@
-//! Backups of a node: the genesis, and the blocks and snapshots in its journal, encrypted for the
-//! node's own key. They contain nothing that cannot be verified, and so none of a validator's
-//! votes: a restored validator counts as one that lost its journal.
+//! Node backups: the genesis and the journal's blocks and snapshots, encrypted with the node's own
+//! key. They contain only verifiable data and therefore none of a validator's votes: a restored
+//! validator is treated as having lost its journal.
 //!
-//! A full backup contains everything. One *since* a height contains only what came later, and needs
-//! the earlier ones back to a full backup. Restoring needs the identity, so keep its recovery
-//! phrase.
+//! An incremental backup contains only what came after a given height, and needs its predecessors
+//! back to a full backup. Restoring requires the identity, so keep its recovery phrase.
 //!
-//! Backups are stored in a [`Target`]: a [`Directory`], or any other store that keeps bytes under a
-//! name.
+//! Backups are stored in a [`Target`]: a [`Directory`], or any other store of named blobs.
 
 mod file;
 #[cfg(any(test, feature = "fuzzing"))]
@@ -31,21 +29,21 @@ use file::{GENESIS, RECORD, Reader, Writer};
 pub use file::{HEADER_BYTES, Header};
 pub use target::{Directory, Found, Target, Unfinished};
 
-/// The ending of the names of backups.
+/// The file name suffix of backups.
 pub const EXTENSION: &str = ".backup";
-/// How many records are restored between two syncs.
+/// The number of records restored per sync.
 const BATCH: usize = 256;
 
 /// A backup in a target.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Backup {
-    /// Its name there.
+    /// Its name in the target.
     pub name: String,
     /// Its network and key.
     pub origin: Origin,
-    /// When it was made, in seconds since the Unix epoch.
+    /// The creation time, in Unix seconds.
     pub created: u64,
-    /// It contains what came after this height; everything if that is 0.
+    /// The backup covers the blocks above this height; 0 for a full backup.
     pub after: Height,
     /// The height of the newest block in it, or in the backups before it.
     pub newest: Height,
@@ -53,7 +51,7 @@ pub struct Backup {
     pub bytes: u64,
 }
 
-/// Why a backup cannot be made or used. Nothing has changed.
+/// An error creating or using a backup. Nothing was changed.
 #[derive(Debug, thiserror::Error)]
 pub enum BackupError {
     /// A file or store could not be read or written.
@@ -69,15 +67,15 @@ pub enum BackupError {
     /// The journal cannot be read.
     #[error(transparent)]
     Journal(#[from] JournalError),
-    /// It is not a backup, or has a format that this version does not read.
+    /// The file is not a backup or has an unsupported format.
     #[error("{name} is not a backup that this version can read")]
     NotBackup {
         /// Its name.
         name: String,
     },
-    /// It was made with another key.
+    /// The backup was created with another key.
     #[error(
-        "{name} belongs to key {peer}; restore with that identity, from its recovery phrase: \
+        "{name} belongs to key {peer}; first import that identity from its recovery phrase: \
          bitcraps key import"
     )]
     Foreign {
@@ -86,12 +84,12 @@ pub enum BackupError {
         /// The key.
         peer: PeerId,
     },
-    /// It was changed or is incomplete.
+    /// The backup was modified or is incomplete.
     #[error("{name} is damaged: {what}; use another backup")]
     Damaged {
         /// Its name.
         name: String,
-        /// What is wrong.
+        /// The reason.
         what: &'static str,
     },
     /// An earlier backup that it needs is missing.
@@ -99,10 +97,10 @@ pub enum BackupError {
     Missing {
         /// Its name.
         name: String,
-        /// The height up to which the missing one goes.
+        /// The height at which the missing backup ends.
         height: Height,
     },
-    /// There already is a journal where it would be restored.
+    /// The destination already has a journal.
     #[error("{path} already exists; restore into another data directory", path = .path.display())]
     Exists {
         /// The path.
@@ -111,7 +109,7 @@ pub enum BackupError {
 }
 
 impl BackupError {
-    /// The error of an operation, such as `write`, at `place`.
+    /// Returns a function that wraps the error of an operation, such as `write`, at `place`.
     pub fn io(place: &str, doing: &'static str) -> impl FnOnce(io::Error) -> Self + use<> {
         let place = place.to_owned();
         move |source| Self::Io { place, doing, source }
@@ -122,9 +120,9 @@ impl BackupError {
     }
 }
 
-/// Makes a backup of the node in `data_dir`, which may be running, and stores it in `target`. It
-/// contains what came after the height `after`, or everything if that is 0 or if the node has
-/// removed later blocks. `created` is the present time.
+/// Backs up the node in `data_dir`, which may be running, to `target`. The backup covers the
+/// blocks above `after`. It is a full backup if `after` is 0 or the node has pruned later blocks.
+/// `created` is the current Unix time in seconds.
 pub fn create(
     data_dir: &Path,
     genesis: &[u8],
@@ -156,14 +154,14 @@ pub fn create(
     if let Some(failure) = recovery.into_failure() {
         return Err(failure.into());
     }
-    // The salt keeps apart two that are made in the same second.
+    // The salt distinguishes backups created in the same second.
     let salt = u32::from_le_bytes([salt[0], salt[1], salt[2], salt[3]]);
     let name = format!("{created}-{salt:08x}-{}-{}{EXTENSION}", after.0, newest.0);
     let bytes = writer.end(&name)?;
     Ok(Backup { name, origin, created, after, newest, bytes })
 }
 
-/// Whether the node's journal has the block after the height `after`.
+/// Returns whether the journal still has the block above `after`.
 fn reaches_back_to(
     data_dir: &Path,
     (keypair, network): (&Keypair, Hash),
@@ -178,8 +176,8 @@ fn reaches_back_to(
     Ok(first.is_none_or(|first| first <= after.next()))
 }
 
-/// Whether a record belongs into a backup of what came after a height. A snapshot goes with its
-/// checkpoint: `checkpoints` are those in the backup.
+/// Returns whether `record` belongs in a backup of the blocks above `after`. A snapshot is
+/// included with its checkpoint; `checkpoints` collects those included so far.
 fn belongs(record: &Record, after: Height, checkpoints: &mut BTreeSet<Hash>) -> bool {
     if let Label::Block(height) = record.label {
         return height > after;
@@ -206,9 +204,9 @@ fn belongs(record: &Record, after: Height, checkpoints: &mut BTreeSet<Hash>) -> 
 /// The content of a target.
 #[derive(Debug, Default)]
 pub struct Listing {
-    /// The backups, oldest first. What they say of themselves is verified only when they are read.
+    /// The backups, oldest first. Their metadata is not verified until they are read.
     pub backups: Vec<Backup>,
-    /// Why others with the name of a backup cannot be read.
+    /// The errors for files that are named like backups but cannot be read.
     pub unreadable: Vec<BackupError>,
 }
 
@@ -216,7 +214,7 @@ pub struct Listing {
 pub fn list(target: &dyn Target) -> Result<Listing, BackupError> {
     let mut listing = Listing::default();
     for found in target.list()? {
-        match found.and_then(look_at) {
+        match found.and_then(parse_backup) {
             Ok(backup) => listing.backups.push(backup),
             Err(error) => listing.unreadable.push(error),
         }
@@ -225,7 +223,7 @@ pub fn list(target: &dyn Target) -> Result<Listing, BackupError> {
     Ok(listing)
 }
 
-fn look_at(found: Found) -> Result<Backup, BackupError> {
+fn parse_backup(found: Found) -> Result<Backup, BackupError> {
     let Found { name, header, bytes } = found;
     let newest = name.strip_suffix(EXTENSION).and_then(|stem| stem.rsplit('-').next());
     let newest = newest.and_then(|number| number.parse().ok()).map(Height);
@@ -237,7 +235,7 @@ fn look_at(found: Found) -> Result<Backup, BackupError> {
     }
 }
 
-/// The backups needed to restore `last`: a full one, those that follow it, and `last` itself.
+/// Returns the backups needed to restore `last`, from a full backup up to `last` itself.
 pub fn chain(backups: &[Backup], last: &Backup) -> Result<Vec<Backup>, BackupError> {
     let mut chain = vec![last.clone()];
     while let Some(first) = chain.last().filter(|first| first.after > Height(0)) {
@@ -256,8 +254,8 @@ pub fn chain(backups: &[Backup], last: &Backup) -> Result<Vec<Backup>, BackupErr
     Ok(chain)
 }
 
-/// The backups that can be removed: those made before the time `oldest` that neither a later one
-/// nor the newest one needs.
+/// Returns the backups that can be removed: those created before `oldest` that are needed neither
+/// by a later backup nor by the newest one.
 pub fn obsolete(backups: &[Backup], oldest: u64) -> Vec<Backup> {
     let mut needed = Vec::new();
     for backup in backups.iter().filter(|it| it.created >= oldest).chain(backups.last()) {
@@ -266,8 +264,8 @@ pub fn obsolete(backups: &[Backup], oldest: u64) -> Vec<Backup> {
     backups.iter().filter(|it| it.created < oldest && !needed.contains(it)).cloned().collect()
 }
 
-/// Reads the records in a chain of backups, in order. Everything is authenticated as it is read. An
-/// error ends the iteration, and [`finish`](Self::finish) returns it.
+/// An iterator over the records in a chain of backups, which authenticates them as it reads. An
+/// error ends the iteration and is returned by [`finish`](Self::finish).
 pub struct Records<'a> {
     target: &'a dyn Target,
     waiting: Vec<Backup>,
@@ -280,7 +278,7 @@ pub struct Records<'a> {
 }
 
 impl<'a> Records<'a> {
-    /// Starts to read a chain of backups in `target`.
+    /// Opens a chain of backups in `target`.
     pub fn open(target: &'a dyn Target, chain: &[Backup], keypair: &Keypair) -> Self {
         let mut waiting = chain.to_vec();
         waiting.reverse();
@@ -298,21 +296,20 @@ impl<'a> Records<'a> {
         }
     }
 
-    /// The genesis, which comes before the first record.
+    /// Reads the genesis, which precedes the first record.
     pub fn genesis(&mut self) -> Result<Vec<u8>, BackupError> {
         let first = self.advance()?;
         assert!(first.is_none() || self.genesis.is_some(), "records come after the genesis");
         self.genesis.clone().ok_or_else(|| BackupError::NotBackup { name: "it".into() })
     }
 
-    /// Reads the rest. Returns the height of the newest block, or the error that ended the
-    /// iteration.
+    /// Reads the rest. Returns the newest block's height, or the error that ended iteration.
     pub fn finish(mut self) -> Result<Height, BackupError> {
         while self.next().is_some() {}
         self.failure.take().map_or(Ok(self.newest), Err)
     }
 
-    /// The next record. `None` at the end, and once after the first genesis.
+    /// Returns the next record, or `None` at the end and once after the first genesis.
     fn advance(&mut self) -> Result<Option<Record>, BackupError> {
         loop {
             let Some(reader) = &mut self.reader else {
@@ -351,11 +348,11 @@ impl<'a> Records<'a> {
                     return Ok(Some(record));
                 }
                 Some(_) => {
-                    return Err(damaged("it contains items that this version does not know"));
+                    return Err(damaged("it contains an unknown item type"));
                 }
                 None => {
                     if self.newest != reader.backup.newest {
-                        return Err(damaged("its name shows another height"));
+                        return Err(damaged("the height in its name does not match its content"));
                     }
                     self.reader = None;
                 }
@@ -384,7 +381,7 @@ impl Iterator for Records<'_> {
 }
 
 /// Writes a new journal in `data_dir` from a verified chain of backups. The journal records that
-/// the key's votes are lost. Fails if there is a journal already.
+/// the key's votes are lost. Fails if a journal already exists.
 pub fn restore(
     data_dir: &Path,
     (target, chain): (&dyn Target, &[Backup]),
@@ -436,7 +433,7 @@ mod tests {
         Keypair::from_seed([3; 32])
     }
 
-    /// A data directory whose journal has so many records.
+    /// Creates a data directory whose journal has `records` records.
     fn data_dir(records: u64) -> tempfile::TempDir {
         let directory = tempfile::tempdir().unwrap();
         let journal_dir = journal::directory(directory.path());
@@ -445,8 +442,7 @@ mod tests {
         directory
     }
 
-    /// Overridden is the one entry that can be made without a whole network; it is a promise's
-    /// kin, and so must not be in a backup.
+    /// Appends `Overridden` entries, which need no network and, like votes, are never backed up.
     fn append(data_dir: &Path, records: u64) {
         let origin = Origin { network: NETWORK, peer: keypair().peer() };
         let recovery = Recovery::open(&journal::directory(data_dir), origin).unwrap();
@@ -510,7 +506,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_newer_backup_needs_is_kept() {
+    fn dependencies_of_newer_backups_are_not_obsolete() {
         let origin = Origin { network: NETWORK, peer: keypair().peer() };
         let backup = |created, after, newest| Backup {
             name: format!("{created}"),
@@ -540,7 +536,7 @@ mod tests {
     }
 
     #[test]
-    fn a_chain_passes_backups_of_one_second_without_new_blocks() {
+    fn chain_handles_empty_backups_from_the_same_second() {
         let origin = Origin { network: NETWORK, peer: keypair().peer() };
         let backup = |name: &str, after| {
             let (name, after) = (name.to_owned(), Height(after));
@@ -551,7 +547,7 @@ mod tests {
     }
 
     #[test]
-    fn what_cannot_be_read_is_named_and_hides_no_other() {
+    fn unreadable_backups_are_reported_without_hiding_others() {
         let (from, target) = (data_dir(1), tempfile::tempdir().unwrap());
         let backup = made(from.path(), target.path(), 10);
         let whole = fs::read(target.path().join(&backup.name)).unwrap();
@@ -572,7 +568,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_never_finished_is_in_no_list_and_can_be_removed() {
+    fn unfinished_backups_are_unlisted_and_removable() {
         let target = tempfile::tempdir().unwrap();
         let kept = Directory::new(target.path());
         let origin = Origin { network: NETWORK, peer: keypair().peer() };
@@ -584,7 +580,7 @@ mod tests {
         };
         drop(begin());
         assert_eq!(kept.leftovers(11).unwrap(), Vec::<String>::new(), "it cleans up");
-        // As a crash leaves it.
+        // Simulate a crash.
         std::mem::forget(begin());
         assert!(kept.list().unwrap().is_empty());
         assert_eq!(kept.leftovers(10).unwrap(), Vec::<String>::new(), "it may still be written");

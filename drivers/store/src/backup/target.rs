@@ -1,4 +1,4 @@
-//! The places that store backups.
+//! Storage backends for backups.
 
 use std::fmt;
 use std::fs::{self, File};
@@ -8,19 +8,19 @@ use std::path::{Path, PathBuf};
 use super::{BackupError, EXTENSION, HEADER_BYTES, Header};
 use crate::files;
 
-/// The ending of the names of unfinished backups.
+/// The file name suffix of unfinished backups.
 const UNFINISHED: &str = ".unfinished";
 
-/// A place that stores backups. Each is either complete or not there.
+/// A storage backend for backups. Each backup is stored atomically.
 pub trait Target: fmt::Debug + Send + Sync {
-    /// Its name in messages.
+    /// Returns its location, for messages.
     fn place(&self) -> String;
 
-    /// All backups in it, in any order, each with its header or the reason why it cannot be read.
-    /// Empty if the place does not exist yet.
+    /// Lists all backups in any order, each with its header or a read error. The list is empty if
+    /// the location does not exist yet.
     fn list(&self) -> Result<Vec<Result<Found, BackupError>>, BackupError>;
 
-    /// Starts to write a backup, which is stored only once it is [finished](Unfinished::finish).
+    /// Starts writing a backup, which is stored only once it is [finished](Unfinished::finish).
     fn begin(&self, header: &Header) -> Result<Box<dyn Unfinished + '_>, BackupError>;
 
     /// Opens a backup for reading. Read errors of the kind `InvalidData` mean that it is damaged.
@@ -29,18 +29,17 @@ pub trait Target: fmt::Debug + Send + Sync {
     /// Removes a backup.
     fn remove(&self, name: &str) -> Result<(), BackupError>;
 
-    /// The names of what is left of backups that were begun before `began` (Unix seconds) and never
-    /// finished. They are of no use and not part of [`list`](Self::list).
+    /// Lists the unfinished backups started before `began` (Unix seconds). They are unusable and
+    /// not included in [`list`](Self::list).
     fn leftovers(&self, began: u64) -> Result<Vec<String>, BackupError>;
 
     /// Removes one of the [`leftovers`](Self::leftovers).
     fn remove_leftover(&self, name: &str) -> Result<(), BackupError>;
 }
 
-/// A backup that is being written. If it is dropped unfinished, it tries to remove what it has
-/// written.
+/// A backup being written. If dropped unfinished, it tries to remove the partial data.
 pub trait Unfinished: Write {
-    /// The name, in messages, of the place where it is written.
+    /// Returns its location, for messages.
     fn place(&self) -> String;
 
     /// Makes everything durable and stores it as the backup `name`.
@@ -52,23 +51,23 @@ pub trait Unfinished: Write {
 pub struct Found {
     /// Its name.
     pub name: String,
-    /// Its header, not decoded; `None` if it is shorter than that.
+    /// Its encoded header, or `None` if the backup is too short.
     pub header: Option<[u8; HEADER_BYTES]>,
-    /// Its size.
+    /// Its size in bytes.
     pub bytes: u64,
 }
 
-/// Backups as files in a directory.
+/// A target that stores backups as files in a directory.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Directory(PathBuf);
 
 impl Directory {
-    /// The directory at `path`, which is created with the first backup.
+    /// Returns the target at `path`. The directory is created with the first backup.
     pub fn new(path: &Path) -> Self {
         Self(path.to_owned())
     }
 
-    /// The names in it that end in `suffix`.
+    /// Returns the file names that end in `suffix`.
     fn names(&self, suffix: &str) -> Result<Vec<String>, BackupError> {
         let reading = || BackupError::at(&self.0, "read");
         let entries = match fs::read_dir(&self.0) {
@@ -112,7 +111,7 @@ impl Target for Directory {
         let mut options = files::private();
         let file = options.write(true).create_new(true).open(&path);
         let file = file.map_err(BackupError::at(&path, "create"))?;
-        Ok(Box::new(Growing { directory: &self.0, path, file, is_finished: false }))
+        Ok(Box::new(PartialFile { directory: &self.0, path, file, is_finished: false }))
     }
 
     fn open(&self, name: &str) -> Result<Box<dyn Read + '_>, BackupError> {
@@ -137,20 +136,20 @@ impl Target for Directory {
     }
 }
 
-/// When an unfinished backup was begun: the number at the beginning of its name.
+/// Parses the start time from the name of an unfinished backup.
 fn began_at(name: &str) -> Option<u64> {
     let end = name.find(|character: char| !character.is_ascii_digit())?;
     name[..end].parse().ok()
 }
 
-struct Growing<'a> {
+struct PartialFile<'a> {
     directory: &'a Path,
     path: PathBuf,
     file: File,
     is_finished: bool,
 }
 
-impl Write for Growing<'_> {
+impl Write for PartialFile<'_> {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         self.file.write(bytes)
     }
@@ -160,7 +159,7 @@ impl Write for Growing<'_> {
     }
 }
 
-impl Unfinished for Growing<'_> {
+impl Unfinished for PartialFile<'_> {
     fn place(&self) -> String {
         self.path.display().to_string()
     }
@@ -173,7 +172,7 @@ impl Unfinished for Growing<'_> {
     }
 }
 
-impl Drop for Growing<'_> {
+impl Drop for PartialFile<'_> {
     fn drop(&mut self) {
         if !self.is_finished {
             // If it cannot be removed, it is listed as a leftover.

@@ -1,4 +1,4 @@
-//! Writes what final blocks did into the books of accounts and banks.
+//! Records the effects of final blocks in the books of accounts and banks.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,12 +11,14 @@ use bitcraps_protocol::wire::encode;
 use redb::{ReadableTable as _, ReadableTableMetadata as _, Table, WriteTransaction};
 
 use super::HistoryError;
-use super::entry::{Book, Entry, Owner, Session, What};
+use super::entry::{Book, Entry, EntryKind, Owner, Session};
 use super::replay::Executed;
-use super::store::{AT_TABLES, BOOKS, CHECKPOINTS, ENTRIES, Facts, ROLLS, SEATS, SESSIONS, stored};
+use super::store::{
+    AT_TABLES, BOOKS, CHECKPOINTS, Coverage, ENTRIES, ROLLS, SEATS, SESSIONS, stored,
+};
 
 /// Writes one batch.
-pub(super) struct Pen<'t> {
+pub(super) struct BatchWriter<'t> {
     books: Table<'t, &'static [u8], &'static [u8]>,
     entries: Table<'t, (u32, u64), &'static [u8]>,
     at_tables: Table<'t, (u32, u32, u64), ()>,
@@ -24,20 +26,20 @@ pub(super) struct Pen<'t> {
     seats: Table<'t, (u32, u32), u64>,
     rolls: Table<'t, (u32, u64), u64>,
     checkpoints: Table<'t, u64, u64>,
-    /// The books that this batch uses, which are written at its end.
+    /// The books touched by this batch, written back when it finishes.
     open: BTreeMap<Owner, Book>,
-    facts: Option<Facts>,
+    facts: Option<Coverage>,
 }
 
-/// The block that is being written.
+/// The block being written.
 #[derive(Clone, Copy)]
-struct At {
+struct Stamp {
     height: u64,
     time: u64,
 }
 
 impl Owner {
-    /// The key of its book.
+    /// Returns the database key of its book.
     pub(super) fn key(self) -> Vec<u8> {
         match self {
             Self::Account(PeerId(key)) => [&[0][..], &key].concat(),
@@ -45,7 +47,7 @@ impl Owner {
         }
     }
 
-    /// The table of a bank's key.
+    /// Returns the table number in a bank's key.
     fn bank(key: &[u8]) -> Option<u32> {
         match key {
             [1, table @ ..] => Some(u32::from_be_bytes(table.try_into().ok()?)),
@@ -54,7 +56,7 @@ impl Owner {
     }
 }
 
-impl<'t> Pen<'t> {
+impl<'t> BatchWriter<'t> {
     pub(super) fn open(writing: &'t WriteTransaction) -> Result<Self, HistoryError> {
         Ok(Self {
             books: writing.open_table(BOOKS)?,
@@ -69,20 +71,20 @@ impl<'t> Pen<'t> {
         })
     }
 
-    /// Writes the totals. Returns how far history reaches, if that has changed.
-    pub(super) fn finish(mut self) -> Result<Option<Facts>, HistoryError> {
+    /// Writes the totals. Returns the new coverage, if it changed.
+    pub(super) fn finish(mut self) -> Result<Option<Coverage>, HistoryError> {
         for (owner, book) in std::mem::take(&mut self.open) {
             self.books.insert(&*owner.key(), &*encode(&book))?;
         }
         Ok(self.facts)
     }
 
-    /// How far history reaches from here on.
-    pub(super) const fn reaches(&mut self, facts: Facts) {
+    /// Sets the coverage as of this batch.
+    pub(super) const fn set_coverage(&mut self, facts: Coverage) {
         self.facts = Some(facts);
     }
 
-    /// A replay can begin at this position with the state of this height.
+    /// Records that a replay can start at `position` with the state at `height`.
     pub(super) fn checkpoint(
         &mut self,
         height: Height,
@@ -92,15 +94,15 @@ impl<'t> Pen<'t> {
         Ok(())
     }
 
-    /// Carries in what a state holds and no block here explains: all of it when history begins, or
-    /// what blocks changed that are `missing` here, from the first to the last height.
+    /// Records the balances in `state` that no indexed block explains: all of them when history
+    /// starts, or the changes made by the `missing` blocks (an inclusive range of heights).
     pub(super) fn carry_in(
         &mut self,
         state: &State,
         slot: Slot,
         missing: Option<(u64, u64)>,
     ) -> Result<(), HistoryError> {
-        let at = At { height: slot.height.0, time: slot.time.as_millis() };
+        let at = Stamp { height: slot.height.0, time: slot.time.as_millis() };
         for (peer, account) in state.accounts() {
             self.carry(at, Owner::Account(peer), 0, account.balance, missing)?;
         }
@@ -122,7 +124,7 @@ impl<'t> Pen<'t> {
 
     fn carry(
         &mut self,
-        at: At,
+        at: Stamp,
         owner: Owner,
         table: u32,
         now: Chips,
@@ -130,12 +132,12 @@ impl<'t> Pen<'t> {
     ) -> Result<(), HistoryError> {
         match difference(self.book(owner)?.balance, now) {
             0 => Ok(()),
-            change => self.note(at, owner, table, change, What::Carried { missing }),
+            change => self.note(at, owner, table, change, EntryKind::Carried { missing }),
         }
     }
 
-    /// The sessions of those who sit in `state` go on, and all others have ended.
-    fn carry_seats(&mut self, at: At, state: &State) -> Result<(), HistoryError> {
+    /// Continues the sessions of the players seated in `state`, and ends all others.
+    fn carry_seats(&mut self, at: Stamp, state: &State) -> Result<(), HistoryError> {
         let mut taken = BTreeSet::new();
         for (id, entry) in state.tables() {
             for seat in entry.table.seats() {
@@ -160,13 +162,13 @@ impl<'t> Pen<'t> {
         Ok(())
     }
 
-    /// Writes what a block did; `state` is the state after it.
+    /// Records the effects of a block. `state` is the state after it.
     pub(super) fn block(&mut self, executed: &Executed, state: &State) -> Result<(), HistoryError> {
         let Executed { decided, effects, rules } = executed;
         let header = &decided.block.header;
         let body = Body::of(header, &decided.block.body);
         let body = body.ok_or(HistoryError::Journal("a final block has no body".into()))?;
-        let at = At { height: header.height.0, time: header.time.as_millis() };
+        let at = Stamp { height: header.height.0, time: header.time.as_millis() };
         let mut at_tables = BTreeSet::new();
         for ((id, ..), (settlement, bank)) in effects.settled.iter().zip(&effects.settlements) {
             let rules = rules.get(id).ok_or(HistoryError::Damaged("a table has no rules"))?;
@@ -180,8 +182,9 @@ impl<'t> Pen<'t> {
             body.transactions.iter().zip(executed.iter().zip(balances))
         {
             let transaction = signed.read();
-            let transaction = transaction
-                .map_err(|_| HistoryError::Journal("a final transaction cannot be read".into()))?;
+            let transaction = transaction.map_err(|_| {
+                HistoryError::Journal("a final transaction cannot be decoded".into())
+            })?;
             let change = difference(self.book(Owner::Account(*sender))?.balance, *balance);
             let operation = &transaction.operation;
             at_tables.extend(operation.place().map(|(id, _)| (id, *sender)));
@@ -196,10 +199,10 @@ impl<'t> Pen<'t> {
         Ok(())
     }
 
-    /// Writes what a roll paid to players, and what it did to the bank.
+    /// Records a roll's payouts and its effect on the bank.
     fn roll(
         &mut self,
-        at: At,
+        at: Stamp,
         id: TableId,
         settlement: &Settlement,
         results: Vec<(Player, RollResult)>,
@@ -214,7 +217,7 @@ impl<'t> Pen<'t> {
             }
             let peer = PeerId(player.0);
             let credited = bets.iter().map(|bet| i128::from(bet.credited.0)).sum();
-            let what = What::Rolled { round, dice, bets };
+            let what = EntryKind::Rolled { round, dice, bets };
             self.note(at, Owner::Account(peer), id.0, credited, what)?;
             let book = self.book(Owner::Account(peer))?.id;
             self.change_session((id.0, book), |session| session.rolls += 1)?;
@@ -224,68 +227,72 @@ impl<'t> Pen<'t> {
         let drawn = i128::from(settlement.drawn.0);
         let change = difference(self.book(own)?.balance, bank) + drawn;
         if !settlement.resolved.is_empty() || change != 0 {
-            self.note(at, own, id.0, change, What::Rolled { round, dice, bets: Vec::new() })?;
+            self.note(at, own, id.0, change, EntryKind::Rolled { round, dice, bets: Vec::new() })?;
         }
         if drawn > 0 {
             let owner = self.book(own)?.table.as_ref().map(|(owner, _)| *owner);
             let owner = owner.ok_or(HistoryError::Damaged("a bank has no owner"))?;
-            self.note(at, own, id.0, -drawn, What::Drew)?;
-            self.note(at, Owner::Account(owner), id.0, drawn, What::Drew)?;
+            self.note(at, own, id.0, -drawn, EntryKind::Drew)?;
+            self.note(at, Owner::Account(owner), id.0, drawn, EntryKind::Drew)?;
         }
         Ok(())
     }
 
-    /// Writes an operation that changed its sender's balance by `change`.
+    /// Records an operation that changed its sender's balance by `change`.
     fn operation(
         &mut self,
-        at: At,
+        at: Stamp,
         sender: PeerId,
         operation: &Operation,
         opened: Option<TableId>,
         change: i128,
     ) -> Result<(), HistoryError> {
         let own = Owner::Account(sender);
-        let mut with_bank = |table: u32, what: What| {
+        let mut with_bank = |table: u32, what: EntryKind| {
             self.note(at, Owner::Bank(table), table, -change, what.clone())?;
             self.note(at, own, table, change, what)
         };
         match operation {
             Operation::Transfer { to, .. } if to.peer == sender => Ok(()),
             Operation::Transfer { to, .. } => {
-                self.note(at, own, 0, change, What::Sent { to: to.peer })?;
-                let what = What::Received { from: sender };
+                self.note(at, own, 0, change, EntryKind::Sent { to: to.peer })?;
+                let what = EntryKind::Received { from: sender };
                 self.note(at, Owner::Account(to.peer), 0, -change, what)
             }
             Operation::OpenTable { name, .. } => {
                 let table = opened.map_or(0, |id| id.0);
                 self.book(Owner::Bank(table))?.table = Some((sender, name.to_string()));
-                self.note(at, Owner::Bank(table), table, -change, What::Opened)?;
-                self.note(at, own, table, change, What::Opened)
+                self.note(at, Owner::Bank(table), table, -change, EntryKind::Opened)?;
+                self.note(at, own, table, change, EntryKind::Opened)
             }
             Operation::CloseTable { table } => {
-                with_bank(table.0, What::Closed)?;
+                with_bank(table.0, EntryKind::Closed)?;
                 let mut seats = Vec::new();
                 for seat in self.seats.range((table.0, 0)..=(table.0, u32::MAX))? {
                     seats.push(seat?.0.value());
                 }
                 seats.into_iter().try_for_each(|seat| self.leave(at, seat))
             }
-            Operation::Fund { table, .. } => with_bank(table.0, What::Funded { by: sender }),
-            // While the dice are in the air it comes with the settlement.
+            Operation::Fund { table, .. } => with_bank(table.0, EntryKind::Funded { by: sender }),
+            // A draw during a roll is applied with the settlement.
             Operation::Draw { .. } if change == 0 => Ok(()),
-            Operation::Draw { table, .. } => with_bank(table.0, What::Drew),
+            Operation::Draw { table, .. } => with_bank(table.0, EntryKind::Drew),
             Operation::Sit { table } => {
                 self.sit(at, table.0, sender, true)?;
-                self.note(at, own, table.0, change, What::Sat)
+                self.note(at, own, table.0, change, EntryKind::Sat)
             }
-            Operation::Stand { table } => self.note(at, own, table.0, change, What::Left),
+            Operation::Stand { table } => self.note(at, own, table.0, change, EntryKind::Left),
             Operation::Bet { table, round, bet, amount } => {
-                let what = What::Bet { round: round.0, bet: *bet, amount: *amount };
+                let what = EntryKind::Bet { round: round.0, bet: *bet, amount: *amount };
                 self.note(at, own, table.0, change, what)
             }
-            Operation::TakeDown { table, round, bet, .. } => {
-                self.note(at, own, table.0, change, What::TookDown { round: round.0, bet: *bet })
-            }
+            Operation::TakeDown { table, round, bet, .. } => self.note(
+                at,
+                own,
+                table.0,
+                change,
+                EntryKind::TookDown { round: round.0, bet: *bet },
+            ),
             Operation::Ready { .. }
             | Operation::Roll { .. }
             | Operation::SetWorking { .. }
@@ -297,29 +304,29 @@ impl<'t> Pen<'t> {
         }
     }
 
-    /// Adds an entry to a book, and to the session that the player has at the table.
+    /// Adds an entry to a book, and to the player's session at the table.
     fn note(
         &mut self,
-        at: At,
+        at: Stamp,
         owner: Owner,
         table: u32,
         change: i128,
-        what: What,
+        what: EntryKind,
     ) -> Result<(), HistoryError> {
         let book = self.book(owner)?;
         let balance = u64::try_from(i128::from(book.balance.0) + change);
-        let balance = balance.map_err(|_| HistoryError::Damaged("a balance is wrong"))?;
+        let balance = balance.map_err(|_| HistoryError::Damaged("a balance is out of range"))?;
         book.balance = Chips(balance);
         book.entries += 1;
         let (id, number, balance) = (book.id, book.entries, book.balance);
-        // What an owner does with the bank is no part of playing.
+        // An owner's bank operations do not count as play.
         let plays = matches!(owner, Owner::Account(_)) && what.is_play();
         let session = if plays {
             self.change_session((table, id), |session| session.change += change)?
         } else {
             0
         };
-        let At { height, time } = at;
+        let Stamp { height, time } = at;
         let entry = Entry { height, time, table, session, change, balance, what };
         self.entries.insert((id, number), &*encode(&entry))?;
         if table > 0 {
@@ -328,7 +335,7 @@ impl<'t> Pen<'t> {
         Ok(())
     }
 
-    /// The book of `owner`, which is begun if there is none.
+    /// Returns the book of `owner`, creating it if needed.
     fn book(&mut self, owner: Owner) -> Result<&mut Book, HistoryError> {
         if !self.open.contains_key(&owner) {
             let book = self.books.get(&*owner.key())?.map(|bytes| stored::<Book>(bytes.value()));
@@ -340,7 +347,7 @@ impl<'t> Pen<'t> {
                         .map_err(|_| HistoryError::Damaged("there are too many books"))?;
                     let (balance, entries, sessions) = (Chips::ZERO, 0, 0);
                     let book = Book { id, balance, entries, sessions, table: None };
-                    // Its number is taken from now on.
+                    // Insert it now to reserve its id.
                     self.books.insert(&*owner.key(), &*encode(&book))?;
                     book
                 }
@@ -350,8 +357,14 @@ impl<'t> Pen<'t> {
         Ok(self.open.get_mut(&owner).expect("just inserted"))
     }
 
-    /// Begins a session, unless the player's seat was never free since the last one.
-    fn sit(&mut self, at: At, table: u32, player: PeerId, whole: bool) -> Result<(), HistoryError> {
+    /// Starts a session, unless the player already has one at this table.
+    fn sit(
+        &mut self,
+        at: Stamp,
+        table: u32,
+        player: PeerId,
+        whole: bool,
+    ) -> Result<(), HistoryError> {
         let book = self.book(Owner::Account(player))?;
         let seat = (table, book.id);
         if self.seats.get(seat)?.is_some() {
@@ -374,7 +387,7 @@ impl<'t> Pen<'t> {
         Ok(())
     }
 
-    /// Changes the session that goes on at a seat, and returns its number; 0 if there is none.
+    /// Updates the active session at a seat and returns its number, or 0 if there is none.
     fn change_session(
         &mut self,
         seat: (u32, u32),
@@ -389,7 +402,7 @@ impl<'t> Pen<'t> {
         Ok(number)
     }
 
-    fn leave(&mut self, at: At, seat: (u32, u32)) -> Result<(), HistoryError> {
+    fn leave(&mut self, at: Stamp, seat: (u32, u32)) -> Result<(), HistoryError> {
         self.change_session(seat, |session| {
             session.ended = Some(at.time);
             session.up = Chips::ZERO;
@@ -398,10 +411,10 @@ impl<'t> Pen<'t> {
         Ok(())
     }
 
-    /// A player did something at a table, or a roll decided bets: the session may have ended.
+    /// Updates or ends a player's session after an action at the table or a settled roll.
     fn follow_seat(
         &mut self,
-        at: At,
+        at: Stamp,
         id: TableId,
         player: PeerId,
         state: &State,
@@ -416,7 +429,7 @@ impl<'t> Pen<'t> {
     }
 }
 
-/// The stakes of a player that are up at a table.
+/// Returns a player's total stakes at a table.
 fn up(state: &State, id: TableId, player: PeerId) -> Chips {
     let bets = state.table(id).into_iter().flat_map(|entry| entry.table.bets());
     Chips(bets.filter(|(whose, ..)| whose.0 == player.0).map(|(.., stake)| stake.0).sum())

@@ -1,10 +1,10 @@
-//! What the store keeps of an account or a bank, in the form in which it is stored.
+//! The stored records of accounts and banks.
 
 use bitcraps_protocol::craps::{Bet, BetResult, Chips};
 use bitcraps_protocol::identity::PeerId;
 use serde::{Deserialize, Serialize};
 
-/// Whose chips a book counts.
+/// The owner of a book.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Owner {
     /// An account.
@@ -13,70 +13,70 @@ pub enum Owner {
     Bank(u32),
 }
 
-/// The record of one account or bank: its number in the keys of its entries, and the totals.
+/// The ledger of one account or bank: the id that keys its entries, and its totals.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Book {
     pub id: u32,
-    /// The chips after the newest entry.
+    /// The balance after the newest entry.
     pub balance: Chips,
-    /// How many entries it has; they are counted from 1.
+    /// The number of entries, which are numbered from 1.
     pub entries: u64,
-    /// How many sessions it has; they are counted from 1.
+    /// The number of sessions, which are numbered from 1.
     pub sessions: u64,
-    /// Of a bank: whose table it is, and what the table is called.
+    /// For a bank: the table's owner and name.
     pub table: Option<(PeerId, String)>,
 }
 
-/// Something that happened to an account or a bank.
+/// An event in the history of an account or a bank.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Entry {
-    /// The block that did it.
+    /// The height of its block.
     pub height: u64,
-    /// Its time, in Unix milliseconds.
+    /// The block's time, in Unix milliseconds.
     pub time: u64,
-    /// The table; 0 if it was at none.
+    /// The table, or 0 for none.
     pub table: u32,
-    /// The session at the table to which it belongs; 0 if there is none.
+    /// The session that it belongs to, or 0 for none.
     pub session: u64,
-    /// The chips that it added or took.
+    /// The change in balance.
     pub change: i128,
-    /// The chips after it.
+    /// The balance after it.
     pub balance: Chips,
-    pub what: What,
+    pub what: EntryKind,
 }
 
-/// What happened.
+/// The kind of an entry.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum What {
-    /// The chips that were there when history begins, or that blocks moved which are not here: all
-    /// between these two heights. Chips of genesis came from no block.
+pub enum EntryKind {
+    /// An opening balance, or the net effect of unavailable blocks. `missing` is their inclusive
+    /// range of heights, or `None` for chips from the genesis.
     Carried { missing: Option<(u64, u64)> },
     /// The player sat down.
     Sat,
     /// The player left, and removable bets came down.
     Left,
-    /// A bet was made or added to.
+    /// A bet was placed or increased.
     Bet { round: u64, bet: Bet, amount: Chips },
-    /// A bet was taken down, or a part of it.
+    /// A bet was taken down, fully or in part.
     TookDown { round: u64, bet: Bet },
-    /// A roll decided bets: those of the player, or any at a bank's table, which are not listed there.
+    /// A roll decided bets. `bets` lists the player's, and is empty for a bank.
     Rolled { round: u64, dice: [u8; 2], bets: Vec<BetResult> },
     /// Chips were sent to an account.
     Sent { to: PeerId },
-    /// Chips came from an account.
+    /// Chips were received from an account.
     Received { from: PeerId },
     /// A table was opened with this bank.
     Opened,
-    /// It was closed, and its bank returned to its owner.
+    /// The table was closed, and its bank returned to the owner.
     Closed,
     /// This account added to the bank.
     Funded { by: PeerId },
-    /// The owner took chips out of the bank.
+    /// The owner withdrew chips from the bank.
     Drew,
 }
 
-impl What {
-    /// Whether a player did it, or had it done, at a table.
+impl EntryKind {
+    /// Returns whether this is part of a player's play at a table.
     pub const fn is_play(&self) -> bool {
         match self {
             Self::Sat
@@ -99,14 +99,14 @@ impl What {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Session {
     pub table: u32,
-    /// When it began, in Unix milliseconds.
+    /// The start time, in Unix milliseconds.
     pub begun: u64,
     pub ended: Option<u64>,
-    /// Whether all of its blocks were here.
+    /// Whether all of its blocks were available.
     pub whole: bool,
-    /// Rolls that decided a bet of the player.
+    /// The number of rolls that decided one of the player's bets.
     pub rolls: u64,
-    /// What it added to the account so far; chips on the table are counted as taken.
+    /// The net change in balance so far. Stakes on the table count as spent.
     pub change: i128,
     /// The stakes on the table.
     pub up: Chips,

@@ -1,4 +1,4 @@
-//! What can be wrong with the history.
+//! History errors.
 
 use std::io;
 
@@ -6,19 +6,19 @@ use bitcraps_api::{Code, Failure};
 
 use crate::journal::JournalError;
 
-/// Why history cannot be kept or read.
+/// An error writing or reading the history.
 #[derive(Debug, thiserror::Error)]
 pub enum HistoryError {
-    /// The library that keeps the file reports an error.
-    #[error("the file of the history: {0}")]
+    /// The database reported an error.
+    #[error("history database error: {0}")]
     Store(redb::Error),
-    /// The file holds something that was never written.
-    #[error("the file of the history is of no use: {0}")]
+    /// The database is corrupt.
+    #[error("the history database is unusable: {0}")]
     Damaged(&'static str),
-    /// The file is closed, because the node stops or history could not be kept.
-    #[error("the node keeps no history at the moment")]
+    /// The database is closed, because the node is stopping or indexing failed.
+    #[error("history is currently unavailable")]
     Closed,
-    /// The journal holds something that cannot be executed.
+    /// The journal contains a block that cannot be executed.
     #[error("{0}")]
     Journal(String),
     /// The journal cannot be read.
@@ -27,8 +27,7 @@ pub enum HistoryError {
 }
 
 impl HistoryError {
-    /// Whether the file is no good, so that it has to be made again. Otherwise the disk, another
-    /// process or the journal is in the way.
+    /// Returns whether the database is at fault, not the disk, another process or the journal.
     pub(super) fn is_damage(&self) -> bool {
         match self {
             Self::Store(redb::Error::Io(error)) => {
@@ -43,11 +42,11 @@ impl HistoryError {
 
 impl From<HistoryError> for Failure {
     fn from(error: HistoryError) -> Self {
-        Self::new(Code::Busy, format!("{error}; the node's log says more"))
+        Self::new(Code::Busy, format!("{error}; see the node's log for details"))
     }
 }
 
-macro_rules! from_the_library {
+macro_rules! from_store_error {
     ($($error:ty),*) => {$(
         impl From<$error> for HistoryError {
             fn from(error: $error) -> Self {
@@ -57,7 +56,7 @@ macro_rules! from_the_library {
     )*};
 }
 
-from_the_library!(
+from_store_error!(
     redb::CommitError,
     redb::DatabaseError,
     redb::SetDurabilityError,

@@ -1,11 +1,10 @@
-//! What final blocks did to accounts, to tables' banks and to dice, kept to be looked up fast.
+//! An index of the effects of final blocks on accounts, table banks and rolls.
 //!
-//! A thread of its own reads the journal beside the node, executes the blocks once more (`replay`),
-//! and writes what they did (`books`) into one file in the data directory (`store`). So the node's
-//! thread does nothing for it, and no vote waits. The file can be lost at any time: everything in it
-//! is derived from the blocks again, as far back as the journal has them. What blocks did that are
-//! missing is carried in as one sum for each account, so that all entries of an account add up to
-//! its balance.
+//! A background thread tails the journal, re-executes the blocks (`replay`), and writes their
+//! effects (`books`) to a database in the data directory (`store`), so indexing never delays the
+//! node's thread or a vote. The database is disposable: it is rebuilt from the blocks, as far back
+//! as the journal has them. The effect of missing blocks is recorded as one sum per account, so
+//! that an account's entries always add up to its balance.
 
 mod books;
 mod entry;
@@ -32,28 +31,30 @@ use futures_channel::oneshot;
 use redb::ReadableTable as _;
 
 use crate::journal::{self, Follower};
-pub use entry::{Book, Entry, Owner, Session, What};
+pub use entry::{Book, Entry, EntryKind, Owner, Session};
 pub use error::HistoryError;
 pub use pages::{Page, Scope};
-pub use past::{Past, Told};
+pub use past::{Past, PastItem};
 pub use play::Played;
 pub use proofs::NoBlocks;
 use replay::{Next, Replay};
-pub use store::Facts;
+pub use store::Coverage;
 use store::{CHECKPOINTS, Store};
+pub use {Coverage as Facts, EntryKind as What, Indexer as Keeper};
+pub use {PastItem as Told, lower_thread_priority as be_polite};
 
-/// How often new blocks are read while nobody asks.
-const FOLLOW_EVERY: Duration = Duration::from_secs(2);
-/// How often they are looked for while somebody waits for a block.
-const LOOK_EVERY: Duration = Duration::from_millis(5);
-/// How long one batch is collected at most.
-const BATCH: Duration = Duration::from_millis(250);
-/// How often a batch is made durable. A crash costs no more than deriving what came after it again.
-const DURABLE_EVERY: Duration = Duration::from_secs(10);
-/// How long an answer waits for the newest blocks. The thread has a low priority, so on a busy
-/// machine a few blocks take it seconds. With the wait for a transaction that may follow, this stays
-/// below the time after which a client gives up.
-const PATIENCE: Duration = Duration::from_secs(15);
+/// The poll interval for new blocks while no request is waiting.
+const IDLE_POLL: Duration = Duration::from_secs(2);
+/// The poll interval while a request waits for a block.
+const FAST_POLL: Duration = Duration::from_millis(5);
+/// The maximum time spent collecting one batch.
+const BATCH_TIME: Duration = Duration::from_millis(250);
+/// The interval between durable commits. After a crash, later batches are derived again.
+const SYNC_INTERVAL: Duration = Duration::from_secs(10);
+/// How long a request waits for the newest blocks. The thread has low priority, so a few blocks
+/// can take seconds on a busy machine. Even with a following wait for a transaction, this stays
+/// below the client's timeout.
+const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// The history of one node.
 pub struct History {
@@ -61,103 +62,107 @@ pub struct History {
     journal: PathBuf,
     genesis: Genesis,
     is_stopped: AtomicBool,
-    asks: Sender<Ask>,
+    waiters: Sender<Waiter>,
 }
 
-/// Somebody waits until history has the block of this height.
-struct Ask {
+/// A request to be woken once the block at `height` is indexed.
+struct Waiter {
     height: u64,
     until: Instant,
     reply: oneshot::Sender<()>,
 }
 
-/// Keeps the history for as long as it exists.
-pub struct Keeper {
+/// Owns the indexing thread, and stops it on drop.
+pub struct Indexer {
     history: Arc<History>,
     thread: Option<JoinHandle<()>>,
 }
 
-impl Keeper {
-    /// Begins to keep the history of the node with the journal in `data_dir`.
+impl Indexer {
+    /// Starts indexing the journal in `data_dir`.
     pub fn start(data_dir: &Path, genesis: Genesis) -> std::io::Result<Self> {
-        let (asks, asked) = channel();
+        let (waiters, incoming) = channel();
         let history = Arc::new(History {
             store: Store::new(data_dir, genesis.network()),
             journal: journal::directory(data_dir),
             genesis,
             is_stopped: AtomicBool::new(false),
-            asks,
+            waiters,
         });
-        let kept = history.clone();
+        let shared = history.clone();
         let thread = thread::Builder::new().name("bitcraps-history".to_owned());
-        let thread = thread.spawn(move || kept.keep(&asked))?;
+        let thread = thread.spawn(move || shared.run(&incoming))?;
         Ok(Self { history, thread: Some(thread) })
     }
 
-    /// What it keeps.
+    /// Returns a handle for queries.
     pub fn history(&self) -> Arc<History> {
         self.history.clone()
     }
 }
 
-impl Drop for Keeper {
+impl Drop for Indexer {
     fn drop(&mut self) {
         self.history.is_stopped.store(true, Ordering::Relaxed);
         // Wakes the thread, if it still runs.
         let (reply, _) = oneshot::channel();
-        let _ = self.history.asks.send(Ask { height: 0, until: Instant::now(), reply });
+        let _ = self.history.waiters.send(Waiter { height: 0, until: Instant::now(), reply });
         if self.thread.take().is_some_and(|thread| thread.join().is_err()) {
-            tracing::error!("this is a bug: the thread that keeps the history panicked");
+            tracing::error!("this is a bug: the history thread panicked");
         }
         self.history.store.close();
     }
 }
 
-/// Makes this thread less urgent than the node's own.
-pub fn be_polite() {
-    // Where this is not possible, it is merely less polite.
+/// Lowers the calling thread's scheduling priority below that of the node's thread.
+pub fn lower_thread_priority() {
+    // Best effort: otherwise the thread runs at normal priority.
     #[cfg(target_os = "linux")]
     let _ = rustix::process::nice(10);
 }
 
 impl History {
-    /// Waits until history has the block of this height, but not for long.
+    /// Waits until the block at `height` is indexed, for up to 15 seconds.
     pub async fn catch_up(&self, height: u64) {
         let (reply, done) = oneshot::channel();
-        let until = Instant::now() + PATIENCE;
-        if self.asks.send(Ask { height, until, reply }).is_ok() {
-            // Dropped if history cannot be kept: the reading says so.
+        let until = Instant::now() + CATCH_UP_TIMEOUT;
+        if self.waiters.send(Waiter { height, until, reply }).is_ok() {
+            // The sender is dropped if indexing failed, which the following read reports.
             let _ = done.await;
         }
     }
 
-    /// How far history reaches; `None` before its first block.
-    pub fn facts(&self) -> Result<Option<Facts>, HistoryError> {
+    /// Returns the indexed range, or `None` before the first block.
+    pub fn facts(&self) -> Result<Option<Coverage>, HistoryError> {
         self.store.facts()
     }
 
-    /// Follows the journal until the node stops.
-    fn keep(&self, asked: &Receiver<Ask>) {
-        be_polite();
+    /// Indexes the journal until the node stops.
+    fn run(&self, incoming: &Receiver<Waiter>) {
+        lower_thread_priority();
         let mut was_replaced = false;
-        let mut kept = self.store.open();
-        while let Err(error) = kept.and_then(|()| self.follow(asked)) {
+        let mut opened = self.store.open();
+        while let Err(error) = opened.and_then(|()| self.follow(incoming)) {
             if error.is_damage() && !was_replaced {
                 was_replaced = true;
-                kept = self.store.replace(&error);
+                opened = self.store.replace(&error);
                 continue;
             }
-            tracing::error!(%error, "history is not kept until the next start; check the disk. `history.redb` can be deleted");
+            tracing::error!(
+                %error,
+                "history is disabled until the next start; check the disk. It is safe to delete \
+                 `history.redb`"
+            );
             break;
         }
         self.store.close();
     }
 
-    fn follow(&self, asked: &Receiver<Ask>) -> Result<(), HistoryError> {
+    fn follow(&self, incoming: &Receiver<Waiter>) -> Result<(), HistoryError> {
         let mut facts = self.store.facts()?;
         let beginning = self.beginning(facts)?;
         let mut replay = Replay::new(&self.journal, &self.genesis, beginning);
-        let mut waiting: Vec<Ask> = Vec::new();
+        let mut waiting: Vec<Waiter> = Vec::new();
         let (mut durable_at, mut is_durable) = (Instant::now(), true);
         while !self.is_stopped.load(Ordering::Relaxed) {
             let before = facts;
@@ -166,38 +171,37 @@ impl History {
             if facts != before {
                 is_durable = durable;
                 if durable {
-                    durable_at = Instant::now() + DURABLE_EVERY;
+                    durable_at = Instant::now() + SYNC_INTERVAL;
                 }
             }
             let (height, now) = (facts.map_or(0, |facts| facts.height), Instant::now());
-            for ask in waiting.extract_if(.., |ask| height >= ask.height || now >= ask.until) {
+            for waiter in waiting.extract_if(.., |it| height >= it.height || now >= it.until) {
                 // Fails only if the request was cancelled.
-                let _ = ask.reply.send(());
+                let _ = waiter.reply.send(());
             }
-            let patience = match (is_all, waiting.is_empty()) {
-                (true, true) => FOLLOW_EVERY,
-                (true, false) => LOOK_EVERY,
+            let timeout = match (is_all, waiting.is_empty()) {
+                (true, true) => IDLE_POLL,
+                (true, false) => FAST_POLL,
                 (false, _) => Duration::ZERO,
             };
-            match asked.recv_timeout(patience) {
-                Ok(ask) => waiting.push(ask),
+            match incoming.recv_timeout(timeout) {
+                Ok(waiter) => waiting.push(waiter),
                 Err(RecvTimeoutError::Timeout) => {}
                 Err(RecvTimeoutError::Disconnected) => break,
             }
-            waiting.extend(asked.try_iter());
+            waiting.extend(incoming.try_iter());
         }
         if is_durable { Ok(()) } else { self.store.write(true, |_| Ok(())) }
     }
 
-    /// Where to begin to read the journal: at the newest checkpoint that history has passed, if it
-    /// is still there.
-    fn beginning(&self, facts: Option<Facts>) -> Result<Position, HistoryError> {
+    /// Returns the position to resume from: the newest indexed checkpoint, if it still exists.
+    fn beginning(&self, facts: Option<Coverage>) -> Result<Position, HistoryError> {
         let Some(facts) = facts else { return Ok(Position(0)) };
         let checkpoint = self.checkpoint_before(facts.height + 1)?;
         Ok(checkpoint.map_or(Position(0), |(_, position)| position))
     }
 
-    /// The newest checkpoint in the journal below this height.
+    /// Returns the newest checkpoint in the journal below `height`.
     fn checkpoint_before(&self, height: u64) -> Result<Option<(u64, Position)>, HistoryError> {
         self.store.read(|reading| {
             let checkpoints = match reading.open_table(CHECKPOINTS) {
@@ -211,46 +215,46 @@ impl History {
         })
     }
 
-    /// Writes what comes next in the journal, for a while; whether that is all there is.
+    /// Indexes one batch from the journal. Returns whether it reached the end.
     fn write_batch(
         &self,
         replay: &mut Replay,
-        facts: &mut Option<Facts>,
+        facts: &mut Option<Coverage>,
         durable: bool,
     ) -> Result<bool, HistoryError> {
-        let until = Instant::now() + BATCH;
-        let Some(first) = self.next_news(replay, *facts)? else { return Ok(true) };
-        let (reached, is_all) = self.store.write(durable, |pen| {
+        let until = Instant::now() + BATCH_TIME;
+        let Some(first) = self.next_unindexed(replay, *facts)? else { return Ok(true) };
+        let (reached, is_all) = self.store.write(durable, |writer| {
             let (mut reached, mut next) = (*facts, first);
             loop {
                 match &next {
-                    Next::Checkpoint(height, position) => pen.checkpoint(*height, *position)?,
+                    Next::Checkpoint(height, position) => writer.checkpoint(*height, *position)?,
                     Next::State { slot, fetched } => {
                         let height = slot.height.0;
                         let missing = match reached {
                             Some(facts) => Some((facts.height + 1, height)),
                             None => (height > 0).then_some((1, height)),
                         };
-                        pen.carry_in(replay.state(), *slot, missing)?;
+                        writer.carry_in(replay.state(), *slot, missing)?;
                         let (network, since) = (self.store.network(), slot.time.as_millis());
                         let facts =
-                            reached.get_or_insert(Facts::new(network, height, since, *fetched));
+                            reached.get_or_insert(Coverage::new(network, height, since, *fetched));
                         facts.height = height;
                     }
                     Next::Block(executed) => {
-                        pen.block(executed, replay.state())?;
+                        writer.block(executed, replay.state())?;
                         if let Some(facts) = &mut reached {
                             facts.height = executed.decided.block.header.height.0;
                         }
                     }
                 }
                 let is_over = Instant::now() >= until || self.is_stopped.load(Ordering::Relaxed);
-                let news = if is_over { None } else { self.next_news(replay, reached)? };
-                match news {
-                    Some(news) => next = news,
+                let item = if is_over { None } else { self.next_unindexed(replay, reached)? };
+                match item {
+                    Some(item) => next = item,
                     None => {
                         if let Some(facts) = reached {
-                            pen.reaches(facts);
+                            writer.set_coverage(facts);
                         }
                         return Ok((reached, !is_over));
                     }
@@ -261,22 +265,22 @@ impl History {
         Ok(is_all)
     }
 
-    /// The next thing in the journal that history does not have yet.
-    fn next_news(
+    /// Returns the next item in the journal that is not indexed yet.
+    fn next_unindexed(
         &self,
         replay: &mut Replay,
-        facts: Option<Facts>,
+        facts: Option<Coverage>,
     ) -> Result<Option<Next>, HistoryError> {
         let height = facts.map(|facts| facts.height);
         while let Some(next) = replay.next()? {
-            let is_news = match &next {
+            let is_new = match &next {
                 Next::Checkpoint(..) => true,
                 Next::State { slot, .. } => height.is_none_or(|height| slot.height.0 > height),
                 Next::Block(executed) => {
                     height.is_none_or(|height| executed.decided.block.header.height.0 > height)
                 }
             };
-            if is_news {
+            if is_new {
                 return Ok(Some(next));
             }
             if self.is_stopped.load(Ordering::Relaxed) {

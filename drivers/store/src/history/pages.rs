@@ -1,41 +1,41 @@
-//! Reads parts of a book. Only what is returned is read, and a few entries to find where it begins.
+//! Paged reads of a book. Reads only the returned entries, plus a binary search for the first.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use redb::{ReadTransaction, ReadableTable, TableError};
 
 use super::entry::{Book, Entry, Owner, Session};
-use super::store::{AT_TABLES, BOOKS, ENTRIES, Facts, SESSIONS, stored};
+use super::store::{AT_TABLES, BOOKS, Coverage, ENTRIES, SESSIONS, stored};
 use super::{History, HistoryError};
 
-/// Bytes of stored entries after which a page ends. In JSON they are some ten times as long.
+/// The page size limit, in bytes of stored entries. Their JSON is about ten times as large.
 const PAGE_BYTES: usize = 512 * 1024;
 
-/// Which entries of a book are wanted.
+/// A query for entries of a book.
 #[derive(Clone, Copy, Debug)]
 pub struct Scope {
     pub owner: Owner,
-    /// Only those at this table.
+    /// Restricts the entries to this table.
     pub table: Option<u32>,
-    /// At most so many of the newest.
+    /// The maximum number of entries, counted from the newest.
     pub last: usize,
-    /// Only from this time on, in Unix milliseconds.
+    /// The earliest time, in Unix milliseconds.
     pub since: u64,
 }
 
 /// Entries of a book, oldest first.
 #[derive(Debug, Default)]
 pub struct Page {
-    /// How far history reaches; `None` before its first block.
-    pub facts: Option<Facts>,
-    /// The owner's book, if anything ever happened.
+    /// The indexed range, or `None` before the first block.
+    pub facts: Option<Coverage>,
+    /// The owner's book, if there is one.
     pub book: Option<Book>,
     pub entries: Vec<Entry>,
-    /// Whether there are earlier ones within the wanted time.
+    /// Whether the time range has earlier entries.
     pub has_more: bool,
     /// The sessions to which the entries belong, oldest first.
     pub sessions: Vec<Session>,
-    /// The names of the tables in them.
+    /// The names of the tables that the entries refer to.
     pub names: BTreeMap<u32, String>,
 }
 
@@ -56,7 +56,7 @@ impl History {
         })
     }
 
-    /// Whose table this is or was.
+    /// Returns the owner of a table, open or closed.
     pub fn owner_of(
         &self,
         table: u32,
@@ -153,8 +153,8 @@ pub(super) fn book(reading: &ReadTransaction, owner: Owner) -> Result<Option<Boo
     found.map(|bytes| stored(bytes.value())).transpose()
 }
 
-/// The first of `count` numbers, from 1 on, for which `is_late` holds, as it then does for all
-/// later ones; `count` + 1 if there is none.
+/// Returns the first number in `1..=count` for which the monotonic predicate `is_late` holds, or
+/// `count + 1` if there is none.
 pub(super) fn first_since(
     count: u64,
     is_late: impl Fn(u64) -> Result<bool, HistoryError>,

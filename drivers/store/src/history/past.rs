@@ -1,4 +1,4 @@
-//! Tells once more what final blocks did, for readers who were away.
+//! Replays the notices of past blocks, for clients that reconnect.
 
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::event::{Notice, Position};
@@ -6,24 +6,24 @@ use bitcraps_protocol::event::{Notice, Position};
 use super::replay::{Executed, Next, Replay};
 use super::{History, HistoryError};
 
-/// Final blocks from a height on, executed once more.
+/// A replay of the final blocks from a given height.
 pub struct Past {
     replay: Replay,
     next: u64,
 }
 
-/// What comes next.
-pub enum Told {
-    /// The notices of the block at this height, in the order in which the node had them.
+/// An item of a [`Past`] replay.
+pub enum PastItem {
+    /// The notices of the block at this height, in their original order.
     Block(u64, Vec<Notice>),
-    /// The blocks from the first height to the last are no longer here.
+    /// The blocks in this inclusive range are no longer available.
     Missing(u64, u64),
-    /// A block that nobody asked for, which the next ones build on.
+    /// An item before the requested height, which later blocks build on.
     Nothing,
 }
 
-impl Told {
-    /// The height of the last block that this is about.
+impl PastItem {
+    /// Returns the height of the last block that this item covers.
     pub fn last(&self) -> Option<u64> {
         match self {
             Self::Block(last, _) | Self::Missing(_, last) => Some(*last),
@@ -33,7 +33,7 @@ impl Told {
 }
 
 impl History {
-    /// The blocks from `height` on. Executes up to a checkpoint's distance of blocks before them.
+    /// Replays from `height`, after executing up to one checkpoint interval of earlier blocks.
     pub fn past(&self, height: u64) -> Result<Past, HistoryError> {
         let begins = match self.store.facts()? {
             Some(_) => self.checkpoint_before(height)?,
@@ -45,27 +45,27 @@ impl History {
 }
 
 impl Past {
-    /// What comes next; `None` if the node has not written it yet.
+    /// Returns the next item, or `None` if the node has not written it yet.
     #[expect(clippy::should_implement_trait, reason = "it can fail, and resume after `None`")]
-    pub fn next(&mut self) -> Result<Option<Told>, HistoryError> {
-        let told = match self.replay.next()? {
+    pub fn next(&mut self) -> Result<Option<PastItem>, HistoryError> {
+        let item = match self.replay.next()? {
             None => return Ok(None),
             Some(Next::State { slot, .. }) if slot.height.0 >= self.next => {
                 let first = std::mem::replace(&mut self.next, slot.height.0 + 1);
-                Told::Missing(first, slot.height.0)
+                PastItem::Missing(first, slot.height.0)
             }
             Some(Next::Block(executed)) if executed.decided.block.header.height.0 >= self.next => {
                 let height = executed.decided.block.header.height.0;
                 self.next = height + 1;
-                Told::Block(height, notices(*executed))
+                PastItem::Block(height, notices(*executed))
             }
-            Some(Next::State { .. } | Next::Block(_) | Next::Checkpoint(..)) => Told::Nothing,
+            Some(Next::State { .. } | Next::Block(_) | Next::Checkpoint(..)) => PastItem::Nothing,
         };
-        Ok(Some(told))
+        Ok(Some(item))
     }
 }
 
-/// What the node said when the block became final, as far as the chain tells.
+/// Reconstructs the notices of a block's finalization, as far as the chain determines them.
 fn notices(executed: Executed) -> Vec<Notice> {
     let header = &executed.decided.block.header;
     let height: Height = header.height;

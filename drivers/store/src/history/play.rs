@@ -1,4 +1,4 @@
-//! What a player has won and lost at one table, followed from a height on.
+//! Tracks a player's net result at one table from a given height.
 
 use bitcraps_protocol::identity::PeerId;
 use redb::ReadableTable as _;
@@ -8,25 +8,25 @@ use super::pages::{book, first_since};
 use super::store::{AT_TABLES, ENTRIES, stored};
 use super::{History, HistoryError};
 
-/// How far a player was followed.
+/// A player's running result.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Played {
-    /// The number of the first entry that is not counted yet; 0 before the first look.
+    /// The number of the first uncounted entry, or 0 before the first update.
     next: u64,
-    /// What playing has added to the account, or taken from it. Stakes on the table count as taken.
+    /// The net change in balance from play. Stakes on the table count as spent.
     pub change: i128,
 }
 
 impl Played {
-    /// A player with these stakes on the table, which count as taken.
+    /// Starts with `up` chips on the table, which count as spent.
     pub fn with_stakes(up: u64) -> Self {
         Self { next: 0, change: -i128::from(up) }
     }
 }
 
 impl History {
-    /// Adds to `played` what happened since, of all after the block at `since`. Returns the height up to
-    /// which that is complete.
+    /// Adds to `played` the uncounted entries after the block at `since`. Returns the height up to
+    /// which it is complete.
     pub fn follow_play(
         &self,
         player: PeerId,

@@ -1,4 +1,4 @@
-//! Proofs of rolls that the node no longer remembers, made from the blocks in its journal.
+//! Rebuilds the proofs of rolls that are no longer in memory from the blocks in the journal.
 
 use std::time::{Duration, Instant};
 
@@ -13,27 +13,27 @@ use super::replay::{Next, Replay};
 use super::store::ROLLS;
 use super::{History, HistoryError};
 
-/// How long blocks are executed for one proof: many times what those after a checkpoint take.
-const PATIENCE: Duration = Duration::from_secs(30);
+/// The time limit for one proof: many times what replaying a checkpoint interval takes.
+const PROOF_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// Why there is no proof of a roll.
+/// The reason why a roll has no proof.
 #[derive(Debug, PartialEq, Eq)]
 pub enum NoBlocks {
-    /// History has no such roll.
+    /// The history has no such roll.
     NoRoll {
-        /// The newest roll of the table that it has.
+        /// The table's newest indexed roll.
         newest: Option<u64>,
     },
-    /// It was thrown in this block, which the node no longer keeps.
+    /// The roll's block, at this height, was pruned.
     Removed(u64),
-    /// The blocks are here, but prove nothing.
+    /// The blocks are available but do not prove the roll.
     Unproved(NoReceipt),
-    /// Executing the blocks took too long.
+    /// Executing the blocks timed out.
     TooSlow,
 }
 
 impl History {
-    /// What proves a roll. Executes up to a checkpoint's distance of blocks.
+    /// Collects the material that proves a roll. Executes up to one checkpoint interval of blocks.
     pub fn material(
         &self,
         table: TableId,
@@ -45,14 +45,14 @@ impl History {
         };
         let begins = match self.checkpoint_before(height)? {
             Some((_, position)) => position,
-            // All blocks since genesis, or none that come before the roll.
+            // The journal has either all blocks since genesis or none before the roll.
             None => Position(0),
         };
         let mut replay = Replay::new(&self.journal, &self.genesis, begins);
         let validators = self.genesis.validators.iter().map(|card| card.address.peer).collect();
         let validators = List::new(validators).expect("as many as the genesis lists");
         let mut rolls = Rolls::new(validators);
-        let until = Instant::now() + PATIENCE;
+        let until = Instant::now() + PROOF_TIMEOUT;
         let mut why = NoReceipt::Unknown;
         while let Some(next) = replay.next()? {
             match next {
@@ -88,7 +88,7 @@ impl History {
         }
     }
 
-    /// The height of the block in which a roll was thrown, or the table's newest roll.
+    /// Returns the height of a roll's block, or else the table's newest roll.
     fn roll(&self, table: TableId, round: Round) -> Result<Result<u64, Option<u64>>, HistoryError> {
         if self.store.facts()?.is_none() {
             return Ok(Err(None));

@@ -1,4 +1,4 @@
-//! Executes the final blocks in a journal once more, on a copy of the state.
+//! Re-executes a journal's final blocks on a copy of the state.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -13,56 +13,56 @@ use bitcraps_protocol::journal::{Beginnings, Entry};
 use super::HistoryError;
 use crate::journal::Follower;
 
-/// How many later checkpoints are passed in search of the rest of a checkpoint's snapshot. The node
-/// completes a snapshot before the next one begins, or never.
+/// The number of later checkpoints to scan past for the rest of a snapshot. The node completes a
+/// snapshot before the next one starts, or never.
 const LATER_CHECKPOINTS: u32 = 2;
 
-/// Executes the final blocks in a journal, from a state that the journal holds.
+/// Executes a journal's final blocks, starting from a state in the journal.
 pub(super) struct Replay {
     directory: PathBuf,
     chain: Chain,
     follower: Follower,
     beginnings: Beginnings,
-    /// A record that comes after the state that was returned last.
+    /// A record to process after the last returned state.
     held: Option<(Position, Record)>,
-    /// Whether the chain's state was returned; not so of genesis, which the journal may not use.
+    /// Whether a state was returned. Genesis is deferred, since the journal may start later.
     began: bool,
 }
 
-/// What comes next in a journal.
+/// An item of a replay.
 pub(super) enum Next {
-    /// The replay continues from the state after this block; at first from genesis.
+    /// The replay continues from the state after this block, or from genesis.
     State {
-        /// Its place.
+        /// The block's view, height and time.
         slot: Slot,
-        /// Whether the state was fetched from other nodes, so that the blocks below were never here.
+        /// Whether the state was downloaded, so that this node never had the earlier blocks.
         fetched: bool,
     },
     /// A block was executed.
     Block(Box<Executed>),
-    /// A replay can begin at this position, with the state of this height.
+    /// A replay can start at this position, with the state at this height.
     Checkpoint(Height, Position),
 }
 
-/// A final block, and what it did.
+/// A final block and its effects.
 pub(super) struct Executed {
     pub(super) decided: Decided,
     pub(super) effects: Effects,
-    /// The rules of the tables whose dice were in the air before it.
+    /// The rules of the tables that had a pending roll before the block.
     pub(super) rules: BTreeMap<TableId, Rules>,
 }
 
-/// What a search for the state of a checkpoint came to.
+/// The result of searching for a checkpoint's state.
 enum Found {
     State(Box<(Header, State)>),
-    /// The journal goes on without it.
+    /// The snapshot was never completed.
     Never,
     /// The node may still be writing it.
     NotYet,
 }
 
 impl Replay {
-    /// Begins at the checkpoint at `position`, or at the first later one that exists.
+    /// Starts at the checkpoint at `position`, or at the first later one that exists.
     pub(super) fn new(directory: &Path, genesis: &Genesis, position: Position) -> Self {
         Self {
             directory: directory.to_owned(),
@@ -74,12 +74,12 @@ impl Replay {
         }
     }
 
-    /// The state after what was returned last.
+    /// Returns the state after the last item.
     pub(super) fn state(&self) -> &State {
         self.chain.state()
     }
 
-    /// What comes next; `None` if the node has not written it yet.
+    /// Returns the next item, or `None` if the node has not written it yet.
     pub(super) fn next(&mut self) -> Result<Option<Next>, HistoryError> {
         loop {
             let next = match self.held.take() {
@@ -131,7 +131,7 @@ impl Replay {
     fn execute(&mut self, record: &Record) -> Result<Executed, HistoryError> {
         let Ok(Entry::Decided(decided)) = Entry::from_bytes(&record.bytes) else {
             return Err(HistoryError::Journal(
-                "the journal's record of a block is no block".into(),
+                "a block record in the journal cannot be decoded".into(),
             ));
         };
         let header = &decided.block.header;
@@ -143,14 +143,14 @@ impl Replay {
         let rules = rolling.collect();
         self.chain.check(header, &decided.block.body).map_err(|invalid| {
             let height = header.height;
-            HistoryError::Journal(format!("the journal's block {height} is not valid: {invalid}"))
+            HistoryError::Journal(format!("block {height} in the journal is invalid: {invalid}"))
         })?;
         let effects = self.chain.finalize(&header.hash()).effects;
         Ok(Executed { decided, effects, rules })
     }
 }
 
-/// The state of the checkpoint at `position`, whose parts follow among other records.
+/// Reads the state of the checkpoint at `position` from parts interleaved with later records.
 fn find_state(directory: &Path, position: Position) -> Result<Found, HistoryError> {
     let mut follower = Follower::new(directory, position);
     let mut wanted: Option<BlockHash> = None;

@@ -1,4 +1,4 @@
-//! The file in which history is kept: which tables it has, and how it is opened.
+//! The history database: its schema and lifecycle.
 
 use std::fs;
 use std::io;
@@ -15,19 +15,19 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use super::HistoryError;
-use super::books::Pen;
+use super::books::BatchWriter;
 
 /// The file's name in the data directory.
 pub(super) const FILE: &str = "history.redb";
 
-/// The version of what is stored, [`BetResult`](bitcraps_protocol::craps::BetResult) included. A
-/// file of another one is replaced.
+/// The schema version, which also covers [`BetResult`](bitcraps_protocol::craps::BetResult). A
+/// file of another version is replaced.
 const VERSION: u32 = 1;
 
-/// Bytes of the file that are kept in memory; the operating system caches the rest.
+/// The size of the database's cache. The operating system caches the rest.
 const CACHE_BYTES: usize = 2 << 20;
 
-/// [`Facts`].
+/// [`Coverage`].
 const FACTS: TableDefinition<'_, (), &[u8]> = TableDefinition::new("facts");
 /// [`Book`](super::entry::Book)s by their owners.
 pub(super) const BOOKS: TableDefinition<'_, &[u8], &[u8]> = TableDefinition::new("books");
@@ -39,36 +39,36 @@ pub(super) const AT_TABLES: TableDefinition<'_, (u32, u32, u64), ()> =
 /// [`Session`](super::entry::Session)s by book and number.
 pub(super) const SESSIONS: TableDefinition<'_, (u32, u64), &[u8]> =
     TableDefinition::new("sessions");
-/// The sessions that go on, by table and book.
+/// The active sessions, by table and book.
 pub(super) const SEATS: TableDefinition<'_, (u32, u32), u64> = TableDefinition::new("seats");
 /// The heights of the blocks in which dice were thrown, by table and round.
 pub(super) const ROLLS: TableDefinition<'_, (u32, u64), u64> = TableDefinition::new("rolls");
 /// The positions in the journal at which a replay can begin, by height.
 pub(super) const CHECKPOINTS: TableDefinition<'_, u64, u64> = TableDefinition::new("checkpoints");
 
-/// How far history reaches.
+/// The range of blocks that the history covers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Facts {
+pub struct Coverage {
     version: u32,
     network: NetworkId,
-    /// The height of the first state: genesis, or that after the blocks which are not here.
+    /// The height of the first state: genesis, or the state after the unavailable blocks.
     pub begins: u64,
     /// The time of that state, in Unix milliseconds.
     pub since: u64,
-    /// Whether that state was fetched from other nodes, so that earlier blocks were never here.
+    /// Whether that state was downloaded, so that this node never had the earlier blocks.
     pub fetched: bool,
-    /// The height of the newest block that history has.
+    /// The height of the newest indexed block.
     pub height: u64,
 }
 
-impl Facts {
+impl Coverage {
     pub(super) fn new(network: NetworkId, begins: u64, since: u64, fetched: bool) -> Self {
         Self { version: VERSION, network, begins, since, fetched, height: begins }
     }
 }
 
-/// The open file. It is closed while others may still hold the store, so that the next process or
-/// node can open it.
+/// The database handle. It can be closed while other references remain, so that the next process
+/// or node can open the file.
 pub(super) struct Store {
     path: PathBuf,
     network: NetworkId,
@@ -76,13 +76,12 @@ pub(super) struct Store {
 }
 
 impl Store {
-    /// The file in `data_dir`, which is not open yet.
+    /// Creates a handle for the file in `data_dir`, without opening it.
     pub(super) fn new(data_dir: &Path, network: NetworkId) -> Self {
         Self { path: data_dir.join(FILE), network, database: RwLock::new(None) }
     }
 
-    /// Opens the file. A damaged one, or one of another version or network, is replaced by an empty
-    /// one.
+    /// Opens the file, or resets it if it is damaged or has another version or network.
     pub(super) fn open(&self) -> Result<(), HistoryError> {
         match self.try_open() {
             Err(error) if error.is_damage() => self.replace(&error),
@@ -90,9 +89,9 @@ impl Store {
         }
     }
 
-    /// Begins anew because of `why`.
+    /// Replaces the file with an empty one, and logs `why`.
     pub(super) fn replace(&self, why: &HistoryError) -> Result<(), HistoryError> {
-        tracing::warn!(%why, "the file of the history is derived from the blocks again; nothing to do");
+        tracing::warn!(%why, "rebuilding the history from the blocks; no action is needed");
         self.close();
         match fs::remove_file(&self.path) {
             Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error.into()),
@@ -110,26 +109,26 @@ impl Store {
         match facts {
             Some(facts) if facts.version != VERSION || facts.network != self.network => {
                 self.close();
-                Err(HistoryError::Damaged("it is of another version or network"))
+                Err(HistoryError::Damaged("it belongs to another version or network"))
             }
             Some(_) | None => Ok(()),
         }
     }
 
-    /// Closes the file. Whoever still reads finds no history.
+    /// Closes the file. Later reads fail with [`HistoryError::Closed`].
     pub(super) fn close(&self) {
         drop(self.database.write().unwrap_or_else(PoisonError::into_inner).take());
     }
 
-    /// How far history reaches; `None` before its first state.
-    pub(super) fn facts(&self) -> Result<Option<Facts>, HistoryError> {
+    /// Returns the indexed range, or `None` before the first state.
+    pub(super) fn facts(&self) -> Result<Option<Coverage>, HistoryError> {
         self.read(|reading| match reading.open_table(FACTS) {
             Err(redb::TableError::TableDoesNotExist(_)) => Ok(None),
             table => table?.get(())?.map(|bytes| stored(bytes.value())).transpose(),
         })
     }
 
-    /// Reads one consistent state of the file.
+    /// Runs `read` in a read transaction.
     pub(super) fn read<T>(
         &self,
         read: impl FnOnce(&ReadTransaction) -> Result<T, HistoryError>,
@@ -138,22 +137,22 @@ impl Store {
         read(&database.as_ref().ok_or(HistoryError::Closed)?.begin_read()?)
     }
 
-    /// Writes all of a batch or nothing. What is not `durable` may be lost in a crash, up to the
-    /// last batch that was; it is then derived again.
+    /// Writes a batch atomically. A crash may lose the batches since the last `durable` one, which
+    /// are then derived again.
     pub(super) fn write<T>(
         &self,
         durable: bool,
-        write: impl FnOnce(&mut Pen<'_>) -> Result<T, HistoryError>,
+        write: impl FnOnce(&mut BatchWriter<'_>) -> Result<T, HistoryError>,
     ) -> Result<T, HistoryError> {
         let database = self.database.read().unwrap_or_else(PoisonError::into_inner);
         let mut writing = database.as_ref().ok_or(HistoryError::Closed)?.begin_write()?;
         let durability = if durable { Durability::Immediate } else { Durability::None };
         writing.set_durability(durability)?;
-        // After a crash the file is not read as a whole.
+        // Avoids a scan of the whole file after a crash.
         writing.set_quick_repair(durable);
-        let mut pen = Pen::open(&writing)?;
-        let written = write(&mut pen)?;
-        let facts = pen.finish()?;
+        let mut writer = BatchWriter::open(&writing)?;
+        let written = write(&mut writer)?;
+        let facts = writer.finish()?;
         if let Some(facts) = facts {
             writing.open_table(FACTS)?.insert((), &*encode(&facts))?;
         }
@@ -166,7 +165,7 @@ impl Store {
     }
 }
 
-/// Reads a stored value.
+/// Decodes a stored value.
 pub(super) fn stored<T: Serialize + DeserializeOwned>(bytes: &[u8]) -> Result<T, HistoryError> {
-    decode(bytes, bytes.len()).map_err(|_| HistoryError::Damaged("a value cannot be read"))
+    decode(bytes, bytes.len()).map_err(|_| HistoryError::Damaged("a value cannot be decoded"))
 }

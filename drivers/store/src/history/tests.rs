@@ -1,5 +1,5 @@
-//! A validator that plays alone with many players, as fast as its clock can be moved, with a real
-//! journal. What history says must add up to the chain's balances, whatever happens to the files.
+//! Runs a single validator with several players, a simulated clock and a real journal. The history
+//! must add up to the chain's balances, whatever happens to the files.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -68,7 +68,7 @@ impl World {
         Self { directory, genesis, keys, nonces, node, journal, now, rng, rolls }
     }
 
-    /// Lets the node work until something holds of it.
+    /// Runs the node until `holds` is true.
     fn until(&mut self, holds: impl Fn(&Node) -> bool) {
         for _ in 0..100_000 {
             while let Some(action) = self.node.poll() {
@@ -184,11 +184,11 @@ impl World {
         self.until(is_settled);
     }
 
-    fn keep(&self) -> Keeper {
-        Keeper::start(self.directory.path(), self.genesis.clone()).unwrap()
+    fn keep(&self) -> Indexer {
+        Indexer::start(self.directory.path(), self.genesis.clone()).unwrap()
     }
 
-    /// That what history says of every account and bank adds up to what the state says.
+    /// Asserts that the history of every account and bank adds up to its balance in the state.
     fn adds_up(&self, history: &History) {
         wait(history, self.node.header().height.0);
         let state = self.node.state();
@@ -243,8 +243,8 @@ fn wait(history: &History, height: u64) {
     while history.facts().ok().flatten().is_none_or(|facts| facts.height < height) {
         assert!(Instant::now() < end, "history does not reach block {height}");
         let (reply, _) = oneshot::channel();
-        let _ = history.asks.send(Ask { height, until: Instant::now() + LOOK_EVERY, reply });
-        thread::sleep(LOOK_EVERY);
+        let _ = history.waiters.send(Waiter { height, until: Instant::now() + FAST_POLL, reply });
+        thread::sleep(FAST_POLL);
     }
 }
 
@@ -261,7 +261,7 @@ fn history_adds_up_to_the_balances_through_hundreds_of_rolls_restarts_and_lost_f
         world.play(60);
         world.adds_up(&keeper.history());
         drop(keeper);
-        // What the node does while nobody keeps history is read after the next start.
+        // Blocks added while indexing is stopped are indexed after the next start.
         world.play(5);
         world = world.restart(None);
         keeper = world.keep();
@@ -281,7 +281,7 @@ fn history_adds_up_to_the_balances_through_hundreds_of_rolls_restarts_and_lost_f
     assert_eq!(net, page.sessions.iter().map(|session| session.change).sum());
     drop((keeper, history));
 
-    // The same again from the blocks alone, whether the file is missing, damaged or a stranger's.
+    // The blocks alone give the same result, whether the file is missing, damaged or foreign.
     let path = world.directory.path().join(store::FILE);
     let damages: [&dyn Fn(); 3] =
         [&|| fs::remove_file(&path).unwrap(), &|| fs::write(&path, [7; 9000]).unwrap(), &|| {
@@ -301,7 +301,7 @@ fn history_adds_up_to_the_balances_through_hundreds_of_rolls_restarts_and_lost_f
 }
 
 #[test]
-fn a_part_of_the_history_is_found_without_the_rest() {
+fn pages_match_the_filtered_full_history() {
     let mut world = World::new();
     world.open_table();
     world.play(40);
@@ -333,7 +333,7 @@ fn a_part_of_the_history_is_found_without_the_rest() {
 }
 
 #[test]
-fn what_was_removed_is_said_to_be_missing_and_carried_in() {
+fn pruned_blocks_are_reported_missing_and_carried_in() {
     let mut world = World::new();
     world.open_table();
     world.play(30);
@@ -359,10 +359,10 @@ fn what_was_removed_is_said_to_be_missing_and_carried_in() {
     assert!(facts.begins > 0 && !facts.fetched);
     let page = all(&history, Owner::Account(world.keys[1].peer()));
     let missing = Some((1, facts.begins));
-    assert_eq!(page.entries[0].what, What::Carried { missing });
+    assert_eq!(page.entries[0].what, EntryKind::Carried { missing });
     let unknown = history.material(TABLE, first).unwrap().unwrap_err();
     assert!(matches!(unknown, NoBlocks::NoRoll { newest: Some(_) }), "{unknown:?}");
-    // The file lost and the node stopped while more is removed: the gap is carried in, too.
+    // A gap from losing the file and pruning while indexing is stopped is carried in, too.
     drop((history, keeper));
     world.play(120);
     let keeper = world.keep();
@@ -370,7 +370,7 @@ fn what_was_removed_is_said_to_be_missing_and_carried_in() {
 }
 
 #[test]
-fn every_roll_whose_blocks_are_kept_has_a_receipt() {
+fn every_roll_in_retained_blocks_has_a_receipt() {
     let mut world = World::new();
     world.open_table();
     world.play(50);

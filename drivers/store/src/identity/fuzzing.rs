@@ -1,4 +1,4 @@
-//! The fuzz target `identity`: identity files behind their checksum and seal, and recovery phrases.
+//! The fuzz target `identity`: identity files with valid checksums and seals, and phrases.
 
 use std::path::PathBuf;
 use std::sync::LazyLock;
@@ -20,19 +20,19 @@ const CHEAP: Cost = Cost { memory_kib: 8, passes: 1, lanes: 1 };
 /// Seals that cost more than this, in KiB times passes, are parsed but not opened.
 const MAX_WORK: u32 = 128;
 
-/// The only sealed file that an input can hold: nothing else has a valid tag.
+/// The only sealed file that an input can contain, since no other has a valid tag.
 static GENUINE: LazyLock<Stored> =
     LazyLock::new(|| seal(&unsealed(), CHEAP, ([1; SALT_BYTES], [2; NONCE_BYTES])));
 
 /// The fuzz target `identity`.
 pub const TARGET: Target = Target { name: "identity", body: identity, seeds };
 
-/// Fuzzes identity files and recovery phrases. The first byte chooses what the rest is: a file, a
-/// file to which the right checksum is added, a phrase, or the seed of a phrase.
+/// Fuzzes identity files and recovery phrases. The first byte selects what the rest is: a file, a
+/// file to append a valid checksum to, a phrase, or the seed of a phrase.
 ///
-/// A file that is accepted round-trips, and opens only to the key that it names. A sealed file
-/// opens only unchanged and with its passphrase; it is also sealed again with its own parameters,
-/// to check what lies behind the tag. A phrase that is accepted ends with its seed's words.
+/// An accepted file round-trips and yields only the key that it names. A sealed file decrypts only
+/// if unmodified and with its passphrase; it is also resealed with its own parameters, to reach
+/// the code behind the tag check. An accepted phrase ends with its seed's words.
 pub fn identity(bytes: &[u8]) {
     let Some((kind, bytes)) = bytes.split_first() else { return };
     match (kind % 4, std::str::from_utf8(bytes), bytes.first_chunk()) {
@@ -100,7 +100,7 @@ fn passphrase(text: &str) -> Passphrase {
 
 /// Returns a file with the key and proof of `stored`, in which [`SEED`] is sealed.
 fn seal(stored: &Stored, cost: Cost, random: ([u8; SALT_BYTES], [u8; NONCE_BYTES])) -> Stored {
-    let sealed = Sealed::seal(&passphrase(PASSPHRASE), cost, random, &SEED, &stored.beside());
+    let sealed = Sealed::seal(&passphrase(PASSPHRASE), cost, random, &SEED, &stored.public_bytes());
     Stored { peer: stored.peer, proof: stored.proof, secret: Secret::Sealed(sealed) }
 }
 

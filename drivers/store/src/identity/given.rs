@@ -13,7 +13,7 @@ const VARIABLE: &str = "BITCRAPS_PASSPHRASE";
 /// The variable with the path of a passphrase file.
 const FILE_VARIABLE: &str = "BITCRAPS_PASSPHRASE_FILE";
 
-/// Why there is no usable passphrase in the environment.
+/// An error reading the passphrase from the environment.
 #[derive(Debug, thiserror::Error)]
 pub enum GivenError {
     /// The passphrase file cannot be used.
@@ -27,14 +27,14 @@ pub enum GivenError {
     Bad(#[from] BadPassphrase),
 }
 
-/// The passphrase from the file named by `BITCRAPS_PASSPHRASE_FILE`, or else from
-/// `BITCRAPS_PASSPHRASE`; `None` if neither is set.
+/// Reads the passphrase from the file named by `BITCRAPS_PASSPHRASE_FILE`, or else from
+/// `BITCRAPS_PASSPHRASE`. Returns `None` if neither is set.
 pub fn given_passphrase() -> Result<Option<Passphrase>, GivenError> {
     let given = |name| env::var_os(name).filter(|value| !value.is_empty());
     if let Some(path) = given(FILE_VARIABLE) {
         let path = PathBuf::from(path);
         let home = given("HOME").map(PathBuf::from);
-        // What cannot be expanded is not found either, and the error names it.
+        // A path that cannot be expanded fails to open, with an error that names it.
         let path = expand(&path, home.as_deref()).unwrap_or(path);
         return Ok(Some(read_passphrase(&path)?));
     }

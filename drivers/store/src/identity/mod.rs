@@ -1,8 +1,8 @@
-//! The identity of a node on disk: a small text file in the data directory, which only its owner
-//! can read and whose secret key can be encrypted ("sealed") under a passphrase.
+//! A node's identity file: a small, owner-only text file in the data directory. Its secret key can
+//! be encrypted ("sealed") with a passphrase.
 //!
-//! A new identity is created together with an empty journal. So a key whose journal is missing
-//! later is noticed, before a validator contradicts a vote that it has forgotten.
+//! A new identity is created together with an empty journal, so that a lost journal is detected
+//! before a validator can contradict a forgotten vote.
 //!
 //! ```text
 //! bitcraps identity 2
@@ -15,8 +15,8 @@
 //! sum <32 digits of the BLAKE3 of all lines above>
 //! ```
 //!
-//! The sum distinguishes a damaged file from a wrong passphrase. Version 1, which has neither `key`
-//! nor `sum` and is never sealed, can still be read.
+//! The checksum distinguishes a damaged file from a wrong passphrase. Version 1, which has neither
+//! `key` nor `sum` and is never sealed, is still readable.
 
 #[cfg(any(test, feature = "fuzzing"))]
 pub mod fuzzing;
@@ -38,11 +38,11 @@ use crate::lock::{Lock, LockError};
 use crate::secret;
 pub use given::{GivenError, given_passphrase};
 pub use seal::{BadPassphrase, Cost, Passphrase};
-use seal::{CannotOpen, NONCE_BYTES, SALT_BYTES, Sealed};
+use seal::{DecryptError, NONCE_BYTES, SALT_BYTES, Sealed};
 use text::{Secret, Stored};
 
 const FILE: &str = "identity";
-/// The most bytes that an identity file can have.
+/// The maximum size of an identity file.
 const FILE_BYTES: u64 = 4096;
 
 /// A secret key and its proof of work.
@@ -63,7 +63,7 @@ pub struct Outside {
     pub is_sealed: bool,
 }
 
-/// Why an identity cannot be used.
+/// An error loading or storing an identity.
 #[derive(Debug, thiserror::Error)]
 pub enum IdentityError {
     /// Other users can read the secret key.
@@ -78,12 +78,12 @@ pub enum IdentityError {
         /// Its permission bits.
         mode: u32,
     },
-    /// The file is damaged, or has a format that this version does not read.
+    /// The file is damaged or has an unsupported format.
     #[error("{path} is not a valid identity file: {what}; restore it from a copy", path = .path.display())]
     Invalid {
         /// The identity file.
         path: PathBuf,
-        /// What is wrong with it, without any of its content.
+        /// The reason. It never quotes the file.
         what: &'static str,
     },
     /// The secret is sealed, and no passphrase was given.
@@ -97,33 +97,33 @@ pub enum IdentityError {
         path: PathBuf,
     },
     /// The passphrase is wrong.
-    #[error("{path} was sealed with another passphrase; nothing is damaged", path = .path.display())]
+    #[error("{path} was sealed with another passphrase; the file is not damaged", path = .path.display())]
     WrongPassphrase {
         /// The identity file.
         path: PathBuf,
     },
-    /// The passphrase is right, but somebody changed the file.
+    /// The passphrase is correct, but the file was modified.
     #[error(
-        "{path} was changed after it was sealed; do not use it, restore it from a copy or from its \
-         recovery phrase (bitcraps key import)",
+        "{path} was modified after it was sealed; do not use it, restore it from a copy or from \
+         its recovery phrase (bitcraps key import)",
         path = .path.display()
     )]
     Tampered {
         /// The identity file.
         path: PathBuf,
     },
-    /// There already is an identity, or a journal.
+    /// An identity or a journal already exists.
     #[error("{path} already exists; choose another data directory", path = .path.display())]
     Exists {
         /// The identity file.
         path: PathBuf,
     },
     /// The text is not a recovery phrase.
-    #[error("this is not a recovery phrase of 24 words: {0}")]
+    #[error("not a valid 24-word recovery phrase: {0}")]
     BadPhrase(String),
-    /// There is a journal, but not the key that wrote it.
+    /// A journal exists, but the key that wrote it does not.
     #[error(
-        "{path} is missing, although there is a journal: restore the file from a copy, or choose \
+        "{path} is missing, but a journal exists: restore the file from a copy, or choose \
          another data directory",
         path = .path.display()
     )]
@@ -154,7 +154,7 @@ impl Identity {
         read(&path)?.map(|stored| Self::open(&stored, passphrase, path)).transpose()
     }
 
-    /// Decrypts and checks the content of the file at `path`.
+    /// Decrypts and verifies the content of the file at `path`.
     fn open(
         stored: &Stored,
         passphrase: Option<&Passphrase>,
@@ -166,17 +166,17 @@ impl Identity {
                 let Some(passphrase) = passphrase else {
                     return Err(IdentityError::NeedsPassphrase { path });
                 };
-                sealed.open(passphrase, &stored.beside()).map_err(|error| {
+                sealed.open(passphrase, &stored.public_bytes()).map_err(|error| {
                     let path = path.clone();
                     match error {
-                        CannotOpen::WrongPassphrase => IdentityError::WrongPassphrase { path },
-                        CannotOpen::Tampered => IdentityError::Tampered { path },
+                        DecryptError::WrongPassphrase => IdentityError::WrongPassphrase { path },
+                        DecryptError::Tampered => IdentityError::Tampered { path },
                     }
                 })?
             }
         };
         let keypair = Keypair::from_seed(*seed);
-        if !stored.is_of(keypair.peer()) {
+        if !stored.has_key(keypair.peer()) {
             return Err(IdentityError::Tampered { path });
         }
         Ok(Self { keypair, proof: stored.proof })
@@ -191,10 +191,10 @@ impl Identity {
         }))
     }
 
-    /// Loads the identity in `data_dir`, or creates one. Returns whether it is new.
+    /// Loads the identity in `data_dir`, or creates one. Also returns whether it is new.
     ///
-    /// A proof of work of less than `bits` is replaced. A new identity is sealed if there is a
-    /// passphrase. The data directory is locked only while something is written.
+    /// A proof of work weaker than `bits` is replaced. A new identity is sealed if a passphrase is
+    /// given. The data directory is locked only while writing.
     pub fn load_or_create(
         data_dir: &Path,
         bits: u8,
@@ -206,7 +206,7 @@ impl Identity {
             return Ok((identity, false));
         }
         let _lock = Lock::take(data_dir)?;
-        // Another process may have created one before this one had the lock.
+        // Another process may have created one before the lock was acquired.
         if let Some(outside) = Self::outside(data_dir)?
             && let Some(mut identity) = Self::load(data_dir, passphrase)?
         {
@@ -228,8 +228,8 @@ impl Identity {
         Ok((identity, true))
     }
 
-    /// Makes a new key from the operating system's entropy, with a proof of work of `bits`, and
-    /// stores it nowhere. For programs that keep the secret themselves; see
+    /// Generates a key from the operating system's entropy, with a proof of work of `bits`,
+    /// without storing it. For programs that store the secret themselves; see
     /// [`mark_as_new`](Self::mark_as_new).
     pub fn generate(bits: u8) -> Result<Self, IdentityError> {
         let mut seed = Zeroizing::new([0; 32]);
@@ -238,18 +238,18 @@ impl Identity {
     }
 
     /// Records in `data_dir` that this key has never been used, so that a validator votes from its
-    /// first start there. [`load_or_create`](Self::load_or_create) does so by itself.
+    /// first start there. [`load_or_create`](Self::load_or_create) does this automatically.
     ///
-    /// Without it, a data directory that has no journal looks like one that lost it: the validator
-    /// abstains until the others have told it how far its earlier votes may reach.
+    /// Otherwise a missing journal is treated as lost: the validator abstains until its peers
+    /// report the latest view it may have voted in.
     ///
-    /// Call this once, when the key is made, and not before each start. Never call it for a key
+    /// Call this once, when the key is generated, not before each start. Never call it for a key
     /// that was copied, restored or used elsewhere: the validator could contradict its earlier
     /// votes, which is evidence against it.
     ///
     /// # Errors
     ///
-    /// [`IdentityError::Exists`] if the directory has a journal: some key was used there.
+    /// [`IdentityError::Exists`] if the directory already has a journal.
     pub fn mark_as_new(&self, data_dir: &Path) -> Result<(), IdentityError> {
         let _lock = Lock::take(data_dir)?;
         let journal = journal::directory(data_dir);
@@ -260,8 +260,8 @@ impl Identity {
         journal::prepare_for(&journal, self.keypair.peer()).map_err(failed)
     }
 
-    /// Restores an identity from its recovery phrase into `data_dir`, which has none. The key may
-    /// have been used elsewhere, so its journal counts as lost.
+    /// Restores an identity from its recovery phrase into `data_dir`, which must not have one. The
+    /// key may have been used elsewhere, so its journal is treated as lost.
     pub fn import(
         data_dir: &Path,
         phrase: &str,
@@ -282,7 +282,7 @@ impl Identity {
         Ok(identity)
     }
 
-    /// The recovery phrase: 24 words from which [`import`](Self::import) restores this identity.
+    /// Returns the 24-word recovery phrase for [`import`](Self::import).
     pub fn phrase(&self) -> Zeroizing<String> {
         phrase::of(&self.keypair.seed())
     }
@@ -303,7 +303,7 @@ impl Identity {
             .map_err(|source| IdentityError::Io { path, source })
     }
 
-    /// The address of this identity.
+    /// Returns the address of this identity.
     pub fn address(&self) -> Address {
         Address { peer: self.keypair.peer(), proof: self.proof }
     }
@@ -327,8 +327,8 @@ impl Identity {
             fill(&mut salt)?;
             fill(&mut nonce)?;
             let seed = self.keypair.seed();
-            let beside = stored.beside();
-            let sealed = Sealed::seal(passphrase, cost, (salt, nonce), &seed, &beside);
+            let public_bytes = stored.public_bytes();
+            let sealed = Sealed::seal(passphrase, cost, (salt, nonce), &seed, &public_bytes);
             stored.secret = Secret::Sealed(sealed);
         }
         Ok(stored)
@@ -337,7 +337,7 @@ impl Identity {
 
 fn fill(bytes: &mut [u8]) -> Result<(), IdentityError> {
     getrandom::fill(bytes).map_err(|error| IdentityError::Io {
-        path: PathBuf::from("the system's entropy"),
+        path: PathBuf::from("the system's random number generator"),
         source: io::Error::other(error),
     })
 }
@@ -391,7 +391,7 @@ mod tests {
     use crate::journal::{Origin, Recovery};
 
     #[test]
-    fn an_identity_is_made_once_and_found_again() {
+    fn identity_is_created_once_and_reloaded() {
         let directory = tempfile::tempdir().unwrap();
         let data_dir = directory.path().join("node");
         assert!(Identity::load(&data_dir, None).unwrap().is_none());
@@ -404,7 +404,7 @@ mod tests {
     }
 
     #[test]
-    fn a_proof_that_has_become_too_cheap_is_replaced_and_the_key_stays() {
+    fn weak_proof_of_work_is_replaced_without_changing_the_key() {
         let directory = tempfile::tempdir().unwrap();
         let (cheap, _) = Identity::load_or_create(directory.path(), 0, None).unwrap();
         let (dear, is_new) = Identity::load_or_create(directory.path(), 8, None).unwrap();
@@ -422,7 +422,7 @@ mod tests {
     }
 
     #[test]
-    fn wrong_passphrase_tampering_and_absence_are_told_apart() {
+    fn wrong_passphrase_tampering_and_absence_are_distinguished() {
         let directory = tempfile::tempdir().unwrap();
         let data_dir = directory.path();
         let (identity, _) = Identity::load_or_create(data_dir, 0, None).unwrap();
@@ -435,7 +435,7 @@ mod tests {
         assert!(matches!(load(None), Err(IdentityError::NeedsPassphrase { .. })));
         assert!(matches!(load(Some("wrong")), Err(IdentityError::WrongPassphrase { .. })));
 
-        // An attacker who can write and recomputes the sum changes the readable part.
+        // An attacker with write access modifies the plaintext part and recomputes the checksum.
         let path = data_dir.join(FILE);
         let mut stored = read(&path).unwrap().unwrap();
         stored.proof = ProofOfWork(stored.proof.0 + 1);
@@ -467,7 +467,7 @@ mod tests {
     }
 
     #[test]
-    fn a_recovery_phrase_brings_the_key_back_and_its_journal_counts_as_lost() {
+    fn recovery_phrase_restores_the_key_with_a_lost_journal() {
         let directory = tempfile::tempdir().unwrap();
         let (old, new) = (directory.path().join("old"), directory.path().join("new"));
         let (identity, _) = Identity::load_or_create(&old, 0, None).unwrap();
@@ -484,7 +484,7 @@ mod tests {
         assert!(matches!(refused, Err(IdentityError::BadPhrase(_))));
     }
 
-    /// Whether a start with `identity` in `data_dir` would count its journal as lost.
+    /// Returns whether a start with `identity` in `data_dir` would treat its journal as lost.
     fn journal_is_lost(data_dir: &Path, identity: &Identity) -> bool {
         let origin = Origin { network: Hash([1; 32]), peer: identity.keypair.peer() };
         Recovery::open(&journal::directory(data_dir), origin).unwrap().opened().journal_lost
@@ -518,7 +518,7 @@ mod tests {
         assert_eq!(copied.address(), identity.address());
         assert!(journal_is_lost(&new, &copied));
 
-        // A marker that names no key, as `journal::prepare` writes it, is removed by the import.
+        // The import removes a marker that names no key, as written by `journal::prepare`.
         journal::prepare(&journal::directory(&new)).unwrap();
         assert!(!journal_is_lost(&new, &identity));
         fs::remove_file(new.join(FILE)).unwrap();
@@ -527,7 +527,7 @@ mod tests {
     }
 
     #[test]
-    fn a_passphrase_file_is_for_its_owner_only_and_its_first_line_counts() {
+    fn passphrase_is_the_first_line_of_an_owner_only_file() {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("passphrase");
         files::create_whole(&path, b"right\n").unwrap();

@@ -1,9 +1,8 @@
 //! Encrypts the secret key under a passphrase. Argon2id derives an encryption key from the
 //! passphrase; XChaCha20-Poly1305 encrypts the secret and authenticates the rest of the file.
 //!
-//! A short check value, derived together with the key, distinguishes a wrong passphrase from a file
-//! that was tampered with. It helps somebody who guesses passphrases no more than the encrypted
-//! secret does.
+//! A short check value, derived together with the key, distinguishes a wrong passphrase from
+//! tampering. It helps a brute-force attack no more than the ciphertext does.
 
 use std::fmt;
 
@@ -14,37 +13,36 @@ use chacha20poly1305::{KeyInit as _, XChaCha20Poly1305};
 use subtle::ConstantTimeEq as _;
 use zeroize::Zeroizing;
 
-/// Bytes of the longest passphrase.
+/// The maximum length of a passphrase.
 const PASSPHRASE_BYTES: usize = 1024;
-/// The most memory that a file may demand, in KiB, so that a malicious one cannot exhaust it: 1
-/// GiB.
-const MEMORY_KIB: u32 = 1024 * 1024;
-/// The most passes and lanes that a file may demand.
-const PASSES: u32 = 16;
-const LANES: u32 = 16;
+/// The memory limit for Argon2id (1 GiB), so that a malicious file cannot exhaust memory.
+const MAX_MEMORY_KIB: u32 = 1024 * 1024;
+/// The limits on Argon2id passes and lanes.
+const MAX_PASSES: u32 = 16;
+const MAX_LANES: u32 = 16;
 
 pub(super) const SALT_BYTES: usize = 16;
 pub(super) const NONCE_BYTES: usize = 24;
 pub(super) const CHECK_BYTES: usize = 16;
-/// A seed and its tag.
+/// The size of an encrypted seed and its tag.
 pub(super) const BOX_BYTES: usize = 32 + 16;
 
-/// A passphrase. It is erased from memory when dropped.
+/// A passphrase, zeroized on drop.
 #[derive(Clone)]
 pub struct Passphrase(Zeroizing<String>);
 
-/// Why a text cannot be a passphrase.
+/// An invalid passphrase.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum BadPassphrase {
     /// It is empty.
-    #[error("an empty passphrase protects nothing")]
+    #[error("the passphrase must not be empty")]
     Empty,
     /// It is too long.
-    #[error("a passphrase has at most {PASSPHRASE_BYTES} bytes")]
+    #[error("the passphrase must be at most {PASSPHRASE_BYTES} bytes long")]
     TooLong,
 }
 
-/// The cost of a guess at the passphrase: the parameters of Argon2id.
+/// The Argon2id parameters, which set the cost of guessing a passphrase.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Cost {
     /// Memory in KiB.
@@ -55,7 +53,7 @@ pub struct Cost {
     pub lanes: u32,
 }
 
-/// An encrypted seed, with everything that is needed to decrypt it except the passphrase.
+/// An encrypted seed and its decryption parameters, except the passphrase.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Sealed {
     pub(super) cost: Cost,
@@ -65,17 +63,17 @@ pub(super) struct Sealed {
     pub(super) sealed: [u8; BOX_BYTES],
 }
 
-/// Why a seed cannot be decrypted.
+/// An error decrypting a seed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum CannotOpen {
+pub(super) enum DecryptError {
     /// It was encrypted with another passphrase.
     WrongPassphrase,
-    /// The passphrase is right, but the file was changed.
+    /// The passphrase is correct, but the file was modified.
     Tampered,
 }
 
 impl Passphrase {
-    /// The passphrase `text`.
+    /// Creates a passphrase from `text`, which must be 1 to 1024 bytes long.
     pub fn new(text: Zeroizing<String>) -> Result<Self, BadPassphrase> {
         match text.len() {
             0 => Err(BadPassphrase::Empty),
@@ -100,11 +98,11 @@ impl Cost {
     /// The second recommendation of RFC 9106, section 4: 64 MiB, 3 passes, 4 lanes.
     pub const RECOMMENDED: Self = Self { memory_kib: 64 * 1024, passes: 3, lanes: 4 };
 
-    /// Whether a file may demand this cost.
-    pub(super) fn is_bearable(&self) -> bool {
-        self.memory_kib <= MEMORY_KIB
-            && self.passes <= PASSES
-            && self.lanes <= LANES
+    /// Returns whether the parameters are valid and within the limits for a file.
+    pub(super) fn is_supported(&self) -> bool {
+        self.memory_kib <= MAX_MEMORY_KIB
+            && self.passes <= MAX_PASSES
+            && self.lanes <= MAX_LANES
             && self.params().is_some()
     }
 
@@ -114,48 +112,47 @@ impl Cost {
 }
 
 impl Sealed {
-    /// Encrypts `seed` and authenticates `beside`, which stays readable. Salt and nonce must be
-    /// random.
+    /// Encrypts `seed` and authenticates the plaintext `public`. Salt and nonce must be random.
     pub(super) fn seal(
         passphrase: &Passphrase,
         cost: Cost,
         (salt, nonce): ([u8; SALT_BYTES], [u8; NONCE_BYTES]),
         seed: &[u8; 32],
-        beside: &[u8],
+        public: &[u8],
     ) -> Self {
-        let keys = Keys::stretch(passphrase, cost, &salt);
-        let aad = associated(cost, &salt, beside);
+        let keys = Keys::derive(passphrase, cost, &salt);
+        let aad = associated(cost, &salt, public);
         let sealed = keys.cipher().encrypt(&nonce.into(), Payload { msg: seed, aad: &aad });
         let sealed = sealed.expect("a seed is short enough to be sealed");
         let sealed = sealed.try_into().expect("a sealed seed has its length");
         Self { cost, salt, check: keys.check(), nonce, sealed }
     }
 
-    /// Decrypts the seed; `passphrase` and `beside` must be those of [`seal`](Self::seal).
+    /// Decrypts the seed; `passphrase` and `public` must be those of [`seal`](Self::seal).
     pub(super) fn open(
         &self,
         passphrase: &Passphrase,
-        beside: &[u8],
-    ) -> Result<Zeroizing<[u8; 32]>, CannotOpen> {
-        let keys = Keys::stretch(passphrase, self.cost, &self.salt);
+        public: &[u8],
+    ) -> Result<Zeroizing<[u8; 32]>, DecryptError> {
+        let keys = Keys::derive(passphrase, self.cost, &self.salt);
         if !bool::from(keys.check().ct_eq(&self.check)) {
-            return Err(CannotOpen::WrongPassphrase);
+            return Err(DecryptError::WrongPassphrase);
         }
-        let aad = associated(self.cost, &self.salt, beside);
+        let aad = associated(self.cost, &self.salt, public);
         let payload = Payload { msg: &self.sealed, aad: &aad };
         let opened = keys.cipher().decrypt(&self.nonce.into(), payload);
-        let opened = Zeroizing::new(opened.map_err(|_| CannotOpen::Tampered)?);
+        let opened = Zeroizing::new(opened.map_err(|_| DecryptError::Tampered)?);
         let mut seed = Zeroizing::new([0; 32]);
         seed.copy_from_slice(&opened);
         Ok(seed)
     }
 }
 
-/// What Argon2id derives from a passphrase: the encryption key, and the source of the check value.
+/// The output of Argon2id: the encryption key, followed by the source of the check value.
 struct Keys(Zeroizing<[u8; 64]>);
 
 impl Keys {
-    fn stretch(passphrase: &Passphrase, cost: Cost, salt: &[u8; SALT_BYTES]) -> Self {
+    fn derive(passphrase: &Passphrase, cost: Cost, salt: &[u8; SALT_BYTES]) -> Self {
         let params = cost.params().expect("costs are checked when they are read");
         let argon2 = Argon2::new(Algorithm::Argon2id, Version::V0x13, params);
         let mut keys = Zeroizing::new([0; 64]);
@@ -175,12 +172,12 @@ impl Keys {
     }
 }
 
-fn associated(cost: Cost, salt: &[u8; SALT_BYTES], beside: &[u8]) -> Vec<u8> {
+fn associated(cost: Cost, salt: &[u8; SALT_BYTES], public: &[u8]) -> Vec<u8> {
     let mut bytes = b"bitcraps 2026 sealed identity".to_vec();
     for number in [cost.memory_kib, cost.passes, cost.lanes] {
         bytes.extend_from_slice(&number.to_le_bytes());
     }
     bytes.extend_from_slice(salt);
-    bytes.extend_from_slice(beside);
+    bytes.extend_from_slice(public);
     bytes
 }

@@ -19,24 +19,24 @@ pub(super) struct Stored {
     pub(super) secret: Secret,
 }
 
-/// The secret as it is stored.
+/// The stored form of the secret.
 pub(super) enum Secret {
-    /// Readable by everybody who can read the file.
+    /// Unencrypted.
     Open(Zeroizing<[u8; 32]>),
     /// Encrypted under a passphrase.
     Sealed(Sealed),
 }
 
 impl Stored {
-    /// The readable part that is authenticated together with an encrypted secret.
-    pub(super) fn beside(&self) -> Vec<u8> {
+    /// Returns the plaintext fields that are authenticated together with an encrypted secret.
+    pub(super) fn public_bytes(&self) -> Vec<u8> {
         let mut bytes = self.peer.0.to_vec();
         bytes.extend_from_slice(&self.proof.0.to_le_bytes());
         bytes
     }
 
-    /// Whether the file names this key, compared in constant time.
-    pub(super) fn is_of(&self, peer: PeerId) -> bool {
+    /// Returns whether the file names this key. Runs in constant time.
+    pub(super) fn has_key(&self, peer: PeerId) -> bool {
         self.peer.0.ct_eq(&peer.0).into()
     }
 
@@ -69,7 +69,9 @@ impl Stored {
     }
 
     pub(super) fn parse(text: &str) -> Result<Self, &'static str> {
-        let Some((header, rest)) = text.split_once('\n') else { return Err("it has no lines") };
+        let Some((header, rest)) = text.split_once('\n') else {
+            return Err("it has no header line");
+        };
         match header {
             HEADER => parse(text),
             HEADER_1 => parse_1(rest),
@@ -79,7 +81,7 @@ impl Stored {
 }
 
 fn parse(text: &str) -> Result<Stored, &'static str> {
-    let damaged = "it is damaged: its last line is not the sum of the others";
+    let damaged = "it is damaged: the checksum is missing or does not match";
     let body = text.strip_suffix('\n').and_then(|text| text.rsplit_once('\n')).ok_or(damaged)?;
     let summed = &text[..body.0.len() + 1];
     let stated: [u8; SUM_BYTES] = field(body.1, "sum ").ok_or(damaged)?;
@@ -97,7 +99,7 @@ fn parse(text: &str) -> Result<Stored, &'static str> {
         Secret::Open(Zeroizing::new(seed))
     } else {
         let sealed = parse_sealed(secret, line(), line());
-        Secret::Sealed(sealed.ok_or("its seal is not one that this version knows")?)
+        Secret::Sealed(sealed.ok_or("its encryption parameters are invalid or unsupported")?)
     };
     match lines.next() {
         None => Ok(Stored { peer, proof, secret }),
@@ -113,11 +115,11 @@ fn parse_sealed(argon2: &str, check: &str, sealed: &str) -> Option<Sealed> {
     let check: [u8; CHECK_BYTES] = field(check, "check ")?;
     let (nonce, sealed) = sealed.strip_prefix("xchacha20poly1305 ")?.split_once(' ')?;
     let (nonce, sealed) = (hex::<NONCE_BYTES>(nonce)?, hex::<BOX_BYTES>(sealed)?);
-    let is_sound = cost.is_bearable() && words.next().is_none();
-    is_sound.then_some(Sealed { cost, salt, check, nonce, sealed })
+    let is_valid = cost.is_supported() && words.next().is_none();
+    is_valid.then_some(Sealed { cost, salt, check, nonce, sealed })
 }
 
-/// Version 1 is the seed and the proof of work.
+/// Parses version 1: the seed and the proof of work.
 fn parse_1(rest: &str) -> Result<Stored, &'static str> {
     let mut lines = rest.lines();
     let seed = lines.next().and_then(|line| field(line, "seed "));
@@ -152,7 +154,7 @@ mod tests {
     use bitcraps_protocol::identity::Keypair;
 
     use super::super::Passphrase;
-    use super::super::seal::CannotOpen;
+    use super::super::seal::DecryptError;
     use super::*;
 
     fn vector() -> Stored {
@@ -161,21 +163,21 @@ mod tests {
     }
 
     #[test]
-    fn the_file_format_does_not_change_unnoticed() {
+    fn format_matches_the_golden_file() {
         let mut stored = vector();
         let open = stored.to_text();
         let passphrase = Passphrase::new(Zeroizing::new("correct horse".into())).unwrap();
         let cost = Cost { memory_kib: 64, passes: 2, lanes: 1 };
         let random = ([1; SALT_BYTES], [2; NONCE_BYTES]);
-        let sealed = Sealed::seal(&passphrase, cost, random, &[7; 32], &stored.beside());
+        let sealed = Sealed::seal(&passphrase, cost, random, &[7; 32], &stored.public_bytes());
         stored.secret = Secret::Sealed(sealed);
         let golden = format!("{}{}", *open, *stored.to_text());
         assert_eq!(golden, include_str!("golden-2.txt"));
 
         let parsed = Stored::parse(&stored.to_text()).unwrap();
         let Secret::Sealed(sealed) = &parsed.secret else { panic!("it is sealed") };
-        assert_eq!(sealed.open(&passphrase, &parsed.beside()).as_deref(), Ok(&[7; 32]));
-        assert_eq!(sealed.open(&passphrase, b"other"), Err(CannotOpen::Tampered));
+        assert_eq!(sealed.open(&passphrase, &parsed.public_bytes()).as_deref(), Ok(&[7; 32]));
+        assert_eq!(sealed.open(&passphrase, b"other"), Err(DecryptError::Tampered));
     }
 
     #[test]
@@ -191,11 +193,11 @@ mod tests {
     }
 
     #[test]
-    fn a_file_cannot_ask_for_more_memory_than_we_give() {
+    fn excessive_argon2_parameters_are_rejected() {
         for cost in [(1 << 21, 3, 4), (64, 17, 1), (64, 1, 17), (7, 1, 1), (64, 0, 1)] {
             let (memory_kib, passes, lanes) = cost;
-            assert!(!Cost { memory_kib, passes, lanes }.is_bearable(), "{cost:?}");
+            assert!(!Cost { memory_kib, passes, lanes }.is_supported(), "{cost:?}");
         }
-        assert!(Cost::RECOMMENDED.is_bearable());
+        assert!(Cost::RECOMMENDED.is_supported());
     }
 }

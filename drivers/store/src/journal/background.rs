@@ -1,4 +1,4 @@
-//! A journal whose disk works in the background, so that a node relays messages meanwhile.
+//! Syncs the journal on a background thread, so that the node can relay messages meanwhile.
 
 use std::io;
 use std::sync::mpsc::{Receiver, Sender, channel};
@@ -9,90 +9,89 @@ use bitcraps_protocol::event::{Position, Record};
 
 use super::{Batch, Journal, JournalError};
 
-/// A journal and the thread that waits for its disk. Records that come while it does are held back:
-/// they belong to the next batch.
+/// A journal and its sync thread. Records appended during a sync are queued for the next batch.
 pub struct Background {
     journal: Journal,
-    held: Vec<(Position, Record)>,
+    queued: Vec<(Position, Record)>,
     stage: Stage,
     batches: Option<Sender<Batch>>,
     synced: Receiver<(Result<(), JournalError>, Duration)>,
     thread: Option<JoinHandle<()>>,
 }
 
-/// How far the one batch is that may be under way.
+/// The state of the batch in flight. There is at most one.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Stage {
-    /// There is none.
+    /// No batch is in flight.
     Idle,
-    /// The disk has it.
+    /// The thread is syncing it.
     Syncing,
-    /// It became durable within this time, which the node does not know yet.
+    /// The sync took this long, and the node has not collected the result yet.
     Durable(Duration),
 }
 
 impl Background {
-    /// `tell` is called on the other thread after each batch, with its newest position. Then
-    /// [`synced`](Self::synced) says how it went.
-    pub fn new(journal: Journal, tell: impl Fn(Position) + Send + 'static) -> io::Result<Self> {
-        let (batches, asked) = channel::<Batch>();
-        let (answers, synced) = channel();
+    /// Starts the sync thread, which calls `notify` with the newest position of each batch. The
+    /// caller then collects the result with [`synced`](Self::synced).
+    pub fn new(journal: Journal, notify: impl Fn(Position) + Send + 'static) -> io::Result<Self> {
+        let (batches, requests) = channel::<Batch>();
+        let (results, synced) = channel();
         let work = move || {
-            for batch in asked {
+            for batch in requests {
                 let began = Instant::now();
                 let result = batch.sync();
-                // Nobody listens to a node that has ended.
-                let _ = answers.send((result, began.elapsed()));
-                tell(batch.newest);
+                // Fails only if the node has stopped.
+                let _ = results.send((result, began.elapsed()));
+                notify(batch.newest);
             }
         };
         let thread = thread::Builder::new().name("bitcraps-journal".to_owned()).spawn(work)?;
         let (batches, thread) = (Some(batches), Some(thread));
-        Ok(Self { journal, held: Vec::new(), stage: Stage::Idle, batches, synced, thread })
+        Ok(Self { journal, queued: Vec::new(), stage: Stage::Idle, batches, synced, thread })
     }
 
     /// Appends a record, which is durable after the next batch.
     pub fn append(&mut self, position: Position, record: Record) -> Result<(), JournalError> {
         if self.stage == Stage::Syncing {
-            self.held.push((position, record));
+            self.queued.push((position, record));
             return Ok(());
         }
         self.journal.append(position, &record)
     }
 
-    /// The journal with every record that was appended, to be read. Waits for the disk if it is at work.
+    /// Returns the journal with all appended records, for reading. Blocks during a sync.
     pub fn whole(&mut self) -> Result<&mut Journal, JournalError> {
         if self.stage == Stage::Syncing {
-            let (result, took) = self.synced.recv().expect("the thread answers for each batch");
+            let (result, took) = self.synced.recv().expect("the thread reports every batch");
             result?;
             self.journal.end_sync()?;
             self.stage = Stage::Durable(took);
-            for (position, record) in std::mem::take(&mut self.held) {
+            for (position, record) in std::mem::take(&mut self.queued) {
                 self.journal.append(position, &record)?;
             }
         }
         Ok(&mut self.journal)
     }
 
-    /// Lets the disk make durable what was appended, unless a batch is under way.
+    /// Starts syncing the appended records, unless a batch is in flight.
     pub fn sync(&mut self) -> Result<(), JournalError> {
         if self.stage == Stage::Idle
             && let Some(batch) = self.journal.begin_sync()?
         {
             self.stage = Stage::Syncing;
             let batches = self.batches.as_ref().expect("open until this is dropped");
-            batches.send(batch).expect("the thread works until then");
+            batches.send(batch).expect("the thread runs until this is dropped");
         }
         Ok(())
     }
 
-    /// Ends the batch that was told of. Returns how long the disk took; after an error the batch is
-    /// not durable, and the process must stop.
+    /// Completes the batch that `notify` reported, and returns how long its sync took. After an
+    /// error the batch is not durable, and the process must stop.
     pub fn synced(&mut self) -> Result<Duration, JournalError> {
         self.whole()?;
         match std::mem::replace(&mut self.stage, Stage::Idle) {
             Stage::Durable(took) => Ok(took),
-            Stage::Idle | Stage::Syncing => unreachable!("each batch is told of once"),
+            Stage::Idle | Stage::Syncing => unreachable!("each batch is reported once"),
         }
     }
 
@@ -106,7 +105,7 @@ impl Drop for Background {
     fn drop(&mut self) {
         self.batches = None;
         if self.thread.take().is_some_and(|thread| thread.join().is_err()) {
-            tracing::error!("this is a bug: the thread that syncs the journal panicked");
+            tracing::error!("this is a bug: the journal sync thread panicked");
         }
     }
 }

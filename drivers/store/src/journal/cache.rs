@@ -1,5 +1,5 @@
-//! The page cache as Linux has it, for tests: what a failed sync did not write counts as clean from
-//! then on. It can be read until the power is cut, and no later sync writes it.
+//! A model of Linux's page cache, for tests. Pages that a failed sync did not write are marked
+//! clean: they stay readable until a power failure, but no later sync writes them.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -20,7 +20,7 @@ thread_local! {
     static CACHE: RefCell<Cache> = RefCell::default();
 }
 
-/// Lets the next sync on this thread fail.
+/// Makes the next sync on this thread fail.
 pub(super) fn fail_next_sync() {
     CACHE.with_borrow_mut(|cache| cache.fails_next = true);
 }
@@ -49,7 +49,7 @@ pub(super) fn synced(path: &Path) -> io::Result<()> {
     })
 }
 
-/// Leaves of all files on this thread what is on the disk: the rest reads as zeros.
+/// Simulates a power failure: zeroes all unsynced bytes in this thread's files.
 pub(super) fn cut_power() {
     let Cache { dirty, lost, .. } = CACHE.take();
     for (path, ranges) in dirty.into_iter().chain(lost) {

@@ -1,9 +1,8 @@
-//! Checks a journal without changing it, and repairs a damaged one.
+//! Read-only checks and repair of a journal.
 //!
-//! A repair keeps the blocks and snapshots before the damage, because they can be verified, and
-//! nothing else. The new journal records that the old one was lost, so a validator abstains until
-//! the others have told it how far its earlier votes may reach. The damaged files are kept beside
-//! it.
+//! A repair keeps only the blocks and snapshots before the damage, because they are verifiable.
+//! The new journal records that the old one was lost, so a validator abstains until its peers
+//! report the latest view it may have voted in. The damaged files are moved aside.
 
 use std::fs;
 use std::io;
@@ -19,28 +18,28 @@ use super::{
 };
 use crate::files;
 
-/// The bytes that a repair writes between two syncs.
+/// The bytes that a repair writes per sync.
 const BATCH_BYTES: usize = 8 * 1024 * 1024;
 
 /// The content and condition of a journal.
 #[derive(Debug)]
 pub struct Findings {
-    /// Its network and key, if its beginning is readable.
+    /// Its network and key, if its first header is readable.
     pub origin: Option<Origin>,
-    /// Whether it was begun after an earlier one was lost.
+    /// Whether it replaces a lost journal.
     pub after_loss: bool,
-    /// The number of its files.
+    /// The number of segment files.
     pub segments: u64,
     /// Their size in bytes.
     pub bytes: u64,
     /// The number of records, up to the damage if there is any.
     pub records: u64,
-    /// How many of them are blocks.
+    /// The number of those records that are blocks.
     pub blocks: u64,
     /// The highest of those blocks.
     pub newest_block: Option<Height>,
-    /// The size of an incomplete record at the end, which a crash left behind. It was never
-    /// reported as durable, and the next start removes it.
+    /// The size of a torn record that a crash left at the end. It was never reported as durable,
+    /// and the next start removes it.
     pub torn_bytes: u64,
     /// The first damage.
     pub damage: Option<JournalError>,
@@ -51,12 +50,12 @@ pub struct Findings {
 pub struct Repaired {
     /// The condition before the repair.
     pub findings: Findings,
-    /// Where the damaged files were moved.
+    /// The new location of the damaged files.
     pub aside: PathBuf,
 }
 
-/// Reads the whole journal at `directory` and shows each intact record to `visit`. Changes nothing.
-/// The journal must not be in use.
+/// Reads the whole journal at `directory` without modifying it, and passes each intact record to
+/// `visit`. The journal must not be in use.
 pub fn check(directory: &Path, mut visit: impl FnMut(&Record)) -> Result<Findings, JournalError> {
     let firsts = segments(directory).map_err(JournalError::io(directory, "read"))?;
     let mut findings = Findings {
@@ -97,15 +96,15 @@ pub fn check(directory: &Path, mut visit: impl FnMut(&Record)) -> Result<Finding
     Ok(findings)
 }
 
-/// Replaces the damaged journal at `directory` by one with the blocks before the damage. Returns
-/// `None` and changes nothing if there is no damage. With `dry_run`, only says what it would do.
+/// Replaces the damaged journal at `directory` with one that holds the blocks before the damage.
+/// Returns `None` and changes nothing if it is intact. With `dry_run`, only reports the plan.
 ///
 /// The caller must hold the data directory's lock.
 pub fn repair(directory: &Path, dry_run: bool) -> Result<Option<Repaired>, JournalError> {
     rebuild(directory, check(directory, |_| {})?, dry_run)
 }
 
-/// Replaces a damaged journal by the verifiable ones of its first `findings.records` records.
+/// Rebuilds a damaged journal from the verifiable records among its first `findings.records`.
 pub(super) fn rebuild(
     directory: &Path,
     findings: Findings,
@@ -123,7 +122,7 @@ pub(super) fn rebuild(
     if findings.blocks > 0 {
         save_blocks(directory, &fresh, findings.records)?;
     }
-    // Between the two renames there is no journal, which a start treats as lost: equally safe.
+    // A crash between the renames leaves no journal, which is treated as lost: equally safe.
     let moving = || JournalError::io(directory, "replace");
     let parent = directory.parent().unwrap_or(Path::new("."));
     fs::rename(directory, &aside).map_err(moving())?;
@@ -152,8 +151,8 @@ fn save_blocks(damaged: &Path, fresh: &Path, records: u64) -> Result<(), Journal
     Ok(())
 }
 
-/// The records that a repair keeps of the first `count`: blocks, and those that a start needs for them.
-/// As in a backup, the votes around them are missing.
+/// Returns the records that a repair keeps of the first `count`: blocks, and what a start needs
+/// with them. As in a backup, votes are omitted.
 pub(super) fn salvage(recovery: Recovery, count: u64) -> impl Iterator<Item = Record> {
     let mut snapshots = SnapshotFilter::default();
     (0..count).zip(recovery).filter_map(move |(_, record)| {
@@ -165,7 +164,7 @@ pub(super) fn salvage(recovery: Recovery, count: u64) -> impl Iterator<Item = Re
     })
 }
 
-/// Begins a journal at `directory` that records the loss of an earlier one.
+/// Creates a journal at `directory` that records the loss of an earlier one.
 pub fn begin_after_loss(directory: &Path, origin: Origin) -> Result<Journal, JournalError> {
     let recovery = Recovery::open(directory, origin)?;
     assert_eq!(recovery.opened(), Opened { fresh: false, journal_lost: true });
@@ -195,7 +194,7 @@ fn length(path: &Path) -> Result<u64, JournalError> {
     Ok(fs::metadata(path).map_err(JournalError::io(path, "read"))?.len())
 }
 
-/// The first unused of `journal.damaged-1`, `-2`, …
+/// Returns the first unused name of `journal.damaged-1`, `-2`, …
 fn free_name(directory: &Path) -> Result<PathBuf, JournalError> {
     for number in 1_u32.. {
         let name = directory.with_extension(format!("damaged-{number}"));
@@ -203,7 +202,7 @@ fn free_name(directory: &Path) -> Result<PathBuf, JournalError> {
             return Ok(name);
         }
     }
-    unreachable!("nobody has four thousand million damaged journals")
+    unreachable!("fewer than 2^32 damaged journals exist")
 }
 
 fn remove(directory: &Path) -> Result<(), JournalError> {
@@ -216,23 +215,24 @@ fn remove(directory: &Path) -> Result<(), JournalError> {
 }
 
 impl Findings {
-    /// What can be kept of a damaged journal and what to do, in sentences.
+    /// Describes for the user what can be recovered from a damaged journal, and how.
     pub fn advice(&self) -> String {
         let Position(records) = Position(self.records);
         match (&self.damage, self.newest_block) {
-            (None, _) => "nothing needs to be done".to_owned(),
+            (None, _) => "no action is needed".to_owned(),
             (Some(_), None) => format!(
-                "{records} records before the damage are intact, but no block. Restore the files from \
-                 a copy that was made after the node's last stop, or run: bitcraps store repair. It \
-                 begins an empty journal. The blocks come back from the other nodes, and a \
-                 validator abstains until they have told it how far its earlier votes may reach"
+                "{records} records before the damage are intact, but none is a block. Restore the \
+                 files from a copy made after the node last stopped, or run: bitcraps store \
+                 repair. It creates an empty journal. The node then downloads the blocks from its \
+                 peers, and a validator abstains until they report the latest view it may have \
+                 voted in"
             ),
             (Some(_), Some(height)) => format!(
-                "{records} records before the damage are intact, among them the blocks up to height \
-                 {height}. Restore the files from a copy that was made after the node's last stop, \
-                 or run: bitcraps store repair. It keeps those blocks. Later ones come back from \
-                 the other nodes, and a validator abstains until they have told it how far its \
-                 earlier votes may reach"
+                "{records} records before the damage are intact, including the blocks up to \
+                 height {height}. Restore the files from a copy made after the node last stopped, \
+                 or run: bitcraps store repair. It keeps those blocks. The node then downloads \
+                 later ones from its peers, and a validator abstains until they report the latest \
+                 view it may have voted in"
             ),
         }
     }

@@ -1,5 +1,5 @@
-//! Finds the place at which a start begins to read: the newest checkpoint with a complete snapshot.
-//! Each checkpoint begins a segment, so that older segments can be skipped or removed.
+//! Finds where recovery starts reading: at the newest checkpoint with a complete snapshot. Each
+//! checkpoint starts a segment, so that older segments can be skipped or removed.
 
 use std::path::Path;
 
@@ -9,18 +9,18 @@ use bitcraps_protocol::journal::Beginnings;
 
 use super::format::{Entry, Found, HEADER_BYTES, Reader};
 use super::index::Index;
-use super::{JournalError, Place, segment_path};
+use super::{JournalError, Location, segment_path};
 
-/// What the beginning of a segment shows.
+/// A summary of a segment's first record.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Outline {
     pub(super) first: Position,
-    /// If its first record is a checkpoint: the height, and whether that block comes right before.
+    /// For a checkpoint: its height, and whether it directly follows that block.
     checkpoint: Option<(Height, bool)>,
 }
 
-/// Reads the beginning of each segment. An unreadable one counts as no checkpoint; the error is
-/// reported when the segment is read as a whole.
+/// Reads the start of each segment. An unreadable segment is treated as having no checkpoint; the
+/// error is reported when it is read in full.
 pub(super) fn outline(directory: &Path, firsts: &[Position]) -> Vec<Outline> {
     let checkpoint = |first: &Position| {
         let mut reader = Reader::open(&segment_path(directory, *first)).ok()?;
@@ -35,14 +35,14 @@ pub(super) fn outline(directory: &Path, firsts: &[Position]) -> Vec<Outline> {
     firsts.iter().map(|first| Outline { first: *first, checkpoint: checkpoint(first) }).collect()
 }
 
-/// Skips the segments that an interrupted removal has left behind, which lack their predecessors.
+/// Skips the orphaned segments left by an interrupted removal.
 pub(super) fn without_leftovers(outlines: &[Outline]) -> &[Outline] {
     let begins = |it: &Outline| it.first == Position(0) || it.checkpoint.is_some();
     let first = outlines.iter().position(begins).unwrap_or(outlines.len());
     &outlines[first..]
 }
 
-/// The index of the segment at which to begin: that of the newest checkpoint with a complete
+/// Returns the index of the segment to start from: that of the newest checkpoint with a complete
 /// snapshot, or else the first.
 pub(super) fn beginning(directory: &Path, outlines: &[Outline]) -> usize {
     for (index, outline) in outlines.iter().enumerate().rev() {
@@ -74,8 +74,8 @@ fn read_labels(path: &Path, beginnings: &mut Beginnings) -> Result<(), JournalEr
     }
 }
 
-/// Adds the blocks in the segments before `beginning` to the index. Reads only what it must: the
-/// first block, and the segments before a downloaded state, where the blocks have a gap.
+/// Indexes the blocks in the segments before `beginning`. Reads only the first block, and the
+/// segments before a downloaded state, where the blocks have a gap.
 pub(super) fn index(directory: &Path, outlines: &[Outline], beginning: usize, index: &mut Index) {
     let mut since_checkpoint = 0;
     for (at, outline) in outlines[..beginning].iter().enumerate() {
@@ -97,25 +97,25 @@ pub(super) fn index(directory: &Path, outlines: &[Outline], beginning: usize, in
     }
 }
 
-/// Adds the checkpoint with which a segment begins, if it does.
+/// Indexes the checkpoint that starts a segment, if any.
 fn note(outline: &Outline, index: &mut Index) {
     if let Some((height, follows)) = outline.checkpoint {
-        let place = Place { segment: outline.first, offset: HEADER_BYTES as u64 };
-        index.note_checkpoint(height, follows, place);
+        let location = Location { segment: outline.first, offset: HEADER_BYTES as u64 };
+        index.note_checkpoint(height, follows, location);
     }
 }
 
-/// Adds the first `most` blocks in a segment.
+/// Indexes the first `most` blocks of a segment.
 fn note_blocks(path: &Path, mut most: usize, index: &mut Index) -> Result<(), JournalError> {
     let mut reader = Reader::open(path)?;
     while most > 0 {
-        let place = Place { segment: reader.header.first, offset: reader.offset };
+        let location = Location { segment: reader.header.first, offset: reader.offset };
         match reader.next()? {
             Found::Entry(Entry::Record {
                 record: Record { label: Label::Block(height), .. },
                 ..
             }) => {
-                index.note(height, place);
+                index.note(height, location);
                 most -= 1;
             }
             Found::Entry(_) => {}

@@ -1,6 +1,6 @@
-//! Writes once what records repeat. A final block repeats its proposal and its notarization, and a
-//! proposal the notarization of its parent. Such a record is stored as pieces: new bytes, and places
-//! in the same segment where bytes stand already. Integers are little-endian.
+//! Deduplicates records within a segment. A final block repeats its proposal and its notarization,
+//! and a proposal repeats its parent's notarization. Such a record is stored as pieces: literal
+//! bytes, and back-references into the same segment. Integers are little-endian.
 //!
 //! ```text
 //! piece    length u32 · offset u64 · the bytes, if the offset is 0
@@ -13,25 +13,25 @@ use std::ops::Range;
 use bytes::Bytes;
 use memchr::memmem;
 
-/// Bytes of a piece before its content.
+/// The size of a piece's header.
 const PIECE_BYTES: usize = 4 + 8;
-/// The offset of a piece that brings its bytes along. The header of the segment stands there.
-const HERE: u64 = 0;
-/// The shortest passage that is remembered: more than a vote, less than a certificate of three.
-const SHORTEST: usize = 128;
-/// How many passages are remembered: those of eight views.
-const PASSAGES: usize = 16;
-/// The first bytes of a record say what kind it is, and are not repeated with the rest.
+/// The offset that marks a literal piece. No reference uses it: the segment header is there.
+const LITERAL: u64 = 0;
+/// The minimum length of a cached span: more than a vote, less than a certificate of three.
+const MIN_SPAN_BYTES: usize = 128;
+/// The number of cached spans: enough for eight views.
+const MAX_SPANS: usize = 16;
+/// The first bytes of a record encode its kind, and are not repeated with the rest.
 const KIND_BYTES: usize = 2;
 
-/// The newest passages of the segment that is written, each with its offset.
+/// The most recent spans of the active segment, with their offsets.
 #[derive(Debug, Default)]
-pub(super) struct Repeats(VecDeque<(u64, Bytes)>);
+pub(super) struct Dedup(VecDeque<(u64, Bytes)>);
 
-impl Repeats {
-    /// The pieces of a record that is about to be stored at `offset`. `None` if it repeats nothing,
-    /// and is to be stored as it is.
-    pub(super) fn shorten(&mut self, record: &Bytes, offset: u64) -> Option<Vec<u8>> {
+impl Dedup {
+    /// Splits a record that is about to be stored at `offset` into pieces. Returns `None` if it
+    /// has no duplicates and is stored unchanged.
+    pub(super) fn deduplicate(&mut self, record: &Bytes, offset: u64) -> Option<Vec<u8>> {
         let mut found: Vec<_> = self.find(record).collect();
         if found.is_empty() {
             self.remember(record, 0..record.len(), offset);
@@ -41,38 +41,44 @@ impl Repeats {
         let (mut pieces, mut done) = (Vec::new(), 0);
         for (range, source) in found {
             if range.start >= done {
-                self.spell_out(record, done..range.start, offset, &mut pieces);
+                self.push_literal(record, done..range.start, offset, &mut pieces);
                 begin_piece(range.len(), source, &mut pieces);
                 done = range.end;
             }
         }
-        self.spell_out(record, done..record.len(), offset, &mut pieces);
+        self.push_literal(record, done..record.len(), offset, &mut pieces);
         Some(pieces)
     }
 
-    /// Where passages stand in `record`, and where in the segment. Each is compared in one place only,
-    /// so that no record takes long.
+    /// Finds cached spans in `record`, and returns their ranges in it and their offsets in the
+    /// segment. Each span is compared at one position only, which bounds the time per record.
     fn find(&self, record: &[u8]) -> impl Iterator<Item = (Range<usize>, u64)> {
-        let fitting = self.0.iter().filter(|(_, passage)| passage.len() <= record.len());
-        fitting.filter_map(|(source, passage)| {
-            let at = memmem::find(record, &passage[..SHORTEST])?;
-            record[at..].starts_with(passage).then(|| (at..at + passage.len(), *source))
+        let fitting = self.0.iter().filter(|(_, span)| span.len() <= record.len());
+        fitting.filter_map(|(source, span)| {
+            let at = memmem::find(record, &span[..MIN_SPAN_BYTES])?;
+            record[at..].starts_with(span).then(|| (at..at + span.len(), *source))
         })
     }
 
-    fn spell_out(&mut self, record: &Bytes, new: Range<usize>, offset: u64, pieces: &mut Vec<u8>) {
+    fn push_literal(
+        &mut self,
+        record: &Bytes,
+        new: Range<usize>,
+        offset: u64,
+        pieces: &mut Vec<u8>,
+    ) {
         if !new.is_empty() {
-            begin_piece(new.len(), HERE, pieces);
+            begin_piece(new.len(), LITERAL, pieces);
             self.remember(record, new.clone(), offset + pieces.len() as u64);
             pieces.extend_from_slice(&record[new]);
         }
     }
 
     fn remember(&mut self, record: &Bytes, new: Range<usize>, offset: u64) {
-        let passage = new.start.max(KIND_BYTES)..new.end;
-        if passage.len() >= SHORTEST {
-            self.0.truncate(PASSAGES - 1);
-            self.0.push_front((offset + (passage.start - new.start) as u64, record.slice(passage)));
+        let span = new.start.max(KIND_BYTES)..new.end;
+        if span.len() >= MIN_SPAN_BYTES {
+            self.0.truncate(MAX_SPANS - 1);
+            self.0.push_front((offset + (span.start - new.start) as u64, record.slice(span)));
         }
     }
 }
@@ -83,8 +89,8 @@ fn begin_piece(length: usize, offset: u64, pieces: &mut Vec<u8>) {
     pieces.extend_from_slice(&offset.to_le_bytes());
 }
 
-/// The record that `pieces` make, of which `read` fetches what stands in the segment. `None` if they
-/// are malformed, reach beyond the offset `before`, or make more than `most` bytes.
+/// Reassembles a record from `pieces`, resolving references with `read`. Returns `None` if they
+/// are malformed, reach beyond the offset `before`, or exceed `most` bytes.
 pub(super) fn join(
     mut pieces: &[u8],
     before: u64,
@@ -102,7 +108,7 @@ pub(super) fn join(
             return Ok(None);
         }
         pieces = rest;
-        if offset == HERE {
+        if offset == LITERAL {
             let Some(new) = pieces.split_off(..length) else { return Ok(None) };
             record.extend_from_slice(new);
         } else if offset.saturating_add(length as u64) <= before {

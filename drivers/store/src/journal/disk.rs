@@ -1,4 +1,4 @@
-//! The file of the segment that is written.
+//! The file of the active segment.
 
 use std::fs::File;
 use std::io::{self, Seek as _, SeekFrom, Write as _};
@@ -7,23 +7,23 @@ use std::sync::Arc;
 
 use crate::files;
 
-/// An open segment. Clones write to the same place.
+/// An open segment file. Clones share the file offset.
 #[derive(Clone, Debug)]
-pub(super) struct Disk {
+pub(super) struct SegmentFile {
     pub(super) path: PathBuf,
     file: Arc<File>,
 }
 
-impl Disk {
-    /// Opens the segment at `path`, to write at `offset` what comes next.
+impl SegmentFile {
+    /// Opens the segment at `path` for writing at `offset`.
     pub(super) fn open(path: &Path, offset: u64) -> io::Result<Self> {
         let mut file = File::options().write(true).open(path)?;
         file.seek(SeekFrom::Start(offset))?;
         Ok(Self { path: path.to_owned(), file: Arc::new(file) })
     }
 
-    /// Removes everything from `length` on.
-    pub(super) fn shorten(&self, length: u64) -> io::Result<()> {
+    /// Truncates the file to `length`.
+    pub(super) fn truncate(&self, length: u64) -> io::Result<()> {
         self.file.set_len(length)
     }
 
@@ -34,8 +34,8 @@ impl Disk {
         file.write_all(bytes)
     }
 
-    /// Makes durable what was written since the last sync. If that had failed, only what was
-    /// written after it: Linux takes the pages that it could not write for clean.
+    /// Syncs the data written since the last sync. If that one failed, its data is not retried:
+    /// Linux marks the pages that it could not write as clean.
     pub(super) fn sync(&self) -> io::Result<()> {
         #[cfg(test)]
         super::cache::synced(&self.path)?;

@@ -1,4 +1,4 @@
-//! Reads a journal from beside the node that writes it, without a lock and without changing it.
+//! Tails the journal of a running node, read-only and without a lock.
 
 use std::path::{Path, PathBuf};
 
@@ -7,10 +7,10 @@ use bitcraps_protocol::event::{Position, Record};
 use super::format::{Entry, Found, Reader};
 use super::{JournalError, segment_path, segments};
 
-/// Reads the records of a journal in their order, and goes on when there are more.
+/// Reads a journal's records in order, and resumes when more are appended.
 ///
-/// The node may remove segments that were not read yet. Reading then continues with the oldest one
-/// that is left, which begins with a checkpoint.
+/// The node may remove unread segments. Reading then continues with the oldest remaining segment,
+/// which starts with a checkpoint.
 #[derive(Debug)]
 pub struct Follower {
     directory: PathBuf,
@@ -19,20 +19,20 @@ pub struct Follower {
 }
 
 impl Follower {
-    /// Begins with the segment whose first record is at `position`, or the next one that exists.
+    /// Starts at the segment whose first record is at `position`, or the next one that exists.
     pub fn new(directory: &Path, position: Position) -> Self {
         Self { directory: directory.to_owned(), reader: None, next: position }
     }
 
-    /// Whether a segment that begins at `position` exists.
+    /// Returns whether a segment starts at `position`.
     pub fn has(directory: &Path, position: Position) -> bool {
         segment_path(directory, position).exists()
     }
 
-    /// The next record, or `None` if the node has not written one yet.
+    /// Returns the next record, or `None` if the node has not written one yet.
     #[expect(clippy::should_implement_trait, reason = "it can fail, and resume after `None`")]
     pub fn next(&mut self) -> Result<Option<(Position, Record)>, JournalError> {
-        // Set once a later segment is known to exist: what this one then still lacks never comes.
+        // Set once a later segment exists, which means that this one will not grow.
         let mut successor = None;
         loop {
             let Some(reader) = &mut self.reader else {
@@ -55,7 +55,7 @@ impl Follower {
                 }
                 Found::Entry(Entry::Mark { .. }) => {}
                 found @ (Found::End | Found::Damage) => {
-                    // Half an entry: the node is writing it.
+                    // The node may be in the middle of writing this entry.
                     reader.seek(offset)?;
                     let (path, first) = (reader.path.clone(), reader.header.first);
                     match successor {
@@ -85,7 +85,7 @@ impl Follower {
         }
     }
 
-    /// The first segment that begins at `position` or later.
+    /// Returns the first segment that starts at or after `position`.
     fn segment_from(&self, position: Position) -> Result<Option<Position>, JournalError> {
         let firsts = segments(&self.directory);
         let firsts = firsts.map_err(JournalError::io(&self.directory, "read"))?;

@@ -6,12 +6,12 @@
 //! entry    kind u8 · payload length u32 · position u64 · height u64 · checksum 16 · payload
 //! ```
 //!
-//! Checksums are BLAKE3 truncated to 16 bytes. The checksum of an entry is keyed by the header of
-//! its segment, so that no entry is valid in another segment. Because of the random salt in the
-//! header, nobody can send bytes that would look like an entry once they are stored in a record.
+//! Checksums are BLAKE3 truncated to 16 bytes. An entry's checksum is keyed by its segment's
+//! header, so no entry is valid in another segment. The header's random salt prevents a peer from
+//! sending bytes that would parse as an entry once stored inside a record.
 //!
-//! From version 4 on a payload may be [pieces](super::repeats) of a record. The checksum is that of the
-//! whole record, so it also covers the bytes that stand elsewhere.
+//! Since version 4 a payload may hold a record as [pieces](super::dedup). The checksum covers the
+//! whole record, including the bytes stored elsewhere.
 
 use std::fs::File;
 use std::io::{self, BufRead as _, BufReader, Read as _, Seek as _, SeekFrom};
@@ -24,28 +24,28 @@ use bitcraps_protocol::wire::{Hash, Hasher, limits};
 use bytes::Bytes;
 
 use super::JournalError;
-use super::repeats::{self, Repeats};
+use super::dedup::{self, Dedup};
 
 const MAGIC: [u8; 8] = *b"BITCRAPS";
 /// The version of new segments in epoch 0. Version 2 added checkpoints.
 pub(super) const VERSION: u32 = 2;
-/// The version from the first record on that concerns a later epoch. Programs that know no epochs
-/// refuse it by its number. Version 3 is the same without records in pieces.
+/// The version used from the first record of a later epoch on. Releases without epochs reject it
+/// by its number. Version 3 is the same without deduplication.
 pub(super) const WITH_EPOCHS: u32 = 4;
-/// Added to the kind of an entry whose payload is pieces.
+/// The flag in an entry's kind that marks a payload of pieces.
 const IN_PIECES: u8 = 0x80;
-/// The oldest version that can be read. Older segments of a journal are not converted.
+/// The oldest readable version. Existing segments are never converted.
 const OLDEST: u32 = 1;
-/// Bytes of a segment's header.
+/// The size of a segment header.
 pub(super) const HEADER_BYTES: usize = SEALED_BYTES + CHECKSUM_BYTES;
 const SEALED_BYTES: usize = 8 + 4 + 32 + 32 + 1 + 8 + 16;
 const CHECKSUM_BYTES: usize = 16;
-/// Bytes of an entry before its payload.
+/// The size of an entry before its payload.
 pub(super) const ENTRY_BYTES: usize = 1 + 4 + 8 + 8 + CHECKSUM_BYTES;
-/// The size of the largest record, which the core must also be able to decode.
+/// The maximum size of a record, which is also the core's decoding limit.
 pub(super) const RECORD_BYTES: usize = limits::RECORD_BYTES;
 
-/// The owner of a journal. The same in every segment.
+/// The owner of a journal, repeated in every segment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Origin {
     /// Its network.
@@ -57,10 +57,10 @@ pub struct Origin {
 /// The header of a segment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Header {
-    /// The format of the segment.
+    /// The segment's format version.
     pub(super) version: u32,
     pub(super) origin: Origin,
-    /// Whether this journal was begun after an earlier one was lost.
+    /// Whether this journal replaces a lost one.
     pub(super) after_loss: bool,
     /// The position of the segment's first record.
     pub(super) first: Position,
@@ -94,7 +94,7 @@ enum Kind {
     Whole = 5,
 }
 
-/// The part of an entry before its payload, not verified yet.
+/// The fixed-size prefix of an entry, not yet verified.
 struct Prefix {
     kind: Kind,
     is_in_pieces: bool,
@@ -146,10 +146,10 @@ impl Header {
 }
 
 fn header_checksum(sealed: &[u8]) -> [u8; CHECKSUM_BYTES] {
-    cut(Hash::of_bytes("bitcraps 2026 journal segment header", sealed))
+    truncate(Hash::of_bytes("bitcraps 2026 journal segment header", sealed))
 }
 
-fn cut(Hash(hash): Hash) -> [u8; CHECKSUM_BYTES] {
+fn truncate(Hash(hash): Hash) -> [u8; CHECKSUM_BYTES] {
     hash[..CHECKSUM_BYTES].try_into().expect("a hash is longer than a checksum")
 }
 
@@ -163,15 +163,15 @@ pub(super) fn encode_record(
     encode(key, Kind::of(record.label), position, &record.bytes, None, buffer);
 }
 
-/// Like [`encode_record`] for an entry at `offset` of its segment, without what the record repeats.
-pub(super) fn encode_shortened(
+/// Like [`encode_record`], with deduplication, for an entry at `offset` of its segment.
+pub(super) fn encode_deduplicated(
     key: &SegmentKey,
     position: Position,
     record: &Record,
-    (repeats, offset): (&mut Repeats, u64),
+    (dedup, offset): (&mut Dedup, u64),
     buffer: &mut Vec<u8>,
 ) {
-    let pieces = repeats.shorten(&record.bytes, offset + ENTRY_BYTES as u64);
+    let pieces = dedup.deduplicate(&record.bytes, offset + ENTRY_BYTES as u64);
     encode(key, Kind::of(record.label), position, &record.bytes, pieces.as_deref(), buffer);
 }
 
@@ -217,7 +217,7 @@ impl SegmentKey {
     fn checksum(&self, fields: &[u8], payload: &[u8]) -> [u8; CHECKSUM_BYTES] {
         let mut hasher = Hasher::new_keyed(&self.0);
         hasher.update(fields).update(payload);
-        cut(Hash::from(&mut hasher))
+        truncate(Hash::from(&mut hasher))
     }
 }
 
@@ -248,7 +248,7 @@ impl Prefix {
     }
 }
 
-/// Fixed-size fields, taken off the front.
+/// A cursor over fixed-size fields.
 struct Fields<'a>(&'a [u8]);
 
 impl Fields<'_> {
@@ -260,7 +260,7 @@ impl Fields<'_> {
     }
 }
 
-/// Reads a segment from front to back.
+/// Reads a segment sequentially.
 #[derive(Debug)]
 pub(super) struct Reader {
     pub(super) path: PathBuf,
@@ -269,11 +269,11 @@ pub(super) struct Reader {
     file: BufReader<File>,
     /// The bytes read so far: the header and complete entries.
     pub(super) offset: u64,
-    /// The entry that was read last, as it is stored.
+    /// The raw bytes of the last entry read.
     pub(super) stored: Bytes,
 }
 
-/// What [`Reader::next`] found.
+/// The result of [`Reader::next`].
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Found {
     /// An intact entry.
@@ -348,11 +348,11 @@ impl Reader {
         Ok(Found::Entry(Entry::Record { position, record }))
     }
 
-    /// Reads past the buffer, which stays valid for the next entry.
+    /// Reassembles a record. Bypasses the read buffer, which stays valid for the next entry.
     fn join(&mut self, pieces: &[u8]) -> io::Result<Option<Vec<u8>>> {
         let file = self.file.get_mut();
         let ahead = file.stream_position()?;
-        let record = repeats::join(pieces, self.offset, RECORD_BYTES, |offset, bytes| {
+        let record = dedup::join(pieces, self.offset, RECORD_BYTES, |offset, bytes| {
             file.seek(SeekFrom::Start(offset))?;
             file.read_exact(bytes)
         });
@@ -360,8 +360,8 @@ impl Reader {
         record
     }
 
-    /// Whether a mark after `offset` shows that the record at `position` was durable. Reads the
-    /// rest of the segment into memory, which is needed only after a crash.
+    /// Returns whether a mark after `offset` proves that the record at `position` was durable.
+    /// Loads the rest of the segment into memory, which happens only after a crash.
     pub(super) fn was_durable(&mut self, position: Position) -> Result<bool, JournalError> {
         self.seek(self.offset)?;
         let mut rest = Vec::new();
@@ -388,7 +388,7 @@ impl Reader {
     }
 }
 
-/// Fills `bytes`. Returns false if the file ends before.
+/// Fills `bytes`. Returns `false` on an early end of file.
 fn fill(file: &mut BufReader<File>, bytes: &mut [u8]) -> io::Result<bool> {
     match file.read_exact(bytes) {
         Ok(()) => Ok(true),

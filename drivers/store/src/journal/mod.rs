@@ -1,29 +1,27 @@
-//! The journal: everything that must survive a crash, as one ordered log of records in append-only
-//! segment files. It does not know what the records mean.
+//! The journal: a write-ahead log of everything that must survive a crash, stored in append-only
+//! segment files. Records are opaque to it.
 //!
 //! Records are appended in batches. Each batch ends with one `fdatasync`, followed by a mark that
-//! says how far the log is durable. A record that a crash cut short was never reported as durable,
-//! so nothing that depends on it was sent, and the next start drops it. A damaged record that *was*
-//! durable is never skipped, because a validator that forgets a vote may cast a contradicting one.
-//! The marks tell the two cases apart, and so does a file of its own, which a lost tail does not take
-//! along.
+//! records the durable position. A record torn by a crash was never reported as durable, so
+//! nothing that depends on it was sent, and the next start drops it. A damaged record that *was*
+//! durable is never skipped, because a validator that forgets a vote may cast a conflicting one.
+//! The marks distinguish the two cases, as does a separate watermark file, which survives the loss
+//! of a segment's tail.
 
 mod background;
 #[cfg(test)]
 mod cache;
 mod check;
 mod checkpoints;
+mod dedup;
 mod disk;
 mod follow;
 mod format;
 mod index;
 mod power;
-#[path = "watermark.rs"]
-mod reached;
 mod recovery;
-#[path = "dedup.rs"]
-mod repeats;
 mod trial;
+mod watermark;
 
 use std::fs;
 use std::io;
@@ -41,23 +39,23 @@ pub use background::Background;
 #[doc(hidden)]
 pub use check::begin_after_loss;
 pub use check::{Findings, Repaired, check, repair};
-use disk::Disk;
+use dedup::Dedup;
+use disk::SegmentFile;
 #[doc(hidden)]
 pub use follow::Follower;
 pub use format::Origin;
 use format::{Entry, Found, Header, Reader, SegmentKey};
 use index::Index;
 pub use power::cut_power;
-use reached::Reached;
 pub use recovery::{Opened, Recovery};
-use repeats::Repeats;
 pub(crate) use trial::SnapshotFilter;
 pub use trial::{check_start, repair_start};
+use watermark::Watermark;
 
-/// The size after which a new segment begins: 64 MiB, some days of play.
+/// The size at which a new segment starts: 64 MiB, a few days of play.
 pub const SEGMENT_BYTES: u64 = 64 * 1024 * 1024;
 
-/// The most appended bytes that are buffered until the batch ends.
+/// The size above which the write buffer is flushed before the batch ends.
 const BUFFER_BYTES: usize = 1024 * 1024;
 
 /// The marker file of an empty journal whose key has never been used.
@@ -65,45 +63,45 @@ const UNUSED: &str = "unused";
 /// The marker's text. The key may follow on a line of its own.
 const UNUSED_TEXT: &str = "No journal has begun for this key.\n";
 
-/// An open journal, at its end.
+/// A journal that is open for appending.
 #[derive(Debug)]
 pub struct Journal {
     directory: PathBuf,
     header: Header,
-    disk: Disk,
-    reached: Reached,
+    disk: SegmentFile,
+    watermark: Watermark,
     key: SegmentKey,
     segment_bytes: u64,
     /// The length of the current segment, including `buffer`.
     length: u64,
     buffer: Vec<u8>,
-    repeats: Repeats,
+    dedup: Dedup,
     next: Position,
     /// All records before this are durable.
     durable: Position,
-    /// How many of the newest blocks are kept; `None` for all.
+    /// The number of newest blocks to retain, or `None` for all.
     keep: Option<u64>,
     /// The height of a snapshot that was completed since the last sync.
     whole: Option<Height>,
     blocks: Index,
 }
 
-/// Records that were written and are not durable yet.
+/// Records that are written but not yet durable.
 #[derive(Debug)]
 struct Batch {
-    disk: Disk,
+    disk: SegmentFile,
     newest: Position,
 }
 
-/// The place of an entry.
+/// The location of an entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct Place {
+struct Location {
     /// The first position of its segment, after which the file is named.
     segment: Position,
     offset: u64,
 }
 
-/// Why a journal cannot be used. Each message says what to do about it.
+/// An error accessing a journal. Each message says what to do.
 #[derive(Debug, thiserror::Error)]
 pub enum JournalError {
     /// A file could not be read or written.
@@ -154,7 +152,8 @@ pub enum JournalError {
     },
     /// A whole segment is missing.
     #[error(
-        "{directory} is damaged: the file that begins with record {position} is missing. {ADVICE}",
+        "{directory} is damaged: the segment file starting at record {position} is missing. \
+         {ADVICE}",
         directory = .directory.display(), position = .position.0
     )]
     MissingSegment {
@@ -163,7 +162,7 @@ pub enum JournalError {
         /// The first record that is lost.
         position: Position,
     },
-    /// The journal has a format that this version does not read.
+    /// The journal has an unsupported format version.
     #[error(
         "{path} has journal format {found}, but this program reads format {expected}: use the \
          version of the program that wrote it",
@@ -189,7 +188,7 @@ pub enum JournalError {
 }
 
 const ADVICE: &str = "Nothing was changed. Check the disk. `bitcraps store check` shows what is \
-                      left, and `bitcraps store repair` keeps it. Do not remove records by hand, \
+    intact, and `bitcraps store repair` recovers it. Do not remove records by hand, \
                       and do not start this key from an older copy: it could contradict its \
                       earlier votes";
 
@@ -204,7 +203,7 @@ impl JournalError {
         move |source| Self::Io { path, doing, source }
     }
 
-    /// The kind of the operating system's error, if it is one.
+    /// Returns the I/O error kind, if this is an I/O error.
     fn system(&self) -> Option<io::ErrorKind> {
         match self {
             Self::Io { source, .. } => Some(source.kind()),
@@ -217,31 +216,31 @@ impl JournalError {
         }
     }
 
-    /// Whether the disk or the quota is full.
+    /// Returns whether the disk is full or the quota is exceeded.
     pub fn is_disk_full(&self) -> bool {
         self.system().is_some_and(files::is_full)
     }
 
-    /// Whether it is an error of the operating system, which does not imply any damage.
+    /// Returns whether this is an I/O error, which does not imply damage.
     pub fn is_system(&self) -> bool {
         self.system().is_some()
     }
 }
 
-/// The path of the journal in a data directory.
+/// Returns the path of the journal in `data_dir`.
 pub fn directory(data_dir: &Path) -> PathBuf {
     data_dir.join("journal")
 }
 
-/// The size of the journal at `directory`.
+/// Returns the size in bytes of the journal at `directory`.
 pub fn bytes(directory: &Path) -> u64 {
     files::bytes_in(directory)
 }
 
 /// Prepares an empty journal at `directory` for a key that has never been used.
 ///
-/// Without this, a missing journal counts as lost. [`prepare_for`] also guards against another key
-/// that is copied into the data directory before the first start.
+/// Otherwise a missing journal is treated as lost. [`prepare_for`] also guards against another key
+/// being copied into the data directory before the first start.
 pub fn prepare(directory: &Path) -> io::Result<()> {
     write_marker(directory, UNUSED_TEXT)
 }
@@ -257,7 +256,7 @@ fn write_marker(directory: &Path, text: &str) -> io::Result<()> {
     files::sync_directory(directory.parent().unwrap_or(Path::new(".")))
 }
 
-/// Whether an empty journal was prepared at `directory` for the key of `peer`.
+/// Returns whether an empty journal was prepared at `directory` for the key of `peer`.
 fn is_prepared_for(directory: &Path, peer: PeerId) -> io::Result<bool> {
     match fs::read(directory.join(UNUSED)) {
         Ok(text) => {
@@ -269,7 +268,7 @@ fn is_prepared_for(directory: &Path, peer: PeerId) -> io::Result<bool> {
     }
 }
 
-/// Undoes [`prepare`], so that a missing journal counts as lost.
+/// Undoes [`prepare`], so that a missing journal is treated as lost.
 pub(crate) fn unprepare(directory: &Path) -> io::Result<()> {
     match fs::remove_file(directory.join(UNUSED)) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
@@ -278,12 +277,12 @@ pub(crate) fn unprepare(directory: &Path) -> io::Result<()> {
     }
 }
 
-/// Whether there are no records at `directory`.
+/// Returns whether there are no segments at `directory`.
 pub fn is_unused(directory: &Path) -> io::Result<bool> {
     Ok(segments(directory)?.is_empty())
 }
 
-/// The first positions of all segments at `directory`, in order.
+/// Returns the first position of each segment at `directory`, in order.
 fn segments(directory: &Path) -> io::Result<Vec<Position>> {
     let entries = match fs::read_dir(directory) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
@@ -300,7 +299,7 @@ fn segments(directory: &Path) -> io::Result<Vec<Position>> {
 }
 
 impl Batch {
-    /// Waits until the disk has it. After an error it is unknown what is there.
+    /// Blocks until the batch is durable. After an error the state on disk is unknown.
     fn sync(&self) -> Result<(), JournalError> {
         self.disk.sync().map_err(JournalError::io(&self.disk.path, "sync"))
     }
@@ -311,7 +310,7 @@ fn segment_path(directory: &Path, first: Position) -> PathBuf {
 }
 
 impl Journal {
-    /// The position of the next record.
+    /// Returns the position of the next record.
     pub fn next(&self) -> Position {
         self.next
     }
@@ -333,33 +332,32 @@ impl Journal {
             }
             self.begin_segment()?;
         }
-        let place = Place { segment: self.header.first, offset: self.length };
+        let location = Location { segment: self.header.first, offset: self.length };
         let before = self.buffer.len();
         if self.header.version < format::WITH_EPOCHS {
-            // In epoch 0 an operator may go back to a program that knows no pieces.
+            // In epoch 0 an operator may downgrade to a release without deduplication.
             format::encode_record(&self.key, position, record, &mut self.buffer);
         } else {
-            let earlier = (&mut self.repeats, self.length);
-            format::encode_shortened(&self.key, position, record, earlier, &mut self.buffer);
+            let earlier = (&mut self.dedup, self.length);
+            format::encode_deduplicated(&self.key, position, record, earlier, &mut self.buffer);
         }
         self.length += (self.buffer.len() - before) as u64;
         self.next = Position(position.0 + 1);
-        self.blocks.note_record(record.label, place);
+        self.blocks.note_record(record.label, location);
         if let Label::Whole(height) = record.label {
             self.whole = Some(height);
         }
         if self.buffer.len() > BUFFER_BYTES { self.write() } else { Ok(()) }
     }
 
-    /// Whether records wait for a [`sync`](Self::sync).
+    /// Returns whether any records await a [`sync`](Self::sync).
     pub fn has_unsynced(&self) -> bool {
         self.durable < self.next
     }
 
-    /// Makes all appended records durable. Returns the position of the newest one, if there were
-    /// any.
+    /// Makes all appended records durable. Returns the position of the newest one, if any.
     ///
-    /// After an error it is unknown what is on the disk, so the process must stop.
+    /// After an error the state on disk is unknown, so the process must stop.
     pub fn sync(&mut self) -> Result<Option<Position>, JournalError> {
         let Some(batch) = self.begin_sync()? else { return Ok(None) };
         batch.sync()?;
@@ -367,7 +365,7 @@ impl Journal {
         Ok(Some(batch.newest))
     }
 
-    /// Writes what was appended, if there is anything. Nothing may be appended until
+    /// Writes the unsynced records, if any. Nothing may be appended until
     /// [`end_sync`](Self::end_sync).
     fn begin_sync(&mut self) -> Result<Option<Batch>, JournalError> {
         if !self.has_unsynced() {
@@ -377,10 +375,10 @@ impl Journal {
         Ok(Some(Batch { disk: self.disk.clone(), newest: Position(self.next.0 - 1) }))
     }
 
-    /// Takes note that the batch is durable.
+    /// Records that the batch is durable.
     fn end_sync(&mut self) -> Result<(), JournalError> {
         self.durable = self.next;
-        self.note_reached()?;
+        self.write_watermark()?;
         if self.length >= self.segment_bytes {
             self.begin_segment()?
         } else {
@@ -392,18 +390,16 @@ impl Journal {
         Ok(())
     }
 
-    /// The heights of up to `count` consecutive blocks in the journal, from the first one at or
-    /// above `from`.
+    /// Returns up to `count` consecutive block heights, from the first at or above `from`.
     pub fn heights(&self, from: Height, count: u64) -> Vec<Height> {
         let Some((first, last)) = self.blocks.run(from) else { return Vec::new() };
         let count = usize::try_from(count).unwrap_or(usize::MAX);
         (first.0..=last.0).take(count).map(Height).collect()
     }
 
-    /// The record under `key`, whether durable yet or not. Its checksum is verified.
+    /// Loads the record under `key`, durable or not, and verifies its checksum.
     ///
-    /// Blocks are stored in the order of their heights. One that is not in the index is found by
-    /// reading on from an earlier one that is.
+    /// Blocks are in height order, so an unindexed one is found by scanning from an indexed one.
     pub fn load(&mut self, key: RecordKey) -> Result<Option<Bytes>, JournalError> {
         let RecordKey::Block(height) = key;
         if self.blocks.newest().is_none_or(|newest| height > newest) {
@@ -413,8 +409,8 @@ impl Journal {
         let firsts =
             segments(&self.directory).map_err(JournalError::io(&self.directory, "read"))?;
         let known = self.blocks.before(height);
-        let start = known.map_or(firsts[0], |(_, place)| place.segment);
-        let mut offset = known.map(|(_, place)| place.offset);
+        let start = known.map_or(firsts[0], |(_, location)| location.segment);
+        let mut offset = known.map(|(_, location)| location.offset);
         for first in firsts.into_iter().filter(|first| *first >= start) {
             let path = segment_path(&self.directory, first);
             let mut reader = Reader::open(&path)?;
@@ -447,13 +443,13 @@ impl Journal {
         Ok(())
     }
 
-    fn note_reached(&mut self) -> Result<(), JournalError> {
-        let noted = self.reached.note(self.durable);
-        noted.map_err(JournalError::io(&self.directory, "write how far it is durable in"))
+    fn write_watermark(&mut self) -> Result<(), JournalError> {
+        let noted = self.watermark.note(self.durable);
+        noted.map_err(JournalError::io(&self.directory, "record the durable position in"))
     }
 
-    /// Writes how far the log is durable. The mark itself need not be durable: without it, damage
-    /// to the newest batch looks like an incomplete write.
+    /// Writes a mark with the durable position. The mark itself need not be durable: without it,
+    /// damage to the newest batch looks like a torn write.
     fn mark(&mut self) -> Result<(), JournalError> {
         format::encode_mark(&self.key, self.durable, &mut self.buffer);
         self.length += self.buffer.len() as u64;
@@ -485,12 +481,12 @@ impl Journal {
         let header = Header {
             version: self.header.version.max(format::VERSION),
             first: self.next,
-            salt: draw_salt()?,
+            salt: random_salt()?,
             ..self.header
         };
         self.disk = create_segment(&self.directory, &header)?;
         self.key = header.key();
-        self.repeats = Repeats::default();
+        self.dedup = Dedup::default();
         self.header = header;
         self.length = format::HEADER_BYTES as u64;
         Ok(())
@@ -498,21 +494,21 @@ impl Journal {
 }
 
 /// Creates a durable segment that consists of its header.
-fn create_segment(directory: &Path, header: &Header) -> Result<Disk, JournalError> {
+fn create_segment(directory: &Path, header: &Header) -> Result<SegmentFile, JournalError> {
     let path = segment_path(directory, header.first);
     files::create_whole(&path, &header.encode()).map_err(JournalError::io(&path, "create"))?;
     write_at(&path, format::HEADER_BYTES as u64)
 }
 
-fn write_at(path: &Path, offset: u64) -> Result<Disk, JournalError> {
-    Disk::open(path, offset).map_err(JournalError::io(path, "open"))
+fn write_at(path: &Path, offset: u64) -> Result<SegmentFile, JournalError> {
+    SegmentFile::open(path, offset).map_err(JournalError::io(path, "open"))
 }
 
-fn draw_salt() -> Result<[u8; 16], JournalError> {
+fn random_salt() -> Result<[u8; 16], JournalError> {
     let mut salt = [0; 16];
     getrandom::fill(&mut salt)
         .map_err(io::Error::other)
-        .map_err(JournalError::io(Path::new("the system's entropy"), "read"))?;
+        .map_err(JournalError::io(Path::new("the system's random number generator"), "read"))?;
     Ok(salt)
 }
 

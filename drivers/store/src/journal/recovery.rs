@@ -1,4 +1,4 @@
-//! Reading a journal back after a stop or a crash.
+//! Journal recovery after a shutdown or a crash.
 
 use std::fs;
 use std::io;
@@ -7,19 +7,18 @@ use std::path::{Path, PathBuf};
 use bitcraps_protocol::event::{Position, Record};
 
 use super::checkpoints;
+use super::dedup::Dedup;
 use super::format::{Entry, Found, HEADER_BYTES, Header, Origin, Reader, VERSION};
 use super::index::Index;
-use super::reached::{self, Reached};
-use super::repeats::Repeats;
+use super::watermark::{self, Watermark};
 use super::{
-    BUFFER_BYTES, Disk, Journal, JournalError, Place, SEGMENT_BYTES, UNUSED, create_segment,
-    draw_salt, is_prepared_for, segment_path, segments, write_at,
+    BUFFER_BYTES, Journal, JournalError, Location, SEGMENT_BYTES, SegmentFile, UNUSED,
+    create_segment, is_prepared_for, random_salt, segment_path, segments, write_at,
 };
 use crate::files;
 
-/// Reads a journal back: iterate over its records, oldest first, and then call
-/// [`finish`](Self::finish). Iteration begins at the newest checkpoint that allows it, and ends
-/// early at the first error, which `finish` returns.
+/// Recovers a journal: iterate over its records, oldest first, then call [`finish`](Self::finish).
+/// It reads from the newest usable checkpoint to the first error, which `finish` returns.
 #[derive(Debug)]
 pub struct Recovery {
     directory: PathBuf,
@@ -31,39 +30,38 @@ pub struct Recovery {
     pub(super) begins: Position,
     /// The first segment that is needed.
     oldest: Position,
-    /// Segments that are still to be read, last first.
+    /// The unread segments, in reverse order.
     waiting: Vec<Position>,
     pub(super) current: Option<Reader>,
     pub(super) next: Position,
     pub(super) blocks: Index,
-    /// All records before this were durable, whatever the segments say.
-    reached: Position,
+    /// The watermark: all records before it were durable, regardless of the marks.
+    watermark: Position,
     /// Whether the last entry that was read is a mark.
     is_marked: bool,
-    /// Where the last mark in the current segment stands, or else its first entry.
+    /// The offset of the current segment's last mark, or else of its first entry.
     mark: u64,
     is_at_end: bool,
     pub(super) failure: Option<JournalError>,
 }
 
-/// What was found at the place of the journal.
+/// The state in which a journal was found.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Opened {
     /// There was no journal, and the key has never been used.
     pub fresh: bool,
-    /// This journal was begun, at this start or an earlier one, after the key's previous journal
-    /// was lost: the key's earlier votes are unknown.
+    /// This journal replaced a lost one, now or earlier, so the key's older votes are unknown.
     pub journal_lost: bool,
 }
 
 impl Recovery {
-    /// Starts to read the journal at `directory`, from its newest usable checkpoint. If the key's
-    /// journal is missing, [`finish`](Self::finish) begins a new one that records the loss.
+    /// Opens the journal at `directory` at its newest usable checkpoint. If the key's journal is
+    /// missing, [`finish`](Self::finish) creates one that records the loss.
     pub fn open(directory: &Path, origin: Origin) -> Result<Self, JournalError> {
         Self::open_at(directory, origin, checkpoints::beginning)
     }
 
-    /// Like [`open`](Self::open), but reads from the first record on.
+    /// Like [`open`](Self::open), but starts at the first record.
     pub fn open_whole(directory: &Path, origin: Origin) -> Result<Self, JournalError> {
         Self::open_at(directory, origin, |_, _| 0)
     }
@@ -74,8 +72,8 @@ impl Recovery {
         beginning: impl FnOnce(&Path, &[checkpoints::Outline]) -> usize,
     ) -> Result<Self, JournalError> {
         let reading = || JournalError::io(directory, "read");
-        // Before the segments, which the node may be writing.
-        let reached = reached::read(directory, origin).map_err(reading())?;
+        // Read this before the segments, because the node may be appending to them.
+        let watermark = watermark::read(directory, origin).map_err(reading())?;
         let firsts = segments(directory).map_err(reading())?;
         let was_prepared = is_prepared_for(directory, origin.peer).map_err(reading())?;
         let fresh = firsts.is_empty() && was_prepared;
@@ -106,7 +104,7 @@ impl Recovery {
             current: None,
             next: begins,
             blocks,
-            reached,
+            watermark,
             is_marked: false,
             mark: HEADER_BYTES as u64,
             is_at_end: false,
@@ -114,34 +112,34 @@ impl Recovery {
         })
     }
 
-    /// Begins new segments after `bytes` instead of [`SEGMENT_BYTES`].
+    /// Starts new segments after `bytes` instead of [`SEGMENT_BYTES`].
     pub fn with_segment_bytes(self, bytes: u64) -> Self {
         Self { segment_bytes: bytes, ..self }
     }
 
-    /// Keeps only so many of the newest blocks, once there is a snapshot for them.
+    /// Retains only the newest `blocks` blocks, once a snapshot covers the older ones.
     pub fn keeping(self, blocks: Option<u64>) -> Self {
         Self { keep: blocks, ..self }
     }
 
-    /// The position of the first record that is read: 0, or that of a checkpoint.
+    /// Returns the position of the first record read: 0, or that of a checkpoint.
     pub fn begins(&self) -> Position {
         self.begins
     }
 
-    /// The error that ended the iteration, if any; for a caller that only reads.
+    /// Returns the error that ended the iteration, if any. For read-only callers.
     pub fn into_failure(mut self) -> Option<JournalError> {
         self.failure.take()
     }
 
-    /// What was found.
+    /// Returns the state in which the journal was found.
     pub fn opened(&self) -> Opened {
         self.opened
     }
 
-    /// Reads the rest, removes an incomplete record at the end, and opens the journal for
-    /// appending. Makes everything durable first: after a killed process or a failed sync some of it
-    /// may be in memory only.
+    /// Reads the rest, truncates a torn record at the end, and opens the journal for appending.
+    /// Syncs everything first, since a killed process or a failed sync may have left data in the
+    /// page cache only.
     pub fn finish(mut self) -> Result<Journal, JournalError> {
         while !self.is_at_end {
             self.next();
@@ -155,11 +153,11 @@ impl Recovery {
 
     fn continue_segment(self, mut last: Reader) -> Result<Journal, JournalError> {
         let mut disk = write_at(&last.path, self.mark)?;
-        disk.shorten(last.offset).map_err(JournalError::io(&last.path, "shorten"))?;
-        write_anew(&mut last, self.mark, &mut disk)?;
+        disk.truncate(last.offset).map_err(JournalError::io(&last.path, "truncate"))?;
+        rewrite(&mut last, self.mark, &mut disk)?;
         disk.sync().map_err(JournalError::io(&last.path, "sync"))?;
         let mut journal = Journal {
-            reached: open_reached(&self.directory, self.origin)?,
+            watermark: open_watermark(&self.directory, self.origin)?,
             directory: self.directory,
             header: last.header,
             disk,
@@ -167,15 +165,15 @@ impl Recovery {
             segment_bytes: self.segment_bytes,
             length: last.offset,
             buffer: Vec::new(),
-            repeats: Repeats::default(),
+            dedup: Dedup::default(),
             next: self.next,
             durable: self.next,
             keep: self.keep,
             whole: None,
             blocks: self.blocks,
         };
-        journal.note_reached()?;
-        journal.tidy(self.oldest)?;
+        journal.write_watermark()?;
+        journal.clean_up(self.oldest)?;
         if !self.is_marked {
             journal.mark()?;
         }
@@ -193,14 +191,14 @@ impl Recovery {
             origin: self.origin,
             after_loss: self.opened.journal_lost,
             first: Position(0),
-            salt: draw_salt()?,
+            salt: random_salt()?,
         };
-        reached::forget(&self.directory).map_err(creating())?;
+        watermark::forget(&self.directory).map_err(creating())?;
         let disk = create_segment(&self.directory, &header)?;
         files::sync_directory(self.directory.parent().unwrap_or(Path::new(".")))
             .map_err(creating())?;
         let journal = Journal {
-            reached: open_reached(&self.directory, self.origin)?,
+            watermark: open_watermark(&self.directory, self.origin)?,
             directory: self.directory,
             header,
             disk,
@@ -208,14 +206,14 @@ impl Recovery {
             segment_bytes: self.segment_bytes,
             length: HEADER_BYTES as u64,
             buffer: Vec::new(),
-            repeats: Repeats::default(),
+            dedup: Dedup::default(),
             next: Position(0),
             durable: Position(0),
             keep: self.keep,
             whole: None,
             blocks: self.blocks,
         };
-        journal.tidy(self.oldest)?;
+        journal.clean_up(self.oldest)?;
         Ok(journal)
     }
 
@@ -227,27 +225,27 @@ impl Recovery {
                 self.mark = HEADER_BYTES as u64;
                 continue;
             };
-            let place = Place { segment: reader.header.first, offset: reader.offset };
+            let location = Location { segment: reader.header.first, offset: reader.offset };
             match reader.next()? {
                 Found::Entry(Entry::Record { position, record }) if position == self.next => {
                     self.next = Position(position.0 + 1);
                     self.is_marked = false;
-                    self.blocks.note_record(record.label, place);
+                    self.blocks.note_record(record.label, location);
                     return Ok(Some(record));
                 }
                 Found::Entry(Entry::Mark { position }) if position == self.next => {
                     self.is_marked = true;
-                    self.mark = place.offset;
+                    self.mark = location.offset;
                 }
-                Found::Entry(_) => return Err(self.damage_at(place)),
+                Found::Entry(_) => return Err(self.damage_at(location)),
                 Found::End if !self.waiting.is_empty() => self.current = None,
-                Found::End if self.next < self.reached => return Err(self.damage_at(place)),
+                Found::End if self.next < self.watermark => return Err(self.damage_at(location)),
                 Found::End => return Ok(None),
                 Found::Damage => {
                     let is_torn = self.waiting.is_empty()
-                        && self.next >= self.reached
+                        && self.next >= self.watermark
                         && !reader.was_durable(self.next)?;
-                    return if is_torn { Ok(None) } else { Err(self.damage_at(place)) };
+                    return if is_torn { Ok(None) } else { Err(self.damage_at(location)) };
                 }
             }
         }
@@ -270,23 +268,23 @@ impl Recovery {
         Ok(reader)
     }
 
-    fn damage_at(&self, place: Place) -> JournalError {
+    fn damage_at(&self, location: Location) -> JournalError {
         JournalError::Damaged {
-            path: segment_path(&self.directory, place.segment),
-            offset: place.offset,
+            path: segment_path(&self.directory, location.segment),
+            offset: location.offset,
             position: self.next,
             newest_block: self.blocks.newest(),
         }
     }
 }
 
-fn open_reached(directory: &Path, origin: Origin) -> Result<Reached, JournalError> {
-    Reached::open(directory, origin).map_err(JournalError::io(directory, "write in"))
+fn open_watermark(directory: &Path, origin: Origin) -> Result<Watermark, JournalError> {
+    Watermark::open(directory, origin).map_err(JournalError::io(directory, "write to"))
 }
 
-/// Writes the entries from `begin` to where `segment` was read to once more. They can be read, but a
-/// sync that failed may have left them in memory only, and another sync alone would not write them.
-fn write_anew(segment: &mut Reader, begin: u64, disk: &mut Disk) -> Result<(), JournalError> {
+/// Rewrites the entries from `begin` to the current offset of `segment`. A failed sync may have
+/// left them in the page cache only, where another sync would not write them.
+fn rewrite(segment: &mut Reader, begin: u64, disk: &mut SegmentFile) -> Result<(), JournalError> {
     let end = segment.offset;
     segment.seek(begin)?;
     let mut buffer = Vec::new();
@@ -324,8 +322,8 @@ impl Iterator for Recovery {
 
 impl Journal {
     /// Removes leftovers of interrupted starts and removals.
-    fn tidy(&self, oldest: Position) -> Result<(), JournalError> {
-        let removing = || JournalError::io(&self.directory, "tidy");
+    fn clean_up(&self, oldest: Position) -> Result<(), JournalError> {
+        let removing = || JournalError::io(&self.directory, "clean up");
         match fs::remove_file(self.directory.join(UNUSED)) {
             Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(removing()(error)),
             _ => {}

@@ -41,8 +41,8 @@ fn write(journal: &mut Journal, batches: &[Vec<Record>]) {
     }
 }
 
-/// The files of a small journal as older versions left it, by name: three batches, the last of two
-/// records. Only its marks say what was durable.
+/// Returns the files of a small journal without a watermark, as older versions wrote it: three
+/// batches, the last with two records.
 fn small() -> (Vec<Record>, Vec<(String, Vec<u8>)>) {
     let directory = prepared();
     let batches =
@@ -80,7 +80,7 @@ fn with_files(files: &[(String, Vec<u8>)]) -> TempDir {
 }
 
 #[test]
-fn records_come_back_in_order_across_segments() {
+fn records_are_recovered_in_order_across_segments() {
     let directory = prepared();
     let (records, mut journal) = recover(directory.path()).unwrap();
     assert_eq!(records, []);
@@ -115,7 +115,7 @@ fn a_block_can_be_loaded_before_it_is_durable() {
 }
 
 #[test]
-fn a_torn_tail_is_dropped_and_writing_goes_on() {
+fn torn_tail_is_dropped_and_appending_resumes() {
     let (records, files) = small();
     let [(name, bytes)] = files.as_slice() else { panic!("one segment") };
     let mut seen = std::collections::BTreeSet::new();
@@ -171,7 +171,7 @@ fn every_changed_byte_is_refused_or_harmless() {
 }
 
 #[test]
-fn a_synced_record_that_is_gone_with_all_behind_it_is_missed() {
+fn truncation_of_synced_records_is_detected() {
     let directory = prepared();
     let (_, mut journal) = recover(directory.path()).unwrap();
     let batches: Vec<Vec<Record>> = (0..13u8).map(|n| vec![plain(&[n; 90])]).collect();
@@ -201,7 +201,7 @@ fn a_synced_record_that_is_gone_with_all_behind_it_is_missed() {
 }
 
 #[test]
-fn a_journal_that_is_begun_anew_has_nothing_to_miss() {
+fn new_journal_ignores_a_stale_watermark() {
     let directory = prepared();
     let (_, mut journal) = recover(directory.path()).unwrap();
     write(&mut journal, &[vec![plain(b"one")], vec![plain(b"two")]]);
@@ -215,7 +215,7 @@ fn a_journal_that_is_begun_anew_has_nothing_to_miss() {
 }
 
 #[test]
-fn a_start_writes_anew_what_a_failed_sync_left_in_memory() {
+fn recovery_rewrites_data_from_a_failed_sync() {
     let directory = prepared();
     let (_, mut journal) = recover(directory.path()).unwrap();
     write(&mut journal, &[vec![plain(b"durable")]]);
@@ -236,7 +236,7 @@ fn a_start_writes_anew_what_a_failed_sync_left_in_memory() {
 }
 
 #[test]
-fn damage_is_named_by_file_byte_and_record() {
+fn damage_error_names_file_byte_and_record() {
     let (_, files) = small();
     let (name, mut bytes) = files.into_iter().next().unwrap();
     let damaged = format::HEADER_BYTES + format::ENTRY_BYTES;
@@ -253,7 +253,7 @@ fn damage_is_named_by_file_byte_and_record() {
 }
 
 #[test]
-fn a_block_that_rots_while_running_is_noticed_when_read() {
+fn block_corrupted_at_runtime_is_detected_on_load() {
     let directory = prepared();
     let (_, mut journal) = recover(directory.path()).unwrap();
     write(&mut journal, &[vec![block(1, b"one")]]);
@@ -290,7 +290,7 @@ fn a_missing_or_shortened_segment_is_refused() {
 }
 
 #[test]
-fn a_key_without_its_journal_is_noticed_and_stays_marked() {
+fn lost_journal_is_detected_and_stays_marked() {
     let directory = prepared();
     let recovery = Recovery::open(directory.path(), ORIGIN).unwrap();
     assert_eq!(recovery.opened(), Opened { fresh: true, journal_lost: false });
@@ -321,7 +321,7 @@ fn another_network_or_key_is_refused() {
 }
 
 #[test]
-fn a_full_disk_is_told_apart() {
+fn full_disk_is_distinguished_from_other_errors() {
     let full = fs::OpenOptions::new().append(true).open("/dev/full");
     let Ok(mut full) = full else { return };
     let source = full.write_all(b"x").unwrap_err();
@@ -332,7 +332,7 @@ fn a_full_disk_is_told_apart() {
 }
 
 #[test]
-fn the_format_does_not_change_unnoticed() {
+fn format_matches_the_golden_files() {
     let goldens = [(1, include_str!("golden-1.hex")), (2, include_str!("golden-2.hex"))];
     for (version, golden) in goldens {
         let (first, salt) = (Position(3), [4; 16]);
@@ -356,16 +356,16 @@ fn hex_lines(bytes: &[u8]) -> String {
 }
 
 #[test]
-fn a_power_cut_takes_nothing_from_a_process_that_died_right_after_a_sync() {
+fn power_cut_right_after_a_sync_loses_nothing() {
     let directory = prepared();
     let (_, mut journal) = recover(directory.path()).unwrap();
     write(&mut journal, &[vec![plain(b"one")]]);
     journal.append(journal.next(), &plain(b"two")).unwrap();
     journal.write().unwrap();
-    // The second of its steps, a mark in the segment, does not follow.
+    // The process dies before its second step, writing the mark.
     journal.disk.sync().unwrap();
     journal.durable = journal.next;
-    journal.note_reached().unwrap();
+    journal.write_watermark().unwrap();
     drop(journal);
     assert_eq!(cut_power(directory.path(), |_| 0).unwrap(), 0);
     assert_eq!(recover(directory.path()).unwrap().0, [plain(b"one"), plain(b"two")]);
@@ -375,7 +375,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(48))]
 
     #[test]
-    fn whatever_a_power_cut_leaves_holds_everything_that_was_synced(
+    fn power_cut_preserves_all_synced_records(
         synced in 0_u8..5,
         written in 0_u8..5,
         chances in prop::collection::vec(any::<u64>(), 1..16),
@@ -384,7 +384,7 @@ proptest! {
         let (_, mut journal) = recover(directory.path()).unwrap();
         let batches: Vec<_> = (0..synced).map(|n| vec![plain(&[n; 30])]).collect();
         write(&mut journal, &batches);
-        // What waits in memory is lost anyway: one more sync whose end nobody heard of.
+        // Buffered records are lost anyway, so simulate one more sync that never completed.
         let late: Vec<_> = (0..written).map(|n| plain(&[n; 30])).collect();
         late.iter().for_each(|record| journal.append(journal.next(), record).unwrap());
         journal.write().unwrap();
@@ -437,7 +437,7 @@ fn whole(height: u64) -> Record {
     Record { label: Label::Whole(Height(height)), bytes: Bytes::from(format!("whole {height}")) }
 }
 
-/// Blocks `1..=last`, a checkpoint after every tenth, whose snapshot is whole three blocks later.
+/// Blocks `1..=last`, with a checkpoint every ten whose snapshot completes three blocks later.
 fn with_checkpoints(last: u64) -> Vec<Vec<Record>> {
     let mut batches = Vec::new();
     for height in 1..=last {
@@ -458,7 +458,7 @@ fn first_read(directory: &Path) -> Record {
 }
 
 #[test]
-fn a_start_reads_from_the_newest_checkpoint_whose_snapshot_is_whole() {
+fn recovery_starts_at_the_newest_complete_snapshot() {
     let directory = prepared();
     let (_, mut journal) = recover(directory.path()).unwrap();
     write(&mut journal, &with_checkpoints(62));
@@ -471,7 +471,7 @@ fn a_start_reads_from_the_newest_checkpoint_whose_snapshot_is_whole() {
     let begins = all.iter().position(|record| *record == checkpoint(50, true)).unwrap();
     assert_eq!(records, all[begins..]);
     assert_eq!(journal.next(), next);
-    // What was not read is there all the same.
+    // Blocks that recovery skipped can still be loaded.
     assert_eq!(journal.heights(Height(1), 100).len(), 62);
     for height in 1..=62_u64 {
         let loaded = journal.load(RecordKey::Block(Height(height))).unwrap();
@@ -497,7 +497,7 @@ fn every_changed_byte_of_a_store_with_snapshots_is_found_or_harmless() {
     let (mut unread, mut harmless) = (0, 0);
     for (file, (name, bytes)) in files.iter().enumerate() {
         for position in 0..bytes.len() {
-            // One of three changes for each byte, as every change costs a store on disk.
+            // Apply only one of three changes to each byte, since each needs a journal on disk.
             let flip = [0x01, 0x80, 0xff][position % 3];
             let mut files = files.clone();
             files[file].1[position] ^= flip;
@@ -508,8 +508,7 @@ fn every_changed_byte_of_a_store_with_snapshots_is_found_or_harmless() {
             assert!(!is_sound || seen == all, "{name} byte {position}: silently accepted");
             assert_eq!(read_all(directory.path()), files, "a check changes nothing");
             harmless += u64::from(is_sound);
-            // A start does not read what lies before the checkpoint; whoever asks for it finds
-            // out.
+            // Recovery skips records before the checkpoint; loading one detects the damage.
             let Ok((records, mut journal)) = recover(directory.path()) else {
                 assert!(!is_sound);
                 continue;
@@ -550,7 +549,7 @@ fn a_fetched_state_leaves_a_gap_that_is_known_without_reading() {
 }
 
 #[test]
-fn history_is_removed_once_a_snapshot_stands_on_what_is_kept() {
+fn old_segments_are_pruned_once_a_snapshot_covers_them() {
     let directory = prepared();
     let recovery = Recovery::open(directory.path(), ORIGIN).unwrap().keeping(Some(25));
     let mut journal = recovery.finish().unwrap();
@@ -660,7 +659,7 @@ fn a_repair_keeps_the_blocks_before_the_damage_and_records_the_loss() {
 }
 
 #[test]
-fn a_journal_without_its_beginning_is_put_aside_whole() {
+fn journal_with_a_damaged_first_segment_is_moved_aside() {
     let parent = long();
     let directory = parent.path().join("journal");
     let first = segment_path(&directory, Position(0));
@@ -673,7 +672,7 @@ fn a_journal_without_its_beginning_is_put_aside_whole() {
 }
 
 #[test]
-fn blocks_between_the_known_ones_are_found_by_reading_on() {
+fn unindexed_blocks_are_found_by_scanning() {
     let parent = long();
     let directory = parent.path().join("journal");
     let (_, mut journal) = recover(&directory).unwrap();
@@ -693,8 +692,8 @@ fn blocks_between_the_known_ones_are_found_by_reading_on() {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(64))]
 
-    /// A power cut keeps what was synced; of what was written since, each sector may be there, or
-    /// be zeros, or what was there before, or the file may end early.
+    /// A power failure preserves synced data. Each sector written since may be intact, zeroed or
+    /// stale, or the file may end early.
     #[test]
     fn a_power_cut_loses_nothing_that_was_reported_durable(
         sizes in prop::collection::vec(prop::collection::vec(0_usize..90, 1..4), 1..6),
@@ -709,7 +708,7 @@ proptest! {
             .map(|sizes| sizes.iter().map(|size| plain(&vec![0xab; *size])).collect())
             .collect();
         write(&mut journal, &batches);
-        // The mark behind the last batch is not synced.
+        // The mark after the last batch is not synced.
         let marked = journal.length > format::HEADER_BYTES as u64;
         let synced = journal.length as usize - if marked { format::ENTRY_BYTES } else { 0 };
         for size in &unsynced {
@@ -739,7 +738,7 @@ proptest! {
 }
 
 #[test]
-fn a_follower_reads_what_is_written_beside_it_and_skips_what_was_removed() {
+fn follower_tails_the_journal_and_skips_removed_segments() {
     let directory = prepared();
     let (_, mut journal) = recover(directory.path()).unwrap();
     let mut follower = Follower::new(directory.path(), Position(0));
@@ -751,7 +750,7 @@ fn a_follower_reads_what_is_written_beside_it_and_skips_what_was_removed() {
         write(&mut journal, &[vec![plain(&[7; 90]); 3]]);
         assert_eq!(rest(&mut follower), [first, first + 1, first + 2].map(Position));
     }
-    // Half an entry is one that is being written.
+    // A partial entry is treated as still being written.
     let (path, length) = (journal.disk.path.clone(), journal.length);
     write(&mut journal, &[vec![plain(&[8; 90])]]);
     let whole = fs::read(&path).unwrap();
@@ -763,7 +762,7 @@ fn a_follower_reads_what_is_written_beside_it_and_skips_what_was_removed() {
     fs::write(&path, &whole).unwrap();
     assert_eq!(rest(&mut follower), [Position(30)]);
 
-    // A new one begins with the oldest segment that is left.
+    // A new follower starts at the oldest remaining segment.
     let firsts = segments(directory.path()).unwrap();
     assert!(firsts.len() > 3);
     journal.remove_before(firsts[2]).unwrap();
@@ -772,7 +771,7 @@ fn a_follower_reads_what_is_written_beside_it_and_skips_what_was_removed() {
 }
 
 #[test]
-fn records_that_come_while_the_disk_works_belong_to_the_next_batch() {
+fn records_appended_during_a_sync_join_the_next_batch() {
     let directory = prepared();
     let (_, journal) = recover(directory.path()).unwrap();
     let (tell, told) = std::sync::mpsc::channel();
@@ -781,7 +780,7 @@ fn records_that_come_while_the_disk_works_belong_to_the_next_batch() {
     journal.append(Position(0), block(1, b"one")).unwrap();
     journal.sync().unwrap();
     assert_eq!(told.recv(), Ok(Position(0)));
-    // The disk is ready, which the journal has not been told.
+    // The sync has finished, but its result has not been collected.
     journal.append(Position(1), block(2, b"two")).unwrap();
     journal.sync().unwrap();
     assert_eq!(journal.whole().unwrap().heights(Height(1), 9), [Height(1), Height(2)]);
@@ -796,7 +795,7 @@ fn records_that_come_while_the_disk_works_belong_to_the_next_batch() {
     assert_eq!(records, [block(1, b"one"), block(2, b"two"), plain(b"last")]);
 }
 
-/// Bytes that look like no others.
+/// Returns distinct pseudorandom bytes.
 fn passage(name: u8, length: usize) -> Vec<u8> {
     let block = |number: u8| Hash::of_bytes("a passage", &[name, number]).0;
     (0..).flat_map(block).take(length).collect()
@@ -836,7 +835,7 @@ fn certificates_and_blocks_are_written_once_after_the_first_epoch() {
 }
 
 #[test]
-fn no_damage_to_pieces_or_to_what_they_repeat_changes_a_block_unnoticed() {
+fn damage_to_deduplicated_blocks_is_detected() {
     let records = view(130);
     let (directory, mut journal) = after(10, &records);
     let path = journal.disk.path.clone();
@@ -854,13 +853,13 @@ fn no_damage_to_pieces_or_to_what_they_repeat_changes_a_block_unnoticed() {
 }
 
 #[test]
-fn the_format_of_pieces_does_not_change_unnoticed() {
+fn deduplicated_format_matches_the_golden_file() {
     let (first, salt) = (Position(0), [4; 16]);
     let header = Header { version: 4, origin: ORIGIN, after_loss: false, first, salt };
-    let (mut bytes, mut repeats) = (header.encode().to_vec(), Repeats::default());
+    let (mut bytes, mut dedup) = (header.encode().to_vec(), Dedup::default());
     for (position, record) in (0..).map(Position).zip(view(130)) {
-        let earlier = (&mut repeats, bytes.len() as u64);
-        format::encode_shortened(&header.key(), position, &record, earlier, &mut bytes);
+        let earlier = (&mut dedup, bytes.len() as u64);
+        format::encode_deduplicated(&header.key(), position, &record, earlier, &mut bytes);
     }
     assert_eq!(hex_lines(&bytes), include_str!("golden-4.hex").trim_end());
 }
@@ -869,7 +868,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(32))]
 
     #[test]
-    fn records_that_repeat_each_other_come_back_across_crashes_and_segments(
+    fn deduplicated_records_survive_crashes_and_segment_changes(
         steps in prop::collection::vec(
             (prop::collection::vec((0..3u8, prop::sample::select(vec![1, 128, 200])), 0..4), 0..8u8),
             1..40,

@@ -1,8 +1,8 @@
 //! Checks a journal by starting a node from it, so that `store check`, `store repair` and `doctor`
-//! agree with a real start. Checksums alone do not show that the core accepts the records.
+//! agree with a real start. Checksums alone do not prove that the core accepts the records.
 //!
-//! The trial node has a throwaway key, since the identity may be sealed. It decodes the owner's votes
-//! but does not replay them, and it writes and sends nothing.
+//! The trial node has a throwaway key, since the identity may be sealed. It decodes the owner's
+//! votes but does not replay them, and it writes and sends nothing.
 
 use std::io;
 use std::path::Path;
@@ -19,7 +19,7 @@ use super::check::{begin, rebuild, salvage};
 use super::{Findings, JournalError, Recovery, Repaired, check};
 use crate::data_dir::DataDir;
 
-/// Like [`check`] for the journal of `data_dir`, and also reports records that a start would refuse.
+/// Like [`check`] for the journal of `data_dir`, but also reports records that a start rejects.
 ///
 /// The findings then describe the part of the journal that a repair keeps.
 pub fn check_start(
@@ -71,8 +71,8 @@ pub fn repair_start(data_dir: &DataDir, dry_run: bool) -> Result<Option<Repaired
     rebuild(&super::directory(data_dir.directory()), check_start(data_dir, |_| {})?, dry_run)
 }
 
-/// Finds how many of the first `count` records a repair can use. Blocks are executed some time after
-/// they are read, so a refusal does not locate the bad record; bisection does.
+/// Finds how many of the first `count` records a repair can use. Blocks are executed some time
+/// after they are read, so a failure does not locate the bad record; bisection does.
 fn usable_records(directory: &Path, genesis: &Genesis, count: u64) -> Result<u64, JournalError> {
     let (mut good, mut bad, mut next) = (0, count + 1, count);
     while good < next {
@@ -90,8 +90,9 @@ fn start(genesis: &Genesis, records: impl Iterator<Item = Record>) -> Result<(),
     Node::new(setup, Time::ZERO, records).map(drop)
 }
 
-/// Drops the closing record of each snapshot whose parts do not match its block, so that a start falls
-/// back to the snapshot before. Earlier releases left oversized parts out of backups and repairs.
+/// Drops the closing record of each snapshot whose parts do not match its block, so that a start
+/// falls back to the previous one. Earlier releases left oversized parts out of backups and
+/// repairs.
 #[derive(Debug, Default)]
 pub(crate) struct SnapshotFilter {
     block: BlockHash,
@@ -99,7 +100,7 @@ pub(crate) struct SnapshotFilter {
 }
 
 impl SnapshotFilter {
-    /// Whether to keep `entry`. Must be called for every part and snapshot entry, in order.
+    /// Returns whether to keep `entry`. Call it for every part and snapshot entry, in order.
     pub(crate) fn keeps(&mut self, entry: &Entry) -> bool {
         if let Entry::Part { block, part } = entry {
             if std::mem::replace(&mut self.block, *block) != *block {

@@ -1,10 +1,10 @@
-//! The file that remembers how far a journal was durable.
+//! The watermark file, which records the journal's durable position.
 //!
-//! The marks in the segments say so too, but they stand behind the records that they vouch for: a
-//! disk that loses the end of a synced segment loses them as well, and the rest looks like an
-//! incomplete write. This file is written after each sync and not synced itself, so it costs no
-//! time. After a power cut it may be older than the journal by as long as the operating system
-//! holds writes back, half a minute on Linux. What it says is true all the same.
+//! The marks in the segments record it too, but they follow the records that they cover: a disk
+//! that loses the tail of a synced segment loses them as well, and the rest looks like a torn
+//! write. This file is written after each sync but not synced itself, so it adds no latency. After
+//! a power failure it may lag by the operating system's writeback delay, 30 seconds on Linux, but
+//! it remains a valid lower bound.
 
 use std::fs::{self, File};
 use std::io::{self, Seek as _, Write as _};
@@ -22,12 +22,12 @@ const BYTES: usize = 8 + CHECKSUM_BYTES;
 
 /// The open file.
 #[derive(Debug)]
-pub(super) struct Reached {
+pub(super) struct Watermark {
     file: File,
     origin: Origin,
 }
 
-impl Reached {
+impl Watermark {
     /// Opens the file in `directory`, or creates it.
     pub(super) fn open(directory: &Path, origin: Origin) -> io::Result<Self> {
         let mut options = files::private();
@@ -35,15 +35,15 @@ impl Reached {
         Ok(Self { file, origin })
     }
 
-    /// Notes that all records before `position` are durable.
+    /// Records that everything before `position` is durable.
     pub(super) fn note(&mut self, position: Position) -> io::Result<()> {
         self.file.rewind()?;
         self.file.write_all(&encode(self.origin, position))
     }
 }
 
-/// The position before which all records of the journal in `directory` were durable. The beginning
-/// if nothing is known: the file is missing, unreadable or another key's.
+/// Reads the position before which all records in `directory` were durable. Returns 0 if the file
+/// is missing, corrupt or belongs to another key.
 pub(super) fn read(directory: &Path, origin: Origin) -> io::Result<Position> {
     let bytes = match fs::read(directory.join(NAME)) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Position(0)),
@@ -53,7 +53,7 @@ pub(super) fn read(directory: &Path, origin: Origin) -> io::Result<Position> {
     Ok(position.filter(|it| encode(origin, *it)[..] == bytes).unwrap_or_default())
 }
 
-/// Forgets what an earlier journal in `directory` had reached.
+/// Removes the watermark of an earlier journal in `directory`.
 pub(super) fn forget(directory: &Path) -> io::Result<()> {
     match fs::remove_file(directory.join(NAME)) {
         Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),

@@ -1,4 +1,4 @@
-//! What came of a simulation, in figures that people ask for.
+//! Summary statistics of a simulation.
 
 use std::collections::BTreeMap;
 
@@ -8,92 +8,92 @@ use serde::Serialize;
 
 use super::{Kind, Plan, Tally};
 
-/// Standard errors on each side of an interval that holds the true value in 95 of 100 cases.
-const ERRORS: f64 = 1.96;
+/// The z-score of a 95 % confidence interval.
+const Z_95: f64 = 1.96;
 
-/// How a strategy fared.
+/// The results of simulating a strategy.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[non_exhaustive]
 pub struct Report {
-    /// How many hands were played.
+    /// The number of hands played.
     pub hands: u64,
-    /// How many rolls that took.
+    /// The total number of rolls.
     pub rolls: u64,
-    /// With it the same hands come again.
+    /// The seed that reproduces these hands.
     pub seed: u64,
-    /// What a hand won on average.
+    /// The mean net result per hand.
     pub mean: Interval,
-    /// What it should win by the exact edges of the bets that were made; none if a bet has no known edge.
+    /// The expected result per hand, from the exact edges; `None` if a bet's edge is unknown.
     pub computed_mean: Option<f64>,
-    /// What was bet in a hand on average, commissions included.
+    /// The mean amount bet per hand, including commissions.
     pub bet_per_hand: Option<f64>,
-    /// The house's share of what was bet, in percent.
+    /// The measured house edge, in percent of the amount bet.
     pub edge_percent: Option<Interval>,
-    /// The same by the exact edges.
+    /// The exact house edge, in percent of the amount bet.
     pub computed_edge_percent: Option<f64>,
-    /// The standard deviation of what a hand won.
+    /// The standard deviation of the result per hand.
     pub deviation: f64,
-    /// What the hand won that was worse than 95 of 100.
+    /// The 5th percentile of the result per hand.
     pub bad_hand: i64,
-    /// What the middle one of all hands won.
+    /// The median result per hand.
     pub median_hand: i64,
-    /// What the hand won that was better than 95 of 100.
+    /// The 95th percentile of the result per hand.
     pub good_hand: i64,
-    /// The most that a hand lost, and the most that one won.
+    /// The worst and the best result of a hand.
     pub extremes: [i64; 2],
-    /// How many rolls the middle one of all hands had.
+    /// The median number of rolls per hand.
     pub typical_rolls: u64,
-    /// How many rolls the longest hand had.
+    /// The number of rolls in the longest hand.
     pub most_rolls: u64,
     /// The bankroll of each session.
     pub bankroll: u64,
-    /// How many hands a session has.
+    /// The number of hands per session.
     pub session_hands: u64,
-    /// How many whole sessions were played.
+    /// The number of complete sessions.
     pub sessions: u64,
-    /// In how many of them the bankroll did not pay for all bets.
+    /// The number of those sessions in which the bankroll did not cover all bets.
     pub ruined: u64,
-    /// The same in percent; none without a whole session.
+    /// The risk of ruin, in percent; `None` without a complete session.
     pub ruin_percent: Option<Interval>,
-    /// How many hands won how much, by the result.
+    /// The number of hands by net result.
     pub results: BTreeMap<i64, u64>,
 }
 
-/// A measured value, and where the true one is in 95 of 100 cases.
+/// An estimate with its 95 % confidence interval.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize)]
 pub struct Interval {
-    /// What was measured.
+    /// The estimate.
     pub value: f64,
-    /// The lower end.
+    /// The lower bound.
     pub low: f64,
-    /// The upper end.
+    /// The upper bound.
     pub high: f64,
 }
 
 impl Interval {
     fn around(value: f64, standard_error: f64) -> Self {
-        let reach = ERRORS * standard_error;
-        Self { value, low: value - reach, high: value + reach }
+        let margin = Z_95 * standard_error;
+        Self { value, low: value - margin, high: value + margin }
     }
 
-    /// The chance of what happened `count` times in `all`, in percent (Wilson's interval, which is right
-    /// near 0 and 100, too).
+    /// Estimates the proportion `count / all` in percent, with the Wilson score interval, which is
+    /// also accurate near 0 and 100.
     fn percent(count: u64, all: u64) -> Option<Self> {
         if all == 0 {
             return None;
         }
         let (count, all) = (count as f64, all as f64);
         let share = count / all;
-        let square = ERRORS * ERRORS;
+        let square = Z_95 * Z_95;
         let middle = (share + square / (2.0 * all)) / (1.0 + square / all);
         let spread = (share * (1.0 - share) / all + square / (4.0 * all * all)).sqrt();
-        let reach = ERRORS * spread / (1.0 + square / all);
-        let [low, high] = [middle - reach, middle + reach].map(|it| it.clamp(0.0, 1.0) * 100.0);
+        let margin = Z_95 * spread / (1.0 + square / all);
+        let [low, high] = [middle - margin, middle + margin].map(|it| it.clamp(0.0, 1.0) * 100.0);
         Some(Self { value: share * 100.0, low, high })
     }
 }
 
-/// What was bet, and what the house keeps of it on average.
+/// The total amount bet, and the house's expected win.
 struct Computed {
     bet: f64,
     kept: f64,
@@ -149,7 +149,7 @@ impl Report {
 }
 
 impl Computed {
-    /// `None` if the edge of a bet cannot be computed.
+    /// Returns `None` if the edge of a bet cannot be computed.
     fn of(made: &BTreeMap<Kind, u64>, rules: &Rules) -> Option<Self> {
         let mut sum = Self { bet: 0.0, kept: 0.0 };
         for ((bet, stake, point), count) in made {
@@ -163,7 +163,7 @@ impl Computed {
     }
 }
 
-/// The value below which `percent` of all are.
+/// Returns the `percent`th percentile of a histogram.
 fn quantile<K: Copy + Default>(counts: &BTreeMap<K, u64>, percent: u64) -> K {
     let all: u64 = counts.values().sum();
     let mut left = u128::from(all) * u128::from(percent) / 100;
@@ -191,7 +191,7 @@ mod tests {
     }
 
     #[test]
-    fn a_share_of_nothing_may_still_be_something() {
+    fn zero_count_has_a_positive_upper_bound() {
         let Interval { value, low, high } = Interval::percent(0, 100).unwrap();
         assert_eq!((value, low), (0.0, 0.0));
         assert!((3.0..4.0).contains(&high), "{high}");
