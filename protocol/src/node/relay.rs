@@ -13,16 +13,16 @@ use core::time::Duration;
 
 use bytes::Bytes;
 
-#[expect(deprecated, reason = "the released form stays")]
-use super::light_output::LightAction;
-use super::light_output::LightOutput;
-use super::packet::Packet;
-use super::receive::{FromMesh, FromPeer};
-use super::{DiceStatus, RelayStatus, Status, mesh_input};
 use crate::event::{Action, Endpoint, Event, Fault, LinkId, Notice};
 use crate::identity::{Address, Keypair, NetworkId, PeerId, ProofOfWork};
 use crate::mesh::direct::{self, DirectMessages};
 use crate::mesh::{self, Attempt, Buckets, CircuitRole, Mesh, Rate};
+#[expect(deprecated, reason = "the released form stays")]
+use crate::node::common::output::LightAction;
+use crate::node::common::output::LightOutput;
+use crate::node::common::packet::Packet;
+use crate::node::full::receive::{FromMesh, FromPeer};
+use crate::node::{DiceStatus, RelayStatus, Status, mesh_input};
 use crate::rng::Rng;
 use crate::session::LocalIdentity;
 use crate::time::Time;
@@ -30,7 +30,7 @@ use crate::wire::Malformed;
 
 /// How many bytes are relayed for one link. A network of four sends 35 kB a roll.
 const CARRIED: Rate = Rate { burst: 1024 * 1024, per_second: 128 * 1024 };
-/// How many bytes one link may send to other neighbours by [circuits](super::circuits).
+/// How many bytes one link may send to other neighbours by [circuits](crate::node::full::privacy::circuits).
 const CONNECTED: Rate = Rate { burst: 4 * 1024 * 1024, per_second: 512 * 1024 };
 /// The least that a circuit message counts for, so that tiny ones from one link cannot push the relay
 /// over its neighbours' frame limit.
@@ -55,7 +55,7 @@ pub struct RelaySetup {
     pub mesh: mesh::Config,
 }
 
-/// A relay. It is driven like a [`LightNode`](super::LightNode), and puts out actions only.
+/// A relay. It is driven like a [`LightNode`](crate::node::LightNode), and puts out actions only.
 #[derive(Debug)]
 pub struct Relay {
     address: Address,
@@ -79,7 +79,7 @@ impl Relay {
         Self::assemble(setup, identity, now)
     }
 
-    pub(super) fn assemble(setup: RelaySetup, identity: LocalIdentity, now: Time) -> Self {
+    pub(crate) fn assemble(setup: RelaySetup, identity: LocalIdentity, now: Time) -> Self {
         let RelaySetup { network, work_bits, keypair, proof, seed, mesh } = setup;
         let rng = Rng::new(seed);
         let address = Address { peer: keypair.peer(), proof };
@@ -113,12 +113,12 @@ impl Relay {
         self.settle_down();
     }
 
-    /// See [`Node::faults`](super::Node::faults).
+    /// See [`Node::faults`](crate::node::Node::faults).
     pub fn faults(&self) -> Vec<u8> {
         self.mesh.faults()
     }
 
-    /// See [`Node::recall_faults`](super::Node::recall_faults).
+    /// See [`Node::recall_faults`](crate::node::Node::recall_faults).
     pub fn recall_faults(
         &mut self,
         now: Time,

@@ -5,8 +5,8 @@ use crate::chain::{Nonce, Transaction};
 use crate::event::{CloseReason, Fault, Response, Severity, Suspicion};
 use crate::identity::PeerId;
 use crate::mesh::{Attempt, Rate};
-use crate::node::packet::Packet;
-use crate::node::receive::{Delivery, FromPeer};
+use crate::node::common::packet::Packet;
+use crate::node::full::receive::{Delivery, FromPeer};
 
 const GOSSIP: Option<Attempt> = Some(Attempt(0));
 

@@ -7,8 +7,8 @@ use crate::consensus::{Block, Justification, Message, Proposal, Statement};
 use crate::event::{CloseReason, Fault};
 use crate::identity::{Context, Epoch};
 use crate::mesh::{self, Attempt};
-use crate::node::compact::{Compact, IN_EPOCH, shorten};
-use crate::node::packet::Packet;
+use crate::node::common::compact::{Compact, IN_EPOCH, shorten};
+use crate::node::common::packet::Packet;
 use crate::wire::{List, decode, encode};
 
 /// Who leads the view that a node is in.
@@ -105,9 +105,9 @@ fn linked() -> World {
 fn messages_that_are_looked_at_are_told_by_how_they_begin() {
     let (_, proposal) = proposal(&mut linked());
     let plain = plain(&proposal);
-    assert_eq!(plain[..2], crate::node::compact::PROPOSAL);
+    assert_eq!(plain[..2], crate::node::common::compact::PROPOSAL);
     let short = shorten(plain.clone());
-    assert_eq!(short[0], crate::node::compact::COMPACT);
+    assert_eq!(short[0], crate::node::common::compact::COMPACT);
     for epoch in [1, 127, 128, 1 << 40].map(Epoch) {
         let later = |message: &Bytes| {
             let agreement = Packet::decode(message).unwrap().into_agreement().unwrap().1;

@@ -6,7 +6,7 @@ use crate::chain::{PartId, StateKey};
 use crate::event::Fault;
 use crate::journal::Entry;
 use crate::light::Subject;
-use crate::node::packet::Packet;
+use crate::node::common::packet::Packet;
 use crate::node::{LightSetup, SnapshotConfig};
 use crate::wire::limits;
 

@@ -8,7 +8,7 @@ use crate::identity::{Context, Epoch, PeerId};
 use crate::journal::Entry;
 use crate::keyring::NetworkKey;
 use crate::mesh::Attempt;
-use crate::node::packet::{Agreement, Packet};
+use crate::node::common::packet::{Agreement, Packet};
 use crate::node::{Leaving, SnapshotConfig};
 use crate::wire::List;
 
@@ -120,7 +120,7 @@ fn the_first_rules_end_when_a_quorum_wants_it_and_the_game_goes_on() {
 
 #[test]
 fn greetings_end_once_both_have_arrived_and_begin_again_if_one_is_missing() {
-    use crate::node::epochs::Greeting;
+    use crate::node::full::epochs::Greeting;
     let mut world = World::new(4, 0);
     upgrade(&mut world);
     let are_over = |world: &World| {

@@ -17,8 +17,8 @@ use crate::journal::Entry;
 use crate::light::{Follower, Found, Judged, Lack, Lie, LightAnswer, Subject, Trail};
 use crate::mesh::{Attempt, Rate};
 use crate::node::SnapshotConfig;
-use crate::node::packet::{Agreement, Packet};
-use crate::node::snapshots::Snapshots;
+use crate::node::common::packet::{Agreement, Packet};
+use crate::node::full::sync::snapshots::Snapshots;
 use crate::wire::{List, decode, encode};
 
 const SECOND: Duration = Duration::from_secs(1);

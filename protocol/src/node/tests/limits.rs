@@ -19,9 +19,9 @@ use crate::journal::Entry;
 use crate::keyring::{self, Endorsed};
 use crate::light::{Found, LightAnswer, Subject, TRAIL, Trail};
 use crate::mesh::PAYLOAD_BYTES;
-use crate::node::packet::{Agreement, PACKET_BYTES, Packet, RELAYED_BYTES};
-use crate::node::private::page_of_ends;
-use crate::node::snapshots::DESCENDANTS;
+use crate::node::common::packet::{Agreement, PACKET_BYTES, Packet, RELAYED_BYTES};
+use crate::node::full::privacy::page_of_ends;
+use crate::node::full::sync::snapshots::DESCENDANTS;
 use crate::wire::limits::{BODY_BYTES, GENESIS_BYTES, MESSAGE_BYTES, VALIDATORS};
 use crate::wire::{List, decode, encode};
 

@@ -7,9 +7,9 @@ use crate::chain::{Nonce, SignedTransaction, Transaction};
 use crate::craps::Phase;
 use crate::light::{Objection, Question, Reaction, Reason, Subject};
 use crate::mesh::Attempt;
-use crate::node::packet::Packet;
-use crate::node::receive::{Delivery, FromPeer};
-use crate::node::transactions::CONGESTED_SHARE;
+use crate::node::common::packet::Packet;
+use crate::node::full::pending::CONGESTED_SHARE;
+use crate::node::full::receive::{Delivery, FromPeer};
 
 const SECOND: Duration = Duration::from_secs(1);
 const MINUTE: Duration = Duration::from_secs(60);

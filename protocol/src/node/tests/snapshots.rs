@@ -8,7 +8,7 @@ use crate::chain::{PartAnswer, PartId};
 use crate::consensus::Statement;
 use crate::journal::Entry;
 use crate::node::SnapshotConfig;
-use crate::node::packet::Packet;
+use crate::node::common::packet::Packet;
 
 /// A network that makes a snapshot every eight blocks, and has made some.
 fn old_world(players: usize, height: u64) -> World {

@@ -1,0 +1,361 @@
+//! The member list for the next key of a private network.
+//!
+//! The list of the current key is carried over. Having an account does not make a key a member:
+//! a newcomer is added only if its first chips came from a member that stays. The chain cannot tell a
+//! guest from a second key, so excluding a member also excludes everybody that member brought in,
+//! unless they are named.
+
+use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::vec::Vec;
+
+use crate::block::Height;
+use crate::chain::{Body, Operation, State, Transaction};
+use crate::consensus::Block;
+use crate::craps::Chips;
+use crate::identity::PeerId;
+use crate::keyring::NoRotation;
+use crate::ledger::{Account, Nonce};
+use crate::node::Node;
+
+/// An index of who first funded each account, built from consecutive final blocks.
+///
+/// It has at most one entry per account.
+#[derive(Clone, Debug, Default)]
+pub struct Sponsors {
+    start: Height,
+    height: Height,
+    /// Accounts that already existed at `start`.
+    untraced: BTreeSet<PeerId>,
+    origins: BTreeMap<PeerId, Origin>,
+    /// The keys of `origins`, sponsors before the accounts that they funded.
+    order: Vec<PeerId>,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct Origin {
+    sponsor: PeerId,
+    height: Height,
+    /// The sum of all transfers to the account.
+    received: Chips,
+    /// The payee, if the account's first transaction passed on its whole balance, as a ticket's does.
+    forwarded_to: Option<PeerId>,
+}
+
+/// The operator's changes to the member list.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct MemberChanges {
+    /// Keys to exclude, together with those that they brought in.
+    pub without: BTreeSet<PeerId>,
+    /// Keys to include, whatever else applies.
+    pub with: BTreeSet<PeerId>,
+    /// Keys known to belong to tickets. Redeemed tickets are recognised without this.
+    pub tickets: BTreeSet<PeerId>,
+}
+
+/// Why a key does or does not receive the next network key.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Membership {
+    /// It validates, or is about to.
+    Validator,
+    /// It is on the current list, or had an account before there was a list.
+    Listed,
+    /// The operator added it.
+    Added,
+    /// This member brought it in since the list was made.
+    InvitedBy(PeerId),
+    /// The operator excluded it.
+    Excluded,
+    /// It was left out of an earlier key.
+    ExcludedEarlier,
+    /// It may be a second key of this non-member, who funded it or used it to receive chips.
+    LinkedTo(PeerId),
+    /// It is the one-time key of a ticket.
+    Ticket,
+    /// This node lacks the history to tell, so the operator must decide.
+    Undecided,
+}
+
+/// A snapshot of everything that the next member list depends on.
+#[derive(Clone, Debug)]
+pub struct Roster {
+    state: State,
+    sponsors: Sponsors,
+    founders: BTreeSet<PeerId>,
+    validators: BTreeSet<PeerId>,
+    is_first_key: bool,
+    /// Empty if this node has no list.
+    listed: BTreeSet<PeerId>,
+    listed_at: Option<Height>,
+}
+
+impl Membership {
+    /// Whether it receives the key.
+    pub const fn is_member(self) -> bool {
+        matches!(self, Self::Validator | Self::Listed | Self::Added | Self::InvitedBy(_))
+    }
+}
+
+impl Sponsors {
+    /// An empty index that continues from `state`, the state at `height`.
+    pub fn starting_at(height: Height, state: &State) -> Self {
+        Self {
+            start: height,
+            height,
+            untraced: state.accounts().map(|(peer, _)| peer).collect(),
+            ..Self::default()
+        }
+    }
+
+    /// The height of the last block that was indexed.
+    pub const fn height(&self) -> Height {
+        self.height
+    }
+
+    /// Indexes a final block. Returns `false` and changes nothing if it is not the next one.
+    pub fn note(&mut self, block: &Block) -> bool {
+        if block.header.height != self.height.next() {
+            return false;
+        }
+        self.height = block.header.height;
+        let body = Body::of(&block.header, &block.body);
+        for signed in body.iter().flat_map(|body| body.transactions.iter()) {
+            if let Ok(Transaction { sender, nonce, operation, .. }) = signed.read()
+                && let Operation::Transfer { to, amount } = operation
+                && to.peer != sender.peer
+            {
+                self.note_transfer(sender.peer, nonce, to.peer, amount);
+            }
+        }
+        true
+    }
+
+    fn note_transfer(&mut self, from: PeerId, nonce: Nonce, to: PeerId, amount: Chips) {
+        if let Some(origin) = self.origins.get_mut(&from)
+            && nonce == Nonce(1)
+            && amount >= origin.received
+        {
+            origin.forwarded_to = Some(to);
+        }
+        if let Some(origin) = self.origins.get_mut(&to) {
+            origin.received = Chips(origin.received.0.saturating_add(amount.0));
+        } else if !self.untraced.contains(&to) {
+            let origin =
+                Origin { sponsor: from, height: self.height, received: amount, forwarded_to: None };
+            self.origins.insert(to, origin);
+            self.order.push(to);
+        }
+    }
+}
+
+impl Node {
+    /// The basis for the next member list.
+    ///
+    /// # Errors
+    ///
+    /// If the network is not private.
+    pub fn roster(&self) -> Result<Roster, NoRotation> {
+        let keyring = self.privacy.keyring();
+        let key = keyring.key().ok_or(NoRotation::NotPrivate)?;
+        let (state, present) = (self.chain.state(), self.consensus.validators());
+        let next = state.next_generation().into_iter().flat_map(|next| next.members.iter());
+        let validators = present.indexes().filter_map(|index| present.peer(index));
+        Ok(Roster {
+            state: state.clone(),
+            sponsors: self.privacy.sponsors.clone(),
+            founders: self.genesis.allocations.iter().map(|(address, _)| address.peer).collect(),
+            validators: validators.chain(next.map(|member| member.peer)).collect(),
+            is_first_key: key.version() == 0,
+            listed: keyring.members().into_iter().flatten().collect(),
+            listed_at: key.listed_at(),
+        })
+    }
+
+    /// Restarts the sponsor index from the final state, whose blocks this node has not executed.
+    pub(crate) fn reset_sponsors(&mut self) {
+        if self.is_private() {
+            let height = self.chain.finalized().1.height;
+            self.privacy.sponsors = Sponsors::starting_at(height, self.chain.state());
+        }
+    }
+
+    pub(crate) fn note_sponsors(&mut self, block: &Block) {
+        if self.is_private() {
+            self.privacy.sponsors.note(block);
+        }
+    }
+}
+
+impl Roster {
+    /// The final state that it was taken from.
+    pub const fn state(&self) -> &State {
+        &self.state
+    }
+
+    /// The height of that state.
+    pub const fn height(&self) -> Height {
+        self.sponsors.height
+    }
+
+    /// Whether the origin of every account is known. A node indexes only the blocks since the
+    /// snapshot that it started from.
+    pub fn is_traced(&self) -> bool {
+        self.sponsors.untraced.is_subset(&self.founders)
+    }
+
+    /// Uses an index that the driver built from older blocks, if it reaches [`height`](Self::height).
+    pub fn trace(&mut self, sponsors: &Sponsors) {
+        if sponsors.height >= self.height() {
+            self.sponsors = sponsors.clone();
+        }
+    }
+
+    /// Decides on every account, listed member and named key.
+    pub fn plan(&self, changes: &MemberChanges) -> BTreeMap<PeerId, Membership> {
+        let Sponsors { untraced, origins, order, .. } = &self.sponsors;
+        // An earlier release listed every account, so its list is no older than the newest of them.
+        let newest = || self.listed.iter().filter_map(|it| Some(origins.get(it)?.height)).max();
+        let mut planner = Planner {
+            roster: self,
+            changes,
+            cutoff: self.listed_at.or_else(newest).unwrap_or(Height(0)),
+            holders: self.holders(changes),
+            plan: BTreeMap::new(),
+        };
+        let named = changes.with.iter().chain(&changes.without);
+        let others = untraced.iter().chain(&self.listed).chain(&self.validators).chain(named);
+        for peer in others.filter(|peer| !origins.contains_key(peer)).chain(order) {
+            planner.plan.insert(*peer, planner.decide(peer));
+        }
+        planner.plan
+    }
+
+    /// The keys through which excluded members received their first chips, each with that member.
+    fn holders(&self, changes: &MemberChanges) -> BTreeMap<PeerId, PeerId> {
+        let origins = &self.sponsors.origins;
+        let mut holders = BTreeMap::new();
+        for excluded in changes.without.difference(&changes.with) {
+            let mut payee = *excluded;
+            while let Some(&Origin { sponsor, .. }) = origins.get(&payee)
+                && let Some(origin) = origins.get(&sponsor)
+                && (origin.forwarded_to == Some(payee) || changes.tickets.contains(&sponsor))
+                && holders.insert(sponsor, *excluded).is_none()
+            {
+                payee = sponsor;
+            }
+        }
+        holders
+    }
+}
+
+/// One run of [`Roster::plan`], which decides on sponsors before their guests.
+struct Planner<'a> {
+    roster: &'a Roster,
+    changes: &'a MemberChanges,
+    /// Unlisted accounts up to this height were left out on purpose.
+    cutoff: Height,
+    holders: BTreeMap<PeerId, PeerId>,
+    plan: BTreeMap<PeerId, Membership>,
+}
+
+impl Planner<'_> {
+    fn decide(&self, peer: &PeerId) -> Membership {
+        if self.changes.with.contains(peer) {
+            Membership::Added
+        } else if self.changes.without.contains(peer) {
+            Membership::Excluded
+        } else if self.roster.validators.contains(peer) {
+            Membership::Validator
+        } else if self.changes.tickets.contains(peer) {
+            Membership::Ticket
+        } else {
+            match self.roster.sponsors.origins.get(peer) {
+                Some(origin) => self.decide_traced(peer, origin),
+                None => self.decide_untraced(peer),
+            }
+        }
+    }
+
+    fn decide_untraced(&self, peer: &PeerId) -> Membership {
+        let Roster { state, listed, founders, is_first_key, .. } = self.roster;
+        let is_founder = founders.contains(peer);
+        let redeemed = Account { nonce: Nonce(1), ..Account::default() };
+        // Without history, any redeemed ticket may be that of a member who is being excluded.
+        let is_exempt = is_founder || self.is_vetted(peer) && self.changes.without.is_empty();
+        if !is_exempt && state.account(peer) == Some(redeemed) {
+            Membership::Ticket
+        } else if listed.contains(peer)
+            || *is_first_key && (is_founder || self.changes.without.is_empty())
+        {
+            Membership::Listed
+        } else if !listed.is_empty() && (is_founder || self.roster.sponsors.start <= self.cutoff) {
+            Membership::ExcludedEarlier
+        } else {
+            Membership::Undecided
+        }
+    }
+
+    fn decide_traced(&self, peer: &PeerId, origin: &Origin) -> Membership {
+        let Roster { sponsors, listed, listed_at, is_first_key, .. } = self.roster;
+        let has_ticket = self.plan.get(&origin.sponsor) == Some(&Membership::Ticket);
+        if !has_ticket && origin.forwarded_to.is_some_and(|payee| self.is_ticket(peer, &payee)) {
+            return Membership::Ticket;
+        }
+        if let Some(holder) = self.holders.get(peer).or_else(|| self.holders.get(&origin.sponsor)) {
+            return Membership::LinkedTo(*holder);
+        }
+        let (inviter, invited_at) =
+            match sponsors.origins.get(&origin.sponsor).filter(|_| has_ticket) {
+                // A redeemed ticket's key is in the hands of its redeemer.
+                Some(Origin { forwarded_to: Some(holder), .. }) if holder != peer => {
+                    (*holder, origin.height)
+                }
+                Some(ticket) => (ticket.sponsor, ticket.height),
+                None => (origin.sponsor, origin.height),
+            };
+        let of_inviter = self.plan.get(&inviter).copied().unwrap_or(Membership::Undecided);
+        let source = if let Membership::LinkedTo(source) = of_inviter { source } else { inviter };
+        let is_excluded = self.plan.get(&source) == Some(&Membership::Excluded);
+        if listed.contains(peer) {
+            // If its inviter was excluded before, the operator has already chosen to keep it.
+            let was_kept = listed_at.is_some() && !listed.contains(&source);
+            return if is_excluded && !was_kept {
+                Membership::LinkedTo(source)
+            } else {
+                Membership::Listed
+            };
+        }
+        let is_new = invited_at > self.cutoff;
+        // Without a height in the key, only an unlisted ticket proves that an account is newer.
+        let is_dated = *is_first_key || listed_at.is_some() || has_ticket && !listed.is_empty();
+        if !is_new && !listed.is_empty() {
+            Membership::ExcludedEarlier
+        } else if of_inviter.is_member() && is_new && is_dated {
+            Membership::InvitedBy(inviter)
+        } else if of_inviter.is_member()
+            || of_inviter == Membership::Undecided
+            || of_inviter == Membership::Ticket && !sponsors.origins.contains_key(&inviter)
+        {
+            Membership::Undecided
+        } else {
+            Membership::LinkedTo(source)
+        }
+    }
+
+    /// Whether an account whose first transaction paid its whole balance to `payee` counts as a
+    /// redeemed ticket. A listed one does only if the payee is or was excluded: it may have been
+    /// listed as an unused ticket.
+    fn is_ticket(&self, peer: &PeerId, payee: &PeerId) -> bool {
+        let Roster { sponsors, listed, .. } = self.roster;
+        let is_new = sponsors.origins.get(payee).is_some_and(|origin| origin.height > self.cutoff);
+        let is_payee_welcome =
+            !self.changes.without.contains(payee) && (is_new || listed.contains(payee));
+        !(self.is_vetted(peer) && is_payee_welcome)
+    }
+
+    /// Whether it is on a list that left out used tickets, which those of earlier releases did not.
+    fn is_vetted(&self, peer: &PeerId) -> bool {
+        self.roster.listed_at.is_some() && self.roster.listed.contains(peer)
+    }
+}
