@@ -1,10 +1,11 @@
 #![no_std]
 #![deny(clippy::float_arithmetic)]
-//! BitCraps' core: consensus, dice, ledger, craps and mesh as one pure, deterministic machine.
+//! The BitCraps protocol as a deterministic, sans-IO state machine: consensus, dice, ledger, craps
+//! and mesh.
 //!
-//! A [`Node`](node::Node) owns no socket, clock, thread, file or source of entropy; it is
-//! `no_std`, so it cannot even name them. A *driver* turns what happened into
-//! [`Event`](event::Event)s and carries out [`Action`](event::Action)s:
+//! A [`Node`](node::Node) has no sockets, clocks, threads, files or entropy sources; the crate is
+//! `no_std`. A *driver* performs the I/O: it feeds the node [`Event`](event::Event)s and executes
+//! its [`Action`](event::Action)s.
 //!
 //! ```text
 //!            Event                                  Action
@@ -14,8 +15,8 @@
 //!  player ─► submit(Command) ────────────────►      └─► Notify(Notice)
 //! ```
 //!
-//! A driver in full, for one validator that plays alone: records are durable at once, and time passes
-//! as fast as the node allows.
+//! This is a complete driver for a network of one validator. Records are durable immediately, and
+//! time skips to the next deadline.
 //!
 //! ```
 //! use bitcraps_protocol::chain::{Genesis, ValidatorCard};
@@ -40,7 +41,7 @@
 //!             node.handle(now, Event::Persisted { position });
 //!         }
 //!     } else {
-//!         now = node.deadline().ok_or("it has stopped")?;
+//!         now = node.deadline().ok_or("the node has halted")?;
 //!         node.handle(now, Event::Tick);
 //!     }
 //! }
@@ -48,45 +49,48 @@
 //! # }
 //! ```
 //!
-//! `examples/embed.rs` does the same for four validators that play together.
+//! `examples/embed.rs` does the same for four validators.
 //!
-//! Every stateful machine, from `Node` down, has the same three methods and no other verbs for
-//! them: `handle(now, input)`, `poll() -> Option<Output>`, `deadline() -> Option<Time>`. After
-//! `handle(now, _)` a deadline lies ahead of `now`. The same seed and the same timed events give
-//! the same actions, on any machine, on any day.
+//! Every state machine, from `Node` down, has the same three methods: `handle(now, input)`, `poll()
+//! -> Option<Output>` and `deadline() -> Option<Time>`. After `handle(now, _)`, any deadline is
+//! later than `now`. The same seed and the same timed events always produce the same actions, on
+//! any platform.
 //!
-//! # Where things are
+//! # Overview
 //!
-//! * What a driver exchanges with the core is all in [`event`]; the machines of a node are put
-//!   together in [`node`].
-//! * A vote is judged in `consensus/ballot.rs`, counted in `consensus/round.rs`, cast in
-//!   `consensus/voting.rs`, and sent once it is durable: [`consensus`], [`journal`]. A validator
-//!   recovers from a lost journal in `consensus/amnesia.rs`.
-//! * Validators and rules change in `chain/council.rs`; an epoch ends and the next one begins in
-//!   `chain/epochs.rs`, `consensus/epochs.rs` and `node/epochs.rs`, by `docs/epochs.md`.
-//! * Chips move in [`ledger`] (between accounts), in `chain/execute.rs` (between an account and a
-//!   table) and in `craps/settle.rs` (between a table's bank and its bets), and nowhere else.
-//! * The dice come from [`beacon`]: a threshold coin whose shares are sent with the finalize votes.
+//! * [`event`] defines everything that a driver exchanges with the core; [`node`] assembles the
+//!   state machines into nodes.
+//! * [`consensus`] verifies votes in `ballot.rs`, counts them in `round.rs`, casts them in
+//!   `voting.rs`, and sends them once they are durable in the [`journal`]. `amnesia.rs` recovers a
+//!   validator that has lost its journal.
+//! * Validator and rule changes are in `chain/council.rs`. `chain/epochs.rs`, `consensus/epochs.rs`
+//!   and `node/full/epochs/` implement the epoch changes specified in `docs/epochs.md`.
+//! * Chips move only in [`ledger`] (between accounts), `chain/execute.rs` (between an account and a
+//!   table) and `craps/settle.rs` (between a table's bank and its bets).
+//! * The dice come from [`beacon`], a threshold coin whose shares are sent with the finalize votes.
 //!   `craps/dice.rs` maps its bytes to two dice.
-//! * What a player needs to see of a table is put together in [`seat`].
-//! * A [`receipt`] proves to anybody what a roll was, and that it was fair.
-//! * A node that only follows headers and proofs judges them in [`light`].
-//! * A link is encrypted in [`session`]. Messages reach everybody through [`mesh`], and a single peer
-//!   several links away through [`mesh::direct`]. [`chat`] is what players say to one another.
-//! * What members of a private network say is sealed under a key in [`keyring`].
-//! * [`wire`] holds formats and limits, [`identity`] keys, proofs of work and signatures.
-//! * `hooks` is where a simulator changes a node; without the feature `simulation` it does nothing.
+//! * [`seat`] builds a player's view of a table.
+//! * A [`receipt`] proves to anyone the result of a roll, and that it was fair.
+//! * [`light`] verifies headers and proofs for light nodes.
+//! * [`session`] encrypts a link. [`mesh`] broadcasts messages, and [`mesh::direct`] routes them to
+//!   one peer over several hops. [`chat`] carries messages between players.
+//! * [`keyring`] holds the keys that seal the messages of a private network.
+//! * [`wire`] defines encodings and limits; [`identity`] defines keys, proofs of work and
+//!   signatures.
+//! * `hooks` lets a simulator alter a node. Without the feature `simulation` it does nothing.
+//! * `compat` holds the deprecated items.
 //!
-//! The machines inside a node (`Consensus`, `Mesh`, `Beacon`, `Chain`, `Session`) can be driven one by
-//! one, as the simulator and the benchmarks do. Their pages appear with the feature `simulation`.
+//! A node's internal state machines (`Consensus`, `Mesh`, `Beacon`, `Chain`, `Session`) can be
+//! driven individually, as the simulator and the benchmarks do. The feature `simulation` shows
+//! their documentation.
 //!
-//! # What depends on what
+//! # Layers
 //!
-//! The modules form layers. Each names only modules on lines below its own; `tests/layers.rs` reads
-//! this table and the sources, and fails otherwise.
+//! Each module uses only modules on lower lines of this table, apart from re-exports of `compat`.
+//! `tests/layers.rs` checks the sources against it.
 //!
 //! ```text
-//! fuzzing
+//! compat     fuzzing
 //! simulation
 //! node
 //! event      light
@@ -99,15 +103,15 @@
 //! choices    rng          time     wire
 //! ```
 //!
-//! So [`craps`] can be reviewed without knowing networks, and [`consensus`] without knowing money:
-//! with the chain it shares only the vocabulary of [`block`]. [`node`] alone knows all machines, and
-//! only routes between them. `link` and `record` are re-exported by [`event`].
+//! [`craps`] can therefore be reviewed without networking, and [`consensus`] without money: it
+//! shares only the types in [`block`] with the chain. Only [`node`] knows all the state machines.
+//! [`event`] re-exports `link` and `record`.
 //!
-//! # Whose fault it is
+//! # Errors
 //!
-//! A peer's mistake is a [`Fault`](event::Fault) and costs its link; the local player's is a
-//! [`Refusal`](event::Refusal) and changes nothing; a bug of ours is an `assert!` that stays on in
-//! release builds.
+//! Misbehaviour by a peer is a [`Fault`](event::Fault) and is penalised. An invalid command from
+//! the local player is a [`Refusal`](event::Refusal) and changes nothing. Internal invariants are
+//! checked with `assert!`, in release builds too.
 
 extern crate alloc;
 #[cfg(any(test, feature = "fuzzing", feature = "simulation"))]
@@ -119,6 +123,7 @@ pub mod chain;
 pub mod chat;
 #[cfg(any(test, feature = "fuzzing"))]
 mod choices;
+mod compat;
 pub mod consensus;
 #[cfg(test)]
 mod cpu_time;

@@ -1,17 +1,25 @@
-//! One node: its machines, and the ways between them.
+//! The three kinds of node: [`Node`], [`LightNode`] and [`Relay`].
 //!
-//! A [`Node`] decides nothing itself. [Events](Event) go to the machines that they concern
-//! (`events.rs`), messages of neighbours to the machine that handles them (`receive.rs`), and what a
-//! machine puts out goes to another machine or to the driver (`outputs.rs`). All packets that nodes
-//! exchange, and how each travels, are in one table (`packet.rs`).
+//! A [`Node`] executes every block and may validate. A [`LightNode`] follows only headers and
+//! proofs. A [`Relay`] forwards the messages of a private network without being able to read them.
+//! All three are driven in the same way.
 //!
-//! A driver tells a node the [wall clock](Event::WallClock) when it starts and every minute or so:
-//! validators state it in their votes, and tables open and close their windows by the median. A node
-//! that is never told counts on from its newest final block. It plays, but it sends no direct
-//! messages and no chat, whose numbers start from the wall clock.
+//! A driver supplies the [wall clock](crate::event::Event::WallClock) at startup and about once a
+//! minute. Validators put it in their votes, and tables open and close their betting windows by the
+//! median. Without it, a node extrapolates from its newest final block. It can still play, but it
+//! sends no chat or direct messages, whose sequence numbers start from the wall clock.
 //!
-//! A [`LightNode`] follows headers and proofs only, and a [`Relay`] carries messages of a private
-//! network that it cannot read. Both are driven like a node.
+//! # Layers
+//!
+//! Each module uses only those on lower lines; `tests/layers.rs` checks this.
+//!
+//! ```text
+//! full    light  relay
+//! common
+//! ```
+//!
+//! `common/packet.rs` lists every packet with its routing rules. `simulated` is an extension of
+//! `full` that exists only with the feature `simulation`.
 
 mod common;
 mod full;
@@ -24,25 +32,25 @@ mod simulated_peers;
 #[cfg(test)]
 mod tests;
 
+#[expect(deprecated, reason = "released path")]
+pub use crate::compat::LightAction;
 pub use crate::consensus::Past;
 pub use common::newcomer::{Introduction, OldKey};
-#[expect(deprecated, reason = "the released form stays")]
-pub use common::output::LightAction;
 pub use common::output::{LightOutput, NoProof, NotTaken, QuestionId, SubmissionId};
 #[cfg(all(test, not(feature = "simulation")))]
 pub(crate) use common::packet::Packet;
 #[cfg(feature = "simulation")]
 pub use common::packet::{Agreement, Packet};
+pub use common::signer::EXPIRES_AFTER_BLOCKS;
 pub use common::status::{
     BanStatus, DiceStatus, PeerStatus, PrivateStatus, RelayStatus, RelayedStatus, RotationStatus,
     Status,
 };
+pub use full::Node;
 pub use full::epochs::standing::{Leaving, Marked, Standing};
 pub use full::privacy::members::{MemberChanges, Membership, Roster, Sponsors};
 pub use full::setup::{CannotStart, Config, Setup};
-pub use full::sync::snapshots::SnapshotConfig;
-pub use full::{EXPIRES_AFTER_BLOCKS, Node};
-use full::{MOST_OFFER_INTERVAL, OFFER_INTERVAL, OFFERED_AT_ONCE, mesh_input};
+pub use full::sync::SnapshotConfig;
 pub use light::{LightNode, LightSetup};
 pub use relay::{Relay, RelaySetup};
 #[cfg(feature = "simulation")]

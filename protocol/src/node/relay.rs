@@ -1,10 +1,10 @@
-//! A relay: a node without the key of a private network, which carries messages between members that
-//! it cannot read.
+//! The relay: a node that forwards messages between the members of a private network without having
+//! its key.
 //!
-//! It knows the network by its id alone, follows no chain and answers no questions. It relays sealed
-//! gossip to everybody, unchecked, as long as the link that brings it stays within a budget, and
-//! direct messages like any other node. A malicious relay can drop, delay and repeat messages, as a
-//! wire can, and no more.
+//! It knows only the network's ID, follows no chain and serves no requests. It forwards sealed
+//! gossip unchecked, within a rate limit per link, and forwards direct messages like any other
+//! node. A malicious relay can drop, delay and replay messages, as any network can, but nothing
+//! more.
 
 use alloc::collections::VecDeque;
 use alloc::string::ToString;
@@ -13,49 +13,47 @@ use core::time::Duration;
 
 use bytes::Bytes;
 
+use super::common::mesh_io::{FromMesh, FromPeer, mesh_input};
+use super::common::output::LightOutput;
+use super::common::packet::Packet;
+use super::common::status::{DiceStatus, RelayStatus, Status};
 use crate::event::{Action, Endpoint, Event, Fault, LinkId, Notice};
 use crate::identity::{Address, Keypair, NetworkId, PeerId, ProofOfWork};
 use crate::mesh::direct::{self, DirectMessages};
 use crate::mesh::{self, Attempt, Buckets, CircuitRole, Mesh, Rate};
-#[expect(deprecated, reason = "the released form stays")]
-use crate::node::common::output::LightAction;
-use crate::node::common::output::LightOutput;
-use crate::node::common::packet::Packet;
-use crate::node::full::receive::{FromMesh, FromPeer};
-use crate::node::{DiceStatus, RelayStatus, Status, mesh_input};
 use crate::rng::Rng;
 use crate::session::LocalIdentity;
 use crate::time::Time;
 use crate::wire::Malformed;
 
-/// How many bytes are relayed for one link. A network of four sends 35 kB a roll.
-const CARRIED: Rate = Rate { burst: 1024 * 1024, per_second: 128 * 1024 };
-/// How many bytes one link may send to other neighbours by [circuits](crate::node::full::privacy::circuits).
-const CONNECTED: Rate = Rate { burst: 4 * 1024 * 1024, per_second: 512 * 1024 };
-/// The least that a circuit message counts for, so that tiny ones from one link cannot push the relay
-/// over its neighbours' frame limit.
+/// The rate limit for gossip from one link, in bytes. A network of four sends 35 kB per roll.
+const GOSSIP_RATE: Rate = Rate { burst: 1024 * 1024, per_second: 128 * 1024 };
+/// The rate limit for circuit messages from one link, in bytes.
+const CIRCUIT_RATE: Rate = Rate { burst: 4 * 1024 * 1024, per_second: 512 * 1024 };
+/// The minimum size charged for a circuit message, so that tiny ones from one link cannot push the
+/// relay over its peers' frame limit.
 const MIN_CIRCUIT_BYTES: usize = 256;
-/// Links whose bytes are counted.
-const LINKS: usize = 128;
+/// The maximum number of links tracked for the rate limits.
+const MAX_LINKS: usize = 128;
 
-/// What a relay is made of.
+/// The parameters for starting a [`Relay`].
 #[derive(Debug)]
 pub struct RelaySetup {
     /// The network whose messages it relays.
     pub network: NetworkId,
-    /// The proof of work that its neighbours' identities need, in bits.
+    /// The proof of work required of peers' identities, in bits.
     pub work_bits: u8,
-    /// Its identity.
+    /// The relay's identity.
     pub keypair: Keypair,
     /// The proof of work of that identity.
     pub proof: ProofOfWork,
-    /// Entropy, drawn anew for each process.
+    /// The random seed; must be fresh for each process.
     pub seed: [u8; 32],
-    /// Links and lanes.
+    /// Limits and timeouts of links and lanes.
     pub mesh: mesh::Config,
 }
 
-/// A relay. It is driven like a [`LightNode`](crate::node::LightNode), and puts out actions only.
+/// A relay. It is driven like a [`LightNode`](super::LightNode), but outputs only actions.
 #[derive(Debug)]
 pub struct Relay {
     address: Address,
@@ -63,8 +61,8 @@ pub struct Relay {
     now: Time,
     mesh: Mesh,
     direct: DirectMessages,
-    budgets: Buckets<LinkId>,
-    circuits: Buckets<LinkId>,
+    gossip_budgets: Buckets<LinkId>,
+    circuit_budgets: Buckets<LinkId>,
     carried: u64,
     refused: u64,
     in_the_clear: u64,
@@ -72,14 +70,14 @@ pub struct Relay {
 }
 
 impl Relay {
-    /// A relay without links.
+    /// Creates a relay without links.
     pub fn new(setup: RelaySetup, now: Time) -> Self {
         let RelaySetup { network, work_bits, keypair, proof, .. } = &setup;
         let identity = LocalIdentity::new(keypair, *proof, *network, *work_bits);
         Self::assemble(setup, identity, now)
     }
 
-    pub(crate) fn assemble(setup: RelaySetup, identity: LocalIdentity, now: Time) -> Self {
+    pub(super) fn assemble(setup: RelaySetup, identity: LocalIdentity, now: Time) -> Self {
         let RelaySetup { network, work_bits, keypair, proof, seed, mesh } = setup;
         let rng = Rng::new(seed);
         let address = Address { peer: keypair.peer(), proof };
@@ -92,8 +90,8 @@ impl Relay {
             now,
             mesh,
             direct: DirectMessages::new(now, author, rng.fork("post")),
-            budgets: Buckets::new(CARRIED, LINKS),
-            circuits: Buckets::new(CONNECTED, LINKS),
+            gossip_budgets: Buckets::new(GOSSIP_RATE, MAX_LINKS),
+            circuit_budgets: Buckets::new(CIRCUIT_RATE, MAX_LINKS),
             carried: 0,
             refused: 0,
             in_the_clear: 0,
@@ -101,7 +99,7 @@ impl Relay {
         }
     }
 
-    /// Handles what happened at `now`, which must not be earlier than at the last call.
+    /// Handles an event. `now` must not be earlier than in the previous call.
     pub fn handle(&mut self, now: Time, event: Event) {
         self.now = now;
         if let Event::WallClock { unix_ms } = event {
@@ -110,15 +108,15 @@ impl Relay {
         if let Some(input) = mesh_input(event) {
             self.mesh.handle(now, input);
         }
-        self.settle_down();
+        self.run_until_idle();
     }
 
-    /// See [`Node::faults`](crate::node::Node::faults).
+    /// See [`Node::faults`](super::Node::faults).
     pub fn faults(&self) -> Vec<u8> {
         self.mesh.faults()
     }
 
-    /// See [`Node::recall_faults`](crate::node::Node::recall_faults).
+    /// See [`Node::recall_faults`](super::Node::recall_faults).
     pub fn recall_faults(
         &mut self,
         now: Time,
@@ -128,34 +126,28 @@ impl Relay {
         self.mesh.recall_faults(now, faults, elapsed)
     }
 
-    /// The next thing for the driver to do.
+    /// Returns the next output for the driver.
     pub fn poll_output(&mut self) -> Option<LightOutput> {
         self.outputs.pop_front()
     }
 
-    /// The same in the form that was released first.
-    #[deprecated(since = "0.2.0", note = "use `poll_output`")]
-    #[expect(deprecated, reason = "the released form stays")]
-    pub fn poll(&mut self) -> Option<LightAction> {
-        self.poll_output().and_then(LightAction::of)
-    }
-
-    /// When to send a tick if nothing else happens. Lies ahead of the last call.
+    /// Returns when the next [`Event::Tick`] is due; always later than the last call.
     pub fn deadline(&self) -> Option<Time> {
         self.mesh.deadline().into_iter().chain(self.direct.deadline()).min()
     }
 
-    /// The endpoints of [`Event::Discovered`] whose node is linked, whoever opened the link.
+    /// Returns the [discovered](Event::Discovered) endpoints whose node is connected, in either
+    /// direction.
     pub fn reached(&self) -> impl Iterator<Item = &Endpoint> {
         self.mesh.reached()
     }
 
-    /// The relay's condition now. It knows nothing of the chain.
+    /// Returns the relay's current status, which has no chain data.
     pub fn status(&self) -> Status {
         let waiting_for = match (self.mesh.peers().next(), self.in_the_clear, self.carried) {
-            (None, ..) => "no neighbour is linked whose messages could be relayed",
+            (None, ..) => "no peer is connected, so there is nothing to relay",
             (Some(_), 1.., 0) => {
-                "neighbours send unsealed messages: this network is not private and needs no relays"
+                "peers send unsealed messages: this network is not private and needs no relays"
             }
             (Some(_), ..) => "",
         };
@@ -175,7 +167,7 @@ impl Relay {
         }
     }
 
-    fn settle_down(&mut self) {
+    fn run_until_idle(&mut self) {
         loop {
             if let Some(output) = self.direct.poll() {
                 self.on_direct(output);
@@ -190,7 +182,10 @@ impl Relay {
             }
         }
         let now = self.now;
-        assert!(self.deadline().is_none_or(|deadline| deadline > now), "deadlines lie ahead");
+        assert!(
+            self.deadline().is_none_or(|deadline| deadline > now),
+            "the next deadline is in the future"
+        );
     }
 
     fn on_mesh(&mut self, output: mesh::Output) {
@@ -216,7 +211,7 @@ impl Relay {
     fn on_message(&mut self, link: LinkId, message: Bytes, gossip: Option<Attempt>) {
         match (Packet::decode(&message), gossip) {
             (Ok(Packet::Sealed { lane, .. }), Some(attempt)) => {
-                if !self.budgets.take(self.now, &link, message.len() as u64) {
+                if !self.gossip_budgets.take(self.now, &link, message.len() as u64) {
                     self.refused += 1;
                     return;
                 }
@@ -228,35 +223,36 @@ impl Relay {
             (Ok(Packet::Letter(parcel)), None) => {
                 self.direct.handle(self.now, direct::Input::Received { link, parcel });
             }
-            (Ok(Packet::Relayed { peer, message }), None) => self.connect(link, peer, message),
-            // Members send questions until they know that this is a relay.
-            (Ok(Packet::Sealed { .. }), None) => self.spend(link, 1),
+            (Ok(Packet::Relayed { peer, message }), None) => self.forward(link, peer, message),
+            // Members send requests until they know that this is a relay.
+            (Ok(Packet::Sealed { .. }), None) => self.charge(link, 1),
             (Ok(_), _) => {
                 self.in_the_clear += 1;
-                self.spend(link, 1);
+                self.charge(link, 1);
             }
             (Err(malformed), _) => self.penalise(link, malformed.into()),
         }
     }
 
-    /// Passes a sealed message on to the neighbour for whom it is, if it is still there.
-    fn connect(&mut self, link: LinkId, to: PeerId, message: Bytes) {
+    /// Forwards a sealed circuit message to its recipient, if that is still connected.
+    fn forward(&mut self, link: LinkId, to: PeerId, message: Bytes) {
         let Ok(Packet::Sealed { lane, .. }) = Packet::decode(&message) else {
             self.in_the_clear += 1;
-            return self.spend(link, 1);
+            return self.charge(link, 1);
         };
-        let is_it = |link: &LinkId| {
+        let is_target = |link: &LinkId| {
             self.mesh.peer(*link) == Some(to) && self.mesh.has_role(*link, CircuitRole::End)
         };
-        let there = self.mesh.peers().map(|known| known.link).find(is_it);
-        let (Some(there), Some(peer)) = (there, self.mesh.peer(link)) else { return };
-        if !self.circuits.take(self.now, &link, message.len().max(MIN_CIRCUIT_BYTES) as u64) {
+        let target = self.mesh.peers().map(|known| known.link).find(is_target);
+        let (Some(target), Some(peer)) = (target, self.mesh.peer(link)) else { return };
+        if !self.circuit_budgets.take(self.now, &link, message.len().max(MIN_CIRCUIT_BYTES) as u64)
+        {
             self.refused += 1;
             return;
         }
         self.carried += 1;
         let message = Packet::Relayed { peer, message }.encode();
-        self.mesh.handle(self.now, mesh::Input::Unicast { link: there, lane, message });
+        self.mesh.handle(self.now, mesh::Input::Unicast { link: target, lane, message });
     }
 
     fn on_direct(&mut self, output: direct::Output) {
@@ -268,7 +264,7 @@ impl Relay {
                 self.mesh.handle(self.now, mesh::Input::Unicast { link, lane, message });
             }
             direct::Output::Blame { link, fault } => self.penalise(link, fault),
-            direct::Output::Spend { link, work } => self.spend(link, work),
+            direct::Output::Spend { link, work } => self.charge(link, work),
             // A relay has no player: it sends no messages of its own, and ignores those to it.
             direct::Output::Deliver { .. }
             | direct::Output::Arrived { .. }
@@ -276,7 +272,7 @@ impl Relay {
         }
     }
 
-    fn spend(&mut self, link: LinkId, work: u64) {
+    fn charge(&mut self, link: LinkId, work: u64) {
         self.mesh.handle(self.now, mesh::Input::Spent { link, work });
     }
 

@@ -1,4 +1,4 @@
-//! Whole nodes joined by queues, each with a journal: sessions, consensus, chain, dice.
+//! Integration tests of complete nodes, each with a journal, connected by in-memory queues.
 
 use alloc::collections::{BTreeMap, VecDeque};
 use alloc::string::ToString;
@@ -46,23 +46,23 @@ const BITS: u8 = 4;
 const START_MS: u64 = 1_700_000_000_000;
 const TABLE: TableId = TableId(1);
 
-struct Place {
+struct Host {
     keypair: Keypair,
     proof: ProofOfWork,
     node: Option<Node>,
-    /// Instead of a node.
+    /// Set instead of `node`.
     relay: Option<Relay>,
     light: Option<LightNode>,
-    /// What a light node said of its submissions.
+    /// The results of a light node's submissions.
     submitted: BTreeMap<SubmissionId, Result<CommandId, NotTaken>>,
-    /// What a light node's neighbours have proved.
+    /// The results of a light node's queries.
     answers: BTreeMap<QuestionId, Result<Proven, NoProof>>,
     keys: Kept,
     journal: Vec<Record>,
     durable: usize,
     past: Past,
     notices: Vec<Notice>,
-    /// The name of the link to each other node, while it is up.
+    /// The open link to each other node.
     links: BTreeMap<usize, LinkId>,
 }
 
@@ -72,17 +72,17 @@ struct World {
     linked: fn(usize, usize) -> bool,
     genesis: Genesis,
     config: Config,
-    places: Vec<Place>,
+    hosts: Vec<Host>,
     queue: BTreeMap<(Time, u64), Step>,
     sequence: u64,
     next_link: u64,
-    /// Who is to close a link, and why; nobody else may.
+    /// The one node that is expected to close a link, and the reason.
     closes: Option<(usize, CloseReason)>,
     /// Whether any node may close a link, regardless of `closes`.
     any_may_close: bool,
-    /// Whether nodes are told the wall clock when they start.
+    /// Whether nodes get the wall clock when they start.
     has_clocks: bool,
-    /// A digest over everything that any node did, in order.
+    /// A digest of all actions of all nodes, in order.
     digest: crate::wire::Hasher,
     #[cfg(feature = "simulation")]
     simulation: crate::simulation::Simulation,
@@ -101,8 +101,8 @@ fn identity(index: usize) -> (Keypair, ProofOfWork) {
     (keypair, proof)
 }
 
-/// What a relay wants, as a node would want it.
-fn as_of_a_node(output: LightOutput) -> Action {
+/// Unwraps a relay's output.
+fn into_action(output: LightOutput) -> Action {
     match output {
         LightOutput::Action(action) => action,
         LightOutput::Answer { .. } | LightOutput::Submitted { .. } | LightOutput::Keep(_) => {
@@ -111,9 +111,9 @@ fn as_of_a_node(output: LightOutput) -> Action {
     }
 }
 
-impl Place {
-    /// What a light node wants done. Notes what it says of submissions.
-    fn hear_light(&mut self) -> Vec<Action> {
+impl Host {
+    /// Returns a light node's actions, and records its other outputs.
+    fn poll_light(&mut self) -> Vec<Action> {
         let Some(light) = &mut self.light else { return Vec::new() };
         let mut actions = Vec::new();
         while let Some(output) = light.poll_output() {
@@ -144,17 +144,18 @@ impl World {
         Self::with_links(validators, players, |_, _| true)
     }
 
-    /// The same with a link between those for whom `linked` says so.
+    /// Like `new`, but links only the pairs for which `linked` is true.
     fn with_links(validators: usize, players: usize, linked: fn(usize, usize) -> bool) -> Self {
-        let mut world = Self::asleep(validators, players, linked, true);
-        for index in 0..world.places.len() {
+        let mut world = Self::stopped(validators, players, linked, true);
+        for index in 0..world.hosts.len() {
             world.start(index);
         }
         world
     }
 
-    /// The same, but nobody runs yet, and the dice key may have to be made.
-    fn asleep(
+    /// Like `with_links`, but starts no node. Unless `insecure`, the validators generate the dice
+    /// key.
+    fn stopped(
         validators: usize,
         players: usize,
         linked: fn(usize, usize) -> bool,
@@ -176,7 +177,7 @@ impl World {
         } else {
             Genesis::new(name, cards, allocations, time, BITS)
         };
-        let places = identities.into_iter().map(|(keypair, proof)| Place {
+        let hosts = identities.into_iter().map(|(keypair, proof)| Host {
             keypair,
             proof,
             node: None,
@@ -196,7 +197,7 @@ impl World {
             linked,
             genesis: genesis.unwrap(),
             config: Config::default(),
-            places: places.collect(),
+            hosts: hosts.collect(),
             queue: BTreeMap::new(),
             sequence: 0,
             next_link: 0,
@@ -209,10 +210,10 @@ impl World {
         }
     }
 
-    /// Where a start of this node begins to read its journal.
+    /// The journal position from which this node would restart.
     fn beginning(&self, index: usize) -> Position {
         let mut beginnings = Beginnings::default();
-        for (position, record) in (0..).map(Position).zip(&self.places[index].journal) {
+        for (position, record) in (0..).map(Position).zip(&self.hosts[index].journal) {
             beginnings.note(position, record.label);
         }
         beginnings.newest().unwrap_or_default()
@@ -222,42 +223,42 @@ impl World {
         self.start_at(index, None);
     }
 
-    /// Starts a node that reads its journal from here on, or from where a node would begin.
+    /// Starts a node from the journal position `begins`, or from its newest checkpoint.
     fn start_at(&mut self, index: usize, begins: Option<Position>) {
-        let place = &mut self.places[index];
-        place.journal.truncate(place.durable);
+        let host = &mut self.hosts[index];
+        host.journal.truncate(host.durable);
         let begins = begins.unwrap_or_else(|| self.beginning(index));
-        let place = &mut self.places[index];
+        let host = &mut self.hosts[index];
         let setup = Setup {
             genesis: self.genesis.clone(),
-            keypair: place.keypair.clone(),
-            proof: place.proof,
+            keypair: host.keypair.clone(),
+            proof: host.proof,
             seed: [index as u8; 32],
             config: self.config.clone(),
-            past: place.past,
+            past: host.past,
             begins,
-            keys: place.keys.clone(),
+            keys: host.keys.clone(),
         };
-        let records = place.journal[begins.0 as usize..].to_vec();
+        let records = host.journal[begins.0 as usize..].to_vec();
         #[cfg(not(feature = "simulation"))]
         let node = Node::new(setup, self.now, records).unwrap();
         #[cfg(feature = "simulation")]
         let node = Node::simulated(setup, &self.simulation, self.now, records).unwrap();
-        place.node = Some(node);
-        self.carry_out(index);
+        host.node = Some(node);
+        self.perform_actions(index);
         if self.has_clocks {
             let unix_ms = START_MS + self.now.as_micros() / 1_000;
-            self.give(index, Event::WallClock { unix_ms });
+            self.deliver(index, Event::WallClock { unix_ms });
         }
         self.link_up(index);
     }
 
-    /// Links one that runs with all who run and whom it is to be linked with.
+    /// Connects a node to all its running peers.
     fn link_up(&mut self, index: usize) {
         let runs =
-            |place: &Place| place.node.is_some() || place.relay.is_some() || place.light.is_some();
-        let others: Vec<_> = (0..self.places.len())
-            .filter(|other| *other != index && runs(&self.places[*other]))
+            |host: &Host| host.node.is_some() || host.relay.is_some() || host.light.is_some();
+        let others: Vec<_> = (0..self.hosts.len())
+            .filter(|other| *other != index && runs(&self.hosts[*other]))
             .filter(|other| (self.linked)(index, *other))
             .collect();
         for other in others {
@@ -269,65 +270,65 @@ impl World {
         let ends = [(one, other, Direction::Outbound), (other, one, Direction::Inbound)];
         let named = ends.map(|(from, to, direction)| {
             self.next_link += 1;
-            self.places[from].links.insert(to, LinkId(self.next_link));
+            self.hosts[from].links.insert(to, LinkId(self.next_link));
             (from, to, direction, LinkId(self.next_link))
         });
         for (from, to, direction, link) in named {
             let endpoint = Endpoint { transport: 9, bytes: Bytes::from(vec![to as u8]) };
             let kind = LinkKind::Stream;
-            self.give(from, Event::LinkUp { link, kind, mtu: 65_535, direction, endpoint });
+            self.deliver(from, Event::LinkUp { link, kind, mtu: 65_535, direction, endpoint });
         }
     }
 
     fn kill(&mut self, index: usize) {
-        self.places[index].node = None;
-        self.places[index].links.clear();
-        for other in 0..self.places.len() {
-            if let Some(link) = self.places[other].links.remove(&index) {
-                self.give(other, Event::LinkDown { link });
+        self.hosts[index].node = None;
+        self.hosts[index].links.clear();
+        for other in 0..self.hosts.len() {
+            if let Some(link) = self.hosts[other].links.remove(&index) {
+                self.deliver(other, Event::LinkDown { link });
             }
         }
     }
 
-    fn give(&mut self, index: usize, event: Event) {
-        let place = &mut self.places[index];
-        if let Some(node) = &mut place.node {
+    fn deliver(&mut self, index: usize, event: Event) {
+        let host = &mut self.hosts[index];
+        if let Some(node) = &mut host.node {
             node.handle(self.now, event);
-        } else if let Some(relay) = &mut place.relay {
+        } else if let Some(relay) = &mut host.relay {
             relay.handle(self.now, event);
-        } else if let Some(light) = &mut place.light {
+        } else if let Some(light) = &mut host.light {
             light.handle(self.now, event);
         }
-        self.carry_out(index);
+        self.perform_actions(index);
     }
 
-    fn carry_out(&mut self, index: usize) {
+    fn perform_actions(&mut self, index: usize) {
         let mut actions = VecDeque::new();
-        if let Some(node) = &mut self.places[index].node {
+        if let Some(node) = &mut self.hosts[index].node {
             actions.extend(core::iter::from_fn(|| node.poll()));
         }
-        if let Some(relay) = &mut self.places[index].relay {
-            actions.extend(core::iter::from_fn(|| relay.poll_output()).map(as_of_a_node));
+        if let Some(relay) = &mut self.hosts[index].relay {
+            actions.extend(core::iter::from_fn(|| relay.poll_output()).map(into_action));
         }
-        actions.extend(self.places[index].hear_light());
+        actions.extend(self.hosts[index].poll_light());
         for action in actions {
             self.digest
                 .update(alloc::format!("{} {index} {action:?}", self.now.as_micros()).as_bytes());
             match action {
                 Action::Send { link, frame } => self.send(index, link, frame),
                 Action::Persist { position, record } => {
-                    let place = &mut self.places[index];
-                    assert_eq!(position, Position(place.journal.len() as u64));
-                    place.journal.push(record);
-                    let count = place.journal.len();
+                    let host = &mut self.hosts[index];
+                    assert_eq!(position, Position(host.journal.len() as u64));
+                    host.journal.push(record);
+                    let count = host.journal.len();
                     self.later(Duration::from_millis(1), Step::Persisted { node: index, count });
                 }
                 Action::Load { key: RecordKey::Block(height) } => {
                     let key = RecordKey::Block(height);
                     let label = Label::Block(height);
-                    let found = self.places[index].journal.iter().find(|it| it.label == label);
+                    let found = self.hosts[index].journal.iter().find(|it| it.label == label);
                     let bytes = found.map(|record| record.bytes.clone());
-                    self.give(index, Event::Loaded { key, bytes });
+                    self.deliver(index, Event::Loaded { key, bytes });
                 }
                 Action::Close { link, .. } if self.any_may_close => self.cut(index, link),
                 Action::Close { link, reason } => {
@@ -335,25 +336,25 @@ impl World {
                     assert_eq!(expected, Some((index, reason)), "{index} closes {link}");
                     self.cut(index, link);
                 }
-                Action::KeepKeys(keys) => self.places[index].keys = Kept::decode(&keys).unwrap(),
+                Action::KeepKeys(keys) => self.hosts[index].keys = Kept::decode(&keys).unwrap(),
                 Action::Dial { endpoint } => panic!("{index} dials {endpoint:?}"),
-                Action::Notify(notice) => self.places[index].notices.push(notice),
+                Action::Notify(notice) => self.hosts[index].notices.push(notice),
             }
         }
     }
 
-    /// The other side of a link that was closed hears of it, after what is under way.
+    /// Closes a link. The other side notices after the frames in flight.
     fn cut(&mut self, index: usize, link: LinkId) {
-        let to = self.places[index].links.iter().find(|(_, it)| **it == link).map(|(to, _)| *to);
+        let to = self.hosts[index].links.iter().find(|(_, it)| **it == link).map(|(to, _)| *to);
         if let Some(to) = to {
-            self.places[index].links.remove(&to);
+            self.hosts[index].links.remove(&to);
             self.later(Duration::from_millis(6), Step::Down { node: to, from: index });
         }
     }
 
     fn send(&mut self, index: usize, link: LinkId, frame: Bytes) {
-        let to = self.places[index].links.iter().find(|(_, it)| **it == link).map(|(to, _)| *to);
-        let back = to.and_then(|to| Some((to, *self.places[to].links.get(&index)?)));
+        let to = self.hosts[index].links.iter().find(|(_, it)| **it == link).map(|(to, _)| *to);
+        let back = to.and_then(|to| Some((to, *self.hosts[to].links.get(&index)?)));
         self.later(Duration::from_micros(100), Step::Sent { node: index, link });
         if let Some((to, link)) = back {
             self.later(Duration::from_millis(5), Step::Frame { to, link, frame });
@@ -369,12 +370,12 @@ impl World {
         let end = self.now + span;
         while !done(self) {
             let queued = self.queue.first_key_value().map(|((time, _), _)| *time);
-            let timers = self.places.iter().enumerate();
+            let timers = self.hosts.iter().enumerate();
             let timer = timers
-                .filter_map(|(index, place)| {
-                    let light = || place.light.as_ref().and_then(LightNode::deadline);
-                    let relay = || place.relay.as_ref().map_or_else(light, Relay::deadline);
-                    Some((place.node.as_ref().map_or_else(relay, Node::deadline)?, index))
+                .filter_map(|(index, host)| {
+                    let light = || host.light.as_ref().and_then(LightNode::deadline);
+                    let relay = || host.relay.as_ref().map_or_else(light, Relay::deadline);
+                    Some((host.node.as_ref().map_or_else(relay, Node::deadline)?, index))
                 })
                 .min();
             let next = queued.into_iter().chain(timer.map(|(time, _)| time)).min();
@@ -385,10 +386,10 @@ impl World {
             self.now = next;
             match (queued == Some(next), timer) {
                 (true, _) => {
-                    let (_, step) = self.queue.pop_first().expect("it was just looked at");
+                    let (_, step) = self.queue.pop_first().expect("the queue is not empty");
                     self.step(step);
                 }
-                (false, Some((_, index))) => self.give(index, Event::Tick),
+                (false, Some((_, index))) => self.deliver(index, Event::Tick),
                 (false, None) => unreachable!("the next step is queued or a timer"),
             }
         }
@@ -398,39 +399,39 @@ impl World {
     fn step(&mut self, step: Step) {
         match step {
             Step::Frame { to, link, frame } => {
-                if self.places[to].links.values().any(|it| *it == link) {
-                    self.give(to, Event::Received { link, frame });
+                if self.hosts[to].links.values().any(|it| *it == link) {
+                    self.deliver(to, Event::Received { link, frame });
                 }
             }
             Step::Sent { node, link } => {
-                if self.places[node].links.values().any(|it| *it == link) {
-                    self.give(node, Event::Sent { link });
+                if self.hosts[node].links.values().any(|it| *it == link) {
+                    self.deliver(node, Event::Sent { link });
                 }
             }
             Step::Down { node, from } => {
-                if let Some(link) = self.places[node].links.remove(&from) {
-                    self.give(node, Event::LinkDown { link });
+                if let Some(link) = self.hosts[node].links.remove(&from) {
+                    self.deliver(node, Event::LinkDown { link });
                 }
             }
             Step::Persisted { node, count } => {
-                let place = &mut self.places[node];
-                if place.node.is_some() && count <= place.journal.len() {
-                    place.durable = place.durable.max(count);
-                    self.give(node, Event::Persisted { position: Position(count as u64 - 1) });
+                let host = &mut self.hosts[node];
+                if host.node.is_some() && count <= host.journal.len() {
+                    host.durable = host.durable.max(count);
+                    self.deliver(node, Event::Persisted { position: Position(count as u64 - 1) });
                 }
             }
         }
     }
 
     fn submit(&mut self, index: usize, operation: Operation) -> Result<CommandId, Refusal> {
-        let node = self.places[index].node.as_mut().expect("it runs");
+        let node = self.hosts[index].node.as_mut().expect("the node is running");
         let outcome = node.submit(self.now, Command::Operate(operation));
-        self.carry_out(index);
+        self.perform_actions(index);
         outcome
     }
 
     /// Submits, and waits until it is final everywhere.
-    fn do_it(&mut self, index: usize, operation: Operation) {
+    fn execute(&mut self, index: usize, operation: Operation) {
         let id = self.submit(index, operation).unwrap();
         let done = |world: &Self| world.done(index, id).is_some();
         assert!(self.run_until(Duration::from_secs(60), done), "{}", self.why(index));
@@ -440,7 +441,7 @@ impl World {
     }
 
     fn done(&self, index: usize, id: CommandId) -> Option<Height> {
-        self.places[index].notices.iter().find_map(|notice| match notice {
+        self.hosts[index].notices.iter().find_map(|notice| match notice {
             Notice::Done { id: of, height, .. } if *of == id => Some(*height),
             Notice::Failed { id: of, rejection } if *of == id => panic!("failed: {rejection}"),
             _ => None,
@@ -448,11 +449,11 @@ impl World {
     }
 
     fn running(&self) -> impl Iterator<Item = &Node> {
-        self.places.iter().filter_map(|place| place.node.as_ref())
+        self.hosts.iter().filter_map(|host| host.node.as_ref())
     }
 
     fn node(&self, index: usize) -> &Node {
-        self.places[index].node.as_ref().unwrap()
+        self.hosts[index].node.as_ref().unwrap()
     }
 
     fn why(&self, index: usize) -> alloc::string::String {
@@ -460,7 +461,7 @@ impl World {
     }
 
     fn address(&self, index: usize) -> Address {
-        let Place { keypair, proof, .. } = &self.places[index];
+        let Host { keypair, proof, .. } = &self.hosts[index];
         Address { peer: keypair.peer(), proof: *proof }
     }
 
@@ -471,24 +472,24 @@ impl World {
     fn open_table(&mut self) {
         let name = Text::new("the first table").unwrap();
         let operation = Operation::OpenTable { name, rules: rules(), bank: Chips(5_000) };
-        self.do_it(0, operation);
+        self.execute(0, operation);
     }
 
     fn bet(&mut self, index: usize, bet: &str, amount: u64) {
         let (round, amount) = (self.round(), Chips(amount));
         let bet = bet.parse().unwrap();
-        self.do_it(index, Operation::Bet { table: TABLE, round, bet, amount });
+        self.execute(index, Operation::Bet { table: TABLE, round, bet, amount });
     }
 
     /// Rolls and waits until the roll is settled on every running node.
     fn roll(&mut self, index: usize) -> Dice {
         let round = self.round();
-        self.do_it(index, Operation::Roll { table: TABLE, round });
+        self.execute(index, Operation::Roll { table: TABLE, round });
         let settled = |world: &Self| {
             world.running().all(|node| node.state().table(TABLE).unwrap().table.round() > round)
         };
         assert!(self.run_until(Duration::from_secs(60), settled), "{}", self.why(index));
-        let shown = self.places[index].notices.iter().find_map(|notice| match notice {
+        let shown = self.hosts[index].notices.iter().find_map(|notice| match notice {
             Notice::Rolled { table: TABLE, round: of, dice, .. } if *of == round => Some(*dice),
             _ => None,
         });
@@ -509,17 +510,17 @@ impl World {
 }
 
 #[test]
-fn four_nodes_agree_on_a_throw_of_the_dice() {
+fn four_nodes_agree_on_a_roll() {
     let mut world = World::new(4, 0);
     world.open_table();
     for index in 1..3 {
-        world.do_it(index, Operation::Sit { table: TABLE });
+        world.execute(index, Operation::Sit { table: TABLE });
     }
     world.bet(1, "pass", 100);
     world.bet(2, "dont_pass", 50);
     let dice = world.roll(1);
-    for place in &world.places {
-        let shown = place.notices.iter().filter_map(|notice| match notice {
+    for host in &world.hosts {
+        let shown = host.notices.iter().filter_map(|notice| match notice {
             Notice::Rolled { dice, .. } | Notice::Settled { dice, .. } => Some(*dice),
             _ => None,
         });
@@ -536,35 +537,35 @@ fn a_player_is_paid_plays_and_leaves_without_being_a_validator() {
     assert_eq!(refusal, Err(Refusal::Rejected(Rejection::NoAccount)));
     world.open_table();
     let to = world.address(2);
-    world.do_it(0, Operation::Transfer { to, amount: Chips(500) });
-    world.do_it(2, Operation::Sit { table: TABLE });
+    world.execute(0, Operation::Transfer { to, amount: Chips(500) });
+    world.execute(2, Operation::Sit { table: TABLE });
     world.bet(2, "pass", 100);
     while world.node(0).state().table(TABLE).unwrap().table.bets().count() > 0 {
         world.roll(2);
     }
-    world.do_it(2, Operation::Stand { table: TABLE });
+    world.execute(2, Operation::Stand { table: TABLE });
     let balance = world.node(1).state().account(&to.peer).unwrap().balance;
     assert!(balance == Chips(400) || balance == Chips(600), "{balance:?}");
     world.assert_equal_states();
 }
 
 #[test]
-fn nodes_in_a_line_hear_one_another_through_those_between() {
+fn gossip_reaches_all_nodes_in_a_line_topology() {
     let mut world = World::with_links(4, 1, |one, other| one.abs_diff(other) == 1);
     world.open_table();
     let to = world.address(4);
-    world.do_it(0, Operation::Transfer { to, amount: Chips(500) });
-    world.do_it(4, Operation::Sit { table: TABLE });
+    world.execute(0, Operation::Transfer { to, amount: Chips(500) });
+    world.execute(4, Operation::Sit { table: TABLE });
     world.bet(4, "pass", 100);
     world.roll(4);
     world.assert_equal_states();
 }
 
 #[test]
-fn a_killed_validator_is_missed_by_nobody_and_catches_up() {
+fn the_network_survives_a_killed_validator_which_later_catches_up() {
     let mut world = World::new(4, 0);
     world.open_table();
-    world.do_it(1, Operation::Sit { table: TABLE });
+    world.execute(1, Operation::Sit { table: TABLE });
     world.bet(1, "pass", 10);
     world.kill(3);
     for _ in 0..10 {
@@ -581,7 +582,7 @@ fn a_killed_validator_is_missed_by_nobody_and_catches_up() {
 }
 
 #[test]
-fn with_two_of_four_killed_nothing_is_final_and_restarted_they_go_on() {
+fn finality_stops_without_a_quorum_and_resumes_after_a_restart() {
     let mut world = World::new(4, 0);
     world.open_table();
     world.kill(2);
@@ -598,11 +599,11 @@ fn with_two_of_four_killed_nothing_is_final_and_restarted_they_go_on() {
 }
 
 #[test]
-fn all_nodes_may_stop_at_once_while_the_dice_are_rolling() {
+fn a_roll_settles_after_all_nodes_crash_during_it() {
     for moment in 0..12 {
         let mut world = World::new(4, 0);
         world.open_table();
-        world.do_it(1, Operation::Sit { table: TABLE });
+        world.execute(1, Operation::Sit { table: TABLE });
         world.bet(1, "pass", 10);
         let round = world.round();
         world.submit(1, Operation::Roll { table: TABLE, round }).unwrap();
@@ -611,8 +612,8 @@ fn all_nodes_may_stop_at_once_while_the_dice_are_rolling() {
         (0..4).for_each(|index| world.start(index));
         world.run_until(Duration::from_secs(2), |world| world.round() > round);
         if world.round() == round {
-            // The transaction may have been lost with the memory of everybody; then it is sent
-            // again, and refused if it was not lost after all.
+            // All nodes may have lost the transaction, so it is resubmitted. That is refused if it
+            // survived.
             let _ = world.submit(1, Operation::Roll { table: TABLE, round });
         }
         let settled = |world: &World| world.round() > round;
@@ -622,10 +623,10 @@ fn all_nodes_may_stop_at_once_while_the_dice_are_rolling() {
 }
 
 #[test]
-fn bad_commands_are_refused_and_move_nothing() {
+fn invalid_commands_are_refused_and_change_no_state() {
     let mut world = World::new(4, 0);
     world.open_table();
-    world.do_it(1, Operation::Sit { table: TABLE });
+    world.execute(1, Operation::Sit { table: TABLE });
     let to = world.address(2);
     let round = world.round();
     let bet = |bet: &str, amount: u64, round: Round| Operation::Bet {
@@ -654,11 +655,11 @@ fn bad_commands_are_refused_and_move_nothing() {
     world.assert_equal_states();
 }
 
-/// A digest over all that four nodes do while a table is opened and played at.
+/// A digest of all actions of four nodes during a short game.
 fn digest_of_a_game() -> Hash {
     let mut world = World::new(4, 0);
     world.open_table();
-    world.do_it(1, Operation::Sit { table: TABLE });
+    world.execute(1, Operation::Sit { table: TABLE });
     world.bet(1, "pass", 100);
     world.kill(3);
     world.roll(1);
@@ -668,16 +669,16 @@ fn digest_of_a_game() -> Hash {
 }
 
 #[test]
-fn an_event_that_comes_after_many_deadlines_serves_them_all() {
+fn a_late_event_handles_all_expired_deadlines() {
     let mut world = World::new(4, 0);
     world.open_table();
     let to = world.address(1);
     world.submit(0, Operation::Transfer { to, amount: Chips(1) }).unwrap();
-    // Any event will do, and none but the clock's: by now pings, statuses, votes and offers of
-    // waiting transactions are overdue. `handle` asserts that the next deadline lies ahead.
+    // By now pings, statuses, votes and transaction offers are overdue, and any event must handle
+    // them all. `handle` asserts that the next deadline is in the future.
     world.now = world.now + Duration::from_secs(20);
     for index in 0..4 {
-        world.give(index, Event::WallClock { unix_ms: START_MS + 20_000 });
+        world.deliver(index, Event::WallClock { unix_ms: START_MS + 20_000 });
         let deadline = world.node(index).deadline().unwrap();
         assert!(deadline > world.now);
     }
@@ -690,7 +691,7 @@ fn the_same_seed_gives_the_same_actions() {
 }
 
 #[test]
-#[expect(clippy::print_stdout, reason = "how the other process answers")]
+#[expect(clippy::print_stdout, reason = "the child process prints its result")]
 fn the_same_seed_gives_the_same_actions_in_another_process() {
     const NAME: &str = "node::tests::the_same_seed_gives_the_same_actions_in_another_process";
     const ROLE: &str = "BITCRAPS_TEST_IS_THE_OTHER_PROCESS";
@@ -708,7 +709,7 @@ fn the_same_seed_gives_the_same_actions_in_another_process() {
 }
 
 #[test]
-fn craps_refusals_reach_the_player_in_words() {
+fn craps_refusals_have_readable_messages() {
     let refusal = Refusal::Rejected(Rejection::Table(craps::Refusal::NotSeated));
     assert!(refusal.to_string().contains("seat"), "{refusal}");
 }
@@ -721,11 +722,11 @@ mod simulated {
     use crate::simulation::{Observation, Signatures, Simulation};
 
     fn play(simulation: Simulation) -> World {
-        let mut world = World::asleep(4, 0, |_, _| true, true);
+        let mut world = World::stopped(4, 0, |_, _| true, true);
         world.simulation = simulation;
         (0..4).for_each(|index| world.start(index));
         world.open_table();
-        world.do_it(1, Operation::Sit { table: TABLE });
+        world.execute(1, Operation::Sit { table: TABLE });
         world.bet(1, "pass", 100);
         world.roll(1);
         world.assert_equal_states();
@@ -736,7 +737,7 @@ mod simulated {
     fn clear_links_and_cheap_signatures_change_neither_the_chain_nor_the_dice() {
         let facts = |simulation| {
             let world = play(simulation);
-            let dice = world.places[0].notices.iter().find_map(|notice| match notice {
+            let dice = world.hosts[0].notices.iter().find_map(|notice| match notice {
                 Notice::Rolled { dice, .. } => Some(*dice),
                 _ => None,
             });
@@ -750,7 +751,7 @@ mod simulated {
     }
 
     #[test]
-    fn remembered_verdicts_give_the_very_same_run() {
+    fn cached_signature_checks_do_not_change_the_run() {
         let digest = |signatures| {
             let mut world = play(Simulation { signatures, ..Default::default() });
             Hash::from(&mut world.digest)
@@ -759,8 +760,8 @@ mod simulated {
     }
 
     #[test]
-    fn what_is_held_back_leaves_only_when_released() {
-        let mut world = World::asleep(4, 0, |_, _| true, true);
+    fn held_messages_are_sent_only_when_released() {
+        let mut world = World::stopped(4, 0, |_, _| true, true);
         for index in 0..4 {
             let held = index == 3;
             world.simulation = Simulation { holds_outgoing: held, ..Default::default() };
@@ -769,7 +770,7 @@ mod simulated {
         world.run_until(Duration::from_secs(60), |_| false);
         let now = world.now;
         let (mut votes, mut others) = (0, 0);
-        let node = world.places[3].node.as_mut().unwrap();
+        let node = world.hosts[3].node.as_mut().unwrap();
         while let Some(outgoing) = node.outgoing() {
             match outgoing.packet().unwrap() {
                 Packet::Consensus(Message::Vote(_) | Message::Proposal(_)) => {
@@ -781,15 +782,15 @@ mod simulated {
             node.release(now, outgoing);
         }
         assert!(votes > 0 && others > 0, "{votes} votes and {others} others");
-        world.carry_out(3);
+        world.perform_actions(3);
         world.assert_equal_states();
     }
 
     #[test]
-    fn an_observed_node_tells_its_votes_its_certificates_and_its_shares() {
+    fn an_observed_node_reports_its_votes_certificates_and_shares() {
         let mut world = play(Simulation { observed: true, ..Default::default() });
         let own = world.node(2).consensus.index().unwrap();
-        let node = world.places[2].node.as_mut().unwrap();
+        let node = world.hosts[2].node.as_mut().unwrap();
         let mut counts = [0; 6];
         while let Some(observation) = node.observation() {
             let kind = match observation {

@@ -1,32 +1,29 @@
-//! Compact proposals: they name their transactions, which most nodes have received before.
+//! Compact proposals carry hashes instead of transactions, which most nodes already have.
 //!
-//! Consensus sends and receives whole proposals. They are shortened on the way to the mesh, and on
-//! the way back they get their transactions from the mempool. Shortening is a pure function of the
-//! proposal, so that all relays send the same bytes. Transactions are named by the leaves of the
-//! block's Merkle tree, so that a relay can check a compact proposal against the header that the
-//! leader signed without having them. A node that lacks some takes the header and the leader's vote
-//! from it, and requests the block by its hash.
+//! Consensus only handles full proposals. They are shortened before they enter the mesh, and
+//! expanded from the mempool on receipt. Shortening is a pure function of the proposal, so every
+//! relay sends the same bytes. The hashes are the leaves of the block's Merkle tree, so a relay can
+//! check a compact proposal against the signed header without the transactions. A node that lacks
+//! some takes the header and the leader's vote, and requests the block by its hash.
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
-use crate::chain::{Body, Outline};
-use crate::consensus::{self, Block, Headline, Message, Proposal};
-use crate::event::{Fault, LinkId};
-use crate::node::Node;
+use crate::chain::{Body, Chain, Outline};
+use crate::consensus::{Block, Headline, Message, Proposal};
 use crate::node::common::packet::{Agreement, Packet};
 
 /// The first bytes of every encoded proposal in epoch 0.
 pub(crate) const PROPOSAL: [u8; 2] = [0, 0];
 /// The first byte of every encoded compact proposal in epoch 0.
 pub(crate) const COMPACT: u8 = 16;
-/// The first byte of what is said about blocks in later epochs. The epoch follows, whose encoding
-/// ends with its first byte below 128.
+/// The first byte of consensus packets after epoch 0. The epoch follows as a varint, which ends
+/// with the first byte below 128.
 pub(crate) const IN_EPOCH: u8 = 22;
-/// The first byte of a compact proposal after that.
+/// The tag of a compact proposal, after the epoch.
 pub(crate) const COMPACT_IN_EPOCH: u8 = 2;
 
-/// A proposal that names its transactions, of which there is at least one.
+/// A proposal with the hashes of its transactions, of which there is at least one.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(not(feature = "simulation"), expect(unreachable_pub, reason = "for simulations"))]
 pub struct Compact {
@@ -35,8 +32,8 @@ pub struct Compact {
     outline: Outline,
 }
 
-/// A message as it travels. A proposal is shortened if it has transactions, which always take more
-/// room than their names, and its header matches them.
+/// Converts an encoded proposal to its compact form, which is always smaller, if it has
+/// transactions and they match its header. Returns any other message unchanged.
 pub(crate) fn shorten(message: Bytes) -> Bytes {
     if !message.starts_with(&PROPOSAL)
         && !in_epoch(&message).is_some_and(|it| it.starts_with(&PROPOSAL))
@@ -53,7 +50,30 @@ pub(crate) fn shorten(message: Bytes) -> Bytes {
     compact.map_or(message, |(epoch, compact)| Packet::of_agreement(epoch, compact).encode())
 }
 
-/// What an encoded message says in a later epoch than 0; `None` if it is another one.
+/// Restores the full proposal from a compact one. Returns `None` for any other message, if the
+/// mempool lacks a transaction, or if the result does not match the header.
+pub(crate) fn expand(chain: &Chain, message: &Bytes) -> Option<Packet> {
+    if message.first() != Some(&COMPACT)
+        && in_epoch(message).and_then(<[u8]>::first) != Some(&COMPACT_IN_EPOCH)
+    {
+        return None;
+    }
+    let Ok((epoch, Agreement::Compact(compact))) = Packet::decode(message).ok()?.into_agreement()
+    else {
+        return None;
+    };
+    if !compact.is_consistent() {
+        return None;
+    }
+    let body = chain.fill(&compact.outline)?;
+    let Headline { header, justification, vote } = compact.headline;
+    let block = Block { header, body, justification };
+    let is_intact = block.is_intact();
+    let proposal = || Message::Proposal(Proposal { block, vote });
+    is_intact.then(|| Packet::of_agreement(epoch, Agreement::Consensus(proposal())))
+}
+
+/// Strips the tag and epoch from an encoded [`Packet::InEpoch`]; `None` for other packets.
 fn in_epoch(message: &[u8]) -> Option<&[u8]> {
     let rest = message.strip_prefix(&[IN_EPOCH])?;
     let epoch = rest.iter().position(|byte| *byte < 128)?;
@@ -71,44 +91,9 @@ impl Compact {
         compact.is_consistent().then_some(compact)
     }
 
-    /// Whether it names transactions, and its header commits to all that it names and contains.
-    fn is_consistent(&self) -> bool {
+    /// Whether it lists transactions and its contents match the header's commitment.
+    pub(crate) fn is_consistent(&self) -> bool {
         let root = self.headline.header.commitments.transactions;
         !self.outline.transactions().is_empty() && self.outline.root() == root
-    }
-}
-
-impl Node {
-    /// The whole proposal for a compact one, if this node has all its transactions and the result
-    /// is what the header commits to. `None` for any other message.
-    pub(crate) fn whole(&self, message: &Bytes) -> Option<Packet> {
-        if message.first() != Some(&COMPACT)
-            && in_epoch(message).and_then(<[u8]>::first) != Some(&COMPACT_IN_EPOCH)
-        {
-            return None;
-        }
-        let Ok((epoch, Agreement::Compact(compact))) =
-            Packet::decode(message).ok()?.into_agreement()
-        else {
-            return None;
-        };
-        if !compact.is_consistent() {
-            return None;
-        }
-        let body = self.chain.fill(&compact.outline)?;
-        let Headline { header, justification, vote } = compact.headline;
-        let block = Block { header, body, justification };
-        let is_intact = block.is_intact();
-        let proposal = || Message::Proposal(Proposal { block, vote });
-        is_intact.then(|| Packet::of_agreement(epoch, Agreement::Consensus(proposal())))
-    }
-
-    /// A compact proposal arrived of which this node lacks transactions.
-    pub(crate) fn on_compact(&mut self, link: LinkId, compact: Compact) {
-        if !compact.is_consistent() {
-            return self.penalise(link, Fault::BadBlock);
-        }
-        let headline = compact.headline;
-        self.consensus.handle(self.now, consensus::Input::Proposed { link, headline });
     }
 }

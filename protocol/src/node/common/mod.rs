@@ -1,8 +1,11 @@
-//! Code shared by all kinds of node.
+//! Code that full nodes, light nodes and relays share. It depends on none of them.
 
-pub(crate) mod compact;
-pub(crate) mod newcomer;
-pub(crate) mod output;
-pub(crate) mod packet;
-pub(crate) mod sealing;
-pub(crate) mod status;
+pub(super) mod chat;
+pub(super) mod compact;
+pub(super) mod mesh_io;
+pub(super) mod newcomer;
+pub(super) mod output;
+pub(super) mod packet;
+pub(super) mod sealing;
+pub(super) mod signer;
+pub(super) mod status;

@@ -1,5 +1,4 @@
-//! How a newcomer gets a network's genesis from a node. It knows the network's id and, if the network
-//! is private, its key.
+//! Fetching the genesis. A newcomer knows only the network ID and, for a private network, the key.
 
 use bytes::Bytes;
 
@@ -8,15 +7,15 @@ use crate::identity::{Context, Epoch, Keypair, NetworkId, PeerId};
 use crate::keyring::{Kept, Keyring, NetworkKey};
 use crate::mesh::Lane;
 use crate::node::common::packet::Packet;
-use crate::node::common::sealing::{Place, Unsealed, seal, unseal};
+use crate::node::common::sealing::{Scope, Unsealed, seal, unseal};
 use crate::time::Time;
 
-/// The other side uses a key that the newcomer does not have: the network is private, and the ticket
-/// holds no key or an old one.
+/// The peer uses a key that the newcomer lacks: the network is private, and the ticket has no key
+/// or an outdated one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct OldKey;
 
-/// The request for the genesis and its answer, on a link between a newcomer and a node. Both are
+/// Encodes and decodes the genesis request and response between a newcomer and a node. Both are
 /// sealed if the network is private.
 #[derive(Debug)]
 pub struct Introduction {
@@ -26,7 +25,7 @@ pub struct Introduction {
 }
 
 impl Introduction {
-    /// Between the owner of the keypair `own` and `peer`, sealed with `key` if the network is private.
+    /// Creates one side of an exchange with `peer`. A private network requires `key`.
     pub fn new(network: NetworkId, key: Option<NetworkKey>, own: &Keypair, peer: PeerId) -> Self {
         let kept = key.map_or_else(Kept::nothing, Kept::of);
         let context = Context { network, epoch: Epoch(0) };
@@ -34,40 +33,40 @@ impl Introduction {
         Self { keyring, own: own.peer(), peer }
     }
 
-    /// The request for the genesis of the network that both named in the handshake.
+    /// Encodes the request for the genesis of the network agreed in the handshake.
     pub fn request(&self) -> Bytes {
-        self.say(&Packet::AskGenesis)
+        self.seal(&Packet::AskGenesis)
     }
 
-    /// The answer with the genesis.
+    /// Encodes the response.
     pub fn answer(&self, genesis: &Genesis) -> Bytes {
-        self.say(&Packet::Genesis(genesis.encode().into()))
+        self.seal(&Packet::Genesis(genesis.encode().into()))
     }
 
-    /// The genesis in an answer; `None` if the message is something else. The newcomer must compare
-    /// the hash of the genesis with the network's id.
+    /// Decodes a response; returns `None` for any other message. The caller must check that the
+    /// hash of the genesis equals the network ID.
     ///
     /// # Errors
     ///
-    /// If the newcomer lacks the key to read any answer.
+    /// Fails if the message is sealed with a key that the newcomer lacks.
     pub fn read_answer(&self, message: Bytes) -> Result<Option<Genesis>, OldKey> {
-        Ok(match self.hear(message)? {
+        Ok(match self.open(message)? {
             Some(Packet::Genesis(bytes)) => Genesis::decode(&bytes).ok(),
             Some(_) | None => None,
         })
     }
 
-    /// Whether a message is the request.
+    /// Returns whether `message` is the genesis request.
     pub fn is_request(&self, message: Bytes) -> bool {
-        self.hear(message) == Ok(Some(Packet::AskGenesis))
+        self.open(message) == Ok(Some(Packet::AskGenesis))
     }
 
-    fn say(&self, packet: &Packet) -> Bytes {
-        let place = Place::Between { from: self.own, to: self.peer };
-        seal(&self.keyring, None, Lane::Control, place, packet.encode())
+    fn seal(&self, packet: &Packet) -> Bytes {
+        let scope = Scope::Between { from: self.own, to: self.peer };
+        seal(&self.keyring, None, Lane::Control, scope, packet.encode())
     }
 
-    fn hear(&self, message: Bytes) -> Result<Option<Packet>, OldKey> {
+    fn open(&self, message: Bytes) -> Result<Option<Packet>, OldKey> {
         if self.keyring.key().is_none() {
             let packet = Packet::decode(&message);
             return if let Ok(Packet::Sealed { .. }) = packet {
@@ -76,8 +75,8 @@ impl Introduction {
                 Ok(packet.ok())
             };
         }
-        let place = Place::Between { from: self.peer, to: self.own };
-        match unseal(&self.keyring, Time::ZERO, place, message) {
+        let scope = Scope::Between { from: self.peer, to: self.own };
+        match unseal(&self.keyring, Time::ZERO, scope, message) {
             Unsealed::Open { message, .. } => Ok(Packet::decode(&message).ok()),
             Unsealed::Foreign => Err(OldKey),
             Unsealed::Late { .. } | Unsealed::Forged | Unsealed::Clear | Unsealed::Bad(_) => {

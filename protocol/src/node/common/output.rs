@@ -1,147 +1,86 @@
-//! What a light node and a relay hand to their driver.
+//! The outputs of light nodes and relays.
 
 use core::fmt;
 
 use bytes::Bytes;
 
-use crate::event::{Action, CloseReason, CommandId, Endpoint, LinkId, Notice, Refusal};
+use crate::event::{Action, CommandId, Refusal};
 use crate::light::{Lack, Proven};
 
-/// What a light node or a relay wants done.
+/// An output of a light node or a relay, for its driver.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum LightOutput {
-    /// As for a full node. Without a journal there is never a `Persist` or a `Load`.
+    /// An action, as from a full node. Never `Persist` or `Load`, since there is no journal.
     Action(Action),
-    /// Answers a question of the node's owner.
+    /// The result of [`LightNode::ask`](crate::node::LightNode::ask).
     Answer {
-        /// The question.
+        /// The query's ID.
         question: QuestionId,
-        /// What was proved, or why nothing was.
+        /// The verified answer, or the reason why there is none.
         answer: Result<Proven, NoProof>,
     },
-    /// Whether a transaction of the node's owner is on its way. If it is, a notice tells its end:
-    /// [`Notice::Done`] or [`Notice::Failed`].
+    /// Reports whether a submission was accepted. If a transaction was,
+    /// [`Done`](crate::event::Notice::Done) or [`Failed`](crate::event::Notice::Failed) follows.
     Submitted {
         /// The submission.
         submission: SubmissionId,
-        /// The id of the transaction, or why there is none.
+        /// The transaction's ID, or the reason why it was not accepted.
         answer: Result<CommandId, NotTaken>,
     },
-    /// Store these bytes for the next start, where that is cheap. They replace the ones stored
-    /// before and go into [`LightSetup::kept`](crate::node::LightSetup::kept).
+    /// Bytes to store, if storage is cheap, for [`LightSetup::kept`](crate::node::LightSetup::kept)
+    /// at the next start. They replace any stored earlier.
     Keep(Bytes),
 }
 
-/// Names a question of the node's owner.
+/// Identifies a query to a light node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct QuestionId(pub u64);
 
-/// Names what the node's owner submitted.
+/// Identifies a submission to a light node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct SubmissionId(pub u64);
 
-/// Why a transaction of a light node is not on its way. A refusal is what its neighbours say, and
-/// nobody can prove it.
+/// The reason why a light node's transaction was not accepted. Refusals are claims by peers and
+/// cannot be verified.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum NotTaken {
-    /// It is refused, as a full node would refuse its own player's.
+    /// Refused for a reason that a full node would give its own player.
     Refused(Refusal),
-    /// The account that it needs could not be proved.
+    /// No proof of the sender's account could be obtained.
     Unproven(NoProof),
-    /// The neighbours refuse it for a reason that this version does not know.
+    /// Refused for a reason that this version does not recognise.
     Unnamed,
-    /// The neighbours, all of version 0.1.0, have made blocks without it and did not say why.
+    /// The peers, all running version 0.1.0, produced blocks without it and gave no reason.
     Silence,
 }
 
-/// Why nothing was proved.
+/// The reason why a query returned no proof.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum NoProof {
-    /// There was no neighbour to ask.
+    /// No full node is connected.
     NoNeighbour,
-    /// No neighbour that was asked had an answer; this is the last one's reason.
+    /// None of the queried peers had an answer. Holds the last peer's reason.
     Lack(Lack),
-    /// Nobody answered in time.
+    /// The query timed out.
     TooSlow,
-    /// The neighbours that were asked gave proofs that do not hold, and there was no other.
+    /// The queried peers returned invalid proofs, and no other peer is connected.
     Lied,
-    /// Too many questions are waiting already.
+    /// Too many queries are already pending.
     Full,
     /// The node has halted.
     Halted,
 }
 
-/// The form in which [`LightOutput`] was released first: it repeats variants of [`Action`].
-#[deprecated(since = "0.2.0", note = "use `LightOutput`, from `poll_output`")]
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum LightAction {
-    /// As [`Action::Send`].
-    Send {
-        /// On which link.
-        link: LinkId,
-        /// Not longer than the link's MTU.
-        frame: Bytes,
-    },
-    /// As [`Action::Dial`].
-    Dial {
-        /// To where.
-        endpoint: Endpoint,
-    },
-    /// As [`Action::Close`].
-    Close {
-        /// Which.
-        link: LinkId,
-        /// Why.
-        reason: CloseReason,
-    },
-    /// As [`Action::Notify`].
-    Notify(Notice),
-    /// As [`LightOutput::Answer`].
-    Answer {
-        /// Which.
-        question: QuestionId,
-        /// What was proved, or why nothing was.
-        answer: Result<Proven, NoProof>,
-    },
-    /// As [`LightOutput::Keep`].
-    Keep(Bytes),
-    /// As [`Action::KeepKeys`].
-    KeepKeys(Bytes),
-}
-
-#[expect(deprecated, reason = "the released form stays")]
-impl LightAction {
-    /// `None` for what the released form does not have: it comes only to those who submit something.
-    pub(crate) fn of(output: LightOutput) -> Option<Self> {
-        Some(match output {
-            LightOutput::Submitted { .. } => return None,
-            LightOutput::Action(action) => match action {
-                Action::Send { link, frame } => Self::Send { link, frame },
-                Action::Dial { endpoint } => Self::Dial { endpoint },
-                Action::Close { link, reason } => Self::Close { link, reason },
-                Action::KeepKeys(keys) => Self::KeepKeys(keys),
-                Action::Notify(notice) => Self::Notify(notice),
-                Action::Persist { .. } | Action::Load { .. } => {
-                    unreachable!("there is no journal")
-                }
-            },
-            LightOutput::Answer { question, answer } => Self::Answer { question, answer },
-            LightOutput::Keep(bytes) => Self::Keep(bytes),
-        })
-    }
-}
-
 impl fmt::Display for NoProof {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::NoNeighbour => formatter.write_str("no full node is linked to be asked"),
+            Self::NoNeighbour => formatter.write_str("no full node is linked to query"),
             Self::Lack(lack) => lack.fmt(formatter),
-            Self::TooSlow => formatter.write_str("no neighbour answered in time"),
-            Self::Lied => formatter.write_str(
-                "the neighbours that were asked gave proofs that do not hold, and no other is linked",
-            ),
-            Self::Full => formatter.write_str("too many questions wait for an answer already"),
-            Self::Halted => formatter.write_str("the node has stopped working"),
+            Self::TooSlow => formatter.write_str("no peer answered in time"),
+            Self::Lied => formatter
+                .write_str("the queried peers sent invalid proofs, and no other peer is connected"),
+            Self::Full => formatter.write_str("too many queries are pending; try again later"),
+            Self::Halted => formatter.write_str("the node has halted"),
         }
     }
 }
@@ -154,11 +93,11 @@ impl fmt::Display for NotTaken {
             Self::Refused(refusal) => refusal.fmt(formatter),
             Self::Unproven(reason) => reason.fmt(formatter),
             Self::Silence => formatter.write_str(
-                "it did not get into the next blocks, and the neighbours are too old to say why: check \
-                 the bet, the round and your balance",
+                "it was not included in a block, and the peers' release is too old to report why: \
+                 check the bet, the round and your balance",
             ),
             Self::Unnamed => formatter.write_str(
-                "the neighbours refuse it for a reason that this version does not know: update it",
+                "the peers refused it for a reason unknown to this release: install a newer one",
             ),
         }
     }

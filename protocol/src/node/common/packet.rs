@@ -1,7 +1,7 @@
-//! The packets that nodes exchange over the mesh, and the table of how each travels.
+//! The packets that nodes exchange over the mesh, and the routing rules of each.
 //!
-//! A new packet needs a variant of [`Packet`], its row in [`Packet::traits`], and its handler in
-//! `Node::hand_over`.
+//! A new packet needs a variant of [`Packet`], a row in [`Packet::traits`], and a handler in
+//! `Node::dispatch`.
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
@@ -18,87 +18,92 @@ use crate::light;
 use crate::mesh::direct::Parcel;
 use crate::mesh::{Lane, PAYLOAD_BYTES, Serial};
 use crate::node::common::compact::Compact;
-use crate::wire::{List, Malformed, decode, encode_exact};
+use crate::wire::{Hash, List, Malformed, decode, encode_exact};
 
-/// The series of packets that move a node from one view to the next, by view. Each epoch has its own,
-/// since closing blocks and the next epoch's first ones use the same views.
+/// The mesh series, numbered by view, of packets that advance the view. Each epoch has its own,
+/// because closing blocks and the next epoch's first blocks share view numbers.
 pub(crate) const fn views(Epoch(epoch): Epoch) -> u8 {
     2 * (epoch % 128) as u8
 }
 
-/// The series of packets that make a block final, by the block's view.
+/// The mesh series, numbered by the block's view, of packets that finalize a block.
 pub(crate) const fn final_views(epoch: Epoch) -> u8 {
     views(epoch) + 1
 }
+
+/// Announces that the sender can read bucket slices. Older releases treat it as a request for an
+/// unknown snapshot and respond with `Gone`, which is ignored.
+pub(crate) const READS_SLICES: Packet =
+    Packet::AskPart { block: Hash([0; 32]), part: PartId::ROOT };
 
 /// One message between two nodes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(not(feature = "simulation"), expect(unreachable_pub, reason = "for simulations"))]
 pub enum Packet {
-    /// From one consensus machine to others.
+    /// A consensus message.
     Consensus(Message),
     /// A finalize vote with its voter's share of the view's coin: R1. The vote's signature does not
     /// cover the share.
     Finalize {
         /// The vote.
         vote: Vote,
-        /// The dice key that makes the coin.
+        /// The dice key of the coin.
         key: DiceKeyId,
         /// The share.
         share: CoinShare,
     },
-    /// A share of a coin by itself: R2, or the answer to a request.
+    /// A coin share without a vote: R2, or the response to a request.
     Share {
         /// The coin's view.
         view: View,
-        /// The dice key that makes it.
+        /// The dice key of the coin.
         key: DiceKeyId,
-        /// The validator whose share it claims to be.
+        /// The validator that the share claims to come from.
         index: ValidatorIndex,
         /// The share.
         share: CoinShare,
     },
-    /// Asks a neighbour for the shares of a coin that it knows.
+    /// Requests the shares of a coin that the receiver has.
     AskShares {
         /// The coin's view.
         view: View,
-        /// The dice key that makes it.
+        /// The dice key of the coin.
         key: DiceKeyId,
         /// The validators whose shares the sender has.
         held: Voters,
     },
-    /// A transaction on its way to a leader.
+    /// A pending transaction.
     Transaction(SignedTransaction),
-    /// Asks a neighbour for the genesis, whose hash is the network that both named in the handshake.
+    /// Requests the genesis, whose hash is the network ID agreed in the handshake.
     AskGenesis,
-    /// The answer to [`AskGenesis`](Self::AskGenesis).
+    /// The response to [`AskGenesis`](Self::AskGenesis).
     Genesis(Bytes),
-    /// A validator's part in making a dice key, on its way to a leader.
+    /// A validator's pending record for the generation of a dice key.
     KeyGeneration(SignedRecord),
-    /// Asks a neighbour which snapshot it has.
+    /// Requests the certificate of the receiver's newest snapshot.
     AskSnapshot,
-    /// The answer to [`AskSnapshot`](Self::AskSnapshot), if there is a snapshot.
+    /// The response to [`AskSnapshot`](Self::AskSnapshot), if there is a snapshot.
     Snapshot(Certified),
-    /// Asks a neighbour for a part of the state after this block.
+    /// Requests a part of the state after a block.
     AskPart {
         /// The block.
         block: BlockHash,
-        /// Which part.
+        /// The requested part.
         part: PartId,
     },
-    /// The answer to [`AskPart`](Self::AskPart).
+    /// The response to [`AskPart`](Self::AskPart).
     Part {
         /// The block.
         block: BlockHash,
         /// The part, or why there is none.
         answer: PartAnswer,
     },
-    /// Asks a neighbour for headers and proofs. Only light nodes do: they want no gossip and cannot
-    /// answer requests.
+    /// Requests headers and proofs. Also identifies the sender as a light node, which wants no
+    /// gossip and serves no requests.
     AskLight(light::Question),
-    /// The answer to [`AskLight`](Self::AskLight).
+    /// The response to [`AskLight`](Self::AskLight).
     Light(light::LightAnswer),
-    /// A direct message to one peer: the receiver, or somebody to whom it relays the message.
+    /// A direct message, for the receiver itself or to be forwarded.
     Letter(Parcel),
     /// A line of chat at a table.
     Chat(SignedLine),
@@ -106,56 +111,55 @@ pub enum Packet {
     Compact(Compact),
     /// A message between members of a private network.
     Sealed {
-        /// How urgent it is, for relays.
+        /// The inner packet's priority, which relays need to know.
         lane: Lane,
         /// Another packet, which must not be sealed again.
         envelope: Envelope,
     },
-    /// Proves to a neighbour that the sender is a member of the private network.
+    /// Proves to a peer that the sender is a member of the private network.
     Hello,
     /// A new key of a private network.
     Rotation(Endorsed),
-    /// Asks a neighbour for the newest [`Rotation`](Self::Rotation), because a message was sealed under
-    /// a key that the sender does not have.
+    /// Requests the newest [`Rotation`](Self::Rotation), after a message with an unknown key.
     AskRotation,
-    /// Answers a [`Transaction`](Self::Transaction) that a light node told this node directly. Light
-    /// nodes that do not submit transactions do not know it.
+    /// The response to a [`Transaction`](Self::Transaction) that a light node submitted directly.
+    /// Light nodes that never submit transactions do not know this packet.
     Reaction {
         /// The transaction.
         id: TransactionId,
-        /// What became of it.
+        /// Its status.
         reaction: light::Reaction,
     },
-    /// Says something about agreement on blocks in a later epoch than 0. Only neighbours that have
-    /// greeted are sent it.
+    /// A consensus packet after epoch 0. Sent only to peers whose greeting has arrived.
     InEpoch {
         /// The epoch.
         epoch: Epoch,
-        /// What.
+        /// The message.
         agreement: Agreement,
     },
-    /// Asks a neighbour how epochs ended, from this one on: who was away for long needs it to judge a
-    /// [`Snapshot`](Self::Snapshot), or a [`Rotation`](Self::Rotation) in a private network.
+    /// Requests the epoch ends from this epoch on. A node that was offline for long needs them to
+    /// verify a [`Snapshot`](Self::Snapshot), or a [`Rotation`](Self::Rotation) in a private
+    /// network.
     AskEnds(Epoch),
-    /// The answer to [`AskEnds`](Self::AskEnds): some of the ends, one after the other.
+    /// The response to [`AskEnds`](Self::AskEnds): one page of consecutive ends.
     Ends(List<Decided, ENDS>),
-    /// A sealed message between two neighbours of a relay. Only who has said that it understands
-    /// circuits is sent it.
+    /// A sealed message between two peers of a relay. Sent only to peers that have announced
+    /// support for circuits.
     Relayed {
-        /// To the relay: for whom it is. From the relay: who sent it.
+        /// The recipient when sent to the relay; the sender when sent by the relay.
         peer: PeerId,
         /// The message.
         message: Bytes,
     },
 }
 
-/// Bytes of a relayed message beside the message itself.
+/// The overhead of [`Packet::Relayed`], in bytes.
 pub(crate) const RELAYED_BYTES: usize = 40;
 
-/// Number of ends in one answer, which is also limited in bytes.
+/// The maximum number of epoch ends in a response, which also has a size limit.
 pub(crate) const ENDS: usize = 64;
 
-/// What nodes say to agree on blocks. In epoch 0 each is a packet of its own.
+/// A consensus packet without its epoch. In epoch 0, each variant is a packet of its own.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(not(feature = "simulation"), expect(unreachable_pub, reason = "for simulations"))]
 pub enum Agreement {
@@ -165,7 +169,7 @@ pub enum Agreement {
     Finalize {
         /// The vote.
         vote: Vote,
-        /// The dice key that makes the coin.
+        /// The dice key of the coin.
         key: DiceKeyId,
         /// The share.
         share: CoinShare,
@@ -174,33 +178,33 @@ pub enum Agreement {
     Compact(Compact),
 }
 
-/// Bytes of the longest message: there is room to seal it.
+/// The maximum size of a packet, which leaves room to seal it.
 pub(crate) const PACKET_BYTES: usize = PAYLOAD_BYTES - SEAL_BYTES - 2;
 
-/// How a packet travels and what it costs: its row in the table [`Packet::traits`].
+/// A packet's routing rules and cost: its row in [`Packet::traits`].
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Traits {
-    /// How urgent it is.
+    /// Its priority.
     pub(crate) lane: Lane,
-    /// Whether it is for everybody. What is for one neighbour is not accepted as gossip.
+    /// Whether it is broadcast. A unicast packet is rejected if it arrives as gossip.
     pub(crate) is_gossip: bool,
-    /// Whose statement it is, if a relay can tell.
+    /// Its author, if a relaying node can determine that.
     pub(crate) author: Option<Author>,
-    /// What it costs the link that delivers it, in the units of
-    /// [`Allowance::work`](crate::mesh::Allowance::work): requests that only the sender profits from,
-    /// and work that no author's budget covers. Requests that a node repeats when it is behind cost
-    /// least. Where the cost depends on what is in the packet, its handler charges for it.
+    /// The charge to the delivering link, in units of
+    /// [`Allowance::work`](crate::mesh::Allowance::work). It covers requests that benefit only the
+    /// sender, and work outside any author's budget. Requests that a lagging node repeats are the
+    /// cheapest. Handlers charge for costs that depend on the contents.
     pub(crate) work: u64,
-    /// Whether a private network seals it. What is encrypted for its receivers anyway travels as it
-    /// is, and reaches those who do not have the network's key.
+    /// Whether a private network seals it. Packets that are already encrypted for their recipients
+    /// are not sealed, so they reach nodes without the network key.
     pub(crate) is_sealed: bool,
-    /// Until when it matters.
+    /// The view after which it is obsolete.
     pub(crate) serial: Option<Serial>,
     /// Whether it is relayed again when its author repeats it.
     pub(crate) is_repeated: bool,
 }
 
-/// Whose statement a packet is.
+/// The author of a packet.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Author {
     Validator(ValidatorIndex),
@@ -208,7 +212,7 @@ pub(crate) enum Author {
 }
 
 impl Packet {
-    /// The packet that says this in an epoch.
+    /// Wraps a consensus message in the packet for `epoch`.
     #[cfg_attr(not(feature = "simulation"), expect(unreachable_pub, reason = "for simulations"))]
     pub fn of_agreement(epoch: Epoch, agreement: Agreement) -> Self {
         if epoch > Epoch(0) {
@@ -221,7 +225,7 @@ impl Packet {
         }
     }
 
-    /// What it says about agreement on blocks, and in which epoch; otherwise the packet itself.
+    /// Unwraps a consensus packet into its epoch and message; returns any other as the error.
     #[cfg_attr(not(feature = "simulation"), expect(unreachable_pub, reason = "for simulations"))]
     #[expect(clippy::result_large_err, reason = "either way it is a packet")]
     pub fn into_agreement(self) -> Result<(Epoch, Agreement), Self> {
@@ -236,7 +240,7 @@ impl Packet {
         }
     }
 
-    /// The epoch whose validators its author is one of, if it is a validator's.
+    /// The epoch that a validator index in the packet refers to.
     pub(crate) const fn epoch(&self) -> Epoch {
         match self {
             Self::InEpoch { epoch, .. } => *epoch,
@@ -245,19 +249,19 @@ impl Packet {
         }
     }
 
-    /// The table of packets.
+    /// The routing rules and cost of every packet type.
     pub(crate) const fn traits(&self) -> Traits {
         use Lane::{Control, Sync, Talk, Transactions, Votes};
         match self {
             Self::Consensus(message) => of_consensus(message, Epoch(0)),
-            // Shares of coins are needed after their view is over.
+            // Coin shares are still needed after their view.
             Self::Finalize { vote, .. } => gossip(Votes).by_validator(vote.voter),
             Self::Share { index, .. } => gossip(Votes).by_validator(*index),
-            // One answer for each validator.
+            // Causes one response per validator.
             Self::AskShares { .. } => direct(Control).costs(5),
-            // Its author is known once its signature is checked.
+            // The author is known only after signature verification.
             Self::Transaction(_) => gossip(Transactions),
-            // Encodes a whole genesis; a node asks for it once.
+            // Encodes the whole genesis; an honest node requests it once.
             Self::AskGenesis => direct(Control).costs(500),
             Self::Genesis(_) => direct(Sync),
             Self::KeyGeneration(_) => gossip(Transactions),
@@ -268,23 +272,23 @@ impl Packet {
             Self::AskLight(question) => direct(Control).costs(match question.subject {
                 light::Subject::Headers => 1,
                 light::Subject::Entry(_) => 5,
-                // Checks a quorum's shares of the coin.
+                // Verifies a quorum of coin shares.
                 light::Subject::Receipt { .. } => 1000,
             }),
             Self::Light(_) => direct(Sync),
             Self::Letter(_) => direct(Talk).unsealed(),
             Self::Chat(line) => gossip(Talk).by_peer(line.author().peer),
-            // Its transactions were compared with the header and looked up in vain.
+            // The hashes were checked against the header, and the mempool lookup failed.
             Self::Compact(Compact { headline, .. }) => proposal(&headline.vote, Epoch(0)).costs(5),
             Self::Sealed { lane, .. } => gossip(*lane),
             Self::Hello => direct(Control).costs(1),
             Self::Rotation(_) => gossip(Control).unsealed(),
-            // The answer encodes a copy of the key for each member.
+            // The response contains a copy of the key for each member.
             Self::AskRotation => direct(Control).costs(5).unsealed(),
             Self::Reaction { .. } => direct(Control),
             Self::AskEnds(_) => direct(Control).costs(5).unsealed(),
             Self::Ends(_) => direct(Sync).unsealed(),
-            // Its message is sealed, and says how urgent it is.
+            // The inner message is sealed and carries its own lane.
             Self::Relayed { .. } => direct(Control).unsealed(),
             Self::InEpoch { epoch, agreement } => match agreement {
                 Agreement::Consensus(message) => of_consensus(message, *epoch),
@@ -296,35 +300,38 @@ impl Packet {
         }
     }
 
-    /// Whether it is for everybody.
+    /// Returns whether the packet is broadcast.
     #[cfg(feature = "simulation")]
     pub const fn is_gossip(&self) -> bool {
         self.traits().is_gossip
     }
 
-    /// The message's bytes.
+    /// Encodes the packet.
     #[cfg_attr(not(feature = "simulation"), expect(unreachable_pub, reason = "for simulations"))]
     pub fn encode(&self) -> Bytes {
         let bytes = encode_exact(self);
-        assert!(bytes.len() <= self.most_bytes(), "the limits of the parts add up");
+        assert!(
+            bytes.len() <= self.max_bytes(),
+            "the limits of its fields keep a packet within its own"
+        );
         bytes
     }
 
-    /// Reads a message of a neighbour.
+    /// Decodes a packet received from a peer.
     #[cfg_attr(not(feature = "simulation"), expect(unreachable_pub, reason = "for simulations"))]
     pub fn decode(bytes: &[u8]) -> Result<Self, Malformed> {
         let packet: Self = decode(bytes, PAYLOAD_BYTES)?;
-        if bytes.len() > packet.most_bytes() { Err(Malformed::TooLarge) } else { Ok(packet) }
+        if bytes.len() > packet.max_bytes() { Err(Malformed::TooLarge) } else { Ok(packet) }
     }
 
-    const fn most_bytes(&self) -> usize {
+    const fn max_bytes(&self) -> usize {
         let is_outermost = matches!(self, Self::Sealed { .. } | Self::Relayed { .. });
         if is_outermost { PAYLOAD_BYTES } else { PACKET_BYTES }
     }
 }
 
-/// The part of the table about consensus. Votes matter until their view is over: whoever still
-/// needs them is helped with the newest certificate, and whoever lacks a final block asks for it.
+/// The rules for consensus messages. Votes are obsolete after their view: a lagging peer gets the
+/// newest certificate instead, and requests any final blocks that it lacks.
 const fn of_consensus(message: &Message, epoch: Epoch) -> Traits {
     use Lane::{Control, Sync, Votes};
     let traits = match message {
@@ -358,12 +365,12 @@ const fn of_consensus(message: &Message, epoch: Epoch) -> Traits {
     }
 }
 
-/// A packet for everybody.
+/// A broadcast packet.
 const fn gossip(lane: Lane) -> Traits {
     Traits { is_gossip: true, ..direct(lane) }
 }
 
-/// A packet for one neighbour.
+/// A unicast packet.
 const fn direct(lane: Lane) -> Traits {
     Traits {
         lane,
@@ -376,8 +383,7 @@ const fn direct(lane: Lane) -> Traits {
     }
 }
 
-/// A packet that carries a block to everybody. No leader repeats its proposal: whoever lacks it asks
-/// for the block.
+/// A broadcast proposal. Leaders never repeat one: a peer that missed it requests the block.
 const fn proposal(vote: &Vote, epoch: Epoch) -> Traits {
     let traits = gossip(Lane::Votes).by_validator(vote.voter);
     let traits = traits.until(final_views(epoch), vote.view());

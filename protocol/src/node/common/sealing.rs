@@ -1,71 +1,73 @@
-//! The seal on messages of a private network. In an open network, messages travel as they are.
+//! Encryption of messages in a private network. An open network leaves them unchanged.
 
 use alloc::vec::Vec;
 
 use bytes::Bytes;
 use serde::Serialize;
 
+use crate::consensus::{Decided, ValidatorSet};
 use crate::event::Fault;
+use crate::hooks::Hooks;
 use crate::identity::PeerId;
-use crate::keyring::{KeyId, Keyring, Opened};
+use crate::keyring::{Heard, KeyId, Keyring, Opened};
 use crate::mesh::Lane;
 use crate::node::common::packet::Packet;
 use crate::time::Time;
-use crate::wire::encode;
+use crate::wire::{Hash, encode};
 
-/// Where a sealed message may be opened.
+/// The intended recipients of a sealed message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
-pub(crate) enum Place {
-    /// Anywhere: it is gossip.
+pub(crate) enum Scope {
+    /// Every member: the message is gossip.
     Everywhere,
-    /// At one neighbour of its author, so that nobody can replay it to somebody else.
+    /// One peer, so that the message cannot be replayed to another.
     Between { from: PeerId, to: PeerId },
 }
 
-impl Place {
-    /// What the seal is bound to: relays can change neither place nor urgency.
+impl Scope {
+    /// The seal's associated data, which keeps relays from changing the scope or the lane.
     fn bytes(self, lane: Lane) -> Vec<u8> {
         encode(&(lane, self))
     }
 }
 
-/// An encoded packet as it travels: sealed if the network is private, under the newest key or the
-/// given one, which `keyring` must have.
+/// Seals an encoded packet if the network is private. Uses `key`, which `keyring` must hold, or
+/// else the newest key.
 pub(crate) fn seal(
     keyring: &Keyring,
     key: Option<KeyId>,
     lane: Lane,
-    place: Place,
+    scope: Scope,
     message: Bytes,
 ) -> Bytes {
-    match keyring.seal(key, &place.bytes(lane), &message) {
+    match keyring.seal(key, &scope.bytes(lane), &message) {
         Some(envelope) => Packet::Sealed { lane, envelope }.encode(),
         None => message,
     }
 }
 
-/// What was found in a message that came over the mesh.
+/// The result of opening a message.
 pub(crate) enum Unsealed {
-    /// A message of a member, or one that needs no seal.
+    /// A member's message, or one that needs no seal.
     Open { message: Bytes, key: Option<KeyId> },
-    /// A message of a member that does not have the newest key.
+    /// A member's message, sealed with an outdated key.
     Late { message: Bytes, key: KeyId },
-    /// A seal under a key that this node does not have.
+    /// Sealed with an unknown key.
     Foreign,
-    /// A seal that no member made, or not for this place.
+    /// Failed authentication: not from a member, or meant for another scope.
     Forged,
-    /// A message that only members send, without a seal.
+    /// Not sealed, although its packet type must be.
     Clear,
-    /// Bytes that are no message.
+    /// Not a valid packet.
     Bad(Fault),
 }
 
-/// Opens a message of a private network.
-pub(crate) fn unseal(keyring: &Keyring, now: Time, place: Place, message: Bytes) -> Unsealed {
+/// Opens a message in a private network.
+pub(crate) fn unseal(keyring: &Keyring, now: Time, scope: Scope, message: Bytes) -> Unsealed {
     match Packet::decode(&message) {
         Ok(Packet::Sealed { lane, envelope }) => {
             let key = envelope.key;
-            match keyring.open(now, &place.bytes(lane), &envelope) {
+            match keyring.open(now, &scope.bytes(lane), &envelope) {
                 Opened::Message(message) => Unsealed::Open { message, key: Some(key) },
                 Opened::Late(message) => Unsealed::Late { message, key },
                 Opened::Foreign => Unsealed::Foreign,
@@ -76,4 +78,29 @@ pub(crate) fn unseal(keyring: &Keyring, now: Time, place: Place, message: Bytes)
         Ok(_) => Unsealed::Open { message, key: None },
         Err(malformed) => Unsealed::Bad(malformed.into()),
     }
+}
+
+/// Verifies consecutive epoch ends and adds their validators to the keyring. Returns the result of
+/// the rotation that was waiting for them, if it can be verified now.
+///
+/// # Errors
+///
+/// Fails if an end is not certified by the validators of its epoch.
+pub(crate) fn learn_ends(
+    keyring: &mut Keyring,
+    now: Time,
+    ends: &[Decided],
+    hooks: &Hooks,
+) -> Result<Option<(Hash, Heard)>, Fault> {
+    for end in ends {
+        let (context, validators) = keyring.last_known();
+        if end.block.header.epoch != context.epoch {
+            continue;
+        }
+        let validators = ValidatorSet::new(validators.to_vec(), &context).with_hooks(hooks.clone());
+        let closing = end.verify_end(&validators, &context).ok_or(Fault::BadCertificate)?;
+        let next = ValidatorSet::new(closing.validators.to_vec(), &context);
+        keyring.learn_epoch(closing.epoch, closing.validators.into_vec(), next.faults());
+    }
+    Ok(keyring.judge_again(now))
 }

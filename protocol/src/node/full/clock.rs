@@ -1,71 +1,65 @@
-//! Agreed time as a node estimates it between two blocks.
+//! A node's estimate of agreed time between blocks.
 //!
-//! Validators state their wall clocks in their votes. The median becomes the time of the next block,
-//! by which tables open and close their windows. A validator whose wall clock lies behind agreed time
-//! counts on from that, see `consensus/clock.rs`. A node whose driver never tells it the wall clock
-//! counts on from the time of its newest final block, so that tables go on even if no node knows the
-//! date.
+//! Validators put their wall clocks in their votes. The median becomes the next block's time, which
+//! opens and closes betting windows. A validator whose wall clock is behind agreed time
+//! extrapolates from agreed time; see `consensus/clock.rs`. A node that never gets the wall clock
+//! extrapolates from its newest final block, so tables keep running even if no node knows the date.
 
 use core::time::Duration;
 
-use crate::consensus;
-use crate::node::Node;
+use crate::chain::Chain;
+use crate::consensus::Consensus;
 use crate::time::{BlockTime, Time};
 
-/// How long after its start a node waits for [`Event::WallClock`](crate::event::Event::WallClock).
-const PATIENCE: Duration = Duration::from_secs(1);
+/// How long a starting node waits for [`Event::WallClock`](crate::event::Event::WallClock).
+const WALL_CLOCK_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// What a node knows of the wall clock.
+/// The source of the wall clock.
+#[derive(Clone, Copy, Debug)]
+enum Source {
+    /// Waiting for the driver until this time.
+    Awaited(Time),
+    /// Extrapolated from a block's time, which was read at the given instant.
+    Block(BlockTime, Time),
+    Driver,
+}
+
+/// Supplies consensus with a wall clock if the driver does not.
 #[derive(Debug)]
-pub(crate) struct Clock {
-    started: Time,
-    /// A reading, and when it was taken.
-    reading: Option<(BlockTime, Time)>,
-    /// Whether the driver gave that reading.
-    is_told: bool,
+pub(super) struct Clock {
+    source: Source,
 }
 
 impl Clock {
-    pub(crate) const fn new(started: Time) -> Self {
-        Self { started, reading: None, is_told: false }
+    pub(super) fn new(now: Time) -> Self {
+        Self { source: Source::Awaited(now + WALL_CLOCK_TIMEOUT) }
     }
 
-    fn read(&self, now: Time) -> Option<BlockTime> {
-        let (time, at) = self.reading?;
-        let elapsed = u64::try_from(now.since(at).as_millis()).unwrap_or(u64::MAX);
-        Some(time.plus_millis(elapsed))
-    }
-}
-
-impl Node {
-    /// The driver tells the wall clock.
-    pub(crate) fn set_clock(&mut self, time: BlockTime) {
-        self.clock.is_told = true;
-        self.take_reading(time);
+    /// Stops estimating, because the driver has supplied the wall clock.
+    pub(super) const fn use_driver(&mut self) {
+        self.source = Source::Driver;
     }
 
-    /// If the driver has not told the wall clock, sets the clock to the time of the newest final block,
-    /// unless it is ahead of that already.
-    pub(crate) fn estimate_clock(&mut self) {
-        if self.clock.is_told || self.now < self.clock.started + PATIENCE {
-            return;
+    /// Advances the estimate to `finalized`, the newest final block's time. Returns whether it did.
+    pub(super) fn advance_to(&mut self, now: Time, finalized: BlockTime) -> bool {
+        let is_behind = match self.source {
+            Source::Awaited(until) => now >= until,
+            Source::Block(time, at) => {
+                let elapsed = u64::try_from(now.since(at).as_millis()).unwrap_or(u64::MAX);
+                time.plus_millis(elapsed) < finalized
+            }
+            Source::Driver => false,
+        };
+        if is_behind {
+            self.source = Source::Block(finalized, now);
         }
-        let finalized = self.consensus.finalized().time;
-        if self.clock.read(self.now).is_none_or(|time| time < finalized) {
-            self.take_reading(finalized);
-        }
+        is_behind
     }
 
-    fn take_reading(&mut self, time: BlockTime) {
-        self.clock.reading = Some((time, self.now));
-        self.consensus.handle(self.now, consensus::Input::WallClock(time));
-    }
-
-    /// Agreed time by this node's clock, to tell what is too early.
-    pub fn wall_clock(&self) -> BlockTime {
-        match self.clock.reading {
-            Some(_) => self.consensus.clock(self.now),
-            None => self.chain.finalized().1.time,
+    pub(super) fn agreed_time(&self, now: Time, consensus: &Consensus, chain: &Chain) -> BlockTime {
+        match self.source {
+            Source::Awaited(_) => chain.finalized().1.time,
+            Source::Block(..) | Source::Driver => consensus.clock(now),
         }
     }
 }

@@ -1,16 +1,15 @@
-//! Events on their way to the machines, and the loop in which these answer one another.
+//! Routes driver events to the components, and runs these until they are idle.
 
-use crate::beacon;
+use super::Node;
 use crate::consensus;
 use crate::event::{Event, RecordKey};
 use crate::journal::Entry;
 use crate::mesh::{self, direct};
-use crate::node::{Node, mesh_input};
+use crate::node::common::mesh_io::mesh_input;
 use crate::time::{BlockTime, Time};
 
 impl Node {
-    /// Gives an event to the machines that it concerns.
-    pub(crate) fn route(&mut self, event: Event) {
+    pub(super) fn route(&mut self, event: Event) {
         match event {
             Event::Persisted { position } => {
                 self.consensus.handle(self.now, consensus::Input::Persisted(position));
@@ -24,17 +23,12 @@ impl Node {
                 self.consensus.handle(self.now, consensus::Input::Loaded { height, decided });
             }
             Event::WallClock { unix_ms } => {
-                self.chat.wall_clock(unix_ms);
-                self.tell_direct(direct::Input::WallClock { unix_ms });
-                self.set_clock(BlockTime(unix_ms));
+                self.messenger.handle(self.now, direct::Input::WallClock { unix_ms });
+                self.clock.use_driver();
+                self.consensus.handle(self.now, consensus::Input::WallClock(BlockTime(unix_ms)));
             }
-            Event::SnapshotWanted => self.snapshots.want(),
-            Event::Tick => {
-                self.mesh.handle(self.now, mesh::Input::Tick);
-                self.consensus.handle(self.now, consensus::Input::Tick);
-                self.tell_beacons(beacon::Input::Tick);
-                self.tell_direct(direct::Input::Tick);
-            }
+            Event::SnapshotWanted => self.sync.request_snapshot(),
+            Event::Tick => self.tick([true; 4]),
             Event::LinkUp { .. }
             | Event::LinkDown { .. }
             | Event::Received { .. }
@@ -49,51 +43,73 @@ impl Node {
         }
     }
 
-    /// Runs the machines until none has anything left to say.
-    pub(crate) fn settle_down(&mut self) {
-        self.estimate_clock();
-        self.work_on_key();
+    /// Runs the components until none has output or an expired deadline.
+    pub(crate) fn run_until_idle(&mut self) {
+        let now = self.now;
+        let is_due = |deadline: Option<Time>| deadline.is_some_and(|deadline| deadline <= now);
+        let finalized = self.consensus.finalized().time;
+        if self.clock.advance_to(now, finalized) {
+            self.consensus.handle(now, consensus::Input::WallClock(finalized));
+        }
+        self.step_key_generation();
         loop {
             self.drain();
-            if self.to_follow {
-                self.follow_keys();
-            }
-            if self.tick_what_is_due() {
+            self.update_beacons();
+            // A late event reaches only one component, but other deadlines may have passed too.
+            let (mesh, consensus) = (self.mesh.deadline(), self.consensus.deadline());
+            let due = [mesh, consensus, self.dice.beacon_deadline(), self.messenger.deadline()];
+            let due = due.map(is_due);
+            if due.contains(&true) {
+                self.tick(due);
                 continue;
             }
-            if self.to_follow {
-                self.follow_rolls();
-            }
-            self.follow_snapshots();
-            self.tend_circuits();
-            self.offer();
-            // The machines may just have learned that no neighbour has the state any more.
-            let fetches = self.snapshots.deadline().is_some_and(|it| it <= self.now);
-            let demand = self.measure_demand();
+            self.update_rolls();
+            self.update_snapshots();
+            self.update_circuits();
+            self.reoffer_pending();
+            // The download may just have lost its last source.
+            let is_download_due = is_due(self.sync.deadline());
+            let is_changed = self.proposer.measure(
+                (now, self.wall_clock()),
+                &self.consensus,
+                &mut self.chain,
+                |chain, tip| self.dice.has_coin_to_record(chain, tip),
+            );
             let evicted = self.chain.evict_excess();
-            if demand == self.demand && !fetches && evicted.is_empty() {
+            if !is_changed && !is_download_due && evicted.is_empty() {
                 break;
             }
             self.report_evicted(evicted);
-            self.demand = demand;
-            self.consensus.handle(self.now, consensus::Input::Demand(demand));
+            self.consensus.handle(now, consensus::Input::Demand(self.proposer.demand()));
         }
-        self.due = self.find_due();
-        let now = self.now;
-        assert!(self.deadline().is_none_or(|deadline| deadline > now), "deadlines lie ahead");
+        let deadlines = [
+            self.consensus.deadline(),
+            self.dice.deadline(),
+            self.offer_deadline(),
+            self.proposer.deadline(),
+            self.sync.deadline(),
+            self.messenger.deadline(),
+            self.circuits.deadline(self.privacy.has_strangers()),
+        ];
+        self.due = deadlines.into_iter().flatten().min();
+        assert!(!is_due(self.deadline()), "the next deadline is in the future");
     }
 
-    /// Takes what the machines put out, until they have nothing left.
-    pub(crate) fn drain(&mut self) {
+    /// Routes the components' outputs until there are none left.
+    pub(super) fn drain(&mut self) {
+        let now = self.now;
         loop {
             if let Some(output) = self.consensus.poll() {
                 self.on_consensus(output);
-            } else if let Some((key, output)) = self.poll_beacons() {
+            } else if let Some((key, output)) = self.dice.poll() {
                 self.on_beacon(key, output);
-            } else if let Some(output) = self.direct.poll() {
-                self.on_direct(output);
+            } else if let Some(output) = self
+                .messenger
+                .poll(now, || self.clock.agreed_time(now, &self.consensus, &self.chain))
+            {
+                self.on_messenger(output);
             } else if let Some(output) = self.mesh.poll() {
-                // The last message has been dealt with: whoever found it valid has relayed it.
+                // The previous message has been handled, and relayed if it was valid.
                 self.gossip = None;
                 self.on_mesh(output);
             } else {
@@ -102,8 +118,8 @@ impl Node {
         }
     }
 
-    /// Gives frames of the mesh to the driver. Returns whether the mesh had nothing else to say.
-    pub(crate) fn pass_frames_on(&mut self) -> bool {
+    /// Passes the mesh's frames to the driver. Returns `false` after any other kind of output.
+    pub(super) fn flush_frames(&mut self) -> bool {
         while let Some(output) = self.mesh.poll() {
             let is_frame = matches!(output, mesh::Output::Send { .. });
             self.on_mesh(output);
@@ -114,29 +130,19 @@ impl Node {
         true
     }
 
-    /// Ticks every machine whose deadline has passed: an event that comes late reaches only one of
-    /// them. Returns whether there was one.
-    fn tick_what_is_due(&mut self) -> bool {
-        let now = self.now;
-        let is_due = |deadline: Option<Time>| deadline.is_some_and(|deadline| deadline <= now);
-        let due = (
-            is_due(self.mesh.deadline()),
-            is_due(self.consensus.deadline()),
-            is_due(self.beacons_deadline()),
-            is_due(self.direct.deadline()),
-        );
-        if due.0 {
-            self.mesh.handle(now, mesh::Input::Tick);
+    /// Ticks the selected components.
+    fn tick(&mut self, [mesh, consensus, beacons, messenger]: [bool; 4]) {
+        if mesh {
+            self.mesh.handle(self.now, mesh::Input::Tick);
         }
-        if due.1 {
-            self.consensus.handle(now, consensus::Input::Tick);
+        if consensus {
+            self.consensus.handle(self.now, consensus::Input::Tick);
         }
-        if due.2 {
-            self.tell_beacons(beacon::Input::Tick);
+        if beacons {
+            self.dice.handle(self.now, crate::beacon::Input::Tick);
         }
-        if due.3 {
-            self.tell_direct(direct::Input::Tick);
+        if messenger {
+            self.messenger.handle(self.now, direct::Input::Tick);
         }
-        due.0 || due.1 || due.2 || due.3
     }
 }

@@ -1,21 +1,25 @@
-//! What this node sends: to one neighbour, to everybody, and again.
+//! The send path: unicast, broadcast and retransmission.
 
 use alloc::vec::Vec;
 
+use bytes::Bytes;
+
+use super::Node;
 use crate::event::LinkId;
 use crate::identity::PeerId;
-use crate::mesh::{self, Attempt, PAYLOAD_BYTES};
+use crate::keyring::KeyId;
+use crate::mesh::{self, Attempt, Lane, PAYLOAD_BYTES};
 use crate::node::common::compact::shorten;
-use crate::node::common::packet::{Packet, RELAYED_BYTES};
+use crate::node::common::packet::{PACKET_BYTES, Packet, RELAYED_BYTES};
+use crate::node::common::sealing::{Scope, seal};
 #[cfg(feature = "simulation")]
 use crate::node::simulated::To;
-use crate::node::{MOST_OFFER_INTERVAL, Node, OFFERED_AT_ONCE};
+use crate::wire::encode;
 
-/// An offer is a frame for each neighbour, so its pause is waited once for every so many of them.
-const LINKS_A_PAUSE: usize = 8;
+/// The number of response bytes that cost the requesting link one unit of work.
+const BYTES_PER_WORK: usize = 4096;
 
 impl Node {
-    /// Sends a packet to one neighbour.
     pub(crate) fn unicast(&mut self, link: LinkId, packet: &Packet) {
         let (traits, message) = (packet.traits(), packet.encode());
         let lane = traits.lane;
@@ -23,7 +27,7 @@ impl Node {
         self.observe(packet);
         #[cfg(feature = "simulation")]
         let Some(message) = self.hold_outgoing(To::Link(link), message) else { return };
-        let circuit = self.circuits.ends(link);
+        let circuit = self.circuits.route(link);
         let is_sealed = traits.is_sealed || circuit.is_some();
         let message = if is_sealed { self.seal_for(link, lane, message) } else { message };
         let (link, message) = match circuit {
@@ -31,13 +35,31 @@ impl Node {
             Some((peer, relay)) if message.len() + RELAYED_BYTES <= PAYLOAD_BYTES => {
                 (relay, Packet::Relayed { peer, message }.encode())
             }
-            // A full block that hundreds of validators signed goes over links alone.
+            // A full block signed by hundreds of validators is too large for a circuit.
             Some(_) => return,
         };
         self.mesh.handle(self.now, mesh::Input::Unicast { link, lane, message });
     }
 
-    /// Sends a packet of this node to everybody.
+    /// Sends a response and charges the link for its size. Returns `false` if it is too large to
+    /// send.
+    pub(super) fn respond(&mut self, link: LinkId, response: &Packet) -> bool {
+        let bytes = encode(response).len();
+        if bytes <= PACKET_BYTES {
+            self.unicast(link, response);
+        }
+        self.charge_bytes(link, bytes);
+        bytes <= PACKET_BYTES
+    }
+
+    /// Charges a link for the bytes that its request made this node encode.
+    pub(super) fn charge_bytes(&mut self, link: LinkId, bytes: usize) {
+        if bytes >= BYTES_PER_WORK {
+            self.charge(link, (bytes / BYTES_PER_WORK) as u64);
+        }
+    }
+
+    /// Broadcasts a packet with this node as its author.
     pub(crate) fn broadcast(&mut self, packet: &Packet, attempt: Attempt) {
         let (traits, message) = (packet.traits(), packet.encode());
         let (lane, serial) = (traits.lane, traits.serial);
@@ -46,44 +68,15 @@ impl Node {
         #[cfg(feature = "simulation")]
         let Some(message) = self.hold_outgoing(To::Everybody { attempt }, message) else { return };
         let message = self.seal_gossip(None, lane, shorten(message));
-        let author = Some(self.address.peer);
+        let author = Some(self.signer.peer());
         let input = mesh::Input::Broadcast { lane, author, serial, attempt, message, from: None };
         self.mesh.handle(self.now, input);
     }
 
-    /// Whether anything waits to be ordered that neighbours may lack.
-    pub(crate) fn has_something_to_offer(&self) -> bool {
-        self.chain.mempool_len() > 0 || self.own_records().next().is_some()
-    }
-
-    /// Re-offers pending transactions, and this validator's part in making a dice key, with
-    /// back-off, which each final block resets: a neighbour may not have been linked when they were
-    /// first sent.
-    pub(crate) fn offer(&mut self) {
-        if !self.has_something_to_offer() || self.now < self.offer_at {
-            return;
-        }
-        let links = self.mesh.peers().map(|known| known.link).chain(self.circuits.links());
-        let links = links.filter(|link| !self.light_links.contains_key(link));
-        let links: Vec<LinkId> = links.filter(|link| !self.privacy.is_stranger(*link)).collect();
-        let pauses = (links.len() / LINKS_A_PAUSE).max(1) as u32;
-        self.offer_at = self.now + (self.offer_pause * pauses).min(MOST_OFFER_INTERVAL);
-        self.offer_pause = (self.offer_pause * 2).min(MOST_OFFER_INTERVAL);
-        links.into_iter().for_each(|link| self.greet_again(link));
-        let own: Vec<_> = self.own_records().cloned().collect();
-        for signed in own {
-            self.remind(&Packet::KeyGeneration(signed), Some(self.address.peer));
-        }
-        for transaction in self.chain.offer(OFFERED_AT_ONCE) {
-            let author = transaction.transaction().sender.peer;
-            self.remind(&Packet::Transaction(transaction.signed().clone()), Some(author));
-        }
-        self.drain();
-    }
-
-    fn remind(&mut self, packet: &Packet, author: Option<PeerId>) {
-        // A relay passes each message on once, to those who are there at that moment.
-        for link in self.circuits.few() {
+    /// Offers an earlier broadcast again to the peers that lack it.
+    pub(super) fn reoffer(&mut self, packet: &Packet, author: Option<PeerId>) {
+        // A relay forwards each message only once, to the peers connected at that time.
+        for link in self.circuits.newest() {
             self.unicast(link, packet);
         }
         let (lane, message) = (packet.traits().lane, packet.encode());
@@ -91,5 +84,27 @@ impl Node {
         let Some(message) = self.hold_outgoing(To::Reminder { author }, message) else { return };
         let message = self.seal_gossip(None, lane, message);
         self.mesh.handle(self.now, mesh::Input::Remind { lane, author, message });
+    }
+
+    /// Seals gossip if the network is private, with `key` or else the newest key.
+    pub(crate) fn seal_gossip(&self, key: Option<KeyId>, lane: Lane, message: Bytes) -> Bytes {
+        seal(self.privacy.keyring(), key, lane, Scope::Everywhere, message)
+    }
+
+    /// Seals a unicast message if the network is private.
+    pub(crate) fn seal_for(&self, link: LinkId, lane: Lane, message: Bytes) -> Bytes {
+        // If the link is down, the mesh drops the message.
+        let Some(to) = self.peer_at(link) else { return message };
+        let scope = Scope::Between { from: self.signer.peer(), to };
+        seal(self.privacy.keyring(), None, lane, scope, message)
+    }
+
+    /// Returns the peer at the other end of a link or a circuit.
+    pub(super) fn peer_at(&self, link: LinkId) -> Option<PeerId> {
+        self.mesh.peer(link).or_else(|| self.circuits.route(link).map(|(peer, _)| peer))
+    }
+
+    pub(super) fn links_and_circuits(&self) -> Vec<LinkId> {
+        self.mesh.peers().map(|known| known.link).chain(self.circuits.links()).collect()
     }
 }

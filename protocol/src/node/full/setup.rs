@@ -1,32 +1,34 @@
-//! What a node is made of.
+//! The parameters for starting a full node.
 
 use alloc::string::String;
 use core::fmt;
 
-use crate::chain::Genesis;
+use super::sync::SnapshotConfig;
+use crate::block::{Commitments, Header, Height, Parent, View};
+use crate::chain::{Chain, Genesis};
 use crate::consensus::{self, Past};
 use crate::event::Position;
-use crate::identity::{Keypair, ProofOfWork};
+use crate::identity::{Epoch, Keypair, ProofOfWork};
 use crate::keyring::Kept;
-use crate::node::SnapshotConfig;
+use crate::wire::Hash;
 use crate::{beacon, mesh};
 
-/// What a node is made of.
+/// The parameters for starting a [`Node`](super::Node).
 #[derive(Debug)]
 pub struct Setup {
-    /// The network it belongs to; must have passed [`Genesis::check`].
+    /// The network's genesis; must have passed [`Genesis::check`].
     pub genesis: Genesis,
-    /// Its identity.
+    /// The node's identity.
     pub keypair: Keypair,
     /// The proof of work of that identity.
     pub proof: ProofOfWork,
-    /// Entropy, drawn anew for each process.
+    /// The random seed; must be fresh for each process.
     pub seed: [u8; 32],
     /// Local policy.
     pub config: Config,
-    /// Whether the journal holds all of this node's past.
+    /// Whether the journal holds this node's complete history.
     pub past: Past,
-    /// The position of the first record that the node is given: 0, or that of a checkpoint.
+    /// The journal position of the first record passed to the node: 0, or that of a checkpoint.
     pub begins: Position,
     /// The keys of a private network: those of the ticket, or the bytes of the last
     /// [`Action::KeepKeys`](crate::event::Action::KeepKeys). [`Kept::nothing`] in an open network.
@@ -36,25 +38,27 @@ pub struct Setup {
 /// Local policy. The defaults suit a node on the internet.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Config {
-    /// Time-outs and intervals of consensus.
+    /// Consensus timeouts and intervals.
     pub consensus: consensus::Config,
-    /// Links and lanes.
+    /// Limits and timeouts of links and lanes.
     pub mesh: mesh::Config,
-    /// How shares of coins are requested.
+    /// The policy for requesting coin shares.
     pub beacon: beacon::Config,
-    /// How snapshots are made and fetched.
+    /// The policy for creating and downloading snapshots.
     pub snapshots: SnapshotConfig,
-    /// How often one identity may open a table: five times at once, then every twelve seconds. Each
-    /// costs [`OPENING_COSTS`](Config::OPENING_COSTS), and one is gained per second.
+    /// The rate limit for opening tables, per identity. Each opening costs
+    /// [`OPENING_COSTS`](Config::OPENING_COSTS). The default is a burst of five, then one every
+    /// twelve seconds.
     pub openings: mesh::Rate,
 }
 
-/// Why a node cannot start from its journal, in a sentence.
+/// The reason why a node cannot start from its journal.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CannotStart(pub String);
 
 impl Setup {
-    /// A new node in an open network, with an empty journal and the default policy.
+    /// Creates the setup for a node in an open network, with an empty journal and the default
+    /// policy.
     pub fn new(genesis: Genesis, keypair: Keypair, proof: ProofOfWork, seed: [u8; 32]) -> Self {
         let (config, past, begins) = (Config::default(), Past::default(), Position(0));
         Self { genesis, keypair, proof, seed, config, past, begins, keys: Kept::nothing() }
@@ -62,7 +66,7 @@ impl Setup {
 }
 
 impl Config {
-    /// What it costs to open a table.
+    /// The number of [`openings`](Self::openings) tokens that opening a table costs.
     pub const OPENING_COSTS: u64 = 12;
 }
 
@@ -85,3 +89,25 @@ impl fmt::Display for CannotStart {
 }
 
 impl core::error::Error for CannotStart {}
+
+/// The parent of block 1.
+pub(super) fn genesis_header(genesis: &Genesis, chain: &Chain) -> Header {
+    let meta = chain.state().meta();
+    Header {
+        network: chain.network(),
+        epoch: Epoch(0),
+        view: View(0),
+        height: Height(0),
+        parent: Parent::default(),
+        time: genesis.time,
+        body: Hash::default(),
+        commitments: Commitments {
+            transactions: Hash::default(),
+            state: chain.state().root(),
+            validators: meta.validators,
+            dice_key: meta.dice_key_hash,
+            has_rolls: false,
+        },
+        justification: Hash::default(),
+    }
+}

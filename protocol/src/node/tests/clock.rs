@@ -4,10 +4,10 @@ use super::*;
 
 const HOUR_MS: u64 = 3_600_000;
 
-/// Validators and a player without a wall clock, and a table with bets of two that stays open for 20
-/// seconds.
+/// Validators and a player without a wall clock, and a table with bets of two that stays open for
+/// 20 seconds.
 fn without_clocks(validators: usize) -> World {
-    let mut world = World::asleep(validators, 1, |_, _| true, true);
+    let mut world = World::stopped(validators, 1, |_, _| true, true);
     world.has_clocks = false;
     (0..=validators).for_each(|index| world.start(index));
     open_table_with_bets(&mut world, validators);
@@ -16,11 +16,11 @@ fn without_clocks(validators: usize) -> World {
 
 fn open_table_with_bets(world: &mut World, validators: usize) {
     let to = world.address(validators);
-    world.do_it(0, Operation::Transfer { to, amount: Chips(100) });
+    world.execute(0, Operation::Transfer { to, amount: Chips(100) });
     let name = Text::new("a table with a window").unwrap();
-    world.do_it(0, Operation::OpenTable { name, rules: Rules::default(), bank: Chips(5_000) });
+    world.execute(0, Operation::OpenTable { name, rules: Rules::default(), bank: Chips(5_000) });
     for player in [0, validators] {
-        world.do_it(player, Operation::Sit { table: TABLE });
+        world.execute(player, Operation::Sit { table: TABLE });
         world.bet(player, "pass", 10);
     }
 }
@@ -37,7 +37,7 @@ fn a_roll_becomes_final_although_no_node_knows_the_date() {
 }
 
 #[test]
-fn time_goes_on_after_all_nodes_were_restarted() {
+fn agreed_time_advances_after_all_nodes_restart() {
     let mut world = without_clocks(4);
     world.run_until(Duration::from_secs(10), |_| false);
     let time = world.node(0).status().time;
@@ -49,26 +49,26 @@ fn time_goes_on_after_all_nodes_were_restarted() {
 }
 
 #[test]
-fn the_wall_clock_replaces_the_estimate_as_soon_as_it_is_told() {
+fn a_supplied_wall_clock_replaces_the_estimate_immediately() {
     let mut world = without_clocks(1);
     assert!(world.node(0).wall_clock() < BlockTime(START_MS + HOUR_MS));
-    world.give(0, Event::WallClock { unix_ms: START_MS + HOUR_MS });
+    world.deliver(0, Event::WallClock { unix_ms: START_MS + HOUR_MS });
     assert_eq!(world.node(0).wall_clock(), BlockTime(START_MS + HOUR_MS));
     world.run_until(Duration::from_secs(5), |_| false);
-    world.give(0, Event::Tick);
+    world.deliver(0, Event::Tick);
     assert_eq!(world.node(0).wall_clock(), BlockTime(START_MS + HOUR_MS + 5_000));
 }
 
-/// The clocks of a whole network were an hour ahead, perhaps because they showed local time.
+/// All clocks in the network were an hour ahead, as if set to local time.
 #[test]
 fn betting_time_passes_although_clocks_were_set_back() {
     for is_restarted in [false, true] {
-        let mut world = World::asleep(2, 1, |_, _| true, true);
+        let mut world = World::stopped(2, 1, |_, _| true, true);
         world.has_clocks = false;
         (0..3).for_each(|index| world.start(index));
         let tell = |world: &mut World, error_ms| {
             let unix_ms = START_MS + world.now.as_micros() / 1_000 + error_ms;
-            (0..3).for_each(|index| world.give(index, Event::WallClock { unix_ms }));
+            (0..3).for_each(|index| world.deliver(index, Event::WallClock { unix_ms }));
         };
         tell(&mut world, HOUR_MS);
         open_table_with_bets(&mut world, 2);

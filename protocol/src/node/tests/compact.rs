@@ -1,4 +1,4 @@
-//! Proposals that name their transactions, between nodes that have them and nodes that do not.
+//! Compact proposals, with and without their transactions in the receiver's mempool.
 
 use super::*;
 use crate::block::{Header, View};
@@ -7,11 +7,11 @@ use crate::consensus::{Block, Justification, Message, Proposal, Statement};
 use crate::event::{CloseReason, Fault};
 use crate::identity::{Context, Epoch};
 use crate::mesh::{self, Attempt};
-use crate::node::common::compact::{Compact, IN_EPOCH, shorten};
+use crate::node::common::compact::{Compact, IN_EPOCH, expand, shorten};
 use crate::node::common::packet::Packet;
 use crate::wire::{List, decode, encode};
 
-/// Who leads the view that a node is in.
+/// The leader of the current view.
 fn leader(world: &World) -> usize {
     let validators = world.node(0).consensus.validators();
     usize::from(validators.leader(world.node(0).consensus.view()).0)
@@ -21,15 +21,15 @@ fn transfer(world: &World) -> Operation {
     Operation::Transfer { to: world.address(3), amount: Chips(1) }
 }
 
-/// A node takes a transaction of its own in and tells nobody of it yet.
+/// Adds a transaction to a node's mempool without broadcasting it.
 fn hide(world: &mut World, index: usize) -> TransactionId {
     let operation = transfer(world);
-    let node = world.places[index].node.as_mut().unwrap();
+    let node = world.hosts[index].node.as_mut().unwrap();
     let transaction = node.sign(operation).unwrap();
     let id = transaction.id();
     node.chain.submit(transaction).unwrap();
-    node.commands.insert(id);
-    world.give(index, Event::Tick);
+    node.pending.add_command(id);
+    world.deliver(index, Event::Tick);
     id
 }
 
@@ -37,7 +37,7 @@ fn hide(world: &mut World, index: usize) -> TransactionId {
 fn proposal(world: &mut World) -> (usize, Proposal) {
     let leader = leader(world);
     let operation = transfer(world);
-    let node = world.places[leader].node.as_mut().unwrap();
+    let node = world.hosts[leader].node.as_mut().unwrap();
     let transaction = node.sign(operation).unwrap();
     node.chain.submit(transaction).unwrap();
     let parent = node.consensus.tip();
@@ -65,7 +65,7 @@ fn sign(world: &World, leader: usize, block: Block) -> Proposal {
     let (view, hash) = (block.header.view, block.hash());
     let statement = Statement::Notarize { view, block: hash, time: BlockTime(START_MS) };
     let voter = world.node(0).consensus.validators().leader(view);
-    let keypair = &world.places[leader].keypair;
+    let keypair = &world.hosts[leader].keypair;
     #[cfg(feature = "simulation")]
     let keypair = &world.simulation.signatures.equip(keypair);
     let vote = statement.sign(voter, keypair, &context).into_inner();
@@ -76,18 +76,18 @@ fn plain(proposal: &Proposal) -> Bytes {
     Packet::Consensus(Message::Proposal(proposal.clone())).encode()
 }
 
-/// What a node does about a message that a neighbour relays.
-fn hears(world: &mut World, index: usize, message: Bytes) -> Vec<Action> {
+/// Delivers a gossip message and returns the resulting actions.
+fn receive_gossip(world: &mut World, index: usize, message: Bytes) -> Vec<Action> {
     let by = (0..4).find(|other| *other != index).unwrap();
-    let (link, peer) = (world.places[index].links[&by], world.places[by].keypair.peer());
-    let node = world.places[index].node.as_mut().unwrap();
+    let (link, peer) = (world.hosts[index].links[&by], world.hosts[by].keypair.peer());
+    let node = world.hosts[index].node.as_mut().unwrap();
     let gossip = Some(Attempt(0));
     node.on_mesh(mesh::Output::Deliver { link, peer, message, gossip });
-    node.settle_down();
+    node.run_until_idle();
     core::iter::from_fn(|| node.poll()).collect()
 }
 
-/// Why it closes a link, if it does.
+/// The fault for which a link is closed, if any.
 fn closes(actions: &[Action]) -> Option<Fault> {
     actions.iter().find_map(|action| match action {
         Action::Close { reason: CloseReason::Fault(fault), .. } => Some(*fault),
@@ -102,7 +102,7 @@ fn linked() -> World {
 }
 
 #[test]
-fn messages_that_are_looked_at_are_told_by_how_they_begin() {
+fn proposals_are_recognised_by_their_first_bytes() {
     let (_, proposal) = proposal(&mut linked());
     let plain = plain(&proposal);
     assert_eq!(plain[..2], crate::node::common::compact::PROPOSAL);
@@ -119,23 +119,26 @@ fn messages_that_are_looked_at_are_told_by_how_they_begin() {
 }
 
 #[test]
-fn a_proposal_is_as_it_was_once_it_is_filled_in() {
+fn expanding_a_compact_proposal_restores_the_original() {
     let mut world = linked();
     let (leader, proposal) = proposal(&mut world);
     let plain = plain(&proposal);
     let short = shorten(plain.clone());
     let transaction = Body::decode(&proposal.block.body).unwrap().transactions[0].clone();
-    // Of the framing, three bytes less.
+    // The framing is three bytes shorter.
     assert_eq!(plain.len() - short.len(), encode(&transaction).len() - 32 + 3);
     assert_eq!(shorten(short.clone()), short);
-    assert_eq!(world.node(leader).whole(&short).map(|it| it.encode()), Some(plain.clone()));
-    assert_eq!(world.node((leader + 1) % 4).whole(&short), None);
+    assert_eq!(
+        expand(&world.node(leader).chain, &short).map(|it| it.encode()),
+        Some(plain.clone())
+    );
+    assert_eq!(expand(&world.node((leader + 1) % 4).chain, &short), None);
     let cut = Packet::decode(&short[..short.len() - 1]);
     assert!(cut.is_err(), "{cut:?}");
 }
 
 #[test]
-fn a_proposal_without_transactions_or_with_a_false_header_stays_as_it_is() {
+fn empty_or_inconsistent_proposals_are_not_shortened() {
     let mut world = linked();
     let (leader, proposal) = proposal(&mut world);
     let mut empty = Body::decode(&proposal.block.body).unwrap();
@@ -155,7 +158,7 @@ fn a_proposal_without_transactions_or_with_a_false_header_stays_as_it_is() {
 }
 
 #[test]
-fn a_name_that_was_changed_on_the_way_is_the_fault_of_who_passes_it_on() {
+fn a_tampered_transaction_hash_penalises_the_relaying_peer() {
     for other in [Hash([7; 32]), Hash::default()] {
         let mut world = linked();
         let (leader, proposal) = proposal(&mut world);
@@ -165,27 +168,27 @@ fn a_name_that_was_changed_on_the_way_is_the_fault_of_who_passes_it_on() {
         let mut forged = short.to_vec();
         forged[at..at + 32].copy_from_slice(&other.0);
         assert!(matches!(Packet::decode(&forged), Ok(Packet::Compact(_))));
-        let actions = hears(&mut world, (leader + 1) % 4, forged.into());
+        let actions = receive_gossip(&mut world, (leader + 1) % 4, forged.into());
         assert_eq!(closes(&actions), Some(Fault::BadBlock));
     }
 }
 
 #[test]
-fn names_of_nothing_are_refused() {
+fn a_compact_proposal_without_transactions_is_refused() {
     let mut world = linked();
     let (leader, proposal) = proposal(&mut world);
     let mut short = shorten(plain(&proposal)).to_vec();
     let name = Body::decode(&proposal.block.body).unwrap().outline().transactions()[0];
     let at = short.windows(32).position(|bytes| bytes == name.0).unwrap();
-    // No transactions in place of one.
+    // Replaces the one transaction with none.
     short.splice(at - 1..at + 32, [0]);
     assert!(matches!(Packet::decode(&short), Ok(Packet::Compact(_))));
-    let actions = hears(&mut world, (leader + 1) % 4, short.into());
+    let actions = receive_gossip(&mut world, (leader + 1) % 4, short.into());
     assert_eq!(closes(&actions), Some(Fault::BadBlock));
 }
 
 #[test]
-fn a_body_that_is_not_the_headers_is_nobodys_fault_but_the_leaders() {
+fn a_body_that_mismatches_its_header_does_not_penalise_the_relaying_peer() {
     let mut world = linked();
     let (leader, proposal) = proposal(&mut world);
     let mut header = proposal.block.header;
@@ -193,15 +196,15 @@ fn a_body_that_is_not_the_headers_is_nobodys_fault_but_the_leaders() {
     let lie = sign(&world, leader, Block { header, ..proposal.block });
     let short = shorten(plain(&lie));
     assert!(matches!(Packet::decode(&short), Ok(Packet::Compact(_))));
-    assert_eq!(world.node(leader).whole(&short), None, "though it has the transaction");
-    // Who relays it may not have had the transaction, and could not see it.
+    assert_eq!(expand(&world.node(leader).chain, &short), None, "though it has the transaction");
+    // The relaying peer may have lacked the transaction, and so could not check the body.
     for index in (0..4).filter(|index| *index != leader) {
-        let actions = hears(&mut world, index, short.clone());
+        let actions = receive_gossip(&mut world, index, short.clone());
         assert_eq!(closes(&actions), None);
     }
 }
 
-/// A block whose transaction only its leader has is final everywhere in so many milliseconds.
+/// Asserts that a block whose transaction only its leader has is final everywhere within `millis`.
 fn hidden(linked: fn(usize, usize) -> bool, millis: u64) {
     let mut world = World::with_links(4, 0, linked);
     world.run_until(Duration::from_millis(500), |_| false);
@@ -215,18 +218,18 @@ fn hidden(linked: fn(usize, usize) -> bool, millis: u64) {
 }
 
 #[test]
-fn who_lacks_a_transaction_asks_the_neighbour_for_the_block() {
+fn a_node_that_lacks_a_transaction_requests_the_block() {
     hidden(|_, _| true, 100);
 }
 
-/// Each asks the one before it, who has asked already: no question waits for its time-out.
+/// Each node requests it from its predecessor, whose own request is pending: none times out.
 #[test]
-fn a_block_that_only_its_leader_can_write_out_goes_down_a_line() {
+fn a_block_that_only_its_leader_can_expand_crosses_a_line_topology() {
     hidden(|one, other| one.abs_diff(other) == 1, 200);
 }
 
 #[test]
-fn what_was_voted_for_is_still_there_to_fill_in_the_next_proposal() {
+fn transactions_of_a_voted_block_stay_available_for_the_next_proposal() {
     let mut world = linked();
     let leader = leader(&world);
     let operation = transfer(&world);
@@ -240,7 +243,7 @@ fn what_was_voted_for_is_still_there_to_fill_in_the_next_proposal() {
 }
 
 #[test]
-fn a_compact_proposal_is_written_as_before() {
+fn a_compact_proposal_matches_its_golden_bytes() {
     let (_, proposal) = proposal(&mut linked());
     let short = shorten(plain(&proposal));
     let hash = Hash::of_bytes("bitcraps test golden message", &short);

@@ -18,20 +18,20 @@ fn key(number: u32) -> StateKey {
 
 /// One validator that was restarted from a snapshot with `accounts` in one bucket.
 fn crowded_world(accounts: u32) -> World {
-    let mut world = World::asleep(1, 2, |_, _| true, true);
+    let mut world = World::stopped(1, 2, |_, _| true, true);
     world.config.snapshots = SnapshotConfig { interval: 8, ..SnapshotConfig::default() };
     world.start(0);
-    let chain = &mut world.places[0].node.as_mut().unwrap().chain;
+    let chain = &mut world.hosts[0].node.as_mut().unwrap().chain;
     let (block, slot) = chain.finalized();
     chain.adopt(block, slot, crowd(chain.state(), accounts));
     while world.node(0).status().height < Height(10) {
-        world.do_it(0, Operation::Transfer { to: world.address(1), amount: Chips(1) });
+        world.execute(0, Operation::Transfer { to: world.address(1), amount: Chips(1) });
     }
     world.run_until(Duration::from_millis(50), |_| false);
     world.kill(0);
     // These blocks do not lead from the genesis to the crowded state.
     let pruned = world.beginning(0).0 as usize;
-    world.places[0].journal[..pruned].iter_mut().for_each(|record| record.label = Label::Plain);
+    world.hosts[0].journal[..pruned].iter_mut().for_each(|record| record.label = Label::Plain);
     world.start(0);
     world
 }
@@ -39,7 +39,7 @@ fn crowded_world(accounts: u32) -> World {
 #[test]
 fn a_bucket_of_120_000_accounts_is_restored_fetched_and_proved() {
     let mut world = crowded_world(120_000);
-    assert!(world.places[0].journal.iter().all(|record| record.bytes.len() < 64 * 1024));
+    assert!(world.hosts[0].journal.iter().all(|record| record.bytes.len() < 64 * 1024));
     world.start(1);
     world.assert_equal_states();
     world.run_until(Duration::from_millis(50), |_| false);
@@ -47,16 +47,16 @@ fn a_bucket_of_120_000_accounts_is_restored_fetched_and_proved() {
     world.start(1);
     assert_eq!(world.node(1).state().accounts().count(), 120_002);
 
-    let place = &mut world.places[2];
-    let setup = LightSetup::new(world.genesis.clone(), place.keypair.clone(), place.proof, [7; 32]);
-    place.light = Some(LightNode::new(setup, world.now));
+    let host = &mut world.hosts[2];
+    let setup = LightSetup::new(world.genesis.clone(), host.keypair.clone(), host.proof, [7; 32]);
+    host.light = Some(LightNode::new(setup, world.now));
     world.link_up(2);
     for number in [0, 1, 100_000, 100_001, 239_999, 240_000] {
-        let light = world.places[2].light.as_mut().unwrap();
+        let light = world.hosts[2].light.as_mut().unwrap();
         let question = light.ask(world.now, Subject::Entry(key(number))).unwrap();
-        world.carry_out(2);
-        assert!(world.run_until(MINUTE, |world| world.places[2].answers.contains_key(&question)));
-        let answer = &world.places[2].answers[&question];
+        world.perform_actions(2);
+        assert!(world.run_until(MINUTE, |world| world.hosts[2].answers.contains_key(&question)));
+        let answer = &world.hosts[2].answers[&question];
         let Ok(Proven::Entry(_, entry)) = answer else { panic!("{number}: {answer:?}") };
         assert_eq!(entry.is_some(), number % 2 == 1);
     }
@@ -69,15 +69,15 @@ fn a_node_starts_from_a_bucket_that_a_release_stored_in_one_record() {
     let bucket = PartId::holding(&key(0));
     let mut whole = world.node(0).state().part(bucket, 0);
     world.kill(0);
-    let place = &mut world.places[0];
-    place.journal.retain_mut(|record| match Entry::from_bytes(&record.bytes).unwrap() {
+    let host = &mut world.hosts[0];
+    host.journal.retain_mut(|record| match Entry::from_bytes(&record.bytes).unwrap() {
         Entry::Part { block, part } if part.id() == bucket => {
             whole.take().map(|part| *record = Entry::Part { block, part }.to_record()).is_some()
         }
         _ => true,
     });
-    place.durable = place.journal.len();
-    assert!(place.journal.iter().any(|record| record.bytes.len() > limits::MESSAGE_BYTES));
+    host.durable = host.journal.len();
+    assert!(host.journal.iter().any(|record| record.bytes.len() > limits::MESSAGE_BYTES));
     world.start(0);
     assert_eq!(world.node(0).state().root(), root);
 }
@@ -94,15 +94,15 @@ fn requests_for_a_crowded_bucket_in_bulk_are_flooding() {
     world.run_until(Duration::from_secs(1), |_| false);
     let question = crate::light::Question { above: Height(0), subject: Subject::Entry(key(0)) };
     world.closes = Some((0, CloseReason::Fault(Fault::Flooding)));
-    let link = world.places[1].links[&0];
-    let node = world.places[1].node.as_mut().unwrap();
+    let link = world.hosts[1].links[&0];
+    let node = world.hosts[1].node.as_mut().unwrap();
     (0..600).for_each(|_| node.unicast(link, &Packet::AskLight(question)));
     // It ignores the answers, which a full node would take for unsolicited.
-    while let Some(output) = world.places[1].node.as_mut().unwrap().mesh.poll() {
+    while let Some(output) = world.hosts[1].node.as_mut().unwrap().mesh.poll() {
         if let crate::mesh::Output::Send { frame, .. } = output {
-            let Some(&back) = world.places[0].links.get(&1) else { break };
-            world.give(0, Event::Received { link: back, frame });
-            let mesh = &mut world.places[1].node.as_mut().unwrap().mesh;
+            let Some(&back) = world.hosts[0].links.get(&1) else { break };
+            world.deliver(0, Event::Received { link: back, frame });
+            let mesh = &mut world.hosts[1].node.as_mut().unwrap().mesh;
             mesh.handle(world.now, crate::mesh::Input::Sent { link });
         }
     }

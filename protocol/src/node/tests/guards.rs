@@ -1,8 +1,8 @@
-//! One faulty validator or neighbour must not stop the other nodes or turn them against each other.
+//! One faulty validator or peer must not stop the other nodes or turn them against each other.
 
 use alloc::collections::BTreeSet;
 
-use super::epochs::{change, come_to, command, pass, peer, upgrade};
+use super::epochs::{await_epoch, change, command, pass, peer, upgrade};
 use super::*;
 use crate::beacon::DiceKeyId;
 use crate::beacon::generation::{self, Deal, Generation, SignedRecord};
@@ -29,31 +29,31 @@ const NEWCOMER: usize = 4;
 
 /// Four running validators in epoch 1.
 fn upgraded() -> World {
-    let mut world = World::asleep(4, 1, |_, _| true, true);
+    let mut world = World::stopped(4, 1, |_, _| true, true);
     (0..4).for_each(|index| world.start(index));
     upgrade(&mut world);
     world
 }
 
-/// Sends a packet from one node to all its neighbours, without handling it there.
+/// Sends a packet from one node to all its peers, without handling it there.
 pub(super) fn send_from(world: &mut World, index: usize, packet: &Packet) {
-    let Place { node: Some(node), links, .. } = &mut world.places[index] else { return };
+    let Host { node: Some(node), links, .. } = &mut world.hosts[index] else { return };
     links.values().for_each(|link| node.unicast(*link, packet));
-    world.give(index, Event::Tick);
+    world.deliver(index, Event::Tick);
 }
 
 /// Delivers a packet to every running node.
 fn send_to_all(world: &mut World, packet: &Packet) {
-    (0..world.places.len()).for_each(|index| send_from(world, index, packet));
+    (0..world.hosts.len()).for_each(|index| send_from(world, index, packet));
 }
 
 fn entries(world: &World, index: usize) -> impl Iterator<Item = Entry> {
-    world.places[index].journal.iter().map(|record| Entry::from_bytes(&record.bytes).unwrap())
+    world.hosts[index].journal.iter().map(|record| Entry::from_bytes(&record.bytes).unwrap())
 }
 
-/// The faults for which a node has penalised its neighbours.
+/// The faults for which a node has penalised its peers.
 pub(super) fn faults_seen_by(world: &World, index: usize) -> Vec<Fault> {
-    let faults = world.places[index].notices.iter().filter_map(|notice| match notice {
+    let faults = world.hosts[index].notices.iter().filter_map(|notice| match notice {
         Notice::Misbehaved { fault, .. } => Some(*fault),
         _ => None,
     });
@@ -63,7 +63,7 @@ pub(super) fn faults_seen_by(world: &World, index: usize) -> Vec<Fault> {
 /// Waits until a transfer by this node is final on all running nodes.
 fn pay_newcomer(world: &mut World, index: usize) {
     let to = world.address(NEWCOMER);
-    world.do_it(index, Operation::Transfer { to, amount: Chips(1) });
+    world.execute(index, Operation::Transfer { to, amount: Chips(1) });
 }
 
 /// The first leader of epoch 2 proposes the closing body of epoch 1 instead of an opening, and
@@ -93,13 +93,13 @@ fn repeat_closing(world: &mut World) -> Vec<usize> {
     };
     let context = Context { network: world.genesis.network(), epoch };
     let vote = Statement::Notarize { view, block: header.hash(), time: header.time };
-    let vote = vote.sign(leader, &world.places[faulty].keypair, &context).into_inner();
+    let vote = vote.sign(leader, &world.hosts[faulty].keypair, &context).into_inner();
     let block = Block { header, body: end.block.body, justification };
     let message = Message::Proposal(Proposal { block, vote });
     send_to_all(world, &Packet::of_agreement(epoch, Agreement::Consensus(message)));
     let has_arrived = |node: &Node| node.consensus.header(&header.hash()).is_some();
     assert!(world.run_until(SECOND, |world| world.running().all(has_arrived)));
-    come_to(world, 2);
+    await_epoch(world, 2);
     (0..4).filter(|index| *index != faulty).collect()
 }
 
@@ -122,7 +122,7 @@ fn a_newcomer_catches_up_after_a_repeated_closing() {
     let mut world = upgraded();
     repeat_closing(&mut world);
     world.start(NEWCOMER);
-    come_to(&mut world, 2);
+    await_epoch(&mut world, 2);
 }
 
 #[test]
@@ -144,14 +144,15 @@ struct Boundary {
     trail: Trail,
 }
 
-/// Four validators that have played in epoch 0 and are in epoch 1. Only node 0 links to the newcomer.
+/// Four validators that have played in epoch 0 and are in epoch 1. Only node 0 links to the
+/// newcomer.
 fn after_first_epoch() -> (World, Boundary) {
     let linked = |one: usize, other: usize| one.max(other) < NEWCOMER || one.min(other) == 0;
-    let mut world = World::asleep(4, 1, linked, true);
+    let mut world = World::stopped(4, 1, linked, true);
     (0..4).for_each(|index| world.start(index));
     world.open_table();
     let state = world.node(0).state().clone();
-    let trail = world.node(0).recent.above(Height(0)).unwrap();
+    let trail = world.node(0).sync.headers_above(Height(0)).unwrap();
     upgrade(&mut world);
     let end = world.node(0).state().ends().next().unwrap().clone();
     assert_eq!(end.block.header.commitments.state, state.root());
@@ -164,11 +165,11 @@ fn show_headers(follower: &mut Follower, trail: Trail) -> Result<Judged, Lie> {
     follower.judge(&subject, Height(0), answer)
 }
 
-/// Shows the end of epoch 0 as an honest neighbour does, and asserts that the follower catches up.
+/// Shows the end of epoch 0 as an honest peer does, and asserts that the follower catches up.
 fn assert_catches_up(follower: &mut Follower, world: &World) {
     let (node, key) = (world.node(0), StateKey::End(Epoch(0)));
     let (entry, proof) = node.state().prove(&key).unwrap();
-    let (subject, trail) = (Subject::Entry(key), node.recent.above(Height(0)));
+    let (subject, trail) = (Subject::Entry(key), node.sync.headers_above(Height(0)));
     let answer = LightAnswer { subject, trail, found: Found::Entry(entry.clone().into(), proof) };
     assert_eq!(follower.judge(&subject, Height(0), answer).err(), None);
     assert_eq!(follower.tip(), Some(node.header()));
@@ -193,7 +194,7 @@ fn a_closing_header_does_not_halt_a_light_node() {
 #[test]
 fn a_light_node_accepts_the_header_of_an_empty_opening() {
     let (world, Boundary { end, .. }) = after_first_epoch();
-    let trail = world.node(0).recent.above(end.as_end().unwrap().height).unwrap();
+    let trail = world.node(0).sync.headers_above(end.as_end().unwrap().height).unwrap();
     let empty = end.block.header.commitments.transactions;
     assert_eq!(trail.headers[0].commitments.transactions, empty);
     let mut follower = Follower::new(world.genesis.clone());
@@ -233,10 +234,10 @@ fn a_closing_header_does_not_certify_a_snapshot() {
     };
     // Node 0 serves this snapshot and no blocks.
     let mut snapshots = Snapshots::new(SnapshotConfig { interval: 1, ..SnapshotConfig::default() });
-    snapshots.keep(certified, state);
+    snapshots.insert(certified, state);
     world.run_until(SECOND, |_| false);
-    let faulty = &mut world.places[0];
-    faulty.node.as_mut().unwrap().snapshots = snapshots;
+    let faulty = &mut world.hosts[0];
+    faulty.node.as_mut().unwrap().sync.replace_snapshots(snapshots);
     faulty.journal.iter_mut().for_each(|record| record.label = Label::Block(Height(0)));
 
     world.start(NEWCOMER);
@@ -244,7 +245,7 @@ fn a_closing_header_does_not_certify_a_snapshot() {
     assert_eq!(world.node(NEWCOMER).status().height, Height(0));
     assert_eq!(faults_seen_by(&world, NEWCOMER), [Fault::BadCertificate]);
     world.connect(NEWCOMER, 1);
-    come_to(&mut world, 1);
+    await_epoch(&mut world, 1);
 }
 
 /// Begins a preparation that cannot finish, because the newcomer joins but does not run. Returns
@@ -253,9 +254,9 @@ fn prepare_absent_newcomer(world: &mut World) -> Operation {
     pay_newcomer(world, 0);
     let joining = change(world, &[], &[NEWCOMER]);
     let approve = Operation::Approve { proposer: peer(world, 0), change: joining.hash() };
-    world.do_it(0, Operation::Propose { change: joining.into() });
-    world.do_it(1, approve.clone());
-    world.do_it(2, approve.clone());
+    world.execute(0, Operation::Propose { change: joining.into() });
+    world.execute(1, approve.clone());
+    world.execute(2, approve.clone());
     submit_as_newcomer(world, Nonce(1), approve.clone());
     let all_dealt =
         |node: &Node| node.state().next_generation().is_some_and(|next| next.deals.len() == 4);
@@ -267,7 +268,7 @@ fn prepare_absent_newcomer(world: &mut World) -> Operation {
 fn submit_as_newcomer(world: &mut World, nonce: Nonce, operation: Operation) {
     let sender = world.address(NEWCOMER);
     let transaction = Transaction { sender, nonce, expires: Height(1_000), operation };
-    let transaction = transaction.sign(&world.places[NEWCOMER].keypair, world.genesis.network());
+    let transaction = transaction.sign(&world.hosts[NEWCOMER].keypair, world.genesis.network());
     command(world, 0, Command::Submit(transaction.signed().clone())).unwrap();
     let is_final = |node: &Node| node.state().account(&sender.peer).unwrap().nonce == nonce;
     assert!(world.run_until(MINUTE, |world| world.running().all(is_final)));
@@ -275,7 +276,7 @@ fn submit_as_newcomer(world: &mut World, nonce: Nonce, operation: Operation) {
 
 /// A deal of validator 3 for the members of `generation`, with any version.
 fn deal(world: &World, generation: &Generation, version: u32) -> SignedRecord {
-    let (network, key) = (world.genesis.network(), &world.places[3].keypair);
+    let (network, key) = (world.genesis.network(), &world.hosts[3].keypair);
     let (run, author) = (generation.run_of(network, version), ValidatorIndex(3));
     let deal = Deal::make(&run, author, &generation.sealing_keys(), generation.threshold(), key);
     let statement = generation::Statement::Deal(deal.into());
@@ -291,7 +292,7 @@ fn deal_early_and_change_members(world: &mut World) {
     send_to_all(world, &Packet::KeyGeneration(early));
     world.run_until(SECOND, |_| false);
     pass(world, &[1, 0, 2], &[3], &[]);
-    let has_changed = |world: &World| world.running().all(|node| node.epoch() == Epoch(2));
+    let has_changed = |world: &World| world.running().all(|node| node.epochs.current() == Epoch(2));
     assert!(world.run_until(30 * SECOND, has_changed), "{}", world.why(0));
 }
 
@@ -305,7 +306,7 @@ fn an_early_deal_does_not_stop_the_chain() {
 #[cfg(feature = "simulation")]
 #[test]
 fn a_leader_that_builds_an_invalid_block_reports_it_and_recovers() {
-    let mut world = World::asleep(4, 1, |_, _| true, true);
+    let mut world = World::stopped(4, 1, |_, _| true, true);
     world.simulation.flaws = crate::hooks::Flaw::EarlyRecordsTrusted.into();
     (0..4).for_each(|index| world.start(index));
     upgrade(&mut world);
@@ -317,8 +318,8 @@ fn a_leader_that_builds_an_invalid_block_reports_it_and_recovers() {
 }
 
 #[test]
-fn deals_for_ever_higher_versions_are_not_kept_and_cost_their_link() {
-    let mut world = World::asleep(4, 0, |_, _| true, true);
+fn deals_for_future_versions_are_dropped_and_close_the_link() {
+    let mut world = World::stopped(4, 0, |_, _| true, true);
     world.config.mesh.allowance.work = Rate { burst: 100, per_second: 100 };
     (0..4).for_each(|index| world.start(index));
     upgrade(&mut world);
@@ -330,7 +331,7 @@ fn deals_for_ever_higher_versions_are_not_kept_and_cost_their_link() {
     }
     world.run_until(SECOND, |_| false);
     assert_eq!(world.node(0).chain.records_of(Epoch(1), ValidatorIndex(3)).count(), 0);
-    assert_eq!(world.places[0].links.keys().collect::<Vec<_>>(), [&1, &2]);
+    assert_eq!(world.hosts[0].links.keys().collect::<Vec<_>>(), [&1, &2]);
 }
 
 #[test]
@@ -342,7 +343,7 @@ fn a_validator_cannot_cancel_its_removal_by_approving_an_older_change() {
     assert!(world.run_until(MINUTE, is_leaving));
     let transaction = world.node(3).sign(approve_older).unwrap();
     send_to_all(&mut world, &Packet::Transaction(transaction.signed().clone()));
-    come_to(&mut world, 2);
+    await_epoch(&mut world, 2);
     assert_eq!(world.node(0).consensus.validators().index(&peer(&world, 3)), None);
 }
 
@@ -360,17 +361,17 @@ fn a_displaced_removal_can_be_restored_after_its_target_proposes_again() {
             world.node(0).state().council().unwrap().preparing.as_ref().map(|it| it.change)
         };
         for (proposer, change, approval) in [(3, &older, &approve_older), (0, &removal, &approve)] {
-            world.do_it(proposer, Operation::Propose { change: change.clone().into() });
-            world.do_it(1, approval.clone());
-            world.do_it(2, approval.clone());
+            world.execute(proposer, Operation::Propose { change: change.clone().into() });
+            world.execute(1, approval.clone());
+            world.execute(2, approval.clone());
         }
         submit_as_newcomer(&mut world, Nonce(1), approve.clone());
         submit_as_newcomer(&mut world, Nonce(2), approve_older);
         assert_eq!(prepared(&world), Some(older.hash()));
 
         let next = if repeats_its_change { older } else { change(&world, &[2], &[]) };
-        world.do_it(3, Operation::Propose { change: next.into() });
-        world.do_it(1, approve);
+        world.execute(3, Operation::Propose { change: next.into() });
+        world.execute(1, approve);
         assert_eq!(prepared(&world), Some(removal.hash()));
     }
 }
@@ -381,11 +382,11 @@ fn a_validator_cannot_cancel_its_removal_after_the_proposer_has_moved_on() {
     let approve_older = prepare_absent_newcomer(&mut world);
     let removal = change(&world, &[3], &[NEWCOMER]);
     let approve = Operation::Approve { proposer: peer(&world, 1), change: removal.hash() };
-    world.do_it(1, Operation::Propose { change: removal.into() });
-    world.do_it(0, approve.clone());
-    world.do_it(2, approve.clone());
+    world.execute(1, Operation::Propose { change: removal.into() });
+    world.execute(0, approve.clone());
+    world.execute(2, approve.clone());
     submit_as_newcomer(&mut world, Nonce(2), approve);
-    world.do_it(1, Operation::Propose { change: change(&world, &[2], &[]).into() });
+    world.execute(1, Operation::Propose { change: change(&world, &[2], &[]).into() });
     let refusal = Refusal::Rejected(Rejection::NoSuchProposal);
     assert_eq!(world.submit(3, approve_older), Err(refusal));
 }
@@ -395,18 +396,18 @@ fn a_vote_repeated_with_different_junk_shares_is_relayed_once() {
     let frames_relayed = |distinct_shares: u32| {
         let (mut world, _) = after_first_epoch();
         world.start(NEWCOMER);
-        come_to(&mut world, 1);
+        await_epoch(&mut world, 1);
         let (epoch, view) = (Epoch(1), world.node(0).consensus.view().next().next());
         let context = Context { network: world.genesis.network(), epoch };
         let vote = Statement::Finalize { view, block: Hash([7; 32]) };
-        let vote = vote.sign(ValidatorIndex(3), &world.places[3].keypair, &context).into_inner();
+        let vote = vote.sign(ValidatorIndex(3), &world.hosts[3].keypair, &context).into_inner();
         let share = decode(&[7; 96], 96).unwrap();
         let mut frames = BTreeSet::new();
         for copy in 0..20 {
             let key = DiceKeyId { epoch, version: 100 + copy % distinct_shares };
             let packet = Packet::of_agreement(epoch, Agreement::Finalize { vote, key, share });
-            world.places[3].node.as_mut().unwrap().broadcast(&packet, Attempt::default());
-            world.give(3, Event::Tick);
+            world.hosts[3].node.as_mut().unwrap().broadcast(&packet, Attempt::default());
+            world.deliver(3, Event::Tick);
             world.run_until(SECOND / 10, |world| {
                 let is_relayed = |step: &Step| matches!(step, Step::Frame { to: NEWCOMER, .. });
                 let relayed = world.queue.iter().filter(|(_, step)| is_relayed(step));

@@ -1,4 +1,4 @@
-//! Nodes whose validators make the dice key themselves.
+//! Distributed generation of the dice key.
 
 use alloc::boxed::Box;
 use alloc::string::String;
@@ -11,14 +11,14 @@ use crate::identity::Epoch;
 use crate::wire::List;
 
 impl World {
-    /// Nobody knows these validators' dice.
-    fn making_a_key(validators: usize, running: impl IntoIterator<Item = usize>) -> Self {
-        let mut world = Self::asleep(validators, 0, |_, _| true, false);
+    /// A network without a dealer.
+    fn generating_key(validators: usize, running: impl IntoIterator<Item = usize>) -> Self {
+        let mut world = Self::stopped(validators, 0, |_, _| true, false);
         running.into_iter().for_each(|index| world.start(index));
         world
     }
 
-    /// Runs until `version` is in force everywhere with as many usable shares.
+    /// Runs until `version` is in use on every node, with this many usable shares.
     fn await_key(&mut self, version: u32, shares: u16) {
         let in_force = |world: &Self| {
             world.running().all(|node| {
@@ -35,18 +35,18 @@ impl World {
         self.node(index).status().dice.state
     }
 
-    /// What `author` would say, signed.
-    fn said(&self, author: usize, statement: Statement) -> SignedRecord {
+    /// A statement signed by `author`.
+    fn signed_by(&self, author: usize, statement: Statement) -> SignedRecord {
         let version = self.node(0).state().generation().unwrap().version;
         let author_index = ValidatorIndex(author as u16);
         let record = Said { epoch: Epoch(0), version, author: author_index, statement };
-        record.sign(&self.places[author].keypair, self.genesis.network())
+        record.sign(&self.hosts[author].keypair, self.genesis.network())
     }
 
-    /// What `author` deals.
+    /// The deal of `author`.
     fn deal(&self, author: usize) -> Deal {
         let generation = self.node(0).state().generation().unwrap();
-        let keypair = &self.places[author].keypair;
+        let keypair = &self.hosts[author].keypair;
         let run = generation.run(self.genesis.network());
         let keys = generation.sealing_keys();
         let dealer = ValidatorIndex(author as u16);
@@ -54,11 +54,11 @@ impl World {
     }
 
     fn tell(&mut self, index: usize, signed: SignedRecord) -> Result<(), RecordRefusal> {
-        self.places[index].node.as_mut().unwrap().chain.submit_record(signed)
+        self.hosts[index].node.as_mut().unwrap().chain.submit_record(signed)
     }
 
     fn accused(&self, index: usize) -> Vec<(u16, &'static str)> {
-        let notices = self.places[index].notices.iter();
+        let notices = self.hosts[index].notices.iter();
         let accused = notices.filter_map(|notice| match notice {
             Notice::Evidence { validator, what } => Some((validator.0, *what)),
             _ => None,
@@ -68,15 +68,15 @@ impl World {
 }
 
 #[test]
-fn a_new_network_makes_its_key_and_rolls() {
+fn a_new_network_generates_its_dice_key_and_rolls() {
     for n in [1, 2, 4, 7] {
-        let mut world = World::making_a_key(n, 0..n);
+        let mut world = World::generating_key(n, 0..n);
         world.await_key(0, n as u16);
         let took = world.now;
         assert!(took < Time::ZERO + Duration::from_secs(2), "n = {n}: {took:?}");
         assert!(world.dice_state(0).contains("in use"), "{}", world.dice_state(0));
         world.open_table();
-        world.do_it(0, Operation::Sit { table: TABLE });
+        world.execute(0, Operation::Sit { table: TABLE });
         world.bet(0, "pass", 100);
         world.roll(0);
         world.assert_equal_states();
@@ -85,14 +85,14 @@ fn a_new_network_makes_its_key_and_rolls() {
 }
 
 #[test]
-fn nothing_but_the_dice_waits_for_a_missing_dealer_who_comes_late() {
-    let mut world = World::making_a_key(4, 0..3);
+fn a_late_dealer_delays_only_the_dice() {
+    let mut world = World::generating_key(4, 0..3);
     world.open_table();
-    world.do_it(1, Operation::Sit { table: TABLE });
+    world.execute(1, Operation::Sit { table: TABLE });
     world.bet(1, "pass", 100);
     let to = world.address(2);
-    world.do_it(0, Operation::Transfer { to, amount: Chips(1) });
-    assert_eq!(world.dice_state(0), "being made: 3 of 4 validators have dealt shares");
+    world.execute(0, Operation::Transfer { to, amount: Chips(1) });
+    assert_eq!(world.dice_state(0), "generating: 3 of 4 validators have dealt shares");
     let round = world.round();
     let refused = world.submit(1, Operation::Roll { table: TABLE, round });
     assert_eq!(refused, Err(Refusal::Rejected(Rejection::NoDiceKey)));
@@ -105,14 +105,14 @@ fn nothing_but_the_dice_waits_for_a_missing_dealer_who_comes_late() {
     );
     world.start(3);
     world.await_key(0, 4);
-    // Now another one may be missing.
+    // Now a different validator may be offline.
     world.kill(0);
     let round = world.node(1).state().table(TABLE).unwrap().table.round();
     if world.node(1).state().table(TABLE).unwrap().table.bets().count() == 0 {
         let bet = "pass".parse().unwrap();
-        world.do_it(1, Operation::Bet { table: TABLE, round, bet, amount: Chips(10) });
+        world.execute(1, Operation::Bet { table: TABLE, round, bet, amount: Chips(10) });
     }
-    world.do_it(1, Operation::Roll { table: TABLE, round });
+    world.execute(1, Operation::Roll { table: TABLE, round });
     let settled = |world: &World| {
         world.running().all(|node| node.state().table(TABLE).unwrap().table.round() > round)
     };
@@ -120,15 +120,15 @@ fn nothing_but_the_dice_waits_for_a_missing_dealer_who_comes_late() {
 }
 
 #[test]
-fn all_may_stop_at_once_at_any_moment_of_the_key_generation() {
+fn key_generation_survives_a_crash_of_all_nodes_at_any_point() {
     for moment in 0..16 {
-        let mut world = World::making_a_key(4, 0..4);
+        let mut world = World::generating_key(4, 0..4);
         world.run_until(Duration::from_millis(12 * moment), |_| false);
         (0..4).for_each(|index| world.kill(index));
         (0..4).for_each(|index| world.start(index));
         world.await_key(0, 4);
         world.open_table();
-        world.do_it(1, Operation::Sit { table: TABLE });
+        world.execute(1, Operation::Sit { table: TABLE });
         world.bet(1, "pass", 10);
         world.roll(1);
         world.assert_equal_states();
@@ -139,19 +139,19 @@ fn all_may_stop_at_once_at_any_moment_of_the_key_generation() {
 }
 
 #[test]
-fn a_restarted_node_finds_its_share_again() {
-    let mut world = World::making_a_key(4, 0..4);
+fn a_restarted_node_recovers_its_share() {
+    let mut world = World::generating_key(4, 0..4);
     world.await_key(0, 4);
     world.kill(3);
     world.open_table();
-    world.do_it(1, Operation::Sit { table: TABLE });
+    world.execute(1, Operation::Sit { table: TABLE });
     world.bet(1, "pass", 10);
     world.start(3);
     world.run_until(Duration::from_secs(3), |_| false);
-    // Three shares make a coin: without the restarted node's there would be two.
+    // A coin needs three shares, so the restarted node's is required.
     world.kill(0);
     let round = world.node(1).state().table(TABLE).unwrap().table.round();
-    world.do_it(1, Operation::Roll { table: TABLE, round });
+    world.execute(1, Operation::Roll { table: TABLE, round });
     let settled = |world: &World| {
         world.running().all(|node| node.state().table(TABLE).unwrap().table.round() > round)
     };
@@ -159,20 +159,20 @@ fn a_restarted_node_finds_its_share_again() {
 }
 
 #[test]
-fn a_late_complaint_brings_the_next_key() {
-    // Validator 6 is no node: it deals badly to 5, who is away.
-    let mut world = World::making_a_key(7, 0..5);
+fn a_late_complaint_triggers_a_new_key() {
+    // Validator 6 does not run: it deals an invalid share to 5, which is offline.
+    let mut world = World::generating_key(7, 0..5);
     let mut deal = world.deal(6);
     let mut sealed = deal.sealed.to_vec();
     sealed[5] = sealed[0];
     deal.sealed = List::new(sealed).unwrap();
-    let signed = world.said(6, Statement::Deal(Box::new(deal)));
+    let signed = world.signed_by(6, Statement::Deal(Box::new(deal)));
     for index in 0..5 {
         assert_eq!(world.tell(index, signed.clone()), Ok(()));
     }
     world.await_key(0, 5);
     world.open_table();
-    world.do_it(1, Operation::Sit { table: TABLE });
+    world.execute(1, Operation::Sit { table: TABLE });
     world.bet(1, "pass", 10);
     world.roll(1);
     let key = world.node(0).state().dice_key(Epoch(0), 0).unwrap().clone();
@@ -191,23 +191,23 @@ fn a_late_complaint_brings_the_next_key() {
 }
 
 #[test]
-fn who_contradicts_itself_or_complains_falsely_is_shown_to_have_done_so() {
-    let mut world = World::making_a_key(4, 0..3);
+fn conflicting_deals_and_false_complaints_produce_evidence() {
+    let mut world = World::generating_key(4, 0..3);
     let one = world.deal(3);
-    let signed = world.said(3, Statement::Deal(Box::new(one.clone())));
+    let signed = world.signed_by(3, Statement::Deal(Box::new(one.clone())));
     assert_eq!(world.tell(0, signed.clone()), Ok(()));
     assert_eq!(world.tell(0, signed.clone()), Err(RecordRefusal::Known));
     let mut sealed = one.sealed.to_vec();
     sealed.swap(0, 1);
     let other = Deal { sealed: List::new(sealed).unwrap(), ..one.clone() };
-    let other = world.said(3, Statement::Deal(Box::new(other)));
+    let other = world.signed_by(3, Statement::Deal(Box::new(other)));
     let offence = |refusal: Result<(), RecordRefusal>| match refusal {
         Err(RecordRefusal::Evidence(evidence)) => (evidence.author.0, evidence.offence),
         other => panic!("{other:?}"),
     };
     assert_eq!(offence(world.tell(0, other.clone())), (3, Offence::TwoDeals));
     let lower = Deal { commitments: List::new(one.commitments[1..].to_vec()).unwrap(), ..one };
-    let lower = world.said(3, Statement::Deal(Box::new(lower)));
+    let lower = world.signed_by(3, Statement::Deal(Box::new(lower)));
     assert_eq!(offence(world.tell(1, lower)), (3, Offence::BadDeal));
 
     world.await_key(0, 3);
@@ -215,14 +215,14 @@ fn who_contradicts_itself_or_complains_falsely_is_shown_to_have_done_so() {
     let network = world.genesis.network();
     let other_run = generation.run_of(network, 9);
     let deal = world.node(0).state().deal(0, ValidatorIndex(1)).unwrap();
-    let secret = crate::beacon::SealingSecret::of(&world.places[3].keypair);
+    let secret = crate::beacon::SealingSecret::of(&world.hosts[3].keypair);
     let about = deal.open(&other_run, ValidatorIndex(1), ValidatorIndex(3), &secret).unwrap_err();
     let complaints = List::new(vec![about]).unwrap();
     let attest = Attest { deals: generation.deals_hash(network), complaints };
-    let signed = world.said(3, Statement::Attest(attest));
+    let signed = world.signed_by(3, Statement::Attest(attest));
     assert_eq!(offence(world.tell(0, signed.clone())), (3, Offence::FalseComplaint));
 
-    // The neighbour that relays it keeps its link: it may have had no reason to check it.
+    // The peer that relays it keeps its link: it may have had no reason to check it.
     guards::send_from(&mut world, 1, &crate::node::Packet::KeyGeneration(signed));
     world.run_until(Duration::from_secs(1), |_| false);
     assert_eq!(world.accused(2), [(3, Offence::FalseComplaint.what())]);

@@ -13,52 +13,52 @@ use crate::wire::List;
 
 const SECOND: Duration = Duration::from_secs(1);
 const MINUTE: Duration = Duration::from_secs(60);
-/// Who runs a light node.
+/// The index of the light node.
 const LIGHT: usize = 4;
 
-/// A transfer to somebody who exists.
+/// A transfer to an existing account.
 fn pay(world: &World, amount: u64) -> Operation {
     Operation::Transfer { to: world.address(1), amount: Chips(amount) }
 }
 
 impl World {
-    /// Four validators, and a light node that somebody has paid.
+    /// Four validators and a funded light node.
     pub(super) fn with_light(chips: u64) -> Self {
-        let mut world = Self::asleep(4, 2, |_, _| true, true);
+        let mut world = Self::stopped(4, 2, |_, _| true, true);
         (0..4).for_each(|index| world.start(index));
         world.start_light([7; 32]);
         let to = world.address(LIGHT);
-        world.do_it(0, Operation::Transfer { to, amount: Chips(chips) });
+        world.execute(0, Operation::Transfer { to, amount: Chips(chips) });
         world
     }
 
     fn start_light(&mut self, seed: [u8; 32]) {
-        let place = &mut self.places[LIGHT];
-        let (genesis, keypair) = (self.genesis.clone(), place.keypair.clone());
-        let setup = LightSetup::new(genesis, keypair, place.proof, seed);
-        place.light = Some(LightNode::new(setup, self.now));
-        place.submitted.clear();
+        let host = &mut self.hosts[LIGHT];
+        let (genesis, keypair) = (self.genesis.clone(), host.keypair.clone());
+        let setup = LightSetup::new(genesis, keypair, host.proof, seed);
+        host.light = Some(LightNode::new(setup, self.now));
+        host.submitted.clear();
         self.link_up(LIGHT);
     }
 
     fn kill_light(&mut self) {
-        self.places[LIGHT].light = None;
+        self.hosts[LIGHT].light = None;
         self.kill(LIGHT);
     }
 
     fn command(&mut self, command: Command) -> SubmissionId {
         let now = self.now;
-        let light = self.places[LIGHT].light.as_mut().expect("it runs");
+        let light = self.hosts[LIGHT].light.as_mut().expect("it runs");
         let submission = light.submit(now, command).expect("few wait");
-        self.carry_out(LIGHT);
+        self.perform_actions(LIGHT);
         submission
     }
 
-    /// What becomes of a submission.
+    /// Waits for the result of a submission.
     fn answer(&mut self, submission: SubmissionId) -> Result<CommandId, NotTaken> {
-        let answered = |world: &Self| world.places[LIGHT].submitted.contains_key(&submission);
+        let answered = |world: &Self| world.hosts[LIGHT].submitted.contains_key(&submission);
         assert!(self.run_until(MINUTE, answered), "{submission:?} is answered");
-        self.places[LIGHT].submitted[&submission].clone()
+        self.hosts[LIGHT].submitted[&submission].clone()
     }
 
     pub(super) fn operate(&mut self, operation: Operation) -> Result<CommandId, NotTaken> {
@@ -97,7 +97,7 @@ fn a_light_node_sits_bets_rolls_and_is_paid() {
         }
         world.play(Operation::Roll { table: TABLE, round });
         let settled = |world: &World| {
-            world.places[LIGHT].notices.iter().find_map(|notice| match notice {
+            world.hosts[LIGHT].notices.iter().find_map(|notice| match notice {
                 Notice::Settled { table: TABLE, round: of, dice } if *of == round => Some(*dice),
                 _ => None,
             })
@@ -111,7 +111,7 @@ fn a_light_node_sits_bets_rolls_and_is_paid() {
 }
 
 #[test]
-fn several_transactions_are_on_their_way_at_one_time_and_end_in_their_blocks() {
+fn several_transactions_are_in_flight_at_once_and_report_their_heights() {
     let mut world = World::with_light(500);
     let before = world.chips(1);
     let pay = pay(&world, 3);
@@ -148,8 +148,8 @@ fn a_refused_transaction_names_its_reason_and_does_not_block_the_next() {
 }
 
 #[test]
-fn who_has_no_account_or_no_neighbour_is_told_so() {
-    let mut world = World::asleep(4, 2, |_, _| true, true);
+fn a_submission_without_an_account_or_a_peer_fails_with_that_reason() {
+    let mut world = World::stopped(4, 2, |_, _| true, true);
     (0..4).for_each(|index| world.start(index));
     world.open_table();
     world.start_light([7; 32]);
@@ -161,14 +161,14 @@ fn who_has_no_account_or_no_neighbour_is_told_so() {
 }
 
 #[test]
-fn a_table_that_a_light_node_opens_has_its_number() {
+fn a_light_node_reports_the_id_of_a_table_that_it_opens() {
     let mut world = World::with_light(500);
     world.open_table();
     let name = Text::new("mine").unwrap();
     let operation = Operation::OpenTable { name, rules: rules(), bank: Chips(400) };
     let id = world.operate(operation).unwrap();
     world.end(id);
-    let opened = world.places[LIGHT].notices.iter().find_map(|notice| match notice {
+    let opened = world.hosts[LIGHT].notices.iter().find_map(|notice| match notice {
         Notice::Done { id: of, table, .. } if *of == id => Some(*table),
         _ => None,
     });
@@ -185,7 +185,7 @@ fn two_tables_with_one_name_are_not_reported_with_the_same_number() {
     let second = world.operate(open(200)).unwrap();
     world.end(second);
     world.run_until(Duration::from_secs(5), |_| false);
-    let opened = world.places[LIGHT].notices.iter().filter_map(|notice| match notice {
+    let opened = world.hosts[LIGHT].notices.iter().filter_map(|notice| match notice {
         Notice::Done { table, .. } => Some(*table),
         _ => None,
     });
@@ -196,31 +196,31 @@ fn two_tables_with_one_name_are_not_reported_with_the_same_number() {
 fn the_key_of_an_invitation_pays_through_a_light_node() {
     let mut world = World::with_light(1);
     let voucher = world.address(5);
-    world.do_it(0, Operation::Transfer { to: voucher, amount: Chips(300) });
+    world.execute(0, Operation::Transfer { to: voucher, amount: Chips(300) });
     let transaction = Transaction {
         sender: voucher,
         nonce: crate::chain::Nonce(1),
         expires: Height(1000),
         operation: Operation::Transfer { to: world.address(LIGHT), amount: Chips(300) },
     };
-    let signed = transaction.sign(&world.places[5].keypair, world.genesis.network());
+    let signed = transaction.sign(&world.hosts[5].keypair, world.genesis.network());
     let submission = world.command(Command::Submit(signed.signed().clone()));
     let id = world.answer(submission).unwrap();
     world.end(id);
     assert_eq!(world.chips(LIGHT), 301);
-    // It tells the same of what is long final.
+    // It reports the same for a transaction that has long been final.
     let submission = world.command(Command::Submit(signed.signed().clone()));
     assert_eq!(world.answer(submission), Ok(id));
 }
 
 #[test]
-fn what_is_taken_back_in_time_never_counts() {
+fn a_light_nodes_transaction_withdrawn_in_time_is_never_executed() {
     let mut world = World::with_light(500);
     // Without a quorum nothing becomes final.
     world.kill(2);
     world.kill(3);
     let id = world.operate(pay(&world, 400)).unwrap();
-    let withdrawals = world.places[LIGHT].light.as_ref().unwrap().withdrawals();
+    let withdrawals = world.hosts[LIGHT].light.as_ref().unwrap().withdrawals();
     let [(of, nothing)] = &withdrawals[..] else { panic!("{withdrawals:?}") };
     assert_eq!(*of, id);
     let submission = world.command(Command::Submit(nothing.clone()));
@@ -229,7 +229,7 @@ fn what_is_taken_back_in_time_never_counts() {
     world.start(3);
     let failed = |world: &World| {
         let failed = Notice::Failed { id, rejection: Rejection::Withdrawn };
-        world.places[LIGHT].notices.contains(&failed)
+        world.hosts[LIGHT].notices.contains(&failed)
     };
     assert!(world.run_until(MINUTE, failed));
     assert_eq!(world.chips(LIGHT), 500);
@@ -237,7 +237,7 @@ fn what_is_taken_back_in_time_never_counts() {
 }
 
 #[test]
-fn a_light_node_that_starts_again_while_its_transaction_is_on_its_way_goes_on() {
+fn a_light_node_continues_after_a_restart_with_a_transaction_in_flight() {
     let mut world = World::with_light(500);
     let submission = world.command(Command::Operate(pay(&world, 10)));
     let id = world.answer(submission).unwrap();
@@ -250,19 +250,19 @@ fn a_light_node_that_starts_again_while_its_transaction_is_on_its_way_goes_on() 
 }
 
 #[test]
-fn a_neighbour_that_comes_later_is_told_what_is_still_on_its_way() {
+fn a_new_peer_is_sent_the_transactions_in_flight() {
     let mut world = World::with_light(500);
     (0..4).for_each(|index| world.kill(index));
     world.kill_light();
     world.linked = |one, other| one != LIGHT && other != LIGHT || one + other == LIGHT;
     (0..4).for_each(|index| world.start(index));
     world.start_light([8; 32]);
-    // After a start, nobody can prove anything before the next block.
+    // After a restart, no node can serve proofs until the next block.
     world.run_until(MINUTE, |_| false);
     world.kill(1);
     world.kill(2);
     let id = world.operate(pay(&world, 100)).unwrap();
-    // The only neighbour of the light node forgets what is not final.
+    // The light node's only peer loses its mempool.
     world.kill(0);
     world.kill(3);
     (0..4).for_each(|index| world.start(index));
@@ -271,9 +271,9 @@ fn a_neighbour_that_comes_later_is_told_what_is_still_on_its_way() {
 }
 
 #[test]
-fn among_neighbours_that_say_nothing_a_light_node_plays_and_goes_on_after_a_refusal() {
+fn a_light_node_plays_and_recovers_from_a_refusal_with_peers_that_never_respond() {
     let mut world = World::with_light(500);
-    world.places[LIGHT].light.as_mut().unwrap().outbox.is_deaf = true;
+    world.hosts[LIGHT].light.as_mut().unwrap().outbox.ignores_reactions = true;
     world.play(pay(&world, 100));
     assert_eq!(world.operate(pay(&world, 401)), Err(NotTaken::Silence));
     let submissions = [(); 3].map(|()| world.command(Command::Operate(pay(&world, 100))));
@@ -304,15 +304,15 @@ fn step() -> impl Strategy<Value = Step> {
 proptest! {
     #![proptest_config(ProptestConfig { cases: 12, ..ProptestConfig::default() })]
 
-    /// Whatever a light node says of its transactions is so: those that are done have moved their
-    /// chips, and no others have.
+    /// The transactions that a light node reports as done have moved their chips, and no others
+    /// have.
     #[test]
-    fn chips_move_by_what_is_said_to_be_done(
+    fn exactly_the_transactions_reported_as_done_move_chips(
         steps in prop::collection::vec(step(), 1..24),
         are_old: bool,
     ) {
         let mut world = World::with_light(1000);
-        world.places[LIGHT].light.as_mut().unwrap().outbox.is_deaf = are_old;
+        world.hosts[LIGHT].light.as_mut().unwrap().outbox.ignores_reactions = are_old;
         let mut submissions = Vec::new();
         for step in steps {
             match step {
@@ -336,7 +336,7 @@ proptest! {
         for (submission, amount) in submissions {
             let Ok(id) = world.answer(submission) else { continue };
             let is_over = |world: &World| {
-                let notices = world.places[LIGHT].notices.iter();
+                let notices = world.hosts[LIGHT].notices.iter();
                 notices.filter(|notice| match notice {
                     Notice::Done { id: of, .. } | Notice::Failed { id: of, .. } => *of == id,
                     _ => false,
@@ -345,30 +345,30 @@ proptest! {
             prop_assert!(world.run_until(MINUTE, |world| is_over(world) > 0), "{} ends", id);
             prop_assert_eq!(is_over(&world), 1);
             let done = |notice: &Notice| matches!(notice, Notice::Done { id: of, .. } if *of == id);
-            paid += if world.places[LIGHT].notices.iter().any(done) { amount } else { 0 };
+            paid += if world.hosts[LIGHT].notices.iter().any(done) { amount } else { 0 };
         }
         prop_assert_eq!(world.chips(LIGHT), 1000 - paid);
     }
 }
 
 #[test]
-fn what_is_said_at_a_table_reaches_and_leaves_a_light_node_that_sits_there() {
+fn a_seated_light_node_sends_and_receives_table_chat() {
     use crate::chat::{Room, Words};
     let mut world = World::with_light(500);
     world.open_table();
     let unix_ms = START_MS + world.now.as_micros() / 1000;
-    world.give(LIGHT, Event::WallClock { unix_ms });
+    world.deliver(LIGHT, Event::WallClock { unix_ms });
     let at = Room::Table(TABLE);
     let say = |room, words| Command::Say { room, words: Words::new(words).unwrap() };
     let told = |world: &World, index: usize| {
-        let notices = world.places[index].notices.iter();
+        let notices = world.hosts[index].notices.iter();
         let words = notices.filter_map(|notice| match notice {
             Notice::Said { line, .. } => Some(line.words.to_string()),
             _ => None,
         });
         words.collect::<Vec<_>>()
     };
-    // Nobody hears who has no seat.
+    // Lines from a player without a seat are dropped.
     world.command(say(at, "psst"));
     world.run_until(SECOND, |_| false);
     assert_eq!(told(&world, 0), Vec::<alloc::string::String>::new());
@@ -377,8 +377,8 @@ fn what_is_said_at_a_table_reaches_and_leaves_a_light_node_that_sits_there() {
     world.run_until(SECOND, |_| false);
     (0..4).for_each(|index| assert_eq!(told(&world, index), ["hello"]));
     let now = world.now;
-    world.places[0].node.as_mut().unwrap().submit(now, say(at, "good luck")).unwrap();
-    world.carry_out(0);
+    world.hosts[0].node.as_mut().unwrap().submit(now, say(at, "good luck")).unwrap();
+    world.perform_actions(0);
     world.run_until(SECOND, |_| false);
     let peer = world.address(3).peer;
     world.command(say(Room::Peer(peer), "between us"));
@@ -393,24 +393,24 @@ fn a_light_node_plays_on_after_the_validators_have_changed() {
     world.open_table();
     let end = |world: &mut World, epoch: u64| {
         let is_there = |world: &World| {
-            let light = world.places[LIGHT].light.as_ref().unwrap();
+            let light = world.hosts[LIGHT].light.as_ref().unwrap();
             light.follower().epoch() == Epoch(epoch) && light.follower().height() > Height(0)
         };
         assert!(world.run_until(5 * MINUTE, is_there), "epoch {epoch}");
     };
     for index in 0..4 {
-        let node = world.places[index].node.as_mut().unwrap();
+        let node = world.hosts[index].node.as_mut().unwrap();
         node.submit(world.now, Command::Upgrade).unwrap();
-        world.carry_out(index);
+        world.perform_actions(index);
     }
     end(&mut world, 1);
     world.play(Operation::Sit { table: TABLE });
     // An empty change: a new dice key.
     let change = Change { leave: none(), join: none(), rules: None };
     let (proposer, hash) = (world.address(0).peer, change.hash());
-    world.do_it(0, Operation::Propose { change: change.into() });
+    world.execute(0, Operation::Propose { change: change.into() });
     for index in [1, 2] {
-        world.do_it(index, Operation::Approve { proposer, change: hash });
+        world.execute(index, Operation::Approve { proposer, change: hash });
     }
     end(&mut world, 2);
     let round = world.round();
@@ -418,22 +418,22 @@ fn a_light_node_plays_on_after_the_validators_have_changed() {
         Operation::Bet { table: TABLE, round, bet: "pass".parse().unwrap(), amount: Chips(5) };
     world.play(bet);
     world.roll_as_light();
-    // One that begins at the genesis asks for one end after the other.
+    // A light node that starts from the genesis requests one epoch end after another.
     world.kill_light();
     world.start_light([8; 32]);
     end(&mut world, 2);
     let subject = Subject::Receipt { table: TABLE, round, player: None };
-    let light = world.places[LIGHT].light.as_mut().unwrap();
+    let light = world.hosts[LIGHT].light.as_mut().unwrap();
     let question = light.ask(world.now, subject).unwrap();
-    world.carry_out(LIGHT);
-    let proved = |world: &World| world.places[LIGHT].answers.contains_key(&question);
+    world.perform_actions(LIGHT);
+    let proved = |world: &World| world.hosts[LIGHT].answers.contains_key(&question);
     assert!(world.run_until(MINUTE, proved));
-    let receipt = match &world.places[LIGHT].answers[&question] {
+    let receipt = match &world.hosts[LIGHT].answers[&question] {
         Ok(Proven::Receipt(receipt, _)) => receipt.clone(),
         other => panic!("{other:?}"),
     };
     assert_eq!(receipt.header.epoch, Epoch(2));
-    // Whoever knows the genesis alone needs the ends as well.
+    // A verifier that has only the genesis needs the ends too.
     let whole = world.node(1).rolls().material(TABLE, round).unwrap().receipt(None).unwrap();
     let read = Receipt::decode(&whole.encode()).unwrap();
     assert_eq!((&read, read.ends.len()), (&whole, 2));
@@ -447,24 +447,24 @@ fn a_light_node_plays_on_after_the_validators_have_changed() {
 }
 
 #[test]
-fn a_light_node_believes_no_epoch_before_the_one_of_its_ticket() {
+fn a_light_node_trusts_no_epoch_before_that_of_its_ticket() {
     let mut world = World::with_light(100);
     world.kill_light();
     let invite = |world: &mut World, closing: Hash| {
         world.kill_light();
         world.start_light([8; 32]);
-        let light = world.places[LIGHT].light.as_mut().unwrap();
+        let light = world.hosts[LIGHT].light.as_mut().unwrap();
         light.expect_milestone(Milestone { epoch: Epoch(1), closing });
     };
-    // Whoever holds the keys of epoch 0 could go on there for ever.
+    // Anyone with the keys of epoch 0 could extend that epoch indefinitely.
     invite(&mut world, Hash([7; 32]));
-    let status = |world: &World| world.places[LIGHT].light.as_ref().unwrap().status();
+    let status = |world: &World| world.hosts[LIGHT].light.as_ref().unwrap().status();
     world.run_until(MINUTE, |_| false);
     assert_eq!((status(&world).height, status(&world).halted), (Height(0), None));
     for index in 0..4 {
-        let node = world.places[index].node.as_mut().unwrap();
+        let node = world.hosts[index].node.as_mut().unwrap();
         node.submit(world.now, Command::Upgrade).unwrap();
-        world.carry_out(index);
+        world.perform_actions(index);
     }
     assert!(world.run_until(MINUTE, |world| status(world).halted.is_some()));
     let milestone = world.node(0).state().ends().last().unwrap().as_end().unwrap().milestone();
@@ -478,7 +478,7 @@ fn none<T, const MAX: usize>() -> List<T, MAX> {
 }
 
 impl World {
-    /// The light node, which is alone at the table, throws the dice.
+    /// Rolls as the light node, which is alone at the table.
     fn roll_as_light(&mut self) {
         let round = self.round();
         self.play(Operation::Roll { table: TABLE, round });

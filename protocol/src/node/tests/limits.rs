@@ -1,6 +1,7 @@
 //! The largest value of each kind that a node can write fits the limit of its reader.
 //!
-//! Values with private fields are decoded from tuples of the same shape, so a changed type fails here.
+//! Values with private fields are decoded from tuples of the same shape, so a changed type fails
+//! here.
 
 use alloc::boxed::Box;
 
@@ -21,7 +22,7 @@ use crate::light::{Found, LightAnswer, Subject, TRAIL, Trail};
 use crate::mesh::PAYLOAD_BYTES;
 use crate::node::common::packet::{Agreement, PACKET_BYTES, Packet, RELAYED_BYTES};
 use crate::node::full::privacy::page_of_ends;
-use crate::node::full::sync::snapshots::DESCENDANTS;
+use crate::node::full::sync::snapshots::MAX_DESCENDANTS;
 use crate::wire::limits::{BODY_BYTES, GENESIS_BYTES, MESSAGE_BYTES, VALIDATORS};
 use crate::wire::{List, decode, encode};
 
@@ -64,7 +65,7 @@ fn end() -> Decided {
 }
 
 fn certified() -> Certified {
-    let descendants = List::new(vec![header(); DESCENDANTS as usize]).unwrap();
+    let descendants = List::new(vec![header(); MAX_DESCENDANTS as usize]).unwrap();
     Certified {
         header: header(),
         notarization: notarization(),

@@ -7,14 +7,14 @@ use crate::chain::{Nonce, SignedTransaction, Transaction};
 use crate::craps::Phase;
 use crate::light::{Objection, Question, Reaction, Reason, Subject};
 use crate::mesh::Attempt;
+use crate::node::common::mesh_io::{Delivery, FromPeer};
 use crate::node::common::packet::Packet;
 use crate::node::full::pending::CONGESTED_SHARE;
-use crate::node::full::receive::{Delivery, FromPeer};
 
 const SECOND: Duration = Duration::from_secs(1);
 const MINUTE: Duration = Duration::from_secs(60);
 
-/// The node that is no validator.
+/// The node that is not a validator.
 const OUTSIDER: usize = 4;
 
 fn address_of(key: &Keypair) -> Address {
@@ -26,12 +26,12 @@ fn pay(world: &World, chips: u64) -> Operation {
 }
 
 impl World {
-    /// Creates accounts with so many chips each.
+    /// Creates `count` accounts with `chips` each.
     fn accounts(&mut self, count: u32, chips: u64) -> Vec<Keypair> {
         let key = |index: u32| Keypair::from_seed(Hash::of("bitcraps test key", &index).0);
         let keys: Vec<Keypair> = (0..count).map(key).collect();
         for (key, payer) in keys.iter().zip((0..4).cycle()) {
-            self.do_it(payer, Operation::Transfer { to: address_of(key), amount: Chips(chips) });
+            self.execute(payer, Operation::Transfer { to: address_of(key), amount: Chips(chips) });
         }
         keys
     }
@@ -42,25 +42,25 @@ impl World {
         transaction.sign(key, self.genesis.network()).signed().clone()
     }
 
-    /// Has the outsider gossip 64 transfers of each account, without checking them.
+    /// Makes the outsider gossip 64 unchecked transfers from each account.
     fn flood(&mut self, keys: &[Keypair], chips: u64) {
         for key in keys {
             for nonce in 1..=64 {
                 let packet = Packet::Transaction(self.sign(key, nonce, pay(self, chips)));
-                self.places[OUTSIDER].node.as_mut().unwrap().broadcast(&packet, Attempt::default());
+                self.hosts[OUTSIDER].node.as_mut().unwrap().broadcast(&packet, Attempt::default());
             }
-            self.give(OUTSIDER, Event::Tick);
+            self.deliver(OUTSIDER, Event::Tick);
             self.run_until(SECOND / 10, |_| false);
         }
     }
 
-    /// Has node 0 receive a packet from the outsider directly, as from a light node.
+    /// Delivers a packet from the outsider directly to node 0, as if from a light node.
     fn as_client(&mut self, packet: &Packet) {
-        let (link, peer) = (self.places[0].links[&OUTSIDER], self.address(OUTSIDER).peer);
+        let (link, peer) = (self.hosts[0].links[&OUTSIDER], self.address(OUTSIDER).peer);
         let delivery = Delivery { link, peer, message: packet.encode(), gossip: None, key: None };
-        let node = self.places[0].node.as_mut().unwrap();
-        node.take_in(FromPeer::Message(delivery));
-        node.settle_down();
+        let node = self.hosts[0].node.as_mut().unwrap();
+        node.on_peer_event(FromPeer::Message(delivery));
+        node.run_until_idle();
     }
 
     fn pending(&self, index: usize) -> usize {
@@ -71,11 +71,11 @@ impl World {
         self.node(0).header().height.0
     }
 
-    /// Opens a table with the default times at which nodes 1 and 2 sit.
+    /// Opens a table with the default timers, and seats nodes 1 and 2.
     fn seat_two(&mut self) {
         let (name, rules) = (Text::new("slow").unwrap(), Rules::default());
-        self.do_it(0, Operation::OpenTable { name, rules, bank: Chips(5000) });
-        (1..3).for_each(|index| self.do_it(index, Operation::Sit { table: TABLE }));
+        self.execute(0, Operation::OpenTable { name, rules, bank: Chips(5000) });
+        (1..3).for_each(|index| self.execute(index, Operation::Sit { table: TABLE }));
     }
 
     /// How long the shooter has left by the wall clock.
@@ -86,14 +86,14 @@ impl World {
 }
 
 #[test]
-fn transfers_that_nobody_can_pay_do_not_keep_others_out() {
+fn unfunded_transfers_do_not_block_other_transactions() {
     let mut world = World::new(4, 1);
     let keys = world.accounts(70, 1);
     world.flood(&keys, 2);
     world.kill(OUTSIDER);
     assert_eq!([0, 1, 2, 3].map(|index| world.pending(index)), [1024; 4]);
     let began = world.now;
-    world.do_it(1, pay(&world, 1));
+    world.execute(1, pay(&world, 1));
     assert!(world.now - began < SECOND / 10);
     world.run_until(6 * MINUTE, |_| false);
     assert_eq!([0, 1, 2, 3].map(|index| world.pending(index)), [0; 4]);
@@ -114,17 +114,17 @@ fn junk_is_relayed_at_a_limited_rate() {
 fn an_evicted_transaction_is_fetched_again_once_it_can_be_executed() {
     let mut world = World::new(4, 1);
     let to = world.address(OUTSIDER);
-    world.do_it(0, Operation::Transfer { to, amount: Chips(100) });
-    // Its node holds it although it cannot be paid, as if the chips had gone since.
-    let key = world.places[OUTSIDER].keypair.clone();
+    world.execute(0, Operation::Transfer { to, amount: Chips(100) });
+    // Its node holds it although it is unfunded, as if the chips had been spent since.
+    let key = world.hosts[OUTSIDER].keypair.clone();
     let signed = world.sign(&key, 1, pay(&world, 200));
-    let node = world.places[OUTSIDER].node.as_mut().unwrap();
+    let node = world.hosts[OUTSIDER].node.as_mut().unwrap();
     node.chain.submit(node.chain.verify(signed.clone()).unwrap()).unwrap();
     node.chain.pin(&signed.id());
-    world.give(OUTSIDER, Event::Tick);
+    world.deliver(OUTSIDER, Event::Tick);
     let is_evicted = |world: &World| (0..4).all(|it| world.node(it).standing().evictions > 0);
     assert!(world.run_until(10 * MINUTE, is_evicted));
-    world.do_it(0, Operation::Transfer { to, amount: Chips(100) });
+    world.execute(0, Operation::Transfer { to, amount: Chips(100) });
     assert!(world.run_until(MINUTE, |world| !world.node(OUTSIDER).is_waiting(&signed.id())));
     assert_eq!(world.node(0).state().account(&to.peer).unwrap().balance, Chips(0));
 }
@@ -152,36 +152,36 @@ fn a_full_mempool_has_room_for_a_change_of_validators() {
 fn a_proposed_validator_has_reserved_room_for_its_approval_only() {
     let mut world = World::new(4, 1);
     upgrade(&mut world);
-    world.do_it(0, Operation::Transfer { to: world.address(OUTSIDER), amount: Chips(1) });
+    world.execute(0, Operation::Transfer { to: world.address(OUTSIDER), amount: Chips(1) });
     let change = change(&world, &[], &[OUTSIDER]);
     let (proposer, hash) = (world.address(0).peer, change.hash());
-    world.do_it(0, Operation::Propose { change: change.into() });
-    let key = world.places[OUTSIDER].keypair.clone();
+    world.execute(0, Operation::Propose { change: change.into() });
+    let key = world.hosts[OUTSIDER].keypair.clone();
     let is_reserved = |world: &World, nonce, change| {
         let signed = world.sign(&key, nonce, Operation::Approve { proposer, change });
         world.node(1).chain.bypasses_congestion(&signed.read().unwrap())
     };
     assert_eq!([hash, Hash::default()].map(|it| is_reserved(&world, 1, it)), [true, false]);
     let first = Command::Submit(world.sign(&key, 1, Operation::Approve { proposer, change: hash }));
-    world.places[1].node.as_mut().unwrap().submit(world.now, first).unwrap();
+    world.hosts[1].node.as_mut().unwrap().submit(world.now, first).unwrap();
     assert!(!is_reserved(&world, 2, hash));
 }
 
 #[test]
-fn a_validator_without_chips_can_propose_during_a_flood_but_not_without_end() {
+fn a_validator_without_chips_can_propose_a_limited_number_of_changes_during_a_flood() {
     let mut world = World::new(4, 1);
     upgrade(&mut world);
     let key = world.accounts(1, 1).remove(0);
     let balance = world.node(1).state().account(&world.address(1).peer).unwrap().balance;
-    world.do_it(1, pay(&world, balance.0));
+    world.execute(1, pay(&world, balance.0));
     let (began, mut proposed) = (world.now, 0);
     for _ in 0..400 {
         let nonce = world.node(2).chain.next_nonce(&key.peer()).unwrap().0;
         let to_self = Operation::Transfer { to: address_of(&key), amount: Chips(1) };
         let flood = Command::Submit(world.sign(&key, nonce, to_self));
-        let _ = world.places[2].node.as_mut().unwrap().submit(world.now, flood);
-        world.carry_out(2);
-        world.do_it(1, Operation::Propose { change: change(&world, &[3], &[]).into() });
+        let _ = world.hosts[2].node.as_mut().unwrap().submit(world.now, flood);
+        world.perform_actions(2);
+        world.execute(1, Operation::Propose { change: change(&world, &[3], &[]).into() });
         proposed += 1;
         if world.now - began > MINUTE {
             break;
@@ -200,7 +200,7 @@ fn congestion_refuses_only_clients_that_have_their_share_pending() {
     assert!(world.node(0).standing().is_congested);
     let submit = |world: &mut World, nonce| {
         let command = Command::Submit(world.sign(client, nonce, pay(world, 1)));
-        world.places[1].node.as_mut().unwrap().submit(world.now, command).err()
+        world.hosts[1].node.as_mut().unwrap().submit(world.now, command).err()
     };
     let refusals: Vec<_> = (1..=4).map(|nonce| submit(&mut world, nonce)).collect();
     assert_eq!(refusals, [None, None, None, Some(Refusal::MempoolFull)]);
@@ -225,8 +225,8 @@ fn a_refused_submission_is_not_verified_and_not_overtaken() {
     };
     assert_eq!([0, 1, 2, 3].map(|index| is_taken(&mut world, index)), [true, true, true, false]);
 
-    let link = world.places[0].links[&OUTSIDER];
-    let holds = |world: &mut World| world.places[0].node.as_mut().unwrap().should_hold_frames(link);
+    let link = world.hosts[0].links[&OUTSIDER];
+    let holds = |world: &mut World| world.hosts[0].node.as_mut().unwrap().should_hold_frames(link);
     assert!(!holds(&mut world));
     assert_eq!([3; 16].map(|index| is_taken(&mut world, index)), [false; 16]);
     assert!(holds(&mut world), "it ignores refusals");
@@ -234,12 +234,14 @@ fn a_refused_submission_is_not_verified_and_not_overtaken() {
     let mut forged = crate::wire::encode(&signed[3]);
     *forged.last_mut().unwrap() ^= 1;
     world.as_client(&Packet::Transaction(crate::wire::decode(&forged, forged.len()).unwrap()));
-    world.carry_out(0);
+    world.perform_actions(0);
     assert_eq!(faults_seen_by(&world, 0), [], "its signature was not looked at");
 
     // The client has room again, but the refused nonce goes first.
-    let node = world.places[0].node.as_mut().unwrap();
-    signed[..3].iter().for_each(|it| node.report_dropped(&it.id(), &Objection::MempoolFull));
+    let node = world.hosts[0].node.as_mut().unwrap();
+    signed[..3]
+        .iter()
+        .for_each(|it| node.report_dropped_to_clients(&it.id(), &Objection::MempoolFull));
     assert_eq!([4, 3, 5, 4].map(|index| is_taken(&mut world, index)), [false, true, false, true]);
 }
 
@@ -250,18 +252,14 @@ fn a_light_node_submits_an_evicted_transaction_again() {
     let id = world.operate(pay(&world, 1)).unwrap();
     world.run_until(SECOND, |_| false);
     for index in 0..2 {
-        let link = world.places[index].links[&OUTSIDER];
+        let link = world.hosts[index].links[&OUTSIDER];
         let reaction = Reaction::Refused(Reason::of(&Objection::Rejected(Rejection::NoRoom)));
-        world.places[index]
-            .node
-            .as_mut()
-            .unwrap()
-            .unicast(link, &Packet::Reaction { id, reaction });
-        world.give(index, Event::Tick);
+        world.hosts[index].node.as_mut().unwrap().unicast(link, &Packet::Reaction { id, reaction });
+        world.deliver(index, Event::Tick);
     }
     world.run_until(SECOND / 10, |_| false);
     let is_taken =
-        |world: &World| world.places[OUTSIDER].light.as_ref().unwrap().outbox.is_taken(&id);
+        |world: &World| world.hosts[OUTSIDER].light.as_ref().unwrap().outbox.is_accepted(&id);
     assert!(!is_taken(&world));
     assert!(world.run_until(MINUTE, is_taken));
 }
@@ -304,15 +302,15 @@ fn timers_that_start_after_a_pause_get_their_full_time() {
     world.bet(1, "pass", 10);
     assert!(world.shooter_has() > 59 * SECOND, "{:?}", world.shooter_has());
     world.run_until(9 * SECOND, |_| false);
-    world.do_it(1, Operation::PassDice { table: TABLE, round: Round(1) });
+    world.execute(1, Operation::PassDice { table: TABLE, round: Round(1) });
     assert!(world.shooter_has() > 59 * SECOND, "{:?}", world.shooter_has());
 }
 
 #[test]
-fn a_paced_account_is_told_so_and_makes_no_view_time_out() {
+fn a_rate_limited_account_is_reported_and_causes_no_view_timeouts() {
     let mut world = World::new(4, 1);
     let to = world.address(OUTSIDER);
-    world.do_it(0, Operation::Transfer { to, amount: Chips(1) });
+    world.execute(0, Operation::Transfer { to, amount: Chips(1) });
     let to_self = Operation::Transfer { to, amount: Chips(1) };
     while !world.node(OUTSIDER).standing().is_paced {
         let id = world.submit(OUTSIDER, to_self.clone()).unwrap();
@@ -320,7 +318,7 @@ fn a_paced_account_is_told_so_and_makes_no_view_time_out() {
     }
     assert!(world.why(OUTSIDER).starts_with("this account is rate-limited"));
     let began = world.now;
-    (0..20).for_each(|_| world.do_it(OUTSIDER, to_self.clone()));
+    (0..20).for_each(|_| world.execute(OUTSIDER, to_self.clone()));
     // Each takes two blocks, so 2.5 kB of the shared 1 kB a second.
     assert!((45 * SECOND..55 * SECOND).contains(&(world.now - began)), "{:?}", world.now - began);
     assert_eq!(world.node(0).header().view.0, world.height());

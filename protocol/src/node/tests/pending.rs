@@ -1,4 +1,4 @@
-//! Own transactions that others may hold and that are not final yet.
+//! A node's own pending transactions across crashes and withdrawals.
 
 use super::*;
 use crate::block::ValidatorIndex;
@@ -11,27 +11,27 @@ fn balance(world: &World, index: usize) -> Chips {
 }
 
 #[test]
-fn the_first_transaction_after_a_crash_and_those_before_it_all_count() {
+fn transactions_from_before_and_after_a_crash_are_all_executed() {
     let mut world = World::new(2, 1);
     let pay = Operation::Transfer { to: world.address(2), amount: PAID };
-    world.do_it(0, pay.clone());
+    world.execute(0, pay.clone());
     let id = world.submit(0, pay.clone()).unwrap();
     let is_known = |world: &World| world.node(1).is_waiting(&id);
     assert!(world.run_until(Duration::from_secs(1), is_known));
     world.kill(0);
     world.start(0);
-    world.do_it(0, pay.clone());
-    world.do_it(0, pay);
+    world.execute(0, pay.clone());
+    world.execute(0, pay);
     assert_eq!(balance(&world, 2), Chips(400));
     world.assert_equal_states();
 }
 
 #[test]
-fn a_transaction_that_is_taken_back_in_time_never_counts() {
+fn a_transaction_withdrawn_in_time_is_never_executed() {
     let mut world = World::new(2, 1);
     let pay = Operation::Transfer { to: world.address(2), amount: PAID };
-    world.do_it(0, pay.clone());
-    // The other validator has to propose the next block, and is away.
+    world.execute(0, pay.clone());
+    // The other validator must propose the next block, and is offline.
     let waits = |world: &World| world.node(0).consensus.progress().leader == ValidatorIndex(1);
     assert!(world.run_until(Duration::from_secs(60), waits));
     world.kill(1);
@@ -39,17 +39,17 @@ fn a_transaction_that_is_taken_back_in_time_never_counts() {
     let [(withdrawn, nothing)] = &world.node(0).withdrawals()[..] else { panic!("one is pending") };
     assert_eq!(*withdrawn, id);
     let nothing = nothing.clone();
-    let node = world.places[0].node.as_mut().unwrap();
+    let node = world.hosts[0].node.as_mut().unwrap();
     node.submit(world.now, Command::Submit(nothing)).unwrap();
-    world.carry_out(0);
+    world.perform_actions(0);
     assert_eq!(world.node(0).withdrawals(), [], "what does nothing need not be taken back");
     let ends = |world: &World| {
-        world.places[0].notices.iter().find_map(|notice| match notice {
+        world.hosts[0].notices.iter().find_map(|notice| match notice {
             Notice::Failed { id: of, rejection } if *of == id => Some(rejection.clone()),
             _ => None,
         })
     };
-    // Neighbours are given what was said shortly before they came, which would include the payment.
+    // A new peer is sent recent gossip, so wait until the payment is no longer recent.
     world.run_until(Duration::from_secs(60), |_| false);
     assert_eq!(ends(&world), None, "others may still hold it");
     world.start(1);

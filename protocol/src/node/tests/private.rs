@@ -1,4 +1,4 @@
-//! Networks whose members seal what they say.
+//! Private networks: sealing, key rotation and relays.
 
 mod members;
 
@@ -18,9 +18,9 @@ fn key() -> Kept {
 impl World {
     /// Four validators and two players who have a key, and three more identities without.
     fn private(linked: fn(usize, usize) -> bool) -> Self {
-        let mut world = Self::asleep(4, 5, linked, true);
-        for place in &mut world.places[..6] {
-            place.keys = key();
+        let mut world = Self::stopped(4, 5, linked, true);
+        for host in &mut world.hosts[..6] {
+            host.keys = key();
         }
         world
     }
@@ -30,23 +30,23 @@ impl World {
     }
 
     fn start_relay(&mut self, index: usize) {
-        let place = &mut self.places[index];
+        let host = &mut self.hosts[index];
         let setup = RelaySetup {
             network: self.genesis.network(),
             work_bits: BITS,
-            keypair: place.keypair.clone(),
-            proof: place.proof,
+            keypair: host.keypair.clone(),
+            proof: host.proof,
             seed: [index as u8; 32],
             mesh: self.config.mesh.clone(),
         };
-        place.relay = Some(Relay::new(setup, self.now));
+        host.relay = Some(Relay::new(setup, self.now));
         self.link_up(index);
     }
 
     fn ask(&mut self, index: usize, command: Command) -> Result<CommandId, Refusal> {
-        let node = self.places[index].node.as_mut().expect("it runs");
+        let node = self.hosts[index].node.as_mut().expect("it runs");
         let outcome = node.submit(self.now, command);
-        self.carry_out(index);
+        self.perform_actions(index);
         outcome
     }
 
@@ -60,14 +60,14 @@ impl World {
     }
 
     fn versions(&self) -> Vec<u32> {
-        (0..6).filter(|it| self.places[*it].node.is_some()).map(|it| self.version(it)).collect()
+        (0..6).filter(|it| self.hosts[*it].node.is_some()).map(|it| self.version(it)).collect()
     }
 
-    /// Pays both players, so that they have accounts and a rotation counts them in.
+    /// Funds both players, so that they have accounts and a rotation includes them.
     fn pay_players(&mut self) {
         for player in [4, 5] {
             let to = self.address(player);
-            self.do_it(0, Operation::Transfer { to, amount: Chips(100) });
+            self.execute(0, Operation::Transfer { to, amount: Chips(100) });
         }
     }
 }
@@ -78,16 +78,16 @@ const fn halves(one: usize, other: usize) -> bool {
 }
 
 #[test]
-fn members_play_through_a_relay_that_reads_nothing() {
+fn members_play_through_a_relay_that_has_no_key() {
     let mut world = World::private(halves);
     world.start_all(0..4);
     world.start_relay(6);
     world.open_table();
-    world.do_it(2, Operation::Sit { table: TABLE });
+    world.execute(2, Operation::Sit { table: TABLE });
     world.bet(2, "pass", 100);
     world.roll(2);
     world.assert_equal_states();
-    let status = world.places[6].relay.as_ref().unwrap().status();
+    let status = world.hosts[6].relay.as_ref().unwrap().status();
     let status = status.relay.unwrap();
     assert!(status.carried > 20, "{status:?}");
     assert_eq!((status.in_the_clear, status.refused), (0, 0));
@@ -95,7 +95,7 @@ fn members_play_through_a_relay_that_reads_nothing() {
 }
 
 #[test]
-fn letters_pass_a_relay() {
+fn direct_messages_cross_a_relay() {
     let mut world = World::private(halves);
     world.start_all(0..4);
     world.start_relay(6);
@@ -105,17 +105,17 @@ fn letters_pass_a_relay() {
     let room = crate::chat::Room::Peer(to);
     let id = world.ask(0, Command::Say { room, words }).unwrap();
     let arrived = Notice::Delivered { id, to };
-    let done = |world: &World| world.places[0].notices.contains(&arrived);
+    let done = |world: &World| world.hosts[0].notices.contains(&arrived);
     assert!(world.run_until(MINUTE, done));
 }
 
 #[test]
-fn who_was_given_no_key_is_not_listened_to_and_is_told_why() {
+fn a_node_without_the_key_is_ignored_and_reports_why() {
     let mut world = World::private(|_, _| true);
     world.start_all(0..4);
     world.open_table();
     let fault = CloseReason::Fault(Fault::Unsealed);
-    // It is linked with one member, who is told something in the clear.
+    // It is connected to one member, to which it sends an unsealed message.
     world.linked = |one, other| one < 4 && other < 4 || one + other == 7;
     world.closes = Some((0, fault));
     world.start(7);
@@ -127,7 +127,7 @@ fn who_was_given_no_key_is_not_listened_to_and_is_told_why() {
 }
 
 #[test]
-fn a_new_key_needs_two_of_four_and_leaves_out_who_is_not_named() {
+fn a_rotation_needs_two_of_four_validators_and_excludes_unlisted_nodes() {
     let mut world = World::private(|_, _| true);
     world.start_all(0..6);
     world.pay_players();
@@ -138,18 +138,18 @@ fn a_new_key_needs_two_of_four_and_leaves_out_who_is_not_named() {
     assert_eq!(world.versions(), [0; 6], "one alone changes nothing");
     let (version, by, needed) = (1, 1, 2);
     let proposed = Notice::RotationProposed { id, version, by, needed };
-    assert!(world.places[3].notices.contains(&proposed));
+    assert!(world.hosts[3].notices.contains(&proposed));
     let pending = world.node(3).status().private.unwrap().pending;
     assert_eq!((pending.len(), pending[0].id, &pending[0].endorsed_by), (1, id, &vec![0]));
 
     world.ask(3, Command::Endorse { rotation: id }).unwrap();
     world.run_until(SECOND, |_| false);
     assert_eq!(world.versions(), [1, 1, 1, 1, 1, 0]);
-    assert!(world.places[5].notices.contains(&Notice::LeftOut));
+    assert!(world.hosts[5].notices.contains(&Notice::LeftOut));
     let unknown = world.ask(2, Command::Endorse { rotation: id });
     assert_eq!(unknown, Err(Refusal::NoRotation(NoRotation::Unknown)));
 
-    // Members go on, whoever was left out hears nothing.
+    // Members continue; the excluded node receives nothing.
     let height = world.node(5).status().height;
     let to = world.address(4);
     let id = world.submit(0, Operation::Transfer { to, amount: Chips(1) }).unwrap();
@@ -161,7 +161,7 @@ fn a_new_key_needs_two_of_four_and_leaves_out_who_is_not_named() {
 }
 
 #[test]
-fn who_was_away_is_given_the_key_by_the_first_member_it_meets() {
+fn a_returning_node_gets_the_new_key_from_the_first_member_it_connects_to() {
     let mut world = World::private(|_, _| true);
     world.start_all(0..6);
     world.pay_players();
@@ -186,17 +186,17 @@ fn who_was_away_is_given_the_key_by_the_first_member_it_meets() {
 
 impl World {
     fn roll_of_nobody(&mut self) {
-        self.do_it(4, Operation::Sit { table: TABLE });
+        self.execute(4, Operation::Sit { table: TABLE });
         self.bet(4, "pass", 10);
         self.roll(4);
     }
 }
 
 #[test]
-fn one_validator_alone_changes_the_key_at_once() {
-    let mut world = World::asleep(1, 1, |_, _| true, true);
-    for place in &mut world.places {
-        place.keys = key();
+fn a_single_validator_rotates_the_key_immediately() {
+    let mut world = World::stopped(1, 1, |_, _| true, true);
+    for host in &mut world.hosts {
+        host.keys = key();
     }
     world.start_all(0..2);
     let with: Vec<PeerId> = vec![world.address(1).peer];
@@ -208,23 +208,23 @@ fn one_validator_alone_changes_the_key_at_once() {
     assert_eq!(refusal, Err(Refusal::NoRotation(NoRotation::NotPrivate)));
 }
 
-/// The relay alone links the validators.
+/// The validators are connected only through the relay.
 const fn star(one: usize, other: usize) -> bool {
     one == 6 || other == 6
 }
 
 #[test]
-fn who_missed_much_behind_a_relay_gets_it_from_members_through_it() {
+fn a_node_behind_a_relay_catches_up_over_circuits() {
     let mut world = World::private(star);
     world.start_all(0..3);
     world.start_relay(6);
     let pay = |world: &mut World| {
         let to = world.address(1);
-        world.do_it(0, Operation::Transfer { to, amount: Chips(1) });
+        world.execute(0, Operation::Transfer { to, amount: Chips(1) });
     };
     let level = |world: &World| world.node(3).status().height == world.node(0).status().height;
     let catches_up = |world: &mut World| {
-        // More than a relay remembers.
+        // More than the relay's gossip cache holds.
         (0..100).for_each(|_| pay(world));
         world.start(3);
         assert!(world.run_until(MINUTE, level), "{:?}", world.node(3).status());
@@ -233,12 +233,12 @@ fn who_missed_much_behind_a_relay_gets_it_from_members_through_it() {
     catches_up(&mut world);
     world.kill(3);
     catches_up(&mut world);
-    let status = world.places[6].relay.as_ref().unwrap().status().relay.unwrap();
+    let status = world.hosts[6].relay.as_ref().unwrap().status().relay.unwrap();
     assert_eq!((status.in_the_clear, status.refused), (0, 0));
 }
 
 #[test]
-fn what_a_relay_heard_while_nobody_else_was_there_reaches_the_validators() {
+fn a_transaction_sent_to_an_isolated_relay_later_reaches_the_validators() {
     let mut world = World::private(star);
     world.start_all(0..5);
     world.start_relay(6);
@@ -252,16 +252,16 @@ fn what_a_relay_heard_while_nobody_else_was_there_reaches_the_validators() {
 }
 
 #[test]
-fn junk_through_a_relay_costs_neither_the_relay_nor_the_named_member() {
+fn relayed_junk_penalises_neither_the_relay_nor_the_claimed_sender() {
     let mut world = World::private(star);
     world.start_all(0..4);
     world.start_relay(6);
     world.run_until(SECOND, |_| false);
-    let (relay, peer) = (world.places[0].links[&6], world.address(1).peer);
-    let node = world.places[0].node.as_mut().unwrap();
+    let (relay, peer) = (world.hosts[0].links[&6], world.address(1).peer);
+    let node = world.hosts[0].node.as_mut().unwrap();
     for peer in [peer, PeerId([9; 32])].repeat(60_000) {
         node.on_relayed(relay, peer, Bytes::from_static(b"junk"));
     }
-    // The world fails if a link is closed.
+    // `World` panics if a link is closed.
     world.pay_players();
 }

@@ -1,4 +1,4 @@
-//! Snapshots: made every few blocks, fetched by who is far behind, and a shorter way to start.
+//! Creating snapshots, downloading them, and restarting from them.
 
 use alloc::collections::BTreeSet;
 
@@ -10,20 +10,20 @@ use crate::journal::Entry;
 use crate::node::SnapshotConfig;
 use crate::node::common::packet::Packet;
 
-/// A network that makes a snapshot every eight blocks, and has made some.
+/// A network that creates a snapshot every eight blocks, and already has some.
 fn old_world(players: usize, height: u64) -> World {
     world_with(8, players, height)
 }
 
 fn world_with(interval: u64, players: usize, height: u64) -> World {
-    let mut world = World::asleep(4, players, |_, _| true, true);
+    let mut world = World::stopped(4, players, |_, _| true, true);
     world.config.snapshots =
         SnapshotConfig { interval, threshold: 16, ..SnapshotConfig::default() };
     for index in 0..4 {
         world.start(index);
     }
     world.open_table();
-    world.do_it(1, Operation::Sit { table: TABLE });
+    world.execute(1, Operation::Sit { table: TABLE });
     world.bet(1, "pass", 100);
     while world.node(0).status().height < Height(height) {
         play(&mut world);
@@ -32,7 +32,7 @@ fn world_with(interval: u64, players: usize, height: u64) -> World {
     world
 }
 
-/// A bet if there is none, and a roll.
+/// Places a bet if there is none, and rolls.
 fn play(world: &mut World) {
     keep_betting(world);
     world.roll(1);
@@ -45,7 +45,7 @@ fn keep_betting(world: &mut World) {
 }
 
 fn entries(world: &World, index: usize) -> impl Iterator<Item = Entry> + '_ {
-    world.places[index].journal.iter().map(|record| Entry::from_bytes(&record.bytes).unwrap())
+    world.hosts[index].journal.iter().map(|record| Entry::from_bytes(&record.bytes).unwrap())
 }
 
 /// The heights of the blocks in a journal.
@@ -74,29 +74,29 @@ fn a_newcomer_fetches_the_newest_state_and_follows_from_there() {
     assert!(world.run_until(Duration::from_secs(60), reached), "{}", world.why(4));
     world.assert_equal_states();
     let held = heights(&world, 4);
-    // The first blocks were on their way before anybody knew how far behind it is.
+    // The first blocks were in flight before the size of the gap was known.
     let fetched = snapshots(&world, 4).into_iter().rfind(|height| !held.contains(height));
     let fetched = fetched.expect("a state was taken instead of its block");
     assert!(fetched.0 + 16 >= goal.0, "{fetched} of {goal}");
 
-    // It takes part from there on, before and after a new start.
+    // It participates from then on, also after a restart.
     let to = world.address(4);
-    world.do_it(0, Operation::Transfer { to, amount: Chips(500) });
+    world.execute(0, Operation::Transfer { to, amount: Chips(500) });
     world.kill(4);
     world.roll(1);
     world.start(4);
     world.assert_equal_states();
-    world.do_it(4, Operation::Sit { table: TABLE });
+    world.execute(4, Operation::Sit { table: TABLE });
     world.bet(4, "field", 5);
     world.roll(1);
     world.assert_equal_states();
 }
 
 #[test]
-fn a_newcomer_whose_only_neighbour_lacks_the_old_blocks_gets_its_state_however_near_that_is() {
+fn a_newcomer_fetches_even_a_recent_state_if_its_only_peer_lacks_old_blocks() {
     for threshold in [16, 1000] {
         let mut world = old_world(1, 40);
-        world.places[0].journal.iter_mut().take(50).for_each(|old| old.label = Label::Plain);
+        world.hosts[0].journal.iter_mut().take(50).for_each(|old| old.label = Label::Plain);
         world.linked = |one, other| one.max(other) < 4 || one.min(other) == 0;
         world.config.snapshots.threshold = threshold;
         let goal = world.node(0).status().height;
@@ -116,9 +116,9 @@ fn a_start_from_a_snapshot_leads_to_the_same_state() {
     let before = (world.node(2).status().height, world.node(2).state().root());
     world.run_until(Duration::from_millis(50), |_| false);
     world.kill(2);
-    // Of the blocks below the last snapshot nothing is executed: nobody notices that one is wrong.
+    // Blocks below the last snapshot are not executed, so a corrupt one goes unnoticed.
     let last = *made.last().unwrap();
-    for record in &mut world.places[2].journal {
+    for record in &mut world.hosts[2].journal {
         if let Ok(Entry::Decided(mut decided)) = Entry::from_bytes(&record.bytes)
             && decided.block.header.height <= last
             && decided.block.header.height.0 + 8 > last.0
@@ -134,11 +134,11 @@ fn a_start_from_a_snapshot_leads_to_the_same_state() {
 }
 
 #[test]
-fn a_snapshot_that_its_owner_wants_is_its_own_and_nobody_else_s() {
+fn a_requested_snapshot_is_not_served_to_peers() {
     let mut world = world_with(1_000, 0, 10);
     let before = world.node(0).status();
     assert_eq!(before.snapshot, None);
-    world.give(0, Event::SnapshotWanted);
+    world.deliver(0, Event::SnapshotWanted);
     play(&mut world);
     let made = world.node(0).status().snapshot.unwrap();
     assert!(before.height < made, "{made}");
@@ -146,7 +146,7 @@ fn a_snapshot_that_its_owner_wants_is_its_own_and_nobody_else_s() {
     world.run_until(Duration::from_millis(50), |_| false);
     world.kill(0);
     let begins = usize::try_from(world.beginning(0).0).unwrap();
-    let label = world.places[0].journal[begins].label;
+    let label = world.hosts[0].journal[begins].label;
     assert_eq!(label, Label::Base { height: made, follows: true }, "nothing before it is read");
     world.start(0);
     assert_eq!(world.node(0).status().snapshot, Some(made));
@@ -155,26 +155,26 @@ fn a_snapshot_that_its_owner_wants_is_its_own_and_nobody_else_s() {
 }
 
 #[test]
-fn a_snapshot_without_all_its_parts_is_no_beginning() {
+fn a_node_does_not_start_from_an_incomplete_snapshot() {
     let mut world = old_world(0, 50);
     world.kill(0);
-    let part = world.places[0]
+    let part = world.hosts[0]
         .journal
         .iter()
         .rposition(|record| matches!(Entry::from_bytes(&record.bytes), Ok(Entry::Part { .. })));
-    let place = &mut world.places[0];
-    place.journal.remove(part.unwrap());
+    let host = &mut world.hosts[0];
+    host.journal.remove(part.unwrap());
     let setup = Setup {
         genesis: world.genesis.clone(),
-        keypair: place.keypair.clone(),
-        proof: place.proof,
+        keypair: host.keypair.clone(),
+        proof: host.proof,
         seed: [0; 32],
         config: world.config,
         past: Past::Known,
         begins: Position(0),
         keys: Kept::nothing(),
     };
-    let refused = Node::new(setup, world.now, place.journal.clone()).unwrap_err();
+    let refused = Node::new(setup, world.now, host.journal.clone()).unwrap_err();
     assert!(refused.to_string().contains("snapshot"), "{refused}");
 }
 
@@ -195,7 +195,7 @@ fn votes(world: &World, index: usize) -> BTreeMap<(View, u8), BTreeSet<Vec<u8>>>
 }
 
 #[test]
-fn a_validator_that_starts_at_a_base_keeps_what_it_promised_before_it() {
+fn a_validator_started_at_a_checkpoint_does_not_contradict_earlier_votes() {
     let mut world = old_world(1, 50);
     for _ in 0..24 {
         let index = (world.node(0).status().height.0 % 4) as usize;
@@ -211,7 +211,7 @@ fn a_validator_that_starts_at_a_base_keeps_what_it_promised_before_it() {
         assert!(votes.len() > 100);
         assert!(votes.values().all(|said| said.len() == 1), "{index} contradicts itself");
         let accused = |notice: &Notice| matches!(notice, Notice::Evidence { .. });
-        assert!(!world.places[index].notices.iter().any(accused));
+        assert!(!world.hosts[index].notices.iter().any(accused));
     }
 }
 
@@ -222,11 +222,11 @@ fn a_snapshot_that_a_crash_interrupted_is_fetched_again() {
     let goal = world.node(0).status().height;
     let fetches = |world: &World| entries(world, 4).any(|it| matches!(it, Entry::Part { .. }));
     assert!(world.run_until(Duration::from_secs(60), fetches), "{}", world.why(4));
-    // All but the end of it was written.
+    // Everything but its last records was written.
     world.kill(4);
     let part = entries(&world, 4).position(|it| matches!(it, Entry::Part { .. })).unwrap();
-    world.places[4].journal.truncate(part + 1);
-    world.places[4].durable = part + 1;
+    world.hosts[4].journal.truncate(part + 1);
+    world.hosts[4].durable = part + 1;
     world.start(4);
     let reached = |world: &World| world.node(4).status().height >= goal;
     assert!(world.run_until(Duration::from_secs(60), reached), "{}", world.why(4));
@@ -236,44 +236,44 @@ fn a_snapshot_that_a_crash_interrupted_is_fetched_again() {
 }
 
 #[test]
-fn who_hears_nothing_more_of_a_state_looks_for_others_who_have_it() {
+fn a_stalled_download_looks_for_other_sources() {
     let mut world = old_world(1, 60);
     world.start(4);
-    let due = |world: &World| world.node(4).snapshots.deadline();
+    let due = |world: &World| world.node(4).sync.deadline();
     let minute = Duration::from_secs(60);
     assert!(world.run_until(minute, |world| due(world).is_some()), "{}", world.why(4));
     let asks_again = due(&world);
-    // Whoever is asked for a part has until later than those who were asked what there is.
+    // The request for a part times out later than the requests for offers.
     assert!(world.run_until(minute, |world| due(world) > asks_again), "{}", world.why(4));
     world.queue.clear();
     world.now = due(&world).unwrap();
-    world.give(4, Event::Tick);
+    world.deliver(4, Event::Tick);
     assert_eq!(due(&world), Some(world.now + SnapshotConfig::default().patience));
 }
 
 #[test]
-fn a_base_without_its_snapshot_is_no_beginning() {
+fn a_node_does_not_start_from_a_checkpoint_without_its_snapshot() {
     let mut world = old_world(0, 50);
     world.kill(0);
     let base = entries(&world, 0).position(|it| matches!(it, Entry::Base { .. })).unwrap();
     let whole = entries(&world, 0).position(|it| matches!(it, Entry::Snapshot(_))).unwrap();
-    let place = &world.places[0];
+    let host = &world.hosts[0];
     let setup = Setup {
         genesis: world.genesis.clone(),
-        keypair: place.keypair.clone(),
-        proof: place.proof,
+        keypair: host.keypair.clone(),
+        proof: host.proof,
         seed: [0; 32],
         config: world.config,
         past: Past::Known,
         begins: Position(base as u64),
         keys: Kept::nothing(),
     };
-    let refused = Node::new(setup, world.now, place.journal[base..whole].to_vec()).unwrap_err();
+    let refused = Node::new(setup, world.now, host.journal[base..whole].to_vec()).unwrap_err();
     assert!(refused.to_string().contains("lacks the snapshot"), "{refused}");
 }
 
 #[test]
-fn the_wire_does_not_change_unnoticed() {
+fn snapshot_packets_match_their_golden_bytes() {
     let block = Hash([0xab; 32]);
     let part = PartId::all(6).nth(5).unwrap();
     let with = |kind: &[u8], rest: &[u8]| [kind, &[0xab; 32], rest].concat();

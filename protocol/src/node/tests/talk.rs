@@ -1,4 +1,4 @@
-//! People who talk, over nodes that are not all linked.
+//! Chat between nodes that are not fully connected.
 
 use alloc::string::String;
 
@@ -11,36 +11,36 @@ const fn in_a_line(one: usize, other: usize) -> bool {
 
 impl World {
     fn say(&mut self, index: usize, room: Room, words: &str) -> Result<CommandId, Refusal> {
-        let node = self.places[index].node.as_mut().expect("it runs");
+        let node = self.hosts[index].node.as_mut().expect("it runs");
         let words = Words::new(words).unwrap();
         let outcome = node.submit(self.now, Command::Say { room, words });
-        self.carry_out(index);
+        self.perform_actions(index);
         outcome
     }
 
     fn peer(&self, index: usize) -> crate::identity::PeerId {
-        self.places[index].keypair.peer()
+        self.hosts[index].keypair.peer()
     }
 
-    /// What a node's player was told of.
-    fn told(&self, index: usize) -> Vec<(Room, usize, String)> {
-        let said = self.places[index].notices.iter().filter_map(|notice| match notice {
+    /// The chat lines that a node reported.
+    fn lines_seen(&self, index: usize) -> Vec<(Room, usize, String)> {
+        let said = self.hosts[index].notices.iter().filter_map(|notice| match notice {
             Notice::Said { room, line } => Some((*room, line.from, line.words.to_string())),
             _ => None,
         });
-        let by = |peer| self.places.iter().position(|it| it.keypair.peer() == peer).unwrap();
+        let by = |peer| self.hosts.iter().position(|it| it.keypair.peer() == peer).unwrap();
         said.map(|(room, from, words)| (room, by(from), words)).collect()
     }
 
     fn shows(&self, index: usize, room: Room) -> usize {
-        self.places[index].node.as_ref().unwrap().lines(room).count()
+        self.hosts[index].node.as_ref().unwrap().lines(room).count()
     }
 }
 
 const SECOND: Duration = Duration::from_secs(1);
 
 #[test]
-fn the_ends_of_a_line_write_to_one_another_and_the_middle_is_told_nothing() {
+fn direct_messages_cross_several_hops_without_notifying_the_forwarders() {
     let mut world = World::with_links(4, 0, in_a_line);
     world.run_until(SECOND, |_| false);
     let (first, last) = (world.peer(0), world.peer(3));
@@ -52,11 +52,14 @@ fn the_ends_of_a_line_write_to_one_another_and_the_middle_is_told_nothing() {
         let room = Room::Peer(other);
         [(room, 0, "are you there?".into()), (room, 3, "yes".into())]
     };
-    assert_eq!((world.told(0), world.told(3)), (lines(last).into(), lines(first).into()));
+    assert_eq!(
+        (world.lines_seen(0), world.lines_seen(3)),
+        (lines(last).into(), lines(first).into())
+    );
     let delivered = Notice::Delivered { id, to: last };
-    assert!(world.places[0].notices.contains(&delivered));
+    assert!(world.hosts[0].notices.contains(&delivered));
     for middle in [1, 2] {
-        assert_eq!(world.told(middle), []);
+        assert_eq!(world.lines_seen(middle), []);
         assert_eq!(
             world.shows(middle, Room::Peer(first)) + world.shows(middle, Room::Peer(last)),
             0
@@ -66,20 +69,20 @@ fn the_ends_of_a_line_write_to_one_another_and_the_middle_is_told_nothing() {
 }
 
 #[test]
-fn a_table_hears_who_sits_there_and_nobody_else_speaks() {
+fn only_seated_players_and_the_owner_can_post_at_a_table() {
     let mut world = World::with_links(4, 1, in_a_line);
     let room = Room::Table(TABLE);
     assert_eq!(world.say(3, room, "no table yet"), Err(Refusal::NotAtTable));
     let name = Text::new("table").unwrap();
-    world.do_it(0, Operation::OpenTable { name, rules: rules(), bank: Chips(1_000) });
+    world.execute(0, Operation::OpenTable { name, rules: rules(), bank: Chips(1_000) });
     assert_eq!(world.say(3, room, "not seated"), Err(Refusal::NotAtTable));
-    world.do_it(3, Operation::Sit { table: TABLE });
+    world.execute(3, Operation::Sit { table: TABLE });
     world.say(3, room, "hard eight!").unwrap();
     world.run_until(SECOND, |_| false);
     world.say(0, room, "good luck").unwrap();
     world.run_until(SECOND, |_| false);
     for index in 0..5 {
-        let heard = world.told(index);
+        let heard = world.lines_seen(index);
         assert_eq!(heard, [(room, 3, "hard eight!".into()), (room, 0, "good luck".into())]);
         assert_eq!(world.shows(index, room), 2);
     }

@@ -1,109 +1,170 @@
-//! A node's dice: one beacon for each dice key, and this validator's part in making the keys.
-//!
-//! Only final keys get a beacon: on another fork, the same name may be that of another key.
+//! Dice: routes coin shares and key generation records between peers, the chain, [`Beacons`] and
+//! the [`KeyGenerator`].
 
-use alloc::collections::{BTreeMap, BTreeSet};
+mod beacons;
+mod keygen;
+
 use alloc::vec::Vec;
-use core::time::Duration;
 
+use super::Node;
 use crate::beacon::generation::{BadRecord, SignedRecord, Step, Untrue};
-use crate::beacon::{self, Beacon, CoinShare, DiceKeyId, SealingSecret};
-use crate::block::{BlockHash, ValidatorIndex, View};
-use crate::chain::{Offence, RecordRefusal};
-use crate::consensus::{self, Message, Statement, Vote, Voters};
-use crate::event::{Fault, LinkId, Notice};
+use crate::beacon::{self, Beacon, CoinProof, CoinShare, DiceKeyId, SealingSecret};
+use crate::block::{BlockHash, Header, ValidatorIndex, View};
+use crate::chain::{Chain, Offence, RecordRefusal};
+use crate::consensus::{self, Message, Proposal, Statement, Vote, Voters};
+use crate::event::{Fault, LinkId};
+use crate::hooks::Flaw;
 use crate::identity::Epoch;
 use crate::mesh::Attempt;
 use crate::node::common::packet::{Agreement, Packet};
-use crate::node::{Node, OFFER_INTERVAL};
 use crate::time::Time;
+use beacons::Beacons;
+use keygen::KeyGenerator;
 
-/// The pause between two pieces of work on a key, for whatever else there is to do.
-const WORK_PAUSE: Duration = Duration::from_millis(1);
+/// The dice components, as the rest of the node sees them.
+#[derive(Debug)]
+pub(crate) struct DiceState {
+    config: beacon::Config,
+    beacons: Beacons,
+    keygen: KeyGenerator,
+}
 
-/// The cost of verifying a record, in signature checks: one signature and two proofs, and the
-/// group elements that grow with its size.
-fn verification_cost(signed: &SignedRecord) -> u64 {
-    3 + signed.size() as u64 / 512
+impl DiceState {
+    pub(super) fn new(config: beacon::Config) -> Self {
+        Self { config, beacons: Beacons::default(), keygen: KeyGenerator::default() }
+    }
+
+    pub(super) fn handle(&mut self, now: Time, input: beacon::Input) {
+        self.beacons.handle_all(now, input);
+    }
+
+    pub(super) fn poll(&mut self) -> Option<(DiceKeyId, beacon::Output)> {
+        self.beacons.poll()
+    }
+
+    pub(super) fn deadline(&self) -> Option<Time> {
+        self.beacon_deadline().into_iter().chain(self.keygen.deadline()).min()
+    }
+
+    pub(super) fn beacon_deadline(&self) -> Option<Time> {
+        self.beacons.deadline()
+    }
+
+    pub(super) const fn on_state_changed(&mut self) {
+        self.beacons.invalidate();
+    }
+
+    pub(super) fn has_coin_to_record(&self, chain: &Chain, tip: &BlockHash) -> bool {
+        self.beacons.has_coin_to_record(chain, tip)
+    }
+
+    pub(crate) fn coin_proofs(&self) -> Vec<CoinProof> {
+        self.beacons.coin_proofs()
+    }
+
+    #[cfg(feature = "simulation")]
+    pub(crate) const fn disable_key_generation(&mut self) {
+        self.keygen.disable();
+    }
 }
 
 impl Node {
-    /// Makes beacons for the keys of the final state that are in use or that rolls wait for,
-    /// and drops the others.
-    pub(crate) fn follow_keys(&mut self) {
-        let meta = self.chain.state().meta();
-        let epoch = meta.epoch;
-        let in_force = meta.dice_key.map(|version| DiceKeyId { epoch, version });
-        let mut wanted: BTreeSet<DiceKeyId> = self.pending().into_values().collect();
-        wanted.extend(in_force);
-        // These beacons have yet to be told that their rolls are settled.
-        wanted.extend(self.rolling.values());
-        self.beacons.retain(|key, _| wanted.contains(key));
-        for key in wanted {
-            if !self.beacons.contains_key(&key) {
-                let mut beacon = self.new_beacon(key);
-                if let Some(secret) = self.shares.remove(&key) {
-                    beacon.adopt(secret);
+    pub(super) fn update_beacons(&mut self) {
+        let (state, config) = (self.chain.state(), self.dice.config);
+        self.dice.beacons.update_keys(self.now, state, self.consensus.view(), |id| {
+            let key = state.dice_key(id.epoch, id.version).expect("the state keeps past keys");
+            let key = key.table_by(&self.hooks).expect("validated before it was activated");
+            let dealt = self.genesis.dealt().filter(|_| id.epoch == Epoch(0));
+            let secret = dealt.and_then(|dealt| {
+                let index = self.consensus.validators().index(&self.signer.peer())?;
+                dealt.open_share(index, &SealingSecret::of(self.signer.keypair())).ok()
+            });
+            let (network, release) = (self.chain.network(), self.genesis.dice_release);
+            let setup = beacon::Setup { network, epoch: id.epoch, key, secret, release, config };
+            Beacon::new(setup).with_hooks(self.hooks.clone())
+        });
+    }
+
+    pub(super) fn update_rolls(&mut self) {
+        let update = self.dice.beacons.update_rolls(self.now, self.chain.state());
+        let Some((is_changed, rolled)) = update else { return };
+        self.actions.notify_all(rolled);
+        if is_changed {
+            self.drain();
+        }
+        self.dice.beacons.prune_coins(self.consensus.finalized().view);
+    }
+
+    pub(super) fn on_beacon(&mut self, key: DiceKeyId, output: beacon::Output) {
+        match output {
+            beacon::Output::Release { view, share } => self.broadcast_share(view, key, share),
+            beacon::Output::Known { proof, coin } => {
+                self.chain.learn_coin(key, proof.view, coin);
+                self.actions.notify_all(self.dice.beacons.add_coin(
+                    self.chain.state(),
+                    proof,
+                    coin,
+                ));
+            }
+            beacon::Output::Blame { link, fault } => self.penalise_member(link, fault),
+            beacon::Output::Ask { view, times } => {
+                let held = self.dice.beacons.shares(key, view).into_iter().map(|(index, _)| index);
+                let request = Packet::AskShares { view, key, held: Voters::of(held) };
+                for link in request_targets(self.links_and_circuits(), view, times) {
+                    self.unicast(link, &request);
                 }
-                self.shares.retain(|other, _| other.epoch >= key.epoch);
-                beacon.handle(self.now, beacon::Input::Entered { view: self.consensus.view() });
-                self.beacons.insert(key, beacon);
             }
         }
     }
 
-    fn new_beacon(&self, id: DiceKeyId) -> Beacon {
-        let key = self.chain.state().dice_key(id.epoch, id.version);
-        let key = key.expect("every key that was in force is kept");
-        let key = key.table_by(&self.hooks);
-        let dealt = self.genesis.dealt().filter(|_| id.epoch == Epoch(0));
-        let secret = dealt.and_then(|dealt| {
-            let index = self.consensus.validators().index(&self.keypair.peer())?;
-            dealt.open_share(index, &SealingSecret::of(&self.keypair)).ok()
-        });
-        Beacon::new(beacon::Setup {
-            network: self.chain.network(),
-            epoch: id.epoch,
-            key: key.expect("checked before it came into force"),
-            secret,
-            release: self.genesis.dice_release,
-            config: self.beacon_config,
-        })
-        .with_hooks(self.hooks.clone())
-    }
-
-    /// The views whose rolls wait for their coin in the final state, with their dice keys.
-    pub(crate) fn pending(&self) -> BTreeMap<View, DiceKeyId> {
-        let pending = self.chain.state().meta().pending.iter();
-        let named = |roll: &crate::chain::PendingRoll| {
-            (roll.view, DiceKeyId { epoch: roll.epoch, version: roll.key_version })
-        };
-        pending.map(named).collect()
-    }
-
-    pub(crate) fn tell_beacons(&mut self, input: beacon::Input) {
-        for beacon in self.beacons.values_mut() {
-            beacon.handle(self.now, input);
+    /// Stores the coins first seen in a proposed block. When the leader gathers the votes, only the
+    /// leader receives their shares.
+    pub(super) fn learn_coins(&mut self) {
+        for (key, proof, coin) in self.chain.take_coins() {
+            let beacons = &mut self.dice.beacons;
+            if !beacons.has_coin(proof.view) {
+                beacons.handle(self.now, key, beacon::Input::Learned { view: proof.view });
+                self.actions.notify_all(beacons.add_coin(self.chain.state(), proof, coin));
+            }
         }
     }
 
-    pub(crate) fn tell_beacon(&mut self, key: DiceKeyId, input: beacon::Input) {
-        if let Some(beacon) = self.beacons.get_mut(&key) {
-            beacon.handle(self.now, input);
+    /// R1: attaches this node's coin share to its finalize vote for a block with rolls.
+    pub(super) fn attach_share(&mut self, message: Message) -> Agreement {
+        let has_rolls = |header: &&Header| header.commitments.has_rolls;
+        if self.hooks.has(Flaw::ShareOnNotarize)
+            && let Message::Vote(vote) | Message::Proposal(Proposal { vote, .. }) = &message
+            && let Statement::Notarize { view, block, .. } = vote.statement
+            && self.consensus.header(&block).filter(has_rolls).is_some()
+            && self.consensus.index().is_some()
+            && let Some((key, share)) =
+                self.dice.beacons.vote_for_rolls(self.now, &self.chain, view, &block)
+        {
+            self.broadcast_share(view, key, share);
+        }
+        if let Message::Vote(vote) = &message
+            && let Statement::Finalize { view, block } = vote.statement
+            && let Some(header) = self.consensus.header(&block).filter(has_rolls)
+        {
+            let view =
+                if self.hooks.has(Flaw::CoinByHeight) { View(header.height.0) } else { view };
+            let share = self.dice.beacons.vote_for_rolls(self.now, &self.chain, view, &block);
+            if let Some((key, share)) = share {
+                return Agreement::Finalize { vote: *vote, key, share };
+            }
+        }
+        Agreement::Consensus(message)
+    }
+
+    fn broadcast_share(&mut self, view: View, key: DiceKeyId, share: CoinShare) {
+        if let Some(index) = self.consensus.index() {
+            self.broadcast(&Packet::Share { view, key, index, share }, Attempt::default());
         }
     }
 
-    pub(crate) fn beacons_deadline(&self) -> Option<Time> {
-        self.beacons.values().filter_map(Beacon::deadline).min()
-    }
-
-    pub(crate) fn poll_beacons(&mut self) -> Option<(DiceKeyId, beacon::Output)> {
-        self.beacons.iter_mut().find_map(|(key, beacon)| Some((*key, beacon.poll()?)))
-    }
-
-    /// Gives a share to the beacon of its key. Returns whether the share is known to be valid, which
-    /// it never is if its key is not final here.
-    pub(crate) fn is_sound(
+    /// Passes a share to its beacon. Returns whether it is known to be valid, which requires its
+    /// key to be final here.
+    pub(super) fn verify_share(
         &mut self,
         key: DiceKeyId,
         link: LinkId,
@@ -111,18 +172,18 @@ impl Node {
         index: ValidatorIndex,
         share: CoinShare,
     ) -> bool {
-        self.tell_beacon(key, beacon::Input::Share { link, index, view, share });
-        let Some(beacon) = self.beacons.get(&key) else { return false };
-        let is_sound = beacon.vouches_for(view, index, &share);
-        if let Some(public) = beacon.public_key(index).filter(|_| is_sound) {
+        let input = beacon::Input::Share { link, index, view, share };
+        let Some(beacon) = self.dice.beacons.handle(self.now, key, input) else { return false };
+        let is_valid = beacon.vouches_for(view, index, &share);
+        if let Some(public) = beacon.public_key(index).filter(|_| is_valid) {
             self.chain.vouch(key, view, public, share);
         }
-        is_sound
+        is_valid
     }
 
-    /// A finalize vote came with a share of its view's coin. They are judged apart: a bad share does
-    /// not spoil the vote, and is the fault of the neighbour that relayed it, not of the voter.
-    pub(crate) fn on_finalize(
+    /// Handles a finalize vote with a coin share. They are verified separately: a bad share does
+    /// not invalidate the vote, and is the fault of the peer that relayed it, not of the voter.
+    pub(super) fn on_finalize(
         &mut self,
         link: LinkId,
         vote: Vote,
@@ -132,12 +193,12 @@ impl Node {
         let Statement::Finalize { view, .. } = vote.statement else {
             return self.penalise(link, Fault::Malformed);
         };
-        if !self.is_sound(key, link, view, vote.voter, share)
+        if !self.verify_share(key, link, view, vote.voter, share)
             && let Some(gossip) = &mut self.gossip
         {
-            let alone = Agreement::Consensus(Message::Vote(vote));
-            gossip.message = Packet::of_agreement(self.consensus.epoch(), alone).encode();
-            // Anybody can vary the share, so gossip cannot recognise the vote as a duplicate.
+            let without_share = Agreement::Consensus(Message::Vote(vote));
+            gossip.replace(&Packet::of_agreement(self.consensus.epoch(), without_share));
+            // Anyone can vary the share, so the mesh cannot recognise the vote as a duplicate.
             if self.consensus.is_counted(&vote) {
                 self.gossip = None;
             }
@@ -146,113 +207,49 @@ impl Node {
         self.consensus.handle(self.now, consensus::Input::Received { link, message });
     }
 
-    /// Sends a neighbour the shares of a coin that it lacks.
-    pub(crate) fn give_shares(&mut self, link: LinkId, view: View, key: DiceKeyId, held: &Voters) {
-        for (index, share) in self.known_shares(key, view) {
+    /// Sends a peer the shares of a coin that it lacks.
+    pub(super) fn serve_shares(&mut self, link: LinkId, view: View, key: DiceKeyId, held: &Voters) {
+        for (index, share) in self.dice.beacons.shares(key, view) {
             if !held.contains(index) {
                 self.unicast(link, &Packet::Share { view, key, index, share });
             }
         }
     }
 
-    pub(crate) fn known_shares(
-        &self,
-        key: DiceKeyId,
-        view: View,
-    ) -> Vec<(ValidatorIndex, CoinShare)> {
-        self.beacons.get(&key).map(|beacon| beacon.known_shares(view)).unwrap_or_default()
+    pub(super) fn schedule_key_generation(&mut self) {
+        self.dice.keygen.schedule(self.now, self.chain.state(), &self.signer);
     }
 
-    /// Whom to ask for shares after so many attempts: one neighbour, then two others, then four, and
-    /// in the end all. Each answers with all missing shares that it knows.
-    pub(crate) fn to_ask(&self, view: View, times: u32) -> Vec<LinkId> {
-        let links = self.mesh.peers().map(|known| known.link);
-        let mut links: Vec<LinkId> = links.chain(self.circuits.links()).collect();
-        let count = links.len().min(1 << times.min(16));
-        let first = (view.0 + (1 << times.min(16))) as usize % links.len().max(1);
-        links.rotate_left(first);
-        links.truncate(count);
-        links
-    }
-
-    /// R1: this node's share for the rolls in `block`, to be attached to the finalize vote that it is
-    /// about to send. `None` if their key is not final here yet; the share then leaves by R2.
-    pub(crate) fn vote_for_rolls(
-        &mut self,
-        view: View,
-        block: &BlockHash,
-    ) -> Option<(DiceKeyId, CoinShare)> {
-        let (key, hash) = self.chain.roll_key(block)?;
-        let known = self.chain.state().dice_key(key.epoch, key.version)?;
-        if known.hash() != hash {
-            return None;
-        }
-        let beacon = self.beacons.get_mut(&key)?;
-        beacon.handle(self.now, beacon::Input::Voted { view });
-        Some((key, beacon.attachment(view)?))
-    }
-
-    /// Schedules this validator's work on a dice key, if it has a part in making one.
-    pub(crate) fn expect_work(&mut self) {
-        self.follow_generations();
-        if !self.participants.is_empty() {
-            self.work_at.get_or_insert(self.now + WORK_PAUSE);
-        }
-    }
-
-    /// Does one piece of this validator's part in making a dice key, if it is time.
-    pub(crate) fn work_on_key(&mut self) {
-        if self.work_at.is_none_or(|at| at > self.now) {
-            return;
-        }
-        self.work_at = None;
-        // Done before this validator attests: once all have, the next block may make the key.
-        if self.chain.work_ahead() {
-            self.expect_work();
-            return;
-        }
-        let (chain, state) = (&self.chain, self.chain.state());
-        let generations = [state.generation(), state.next_generation()].into_iter().flatten();
-        let steps = generations.filter_map(|generation| {
-            let participant = self.participants.get_mut(&generation.epoch)?;
-            let index = participant.index();
-            let deals = |version, dealer| state.deal_in(generation.epoch, version, dealer);
-            let is_said = |kind| chain.is_said(generation, index, kind);
-            Some(participant.step(generation, &deals, is_said))
-        });
-        let step = { steps }.find(|step| !matches!(step, Step::Idle));
-        match step.unwrap_or(Step::Idle) {
+    pub(super) fn step_key_generation(&mut self) {
+        match self.dice.keygen.step(self.now, &mut self.chain) {
             Step::Idle => return,
             Step::Opened => {}
-            Step::Share(key, secret) => match self.beacons.get_mut(&key) {
-                Some(beacon) => beacon.adopt(secret),
-                None => _ = self.shares.insert(key, secret),
-            },
+            Step::Share(key, secret) => self.dice.beacons.add_secret(key, secret),
             Step::Say(signed) => {
-                // A validator that lost its journal may have published another record before.
+                // A validator that lost its journal may already have published a different record.
                 if self.chain.submit_record(signed.clone()).is_err() {
                     return;
                 }
                 self.broadcast(&Packet::KeyGeneration(signed), Attempt::default());
-                self.offer_at = self.offer_at.max(self.now + OFFER_INTERVAL);
+                self.pending.postpone_offer(self.now);
             }
         }
-        self.expect_work();
+        self.schedule_key_generation();
     }
 
-    /// This validator's records for a dice key that are pending.
-    pub(crate) fn own_records(&self) -> impl Iterator<Item = &SignedRecord> {
-        let participants = self.participants.iter();
-        participants.flat_map(|(epoch, it)| self.chain.records_of(*epoch, it.index()))
+    /// Returns this validator's key generation records that are not in a block yet.
+    pub(super) fn own_records(&self) -> impl Iterator<Item = &SignedRecord> {
+        self.dice.keygen.pending(&self.chain)
     }
 
-    pub(crate) fn on_record(&mut self, link: LinkId, signed: SignedRecord) {
-        let cost = verification_cost(&signed);
+    pub(super) fn on_record(&mut self, link: LinkId, signed: SignedRecord) {
+        // In signature checks: one signature, two proofs, and group elements in proportion to size.
+        let cost = 3 + signed.size() as u64 / 512;
         let outcome = self.chain.submit_record(signed);
         #[cfg(feature = "simulation")]
         crate::node::simulated::count_record(&outcome, &self.hooks.coverage);
         if !matches!(outcome, Ok(()) | Err(RecordRefusal::Known)) {
-            self.spend(link, cost);
+            self.charge(link, cost);
         }
         match outcome {
             Ok(()) | Err(RecordRefusal::Known) => self.relay(),
@@ -260,32 +257,35 @@ impl Node {
                 Untrue::Malformed(malformed) => self.penalise(link, malformed.into()),
                 Untrue::NotAMember => self.penalise(link, Fault::NotAValidator),
                 Untrue::BadSignature => self.penalise(link, Fault::BadSignature),
-                // This node may be an epoch behind: it takes the record when that is offered again.
-                Untrue::Epoch => self.forget(),
-                // It comes as evidence.
+                // This node may be an epoch behind.
+                Untrue::Epoch => self.allow_redelivery(),
+                // Reported as `RecordRefusal::Evidence` instead.
                 Untrue::BadDeal(..) => {}
             },
             Err(RecordRefusal::Evidence(evidence)) => {
                 let offence = evidence.offence;
                 self.on_bad_deal(evidence);
                 match offence {
-                    // An honest neighbour would not have relayed it.
+                    // An honest peer would not have relayed it.
                     Offence::BadDeal => self.penalise(link, Fault::Malformed),
-                    // A neighbour that has already excluded the dealer relays it unchecked.
+                    // A peer that has already excluded the dealer relays it unchecked.
                     Offence::FalseComplaint => {}
                     Offence::TwoDeals | Offence::WrongShare | Offence::TwoVotes => {}
                 }
             }
-            Err(RecordRefusal::Bad(BadRecord::Early)) => self.forget(),
-            // This node or the neighbour is behind: nobody's fault, and not relayed.
+            Err(RecordRefusal::Bad(BadRecord::Early)) => self.allow_redelivery(),
+            // This node or the peer is behind: no penalty, and no relaying.
             Err(RecordRefusal::Bad(_) | RecordRefusal::Occupied) => {}
         }
     }
+}
 
-    /// Reports a validator's misconduct, once for each validator.
-    pub(crate) fn accuse(&mut self, validator: ValidatorIndex, what: &'static str) {
-        if self.accused.insert(validator) {
-            self.notify(Notice::Evidence { validator, what });
-        }
-    }
+/// Selects the links to request shares from after `attempts` attempts: one, then two others, then
+/// four, and eventually all. Each peer responds with all the missing shares that it has.
+fn request_targets(mut links: Vec<LinkId>, view: View, attempts: u32) -> Vec<LinkId> {
+    let count = 1 << attempts.min(16);
+    let first = (view.0 + count) as usize % links.len().max(1);
+    links.rotate_left(first);
+    links.truncate(count as usize);
+    links
 }

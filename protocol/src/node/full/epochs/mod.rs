@@ -1,58 +1,57 @@
-//! A node's way from one epoch to the next (`docs/epochs.md`), and how nodes of different epochs and
-//! releases understand one another.
+//! Epoch changes (`docs/epochs.md`), and communication between nodes of different epochs and
+//! releases.
 //!
-//! Releases that know no epochs drop a link that says what they cannot read. So a node begins with a
-//! request that they can read and that nobody answers: [`GREETING`]. Only who has said it is sent what
-//! concerns later epochs than 0; the others are helped to the end of theirs.
+//! Releases without epochs close a link on a packet that they cannot decode. So a node starts with
+//! [`GREETING`], a request that they can decode and that nobody answers. Only peers that have sent
+//! it get messages of epochs after 0; the others are served up to the end of epoch 0.
 
-pub(crate) mod accusations;
+mod accusations;
 pub(crate) mod standing;
+pub(crate) mod tracker;
 
 use alloc::collections::BTreeSet;
-use alloc::format;
-use alloc::string::String;
 use alloc::vec::Vec;
 
-use crate::beacon::generation::{self, Generation, Participant};
-use crate::block::{Closing, Milestone, ValidatorIndex, View};
+use super::Node;
+use crate::beacon::generation;
+use crate::block::{Closing, Milestone, View};
 use crate::chain::{BadChange, Rejection, rules};
 use crate::consensus::{self, Decided, Message, Request};
-use crate::event::{CommandId, LinkId, Refusal};
+use crate::event::{CommandId, Fault, LinkId, Refusal};
 use crate::identity::{Epoch, PeerId};
 use crate::mesh;
-use crate::node::Node;
 use crate::node::common::packet::{Agreement, Packet};
 use crate::wire::Hash;
+pub(super) use tracker::Epochs;
 
-/// Views from here on are never reached. A request for a notarization of one says what its sender
-/// understands: 1 less for each step.
-const GREETINGS: u64 = u64::MAX - 255;
+/// Views from here on are never reached. A request for a notarization of one announces the sender's
+/// capabilities; each new capability level subtracts 1.
+const FIRST_GREETING_VIEW: u64 = u64::MAX - 255;
 
-/// What this program says: it understands [`Packet::InEpoch`].
-pub(crate) const GREETING: Message =
-    Message::Request(Request::Notarization { at_least: View(u64::MAX - 1) });
-
-/// How far a neighbour and this node have come with their greetings.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Greeting {
-    /// The neighbour's has arrived.
-    Received,
-    /// So has this node's: the neighbour has since sent its status in a later epoch.
-    Mutual,
-}
-
-const fn is_greeting(message: &Message) -> bool {
-    matches!(message, Message::Request(Request::Notarization { at_least }) if at_least.0 >= GREETINGS)
-}
+/// This release's greeting: it understands [`Packet::InEpoch`].
+const GREETING: Message = Message::Request(Request::Notarization { at_least: View(u64::MAX - 1) });
 
 impl Node {
-    /// The epoch in which this node is.
-    pub(crate) const fn epoch(&self) -> Epoch {
-        self.epoch
+    /// Starts a network that has no blocks with the newest rules, if a quorum of its validators
+    /// does the same. Has no effect on a network that has blocks.
+    pub const fn begin_with_newest_rules(&mut self) {
+        self.chain.want_newest_start();
     }
 
-    /// The owner wants the network to leave the first rules.
-    pub(crate) fn want_upgrade(&mut self) -> Result<CommandId, Refusal> {
+    /// Pins the start of the epoch in which this node's owner was invited.
+    ///
+    /// The node halts if it reaches that epoch by a different history, or already has. That would
+    /// mean that someone holds the keys of former validators.
+    pub fn expect_milestone(&mut self, milestone: Milestone) {
+        let newest = self.consensus.ended().map(|ended| &ended.end);
+        let past = self.chain.state().ends().chain(newest).filter_map(Decided::as_end);
+        if let Err(reason) = self.epochs.expect(milestone, past) {
+            self.actions.halt(reason);
+        }
+    }
+
+    /// Votes for the network to upgrade from the original rules.
+    pub(super) fn request_upgrade(&mut self) -> Result<CommandId, Refusal> {
         let refuse = |rejection| Err(Refusal::Rejected(rejection));
         if self.chain.state().council().is_some() {
             return refuse(Rejection::BadChange(BadChange::OldRules(rules::COUNCIL)));
@@ -68,189 +67,120 @@ impl Node {
         Ok(Hash::of("bitcraps 2026 upgrade", &self.chain.network()))
     }
 
-    /// Has a network without blocks begin with the newest rules, if a quorum of its validators does the
-    /// same. One that has blocks goes on as it is.
-    pub const fn begin_with_newest_rules(&mut self) {
-        self.chain.want_newest_start();
-    }
-
-    /// A link to another full node is up.
-    pub(crate) fn meet_node(&mut self, link: LinkId, peer: PeerId) {
+    /// Handles a new link or circuit to a member.
+    pub(super) fn on_member_up(&mut self, link: LinkId, peer: PeerId) {
         self.unicast(link, &Packet::Consensus(GREETING));
-        if self.epoch > Epoch(0) {
+        if self.epochs.current() > Epoch(0) {
             self.mesh.handle(self.now, mesh::Input::Quiet { link });
         }
         self.consensus.handle(self.now, consensus::Input::LinkUp { link, peer });
     }
 
-    /// The neighbour understands what concerns later epochs.
+    pub(super) fn on_member_down(&mut self, link: LinkId) {
+        self.consensus.handle(self.now, consensus::Input::LinkDown { link });
+        self.remove_sync_peer(link);
+        self.epochs.remove_link(link);
+    }
+
     fn on_greeting(&mut self, link: LinkId) {
-        if self.greeted.insert(link, Greeting::Received).is_some() || self.epoch == Epoch(0) {
-            return;
-        }
-        if let Some(peer) = self.peer_at(link) {
+        if self.epochs.on_greeting(link)
+            && let Some(peer) = self.peer_at(link)
+        {
             self.mesh.handle(self.now, mesh::Input::Loud { link });
-            // What was said to it before was held back.
+            // Makes consensus resend what was withheld.
             self.consensus.handle(self.now, consensus::Input::LinkUp { link, peer });
         }
     }
 
-    /// Greets a neighbour once more. On some links what is said once can be lost, and whoever does not know
-    /// that this node understands later epochs takes nothing of them from it.
-    pub(crate) fn greet_again(&mut self, link: LinkId) {
-        if self.epoch > Epoch(0) && self.greeted.get(&link) != Some(&Greeting::Mutual) {
+    /// Repeats the greeting until it is confirmed. Some links lose messages, and a peer that missed
+    /// it exchanges nothing of later epochs with this node.
+    pub(super) fn repeat_greeting(&mut self, link: LinkId) {
+        if self.epochs.needs_greeting(link) {
             self.unicast(link, &Packet::Consensus(GREETING));
         }
     }
 
-    /// A neighbour said something about agreement on blocks in this epoch.
-    pub(crate) fn on_agreement(&mut self, link: LinkId, epoch: Epoch, agreement: Agreement) {
-        if let Agreement::Consensus(message) = &agreement
-            && is_greeting(message)
-        {
-            return self.on_greeting(link);
+    /// Handles a peer's consensus packet for `epoch`.
+    pub(super) fn on_agreement(&mut self, link: LinkId, epoch: Epoch, agreement: Agreement) {
+        if let Agreement::Consensus(message) = &agreement {
+            if let Message::Request(Request::Notarization { at_least }) = message
+                && at_least.0 >= FIRST_GREETING_VIEW
+            {
+                return self.on_greeting(link);
+            }
+            if let Message::Status(_) = message {
+                self.epochs.on_status(link, epoch);
+            }
         }
-        if epoch > Epoch(0)
-            && matches!(agreement, Agreement::Consensus(Message::Status(_)))
-            && let Some(greeting) = self.greeted.get_mut(&link)
-        {
-            *greeting = Greeting::Mutual;
-        }
-        if epoch == self.consensus.epoch() {
-            return match agreement {
-                Agreement::Consensus(message) => {
-                    self.consensus.handle(self.now, consensus::Input::Received { link, message });
+        let input = if epoch == self.consensus.epoch() {
+            match agreement {
+                Agreement::Consensus(message) => consensus::Input::Received { link, message },
+                // It could not be expanded, so the mempool lacks some of its transactions.
+                Agreement::Compact(compact) if compact.is_consistent() => {
+                    consensus::Input::Proposed { link, headline: compact.headline }
                 }
-                Agreement::Compact(compact) => self.on_compact(link, compact),
+                Agreement::Compact(_) => return self.penalise(link, Fault::BadBlock),
                 Agreement::Finalize { vote, key, share } => {
-                    self.on_finalize(link, vote, key, share)
+                    return self.on_finalize(link, vote, key, share);
                 }
+            }
+        } else {
+            // Gossip of another epoch is relayed by the nodes in that epoch.
+            self.gossip = None;
+            let message = match agreement {
+                Agreement::Consensus(message) => message,
+                Agreement::Finalize { vote, .. } => Message::Vote(vote),
+                Agreement::Compact(compact) => Message::Vote(compact.headline.vote),
             };
-        }
-        // Gossip of another epoch is not relayed: whoever needs it hears it from others in there.
-        self.gossip = None;
-        let message = match agreement {
-            Agreement::Consensus(message) => message,
-            Agreement::Finalize { vote, .. } => Message::Vote(vote),
-            Agreement::Compact(compact) => Message::Vote(compact.headline.vote),
+            consensus::Input::ReceivedIn { link, epoch, message }
         };
-        self.consensus.handle(self.now, consensus::Input::ReceivedIn { link, epoch, message });
+        self.consensus.handle(self.now, input);
     }
 
-    /// Sends a neighbour a message of consensus, if it understands it.
-    pub(crate) fn tell_in_epoch(&mut self, link: LinkId, epoch: Epoch, message: Message) {
+    /// Sends a consensus message to a peer, if the peer can read it.
+    pub(super) fn send_in_epoch(&mut self, link: LinkId, epoch: Epoch, message: Message) {
         if matches!(message, Message::Status(_)) {
-            self.greet_again(link);
+            self.repeat_greeting(link);
         }
-        if epoch == Epoch(0) || self.greeted.contains_key(&link) {
+        if self.epochs.is_supported_by(link, epoch) {
             self.unicast(link, &Packet::of_agreement(epoch, Agreement::Consensus(message)));
         }
     }
 
-    /// Whoever invited this node's owner is in an epoch that began like this. If the node comes to that
-    /// epoch in another way, or has done so, it halts: then somebody holds the keys of former validators.
-    pub fn expect_milestone(&mut self, milestone: Milestone) {
-        let newest = self.consensus.ended().map(|ended| &ended.end);
-        let known = self.chain.state().ends().chain(newest).filter_map(Decided::as_end);
-        if { known }.any(|closing| milestone.contradicts(&closing)) {
-            return self.halt(milestone.contradiction());
-        }
-        self.milestone = Some(milestone);
-    }
-
-    /// What to tell people while this node has not come to the epoch in which it was invited.
-    pub(crate) fn is_on_its_way(&self) -> Option<String> {
-        let (Epoch(wanted), Epoch(present)) = (self.milestone?.epoch, self.epoch());
-        (present < wanted).then(|| {
-            format!(
-                "this node is in epoch {present}, and on its way to epoch {wanted} of its ticket"
-            )
-        })
-    }
-
-    /// The epoch is over.
-    pub(crate) fn on_ended(&mut self, end: Decided) {
-        let closing = end.as_end().expect("consensus has checked it");
-        self.snapshots.end_epoch();
+    pub(super) fn on_ended(&mut self, end: Decided) {
+        let closing = end.as_end().expect("consensus has verified the end");
+        self.sync.end_epoch();
         self.chain.end_epoch(end);
         self.enter_epoch(&closing);
-        self.hand_over_keys();
+        self.begin_key_handover();
     }
 
-    /// Takes up the validators of an epoch.
-    pub(crate) fn enter_epoch(&mut self, closing: &Closing) {
-        if closing.rules > rules::NEWEST {
-            return self.halt(format!(
-                "epoch {} has rules {}, and this program knows up to rules {}: install a newer one, \
-                 which goes on from here",
-                closing.epoch.0,
-                closing.rules,
-                rules::NEWEST
-            ));
+    /// Switches the components to the validators of a new epoch.
+    pub(super) fn enter_epoch(&mut self, closing: &Closing) {
+        if let Err(reason) = self.epochs.enter(closing) {
+            return self.actions.halt(reason);
         }
-        if let Some(milestone) = self.milestone.filter(|it| it.contradicts(closing)) {
-            return self.halt(milestone.contradiction());
-        }
-        self.epoch = closing.epoch;
-        self.accused.clear();
-        let validators = self.consensus.validators();
-        let (peers, faults): (Vec<PeerId>, _) = (closing.validators.to_vec(), validators.faults());
-        self.privacy.enter_epoch(closing.epoch, peers, faults);
-        self.tell_validators();
-        let links: Vec<LinkId> = self.mesh.peers().map(|known| known.link).collect();
-        // A stranger hears nothing of a private network that is not sealed.
-        let may_hear =
-            |link: &LinkId| self.greeted.contains_key(link) || self.privacy.is_stranger(*link);
-        let silent: Vec<LinkId> = links.into_iter().filter(|link| !may_hear(link)).collect();
-        for link in silent {
+        self.privacy.enter_epoch(closing, self.consensus.validators().faults());
+        self.update_mesh_validators();
+        // A non-member of a private network only gets sealed messages, which it does not decode.
+        let must_mute = |link: &LinkId| {
+            self.epochs.greeting(*link).is_none() && !self.privacy.is_stranger(*link)
+        };
+        for link in self.mesh.peers().map(|it| it.link).filter(must_mute).collect::<Vec<_>>() {
             self.mesh.handle(self.now, mesh::Input::Quiet { link });
         }
-        self.expect_work();
+        self.schedule_key_generation();
     }
 
-    /// Tells the mesh whom to stay linked with: this epoch's validators, and the next one's while they
-    /// prepare.
-    pub(crate) fn tell_validators(&mut self) {
-        let present = self.consensus.validators();
-        let mut peers: BTreeSet<PeerId> =
-            present.indexes().filter_map(|index| present.peer(index)).collect();
-        let next = self.chain.state().next_generation();
-        peers.extend(next.iter().flat_map(|next| next.members.iter().map(|member| member.peer)));
+    /// Makes the mesh stay connected to the current validators and, during a change, the next ones.
+    pub(super) fn update_mesh_validators(&mut self) {
+        let peers = self.current_and_next_validators();
         self.mesh.handle(self.now, mesh::Input::Validators { peers });
     }
 
-    /// This node's part in making the dice key of a generation, if it is a member and knows the rules
-    /// of its epoch.
-    pub(crate) fn part_in(&self, generation: &Generation) -> Option<ValidatorIndex> {
-        let state = self.chain.state();
-        let preparing = state.council().and_then(|council| council.preparing.as_ref());
-        let is_next = generation.epoch > state.meta().epoch;
-        if is_next && preparing.is_none_or(|next| next.rules > rules::NEWEST) {
-            return None;
-        }
-        let own = self.address.peer;
-        let at = generation.members.iter().position(|member| member.peer == own)?;
-        u16::try_from(at).ok().map(ValidatorIndex)
-    }
-
-    /// Begins to take part in what generations there are, and forgets those that are over.
-    pub(crate) fn follow_generations(&mut self) {
-        if !self.makes_keys {
-            return;
-        }
-        let state = self.chain.state();
-        let generations = [state.generation(), state.next_generation()].into_iter().flatten();
-        let parts: Vec<(Epoch, ValidatorIndex)> =
-            generations.filter_map(|it| Some((it.epoch, self.part_in(it)?))).collect();
-        let (network, keypair) = (self.chain.network(), &self.keypair);
-        self.participants.retain(|epoch, _| parts.iter().any(|(of, _)| of == epoch));
-        for (epoch, index) in parts {
-            let join = || Participant::new(network, index, keypair);
-            let participant = self.participants.entry(epoch).or_insert_with(join);
-            if participant.index() != index {
-                // Another change is being prepared.
-                *participant = join();
-            }
-        }
+    pub(super) fn current_and_next_validators(&self) -> BTreeSet<PeerId> {
+        let next =
+            self.chain.state().next_generation().into_iter().flat_map(|it| it.members.iter());
+        self.validator_peers().chain(next.map(|member| member.peer)).collect()
     }
 }

@@ -1,122 +1,103 @@
-//! Transactions on their way to the chain: those of the local player, and those of others.
+//! Pending transactions: routes those of the local player and of peers into the mempool, offers
+//! them again until they are final, and reports their results.
+
+mod tracker;
 
 use alloc::vec::Vec;
 
+use super::Node;
 use crate::block::Height;
 use crate::chain::{
-    Evicted, Nonce, NotAuthentic, Operation, Rejection, SignedTransaction, SubmitRefusal, TableId,
-    Transaction, TransactionId, VerifiedTransaction,
+    Evicted, NotAuthentic, Operation, Rejection, SignedTransaction, SubmitRefusal, TableId,
+    TransactionId, VerifiedTransaction,
 };
 use crate::event::{CommandId, Fault, LinkId, Notice, Refusal};
-use crate::identity::PeerId;
 use crate::light::Objection;
-use crate::mesh::{Attempt, Bucket, Rate};
+use crate::mesh::Attempt;
 use crate::node::common::packet::Packet;
+use crate::node::common::signer::EXPIRES_AFTER_BLOCKS;
 #[cfg(feature = "simulation")]
 use crate::node::simulated::Variant as _;
-use crate::node::{Config, EXPIRES_AFTER_BLOCKS, Node, OFFER_INTERVAL};
-use crate::rng::Rng;
 use crate::time::Time;
-use crate::wire::limits;
+pub(crate) use tracker::{CONGESTED_SHARE, Pending, admits};
 
-/// The fewest nonces that the first own transaction after a start leaves free. Others may still hold
-/// so many that the process before signed shortly before it ended. They wait for the missing ones for
-/// a few blocks only.
-const LEAST_NONCE_GAP: u64 = limits::NONCE_GAP / 4;
-
-/// The transactions that each client may have pending while the network is congested.
-pub(crate) const CONGESTED_SHARE: usize = 3;
-
-/// The cost to a link of an accusation that proves nothing, which takes long to find out.
-const FALSE_ACCUSATION: u64 = 50;
-
-/// A random gap, so that the first transactions after two starts in a row hardly ever meet.
-pub(crate) fn nonce_gap(rng: &mut Rng) -> u64 {
-    LEAST_NONCE_GAP + rng.below(LEAST_NONCE_GAP)
-}
-
-/// Rate limits for relaying transactions, in KiB rounded up. Eviction always makes room for more, so
-/// without them junk would spread freely, and neighbours would take this node for the flooder. What is
-/// not relayed is offered later, unless it is invalid.
-#[derive(Debug)]
-pub(crate) struct RelayLimits {
-    ready: Bucket,
-    deferred: Bucket,
-}
-
-impl RelayLimits {
-    pub(crate) const fn new(now: Time) -> Self {
-        Self {
-            ready: Bucket::new(now, Rate { burst: 8192, per_second: 4000 }),
-            deferred: Bucket::new(now, Rate { burst: 256, per_second: 32 }),
-        }
-    }
-
-    fn take(&mut self, now: Time, bytes: usize, is_ready: bool) -> bool {
-        let bucket = if is_ready { &mut self.ready } else { &mut self.deferred };
-        bucket.take(now, bytes.div_ceil(1024) as u64)
-    }
-}
+/// The maximum number of transactions in one offer.
+const OFFER_BATCH: usize = 64;
+/// The cost to a link of an accusation that proves nothing, which is slow to verify.
+const FALSE_ACCUSATION_COST: u64 = 50;
 
 impl Node {
-    pub(crate) fn sign(&self, operation: Operation) -> Result<VerifiedTransaction, Refusal> {
-        let nonce: Nonce = self
-            .chain
-            .next_nonce(&self.address.peer)
-            .ok_or(Refusal::Rejected(Rejection::NoAccount))?;
-        let nonce = Nonce(nonce.0.saturating_add(self.nonce_gap));
-        let (_, slot) = self.chain.finalized();
-        let expires = Height(slot.height.0.saturating_add(EXPIRES_AFTER_BLOCKS));
-        let transaction = Transaction { sender: self.address, nonce, expires, operation };
-        Ok(transaction.sign(&self.keypair, self.chain.network()))
+    /// Returns this node's own pending transactions, each with a no-op that can be submitted to
+    /// cancel it. Whichever of the two becomes final first excludes the other.
+    pub fn withdrawals(&self) -> Vec<(TransactionId, SignedTransaction)> {
+        let own = self.signer.peer();
+        self.chain.waiting_of(&own).filter_map(|it| self.signer.withdrawal(it)).collect()
     }
 
-    /// Takes a transaction of the local player, or refuses it. It is never evicted, so that
-    /// [`Notice::Failed`] always means that it cannot become final.
-    pub(crate) fn submit_transaction(
-        &mut self,
-        transaction: VerifiedTransaction,
-    ) -> Result<CommandId, Refusal> {
-        let is_own = transaction.transaction().sender.peer == self.address.peer;
-        // The nonce window limits this node's own account, so it is not refused for congestion.
-        let own = self.chain.waiting_of(&self.address.peer).count();
-        let pending = if is_own { 0 } else { self.commands.len().saturating_sub(own) };
-        if !self.admits(transaction.transaction(), pending) {
+    /// Signs `operation` with the next free nonce without submitting it, so that a driver can store
+    /// it before [`Command::Submit`](crate::event::Command::Submit). It expires after `lifetime`
+    /// blocks. The nonce is not reserved.
+    ///
+    /// # Errors
+    ///
+    /// Fails if this node has no account.
+    pub fn presign(
+        &self,
+        operation: Operation,
+        lifetime: u64,
+    ) -> Result<SignedTransaction, Refusal> {
+        let nonce = self.pending.next_nonce(&self.chain, &self.signer.peer());
+        let nonce = nonce.ok_or(Rejection::NoAccount)?;
+        Ok(self.signer.sign(operation, nonce, self.header().height, lifetime).signed().clone())
+    }
+
+    /// Returns whether a transaction is in this node's mempool.
+    pub fn is_waiting(&self, id: &TransactionId) -> bool {
+        self.chain.contains(id)
+    }
+
+    pub(crate) fn sign(&self, operation: Operation) -> Result<VerifiedTransaction, Refusal> {
+        let nonce = self.pending.next_nonce(&self.chain, &self.signer.peer());
+        let (nonce, height) = (nonce.ok_or(Rejection::NoAccount)?, self.chain.finalized().1.height);
+        Ok(self.signer.sign(operation, nonce, height, EXPIRES_AFTER_BLOCKS))
+    }
+
+    /// Submits a transaction for the local player. It is never evicted, so [`Notice::Failed`]
+    /// always means that it cannot become final.
+    pub(super) fn submit_local(&mut self, new: VerifiedTransaction) -> Result<CommandId, Refusal> {
+        let (own, sender) = (self.signer.peer(), new.transaction().sender.peer);
+        if !self.pending.admits_local(&self.chain, &own, new.transaction()) {
             return Err(Refusal::MempoolFull);
         }
-        let id = self.pass_on(transaction)?;
+        let id = self.publish(new)?;
         self.chain.pin(&id);
-        self.commands.insert(id);
-        if is_own {
-            self.nonce_gap = 0;
+        self.pending.add_command(id);
+        if sender == own {
+            self.pending.clear_nonce_gap();
         }
         Ok(id)
     }
 
-    /// Whether to accept a transaction from a client that has `pending` ones here. Overload is refused
-    /// where it enters the network, so that relays have room for everything that was accepted.
-    pub(crate) fn admits(&self, transaction: &Transaction, pending: usize) -> bool {
-        let is_crowding = self.chain.is_congested() && pending >= CONGESTED_SHARE;
-        self.chain.has_room(transaction)
-            && (!is_crowding || self.chain.bypasses_congestion(transaction))
-    }
-
-    /// Adds a transaction to the pending ones and tells it to everybody, or refuses it.
-    pub(crate) fn pass_on(
-        &mut self,
-        transaction: VerifiedTransaction,
-    ) -> Result<TransactionId, Refusal> {
-        self.try_out(&transaction)?;
-        if !self.may_open(&transaction) {
+    /// Adds a client's transaction to the mempool and broadcasts it.
+    pub(super) fn publish(&mut self, new: VerifiedTransaction) -> Result<TransactionId, Refusal> {
+        // Refuse what would fail after the pending transactions, unless it is merely too early.
+        let tip = self.consensus.tip().hash;
+        let base = if self.chain.knows(&tip) { tip } else { self.chain.finalized().0 };
+        if let Err(rejection) = self.chain.trial(&base, self.wall_clock(), &new)
+            && !rejection.is_early()
+        {
+            return Err(Refusal::Rejected(rejection));
+        }
+        if !self.pending.may_open(self.now, &self.chain, &new) {
             return Err(Refusal::TooManyTables);
         }
-        let (id, signed) = (transaction.id(), transaction.signed().clone());
+        let (id, signed) = (new.id(), new.signed().clone());
         // Later transactions must not keep postponing the offer of earlier ones.
-        if !self.has_something_to_offer() {
-            self.offer_at = self.offer_at.max(self.now + OFFER_INTERVAL);
+        if self.offer_deadline().is_none() {
+            self.pending.postpone_offer(self.now);
         }
-        match self.chain.submit(transaction) {
-            Ok(displaced) => self.displace(id, displaced),
+        match self.chain.submit(new) {
+            Ok(displaced) => self.on_displaced(id, displaced),
             Err(SubmitRefusal::Known) => {}
             Err(SubmitRefusal::Rejected(rejection)) => return Err(Refusal::Rejected(rejection)),
             Err(SubmitRefusal::Full) => return Err(Refusal::MempoolFull),
@@ -125,131 +106,157 @@ impl Node {
         Ok(id)
     }
 
-    /// Refuses what the chain would reject after everything that is pending. What is only too early
-    /// may wait.
-    fn try_out(&self, transaction: &VerifiedTransaction) -> Result<(), Refusal> {
-        let tip = self.consensus.tip().hash;
-        let on = if self.chain.knows(&tip) { tip } else { self.chain.finalized().0 };
-        match self.chain.trial(&on, self.wall_clock(), transaction) {
-            Err(rejection) if !rejection.is_early() => Err(Refusal::Rejected(rejection)),
-            Err(_) | Ok(()) => Ok(()),
-        }
-    }
-
-    /// A neighbour sent a transaction.
-    pub(crate) fn on_transaction(&mut self, link: LinkId, signed: SignedTransaction) {
-        if self.gossip.is_none() && self.light_links.contains_key(&link) {
+    pub(super) fn on_transaction(&mut self, link: LinkId, signed: SignedTransaction) {
+        if self.is_from_light_node(link) {
             return self.on_submission(link, signed);
         }
         if self.chain.vouches_for(&signed) {
             return self.relay();
         }
         if signed.read().is_ok_and(|claimed| !self.chain.has_room(&claimed)) {
-            return self.forget();
+            return self.allow_redelivery();
         }
-        let transaction = match self.chain.verify(signed) {
-            Ok(transaction) => transaction,
-            Err(NotAuthentic::Malformed(malformed)) => {
-                return self.penalise(link, malformed.into());
-            }
-            Err(NotAuthentic::BadSignature) => {
-                return self.penalise(link, Fault::ForgedTransaction);
-            }
-        };
-        // Nobody's fault; it is offered again when there is room.
-        if !self.may_open(&transaction) {
-            self.forget();
-            return self.spend(link, 1);
+        let Some(transaction) = self.authenticate(link, signed) else { return };
+        // No penalty: it is offered again, and accepted once the rate limit allows.
+        if !self.pending.may_open(self.now, &self.chain, &transaction) {
+            self.allow_redelivery();
+            return self.charge(link, 1);
         }
         let (id, sender) = (transaction.id(), transaction.transaction().sender.peer);
         if let Some(gossip) = &mut self.gossip {
-            gossip.author = Some(sender);
+            gossip.set_author(sender);
         }
         let size = transaction.signed().size();
         match self.chain.submit_relayed(transaction) {
             Ok(displaced) => {
-                self.displace(id, displaced);
-                if self.relay_limits.take(self.now, size, self.chain.is_ready(&sender)) {
+                self.on_displaced(id, displaced);
+                if self.pending.may_relay(self.now, size, self.chain.is_ready(&sender)) {
                     self.relay();
                 }
             }
             Err(SubmitRefusal::Known) => self.relay(),
             Err(SubmitRefusal::Rejected(Rejection::NotProved)) => {
-                self.spend(link, FALSE_ACCUSATION)
+                self.charge(link, FALSE_ACCUSATION_COST);
             }
-            // The transaction is stale, or this node is behind: nobody's fault, and not relayed.
-            Err(SubmitRefusal::Rejected(rejection)) if !rejection.may_pass() => self.spend(link, 1),
-            Err(SubmitRefusal::Rejected(_) | SubmitRefusal::Full) => self.forget(),
+            // The transaction is stale, or this node is behind: no penalty, and no relaying.
+            Err(SubmitRefusal::Rejected(why)) if !why.may_pass() => self.charge(link, 1),
+            Err(SubmitRefusal::Rejected(_) | SubmitRefusal::Full) => self.allow_redelivery(),
         }
     }
 
-    /// A transaction has taken the place of another. One that was taken back may still become final,
-    /// because others hold it, so the player hears of its end once the nonce is used.
-    fn displace(&mut self, by: TransactionId, displaced: Option<(TransactionId, Rejection)>) {
+    /// Verifies a transaction's signature, and penalises the link if that fails.
+    pub(super) fn authenticate(
+        &mut self,
+        link: LinkId,
+        signed: SignedTransaction,
+    ) -> Option<VerifiedTransaction> {
+        let fault = match self.chain.verify(signed) {
+            Ok(transaction) => return Some(transaction),
+            Err(NotAuthentic::Malformed(malformed)) => malformed.into(),
+            Err(NotAuthentic::BadSignature) => Fault::ForgedTransaction,
+        };
+        self.penalise(link, fault);
+        None
+    }
+
+    /// Handles the replacement of a pending transaction. A withdrawn one may still become final,
+    /// because peers hold it, so its result is reported only once its nonce is used.
+    fn on_displaced(&mut self, by: TransactionId, displaced: Option<(TransactionId, Rejection)>) {
         match displaced {
             Some((id, Rejection::Withdrawn)) => {
-                if self.commands.contains(&id) {
+                if self.pending.add_withdrawal(by, id) {
                     self.chain.pin(&by);
-                    self.withdrawn.insert(by, id);
                 }
             }
-            other => self.failed(other),
+            other => self.report_failed(other),
         }
     }
 
-    /// A transaction is final, or can no longer become final: the one in whose place it stands has
-    /// failed, unless that became final itself.
-    pub(crate) fn end_withdrawal(&mut self, by: &TransactionId) {
-        if let Some(id) = self.withdrawn.remove(by) {
-            self.failed([(id, Rejection::Withdrawn)]);
+    /// Returns when to offer next, if there are pending transactions or key generation records.
+    pub(super) fn offer_deadline(&self) -> Option<Time> {
+        let has_pending = self.chain.mempool_len() > 0 || self.own_records().next().is_some();
+        has_pending.then(|| self.pending.offer_at())
+    }
+
+    /// Offers pending transactions and this validator's key generation records again, because a
+    /// peer may not have been connected when they were first sent.
+    pub(super) fn reoffer_pending(&mut self) {
+        if self.offer_deadline().is_none_or(|at| self.now < at) {
+            return;
+        }
+        let mut links = self.links_and_circuits();
+        links.retain(|link| !self.sync.is_light_link(*link) && !self.privacy.is_stranger(*link));
+        self.pending.back_off(self.now, links.len());
+        links.into_iter().for_each(|link| self.repeat_greeting(link));
+        for signed in self.own_records().cloned().collect::<Vec<_>>() {
+            self.reoffer(&Packet::KeyGeneration(signed), Some(self.signer.peer()));
+        }
+        for transaction in self.chain.offer(OFFER_BATCH) {
+            let author = transaction.transaction().sender.peer;
+            self.reoffer(&Packet::Transaction(transaction.signed().clone()), Some(author));
+        }
+        self.drain();
+    }
+
+    /// Reports the transactions that a final block executed, each with any table that it opened,
+    /// and those that it invalidated.
+    pub(super) fn resolve_transactions(
+        &mut self,
+        height: Height,
+        executed: impl Iterator<Item = (TransactionId, Option<TableId>)>,
+        dropped: Vec<(TransactionId, Rejection)>,
+    ) {
+        let mut resolved = Vec::new();
+        for (id, table) in executed {
+            self.report_final_to_clients(&id);
+            if let Some(entry) = table.and_then(|table| self.chain.state().table(table)) {
+                self.pending.charge_opening(self.now, &entry.owner);
+            }
+            if self.pending.remove_command(&id) {
+                self.notify(Notice::Done { id, height, table });
+            }
+            resolved.push(id);
+        }
+        resolved.extend(dropped.iter().map(|(id, _)| *id));
+        self.report_failed(dropped);
+        // Once a no-op is resolved, the command that it replaced has failed, unless that is final.
+        for no_op in resolved {
+            let replaced = self.pending.remove_withdrawal(&no_op);
+            self.report_failed(replaced.map(|id| (id, Rejection::Withdrawn)));
+        }
+        let stuck = self.chain.evict_stuck();
+        self.report_evicted(stuck);
+    }
+
+    /// Reports the pending transactions that the jump to a downloaded state has made obsolete.
+    pub(super) fn resolve_skipped(&mut self) {
+        for (id, rejection) in self.chain.drop_skipped() {
+            let ids = [Some(id), self.pending.remove_withdrawal(&id)].into_iter().flatten();
+            self.report_failed(ids.map(|id| (id, rejection.clone())));
         }
     }
 
-    /// Tells the player which of their commands were dropped, and why.
-    pub(crate) fn failed(&mut self, dropped: impl IntoIterator<Item = (TransactionId, Rejection)>) {
+    /// Reports dropped transactions to the local player and to light nodes.
+    fn report_failed(&mut self, dropped: impl IntoIterator<Item = (TransactionId, Rejection)>) {
         for (id, rejection) in dropped {
-            self.report_dropped(&id, &Objection::Rejected(rejection.clone()));
-            if self.commands.remove(&id) {
+            self.report_dropped_to_clients(&id, &Objection::Rejected(rejection.clone()));
+            if self.pending.remove_command(&id) {
                 self.notify(Notice::Failed { id, rejection });
             }
         }
     }
 
-    /// Tells light nodes of evicted transactions, and lets the mesh deliver them again later.
-    pub(crate) fn report_evicted(&mut self, evicted: Vec<Evicted>) {
+    /// Reports evicted transactions to light nodes, and lets the mesh deliver them again.
+    pub(super) fn report_evicted(&mut self, evicted: Vec<Evicted>) {
         for Evicted { transaction, rejection } in evicted {
             #[cfg(feature = "simulation")]
             rejection.iter().for_each(|why| why.count(&self.hooks.coverage));
             // Released light nodes ignore `MempoolFull` for a transaction that was accepted.
             let objection = Objection::Rejected(rejection.unwrap_or(Rejection::NoRoom));
-            self.report_dropped(&transaction.id(), &objection);
+            self.report_dropped_to_clients(&transaction.id(), &objection);
             let packet = Packet::Transaction(transaction.signed().clone());
             let message = self.seal_gossip(None, packet.traits().lane, packet.encode());
             self.mesh.discard(self.now, message);
         }
     }
-
-    /// Whether a transaction's sender may open one more table after those that are pending. Always
-    /// true if the transaction opens none.
-    fn may_open(&mut self, transaction: &VerifiedTransaction) -> bool {
-        let Some(opener) = opener(transaction) else { return true };
-        let pending = self.chain.waiting_of(&opener);
-        let openings = pending.filter(|it| self::opener(it).is_some()).count();
-        let costs = Config::OPENING_COSTS * (openings as u64 + 1);
-        self.openings.affords(self.now, &opener, costs)
-    }
-
-    /// Charges a table's owner for opening it, whichever node took the transaction in.
-    pub(crate) fn count_opening(&mut self, table: TableId) {
-        let opened = self.chain.state().table(table);
-        if let Some(owner) = opened.map(|entry| entry.owner) {
-            self.openings.charge(self.now, &owner, Config::OPENING_COSTS);
-        }
-    }
-}
-
-/// The sender, if the transaction opens a table.
-fn opener(transaction: &VerifiedTransaction) -> Option<PeerId> {
-    let Transaction { sender, operation, .. } = transaction.transaction();
-    matches!(operation, Operation::OpenTable { .. }).then_some(sender.peer)
 }

@@ -1,7 +1,7 @@
 //! The member list for the next key of a private network.
 //!
-//! The list of the current key is carried over. Having an account does not make a key a member:
-//! a newcomer is added only if its first chips came from a member that stays. The chain cannot tell a
+//! The list of the current key is carried over. Having an account does not make a key a member: a
+//! newcomer is added only if its first chips came from a member that stays. The chain cannot tell a
 //! guest from a second key, so excluding a member also excludes everybody that member brought in,
 //! unless they are named.
 
@@ -9,13 +9,12 @@ use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
 use crate::block::Height;
-use crate::chain::{Body, Operation, State, Transaction};
+use crate::chain::{Body, Genesis, Operation, State, Transaction};
 use crate::consensus::Block;
 use crate::craps::Chips;
 use crate::identity::PeerId;
-use crate::keyring::NoRotation;
+use crate::keyring::{Keyring, NoRotation};
 use crate::ledger::{Account, Nonce};
-use crate::node::Node;
 
 /// An index of who first funded each account, built from consecutive final blocks.
 ///
@@ -37,7 +36,8 @@ struct Origin {
     height: Height,
     /// The sum of all transfers to the account.
     received: Chips,
-    /// The payee, if the account's first transaction passed on its whole balance, as a ticket's does.
+    /// The payee, if the account's first transaction passed on its whole balance, as a ticket's
+    /// does.
     forwarded_to: Option<PeerId>,
 }
 
@@ -57,7 +57,7 @@ pub struct MemberChanges {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Membership {
-    /// It validates, or is about to.
+    /// It is a current or an incoming validator.
     Validator,
     /// It is on the current list, or had an account before there was a list.
     Listed,
@@ -67,7 +67,7 @@ pub enum Membership {
     InvitedBy(PeerId),
     /// The operator excluded it.
     Excluded,
-    /// It was left out of an earlier key.
+    /// It was excluded from an earlier key.
     ExcludedEarlier,
     /// It may be a second key of this non-member, who funded it or used it to receive chips.
     LinkedTo(PeerId),
@@ -91,14 +91,14 @@ pub struct Roster {
 }
 
 impl Membership {
-    /// Whether it receives the key.
+    /// Returns whether it receives the key.
     pub const fn is_member(self) -> bool {
         matches!(self, Self::Validator | Self::Listed | Self::Added | Self::InvitedBy(_))
     }
 }
 
 impl Sponsors {
-    /// An empty index that continues from `state`, the state at `height`.
+    /// Creates an empty index that continues from `state`, the state at `height`.
     pub fn starting_at(height: Height, state: &State) -> Self {
         Self {
             start: height,
@@ -149,46 +149,27 @@ impl Sponsors {
     }
 }
 
-impl Node {
-    /// The basis for the next member list.
-    ///
-    /// # Errors
-    ///
-    /// If the network is not private.
-    pub fn roster(&self) -> Result<Roster, NoRotation> {
-        let keyring = self.privacy.keyring();
+impl Roster {
+    pub(super) fn new(
+        keyring: &Keyring,
+        sponsors: &Sponsors,
+        genesis: &Genesis,
+        state: &State,
+        validators: BTreeSet<PeerId>,
+    ) -> Result<Self, NoRotation> {
         let key = keyring.key().ok_or(NoRotation::NotPrivate)?;
-        let (state, present) = (self.chain.state(), self.consensus.validators());
-        let next = state.next_generation().into_iter().flat_map(|next| next.members.iter());
-        let validators = present.indexes().filter_map(|index| present.peer(index));
-        Ok(Roster {
+        Ok(Self {
             state: state.clone(),
-            sponsors: self.privacy.sponsors.clone(),
-            founders: self.genesis.allocations.iter().map(|(address, _)| address.peer).collect(),
-            validators: validators.chain(next.map(|member| member.peer)).collect(),
+            sponsors: sponsors.clone(),
+            founders: genesis.allocations.iter().map(|(address, _)| address.peer).collect(),
+            validators,
             is_first_key: key.version() == 0,
             listed: keyring.members().into_iter().flatten().collect(),
             listed_at: key.listed_at(),
         })
     }
 
-    /// Restarts the sponsor index from the final state, whose blocks this node has not executed.
-    pub(crate) fn reset_sponsors(&mut self) {
-        if self.is_private() {
-            let height = self.chain.finalized().1.height;
-            self.privacy.sponsors = Sponsors::starting_at(height, self.chain.state());
-        }
-    }
-
-    pub(crate) fn note_sponsors(&mut self, block: &Block) {
-        if self.is_private() {
-            self.privacy.sponsors.note(block);
-        }
-    }
-}
-
-impl Roster {
-    /// The final state that it was taken from.
+    /// The finalized state that the roster was created from.
     pub const fn state(&self) -> &State {
         &self.state
     }
@@ -204,14 +185,15 @@ impl Roster {
         self.sponsors.untraced.is_subset(&self.founders)
     }
 
-    /// Uses an index that the driver built from older blocks, if it reaches [`height`](Self::height).
+    /// Uses an index that the driver built from older blocks, if it reaches
+    /// [`height`](Self::height).
     pub fn trace(&mut self, sponsors: &Sponsors) {
         if sponsors.height >= self.height() {
             self.sponsors = sponsors.clone();
         }
     }
 
-    /// Decides on every account, listed member and named key.
+    /// Determines the membership of every account, listed member and named key.
     pub fn plan(&self, changes: &MemberChanges) -> BTreeMap<PeerId, Membership> {
         let Sponsors { untraced, origins, order, .. } = &self.sponsors;
         // An earlier release listed every account, so its list is no older than the newest of them.
@@ -307,7 +289,7 @@ impl Planner<'_> {
         }
         let (inviter, invited_at) =
             match sponsors.origins.get(&origin.sponsor).filter(|_| has_ticket) {
-                // A redeemed ticket's key is in the hands of its redeemer.
+                // The redeemer holds a redeemed ticket's key.
                 Some(Origin { forwarded_to: Some(holder), .. }) if holder != peer => {
                     (*holder, origin.height)
                 }
@@ -354,7 +336,8 @@ impl Planner<'_> {
         !(self.is_vetted(peer) && is_payee_welcome)
     }
 
-    /// Whether it is on a list that left out used tickets, which those of earlier releases did not.
+    /// Whether it is on a list that omits redeemed tickets, which lists from earlier releases
+    /// include.
     fn is_vetted(&self, peer: &PeerId) -> bool {
         self.roster.listed_at.is_some() && self.roster.listed.contains(peer)
     }

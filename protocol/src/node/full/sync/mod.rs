@@ -1,6 +1,259 @@
-//! Snapshots, recovery, and serving light nodes.
+//! State synchronisation: [`Snapshots`] and their download by the [`Fetcher`], recovery from the
+//! journal (`recovery.rs`), and serving light nodes (`serve_light.rs`).
 
-pub(crate) mod proofs;
-pub(crate) mod recovery;
+mod clients;
+mod fetcher;
+mod proofs;
+mod recovery;
+mod serve_light;
 pub(crate) mod snapshots;
-pub(crate) mod submissions;
+
+use alloc::vec::Vec;
+use core::cmp::Ordering;
+
+use super::Node;
+use crate::block::{BlockHash, Header, Height};
+use crate::chain::{Offer, PartAnswer, PartId, Slot, State, download};
+use crate::consensus::{self, Block, Certified, Decided, Finalization};
+use crate::event::{Fault, LinkId, Notice};
+use crate::hooks::Hooks;
+use crate::identity::{NetworkId, PeerId};
+use crate::node::common::packet::{Packet, READS_SLICES};
+use crate::receipt::Rolls;
+use crate::time::Time;
+use clients::LightClients;
+use fetcher::Fetcher;
+use proofs::ProofCache;
+pub use snapshots::SnapshotConfig;
+use snapshots::{Snapshots, records};
+
+/// The synchronisation components, as the rest of the node sees them.
+#[derive(Debug)]
+pub(crate) struct StateSync {
+    snapshots: Snapshots,
+    fetcher: Fetcher,
+    proofs: ProofCache,
+    clients: LightClients,
+}
+
+impl StateSync {
+    pub(super) fn new(
+        config: SnapshotConfig,
+        network: NetworkId,
+        founders: Vec<PeerId>,
+        hooks: Hooks,
+    ) -> Self {
+        let (snapshots, fetcher) = (Snapshots::new(config), Fetcher::new(config, network, hooks));
+        Self { snapshots, fetcher, proofs: ProofCache::new(founders), clients: Default::default() }
+    }
+
+    pub(crate) fn deadline(&self) -> Option<Time> {
+        self.fetcher.deadline()
+    }
+
+    pub(super) const fn request_snapshot(&mut self) {
+        self.snapshots.request();
+    }
+
+    pub(super) const fn newest_snapshot(&self) -> Option<Height> {
+        self.snapshots.newest()
+    }
+
+    pub(super) fn is_light_link(&self, link: LinkId) -> bool {
+        self.clients.contains(link)
+    }
+
+    pub(super) fn on_decided(&mut self, decided: &Decided) {
+        self.snapshots.on_decided(decided);
+    }
+
+    /// Records a final block, which has this `hash` and leads to `state`.
+    pub(super) fn on_finalized(
+        &mut self,
+        block: &Block,
+        hash: &BlockHash,
+        finalization: Option<&Finalization>,
+        state: &State,
+    ) {
+        self.snapshots.on_state(hash, state);
+        self.proofs.add_block(&block.header, &block.body, finalization, state);
+        self.proofs.add_transactions(block.header.height, &block.body);
+    }
+
+    pub(super) fn end_epoch(&mut self) {
+        self.snapshots.end_epoch();
+        self.fetcher.end_epoch();
+    }
+
+    #[cfg(test)]
+    pub(crate) fn headers_above(&self, height: Height) -> Option<crate::light::Trail> {
+        self.proofs.headers_above(height)
+    }
+
+    #[cfg(test)]
+    pub(crate) fn replace_snapshots(&mut self, snapshots: Snapshots) {
+        self.snapshots = snapshots;
+    }
+}
+
+impl Node {
+    /// Returns the proofs of the most recent rolls.
+    pub const fn rolls(&self) -> &Rolls {
+        self.sync.proofs.rolls()
+    }
+
+    /// Persists a completed snapshot, starts a requested one, and drives the download.
+    pub(super) fn update_snapshots(&mut self) {
+        if let Some((certified, state)) = self.sync.snapshots.take_complete() {
+            let parts = records(certified.header.hash(), &state);
+            let input = consensus::Input::Snapshot { certified: certified.clone(), parts };
+            self.consensus.handle(self.now, input);
+            self.sync.snapshots.insert(certified, state);
+        }
+        if self.sync.snapshots.start_requested() {
+            self.consensus.handle(self.now, consensus::Input::BaseWanted);
+        }
+        if self.sync.fetcher.update(self.now, &self.consensus) {
+            self.consensus.handle(self.now, consensus::Input::Fetching(false));
+        }
+        if self.sync.fetcher.has_timed_out(self.now) {
+            self.drive_download(download::Input::Tick);
+        }
+        if self.sync.fetcher.is_active() {
+            for link in self.sync.fetcher.request_offers(self.now, self.links_and_circuits()) {
+                self.unicast(link, &Packet::AskSnapshot);
+            }
+            self.drain();
+        }
+    }
+
+    pub(super) fn serve_snapshot(&mut self, link: LinkId) {
+        // A release without epochs would treat a later epoch's signatures as forged.
+        let is_readable = |it: &&Certified| self.epochs.is_supported_by(link, it.header.epoch);
+        if let Some(certified) = self.sync.snapshots.offer().filter(is_readable) {
+            self.respond(link, &Packet::Snapshot(certified.clone()));
+        }
+    }
+
+    pub(super) fn serve_part(&mut self, link: LinkId, block: BlockHash, id: PartId) {
+        if !id.is_sound() {
+            return self.penalise(link, Fault::Malformed);
+        }
+        if (Packet::AskPart { block, part: id }) == READS_SLICES {
+            return self.sync.snapshots.add_slice_reader(link);
+        }
+        let (part, refusal, searched) = self.sync.snapshots.part(link, block, id);
+        let packet = part.map(|part| Packet::Part { block, answer: PartAnswer::Part(part) });
+        if !packet.is_some_and(|packet| self.respond(link, &packet)) {
+            self.unicast(link, &Packet::Part { block, answer: refusal });
+            self.charge_bytes(link, searched);
+        }
+    }
+
+    pub(super) fn on_snapshot(&mut self, link: LinkId, certified: Certified) {
+        if !self.sync.fetcher.take_request(link) {
+            return;
+        }
+        match certified.header.epoch.cmp(&self.consensus.epoch()) {
+            // This node has advanced since the request.
+            Ordering::Less => {}
+            Ordering::Equal => self.accept_offer(link, certified),
+            Ordering::Greater => {
+                self.sync.fetcher.defer(link, certified);
+                self.retry_deferred_offers(link);
+            }
+        }
+    }
+
+    /// Uses a peer's epoch ends to verify offers from later epochs.
+    pub(super) fn on_ends_for_offers(&mut self, link: LinkId, ends: &[Decided]) {
+        if self.sync.fetcher.has_deferred() {
+            match self.sync.fetcher.add_ends(&self.consensus, ends) {
+                Ok(()) => self.retry_deferred_offers(link),
+                Err(fault) => self.penalise(link, fault),
+            }
+        }
+    }
+
+    /// Handles the offers that can now be verified, and requests more ends if others remain.
+    fn retry_deferred_offers(&mut self, link: LinkId) {
+        let (epoch, offers) = self.sync.fetcher.take_verifiable(self.consensus.epoch());
+        offers.into_iter().for_each(|(link, certified)| self.accept_offer(link, certified));
+        if self.sync.fetcher.has_deferred() {
+            self.unicast(link, &Packet::AskEnds(epoch));
+        }
+    }
+
+    fn accept_offer(&mut self, link: LinkId, certified: Certified) {
+        match self.sync.fetcher.verify(&self.consensus, certified) {
+            Ok(Some(offer)) => {
+                self.unicast(link, &READS_SLICES);
+                self.drive_download(download::Input::Offered { link, offer });
+            }
+            Ok(None) => {}
+            Err(fault) => self.penalise(link, fault),
+        }
+    }
+
+    pub(super) fn on_part(&mut self, link: LinkId, block: BlockHash, answer: PartAnswer) {
+        self.drive_download(download::Input::Answered { link, block, answer });
+    }
+
+    pub(super) fn remove_sync_peer(&mut self, link: LinkId) {
+        self.sync.snapshots.remove_link(link);
+        self.drive_download(download::Input::LinkDown { link });
+        self.sync.clients.remove(link);
+    }
+
+    fn drive_download(&mut self, input: download::Input) {
+        let Some((outputs, is_fetching)) = self.sync.fetcher.handle(self.now, input) else {
+            return;
+        };
+        self.consensus.handle(self.now, consensus::Input::Fetching(is_fetching));
+        for output in outputs {
+            match output {
+                download::Output::Ask { link, block, part } => {
+                    self.unicast(link, &Packet::AskPart { block, part });
+                }
+                download::Output::Blame { link } => self.penalise(link, Fault::BadBlock),
+                download::Output::Complete { offer, state } => self.adopt(offer, state),
+            }
+        }
+    }
+
+    /// Persists a downloaded state and continues from it, unless the node has already passed it.
+    fn adopt(&mut self, Offer { block: hash, .. }: Offer, state: State) {
+        let proof = self.sync.fetcher.finish(hash);
+        self.consensus.handle(self.now, consensus::Input::Fetching(false));
+        // The queued outputs of consensus refer to the old state.
+        while let Some(output) = self.consensus.poll() {
+            self.on_consensus(output);
+        }
+        let Some((certified, ends)) = proof else { return };
+        let Header { epoch, height, view, time, .. } = certified.header;
+        if height <= self.consensus.finalized().height {
+            return;
+        }
+        for end in ends.into_iter().take_while(|end| end.block.header.epoch < epoch) {
+            let closing = end.as_end().expect("the fetcher has verified the end");
+            self.consensus.skip_to_end(end);
+            self.enter_epoch(&closing);
+            if self.actions.is_halted() {
+                return;
+            }
+        }
+        let parts = records(hash, &state);
+        self.sync.snapshots.insert(certified.clone(), state.clone());
+        self.chain.adopt(hash, slot(&certified.header), state);
+        self.privacy.reset_sponsors(&self.chain);
+        self.dice.on_state_changed();
+        self.consensus.handle(self.now, consensus::Input::Snapshot { certified, parts });
+        self.schedule_key_generation();
+        self.notify(Notice::Finalized { height, view, hash, time, transactions: 0 });
+        self.resolve_skipped();
+    }
+}
+
+const fn slot(header: &Header) -> Slot {
+    Slot { view: header.view, height: header.height, time: header.time }
+}

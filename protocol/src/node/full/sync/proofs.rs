@@ -1,84 +1,98 @@
-//! Answers to light nodes: headers, and proofs from the newest final state.
+//! Answers light nodes' queries with headers and with proofs against the newest finalized state.
 
 use alloc::boxed::Box;
-use alloc::collections::btree_map::Entry;
+use alloc::vec::Vec;
 
-use crate::chain::{PartId, StateKey};
-use crate::consensus;
-use crate::event::LinkId;
-use crate::light::{Found, Lack, LightAnswer, Question, Subject, Trail};
-use crate::mesh;
-use crate::node::Node;
-use crate::node::common::packet::Packet;
-use crate::node::full::sync::snapshots::WHOLE_BUCKET_BYTES;
-use crate::node::full::sync::submissions::Submissions;
-use crate::receipt::NoReceipt;
+use bytes::Bytes;
 
-/// Above this size of a bucket, absence is proved by a slice if the light node can read one.
+use super::snapshots::WHOLE_BUCKET_BYTES;
+use crate::block::{Header, Height};
+use crate::chain::{Body, Chain, PartId, SignedTransaction, State, StateKey};
+use crate::consensus::Finalization;
+use crate::identity::PeerId;
+use crate::light::{Found, Lack, LightAnswer, Question, Reaction, Recent, Settled, Subject, Trail};
+use crate::receipt::{NoReceipt, Rolls};
+use crate::wire::List;
+
+/// Above this bucket size, absence is proved with a slice if the light node can read one.
 const SMALL_BUCKET_BYTES: usize = 2048;
 
-impl Node {
-    /// Answers a light node's question.
-    pub(crate) fn show(&mut self, link: LinkId, question: Question) {
-        if let Entry::Vacant(new) = self.light_links.entry(link) {
-            new.insert(Submissions::new(self.now));
-            // It knows no votes and blocks: it is not asked for any, and gets no gossip.
-            self.consensus.handle(self.now, consensus::Input::LinkDown { link });
-            self.mesh.handle(self.now, mesh::Input::Quiet { link });
-        }
-        let Question { above, subject } = question;
-        let trail = self.recent.above(above);
-        let found = match &trail {
-            _ if matches!(subject, Subject::Receipt { .. }) => self.find(link, &subject),
-            Some(trail) if self.is_newest(trail) => self.find(link, &subject),
-            Some(_) | None => Found::Nothing(Lack::Behind),
+/// Data from recent blocks that proofs need and the state does not hold.
+#[derive(Debug)]
+pub(super) struct ProofCache {
+    rolls: Rolls,
+    headers: Recent,
+    transactions: Settled,
+}
+
+impl ProofCache {
+    pub(super) fn new(founders: Vec<PeerId>) -> Self {
+        let rolls = Rolls::new(List::new(founders).expect("the genesis has the same limit"));
+        Self { rolls, headers: Recent::default(), transactions: Settled::default() }
+    }
+
+    /// Records a final block's header and rolls. `state` is the state after it.
+    pub(super) fn add_block(
+        &mut self,
+        header: &Header,
+        body: &Bytes,
+        finalization: Option<&Finalization>,
+        state: &State,
+    ) {
+        self.rolls.note(header, body, finalization, state);
+        self.headers.note(header, finalization);
+    }
+
+    pub(super) fn add_transactions(&mut self, height: Height, body: &Bytes) {
+        let body = Body::decode(body).expect("this node has executed the block");
+        self.transactions.note(height, body.to_leaves());
+    }
+
+    pub(super) const fn rolls(&self) -> &Rolls {
+        &self.rolls
+    }
+
+    pub(super) fn headers_above(&self, height: Height) -> Option<Trail> {
+        self.headers.above(height)
+    }
+
+    /// Returns the proof that a transaction is in a recent final block.
+    pub(super) fn prove_final(&self, signed: &SignedTransaction) -> Option<Reaction> {
+        self.transactions.find(signed)
+    }
+
+    pub(super) fn answer(&self, chain: &Chain, query: Question, reads_slices: bool) -> LightAnswer {
+        let (subject, trail) = (query.subject, self.headers_above(query.above));
+        let is_current = || {
+            let last = trail.as_ref().and_then(|trail| trail.headers.last());
+            last.is_some_and(|last| last.hash() == chain.finalized().0)
         };
-        let packet = Packet::Light(LightAnswer { subject, trail, found });
-        if self.respond(link, &packet) {
-            return;
-        }
-        let found = Found::Nothing(Lack::TooLarge);
-        self.unicast(link, &Packet::Light(LightAnswer { subject, trail: None, found }));
-    }
-
-    /// Whether a trail ends with the block whose state this node has.
-    fn is_newest(&self, trail: &Trail) -> bool {
-        trail.headers.last().is_some_and(|last| last.hash() == self.chain.finalized().0)
-    }
-
-    fn find(&mut self, link: LinkId, subject: &Subject) -> Found {
-        match subject {
-            Subject::Headers => Found::Headers,
-            Subject::Entry(key) => self.find_entry(link, key),
+        let found = match subject {
+            Subject::Headers if is_current() => Found::Headers,
+            Subject::Entry(key) if is_current() => prove_entry(chain.state(), &key, reads_slices),
+            Subject::Headers | Subject::Entry(_) => Found::Nothing(Lack::Behind),
             Subject::Receipt { table, round, player } => {
-                let material = self.rolls.material(*table, *round);
-                match material.and_then(|material| material.receipt(*player)) {
+                match self.rolls.material(table, round).and_then(|it| it.receipt(player)) {
                     Ok(receipt) => Found::Receipt(Box::new(receipt)),
                     Err(none) => Found::Nothing(none.into()),
                 }
             }
-        }
-    }
-
-    fn find_entry(&mut self, link: LinkId, key: &StateKey) -> Found {
-        let state = self.chain.state();
-        if let Some((entry, proof)) = state.prove(key) {
-            return Found::Entry(Box::new(entry.clone()), proof);
-        }
-        let bucket = PartId::holding(key);
-        let part = if self.snapshots.reads_slices(link) {
-            state.subtree(bucket, SMALL_BUCKET_BYTES).or_else(|| state.slice_around(key))
-        } else {
-            state.subtree(bucket, WHOLE_BUCKET_BYTES)
         };
-        match part {
-            Some(part) => Found::Absent(Box::new(part)),
-            None => {
-                self.spend_bytes(link, WHOLE_BUCKET_BYTES);
-                Found::Nothing(Lack::TooLarge)
-            }
-        }
+        LightAnswer { subject, trail, found }
     }
+}
+
+fn prove_entry(state: &State, key: &StateKey, reads_slices: bool) -> Found {
+    if let Some((entry, proof)) = state.prove(key) {
+        return Found::Entry(Box::new(entry.clone()), proof);
+    }
+    let bucket = PartId::holding(key);
+    let part = if reads_slices {
+        state.subtree(bucket, SMALL_BUCKET_BYTES).or_else(|| state.slice_around(key))
+    } else {
+        state.subtree(bucket, WHOLE_BUCKET_BYTES)
+    };
+    part.map_or(Found::Nothing(Lack::TooLarge), |part| Found::Absent(Box::new(part)))
 }
 
 impl From<NoReceipt> for Lack {

@@ -1,34 +1,36 @@
-//! How a node resumes where its journal ends.
+//! Restores a node from its journal.
 
 use alloc::collections::VecDeque;
 use alloc::format;
 use alloc::vec::Vec;
 
+use super::slot;
+use super::snapshots::MAX_DESCENDANTS;
 use crate::block::{BlockHash, Header, Height};
 use crate::chain::{Part, State};
 use crate::consensus::{Block, Certified, Decided, Past};
 use crate::event::{Position, Record};
 use crate::journal::Entry;
-use crate::node::full::sync::snapshots::{DESCENDANTS, slot};
-use crate::node::{CannotStart, Node};
+use crate::node::full::Node;
+use crate::node::full::setup::CannotStart;
 use crate::time::Time;
 
-/// Bytes of block bodies that a start keeps in memory at most, in the hope of a snapshot above them.
-const HELD_BYTES: usize = 64 * 1024 * 1024;
+/// The maximum size of the block bodies that recovery buffers in case a later snapshot covers them.
+const MAX_BUFFERED_BYTES: usize = 64 * 1024 * 1024;
 
-/// What was read of the journal and not yet executed.
+/// Journal contents that have been read but not executed.
 #[derive(Debug, Default)]
 struct Recovered {
     blocks: VecDeque<Decided>,
     bytes: usize,
     parts: Vec<Part>,
     parts_of: BlockHash,
-    /// The block of the checkpoint that reading began at, until the state after it is restored.
+    /// The block of the first checkpoint, until the state after it is restored.
     checkpoint: Option<Header>,
 }
 
 impl Node {
-    /// Reads the journal record by record, and then sends the last votes again.
+    /// Replays the journal, then resends the last votes.
     pub(crate) fn recover(
         &mut self,
         now: Time,
@@ -38,7 +40,7 @@ impl Node {
     ) -> Result<(), CannotStart> {
         let Position(mut next) = begins;
         let mut recovered = Recovered::default();
-        self.reset_sponsors();
+        self.privacy.reset_sponsors(&self.chain);
         for record in records {
             let entry = Entry::from_bytes(&record.bytes).map_err(|malformed| {
                 CannotStart(format!("record {next} of the journal {malformed}"))
@@ -73,7 +75,7 @@ impl Node {
             self.consensus.know_end(end);
         }
         if let Some(end) = self.consensus.ended().map(|ended| ended.end.clone()) {
-            let closing = end.as_end().expect("consensus keeps ends");
+            let closing = end.as_end().expect("consensus stores only valid ends");
             if self.chain.state().meta().epoch < closing.epoch {
                 self.chain.end_epoch(end);
             }
@@ -81,17 +83,17 @@ impl Node {
         }
         self.consensus.resume(now, next, past);
         if next == 0 {
-            // There was no process before.
-            self.nonce_gap = 0;
+            // No previous process can have signed transactions.
+            self.pending.clear_nonce_gap();
         }
-        self.expect_work();
-        self.follow_keys();
-        self.settle_down();
+        self.schedule_key_generation();
+        self.update_beacons();
+        self.run_until_idle();
         Ok(())
     }
 
-    /// Takes what a record says of the state. Blocks are not executed as long as a snapshot may still
-    /// make that unnecessary.
+    /// Applies a record to the state. Blocks are not executed while a snapshot may still cover
+    /// them.
     fn recover_state(
         &mut self,
         recovered: &mut Recovered,
@@ -101,8 +103,8 @@ impl Node {
             Entry::Decided(decided) => {
                 recovered.bytes += decided.block.body.len();
                 recovered.blocks.push_back(decided.clone());
-                let most = self.snapshots.interval().saturating_add(DESCENDANTS);
-                self.execute_recovered(recovered, usize::try_from(most).unwrap_or(usize::MAX))
+                let max_blocks = self.sync.snapshots.interval().saturating_add(MAX_DESCENDANTS);
+                self.execute_recovered(recovered, usize::try_from(max_blocks).unwrap_or(usize::MAX))
             }
             Entry::Part { block, part } => {
                 if recovered.parts_of != *block {
@@ -139,9 +141,9 @@ impl Node {
             // The previous snapshot, which was completed late.
             return Ok(());
         }
-        let is_whole = recovered.parts_of == header.hash();
+        let is_complete = recovered.parts_of == header.hash();
         let state = State::of_parts(parts)
-            .filter(|state| is_whole && state.root() == header.commitments.state);
+            .filter(|state| is_complete && state.root() == header.commitments.state);
         let state = state.ok_or_else(|| {
             let Height(height) = header.height;
             CannotStart(format!(
@@ -155,26 +157,26 @@ impl Node {
             recovered.blocks.retain(|it| it.block.header.height > header.height);
             recovered.bytes = recovered.blocks.iter().map(|it| it.block.body.len()).sum();
             self.chain.adopt(header.hash(), slot(header), state.clone());
-            self.reset_sponsors();
+            self.privacy.reset_sponsors(&self.chain);
         }
-        self.snapshots.keep(certified.clone(), state);
+        self.sync.snapshots.insert(certified.clone(), state);
         Ok(())
     }
 
-    /// Executes the oldest blocks until at most so many are left.
+    /// Executes the oldest buffered blocks until at most `max_blocks` remain.
     fn execute_recovered(
         &mut self,
         recovered: &mut Recovered,
-        most: usize,
+        max_blocks: usize,
     ) -> Result<(), CannotStart> {
-        if recovered.checkpoint.is_some() && recovered.blocks.len() > most {
+        if recovered.checkpoint.is_some() && recovered.blocks.len() > max_blocks {
             return Err(no_snapshot());
         }
-        while recovered.blocks.len() > most || recovered.bytes > HELD_BYTES {
+        while recovered.blocks.len() > max_blocks || recovered.bytes > MAX_BUFFERED_BYTES {
             let Some(Decided { block, finalization, .. }) = recovered.blocks.pop_front() else {
                 break;
             };
-            self.note_sponsors(&block);
+            self.privacy.index_block(&block);
             let Block { header, body, .. } = block;
             recovered.bytes -= body.len();
             self.chain.check(&header, &body).map_err(|invalid| {
@@ -184,13 +186,12 @@ impl Node {
                 ))
             })?;
             self.chain.finalize(&header.hash());
-            self.rolls.note(&header, &body, finalization.as_ref(), self.chain.state());
-            self.recent.note(&header, finalization.as_ref());
+            self.sync.proofs.add_block(&header, &body, finalization.as_ref(), self.chain.state());
         }
         Ok(())
     }
 }
 
 fn no_snapshot() -> CannotStart {
-    CannotStart("the journal lacks the snapshot of the block that it begins with".into())
+    CannotStart("the journal lacks the snapshot of its first checkpoint".into())
 }

@@ -1,5 +1,5 @@
-//! What a light node's owner still wants to know of final transactions: the number of a table that
-//! was opened, and the dice of a roll. Proved tables tell both.
+//! Looks up the effects of final transactions in proven table entries: the ID of a new table, and
+//! the dice of a roll.
 
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
@@ -11,19 +11,19 @@ use crate::event::Notice;
 use crate::identity::PeerId;
 use crate::wire::{Text, limits};
 
-/// How many of the newest tables are looked at for one that was opened.
-const NEWEST_TABLES: u32 = 16;
-/// Rolls that are followed; of further ones only the transaction is reported.
-const ROLLS: usize = 64;
+/// The number of newest tables searched for one that was opened.
+const MAX_TABLES_SEARCHED: u32 = 16;
+/// The maximum number of rolls tracked. For further ones, only the transaction is reported.
+const MAX_ROLLS: usize = 64;
 
-/// Final transactions of which something is still to be found out.
+/// Final transactions whose effects are not known yet.
 #[derive(Debug, Default)]
-pub(crate) struct Aftermath {
-    /// At most as many as transactions may be pending.
+pub(super) struct Effects {
+    /// Bounded by the limit on transactions in flight.
     openings: Vec<Opening>,
     /// The transactions that open a table and have no result yet.
     expected: Vec<Expected>,
-    /// Rolls that are not settled yet, each with the height at which the table was looked at.
+    /// Unsettled rolls, each with the height at which its table was last checked.
     rolls: BTreeMap<(TableId, Round), Height>,
 }
 
@@ -33,7 +33,7 @@ struct Expected {
     id: TransactionId,
     /// The table's owner and name.
     table: (PeerId, Text<{ limits::NAME_BYTES }>),
-    /// Whether its table cannot be told from another one's, so that no number is reported.
+    /// Whether another opening has the same owner and name, so that no table ID can be reported.
     is_ambiguous: bool,
 }
 
@@ -44,24 +44,24 @@ struct Opening {
     height: Height,
     owner: PeerId,
     name: Text<{ limits::NAME_BYTES }>,
-    /// The table to look at, once the newest is known.
-    at: Option<TableId>,
-    /// How many more to look at.
-    left: u32,
+    /// The next table to check, once the newest is known.
+    candidate: Option<TableId>,
+    /// The number of tables left to check.
+    remaining: u32,
 }
 
-impl Aftermath {
-    pub(crate) fn is_empty(&self) -> bool {
+impl Effects {
+    pub(super) fn is_empty(&self) -> bool {
         self.openings.is_empty() && self.rolls.is_empty()
     }
 
-    /// How many tables are looked for.
-    pub(crate) const fn openings(&self) -> usize {
+    /// The number of openings being searched for.
+    pub(super) const fn openings(&self) -> usize {
         self.openings.len()
     }
 
-    /// A transaction that opens a table was signed. `is_sent` tells which others still wait for a block.
-    pub(crate) fn expect(
+    /// Registers a signed transaction that opens a table. `is_sent` selects those still in flight.
+    pub(super) fn expect(
         &mut self,
         id: TransactionId,
         table: (PeerId, Text<{ limits::NAME_BYTES }>),
@@ -76,40 +76,47 @@ impl Aftermath {
         self.expected.push(Expected { id, table, is_ambiguous });
     }
 
-    /// A table with this name was opened.
-    pub(crate) fn open(
+    /// Starts the search for a table that was opened.
+    pub(super) fn on_opened(
         &mut self,
         id: TransactionId,
         height: Height,
         owner: PeerId,
         name: Text<{ limits::NAME_BYTES }>,
     ) {
-        self.openings.push(Opening { id, height, owner, name, at: None, left: NEWEST_TABLES });
+        self.openings.push(Opening {
+            id,
+            height,
+            owner,
+            name,
+            candidate: None,
+            remaining: MAX_TABLES_SEARCHED,
+        });
     }
 
-    /// The dice were thrown.
-    pub(crate) fn roll(&mut self, table: TableId, round: Round) {
-        if self.rolls.len() < ROLLS {
+    /// Starts tracking a roll.
+    pub(super) fn on_rolled(&mut self, table: TableId, round: Round) {
+        if self.rolls.len() < MAX_ROLLS {
             self.rolls.insert((table, round), Height(0));
         }
     }
 
-    /// What has to be proved, if the newest header has this height.
-    pub(crate) fn needs(&self, height: Height) -> impl Iterator<Item = StateKey> {
-        let openings = self.openings.iter().map(|it| it.at.map_or(StateKey::Meta, StateKey::Table));
-        let rolls = self.rolls.iter().filter(move |(_, looked_at)| **looked_at < height);
+    /// Returns the entries to query, given the height of the newest header.
+    pub(super) fn needs(&self, height: Height) -> impl Iterator<Item = StateKey> {
+        let openings =
+            self.openings.iter().map(|it| it.candidate.map_or(StateKey::Meta, StateKey::Table));
+        let rolls = self.rolls.iter().filter(move |(_, checked_at)| **checked_at < height);
         openings.chain(rolls.map(|((table, _), _)| StateKey::Table(*table)))
     }
 
-    /// The number of the next table is known.
-    pub(crate) fn on_next_table(&mut self, next: TableId) {
+    /// Starts the searches at the newest table, which precedes `next`.
+    pub(super) fn on_next_table(&mut self, next: TableId) {
         let newest = TableId(next.0.saturating_sub(1));
-        self.openings.iter_mut().for_each(|it| it.at = it.at.or(Some(newest)));
+        self.openings.iter_mut().for_each(|it| it.candidate = it.candidate.or(Some(newest)));
     }
 
-    /// A table, or that there is none, was proved for the block of this height. Returns what is known
-    /// by that.
-    pub(crate) fn on_table(
+    /// Handles the proof of a table or of its absence at `height`. Returns the resulting notices.
+    pub(super) fn on_table(
         &mut self,
         table: TableId,
         height: Height,
@@ -117,15 +124,16 @@ impl Aftermath {
     ) -> Vec<Notice> {
         let mut notices = Vec::new();
         self.openings.retain_mut(|opening| {
-            if opening.at != Some(table) {
+            if opening.candidate != Some(table) {
                 return true;
             }
-            let is_it = |it: &TableEntry| (it.owner, &it.name) == (opening.owner, &opening.name);
-            let found = entry.is_some_and(is_it).then_some(table);
-            // If it is not this one, the one before may be.
-            opening.at = Some(TableId(table.0.saturating_sub(1)));
-            opening.left -= 1;
-            let is_over = found.is_some() || opening.left == 0 || opening.at == Some(TableId(0));
+            let is_match = |it: &TableEntry| (it.owner, &it.name) == (opening.owner, &opening.name);
+            let found = entry.is_some_and(is_match).then_some(table);
+            // Search backwards.
+            opening.candidate = Some(TableId(table.0.saturating_sub(1)));
+            opening.remaining -= 1;
+            let is_over =
+                found.is_some() || opening.remaining == 0 || opening.candidate == Some(TableId(0));
             if is_over {
                 let Opening { id, height, .. } = *opening;
                 let is_ambiguous = self.expected.iter().any(|it| it.id == id && it.is_ambiguous);
@@ -137,14 +145,16 @@ impl Aftermath {
         let of_table = (table, Round(0))..=(table, Round(u64::MAX));
         let rolls: Vec<Round> = self.rolls.range(of_table).map(|((_, round), _)| *round).collect();
         for round in rolls {
-            // Of a table that was closed in the meantime, only the receipt shows the dice.
-            let thrown = entry.map(|entry| entry.table.round().0.saturating_sub(round.0));
-            if thrown == Some(0) {
+            // If the table has since been closed, only the receipt has the dice.
+            let rolls_since = entry.map(|entry| entry.table.round().0.saturating_sub(round.0));
+            if rolls_since == Some(0) {
                 self.rolls.insert((table, round), height);
                 continue;
             }
             self.rolls.remove(&(table, round));
-            if let Some(dice) = entry.zip(thrown).and_then(|(entry, back)| newest(entry, back)) {
+            if let Some(dice) =
+                entry.zip(rolls_since).and_then(|(entry, age)| past_dice(entry, age))
+            {
                 notices.push(Notice::Settled { table, round, dice });
             }
         }
@@ -152,9 +162,9 @@ impl Aftermath {
     }
 }
 
-/// The dice of the roll that was `back` rolls ago, counted from 1.
-fn newest(entry: &TableEntry, back: u64) -> Option<Dice> {
+/// Returns the dice of a past roll; `age` 1 is the latest.
+fn past_dice(entry: &TableEntry, age: u64) -> Option<Dice> {
     let history: Vec<Dice> = entry.table.history().collect();
-    let index = history.len().checked_sub(usize::try_from(back).ok()?)?;
+    let index = history.len().checked_sub(usize::try_from(age).ok()?)?;
     history.get(index).copied()
 }

@@ -1,4 +1,4 @@
-//! The member list from key to key. Node 0 is the only validator.
+//! The member list across key rotations. Node 0 is the only validator.
 
 use super::*;
 use crate::journal::Entry;
@@ -12,10 +12,10 @@ const HONEST: usize = 5;
 const NEWCOMER: usize = 6;
 
 impl World {
-    /// `CHEAT` came by `TICKET`, put a chip back on it, and funded `SECOND_KEY` and `GUEST`.
+    /// `CHEAT` joined with `TICKET`, sent a chip back to it, and funded `SECOND_KEY` and `GUEST`.
     fn club() -> Self {
-        let mut world = Self::asleep(1, 6, |one, other| one.min(other) == 0, true);
-        world.places.iter_mut().for_each(|place| place.keys = key());
+        let mut world = Self::stopped(1, 6, |one, other| one.min(other) == 0, true);
+        world.hosts.iter_mut().for_each(|host| host.keys = key());
         world.start_all(0..NEWCOMER);
         world.fund(0, TICKET, 100);
         world.fund(TICKET, CHEAT, 100);
@@ -38,12 +38,12 @@ impl World {
         let peers = |indexes: &[usize]| indexes.iter().map(|it| self.address(*it).peer).collect();
         self.ask(0, Command::Rotate { without: peers(without), with: peers(with) }).unwrap();
         self.run_until(2 * MINUTE, |_| false);
-        let running = (1..self.places.len()).filter(|index| self.places[*index].node.is_some());
+        let running = (1..self.hosts.len()).filter(|index| self.hosts[*index].node.is_some());
         running.filter(|index| self.version(*index) == self.version(0)).collect()
     }
 
     fn invite_newcomer(&mut self) {
-        self.places[NEWCOMER].keys = Kept::of(self.node(0).network_key().unwrap().clone());
+        self.hosts[NEWCOMER].keys = Kept::of(self.node(0).network_key().unwrap().clone());
         self.start(NEWCOMER);
         self.fund(HONEST, NEWCOMER, 5);
     }
@@ -81,14 +81,14 @@ fn a_second_key_that_got_on_the_list_leaves_with_its_owner() {
 #[test]
 fn without_history_an_exclusion_is_refused_until_the_accounts_are_traced() {
     let mut world = World::club();
-    world.give(0, Event::SnapshotWanted);
+    world.deliver(0, Event::SnapshotWanted);
     world.fund(0, HONEST, 1);
     world.restart_validator();
     assert_eq!(world.rotate(0, &[CHEAT]), Err(Refusal::NoRotation(NoRotation::Unsound)));
 
     let mut sponsors =
         Sponsors::starting_at(Height(0), crate::chain::Chain::new(&world.genesis).state());
-    for record in &world.places[0].journal {
+    for record in &world.hosts[0].journal {
         if let Ok(Entry::Decided(decided)) = Entry::from_bytes(&record.bytes) {
             assert!(sponsors.note(&decided.block));
         }
@@ -112,7 +112,7 @@ fn without_history_an_exclusion_is_refused_until_the_accounts_are_traced() {
 fn a_validator_with_only_the_key_fetches_the_member_list() {
     let mut world = World::club();
     assert_eq!(world.holders_after(&[CHEAT], &[]), [HONEST]);
-    world.places[0].keys = Kept::of(world.node(0).network_key().unwrap().clone());
+    world.hosts[0].keys = Kept::of(world.node(0).network_key().unwrap().clone());
     world.restart_validator();
     assert_eq!(world.holders_after(&[], &[]), [HONEST]);
 }
@@ -132,7 +132,7 @@ fn a_listed_member_stays_after_a_first_transfer_of_its_whole_balance() {
         assert_eq!(world.holders_after(&[CHEAT], &[GUEST]), [GUEST, HONEST]);
         world.fund(HONEST, GUEST, 100);
         if !has_history {
-            world.give(0, Event::SnapshotWanted);
+            world.deliver(0, Event::SnapshotWanted);
             world.fund(0, GUEST, 1);
             world.restart_validator();
         }

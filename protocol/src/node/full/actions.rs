@@ -1,0 +1,41 @@
+//! The queue of actions for the driver.
+
+use alloc::collections::VecDeque;
+use alloc::string::String;
+
+use crate::event::{Action, Notice};
+
+/// The actions that the driver has not polled yet, and whether the node has halted.
+#[derive(Debug, Default)]
+pub(crate) struct Actions {
+    queue: VecDeque<Action>,
+    halt_reason: Option<String>,
+}
+
+impl Actions {
+    pub(super) fn push(&mut self, action: Action) {
+        self.queue.push_back(action);
+    }
+
+    pub(super) fn notify_all(&mut self, notices: impl IntoIterator<Item = Notice>) {
+        self.queue.extend(notices.into_iter().map(Action::Notify));
+    }
+
+    pub(super) fn pop(&mut self) -> Option<Action> {
+        self.queue.pop_front()
+    }
+
+    /// Stops the node permanently and notifies the driver.
+    pub(super) fn halt(&mut self, reason: String) {
+        self.halt_reason = Some(reason.clone());
+        self.push(Action::Notify(Notice::Halted { reason }));
+    }
+
+    pub(super) const fn halt_reason(&self) -> Option<&String> {
+        self.halt_reason.as_ref()
+    }
+
+    pub(crate) const fn is_halted(&self) -> bool {
+        self.halt_reason.is_some()
+    }
+}

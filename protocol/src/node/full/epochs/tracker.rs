@@ -1,0 +1,137 @@
+//! The node's current epoch, the peers that support epochs, and evidence against validators.
+
+use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::format;
+use alloc::string::String;
+
+use crate::block::{Closing, Milestone, ValidatorIndex};
+use crate::chain::{Accusation, rules};
+use crate::event::LinkId;
+use crate::identity::{Epoch, PeerId};
+
+/// The progress of the exchange of greetings with a peer.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Greeting {
+    /// The peer's greeting has arrived.
+    Received,
+    /// This node's has arrived too: the peer has since sent its status in an epoch after 0.
+    Mutual,
+}
+
+#[derive(Debug)]
+pub(crate) struct Epochs {
+    /// The epoch of the consensus outputs being handled. Consensus itself may already be ahead.
+    current: Epoch,
+    /// Links to peers that support epochs. Bounded by the mesh's link limit.
+    greetings: BTreeMap<LinkId, Greeting>,
+    /// The epoch start that the chain must pass through.
+    milestone: Option<Milestone>,
+    /// Validators already reported in this epoch for misconduct in key generation.
+    reported: BTreeSet<ValidatorIndex>,
+    /// Accusations to submit. At most one per validator of this epoch and the next.
+    accusations: BTreeMap<PeerId, Accusation>,
+}
+
+impl Epochs {
+    pub(crate) const fn new() -> Self {
+        Self {
+            current: Epoch(0),
+            greetings: BTreeMap::new(),
+            milestone: None,
+            reported: BTreeSet::new(),
+            accusations: BTreeMap::new(),
+        }
+    }
+
+    pub(crate) const fn current(&self) -> Epoch {
+        self.current
+    }
+
+    /// Enters the epoch that `closing` starts, or returns the reason why the node must halt.
+    pub(super) fn enter(&mut self, closing: &Closing) -> Result<(), String> {
+        let (Epoch(epoch), required, supported) = (closing.epoch, closing.rules, rules::NEWEST);
+        if required > supported {
+            return Err(format!(
+                "epoch {epoch} uses rules {required}, but this release supports only rules up to \
+                 {supported}: install a newer release, which will resume from here"
+            ));
+        }
+        if let Some(milestone) = self.milestone.filter(|it| it.contradicts(closing)) {
+            return Err(milestone.contradiction());
+        }
+        self.current = closing.epoch;
+        self.reported.clear();
+        Ok(())
+    }
+
+    /// Sets the milestone, or returns the reason to halt if one of the `past` epochs contradicts
+    /// it.
+    pub(super) fn expect(
+        &mut self,
+        milestone: Milestone,
+        mut past: impl Iterator<Item = Closing>,
+    ) -> Result<(), String> {
+        if past.any(|closing| milestone.contradicts(&closing)) {
+            return Err(milestone.contradiction());
+        }
+        self.milestone = Some(milestone);
+        Ok(())
+    }
+
+    /// Describes the progress while the node has not reached the epoch of its milestone.
+    pub(crate) fn catching_up(&self) -> Option<String> {
+        let (Epoch(target), Epoch(current)) = (self.milestone?.epoch, self.current);
+        (current < target).then(|| {
+            format!("this node is catching up from epoch {current} to epoch {target} of its ticket")
+        })
+    }
+
+    pub(crate) fn greeting(&self, link: LinkId) -> Option<Greeting> {
+        self.greetings.get(&link).copied()
+    }
+
+    /// Whether a peer can read messages of `epoch`.
+    pub(crate) fn is_supported_by(&self, link: LinkId, epoch: Epoch) -> bool {
+        epoch == Epoch(0) || self.greeting(link).is_some()
+    }
+
+    /// Whether this node's greeting matters and may not have reached a peer.
+    pub(super) fn needs_greeting(&self, link: LinkId) -> bool {
+        self.current > Epoch(0) && self.greeting(link) != Some(Greeting::Mutual)
+    }
+
+    /// Records a peer's greeting. Returns whether messages were being withheld from the peer.
+    pub(super) fn on_greeting(&mut self, link: LinkId) -> bool {
+        self.greetings.insert(link, Greeting::Received).is_none() && self.current > Epoch(0)
+    }
+
+    /// Records that a peer sent its consensus status for `epoch`.
+    pub(super) fn on_status(&mut self, link: LinkId, epoch: Epoch) {
+        if let Some(greeting) = self.greetings.get_mut(&link).filter(|_| epoch > Epoch(0)) {
+            *greeting = Greeting::Mutual;
+        }
+    }
+
+    pub(crate) fn remove_link(&mut self, link: LinkId) {
+        self.greetings.remove(&link);
+    }
+
+    /// Returns `true` only the first time that it is called for a validator in an epoch.
+    pub(super) fn mark_reported(&mut self, validator: ValidatorIndex) -> bool {
+        self.reported.insert(validator)
+    }
+
+    /// Queues an accusation, unless one against that validator is already queued.
+    pub(super) fn queue_accusation(&mut self, validator: PeerId, accusation: Accusation) {
+        self.accusations.entry(validator).or_insert(accusation);
+    }
+
+    pub(super) fn take_accusations(&mut self) -> BTreeMap<PeerId, Accusation> {
+        core::mem::take(&mut self.accusations)
+    }
+
+    #[cfg(test)]
+    pub(crate) fn queued_accusations(&self) -> usize {
+        self.accusations.len()
+    }
+}

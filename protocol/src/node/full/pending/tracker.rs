@@ -1,0 +1,148 @@
+//! The local player's pending commands, and the policy for admitting and re-offering transactions.
+//!
+//! The transactions themselves are in the chain's mempool.
+
+use alloc::collections::{BTreeMap, BTreeSet};
+use core::time::Duration;
+
+use crate::chain::{Chain, Nonce, Operation, Transaction, TransactionId, VerifiedTransaction};
+use crate::event::CommandId;
+use crate::identity::PeerId;
+use crate::mesh::{Bucket, Buckets, Rate};
+use crate::node::full::setup::Config;
+use crate::time::Time;
+
+/// The maximum number of pending transactions per client while the network is congested.
+pub(crate) const CONGESTED_SHARE: usize = 3;
+/// The maximum number of identities tracked for the rate limit on opening tables.
+const MAX_OPENERS: usize = 1024;
+
+/// The initial interval between offers. It doubles after each offer; a final block resets it.
+const OFFER_INTERVAL: Duration = Duration::from_secs(1);
+const MAX_OFFER_INTERVAL: Duration = Duration::from_secs(16);
+/// An offer costs one frame per peer, so the interval is multiplied for every this many links.
+const LINKS_PER_INTERVAL: usize = 8;
+
+#[derive(Debug)]
+pub(crate) struct Pending {
+    /// Local commands that are not final yet. Bounded by the mempool.
+    commands: BTreeSet<CommandId>,
+    /// No-op transactions, each with the command that it replaces.
+    withdrawals: BTreeMap<TransactionId, CommandId>,
+    /// The number of nonces that the next own transaction skips. Peers may still hold transactions
+    /// that a previous process signed.
+    nonce_gap: u64,
+    openings: Buckets<PeerId>,
+    /// Rate limits, in KiB, for relaying transactions that can and cannot be executed yet.
+    relay_ready: Bucket,
+    relay_deferred: Bucket,
+    offer_at: Time,
+    offer_interval: Duration,
+}
+
+impl Pending {
+    pub(crate) const fn new(openings: Rate, nonce_gap: u64, now: Time) -> Self {
+        Self {
+            commands: BTreeSet::new(),
+            withdrawals: BTreeMap::new(),
+            nonce_gap,
+            openings: Buckets::new(openings, MAX_OPENERS),
+            relay_ready: Bucket::new(now, Rate { burst: 8192, per_second: 4000 }),
+            relay_deferred: Bucket::new(now, Rate { burst: 256, per_second: 32 }),
+            offer_at: now,
+            offer_interval: OFFER_INTERVAL,
+        }
+    }
+
+    /// Returns the nonce for the next transaction of `own`; `None` if it has no account.
+    pub(super) fn next_nonce(&self, chain: &Chain, own: &PeerId) -> Option<Nonce> {
+        Some(Nonce(chain.next_nonce(own)?.0.saturating_add(self.nonce_gap)))
+    }
+
+    pub(crate) const fn clear_nonce_gap(&mut self) {
+        self.nonce_gap = 0;
+    }
+
+    /// Whether to accept a transaction from the local player, whose account is `own`.
+    pub(super) fn admits_local(&self, chain: &Chain, own: &PeerId, new: &Transaction) -> bool {
+        // The nonce window already limits the node's own account, so congestion does not.
+        let foreign = self.commands.len().saturating_sub(chain.waiting_of(own).count());
+        admits(chain, new, if new.sender.peer == *own { 0 } else { foreign })
+    }
+
+    pub(crate) fn add_command(&mut self, id: CommandId) {
+        self.commands.insert(id);
+    }
+
+    /// Stops tracking a command. Returns whether it was one of the local player's.
+    pub(crate) fn remove_command(&mut self, id: &CommandId) -> bool {
+        self.commands.remove(id)
+    }
+
+    /// Records that `no_op` replaces `id`, if that is a local command. Returns whether it is.
+    pub(super) fn add_withdrawal(&mut self, no_op: TransactionId, id: CommandId) -> bool {
+        let is_local = self.commands.contains(&id);
+        if is_local {
+            self.withdrawals.insert(no_op, id);
+        }
+        is_local
+    }
+
+    /// Stops tracking a no-op, and returns the command that it replaced.
+    pub(super) fn remove_withdrawal(&mut self, no_op: &TransactionId) -> Option<CommandId> {
+        self.withdrawals.remove(no_op)
+    }
+
+    /// Whether a transaction is within its sender's rate limit for opening tables, counting pending
+    /// openings. Always true for other operations.
+    pub(super) fn may_open(&mut self, now: Time, chain: &Chain, new: &VerifiedTransaction) -> bool {
+        let opens = |it: &&VerifiedTransaction| {
+            matches!(it.transaction().operation, Operation::OpenTable { .. })
+        };
+        let sender = new.transaction().sender.peer;
+        !opens(&new) || {
+            let openings = chain.waiting_of(&sender).filter(opens).count() as u64 + 1;
+            self.openings.affords(now, &sender, Config::OPENING_COSTS * openings)
+        }
+    }
+
+    /// Charges the owner of a new table, whichever node admitted the transaction.
+    pub(super) fn charge_opening(&mut self, now: Time, owner: &PeerId) {
+        self.openings.charge(now, owner, Config::OPENING_COSTS);
+    }
+
+    /// Applies the rate limit for relaying. Eviction always makes room in the mempool, so without
+    /// it spam would spread freely and peers would blame this node for flooding. Transactions that
+    /// are not relayed are offered later, unless they are invalid.
+    pub(super) fn may_relay(&mut self, now: Time, bytes: usize, is_ready: bool) -> bool {
+        let bucket = if is_ready { &mut self.relay_ready } else { &mut self.relay_deferred };
+        bucket.take(now, bytes.div_ceil(1024) as u64)
+    }
+
+    pub(super) const fn offer_at(&self) -> Time {
+        self.offer_at
+    }
+
+    /// Schedules the next offer after one to this many links.
+    pub(super) fn back_off(&mut self, now: Time, links: usize) {
+        let factor = (links / LINKS_PER_INTERVAL).max(1) as u32;
+        self.offer_at = now + (self.offer_interval * factor).min(MAX_OFFER_INTERVAL);
+        self.offer_interval = (self.offer_interval * 2).min(MAX_OFFER_INTERVAL);
+    }
+
+    pub(crate) const fn reset_backoff(&mut self) {
+        self.offer_interval = OFFER_INTERVAL;
+    }
+
+    /// Delays the next offer after a fresh broadcast.
+    pub(crate) fn postpone_offer(&mut self, now: Time) {
+        self.offer_at = self.offer_at.max(now + OFFER_INTERVAL);
+    }
+}
+
+/// Whether to accept a transaction from a client that already has `pending` here. Overload is
+/// refused where it enters the network, so that relaying nodes have room for everything accepted.
+pub(crate) fn admits(chain: &Chain, transaction: &Transaction, pending: usize) -> bool {
+    let is_over_share = chain.is_congested() && pending >= CONGESTED_SHARE;
+    chain.has_room(transaction) && (!is_over_share || chain.bypasses_congestion(transaction))
+}

@@ -1,0 +1,270 @@
+//! The keys of a private network, and which peers have proved that they hold one.
+//!
+//! A peer is a member once it has sent a message sealed for this node alone. Until then it is a
+//! *stranger*, and may be a relay: it carries gossip and direct messages, gets no requests, and is
+//! not penalised for contents that it cannot check.
+
+use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::string::{String, ToString};
+
+use super::members::{MemberChanges, Membership, Roster, Sponsors};
+use crate::block::Closing;
+use crate::chain::Chain;
+use crate::consensus::{Block, Decided};
+use crate::event::{Action, Fault, LinkId, Notice};
+use crate::hooks::Hooks;
+use crate::identity::{Address, NetworkId, PeerId};
+use crate::keyring::{Endorsed, Heard, KeyId, Keyring, NetworkKey, NoRotation};
+use crate::mesh::{Attempt, Bucket, Buckets, Rate};
+use crate::node::common::packet::Packet;
+use crate::node::common::sealing::learn_ends;
+use crate::node::common::status::{PrivateStatus, RotationStatus};
+use crate::node::full::actions::Actions;
+use crate::rng::Rng;
+use crate::time::Time;
+use crate::wire::Hash;
+
+/// The rate limit for rebroadcasting the newest rotation to distant nodes that lack it, and for
+/// requesting it from a peer: a burst of four, then one every ten seconds.
+const REMINDER_RATE: Rate = Rate { burst: 4 * REMINDER_COST, per_second: 1 };
+const REMINDER_COST: u64 = 10;
+/// The maximum number of links tracked for that rate limit.
+const MAX_LINKS: usize = 128;
+
+#[derive(Debug)]
+pub(crate) struct Privacy {
+    keyring: Keyring,
+    network: NetworkId,
+    sponsors: Sponsors,
+    rng: Rng,
+    /// Both are bounded by the mesh's link limit.
+    strangers: BTreeMap<LinkId, Address>,
+    members: BTreeSet<LinkId>,
+    reminders: Bucket,
+    last_reminder: Attempt,
+    requests: Buckets<LinkId>,
+    /// Whether peers use a key that this node does not have.
+    saw_unknown_key: bool,
+    /// The stranger that forwarded the latest message, if that was sealed gossip.
+    forwarded_by: Option<LinkId>,
+}
+
+impl Privacy {
+    pub(crate) fn new(keyring: Keyring, network: NetworkId, rng: Rng, now: Time) -> Self {
+        Self {
+            keyring,
+            network,
+            sponsors: Sponsors::default(),
+            rng,
+            strangers: BTreeMap::new(),
+            members: BTreeSet::new(),
+            reminders: Bucket::new(now, REMINDER_RATE),
+            last_reminder: Attempt(0),
+            requests: Buckets::new(REMINDER_RATE, MAX_LINKS),
+            saw_unknown_key: false,
+            forwarded_by: None,
+        }
+    }
+
+    pub(crate) const fn keyring(&self) -> &Keyring {
+        &self.keyring
+    }
+
+    pub(crate) fn is_private(&self) -> bool {
+        self.keyring.key().is_some()
+    }
+
+    pub(super) fn key_id(&self) -> Option<KeyId> {
+        self.keyring.key().map(|key| key.id(self.network))
+    }
+
+    pub(super) fn strangers(&self) -> impl Iterator<Item = LinkId> {
+        self.strangers.keys().copied()
+    }
+
+    pub(super) fn members(&self) -> impl Iterator<Item = LinkId> {
+        self.members.iter().copied()
+    }
+
+    pub(crate) fn has_strangers(&self) -> bool {
+        !self.strangers.is_empty()
+    }
+
+    pub(crate) fn is_stranger(&self, link: LinkId) -> bool {
+        self.strangers.contains_key(&link)
+    }
+
+    pub(super) fn is_member(&self, link: LinkId) -> bool {
+        self.members.contains(&link)
+    }
+
+    /// Whether the newest rotation is addressed to `peer`.
+    pub(super) fn is_listed(&self, peer: PeerId) -> bool {
+        self.keyring.newest().is_some_and(|rotation| rotation.is_for(&peer))
+    }
+
+    pub(super) fn add_stranger(&mut self, link: LinkId, peer: Address) {
+        self.strangers.insert(link, peer);
+    }
+
+    /// Makes a stranger a member, and returns its address.
+    pub(super) fn promote(&mut self, link: LinkId) -> Option<Address> {
+        self.strangers.remove(&link).inspect(|_| _ = self.members.insert(link))
+    }
+
+    /// Forgets a link. Returns whether it led to a member.
+    pub(super) fn remove_link(&mut self, link: LinkId) -> bool {
+        self.strangers.remove(&link);
+        self.members.remove(&link)
+    }
+
+    /// Records how the message about to be handled arrived.
+    pub(crate) fn begin_message(&mut self, link: LinkId, is_sealed_gossip: bool) {
+        self.forwarded_by = (is_sealed_gossip && self.is_stranger(link)).then_some(link);
+    }
+
+    /// Whether `link` only forwarded the current message. A relay is not penalised for the contents
+    /// of sealed gossip, or one member could get it banned everywhere.
+    pub(crate) fn is_excused(&self, link: LinkId) -> bool {
+        self.forwarded_by == Some(link)
+    }
+
+    pub(super) const fn on_unknown_key(&mut self) {
+        self.saw_unknown_key = true;
+    }
+
+    /// Applies the rate limit for requesting the newest rotation from a peer.
+    pub(super) fn may_request_rotation(&mut self, now: Time, link: LinkId) -> bool {
+        self.requests.take(now, &link, REMINDER_COST)
+    }
+
+    /// Returns the newest rotation, if there is one and the rate limit allows another reminder.
+    pub(super) fn take_reminder(&mut self, now: Time) -> Option<Packet> {
+        let newest = self.keyring.newest()?;
+        self.reminders.take(now, REMINDER_COST).then(|| Packet::Rotation(newest.clone()))
+    }
+
+    /// Returns a reminder to broadcast to the users of `key`, unless that is the newest key.
+    pub(super) fn reminder_for(&mut self, now: Time, key: KeyId) -> Option<(Packet, Attempt)> {
+        let packet = if self.key_id() == Some(key) { None } else { self.take_reminder(now) }?;
+        self.last_reminder = self.last_reminder.next();
+        Some((packet, self.last_reminder))
+    }
+
+    /// Switches to the validators that propose and endorse keys in a new epoch.
+    pub(crate) fn enter_epoch(&mut self, closing: &Closing, faults: usize) {
+        self.keyring.enter_epoch(closing.epoch, closing.validators.to_vec(), faults);
+    }
+
+    pub(super) fn begin_handover(&mut self, now: Time) {
+        self.keyring.begin_handover(now);
+    }
+
+    /// Proposes a new key for the roster with these changes.
+    pub(super) fn propose(
+        &mut self,
+        now: Time,
+        roster: &Roster,
+        changes: &MemberChanges,
+        is_validator: bool,
+    ) -> Result<(Endorsed, Heard), NoRotation> {
+        let plan = roster.plan(changes);
+        if is_validator && plan.values().any(|it| *it == Membership::Undecided) {
+            return Err(NoRotation::Unsound);
+        }
+        let members = plan.iter().filter(|(_, it)| it.is_member()).map(|(peer, _)| *peer).collect();
+        self.keyring.propose(now, &mut self.rng, &members, roster.height())
+    }
+
+    pub(super) fn endorse(&mut self, now: Time, id: Hash) -> Result<(Endorsed, Heard), NoRotation> {
+        self.keyring.endorse(now, id)
+    }
+
+    pub(super) fn on_rotation(&mut self, now: Time, endorsed: &Endorsed) -> Result<Heard, Fault> {
+        self.keyring.hear(now, endorsed)
+    }
+
+    /// Takes the current key's member list from a rotation and persists it. Returns whether it did.
+    pub(super) fn learn_members(&mut self, endorsed: &Endorsed, actions: &mut Actions) -> bool {
+        self.keyring.learn_members(endorsed).then(|| self.persist(actions)).is_some()
+    }
+
+    /// See [`learn_ends`].
+    pub(super) fn learn_ends(
+        &mut self,
+        now: Time,
+        ends: &[Decided],
+        hooks: &Hooks,
+    ) -> Result<Option<(Hash, Heard)>, Fault> {
+        learn_ends(&mut self.keyring, now, ends, hooks)
+    }
+
+    /// Reports the effect of rotation `id` to the driver, which also persists changed keys.
+    pub(super) fn report(&mut self, id: Hash, heard: Heard, actions: &mut Actions) {
+        let notice = match heard {
+            Heard::Known => None,
+            Heard::Pending => self.keyring.pending().find(|it| it.id == id).map(|pending| {
+                let (by, needed) = (pending.by.len() as u16, self.keyring.needed() as u16);
+                Notice::RotationProposed { id, version: pending.version, by, needed }
+            }),
+            Heard::Changed => {
+                self.saw_unknown_key = false;
+                self.persist(actions);
+                Some(Notice::KeyChanged {
+                    version: self.keyring.key().map_or(0, NetworkKey::version),
+                })
+            }
+            Heard::LeftOut => {
+                self.persist(actions);
+                Some(Notice::LeftOut)
+            }
+        };
+        actions.notify_all(notice);
+    }
+
+    fn persist(&self, actions: &mut Actions) {
+        actions.push(Action::KeepKeys(self.keyring.kept().encode().into()));
+    }
+
+    pub(super) const fn sponsors(&self) -> &Sponsors {
+        &self.sponsors
+    }
+
+    /// Restarts the sponsor index from the finalized state, whose blocks this node has not
+    /// executed.
+    pub(crate) fn reset_sponsors(&mut self, chain: &Chain) {
+        if self.is_private() {
+            self.sponsors = Sponsors::starting_at(chain.finalized().1.height, chain.state());
+        }
+    }
+
+    pub(crate) fn index_block(&mut self, block: &Block) {
+        if self.is_private() {
+            self.sponsors.note(block);
+        }
+    }
+
+    pub(crate) fn status(&self) -> Option<PrivateStatus> {
+        let pending = self.keyring.pending().map(|it| RotationStatus {
+            id: it.id,
+            version: it.version,
+            endorsed_by: it.by.iter().map(|index| index.0).collect(),
+            members: it.members,
+        });
+        let (strangers, status) = (self.strangers.len() as u16, PrivateStatus::of(&self.keyring)?);
+        Some(PrivateStatus { pending: pending.collect(), strangers, ..status })
+    }
+
+    /// Explains why this node cannot decrypt its peers' messages, if that is the case.
+    pub(crate) fn missing_key(&self) -> Option<String> {
+        let why = if self.keyring.is_left_out() {
+            "the network has a new key, and this node was left out; ask a member for an invitation"
+        } else if self.is_private() {
+            "peers use a network key that this node does not have; it will get newer keys from the \
+             first member that it connects to"
+        } else {
+            "this network is private, and this node has no key; ask a member for an invitation"
+        };
+        self.saw_unknown_key.then(|| why.to_string())
+    }
+}

@@ -1,0 +1,216 @@
+//! Builds a full node's [`Status`], including the description of what it is waiting for.
+
+use alloc::collections::BTreeSet;
+use alloc::format;
+use alloc::string::{String, ToString};
+use alloc::vec::Vec;
+
+use super::Node;
+use crate::beacon::generation::{Generation, Stage};
+use crate::block::ValidatorIndex;
+use crate::consensus::Progress;
+use crate::node::common::status::{DiceStatus, RelayedStatus, Status};
+
+impl Node {
+    /// Returns the node's current status.
+    pub fn status(&self) -> Status {
+        let validators = self.consensus.validators();
+        let finalized = self.consensus.finalized();
+        let others = validators.indexes().filter_map(|index| {
+            let peer = validators.peer(index)?;
+            let relayed = peer != self.signer.peer() && !self.mesh.is_linked(peer);
+            let is_relayed = relayed && self.mesh.is_near(peer);
+            is_relayed.then_some(RelayedStatus { peer, validator: index.0 })
+        });
+        Status {
+            validator: self.consensus.index().map(|index| index.0),
+            insecure_dealer: self.chain.state().is_dealt(),
+            epoch: finalized.epoch,
+            view: self.consensus.view(),
+            height: finalized.height,
+            block: self.consensus.finalized_hash(),
+            state_root: finalized.commitments.state,
+            time: finalized.time,
+            snapshot: self.sync.newest_snapshot(),
+            relayed: others.collect(),
+            waiting_transactions: self.chain.mempool_len() as u32,
+            dice: self.dice_status(),
+            waiting_for: self.waiting_for(),
+            abstains: self.consensus.abstains(),
+            halted: self.actions.halt_reason().cloned(),
+            private: self.privacy.status(),
+            ..Status::of_network(
+                self.address(),
+                self.chain.network(),
+                &self.genesis,
+                validators,
+                &self.mesh,
+            )
+        }
+    }
+
+    fn dice_status(&self) -> DiceStatus {
+        let (members, (usable, state)) = match self.chain.state().generation() {
+            None => {
+                let members = self.genesis.validators.len();
+                let state = "dealt by the creator of the genesis, who could know every roll";
+                (members, (members, state.to_string()))
+            }
+            Some(generation) => {
+                let members = generation.members.len();
+                (members, describe_generation(generation, members, generation.threshold()))
+            }
+        };
+        DiceStatus {
+            version: self.chain.state().meta().dice_key,
+            members: members as u16,
+            usable_shares: usable as u16,
+            state,
+        }
+    }
+
+    /// Describes what the node is waiting for; empty if nothing.
+    pub fn waiting_for(&self) -> String {
+        if self.actions.is_halted() {
+            return "the node has halted and does nothing more".to_string();
+        }
+        if let Some(reason) = self.privacy.missing_key().or_else(|| self.epochs.catching_up()) {
+            return reason;
+        }
+        if let Some(reason) = self.consensus.abstains() {
+            return format!("this validator does not vote: {reason}");
+        }
+        let validators = self.consensus.validators();
+        let reachable = self
+            .mesh
+            .peers()
+            .filter_map(|known| validators.index(&known.address.peer))
+            .chain(self.consensus.index())
+            .collect();
+        let reason = describe_view(&self.consensus.progress(), validators.len(), &reachable);
+        if reason.is_empty() && self.chain.is_paced(&self.signer.peer()) {
+            return "this account is rate-limited: it has sent too many transactions for its \
+                    balance"
+                .to_string();
+        }
+        reason
+    }
+}
+
+/// Returns the number of usable shares of a dice key, and a description of its state.
+fn describe_generation(generation: &Generation, members: usize, threshold: u16) -> (usize, String) {
+    let attested = generation.attested.len();
+    match generation.stage {
+        Stage::Dealing { .. } => {
+            let dealt = generation.deals.len();
+            (0, format!("generating: {dealt} of {members} validators have dealt shares"))
+        }
+        Stage::Attesting { .. } => {
+            (0, format!("generating: {attested} of {members} validators have opened their shares"))
+        }
+        Stage::Active => {
+            let state = format!(
+                "in use: {attested} of {members} validators have a usable share, and {threshold} \
+                 shares make a roll"
+            );
+            (attested, state)
+        }
+        Stage::Exhausted => {
+            let excluded = generation.excluded.len();
+            (
+                0,
+                format!(
+                    "generation failed: {excluded} of {members} validators dealt invalid shares"
+                ),
+            )
+        }
+    }
+}
+
+/// Describes what a view waits for. `reachable` are this node, if it is a validator, and the
+/// validators that it is directly linked to.
+fn describe_view(
+    progress: &Progress,
+    validators: usize,
+    reachable: &BTreeSet<ValidatorIndex>,
+) -> String {
+    let Progress { quorum, leader, view, .. } = progress;
+    let votes = |voters: &BTreeSet<ValidatorIndex>| {
+        let (count, missing) = (voters.len(), missing_validators(validators, voters));
+        format!("{quorum} of {validators} votes; {count} arrived, waiting for {missing}")
+    };
+    if let Some(finalize) = &progress.finalize
+        && finalize.len() < *quorum
+    {
+        return format!("making the last block final needs {}", votes(finalize));
+    }
+    if !progress.nullify.is_empty() {
+        return format!("view {view} failed; skipping it needs {}", votes(&progress.nullify));
+    }
+    if progress.proposed || !progress.notarize.is_empty() {
+        return format!("the block of view {view} needs {}", votes(&progress.notarize));
+    }
+    if progress.demand.content {
+        let linked = if reachable.contains(leader) { "" } else { ", to which there is no link" };
+        return format!("waiting for a block of view {view} from validator {leader}{linked}");
+    }
+    String::new()
+}
+
+/// Lists the validators that are not in `voters`.
+fn missing_validators(validators: usize, voters: &BTreeSet<ValidatorIndex>) -> String {
+    let all = (0..validators).map(|index| ValidatorIndex(index as u16));
+    let missing: Vec<String> =
+        all.filter(|index| !voters.contains(index)).map(|index| index.to_string()).collect();
+    match missing.as_slice() {
+        [] => "the last step".to_string(),
+        [one] => format!("validator {one}"),
+        several if several.len() <= 8 => format!("validators {}", several.join(", ")),
+        several => format!("{} validators", several.len()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::block::View;
+    use crate::consensus::Demand;
+
+    fn progress() -> Progress {
+        Progress {
+            view: View(9),
+            leader: ValidatorIndex(2),
+            proposed: false,
+            notarize: BTreeSet::new(),
+            nullify: BTreeSet::new(),
+            finalize: None,
+            quorum: 3,
+            demand: Demand::default(),
+        }
+    }
+
+    #[test]
+    fn the_description_lists_the_missing_votes() {
+        let set = |indexes: &[u16]| indexes.iter().copied().map(ValidatorIndex).collect();
+        let linked: BTreeSet<_> = set(&[0, 1]);
+        let describe = |progress: Progress| describe_view(&progress, 4, &linked);
+        assert_eq!(describe(progress()), "");
+        assert_eq!(
+            describe(Progress { proposed: true, notarize: set(&[0, 2]), ..progress() }),
+            "the block of view 9 needs 3 of 4 votes; 2 arrived, waiting for validators 1, 3"
+        );
+        assert_eq!(
+            describe(Progress { finalize: Some(set(&[0, 1])), ..progress() }),
+            "making the last block final needs 3 of 4 votes; 2 arrived, waiting for validators 2, 3"
+        );
+        assert_eq!(
+            describe(Progress { nullify: set(&[0, 1, 3]), ..progress() }),
+            "view 9 failed; skipping it needs 3 of 4 votes; 3 arrived, waiting for validator 2"
+        );
+        let demand = Demand { content: true, brisk: false };
+        assert_eq!(
+            describe(Progress { demand, ..progress() }),
+            "waiting for a block of view 9 from validator 2, to which there is no link"
+        );
+    }
+}

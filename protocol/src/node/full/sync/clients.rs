@@ -1,0 +1,133 @@
+//! The connected light nodes, their pending submissions, and admission control for new ones.
+
+use alloc::collections::BTreeMap;
+use alloc::vec::Vec;
+use core::time::Duration;
+
+use crate::chain::{Chain, Nonce, SignedTransaction, Transaction, TransactionId};
+use crate::event::LinkId;
+use crate::identity::PeerId;
+use crate::mesh::{Bucket, Rate};
+use crate::node::full::pending::{CONGESTED_SHARE, admits};
+use crate::time::Time;
+
+/// The maximum number of pending transactions per light node.
+const MAX_PENDING: usize = 64;
+/// How long after an overload refusal the sender's later nonces are refused too: the retry hint.
+const RETRY_WINDOW: Duration = Duration::from_secs(1);
+/// The rate of overload refusals above which a link is throttled, because responding costs too
+/// much.
+const REFUSAL_RATE: Rate = Rate { burst: 16, per_second: 12 };
+/// How long a link stays throttled after it last had no room.
+const THROTTLE_DURATION: Duration = Duration::from_secs(3);
+
+#[derive(Debug, Default)]
+pub(super) struct LightClients {
+    /// Bounded by the mesh's link limit.
+    clients: BTreeMap<LinkId, Client>,
+}
+
+#[derive(Debug)]
+struct Client {
+    /// Transactions whose result is still to be reported. At most [`MAX_PENDING`].
+    pending: BTreeMap<TransactionId, SignedTransaction>,
+    /// The nonce that each sender is expected to retry after an overload refusal, and until when.
+    /// At most [`MAX_PENDING`] senders.
+    refused: BTreeMap<PeerId, (Nonce, Time)>,
+    refusals: Bucket,
+    throttled_until: Time,
+}
+
+impl LightClients {
+    /// Registers a link. Returns whether it is new.
+    pub(super) fn add(&mut self, now: Time, link: LinkId) -> bool {
+        let (pending, refused) = (BTreeMap::new(), BTreeMap::new());
+        let refusals = Bucket::new(now, REFUSAL_RATE);
+        let client = Client { pending, refused, refusals, throttled_until: now };
+        !self.contains(link) && self.clients.insert(link, client).is_none()
+    }
+
+    pub(super) fn remove(&mut self, link: LinkId) {
+        self.clients.remove(&link);
+    }
+
+    pub(super) fn contains(&self, link: LinkId) -> bool {
+        self.clients.contains_key(&link)
+    }
+
+    pub(super) fn links(&self) -> impl Iterator<Item = LinkId> {
+        self.clients.keys().copied()
+    }
+
+    /// Whether a link is throttled and still has no room. If so, extends the throttling.
+    pub(super) fn should_throttle(&mut self, now: Time, link: LinkId, chain: &Chain) -> bool {
+        let Some(client) = self.clients.get_mut(&link) else { return false };
+        let limit = if chain.is_congested() { CONGESTED_SHARE } else { MAX_PENDING };
+        let must_wait = now < client.throttled_until && client.pending.len() >= limit;
+        if must_wait {
+            client.throttled_until = now + THROTTLE_DURATION;
+        }
+        must_wait
+    }
+
+    pub(super) fn has_room(&self, link: LinkId, id: &TransactionId) -> bool {
+        let pending = self.clients.get(&link).map(|client| &client.pending);
+        pending.is_some_and(|pending| pending.len() < MAX_PENDING || pending.contains_key(id))
+    }
+
+    /// Decides whether the current load allows a submission, and records the decision.
+    pub(super) fn admit(
+        &mut self,
+        now: Time,
+        link: LinkId,
+        chain: &Chain,
+        id: &TransactionId,
+        transaction: &Transaction,
+    ) -> bool {
+        let has_room = self.has_room(link, id);
+        let Some(client) = self.clients.get_mut(&link) else { return false };
+        let is_admitted = has_room
+            && !client.overtakes(now, transaction)
+            && admits(chain, transaction, client.pending.len());
+        if !is_admitted {
+            client.refuse(now, transaction);
+        } else if let Some((nonce, _)) = client.refused.get_mut(&transaction.sender.peer) {
+            // The next nonce may have been refused behind this one.
+            *nonce = Nonce(transaction.nonce.0.saturating_add(1)).max(*nonce);
+        }
+        is_admitted
+    }
+
+    /// Records that the result of a transaction is to be reported on `link`.
+    pub(super) fn track(&mut self, link: LinkId, id: TransactionId, signed: SignedTransaction) {
+        if let Some(client) = self.clients.get_mut(&link) {
+            client.pending.insert(id, signed);
+        }
+    }
+
+    /// Stops tracking a transaction, and returns the links that submitted it.
+    pub(super) fn resolve(&mut self, id: &TransactionId) -> Vec<(LinkId, SignedTransaction)> {
+        let clients = self.clients.iter_mut();
+        clients.filter_map(|(link, client)| Some((*link, client.pending.remove(id)?))).collect()
+    }
+}
+
+impl Client {
+    /// Whether a transaction would overtake one that was refused and is about to be retried.
+    fn overtakes(&self, now: Time, transaction: &Transaction) -> bool {
+        let refused = self.refused.get(&transaction.sender.peer);
+        refused.is_some_and(|(nonce, until)| transaction.nonce > *nonce && now < *until)
+    }
+
+    fn refuse(&mut self, now: Time, transaction: &Transaction) {
+        if !self.refusals.take(now, 1) {
+            self.throttled_until = now + THROTTLE_DURATION;
+        }
+        if self.refused.len() >= MAX_PENDING {
+            self.refused.retain(|_, (_, until)| now < *until);
+        }
+        if self.refused.len() < MAX_PENDING && !self.overtakes(now, transaction) {
+            self.refused.insert(transaction.sender.peer, (transaction.nonce, now + RETRY_WINDOW));
+        }
+    }
+}

@@ -1,0 +1,212 @@
+//! Downloads a snapshot when the node is far behind, and verifies peers' offers, across epochs too.
+
+use alloc::collections::BTreeSet;
+use alloc::vec::Vec;
+
+use super::SnapshotConfig;
+use crate::block::{BlockHash, Closing};
+use crate::chain::download::{self, Download};
+use crate::chain::{Offer, is_closing_header};
+use crate::consensus::{Certified, Consensus, Decided, ValidatorSet};
+use crate::event::{Fault, LinkId};
+use crate::hooks::Hooks;
+use crate::identity::{Context, Epoch, NetworkId};
+use crate::time::Time;
+
+#[derive(Debug)]
+pub(super) struct Fetcher {
+    config: SnapshotConfig,
+    network: NetworkId,
+    hooks: Hooks,
+    download: Option<Download>,
+    progress: Progress,
+}
+
+/// The offers and epoch ends collected for one download. Offers are bounded by the number of links.
+#[derive(Debug, Default)]
+struct Progress {
+    /// Links with an outstanding request for an offer.
+    requested: BTreeSet<LinkId>,
+    /// Offers whose blocks are proved final.
+    verified: Vec<Certified>,
+    /// Offers from later epochs, whose validators are not known yet.
+    deferred: Vec<(LinkId, Certified)>,
+    /// The verified ends of the current epoch and the following ones.
+    ends: Vec<Decided>,
+    /// When to request offers again, and how many times they have been requested.
+    request_at: Time,
+    attempts: u32,
+}
+
+impl Fetcher {
+    pub(super) fn new(config: SnapshotConfig, network: NetworkId, hooks: Hooks) -> Self {
+        Self { config, network, hooks, download: None, progress: Progress::default() }
+    }
+
+    /// Starts a download if the node needs a state, and stops it if not. Returns whether one
+    /// stopped.
+    pub(super) fn update(&mut self, now: Time, consensus: &Consensus) -> bool {
+        let gap = consensus.finalized_elsewhere().0.saturating_sub(consensus.finalized().height.0);
+        let is_needed = gap > self.config.threshold || consensus.needs_state();
+        if is_needed && self.download.is_none() {
+            self.download = Some(Download::new(self.config.patience));
+            self.progress.request_at = now;
+        }
+        let stops = !is_needed && self.download.take().is_some();
+        if stops {
+            self.progress = Progress::default();
+        }
+        stops
+    }
+
+    /// Passes an input to the download, if there is one. Returns its outputs, and whether consensus
+    /// should wait for it instead of fetching blocks.
+    pub(super) fn handle(
+        &mut self,
+        now: Time,
+        input: download::Input,
+    ) -> Option<(Vec<download::Output>, bool)> {
+        let download = self.download.as_mut()?;
+        download.handle(now, input);
+        let outputs = core::iter::from_fn(|| download.poll()).collect();
+        // A slow download may outlast the snapshot, so blocks are then fetched as well.
+        let Progress { attempts, request_at, .. } = self.progress;
+        let is_quick = attempts == 1 && now < request_at + self.config.patience;
+        Some((outputs, download.has_sources() && is_quick))
+    }
+
+    pub(super) fn deadline(&self) -> Option<Time> {
+        let download = self.download.as_ref()?;
+        if download.has_sources() { download.deadline() } else { Some(self.progress.request_at) }
+    }
+
+    pub(super) const fn is_active(&self) -> bool {
+        self.download.is_some()
+    }
+
+    pub(super) fn has_timed_out(&self, now: Time) -> bool {
+        self.download.as_ref().is_some_and(|download| download.deadline_passed(now))
+    }
+
+    /// Returns the links to request offers from: all of `links` if a request is due, otherwise
+    /// none.
+    pub(super) fn request_offers(&mut self, now: Time, links: Vec<LinkId>) -> Vec<LinkId> {
+        let progress = &mut self.progress;
+        if self.download.as_ref().is_none_or(Download::has_sources) || now < progress.request_at {
+            return Vec::new();
+        }
+        progress.request_at = now + self.config.patience;
+        progress.attempts += 1;
+        progress.verified.clear();
+        progress.deferred.clear();
+        progress.requested = links.iter().copied().collect();
+        links
+    }
+
+    /// Completes the request to `link`. Returns `false` if there is none, as after the download
+    /// ends.
+    pub(super) fn take_request(&mut self, link: LinkId) -> bool {
+        self.progress.requested.remove(&link)
+    }
+
+    /// Holds an offer from a later epoch until that epoch's validators are known.
+    pub(super) fn defer(&mut self, link: LinkId, certified: Certified) {
+        self.progress.deferred.push((link, certified));
+    }
+
+    pub(super) const fn has_deferred(&self) -> bool {
+        !self.progress.deferred.is_empty()
+    }
+
+    /// Returns the last epoch whose validators are known, and the deferred offers up to it.
+    pub(super) fn take_verifiable(&mut self, current: Epoch) -> (Epoch, Vec<(LinkId, Certified)>) {
+        let epoch = self.last_closing().map_or(current, |closing| closing.epoch);
+        let offers = self.progress.deferred.extract_if(.., |(_, it)| it.header.epoch <= epoch);
+        (epoch, offers.collect())
+    }
+
+    /// Verifies and appends the ends that continue the known sequence.
+    pub(super) fn add_ends(
+        &mut self,
+        consensus: &Consensus,
+        ends: &[Decided],
+    ) -> Result<(), Fault> {
+        for end in ends {
+            let (validators, context) = match self.last_closing() {
+                Some(closing) => self.validators_after(closing),
+                None => (consensus.validators().clone(), self.context(consensus.epoch())),
+            };
+            if end.block.header.epoch == context.epoch {
+                end.verify_end(&validators, &context).ok_or(Fault::BadCertificate)?;
+                self.progress.ends.push(end.clone());
+            }
+        }
+        Ok(())
+    }
+
+    /// Discards the deferred offers and the ends, which were relative to the epoch that has ended.
+    pub(super) fn end_epoch(&mut self) {
+        self.progress.deferred.clear();
+        self.progress.ends.clear();
+    }
+
+    /// Verifies an offer from an epoch with known validators. Returns it if it is worth
+    /// downloading.
+    pub(super) fn verify(
+        &mut self,
+        consensus: &Consensus,
+        certified: Certified,
+    ) -> Result<Option<Offer>, Fault> {
+        let (header, ends) = (certified.header, &self.progress.ends);
+        let is_known = self.progress.verified.contains(&certified);
+        let is_final =
+            || match ends.iter().filter_map(Decided::as_end).find(|it| it.epoch == header.epoch) {
+                Some(closing) => {
+                    let (validators, context) = self.validators_after(closing);
+                    certified.is_by(&validators, &context)
+                }
+                None => consensus.is_final(&certified),
+            };
+        // A quorum signs closing blocks too, but no chain continues from one.
+        let mut all_ends = ends.iter().chain(consensus.ended().map(|it| &it.end));
+        let previous = all_ends.find(|end| end.block.header.epoch.0 + 1 == header.epoch.0);
+        if is_closing_header(&header, previous) || !is_known && !is_final() {
+            return Err(Fault::BadCertificate);
+        }
+        // Anyone can claim to be far ahead. A state that saves only a few blocks is not downloaded
+        // while those blocks are available.
+        let min_gain = if consensus.needs_state() { 0 } else { self.config.threshold / 4 };
+        if header.height.0 <= consensus.finalized().height.0 + min_gain {
+            return Ok(None);
+        }
+        if !is_known {
+            self.progress.verified.push(certified);
+        }
+        Ok(Some(Offer {
+            block: header.hash(),
+            height: header.height,
+            root: header.commitments.state,
+        }))
+    }
+
+    /// Ends a complete download. Returns the certificate of `block` and the verified epoch ends.
+    pub(super) fn finish(&mut self, block: BlockHash) -> Option<(Certified, Vec<Decided>)> {
+        self.download = None;
+        let Progress { verified, ends, .. } = core::mem::take(&mut self.progress);
+        Some((verified.into_iter().find(|it| it.header.hash() == block)?, ends))
+    }
+
+    fn last_closing(&self) -> Option<Closing> {
+        self.progress.ends.last().and_then(Decided::as_end)
+    }
+
+    fn validators_after(&self, closing: Closing) -> (ValidatorSet, Context) {
+        let context = self.context(closing.epoch);
+        let validators = ValidatorSet::new(closing.validators.into_vec(), &context);
+        (validators.with_hooks(self.hooks.clone()), context)
+    }
+
+    const fn context(&self, epoch: Epoch) -> Context {
+        Context { network: self.network, epoch }
+    }
+}

@@ -1,0 +1,133 @@
+//! Serves light nodes: their queries, and the transactions that they submit. A submission is
+//! accepted or refused immediately, and its result is reported later.
+//!
+//! A light node resends a transaction to query it again, so losing state here is harmless.
+
+use super::snapshots::WHOLE_BUCKET_BYTES;
+use crate::chain::{Nonce, Rejection, SignedTransaction, TransactionId};
+use crate::consensus;
+use crate::event::{LinkId, Refusal};
+use crate::light::{Found, Lack, LightAnswer, Objection, Question, Reaction, Reason};
+use crate::mesh;
+use crate::node::common::packet::Packet;
+use crate::node::full::Node;
+
+/// The minimum cost of a submission: a signature check, and a trial execution after its sender's
+/// pending transactions. It allows a few hundred per second.
+const SUBMISSION_COST: u64 = 50;
+/// The cost of resubmitting a known transaction.
+const REPEAT_COST: u64 = 5;
+
+impl Node {
+    /// Returns the links to light nodes. An overloaded driver should deliver their frames last.
+    pub fn light_links(&self) -> impl Iterator<Item = LinkId> {
+        self.sync.clients.links()
+    }
+
+    /// Returns whether a driver should apply backpressure by holding this link's frames.
+    ///
+    /// That is the case while the peer keeps submitting despite refusals and there is no room for
+    /// its next transaction. Delivering the frames anyway only wastes time on refusals.
+    pub fn should_hold_frames(&mut self, link: LinkId) -> bool {
+        self.sync.clients.should_throttle(self.now, link, &self.chain)
+    }
+
+    /// Whether the message being handled came directly from a light node.
+    pub(crate) fn is_from_light_node(&self, link: LinkId) -> bool {
+        self.gossip.is_none() && self.sync.is_light_link(link)
+    }
+
+    pub(crate) fn serve_query(&mut self, link: LinkId, query: Question) {
+        if self.sync.clients.add(self.now, link) {
+            // A light node has no votes or blocks to request, and wants no gossip.
+            self.consensus.handle(self.now, consensus::Input::LinkDown { link });
+            self.mesh.handle(self.now, mesh::Input::Quiet { link });
+        }
+        let reads_slices = self.sync.snapshots.reads_slices(link);
+        let answer = self.sync.proofs.answer(&self.chain, query, reads_slices);
+        if matches!(answer.found, Found::Nothing(Lack::TooLarge)) {
+            self.charge_bytes(link, WHOLE_BUCKET_BYTES);
+        }
+        if !self.respond(link, &Packet::Light(answer)) {
+            let (subject, found) = (query.subject, Found::Nothing(Lack::TooLarge));
+            self.unicast(link, &Packet::Light(LightAnswer { subject, trail: None, found }));
+        }
+    }
+
+    pub(crate) fn on_submission(&mut self, link: LinkId, signed: SignedTransaction) {
+        let id = signed.id();
+        let claimed = match signed.read() {
+            Ok(claimed) => claimed,
+            Err(malformed) => return self.penalise(link, malformed.into()),
+        };
+        let account = self.chain.state().account(&claimed.sender.peer);
+        if let Some(account) = account.filter(|account| claimed.nonce <= account.nonce) {
+            let next = Nonce(account.nonce.0.saturating_add(1));
+            let used = Objection::Rejected(Rejection::NonceUsed { next });
+            let proof = self.sync.proofs.prove_final(&signed);
+            self.charge(link, if proof.is_some() { REPEAT_COST } else { SUBMISSION_COST });
+            return self.react(link, id, proof.unwrap_or(Reaction::Refused(Reason::of(&used))));
+        }
+        if self.sync.clients.has_room(link, &id) && self.chain.vouches_for(&signed) {
+            self.charge(link, REPEAT_COST);
+            return self.accept_submission(link, id, signed);
+        }
+        // Decided before the signature is verified, so that overload is cheap to refuse.
+        if !self.sync.clients.admit(self.now, link, &self.chain, &id, &claimed) {
+            self.charge(link, SUBMISSION_COST);
+            return self.refuse_submission(link, id, &Objection::MempoolFull);
+        }
+        self.charge(link, SUBMISSION_COST.max(self.chain.pending_weight(&claimed.sender.peer) / 2));
+        let Some(transaction) = self.authenticate(link, signed.clone()) else { return };
+        match self.publish(transaction).map_err(objection) {
+            Ok(id) => self.accept_submission(link, id, signed),
+            Err(Some(objection)) => self.refuse_submission(link, id, &objection),
+            Err(None) => {}
+        }
+    }
+
+    /// Sends the proof that a transaction is final to the light nodes that submitted it.
+    pub(crate) fn report_final_to_clients(&mut self, id: &TransactionId) {
+        for (link, signed) in self.sync.clients.resolve(id) {
+            if let Some(proof) = self.sync.proofs.prove_final(&signed) {
+                self.react(link, *id, proof);
+            }
+        }
+    }
+
+    /// Reports that a transaction has left the mempool to the light nodes that submitted it.
+    pub(crate) fn report_dropped_to_clients(&mut self, id: &TransactionId, objection: &Objection) {
+        for (link, _) in self.sync.clients.resolve(id) {
+            self.refuse_submission(link, *id, objection);
+        }
+    }
+
+    fn accept_submission(&mut self, link: LinkId, id: TransactionId, signed: SignedTransaction) {
+        self.sync.clients.track(link, id, signed);
+        self.react(link, id, Reaction::Taken);
+    }
+
+    fn refuse_submission(&mut self, link: LinkId, id: TransactionId, objection: &Objection) {
+        self.react(link, id, Reaction::Refused(Reason::of(objection)));
+    }
+
+    fn react(&mut self, link: LinkId, id: TransactionId, reaction: Reaction) {
+        self.unicast(link, &Packet::Reaction { id, reaction });
+    }
+}
+
+/// Converts a refusal to its wire form; `None` for those that publishing never causes.
+fn objection(refusal: Refusal) -> Option<Objection> {
+    match refusal {
+        Refusal::Rejected(rejection) => Some(Objection::Rejected(rejection)),
+        Refusal::MempoolFull => Some(Objection::MempoolFull),
+        Refusal::TooManyTables => Some(Objection::TooManyTables),
+        Refusal::NotAtTable
+        | Refusal::TooMuchTalk
+        | Refusal::TooManyLetters
+        | Refusal::ToOneself
+        | Refusal::NoRotation(_)
+        | Refusal::NotAuthentic
+        | Refusal::Halted => None,
+    }
+}

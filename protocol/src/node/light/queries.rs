@@ -1,0 +1,289 @@
+//! Polls peers for headers, and answers queries with verified proofs.
+//!
+//! Header requests rotate among the peers, so that no single one can hold this node back. A query
+//! goes to the most reliable peer first and then to the others, until one proves an answer. A peer
+//! that sends an invalid proof is disconnected.
+
+use alloc::collections::BTreeSet;
+use alloc::vec::Vec;
+use core::time::Duration;
+
+use super::LightNode;
+use super::outbox::POLL_INTERVAL;
+use crate::block::{Header, Height};
+use crate::chain::StateKey;
+use crate::event::{LinkId, Notice};
+use crate::light::{Found, Judged, Lack, Lie, LightAnswer, Proven, Question, Subject};
+use crate::node::common::output::{LightOutput, NoProof, QuestionId};
+use crate::node::common::packet::{Packet, READS_SLICES};
+use crate::time::Time;
+
+/// The number of entries above which a full bucket is a wasteful proof of absence.
+const LARGE_BUCKET_ENTRIES: usize = 64;
+/// The interval between header requests while new headers arrive.
+pub(super) const MIN_POLL_INTERVAL: Duration = Duration::from_secs(1);
+/// The limit of that interval, which doubles while none arrive.
+const MAX_POLL_INTERVAL: Duration = Duration::from_secs(16);
+/// The timeout for one request to one peer.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
+/// The timeout for a query, across all peers.
+const QUERY_TIMEOUT: Duration = Duration::from_secs(20);
+/// The maximum number of pending queries from the driver.
+const MAX_QUERIES: usize = 64;
+
+/// A connected full node.
+#[derive(Debug, Default)]
+pub(super) struct Peer {
+    /// The number of requests that timed out.
+    failures: u32,
+    /// Whether this node has announced to it that it reads bucket slices.
+    sends_slices: bool,
+    /// The outstanding header request: this node's height, and the time when it was sent.
+    request: Option<(Height, Time)>,
+}
+
+/// A pending query.
+#[derive(Debug)]
+pub(super) struct Query {
+    subject: Subject,
+    deadline: Time,
+    /// The outstanding request: its link, this node's height when it was sent, and its timeout.
+    request: Option<(LinkId, Height, Time)>,
+    tried: BTreeSet<LinkId>,
+    last_error: NoProof,
+}
+
+impl LightNode {
+    /// Starts a query, which tries one peer after another. [`LightOutput::Answer`] has the result.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the node has halted or too many queries are pending.
+    pub fn ask(&mut self, now: Time, subject: Subject) -> Result<QuestionId, NoProof> {
+        self.now = now;
+        if self.halted.is_some() {
+            return Err(NoProof::Halted);
+        }
+        if self.queries.len() - self.internal.len() >= MAX_QUERIES {
+            return Err(NoProof::Full);
+        }
+        let id = self.add_query(subject);
+        self.run_until_idle();
+        Ok(id)
+    }
+
+    pub(super) fn add_query(&mut self, subject: Subject) -> QuestionId {
+        let (id, now) = (self.next_query, self.now);
+        self.next_query = QuestionId(id.0 + 1);
+        let query = Query {
+            subject,
+            deadline: now + QUERY_TIMEOUT,
+            request: None,
+            tried: BTreeSet::new(),
+            last_error: NoProof::NoNeighbour,
+        };
+        self.queries.insert(id, query);
+        id
+    }
+
+    /// Requests headers from the next peer if a poll is due. Returns whether one was.
+    pub(super) fn poll_headers(&mut self) -> bool {
+        if self.now < self.poll_at || self.peers.is_empty() {
+            return false;
+        }
+        if self.outbox.is_busy() {
+            self.poll_interval = POLL_INTERVAL;
+        }
+        self.poll_at = self.now + self.poll_interval;
+        self.poll_interval = (self.poll_interval * 2).clamp(MIN_POLL_INTERVAL, MAX_POLL_INTERVAL);
+        let after = self.peers.range(LinkId(self.last_polled.0 + 1)..).map(|(link, _)| *link);
+        let next = after.chain(self.peers.keys().copied()).next();
+        if let Some(link) = next {
+            self.last_polled = link;
+            self.request_headers(link);
+        }
+        true
+    }
+
+    pub(super) fn request_headers(&mut self, link: LinkId) {
+        let (above, now) = (self.follower.height(), self.now);
+        let Some(peer) = self.peers.get_mut(&link) else { return };
+        if let Some((_, since)) = peer.request {
+            if now < since + REQUEST_TIMEOUT {
+                return;
+            }
+            peer.failures = peer.failures.saturating_add(1);
+        }
+        peer.request = Some((above, now));
+        self.unicast(link, &Packet::AskLight(Question { above, subject: Subject::Headers }));
+    }
+
+    /// Sends queries to peers, and fails those that no peer can answer. Returns whether it sent
+    /// any.
+    pub(super) fn drive_queries(&mut self) -> bool {
+        let now = self.now;
+        let mut has_sent = false;
+        for id in self.queries.keys().copied().collect::<Vec<_>>() {
+            let Some(query) = self.queries.get_mut(&id) else { continue };
+            if let Some((link, _, until)) = query.request {
+                if now < until && now < query.deadline {
+                    continue;
+                }
+                query.request = None;
+                query.tried.insert(link);
+                query.last_error = NoProof::TooSlow;
+                if let Some(peer) = self.peers.get_mut(&link) {
+                    peer.failures = peer.failures.saturating_add(1);
+                }
+            }
+            let untried = self.peers.iter().filter(|(link, _)| !query.tried.contains(link));
+            let next = untried.min_by_key(|(_, it)| it.failures).map(|(link, _)| *link);
+            let is_over = now >= query.deadline;
+            match next.filter(|_| !is_over) {
+                Some(link) => {
+                    let above = self.follower.height();
+                    query.request = Some((link, above, now + REQUEST_TIMEOUT));
+                    let subject = query.subject;
+                    self.unicast(link, &Packet::AskLight(Question { above, subject }));
+                    has_sent = true;
+                }
+                // The query has timed out, or all peers have been tried.
+                None if is_over || query.last_error != NoProof::NoNeighbour => {
+                    let last_error = query.last_error;
+                    self.queries.remove(&id);
+                    self.answer(id, Err(last_error));
+                }
+                None => {}
+            }
+        }
+        has_sent
+    }
+
+    pub(super) fn on_answer(&mut self, link: LinkId, answer: LightAnswer) {
+        let subject = answer.subject;
+        let mut min_height = None;
+        let mut ids: Vec<QuestionId> = Vec::new();
+        if subject == Subject::Headers {
+            let peer = self.peers.get_mut(&link);
+            min_height = peer.and_then(|it| it.request.take()).map(|(height, _)| height);
+        }
+        for (id, query) in &self.queries {
+            if let Some((target, height, _)) = query.request
+                && (target, query.subject) == (link, subject)
+            {
+                min_height = min_height.max(Some(height));
+                ids.push(*id);
+            }
+        }
+        // Ignore late responses.
+        let Some(min_height) = min_height else { return };
+        if self.request_slices(link, &answer.found) && !matches!(answer.found, Found::Absent(_)) {
+            // Retry; the proof now fits.
+            for (_, query) in self.queries.iter_mut().filter(|(id, _)| ids.contains(id)) {
+                query.request = None;
+            }
+            return;
+        }
+        let before = self.follower.height();
+        let epoch = self.follower.epoch();
+        let judged = self.follower.judge(&subject, min_height, answer);
+        if self.follower.epoch() != epoch {
+            self.enter_epoch();
+            self.keyring.begin_handover(self.now);
+        }
+        if self.follower.lacks_end() {
+            self.request_epoch_end();
+        }
+        self.report_progress(before);
+        match judged {
+            Ok(Judged::Proven(proven)) => {
+                for id in ids {
+                    self.queries.remove(&id);
+                    self.answer(id, Ok(proven.clone()));
+                }
+            }
+            Ok(Judged::Nothing(lack)) => self.retry_elsewhere(&ids, NoProof::Lack(lack)),
+            Err(Lie::Unproven(fault)) => {
+                self.retry_elsewhere(&ids, NoProof::Lied);
+                self.penalise(link, fault);
+            }
+            Err(Lie::Contradiction(reason)) => self.halt(reason),
+        }
+    }
+
+    /// Requests compact proofs of absence from a peer, the first time that its response shows a
+    /// large bucket. Returns whether it did.
+    fn request_slices(&mut self, link: LinkId, found: &Found) -> bool {
+        let is_large = matches!(found, Found::Nothing(Lack::TooLarge))
+            || matches!(found, Found::Absent(part) if part.len() > LARGE_BUCKET_ENTRIES);
+        let Some(peer) = self.peers.get_mut(&link) else { return false };
+        let is_first = is_large && !core::mem::replace(&mut peer.sends_slices, true);
+        if is_first {
+            self.unicast(link, &READS_SLICES);
+        }
+        is_first
+    }
+
+    /// Queries the end of the current epoch, unless that query is pending.
+    fn request_epoch_end(&mut self) {
+        let subject = Subject::Entry(StateKey::End(self.follower.epoch()));
+        if self.internal.values().all(|pending| *pending != subject) {
+            let id = self.add_query(subject);
+            self.internal.insert(id, subject);
+        }
+    }
+
+    /// Marks the last peer as unable to answer these queries.
+    fn retry_elsewhere(&mut self, ids: &[QuestionId], last_error: NoProof) {
+        for id in ids {
+            if let Some(query) = self.queries.get_mut(id) {
+                query.tried.extend(query.request.take().map(|(link, ..)| link));
+                query.last_error = last_error;
+            }
+        }
+    }
+
+    /// Reports the newest header, if it is above `before`.
+    fn report_progress(&mut self, before: Height) {
+        let Some(tip) = self.follower.tip().filter(|tip| tip.height > before) else { return };
+        let Header { height, view, time, .. } = *tip;
+        let hash = tip.hash();
+        self.poll_interval = MIN_POLL_INTERVAL;
+        self.poll_at = self.poll_at.min(self.now + self.poll_interval);
+        // A header does not include the number of transactions.
+        self.notify(Notice::Finalized { height, view, hash, time, transactions: 0 });
+        if let Some(kept) = self.follower.kept() {
+            self.outputs.push_back(LightOutput::Keep(kept.into()));
+        }
+    }
+
+    pub(super) fn answer(&mut self, question: QuestionId, answer: Result<Proven, NoProof>) {
+        match self.internal.remove(&question) {
+            Some(subject) => self.outbox.on_proof(&subject, &answer),
+            None => self.outputs.push_back(LightOutput::Answer { question, answer }),
+        }
+    }
+
+    /// The memory that peers can make this node use, excluding headers, in bytes.
+    #[cfg(any(test, feature = "fuzzing"))]
+    pub(crate) fn held(&self) -> usize {
+        let size = |it: &Query| size_of::<Query>() + it.tried.len() * 8;
+        self.mesh.held() + self.queries.values().map(size).sum::<usize>()
+    }
+
+    /// Returns when the next poll is due or the next request or query times out.
+    pub(super) fn query_deadline(&self) -> Option<Time> {
+        let poll = (!self.peers.is_empty()).then_some(self.poll_at);
+        let requests = self.queries.values().filter_map(|it| it.request.map(|(_, _, until)| until));
+        self.queries.values().map(|it| it.deadline).chain(requests).chain(poll).min()
+    }
+
+    /// Forgets a peer, so that its queries go to others.
+    pub(super) fn remove_peer(&mut self, link: LinkId) {
+        self.peers.remove(&link);
+        for query in self.queries.values_mut() {
+            query.tried.remove(&link);
+            query.request.take_if(|(target, ..)| *target == link);
+        }
+    }
+}

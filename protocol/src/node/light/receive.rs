@@ -1,0 +1,128 @@
+//! The light node's receive path: link events, sealed messages and key rotations.
+
+use bytes::Bytes;
+
+use super::LightNode;
+use super::queries::{MIN_POLL_INTERVAL, Peer};
+use crate::consensus::{Decided, Message};
+use crate::event::{Action, Fault, LinkId, Notice};
+use crate::keyring::{Heard, NetworkKey};
+use crate::mesh::{self, direct};
+use crate::node::common::mesh_io::{Delivery, FromMesh, FromPeer, suspicion};
+use crate::node::common::packet::Packet;
+use crate::node::common::sealing::{Scope, Unsealed, learn_ends, unseal};
+
+impl LightNode {
+    pub(super) fn on_mesh(&mut self, output: mesh::Output) {
+        match output.into() {
+            FromMesh::ForDriver(action) => {
+                let suspicion = suspicion(&action);
+                [Some(action), suspicion].into_iter().flatten().for_each(|it| self.act(it));
+            }
+            FromMesh::Peer(FromPeer::Up { link, peer }) => {
+                self.peers.insert(link, Peer::default());
+                self.outbox.link_up(link);
+                self.messenger.handle(self.now, direct::Input::LinkUp { link, peer: peer.peer });
+                self.notify(Notice::PeerUp { peer: peer.peer, link });
+                // The first request also identifies this node as a light node.
+                self.request_headers(link);
+            }
+            FromMesh::Peer(FromPeer::Down { link, peer }) => {
+                self.remove_peer(link);
+                self.outbox.link_down(link);
+                self.messenger.handle(self.now, direct::Input::LinkDown { link });
+                if !self.mesh.is_linked(peer) {
+                    self.notify(Notice::PeerDown { peer });
+                }
+            }
+            FromMesh::Peer(FromPeer::Message(delivery)) => {
+                // Any gossip was sent before the peer knew that this is a light node.
+                if delivery.gossip.is_none() {
+                    self.on_delivery(delivery);
+                }
+            }
+        }
+    }
+
+    /// Handles a message, after opening it if the network is private.
+    fn on_delivery(&mut self, delivery: Delivery) {
+        let Delivery { link, peer, message, .. } = delivery;
+        if self.keyring.key().is_none() {
+            return self.on_message(link, &message);
+        }
+        let scope = Scope::Between { from: peer, to: self.signer.peer() };
+        match unseal(&self.keyring, self.now, scope, message) {
+            Unsealed::Open { message, .. } => self.on_message(link, &message),
+            Unsealed::Foreign => {
+                // One request is enough: either the response has the key, or this node is excluded.
+                if !core::mem::replace(&mut self.saw_unknown_key, true) {
+                    self.unicast(link, &Packet::AskRotation);
+                }
+            }
+            // Relayed, or from a member with an old key, to which full nodes send the new one.
+            Unsealed::Late { .. } | Unsealed::Forged => {}
+            Unsealed::Clear => self.penalise(link, Fault::Unsealed),
+            Unsealed::Bad(fault) => self.penalise(link, fault),
+        }
+    }
+
+    fn on_message(&mut self, link: LinkId, message: &Bytes) {
+        match Packet::decode(message) {
+            Ok(Packet::Light(answer)) => self.on_answer(link, answer),
+            Ok(Packet::Consensus(Message::Status(status))) => {
+                if status.finalized > self.follower.height() {
+                    self.poll_at = self.poll_at.min(self.now + MIN_POLL_INTERVAL);
+                }
+            }
+            Ok(Packet::Reaction { id, reaction }) => self.outbox.on_reaction(link, &id, reaction),
+            Ok(Packet::Chat(line)) => self.on_chat(link, &line),
+            Ok(Packet::Letter(parcel)) => {
+                self.messenger.handle(self.now, direct::Input::Received { link, parcel })
+            }
+            Ok(Packet::Rotation(endorsed)) => {
+                let heard = self.keyring.hear(self.now, &endorsed);
+                self.on_rotation(link, heard);
+            }
+            Ok(Packet::Ends(ends)) => self.on_ends(link, &ends),
+            Ok(Packet::Sealed { .. }) => self.saw_unknown_key = true,
+            // Full nodes send other packets until they know that this is a light node.
+            Ok(_) => {}
+            Err(malformed) => self.penalise(link, malformed.into()),
+        }
+    }
+
+    fn on_rotation(&mut self, link: LinkId, heard: Result<Heard, Fault>) {
+        match heard {
+            Ok(Heard::Known | Heard::Pending) => {}
+            Ok(heard @ (Heard::Changed | Heard::LeftOut)) => {
+                self.saw_unknown_key = heard == Heard::LeftOut;
+                let kept = self.keyring.kept().encode();
+                self.act(Action::KeepKeys(kept.into()));
+                let version = self.keyring.key().map_or(0, NetworkKey::version);
+                self.notify(match heard {
+                    Heard::LeftOut => Notice::LeftOut,
+                    _ => Notice::KeyChanged { version },
+                });
+                self.poll_at = self.now;
+            }
+            // It may be from a later epoch.
+            Err(_) => {
+                if let Some(epoch) = self.keyring.wants_end_of() {
+                    self.unicast(link, &Packet::AskEnds(epoch));
+                }
+            }
+        }
+    }
+
+    fn on_ends(&mut self, link: LinkId, ends: &[Decided]) {
+        if self.keyring.wants_end_of().is_none() || ends.is_empty() {
+            return;
+        }
+        match learn_ends(&mut self.keyring, self.now, ends, self.follower.validators().hooks()) {
+            Ok(Some((_, heard))) => self.on_rotation(link, Ok(heard)),
+            // There may be another page.
+            Ok(None) => self.on_rotation(link, Err(Fault::BadSignature)),
+            Err(fault) => self.penalise(link, fault),
+        }
+    }
+}
