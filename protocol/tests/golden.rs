@@ -1,9 +1,9 @@
-//! Golden bytes: what version 0.1.0 stored and sent must read back, and be written the same way.
-//! `docs/formats.md` says what the bytes mean. A difference here is another version of a format.
+//! Golden bytes: everything that version 0.1.0 stored and sent must still decode, and encode to the
+//! same bytes. `docs/formats.md` describes them. Any difference requires a new format version.
 //!
 //! Keys in these files are public: never use them for anything else.
 
-#![allow(clippy::unwrap_used, reason = "a test fails where it is surprised")]
+#![allow(clippy::unwrap_used, reason = "a panic fails the test")]
 
 use std::str::FromStr;
 use std::time::Duration;
@@ -28,7 +28,7 @@ use bitcraps_protocol::wire::{Hash, decode, encode, limits};
 use bytes::Bytes;
 use data_encoding::HEXLOWER;
 
-/// Files of data directories and records of journals, a line each: what it is, and its bytes.
+/// Data directory files and journal records, one per line: a name and the bytes.
 const STORED: &str = include_str!("golden/stored.txt");
 
 fn stored(kind: &str) -> Vec<Vec<u8>> {
@@ -41,7 +41,7 @@ fn genesis() -> Genesis {
     Genesis::decode(&stored("genesis")[0]).unwrap()
 }
 
-/// The validators of the genesis, and where their votes count.
+/// The genesis validators and their signing context.
 fn validators() -> (ValidatorSet, Context) {
     let genesis = genesis();
     let context = Context { network: genesis.network(), epoch: Epoch(0) };
@@ -62,7 +62,7 @@ fn is_finalized(header: &Header, finalization: &Finalization) -> bool {
 }
 
 #[test]
-fn a_stored_genesis_names_its_network() {
+fn a_stored_genesis_hashes_to_its_network_id() {
     let genesis = genesis();
     assert_eq!(genesis.check(), Ok(()));
     assert_eq!(genesis.encode(), stored("genesis")[0]);
@@ -71,7 +71,7 @@ fn a_stored_genesis_names_its_network() {
 }
 
 #[test]
-fn stored_records_read_back_and_prove_what_they_say() {
+fn stored_records_round_trip_and_verify() {
     let barred = vec![4, 0xac, 2];
     let records = stored("journal").into_iter().chain([barred]);
     let (mut seen, mut parts) = (Vec::new(), Vec::new());
@@ -115,16 +115,16 @@ fn stored_records_read_back_and_prove_what_they_say() {
     assert_eq!(seen, (0..10).collect::<Vec<u8>>(), "a record of each kind");
 }
 
-/// The same of a network in epoch 2, whose validators have changed.
+/// The same for a network in epoch 2, whose validators have changed.
 const LATER: &str = include_str!("golden/epochs.txt");
 
 #[test]
-fn records_of_later_epochs_read_back_and_prove_how_each_began() {
+fn records_of_later_epochs_round_trip_and_prove_each_epoch_change() {
     let lines = LATER.lines().filter_map(|line| line.split_once(' '));
     let mut files = lines.map(|(_, hex)| HEXLOWER.decode(hex.as_bytes()).unwrap());
     let genesis = Genesis::decode(&files.next().unwrap()).unwrap();
     let peers: Vec<PeerId> = genesis.validators.iter().map(|card| card.address.peer).collect();
-    // Who validates in each epoch, from its end on.
+    // The validators of each epoch, taken from the previous epoch's end.
     let mut validators = vec![peers];
     let mut is_end = |end: &Decided| {
         let (header, closing) = (&end.block.header, end.as_end().unwrap());
@@ -163,7 +163,7 @@ fn records_of_later_epochs_read_back_and_prove_how_each_began() {
 }
 
 #[test]
-fn what_light_nodes_and_members_keep_reads_back() {
+fn stored_headers_and_network_keys_round_trip() {
     let bytes = &stored("light")[0];
     let trail: Trail = decode(bytes, limits::MESSAGE_BYTES).unwrap();
     assert_eq!(&encode(&trail), bytes);
@@ -187,7 +187,7 @@ const CARD: &str = concat!(
 );
 
 #[test]
-fn words_that_people_copy_read_back() {
+fn text_encodings_round_trip() {
     fn same<T: FromStr<Err: std::fmt::Debug> + ToString>(word: &str) -> T {
         let value = word.parse::<T>().unwrap();
         assert_eq!(value.to_string(), word);
@@ -206,7 +206,7 @@ fn keypair(seed: u8) -> Keypair {
 const CONTEXT: Context = Context { network: Hash([7; 32]), epoch: Epoch(300) };
 
 #[test]
-fn every_kind_of_statement_has_the_same_signature() {
+fn statement_signatures_are_unchanged() {
     let lines = include_str!("golden/signatures.txt").lines();
     let domains = [
         Domain::Vote,
@@ -234,7 +234,7 @@ fn identity(seed: u8) -> LocalIdentity {
 const MTU: u32 = 65_535;
 
 #[test]
-fn a_session_begins_with_the_same_frames() {
+fn handshake_frames_are_unchanged() {
     let rng = |seed| Rng::new([seed; 32]);
     let (mut left, first) = Session::initiate(&identity(1), rng(1), MTU, LinkKind::Stream);
     let mut right = Session::accept(&identity(2), rng(2), MTU, LinkKind::Stream);
@@ -254,7 +254,7 @@ fn link_up(kind: LinkKind, mtu: u32, direction: Direction) -> mesh::Input {
     mesh::Input::LinkUp { link: LINK, kind, mtu, direction, endpoint }
 }
 
-/// A mesh whose only neighbour the test plays.
+/// A mesh whose only peer is the test.
 struct Neighbour {
     now: Time,
     mesh: Mesh,
@@ -276,8 +276,9 @@ impl Neighbour {
         self.mesh.handle(self.now, input);
     }
 
-    /// What the mesh has to say, and what it delivers with the attempt if it was gossip.
-    fn hear(&mut self) -> (Vec<String>, Vec<(Bytes, Option<u8>)>) {
+    /// Returns the messages that the mesh sends, and those that it delivers, with the attempt for
+    /// gossip.
+    fn poll(&mut self) -> (Vec<String>, Vec<(Bytes, Option<u8>)>) {
         let (mut said, mut delivered) = (Vec::new(), Vec::new());
         while let Some(output) = self.mesh.poll() {
             match output {
@@ -322,33 +323,33 @@ impl Neighbour {
 }
 
 #[test]
-fn neighbours_say_the_same_bytes() {
+fn mesh_messages_are_unchanged() {
     const ID: &str = "36e75f70fcfbab9fe080c0f01da81930";
     let mut neighbour = Neighbour::meet();
-    assert_eq!(neighbour.hear(), (vec!["07000100".into()], vec![]), "an introduction");
+    assert_eq!(neighbour.poll(), (vec!["07000100".into()], vec![]), "an introduction");
     let message = b"one"[..].into();
     neighbour.handle(mesh::Input::Unicast { link: LINK, lane: Lane::Control, message });
     neighbour.broadcast(b"all");
-    assert_eq!(neighbour.hear().0, ["02036f6e65", "0304000103616c6c"], "payload and gossip");
+    assert_eq!(neighbour.poll().0, ["02036f6e65", "0304000103616c6c"], "payload and gossip");
     let (lane, author, message) = (Lane::Votes, Some(PeerId([33; 32])), b"old"[..].into());
     neighbour.handle(mesh::Input::Remind { lane, author, message });
     neighbour.now = neighbour.now + Duration::from_secs(1);
     neighbour.handle(mesh::Input::Tick);
-    assert_eq!(neighbour.hear().0, [format!("0401{ID}00")], "an announcement");
+    assert_eq!(neighbour.poll().0, [format!("0401{ID}00")], "an announcement");
     neighbour.say(&HEXLOWER.decode(format!("0501{ID}00").as_bytes()).unwrap());
-    assert_eq!(neighbour.hear().0, ["03000101036f6c64"], "what was asked for by a graft");
+    assert_eq!(neighbour.poll().0, ["03000101036f6c64"], "the response to a graft");
     neighbour.say(&[6, 1]);
     neighbour.say(&[2, 1, 9]);
     neighbour.say(&[3, 7, 1, 0, 1, 8]);
     let delivered = vec![(Bytes::from_static(&[9]), None), (Bytes::from_static(&[8]), Some(7))];
-    assert_eq!(neighbour.hear(), (vec![], delivered));
+    assert_eq!(neighbour.poll(), (vec![], delivered));
     neighbour.now = neighbour.now + Duration::from_secs(20);
     neighbour.handle(mesh::Input::Tick);
-    assert_eq!(neighbour.hear().0, ["00"], "a ping");
+    assert_eq!(neighbour.poll().0, ["00"], "a ping");
 }
 
 #[test]
-fn a_frame_is_cut_into_the_same_datagrams() {
+fn datagram_fragments_are_unchanged() {
     let mut mesh = Mesh::new(identity(1), Rng::new([1; 32]), mesh::Config::default());
     mesh.handle(Time::ZERO, link_up(LinkKind::Datagram, 20, Direction::Outbound));
     let mut sent = Vec::new();
@@ -367,7 +368,7 @@ fn a_frame_is_cut_into_the_same_datagrams() {
     );
     let frame: Vec<u8> = datagrams.iter().flat_map(|datagram| &datagram[7..]).copied().collect();
     assert_eq!((frame[0], frame.len()), (1, 33), "the first frame of a handshake");
-    // The first and the third piece of an answer: the second is missing.
+    // The first and third fragments of a response; the second is missing.
     for number in [0, 2] {
         let frame = Bytes::copy_from_slice(&[0x20, number, 0, 3, 0, 0, 0, 2]);
         mesh.handle(Time::ZERO, mesh::Input::Received { link: LINK, frame });
@@ -375,7 +376,7 @@ fn a_frame_is_cut_into_the_same_datagrams() {
     assert_eq!(take(&mut mesh), [&[0x22, 0, 0, 1, 0, 1, 0][..]], "an acknowledgement");
 }
 
-/// Signed by their authors, and read by those who pass them on.
+/// Appends the author's signature, which forwarding nodes check.
 fn signed(statement: Vec<u8>, domain: Domain) -> Vec<u8> {
     let signature = keypair(1).sign(domain, &CONTEXT, &statement);
     [statement, signature.0.to_vec()].concat()
@@ -385,7 +386,7 @@ fn chat_line() -> Vec<u8> {
     signed(encode(&(TableId(3), keypair(1).peer(), 5_u64, 300_u64, "hello")), Domain::Chat)
 }
 
-/// A call; how often it may be passed on stands before what is signed.
+/// A direct message call. The hop limit precedes the signed part.
 fn direct_message() -> Vec<u8> {
     let (from, to) = ((keypair(1).peer(), 5_u64), keypair(2).peer());
     let letter = encode(&(from, to, 300_u64, 0_u8, 0_u8, [9_u8; 32]));
@@ -397,7 +398,7 @@ fn question() -> Vec<u8> {
 }
 
 #[test]
-fn what_people_say_and_light_nodes_ask_reads_back() {
+fn chat_and_light_queries_round_trip() {
     let line: SignedLine = decode(&chat_line(), limits::MESSAGE_BYTES).unwrap();
     assert_eq!((line.table(), line.author().peer), (TableId(3), keypair(1).peer()));
     assert_eq!(encode(&line), chat_line());
@@ -407,7 +408,7 @@ fn what_people_say_and_light_nodes_ask_reads_back() {
     assert_eq!(encode(&Question { above: Height(300), subject }), question());
 }
 
-/// A question under a network's key: its message, lane, key, nonce, and 17 bytes.
+/// A request sealed with a network key: tag, lane, key, nonce and 17 bytes.
 const SEALED: &str = concat!(
     "1100",
     "866fa57508cc95c6",
@@ -416,7 +417,7 @@ const SEALED: &str = concat!(
 );
 
 #[test]
-fn a_newcomer_asks_with_the_same_bytes() {
+fn the_genesis_request_is_unchanged() {
     let ask =
         |key| Introduction::new(CONTEXT.network, key, &keypair(1), keypair(2).peer()).request();
     assert_eq!(ask(None), [5][..]);
@@ -425,7 +426,7 @@ fn a_newcomer_asks_with_the_same_bytes() {
 }
 
 #[test]
-fn light_nodes_are_told_of_their_transactions_with_the_same_bytes() {
+fn transaction_reactions_are_unchanged() {
     let reactions = [
         ("Taken", vec![0]),
         ("Final { height: Height(300)", [&[1, 0xac, 2, 1, 2, 1][..], &[6; 32]].concat()),
@@ -463,13 +464,13 @@ fn light_nodes_are_told_of_their_transactions_with_the_same_bytes() {
         assert_eq!(encode(&Reason::of(&objection)), sent, "{name}");
     }
     let unknown: Reason = decode(&[2, 0, 99], limits::MESSAGE_BYTES).unwrap();
-    assert_eq!(unknown.read(), None::<Objection>, "and yet the message is sound");
+    assert_eq!(unknown.read(), None::<Objection>, "the message is valid nevertheless");
 }
 
 /// `cargo test -p bitcraps-protocol --features simulation --test golden`, or that of the workspace.
 #[cfg(feature = "simulation")]
 #[test]
-fn every_message_has_its_number() {
+fn packet_tags_are_unchanged() {
     use bitcraps_protocol::simulation::Packet;
 
     let entry = |number: u8| {
@@ -509,7 +510,7 @@ fn every_message_has_its_number() {
         ("Reaction", [&[7; 32][..], &[2, 2, 0, 5]].concat()),
     ];
     for (number, (name, content)) in (0..).zip(messages) {
-        // Pinned with its bytes beside its code.
+        // Its golden bytes are in its own unit test.
         if name == "Compact" {
             continue;
         }

@@ -1,320 +1,261 @@
-//! The top-level modules of the core form layers: none names one above it, so none is part of a
-//! circle, and each can be read with only what is below it in mind.
+//! Checks the structure of the crate: its modules and those of `node` form layers, which rules out
+//! import cycles, and `Node` consists of a few encapsulated components.
 //!
-//! Reads the sources as text, for every feature at once. Only what is behind `#[cfg(test)]` is left
-//! out. A path counts for the module that it names, wherever the item is defined.
+//! The sources are parsed with all features enabled and `#[cfg(test)]` code omitted. A path counts
+//! for the module that it names, wherever the item is defined.
 
-#![allow(clippy::unwrap_used, reason = "a test fails where it is surprised")]
+#![allow(clippy::unwrap_used, reason = "a panic fails the test")]
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
-use std::fmt::{self, Display};
+use std::collections::BTreeSet;
 use std::fs;
 use std::path::Path;
 
-#[test]
-fn no_module_is_part_of_a_circle() {
-    let graph = Graph::of(&sources());
-    if let Some(circle) = graph.shortest_circle() {
-        panic!("the modules form a circle:\n{}", lines(circle));
-    }
-}
+use proc_macro2::{TokenStream, TokenTree};
+use syn::visit::{self, Visit};
+use syn::{Attribute, ItemStruct, UseTree, Visibility};
+
+const MAX_NODE_FIELDS: usize = 20;
 
 #[test]
-fn no_module_names_one_above_it() {
-    let sources = sources();
-    let (graph, layers) = (Graph::of(&sources), layers(&sources));
-    let upwards = lines(graph.upwards(&layers));
-    assert!(upwards.is_empty(), "not on a lower line of the table in src/lib.rs:\n{upwards}");
-    let mut placed = layers.concat();
-    placed.sort_unstable();
-    assert!(graph.0.keys().eq(placed), "the table in src/lib.rs has every module once");
+fn top_level_modules_use_only_lower_layers() {
+    let (tree, layers) = (Tree::parse(&read), layers(&read("lib.rs").unwrap()));
+    assert_eq!(tree.violations(&[], &layers), [""; 0], "see the table in src/lib.rs");
+    let mut listed = layers.concat();
+    listed.sort();
+    assert_eq!(tree.children(&[]), listed, "the table in src/lib.rs lists every module once");
 }
-
-/// `low` names both modules above it; what comments, literals and tests say does not count.
-const CIRCLES: [(&str, &str); 6] = [
-    ("lib.rs", "pub mod high; pub mod middle; pub mod low; #[cfg(test)] mod helper;"),
-    ("helper.rs", "use crate::high::Top;"),
-    ("high.rs", "use crate::middle::{self, Part};"),
-    ("middle/mod.rs", "mod part;\npub use part::Part;\nfn f() -> crate::low::Low {}"),
-    ("middle/part.rs", "use super::super::{low::{Low, Other}, middle};"),
-    (
-        "low.rs",
-        "//! Not crate::middle::this.\n\
-         const TEXT: &str = \"\\\"crate::middle::nor_this\"; const QUOTE: char = '\"';\n\
-         #[cfg(test)]\nmod tests { use crate::middle::NorThis; }\n\
-         #[cfg(feature = \"simulation\")]\nuse crate::high::Top;\n\
-         mod inner { struct It<'a>(&'a super::super::middle::Part); }",
-    ),
-];
 
 #[test]
-fn the_shortest_circle_is_found_with_its_places() {
-    let sources = |count: usize| {
-        let sources = CIRCLES.iter().take(count);
-        sources.map(|(file, text)| ((*file).into(), (*text).into())).collect::<Vec<_>>()
-    };
-    assert_eq!(Graph::of(&sources(5)).shortest_circle(), None);
-    let graph = Graph::of(&sources(6));
-    let circle = graph.shortest_circle().map(lines);
-    let expected = "  low -> middle at src/low.rs:7\n  middle -> low at src/middle/mod.rs:3\n";
-    assert_eq!(circle.as_deref(), Some(expected));
-    let upwards = lines(graph.upwards(&[vec!["low"], vec!["middle"], vec!["high"]]));
-    let expected = "  low -> high at src/low.rs:6\n  low -> middle at src/low.rs:7\n";
-    assert_eq!(upwards, expected);
-}
-
-/// A source file: its path below `src`, and its text.
-type Source = (String, String);
-
-fn sources() -> Vec<Source> {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("src");
-    let (mut open, mut sources) = (vec![root.clone()], Vec::new());
-    while let Some(directory) = open.pop() {
-        for entry in fs::read_dir(directory).unwrap() {
-            let path = entry.unwrap().path();
-            if path.is_dir() {
-                open.push(path);
-            } else if path.extension().is_some_and(|it| it == "rs") {
-                let name = path.strip_prefix(&root).unwrap().to_str().unwrap();
-                sources.push((name.replace('\\', "/"), fs::read_to_string(&path).unwrap()));
-            }
-        }
-    }
-    sources.sort();
-    sources
-}
-
-/// The layers that the crate's page shows, the lowest first.
-fn layers(sources: &[Source]) -> Vec<Vec<&str>> {
-    let (_, page) = sources.iter().find(|(file, _)| file == "lib.rs").unwrap();
-    let (_, section) = page.split_once("# What depends on what").unwrap();
-    let lines = section.split("```").nth(1).unwrap().lines().rev();
-    let layers = lines.filter_map(|line| Some(line.strip_prefix("//!")?.split_whitespace()));
-    layers.map(Iterator::collect).filter(|layer: &Vec<_>| !layer.is_empty()).collect()
-}
-
-fn lines(edges: Vec<Edge>) -> String {
-    edges.iter().map(|edge| format!("  {edge}\n")).collect()
-}
-
-/// One module names another.
-#[derive(Clone, Debug, PartialEq, Eq)]
-struct Edge {
-    from: String,
-    to: String,
-    /// Where it does so first.
-    file: String,
-    line: usize,
-}
-
-impl Display for Edge {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { from, to, file, line } = self;
-        write!(formatter, "{from} -> {to} at src/{file}:{line}")
-    }
-}
-
-/// Every top-level module, with the others that it names.
-struct Graph(BTreeMap<String, Vec<Edge>>);
-
-impl Graph {
-    fn of(sources: &[Source]) -> Self {
-        let parsed: Vec<_> =
-            sources.iter().map(|(file, text)| (file, Parsed::new(file, text))).collect();
-        let tests: Vec<_> = parsed.iter().flat_map(|(_, parsed)| &parsed.tests).collect();
-        let is_test = |module: &[&str]| tests.iter().any(|test| module.starts_with(test));
-        let parsed = parsed.iter().filter(|(_, it)| !it.module.is_empty() && !is_test(&it.module));
-        let mut graph = Self(parsed.clone().map(|(_, it)| (it.module[0].into(), vec![])).collect());
-        for (file, parsed) in parsed {
-            let from = parsed.module[0];
-            for (line, to) in &parsed.names {
-                let is_new = graph.0[from].iter().all(|edge| edge.to != *to);
-                if *to != from && is_new && graph.0.contains_key(*to) {
-                    let (from, to, file) = (from.into(), (*to).into(), (*file).clone());
-                    graph.0.get_mut(&from).unwrap().push(Edge { from, to, file, line: *line });
-                }
-            }
-        }
-        graph
-    }
-
-    fn shortest_circle(&self) -> Option<Vec<Edge>> {
-        self.0.keys().filter_map(|module| self.way_back(module)).min_by_key(Vec::len)
-    }
-
-    /// The shortest way from a module to itself.
-    fn way_back(&self, module: &str) -> Option<Vec<Edge>> {
-        let mut ways: VecDeque<Vec<Edge>> =
-            self.0[module].iter().map(|it| vec![it.clone()]).collect();
-        let mut seen = BTreeSet::new();
-        while let Some(way) = ways.pop_front() {
-            let end = &way.last()?.to;
-            if end == module {
-                return Some(way);
-            }
-            if seen.insert(end.clone()) {
-                let on = |edge: &Edge| way.iter().chain([edge]).cloned().collect();
-                ways.extend(self.0[end].iter().map(on));
-            }
-        }
-        None
-    }
-
-    /// Where a module names one that is not on a lower layer.
-    fn upwards(&self, layers: &[Vec<&str>]) -> Vec<Edge> {
-        let layer = |module: &str| layers.iter().position(|layer| layer.contains(&module));
-        let edges = self.0.values().flatten();
-        edges.filter(|edge| layer(&edge.to) >= layer(&edge.from)).cloned().collect()
-    }
-}
-
-/// What a file says about modules.
-struct Parsed<'a> {
-    /// The module that the file is.
-    module: Vec<&'a str>,
-    /// The modules declared in it that exist only in tests.
-    tests: Vec<Vec<&'a str>>,
-    /// What it names directly below the crate's root, and on which line.
-    names: Vec<(usize, &'a str)>,
-}
-
-impl<'a> Parsed<'a> {
-    fn new(file: &'a str, text: &'a str) -> Self {
-        let module =
-            file.trim_end_matches(".rs").split('/').filter(|it| !["lib", "mod"].contains(it));
-        let mut parsed = Self { module: module.collect(), tests: vec![], names: vec![] };
-        let tokens = tokens(text);
-        let word = |at: usize| tokens.get(at).map_or("", |(_, word)| *word);
-        // The modules around this place: those of files, and those with a body here.
-        let (mut around, mut depth, mut bodies) = (parsed.module.clone(), 0, vec![]);
-        let mut at = 0;
-        while at < tokens.len() {
-            match word(at) {
-                "#" if (1..7)
-                    .map(|next| word(at + next))
-                    .eq(["[", "cfg", "(", "test", ")", "]"]) =>
-                {
-                    at += 7;
-                    if word(at) == "mod" && word(at + 2) == ";" {
-                        parsed.tests.push(around.iter().copied().chain([word(at + 1)]).collect());
-                    }
-                    at = end_of_item(&tokens, at);
-                    continue;
-                }
-                "mod" if word(at + 2) == "{" => {
-                    around.push(word(at + 1));
-                    bodies.push(depth);
-                    at += 1;
-                }
-                "{" => depth += 1,
-                "}" => {
-                    depth -= 1;
-                    if bodies.pop_if(|body| *body == depth).is_some() {
-                        around.pop();
-                    }
-                }
-                "crate" | "self" | "super" if word(at + 1) == "::" => {
-                    at = follow(&tokens, at, around.clone(), &mut parsed.names);
-                    continue;
-                }
-                _ => {}
-            }
-            at += 1;
-        }
-        parsed
-    }
-}
-
-/// Where the item or field that begins at `at` ends.
-fn end_of_item(tokens: &[(usize, &str)], mut at: usize) -> usize {
-    let mut depth = 0;
-    while let Some((_, word)) = tokens.get(at) {
-        at += 1;
-        match *word {
-            "(" | "[" | "{" => depth += 1,
-            ")" | "]" => depth -= 1,
-            "}" if depth <= 1 => break,
-            "}" => depth -= 1,
-            ";" | "," if depth == 0 => break,
-            _ => {}
-        }
-    }
-    at
-}
-
-/// Follows a path, and each branch of a `use` tree, from the module `place`. Notes what is named
-/// directly below the crate's root, and returns where the path ends.
-fn follow<'a>(
-    tokens: &[(usize, &'a str)],
-    mut at: usize,
-    mut place: Vec<&'a str>,
-    names: &mut Vec<(usize, &'a str)>,
-) -> usize {
-    while let Some((line, word)) = tokens.get(at).copied() {
-        at += 1;
-        match word {
-            "crate" => place.clear(),
-            "super" => drop(place.pop()),
-            "self" => {}
-            "{" => {
-                while tokens.get(at).is_some_and(|(_, word)| *word != "}") {
-                    at = follow(tokens, at, place.clone(), names);
-                    let is_end = |(_, word): &&(usize, &str)| [",", "}"].contains(word);
-                    at += tokens[at..].iter().take_while(|it| !is_end(it)).count();
-                    at += usize::from(tokens.get(at).is_some_and(|(_, word)| *word == ","));
-                }
-                return at + 1;
-            }
-            name => place.push(name),
-        }
-        if let Some(first) = place.first()
-            && place.len() == 1
-        {
-            names.push((line, first));
-        }
-        if tokens.get(at).is_none_or(|(_, word)| *word != "::") {
-            break;
-        }
-        at += 1;
-    }
-    at
-}
-
-/// The words and signs of a program with their lines, without comments and literals.
-fn tokens(text: &str) -> Vec<(usize, &str)> {
-    let (mut tokens, mut rest, mut line) = (Vec::new(), text, 1);
-    while let Some(first) = rest.chars().next() {
-        let is_word = |it: char| it.is_alphanumeric() || it == '_';
-        let length = match first {
-            '/' if rest.starts_with("//") => rest.find('\n').unwrap_or(rest.len()),
-            '/' if rest.starts_with("/*") => rest.find("*/").map_or(rest.len(), |end| end + 2),
-            '"' => quoted(rest, '"'),
-            'r' if rest.starts_with("r\"") => 2 + rest[2..].find('"').unwrap() + 1,
-            'r' if rest.starts_with("r#\"") => rest.find("\"#").unwrap() + 2,
-            '\'' if rest[1..].starts_with('\\') || rest.chars().nth(2) == Some('\'') => {
-                quoted(rest, '\'')
-            }
-            _ if first.is_whitespace() || first == '\'' => first.len_utf8(),
-            _ => {
-                let word = rest.find(|it| !is_word(it)).unwrap_or(rest.len());
-                let length = if rest.starts_with("::") { 2 } else { word.max(first.len_utf8()) };
-                tokens.push((line, &rest[..length]));
-                length
-            }
-        };
-        line += rest[..length].matches('\n').count();
-        rest = &rest[length..];
-    }
-    tokens
-}
-
-/// The length of the literal that `text` begins with.
-fn quoted(text: &str, quote: char) -> usize {
-    let mut escaped = false;
-    let end = text[1..].find(|it| {
-        let ends = it == quote && !escaped;
-        escaped = it == '\\' && !escaped;
-        ends
+fn node_modules_use_only_lower_layers() {
+    let (mut tree, layers) = (Tree::parse(&read), layers(&read("node/mod.rs").unwrap()));
+    // The simulation's extensions and the full node call each other.
+    let is_simulated = |path: &[String]| path.get(1).is_some_and(|it| it.starts_with("simulated"));
+    tree.modules.retain(|module| !is_simulated(module));
+    tree.uses.retain(|(from, to)| {
+        !(is_simulated(from) || is_simulated(to) && from.get(1).is_none_or(|it| it == "full"))
     });
-    end.unwrap() + 2
+    assert_eq!(tree.violations(&["node"], &layers), [""; 0], "see the table in src/node/mod.rs");
+    let mut listed = layers.concat();
+    listed.sort();
+    assert_eq!(tree.children(&["node"]), listed, "src/node/mod.rs lists every module once");
+}
+
+#[test]
+fn node_has_few_fields_and_its_components_hide_theirs() {
+    let tree = Tree::parse(&read);
+    let structs = tree.structs.iter().filter(|it| below(&it.module, &["node", "full"]).is_some());
+    let node = structs.clone().find(|it| it.name == "Node").unwrap();
+    assert!(node.fields <= MAX_NODE_FIELDS, "`Node` has {} fields", node.fields);
+    let exposed = structs.filter(|it| it.is_internal && it.exposes_fields);
+    assert_eq!(exposed.map(|it| &*it.name).collect::<Vec<_>>(), [""; 0], "use methods instead");
+}
+
+#[test]
+fn violations_are_found_in_code_but_not_in_comments_literals_or_tests() {
+    let low = r#"
+        //! crate::high::A
+        const TEXT: &str = "crate::high::B";
+        #[cfg(test)] mod tests { use crate::high::C; }
+        #[cfg(test)] fn helper(_: crate::high::D) {}
+        pub use crate::compat::Deprecated;
+        use crate::compat::E;
+        #[cfg(feature = "simulation")] use crate::{high::{F, G as _}, low::H};
+        mod inner { struct It<'a>(&'a super::super::high::I); }
+        fn f() { assert!(matches!(0, crate::high::J), "crate::high::K"); }
+    "#;
+    let read = |file: &str| match file {
+        "lib.rs" => Some("mod high; mod low; #[cfg(test)] mod absent;".into()),
+        "high/mod.rs" => Some("use crate::low::Fine;".into()),
+        "low.rs" => Some(low.into()),
+        _ => None,
+    };
+    let layers = layers("//! # Layers\n//! ```text\n//! compat\n//! high\n//! low\n//! ```");
+    let expected = [
+        "low uses compat::E",
+        "low uses high::F",
+        "low uses high::G",
+        "low uses high::J",
+        "low::inner uses high::I",
+    ];
+    assert_eq!(Tree::parse(&read).violations(&[], &layers), expected);
+}
+
+/// Reads a file below `src`.
+fn read(file: &str) -> Option<String> {
+    fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("src").join(file)).ok()
+}
+
+/// Returns the table under the heading "Layers" in a module's documentation, lowest layer first.
+fn layers(source: &str) -> Vec<Vec<String>> {
+    let table = source.split_once("# Layers").unwrap().1.split("```").nth(1).unwrap();
+    let rows = table.lines().rev().filter_map(|line| line.strip_prefix("//!"));
+    let layers = rows.map(|row| row.split_whitespace().map(String::from).collect::<Vec<_>>());
+    layers.filter(|layer| !layer.is_empty()).collect()
+}
+
+/// Returns the rest of `path` if it starts with `parent`.
+fn below<'a>(path: &'a [String], parent: &[&str]) -> Option<&'a [String]> {
+    path.split_at_checked(parent.len()).filter(|(start, _)| *start == parent).map(|(_, rest)| rest)
+}
+
+fn is_test(attributes: &[Attribute]) -> bool {
+    let mut conditions = attributes.iter().filter(|it| it.path().is_ident("cfg"));
+    conditions.any(|it| it.parse_args::<syn::Ident>().is_ok_and(|it| it == "test"))
+}
+
+struct Struct {
+    module: Vec<String>,
+    name: String,
+    fields: usize,
+    is_internal: bool,
+    exposes_fields: bool,
+}
+
+/// A crate's modules, structs and internal references. All paths start at the crate root.
+struct Tree<'a> {
+    read: &'a dyn Fn(&str) -> Option<String>,
+    /// The module being visited.
+    current: Vec<String>,
+    modules: BTreeSet<Vec<String>>,
+    /// Pairs of a module and a path that it uses.
+    uses: BTreeSet<(Vec<String>, Vec<String>)>,
+    structs: Vec<Struct>,
+}
+
+impl<'a> Tree<'a> {
+    fn parse(read: &'a dyn Fn(&str) -> Option<String>) -> Self {
+        let (modules, uses) = Default::default();
+        let mut tree = Self { read, current: vec![], modules, uses, structs: vec![] };
+        tree.visit_file(&syn::parse_file(&read("lib.rs").unwrap()).unwrap());
+        tree
+    }
+
+    fn children(&self, parent: &[&str]) -> Vec<String> {
+        let paths = self.modules.iter().filter_map(|module| below(module, parent));
+        paths.filter(|path| path.len() == 1).map(|path| path[0].clone()).collect()
+    }
+
+    /// Lists where a child of `parent` uses a sibling that is not on a lower layer, or an item that
+    /// `parent` defines or re-exports.
+    fn violations(&self, parent: &[&str], layers: &[Vec<String>]) -> Vec<String> {
+        let layer = |name| layers.iter().position(|layer| layer.contains(name));
+        let violations = self.uses.iter().filter_map(|(module, path)| {
+            let (from, to) = (below(module, parent)?.first()?, below(path, parent)?.first()?);
+            let is_allowed = from == to || layer(to).is_some_and(|to| Some(to) < layer(from));
+            (!is_allowed).then(|| format!("{} uses {}", module.join("::"), path.join("::")))
+        });
+        violations.collect()
+    }
+
+    /// Records a path if it starts with `crate`, `self` or `super`.
+    fn add(&mut self, segments: &[String]) {
+        if !segments.first().is_some_and(|it| ["crate", "self", "super"].contains(&it.as_str())) {
+            return;
+        }
+        let mut path = self.current.clone();
+        for segment in segments {
+            match segment.as_str() {
+                "crate" => path.clear(),
+                "super" => drop(path.pop()),
+                "self" => {}
+                _ => path.push(segment.clone()),
+            }
+        }
+        self.uses.insert((self.current.clone(), path));
+    }
+
+    fn add_use(&mut self, prefix: &[String], tree: &UseTree, is_public: bool) {
+        let with = |ident: &syn::Ident| [prefix, &[ident.to_string()]].concat();
+        match tree {
+            // A deprecated item keeps its released path by a re-export from the top layer.
+            UseTree::Path(path) if is_public && path.ident == "compat" => {}
+            UseTree::Path(path) => self.add_use(&with(&path.ident), &path.tree, is_public),
+            UseTree::Name(name) => self.add(&with(&name.ident)),
+            UseTree::Rename(rename) => self.add(&with(&rename.ident)),
+            UseTree::Glob(_) => self.add(prefix),
+            UseTree::Group(group) => {
+                group.items.iter().for_each(|tree| self.add_use(prefix, tree, is_public));
+            }
+        }
+    }
+
+    /// Records the paths in a macro's input, which `syn` does not parse.
+    fn add_tokens(&mut self, tokens: TokenStream) {
+        let (mut path, mut colons) = (Vec::new(), 0);
+        for token in tokens {
+            match token {
+                TokenTree::Punct(punct) if punct.as_char() == ':' => {
+                    colons += 1;
+                    continue;
+                }
+                TokenTree::Ident(ident) => {
+                    if colons != 2 {
+                        self.add(&std::mem::take(&mut path));
+                    }
+                    path.push(ident.to_string());
+                }
+                TokenTree::Group(group) => self.add_tokens(group.stream()),
+                TokenTree::Punct(_) | TokenTree::Literal(_) => {}
+            }
+            colons = 0;
+        }
+        self.add(&path);
+    }
+}
+
+/// Implements visitor methods that skip `#[cfg(test)]` nodes.
+macro_rules! skip_tests {
+    ($($method:ident: $node:ident),*) => {$(
+        fn $method(&mut self, node: &syn::$node) {
+            if !is_test(&node.attrs) {
+                visit::$method(self, node);
+            }
+        }
+    )*};
+}
+
+impl Visit<'_> for Tree<'_> {
+    skip_tests!(visit_item_fn: ItemFn, visit_item_impl: ItemImpl, visit_impl_item_fn: ImplItemFn);
+
+    fn visit_item_mod(&mut self, item: &syn::ItemMod) {
+        if is_test(&item.attrs) {
+            return;
+        }
+        self.current.push(item.ident.to_string());
+        self.modules.insert(self.current.clone());
+        if item.content.is_none() {
+            let stem = self.current.join("/");
+            let source =
+                [".rs", "/mod.rs"].iter().find_map(|it| (self.read)(&format!("{stem}{it}")));
+            self.visit_file(&syn::parse_file(&source.expect(&stem)).expect(&stem));
+        }
+        visit::visit_item_mod(self, item);
+        self.current.pop();
+    }
+
+    fn visit_item_use(&mut self, item: &syn::ItemUse) {
+        if !is_test(&item.attrs) {
+            self.add_use(&[], &item.tree, matches!(item.vis, Visibility::Public(_)));
+        }
+    }
+
+    fn visit_item_struct(&mut self, item: &ItemStruct) {
+        self.structs.push(Struct {
+            module: self.current.clone(),
+            name: item.ident.to_string(),
+            fields: item.fields.len(),
+            is_internal: !matches!(item.vis, Visibility::Public(_)),
+            exposes_fields: item.fields.iter().any(|it| !matches!(it.vis, Visibility::Inherited)),
+        });
+        visit::visit_item_struct(self, item);
+    }
+
+    fn visit_path(&mut self, path: &syn::Path) {
+        self.add(&path.segments.iter().map(|it| it.ident.to_string()).collect::<Vec<_>>());
+        visit::visit_path(self, path);
+    }
+
+    fn visit_macro(&mut self, invocation: &syn::Macro) {
+        self.add_tokens(invocation.tokens.clone());
+    }
 }
