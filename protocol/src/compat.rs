@@ -4,6 +4,7 @@
 
 use bytes::Bytes;
 
+use crate::consensus::Consensus;
 use crate::event::{Action, CloseReason, Endpoint, LinkId, Notice};
 use crate::light::Proven;
 use crate::node::{LightNode, LightOutput, NoProof, QuestionId, Relay};
@@ -80,5 +81,69 @@ impl Relay {
     #[deprecated(since = "0.2.0", note = "use `poll_output`")]
     pub fn poll(&mut self) -> Option<LightAction> {
         self.poll_output().and_then(LightAction::of)
+    }
+}
+
+pub(crate) mod chain {
+    use crate::chain::{PartAnswer, StateEntry, StateKey};
+
+    /// The former name of [`StateKey`].
+    #[deprecated(since = "0.2.0", note = "use `StateKey`")]
+    pub type Key = StateKey;
+
+    /// The former name of [`StateEntry`].
+    #[deprecated(since = "0.2.0", note = "use `StateEntry`")]
+    pub type Entry = StateEntry;
+
+    /// The former name of [`PartAnswer`].
+    #[cfg_attr(not(feature = "simulation"), doc(hidden))]
+    #[deprecated(since = "0.2.0", note = "use `PartAnswer`")]
+    pub type Answer = PartAnswer;
+}
+
+pub(crate) mod hand {
+    use crate::craps::hand::{PlayerState, StepResult};
+
+    /// The former name of [`StepResult`].
+    #[deprecated(since = "0.2.0", note = "use `StepResult`")]
+    pub type Answer = StepResult;
+
+    /// The former name of [`PlayerState`].
+    #[deprecated(since = "0.2.0", note = "use `PlayerState`")]
+    pub type Standing = PlayerState;
+}
+
+pub(crate) mod light {
+    use crate::light::LightAnswer;
+
+    /// The former name of [`LightAnswer`].
+    #[deprecated(note = "use `LightAnswer`")]
+    pub type Answer = LightAnswer;
+}
+
+pub(crate) mod mesh {
+    use crate::mesh::direct;
+
+    /// The former name of [`direct`].
+    #[cfg_attr(not(feature = "simulation"), doc(hidden))]
+    #[deprecated(note = "use `mesh::direct`")]
+    pub mod post {
+        pub use super::direct::{MessageId, Parcel, TEXT_BYTES as LETTER_BYTES};
+    }
+}
+
+pub(crate) mod event {
+    use crate::event::RecordKey;
+
+    /// The former name of [`RecordKey`].
+    #[deprecated(note = "use `RecordKey`")]
+    pub type Key = RecordKey;
+}
+
+impl Consensus {
+    /// The former name of [`Consensus::with_checkpoints_every`].
+    #[deprecated(note = "use `with_checkpoints_every`")]
+    pub const fn with_bases_every(self, blocks: u64) -> Self {
+        self.with_checkpoints_every(blocks)
     }
 }

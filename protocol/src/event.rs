@@ -19,11 +19,11 @@ use crate::keyring::NoRotation;
 use crate::time::BlockTime;
 use crate::wire::Hash;
 
+#[allow(deprecated, reason = "the former name stays public")]
+pub use crate::compat::event::Key;
 pub use crate::link::{
     CloseReason, Direction, Endpoint, Fault, LinkId, LinkKind, Response, Severity, Suspicion,
 };
-#[allow(deprecated, reason = "the former name stays public")]
-pub use crate::record::Key;
 pub use crate::record::{Label, Position, Record, RecordKey};
 
 /// Something that happened.

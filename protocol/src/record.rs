@@ -47,10 +47,6 @@ pub enum RecordKey {
     Block(Height),
 }
 
-/// The former name of [`RecordKey`].
-#[deprecated(note = "use `RecordKey`")]
-pub type Key = RecordKey;
-
 /// Hands out positions and remembers how far the journal is durable.
 #[derive(Debug, Default)]
 pub struct Journal {

@@ -45,12 +45,6 @@ impl Consensus {
         self
     }
 
-    /// The former name of [`Consensus::with_checkpoints_every`].
-    #[deprecated(note = "use `with_checkpoints_every`")]
-    pub const fn with_bases_every(self, blocks: u64) -> Self {
-        self.with_checkpoints_every(blocks)
-    }
-
     /// Writes a checkpoint after the block of this header became final, if one is due. The blocks
     /// that follow on `path` are about to become final too and need not be repeated.
     pub(super) fn write_checkpoint_if_due(&mut self, header: &Header, path: &[BlockHash]) {

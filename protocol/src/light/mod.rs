@@ -76,9 +76,8 @@ pub struct LightAnswer {
     pub found: Found,
 }
 
-/// The former name of [`LightAnswer`].
-#[deprecated(note = "use `LightAnswer`")]
-pub type Answer = LightAnswer;
+#[allow(deprecated, reason = "released path")]
+pub use crate::compat::light::Answer;
 
 /// Headers, each the parent of the next, the last of which a quorum signed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

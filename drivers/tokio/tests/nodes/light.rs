@@ -255,11 +255,11 @@ async fn a_light_node_follows_shows_what_is_proved_and_refuses_the_rest() {
     assert!(kept.height >= height, "{} after {height}", kept.height);
     assert_eq!(
         kept.waiting_for,
-        "no full node is linked that headers and proofs could be asked of"
+        "no full node is linked, so headers and proofs cannot be requested"
     );
     let patience = Duration::from_secs(40);
     let said = timeout(patience, refusal(&data_dir, &["balance"])).await.unwrap();
-    assert!(said.contains("no full node is linked to be asked"), "{said}");
+    assert!(said.contains("no full node is linked to query"), "{said}");
 
     // A validator's key votes.
     let validator = cluster.members[2].data_dir.clone();

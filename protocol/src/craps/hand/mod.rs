@@ -99,13 +99,8 @@ enum ValidAction {
     Draw(Chips),
 }
 
-/// The former name of [`StepResult`].
-#[deprecated(since = "0.2.0", note = "use `StepResult`")]
-pub type Answer = StepResult;
-
-/// The former name of [`PlayerState`].
-#[deprecated(since = "0.2.0", note = "use `PlayerState`")]
-pub type Standing = PlayerState;
+#[allow(deprecated, reason = "released path")]
+pub use crate::compat::hand::{Answer, Standing};
 
 /// What a step did.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
