@@ -47,10 +47,6 @@ pub enum RecordKey {
     Block(Height),
 }
 
-/// The former name of [`RecordKey`].
-#[deprecated(note = "use `RecordKey`")]
-pub type Key = RecordKey;
-
 /// Assigns record positions and tracks which of them are durable.
 #[derive(Debug, Default)]
 pub struct Journal {

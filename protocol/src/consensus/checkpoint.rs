@@ -45,12 +45,6 @@ impl Consensus {
         self
     }
 
-    /// The former name of [`Consensus::with_checkpoints_every`].
-    #[deprecated(note = "use `with_checkpoints_every`")]
-    pub const fn with_bases_every(self, blocks: u64) -> Self {
-        self.with_checkpoints_every(blocks)
-    }
-
     /// Writes a checkpoint at this newly finalized block, if one is due. The blocks that follow on
     /// `path` are about to be finalized too and need not be repeated.
     pub(super) fn write_checkpoint_if_due(&mut self, header: &Header, path: &[BlockHash]) {

@@ -1,0 +1,11 @@
+//! Code that full nodes, light nodes and relays share. It depends on none of them.
+
+pub(super) mod chat;
+pub(super) mod compact;
+pub(super) mod mesh_io;
+pub(super) mod newcomer;
+pub(super) mod output;
+pub(super) mod packet;
+pub(super) mod sealing;
+pub(super) mod signer;
+pub(super) mod status;

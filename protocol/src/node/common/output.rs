@@ -1,0 +1,106 @@
+//! The outputs of light nodes and relays.
+
+use core::fmt;
+
+use bytes::Bytes;
+
+use crate::event::{Action, CommandId, Refusal};
+use crate::light::{Lack, Proven};
+
+/// An output of a light node or a relay, for its driver.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum LightOutput {
+    /// An action, as from a full node. Never `Persist` or `Load`, since there is no journal.
+    Action(Action),
+    /// The result of [`LightNode::ask`](crate::node::LightNode::ask).
+    Answer {
+        /// The query's ID.
+        question: QuestionId,
+        /// The verified answer, or the reason why there is none.
+        answer: Result<Proven, NoProof>,
+    },
+    /// Reports whether a submission was accepted. If a transaction was,
+    /// [`Done`](crate::event::Notice::Done) or [`Failed`](crate::event::Notice::Failed) follows.
+    Submitted {
+        /// The submission.
+        submission: SubmissionId,
+        /// The transaction's ID, or the reason why it was not accepted.
+        answer: Result<CommandId, NotTaken>,
+    },
+    /// Bytes to store, if storage is cheap, for [`LightSetup::kept`](crate::node::LightSetup::kept)
+    /// at the next start. They replace any stored earlier.
+    Keep(Bytes),
+}
+
+/// Identifies a query to a light node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct QuestionId(pub u64);
+
+/// Identifies a submission to a light node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct SubmissionId(pub u64);
+
+/// The reason why a light node's transaction was not accepted. Refusals are claims by peers and
+/// cannot be verified.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum NotTaken {
+    /// Refused for a reason that a full node would give its own player.
+    Refused(Refusal),
+    /// No proof of the sender's account could be obtained.
+    Unproven(NoProof),
+    /// Refused for a reason that this version does not recognise.
+    Unnamed,
+    /// The peers, all running version 0.1.0, produced blocks without it and gave no reason.
+    Silence,
+}
+
+/// The reason why a query returned no proof.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum NoProof {
+    /// No full node is connected.
+    NoNeighbour,
+    /// None of the queried peers had an answer. Holds the last peer's reason.
+    Lack(Lack),
+    /// The query timed out.
+    TooSlow,
+    /// The queried peers returned invalid proofs, and no other peer is connected.
+    Lied,
+    /// Too many queries are already pending.
+    Full,
+    /// The node has halted.
+    Halted,
+}
+
+impl fmt::Display for NoProof {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::NoNeighbour => formatter.write_str("no full node is linked to query"),
+            Self::Lack(lack) => lack.fmt(formatter),
+            Self::TooSlow => formatter.write_str("no peer answered in time"),
+            Self::Lied => formatter
+                .write_str("the queried peers sent invalid proofs, and no other peer is connected"),
+            Self::Full => formatter.write_str("too many queries are pending; try again later"),
+            Self::Halted => formatter.write_str("the node has halted"),
+        }
+    }
+}
+
+impl core::error::Error for NoProof {}
+
+impl fmt::Display for NotTaken {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Refused(refusal) => refusal.fmt(formatter),
+            Self::Unproven(reason) => reason.fmt(formatter),
+            Self::Silence => formatter.write_str(
+                "it was not included in a block, and the peers' release is too old to report why: \
+                 check the bet, the round and your balance",
+            ),
+            Self::Unnamed => formatter.write_str(
+                "the peers refused it for a reason unknown to this release: install a newer one",
+            ),
+        }
+    }
+}
+
+impl core::error::Error for NotTaken {}

@@ -1,0 +1,186 @@
+//! Epoch changes (`docs/epochs.md`), and communication between nodes of different epochs and
+//! releases.
+//!
+//! Releases without epochs close a link on a packet that they cannot decode. So a node starts with
+//! [`GREETING`], a request that they can decode and that nobody answers. Only peers that have sent
+//! it get messages of epochs after 0; the others are served up to the end of epoch 0.
+
+mod accusations;
+pub(crate) mod standing;
+pub(crate) mod tracker;
+
+use alloc::collections::BTreeSet;
+use alloc::vec::Vec;
+
+use super::Node;
+use crate::beacon::generation;
+use crate::block::{Closing, Milestone, View};
+use crate::chain::{BadChange, Rejection, rules};
+use crate::consensus::{self, Decided, Message, Request};
+use crate::event::{CommandId, Fault, LinkId, Refusal};
+use crate::identity::{Epoch, PeerId};
+use crate::mesh;
+use crate::node::common::packet::{Agreement, Packet};
+use crate::wire::Hash;
+pub(super) use tracker::Epochs;
+
+/// Views from here on are never reached. A request for a notarization of one announces the sender's
+/// capabilities; each new capability level subtracts 1.
+const FIRST_GREETING_VIEW: u64 = u64::MAX - 255;
+
+/// This release's greeting: it understands [`Packet::InEpoch`].
+const GREETING: Message = Message::Request(Request::Notarization { at_least: View(u64::MAX - 1) });
+
+impl Node {
+    /// Starts a network that has no blocks with the newest rules, if a quorum of its validators
+    /// does the same. Has no effect on a network that has blocks.
+    pub const fn begin_with_newest_rules(&mut self) {
+        self.chain.want_newest_start();
+    }
+
+    /// Pins the start of the epoch in which this node's owner was invited.
+    ///
+    /// The node halts if it reaches that epoch by a different history, or already has. That would
+    /// mean that someone holds the keys of former validators.
+    pub fn expect_milestone(&mut self, milestone: Milestone) {
+        let newest = self.consensus.ended().map(|ended| &ended.end);
+        let past = self.chain.state().ends().chain(newest).filter_map(Decided::as_end);
+        if let Err(reason) = self.epochs.expect(milestone, past) {
+            self.actions.halt(reason);
+        }
+    }
+
+    /// Votes for the network to upgrade from the original rules.
+    pub(super) fn request_upgrade(&mut self) -> Result<CommandId, Refusal> {
+        let refuse = |rejection| Err(Refusal::Rejected(rejection));
+        if self.chain.state().council().is_some() {
+            return refuse(Rejection::BadChange(BadChange::OldRules(rules::COUNCIL)));
+        }
+        if self.consensus.index().is_none() {
+            return refuse(Rejection::NotAValidator);
+        }
+        if self.consensus.validators().len() > generation::MEMBERS {
+            let count = u16::try_from(self.consensus.validators().len()).unwrap_or(u16::MAX);
+            return refuse(Rejection::BadChange(BadChange::Count(count)));
+        }
+        self.chain.want_upgrade();
+        Ok(Hash::of("bitcraps 2026 upgrade", &self.chain.network()))
+    }
+
+    /// Handles a new link or circuit to a member.
+    pub(super) fn on_member_up(&mut self, link: LinkId, peer: PeerId) {
+        self.unicast(link, &Packet::Consensus(GREETING));
+        if self.epochs.current() > Epoch(0) {
+            self.mesh.handle(self.now, mesh::Input::Quiet { link });
+        }
+        self.consensus.handle(self.now, consensus::Input::LinkUp { link, peer });
+    }
+
+    pub(super) fn on_member_down(&mut self, link: LinkId) {
+        self.consensus.handle(self.now, consensus::Input::LinkDown { link });
+        self.remove_sync_peer(link);
+        self.epochs.remove_link(link);
+    }
+
+    fn on_greeting(&mut self, link: LinkId) {
+        if self.epochs.on_greeting(link)
+            && let Some(peer) = self.peer_at(link)
+        {
+            self.mesh.handle(self.now, mesh::Input::Loud { link });
+            // Makes consensus resend what was withheld.
+            self.consensus.handle(self.now, consensus::Input::LinkUp { link, peer });
+        }
+    }
+
+    /// Repeats the greeting until it is confirmed. Some links lose messages, and a peer that missed
+    /// it exchanges nothing of later epochs with this node.
+    pub(super) fn repeat_greeting(&mut self, link: LinkId) {
+        if self.epochs.needs_greeting(link) {
+            self.unicast(link, &Packet::Consensus(GREETING));
+        }
+    }
+
+    /// Handles a peer's consensus packet for `epoch`.
+    pub(super) fn on_agreement(&mut self, link: LinkId, epoch: Epoch, agreement: Agreement) {
+        if let Agreement::Consensus(message) = &agreement {
+            if let Message::Request(Request::Notarization { at_least }) = message
+                && at_least.0 >= FIRST_GREETING_VIEW
+            {
+                return self.on_greeting(link);
+            }
+            if let Message::Status(_) = message {
+                self.epochs.on_status(link, epoch);
+            }
+        }
+        let input = if epoch == self.consensus.epoch() {
+            match agreement {
+                Agreement::Consensus(message) => consensus::Input::Received { link, message },
+                // It could not be expanded, so the mempool lacks some of its transactions.
+                Agreement::Compact(compact) if compact.is_consistent() => {
+                    consensus::Input::Proposed { link, headline: compact.headline }
+                }
+                Agreement::Compact(_) => return self.penalise(link, Fault::BadBlock),
+                Agreement::Finalize { vote, key, share } => {
+                    return self.on_finalize(link, vote, key, share);
+                }
+            }
+        } else {
+            // Gossip of another epoch is relayed by the nodes in that epoch.
+            self.gossip = None;
+            let message = match agreement {
+                Agreement::Consensus(message) => message,
+                Agreement::Finalize { vote, .. } => Message::Vote(vote),
+                Agreement::Compact(compact) => Message::Vote(compact.headline.vote),
+            };
+            consensus::Input::ReceivedIn { link, epoch, message }
+        };
+        self.consensus.handle(self.now, input);
+    }
+
+    /// Sends a consensus message to a peer, if the peer can read it.
+    pub(super) fn send_in_epoch(&mut self, link: LinkId, epoch: Epoch, message: Message) {
+        if matches!(message, Message::Status(_)) {
+            self.repeat_greeting(link);
+        }
+        if self.epochs.is_supported_by(link, epoch) {
+            self.unicast(link, &Packet::of_agreement(epoch, Agreement::Consensus(message)));
+        }
+    }
+
+    pub(super) fn on_ended(&mut self, end: Decided) {
+        let closing = end.as_end().expect("consensus has verified the end");
+        self.sync.end_epoch();
+        self.chain.end_epoch(end);
+        self.enter_epoch(&closing);
+        self.begin_key_handover();
+    }
+
+    /// Switches the components to the validators of a new epoch.
+    pub(super) fn enter_epoch(&mut self, closing: &Closing) {
+        if let Err(reason) = self.epochs.enter(closing) {
+            return self.actions.halt(reason);
+        }
+        self.privacy.enter_epoch(closing, self.consensus.validators().faults());
+        self.update_mesh_validators();
+        // A non-member of a private network only gets sealed messages, which it does not decode.
+        let must_mute = |link: &LinkId| {
+            self.epochs.greeting(*link).is_none() && !self.privacy.is_stranger(*link)
+        };
+        for link in self.mesh.peers().map(|it| it.link).filter(must_mute).collect::<Vec<_>>() {
+            self.mesh.handle(self.now, mesh::Input::Quiet { link });
+        }
+        self.schedule_key_generation();
+    }
+
+    /// Makes the mesh stay connected to the current validators and, during a change, the next ones.
+    pub(super) fn update_mesh_validators(&mut self) {
+        let peers = self.current_and_next_validators();
+        self.mesh.handle(self.now, mesh::Input::Validators { peers });
+    }
+
+    pub(super) fn current_and_next_validators(&self) -> BTreeSet<PeerId> {
+        let next =
+            self.chain.state().next_generation().into_iter().flat_map(|it| it.members.iter());
+        self.validator_peers().chain(next.map(|member| member.peer)).collect()
+    }
+}

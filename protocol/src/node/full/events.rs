@@ -1,0 +1,148 @@
+//! Routes driver events to the components, and runs these until they are idle.
+
+use super::Node;
+use crate::consensus;
+use crate::event::{Event, RecordKey};
+use crate::journal::Entry;
+use crate::mesh::{self, direct};
+use crate::node::common::mesh_io::mesh_input;
+use crate::time::{BlockTime, Time};
+
+impl Node {
+    pub(super) fn route(&mut self, event: Event) {
+        match event {
+            Event::Persisted { position } => {
+                self.consensus.handle(self.now, consensus::Input::Persisted(position));
+            }
+            Event::Loaded { key: RecordKey::Block(height), bytes } => {
+                let entry = bytes.and_then(|bytes| Entry::from_bytes(&bytes).ok());
+                let decided = match entry {
+                    Some(Entry::Decided(decided)) => Some(decided),
+                    Some(_) | None => None,
+                };
+                self.consensus.handle(self.now, consensus::Input::Loaded { height, decided });
+            }
+            Event::WallClock { unix_ms } => {
+                self.messenger.handle(self.now, direct::Input::WallClock { unix_ms });
+                self.clock.use_driver();
+                self.consensus.handle(self.now, consensus::Input::WallClock(BlockTime(unix_ms)));
+            }
+            Event::SnapshotWanted => self.sync.request_snapshot(),
+            Event::Tick => self.tick([true; 4]),
+            Event::LinkUp { .. }
+            | Event::LinkDown { .. }
+            | Event::Received { .. }
+            | Event::Sent { .. }
+            | Event::Discovered { .. }
+            | Event::Reachable { .. }
+            | Event::DialFailed { .. } => {
+                if let Some(input) = mesh_input(event) {
+                    self.mesh.handle(self.now, input);
+                }
+            }
+        }
+    }
+
+    /// Runs the components until none has output or an expired deadline.
+    pub(crate) fn run_until_idle(&mut self) {
+        let now = self.now;
+        let is_due = |deadline: Option<Time>| deadline.is_some_and(|deadline| deadline <= now);
+        let finalized = self.consensus.finalized().time;
+        if self.clock.advance_to(now, finalized) {
+            self.consensus.handle(now, consensus::Input::WallClock(finalized));
+        }
+        self.step_key_generation();
+        loop {
+            self.drain();
+            self.update_beacons();
+            // A late event reaches only one component, but other deadlines may have passed too.
+            let (mesh, consensus) = (self.mesh.deadline(), self.consensus.deadline());
+            let due = [mesh, consensus, self.dice.beacon_deadline(), self.messenger.deadline()];
+            let due = due.map(is_due);
+            if due.contains(&true) {
+                self.tick(due);
+                continue;
+            }
+            self.update_rolls();
+            self.update_snapshots();
+            self.update_circuits();
+            self.reoffer_pending();
+            // The download may just have lost its last source.
+            let is_download_due = is_due(self.sync.deadline());
+            let is_changed = self.proposer.measure(
+                (now, self.wall_clock()),
+                &self.consensus,
+                &mut self.chain,
+                |chain, tip| self.dice.has_coin_to_record(chain, tip),
+            );
+            let evicted = self.chain.evict_excess();
+            if !is_changed && !is_download_due && evicted.is_empty() {
+                break;
+            }
+            self.report_evicted(evicted);
+            self.consensus.handle(now, consensus::Input::Demand(self.proposer.demand()));
+        }
+        let deadlines = [
+            self.consensus.deadline(),
+            self.dice.deadline(),
+            self.offer_deadline(),
+            self.proposer.deadline(),
+            self.sync.deadline(),
+            self.messenger.deadline(),
+            self.circuits.deadline(self.privacy.has_strangers()),
+        ];
+        self.due = deadlines.into_iter().flatten().min();
+        assert!(!is_due(self.deadline()), "the next deadline is in the future");
+    }
+
+    /// Routes the components' outputs until there are none left.
+    pub(super) fn drain(&mut self) {
+        let now = self.now;
+        loop {
+            if let Some(output) = self.consensus.poll() {
+                self.on_consensus(output);
+            } else if let Some((key, output)) = self.dice.poll() {
+                self.on_beacon(key, output);
+            } else if let Some(output) = self
+                .messenger
+                .poll(now, || self.clock.agreed_time(now, &self.consensus, &self.chain))
+            {
+                self.on_messenger(output);
+            } else if let Some(output) = self.mesh.poll() {
+                // The previous message has been handled, and relayed if it was valid.
+                self.gossip = None;
+                self.on_mesh(output);
+            } else {
+                return;
+            }
+        }
+    }
+
+    /// Passes the mesh's frames to the driver. Returns `false` after any other kind of output.
+    pub(super) fn flush_frames(&mut self) -> bool {
+        while let Some(output) = self.mesh.poll() {
+            let is_frame = matches!(output, mesh::Output::Send { .. });
+            self.on_mesh(output);
+            if !is_frame {
+                return false;
+            }
+        }
+        true
+    }
+
+    /// Ticks the selected components.
+    fn tick(&mut self, [mesh, consensus, beacons, messenger]: [bool; 4]) {
+        if mesh {
+            self.mesh.handle(self.now, mesh::Input::Tick);
+        }
+        if consensus {
+            self.consensus.handle(self.now, consensus::Input::Tick);
+        }
+        if beacons {
+            self.dice.handle(self.now, crate::beacon::Input::Tick);
+        }
+        if messenger {
+            self.messenger.handle(self.now, direct::Input::Tick);
+        }
+    }
+}

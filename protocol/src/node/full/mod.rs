@@ -1,0 +1,312 @@
+//! The full node.
+//!
+//! [`Node`] only routes: driver events to its components (`events.rs`), packets to their handlers
+//! (`receive.rs`), and consensus outputs to other components or the driver (`outputs.rs`). State
+//! and policy live in the components, whose fields are private and which never refer to `Node`. In
+//! each subdirectory, `mod.rs` holds the routing for the components beside it.
+
+mod actions;
+mod chat;
+mod clock;
+mod dice;
+pub(super) mod epochs;
+mod events;
+mod outputs;
+pub(super) mod pending;
+pub(super) mod privacy;
+mod proposer;
+mod receive;
+mod send;
+pub(super) mod setup;
+mod status;
+pub(super) mod sync;
+
+use alloc::collections::BTreeMap;
+use alloc::vec::Vec;
+use core::time::Duration;
+
+use super::common::chat::Messenger;
+use super::common::signer::{Signer, nonce_gap};
+#[cfg(feature = "simulation")]
+use super::simulated::{self, Variant as _};
+use crate::block::Header;
+use crate::chain::{Chain, Genesis, State};
+use crate::consensus::{Consensus, ValidatorSet};
+use crate::event::{Action, Command, CommandId, Endpoint, Event, LinkId, Notice, Record, Refusal};
+use crate::hooks::Hooks;
+use crate::identity::{Address, Context, Epoch, PeerId};
+use crate::keyring::Keyring;
+use crate::mesh::{self, Mesh};
+use crate::rng::Rng;
+use crate::session::LocalIdentity;
+use crate::time::{BlockTime, Time};
+use crate::wire::Malformed;
+use actions::Actions;
+use clock::Clock;
+use dice::DiceState;
+use epochs::Epochs;
+use pending::Pending;
+use privacy::{Circuits, Privacy};
+use proposer::Proposer;
+use receive::Gossip;
+use setup::{CannotStart, Setup, genesis_header};
+use sync::StateSync;
+
+/// A full node of a BitCraps network. The [crate documentation](crate) describes how to drive it.
+#[derive(Debug)]
+pub struct Node {
+    // The `pub(super)` fields are those that `simulated.rs` and the tests use.
+    genesis: Genesis,
+    signer: Signer,
+    pub(super) now: Time,
+    clock: Clock,
+    pub(super) mesh: Mesh,
+    pub(super) consensus: Consensus,
+    pub(super) chain: Chain,
+    proposer: Proposer,
+    pub(super) dice: DiceState,
+    pub(super) epochs: Epochs,
+    pub(super) pending: Pending,
+    pub(super) sync: StateSync,
+    privacy: Privacy,
+    circuits: Circuits,
+    messenger: Messenger,
+    pub(super) gossip: Option<Gossip>,
+    /// The earliest deadline of all components except the mesh.
+    due: Option<Time>,
+    pub(super) actions: Actions,
+    pub(super) hooks: Hooks,
+    /// Messages and observations that a simulation intercepts.
+    #[cfg(feature = "simulation")]
+    pub(super) held: simulated::Held,
+}
+
+impl Node {
+    /// Creates a node and restores it from its journal.
+    ///
+    /// `records` is the journal, oldest first, from the beginning or from a checkpoint whose
+    /// snapshot is complete. It is empty for a new node.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the journal is corrupt or belongs to another node.
+    pub fn new(
+        setup: Setup,
+        now: Time,
+        records: impl IntoIterator<Item = Record>,
+    ) -> Result<Self, CannotStart> {
+        let (past, begins) = (setup.past, setup.begins);
+        let Setup { genesis, keypair, proof, .. } = &setup;
+        let identity =
+            LocalIdentity::new(keypair, *proof, genesis.network(), genesis.proof_of_work_bits);
+        let mut node = Self::assemble(setup, identity, Hooks::default(), now);
+        node.recover(now, past, begins, records)?;
+        Ok(node)
+    }
+
+    /// Creates the components in their genesis state.
+    pub(super) fn assemble(setup: Setup, identity: LocalIdentity, hooks: Hooks, now: Time) -> Self {
+        let Setup { genesis, keypair, proof, seed, config, keys, .. } = setup;
+        let rng = Rng::new(seed);
+        let chain = Chain::new(&genesis).with_hooks(hooks.clone());
+        let network = chain.network();
+        let context = Context { network, epoch: Epoch(0) };
+        let peers: Vec<PeerId> = genesis.validators.iter().map(|card| card.address.peer).collect();
+        let validators = ValidatorSet::new(peers.clone(), &context).with_hooks(hooks.clone());
+        let header = genesis_header(&genesis, &chain);
+        let work = config.mesh.allowance.work;
+        let mut mesh = Mesh::new(identity, rng.fork("mesh"), config.mesh);
+        mesh.handle(now, mesh::Input::Validators { peers: peers.iter().copied().collect() });
+        let faults = validators.faults();
+        let keyring = Keyring::new(keys, keypair.clone(), context, peers.clone(), faults);
+        if keyring.key().is_some() {
+            mesh.take_role(mesh::CircuitRole::End);
+        }
+        let (signer, bits) = (Signer::new(keypair, proof, network), genesis.proof_of_work_bits);
+        Self {
+            genesis,
+            now,
+            clock: Clock::new(now),
+            mesh,
+            consensus: Consensus::new(
+                context,
+                validators,
+                Some(signer.keypair()),
+                header,
+                config.consensus,
+                now,
+                rng.fork("consensus"),
+            )
+            .with_checkpoints_every(config.snapshots.interval),
+            chain,
+            proposer: Proposer::default(),
+            dice: DiceState::new(config.beacon),
+            epochs: Epochs::new(),
+            pending: Pending::new(config.openings, nonce_gap(&mut rng.fork("nonces")), now),
+            sync: StateSync::new(config.snapshots, network, peers, hooks.clone()),
+            privacy: Privacy::new(keyring, network, rng.fork("keyring"), now),
+            circuits: Circuits::new(signer.peer(), work),
+            messenger: Messenger::new(signer.clone(), bits, rng.fork("post"), now),
+            signer,
+            gossip: None,
+            due: None,
+            actions: Actions::default(),
+            hooks,
+            #[cfg(feature = "simulation")]
+            held: simulated::Held::default(),
+        }
+    }
+
+    /// Handles an event. `now` must not be earlier than in the previous call.
+    ///
+    /// Never fails: a peer's misbehaviour is reported as an action.
+    pub fn handle(&mut self, now: Time, event: Event) {
+        self.now = now;
+        if self.actions.is_halted() {
+            return;
+        }
+        let is_due = self.due.is_some_and(|due| due <= now);
+        match event {
+            // Fast path: a writable link usually just makes the mesh send more frames.
+            Event::Sent { link } if !is_due => {
+                self.mesh.handle(now, mesh::Input::Sent { link });
+                if self.flush_frames() {
+                    return;
+                }
+            }
+            event => self.route(event),
+        }
+        self.run_until_idle();
+    }
+
+    /// Executes a command from the local player.
+    ///
+    /// # Errors
+    ///
+    /// Returns a [`Refusal`] and changes nothing if the command would fail after the transactions
+    /// that are already pending.
+    pub fn submit(&mut self, now: Time, command: Command) -> Result<CommandId, Refusal> {
+        let result = self.run_command(now, command);
+        #[cfg(feature = "simulation")]
+        result.as_ref().err().into_iter().for_each(|why| why.count(&self.hooks.coverage));
+        result
+    }
+
+    fn run_command(&mut self, now: Time, command: Command) -> Result<CommandId, Refusal> {
+        self.now = now;
+        if self.actions.is_halted() {
+            return Err(Refusal::Halted);
+        }
+        let id = match command {
+            Command::Operate(operation) => self.submit_local(self.sign(operation)?)?,
+            Command::Submit(signed) => {
+                let transaction = self.chain.verify(signed).map_err(|_| Refusal::NotAuthentic)?;
+                self.submit_local(transaction)?
+            }
+            Command::Say { room, words } => self.send_chat(room, words)?,
+            Command::Rotate { without, with } => self.rotate(&without, &with)?,
+            Command::Endorse { rotation } => self.endorse(rotation)?,
+            Command::Upgrade => self.request_upgrade()?,
+        };
+        self.run_until_idle();
+        Ok(id)
+    }
+
+    /// Returns the next action for the driver to perform.
+    pub fn poll(&mut self) -> Option<Action> {
+        let action = self.actions.pop();
+        #[cfg(feature = "simulation")]
+        if let Some(Action::Notify(notice)) = &action {
+            simulated::count_notice(notice, &self.hooks.coverage);
+        }
+        action
+    }
+
+    /// Returns when the next [`Event::Tick`] is due; always later than the last `handle` call.
+    pub fn deadline(&self) -> Option<Time> {
+        self.mesh.deadline().into_iter().chain(self.due).min().filter(|_| !self.actions.is_halted())
+    }
+
+    /// Returns the finalized state: accounts and tables.
+    pub const fn state(&self) -> &State {
+        self.chain.state()
+    }
+
+    /// Returns the network's genesis.
+    pub const fn genesis(&self) -> &Genesis {
+        &self.genesis
+    }
+
+    /// Returns the header of the newest final block, which commits to its epoch's validators.
+    pub const fn header(&self) -> &Header {
+        self.consensus.finalized()
+    }
+
+    /// Returns this node's address.
+    pub const fn address(&self) -> Address {
+        self.signer.address()
+    }
+
+    /// Returns this node's estimate of agreed time, which decides whether a transaction is too
+    /// early.
+    pub fn wall_clock(&self) -> BlockTime {
+        self.clock.agreed_time(self.now, &self.consensus, &self.chain)
+    }
+
+    /// Returns counters of how gossip reached this node.
+    pub const fn gossip_tally(&self) -> &mesh::Tally {
+        self.mesh.tally()
+    }
+
+    /// Returns the [discovered](Event::Discovered) endpoints whose node is connected, in either
+    /// direction.
+    pub fn reached(&self) -> impl Iterator<Item = &Endpoint> {
+        self.mesh.reached()
+    }
+
+    /// Returns the other validators, with the endpoints that each announced on its open links. A
+    /// driver stores them and reports them as [`Event::Discovered`] after a restart.
+    pub fn validator_endpoints(&self) -> BTreeMap<PeerId, Vec<Endpoint>> {
+        let others = self.validator_peers().filter(|peer| *peer != self.signer.peer());
+        others.map(|peer| (peer, self.mesh.announced_by(peer).cloned().collect())).collect()
+    }
+
+    /// Returns the links to validators. An overloaded driver should deliver their frames first.
+    pub fn validator_links(&self) -> impl Iterator<Item = LinkId> {
+        let is_validator = |peer| self.consensus.validators().index(&peer).is_some();
+        self.mesh.peers().filter(move |it| is_validator(it.address.peer)).map(|it| it.link)
+    }
+
+    /// Serializes the peers' penalty points and bans, for [`recall_faults`](Self::recall_faults).
+    pub fn faults(&self) -> Vec<u8> {
+        self.mesh.faults()
+    }
+
+    /// Restores the penalty points and bans that [`faults`](Self::faults) returned `elapsed` ago.
+    ///
+    /// # Errors
+    ///
+    /// Fails and changes nothing if `faults` is malformed.
+    pub fn recall_faults(
+        &mut self,
+        now: Time,
+        faults: &[u8],
+        elapsed: Duration,
+    ) -> Result<(), Malformed> {
+        self.mesh.recall_faults(now, faults, elapsed)
+    }
+
+    /// Frees caches when memory is low. Signatures and coins that arrive again are verified again.
+    pub fn shrink_caches(&mut self) {
+        self.chain.shrink_caches();
+    }
+
+    fn validator_peers(&self) -> impl Iterator<Item = PeerId> {
+        let validators = self.consensus.validators();
+        validators.indexes().filter_map(|index| validators.peer(index))
+    }
+
+    fn notify(&mut self, notice: Notice) {
+        self.actions.push(Action::Notify(notice));
+    }
+}

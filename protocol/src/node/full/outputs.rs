@@ -1,0 +1,135 @@
+//! Routes the outputs of consensus to the other components and the driver.
+
+use super::Node;
+use crate::beacon;
+use crate::chain::Slot;
+use crate::consensus::{self, Block, Finalization, Message};
+use crate::event::{Action, Notice, RecordKey, Response, Suspicion};
+use crate::identity::PeerId;
+use crate::mesh::{self, Attempt};
+use crate::node::common::packet::{self, Packet};
+#[cfg(feature = "simulation")]
+use crate::node::simulated::Variant as _;
+
+impl Node {
+    pub(super) fn on_consensus(&mut self, output: consensus::Output) {
+        let epoch = self.epochs.current();
+        match output {
+            // The node may have halted because it does not know the rules for this block.
+            consensus::Output::Build { .. } | consensus::Output::Validate(_)
+                if self.actions.is_halted() => {}
+            consensus::Output::Persist(position, entry) => {
+                if let consensus::Entry::Decided(decided) = &entry {
+                    self.sync.on_decided(decided);
+                }
+                self.actions.push(Action::Persist { position, record: entry.into() });
+            }
+            consensus::Output::Broadcast { message, attempt } => {
+                let packet = Packet::of_agreement(epoch, self.attach_share(message));
+                self.broadcast(&packet, Attempt(attempt));
+            }
+            consensus::Output::Send { link, message } => self.send_in_epoch(link, epoch, message),
+            consensus::Output::Hand { link, vote } => {
+                let agreement = self.attach_share(Message::Vote(vote));
+                self.unicast(link, &Packet::of_agreement(epoch, agreement));
+            }
+            consensus::Output::SendIn { link, epoch, message } => {
+                self.send_in_epoch(link, epoch, message);
+            }
+            consensus::Output::Ended(end) => self.on_ended(*end),
+            consensus::Output::Relay => self.relay(),
+            consensus::Output::Blame { link, fault } => self.penalise_member(link, fault),
+            consensus::Output::Build { parent, view, height, time, empty } => {
+                let slot = Slot { view, height, time };
+                self.chain.set_clock(self.wall_clock());
+                let built = self.chain.build(&parent, slot, self.dice.coin_proofs(), empty);
+                let (body, commitments) = built.expect("consensus builds on an executed block");
+                let input = consensus::Input::Built { parent, body, commitments };
+                #[cfg(feature = "simulation")]
+                let Some(input) = self.hold_block(view, input) else { return };
+                self.consensus.handle(self.now, input);
+            }
+            consensus::Output::Validate(block) => self.validate(&block),
+            consensus::Output::Load(height) => {
+                self.actions.push(Action::Load { key: RecordKey::Block(height) });
+            }
+            consensus::Output::Decide(block, finalization) => {
+                self.finalize(&block, finalization.as_ref());
+            }
+            consensus::Output::Accuse(evidence) => {
+                let peer = self.validator(evidence.validator());
+                self.on_equivocation(evidence);
+                self.suspect(Suspicion::Equivocation, peer, Response::Recorded);
+            }
+            consensus::Output::Suspect { validator, suspicion } => {
+                self.suspect(suspicion, self.validator(validator), Response::Ignored);
+            }
+            consensus::Output::Entered(view) => {
+                self.dice.handle(self.now, beacon::Input::Entered { view });
+                let (series, below) = (packet::views(epoch), view.0.saturating_sub(1));
+                self.mesh.handle(self.now, mesh::Input::Past { series, below });
+                self.notify(Notice::Entered { view });
+            }
+            consensus::Output::Forgotten => {
+                let reason = self.consensus.abstains().unwrap_or_default();
+                self.notify(Notice::Abstains { reason });
+            }
+            consensus::Output::Halt(reason) => self.actions.halt(reason),
+        }
+    }
+
+    /// Executes a block and reports the result to consensus. A leader validates its own block too.
+    fn validate(&mut self, block: &Block) {
+        let hash = block.hash();
+        let verdict = self.chain.check(&block.header, &block.body);
+        #[cfg(feature = "simulation")]
+        verdict.as_ref().err().into_iter().for_each(|why| why.count(&self.hooks.coverage));
+        self.learn_coins();
+        match &verdict {
+            Ok(()) if !self.chain.supports(block) => {
+                self.consensus.handle(self.now, consensus::Input::Unwanted(hash));
+            }
+            Err(invalid) if self.consensus.is_candidate(&hash) => {
+                self.chain.drop_invalid_record(&block.body, invalid);
+                self.proposer.record_failure(block.header.view, invalid);
+            }
+            Ok(()) | Err(_) => {}
+        }
+        let input = consensus::Input::Validated { block: hash, valid: verdict.is_ok() };
+        self.consensus.handle(self.now, input);
+    }
+
+    fn suspect(&mut self, suspicion: Suspicion, peer: Option<PeerId>, response: Response) {
+        let severity = suspicion.severity();
+        self.notify(Notice::Suspicious { suspicion, peer, severity, response });
+    }
+
+    /// Commits a final block to the chain, and reports its effects.
+    fn finalize(&mut self, block: &Block, finalization: Option<&Finalization>) {
+        let (hash, header) = (block.hash(), &block.header);
+        let finalized = self.chain.finalize(&hash);
+        self.dice.on_state_changed();
+        self.pending.reset_backoff();
+        self.sync.on_finalized(block, &hash, finalization, self.chain.state());
+        self.privacy.index_block(block);
+        let effects = finalized.effects;
+        if effects.key_generation {
+            self.update_mesh_validators();
+            self.schedule_key_generation();
+        }
+        for dealer in effects.excluded {
+            self.report_misconduct(dealer, "dealt a share that does not fit");
+        }
+        let series = packet::final_views(header.epoch);
+        self.mesh.handle(self.now, mesh::Input::Past { series, below: header.view.0 });
+        let (height, view, time) = (header.height, header.view, header.time);
+        let transactions = effects.executed.len() as u32;
+        self.notify(Notice::Finalized { height, view, hash, time, transactions });
+        let executed = effects.executed.into_iter().map(|(id, _, table)| (id, table));
+        self.resolve_transactions(height, executed, finalized.dropped);
+        for (table, round, dice) in effects.settled {
+            self.notify(Notice::Settled { table, round, dice });
+        }
+        self.submit_accusations();
+    }
+}

@@ -1,0 +1,262 @@
+//! Pending transactions: routes those of the local player and of peers into the mempool, offers
+//! them again until they are final, and reports their results.
+
+mod tracker;
+
+use alloc::vec::Vec;
+
+use super::Node;
+use crate::block::Height;
+use crate::chain::{
+    Evicted, NotAuthentic, Operation, Rejection, SignedTransaction, SubmitRefusal, TableId,
+    TransactionId, VerifiedTransaction,
+};
+use crate::event::{CommandId, Fault, LinkId, Notice, Refusal};
+use crate::light::Objection;
+use crate::mesh::Attempt;
+use crate::node::common::packet::Packet;
+use crate::node::common::signer::EXPIRES_AFTER_BLOCKS;
+#[cfg(feature = "simulation")]
+use crate::node::simulated::Variant as _;
+use crate::time::Time;
+pub(crate) use tracker::{CONGESTED_SHARE, Pending, admits};
+
+/// The maximum number of transactions in one offer.
+const OFFER_BATCH: usize = 64;
+/// The cost to a link of an accusation that proves nothing, which is slow to verify.
+const FALSE_ACCUSATION_COST: u64 = 50;
+
+impl Node {
+    /// Returns this node's own pending transactions, each with a no-op that can be submitted to
+    /// cancel it. Whichever of the two becomes final first excludes the other.
+    pub fn withdrawals(&self) -> Vec<(TransactionId, SignedTransaction)> {
+        let own = self.signer.peer();
+        self.chain.waiting_of(&own).filter_map(|it| self.signer.withdrawal(it)).collect()
+    }
+
+    /// Signs `operation` with the next free nonce without submitting it, so that a driver can store
+    /// it before [`Command::Submit`](crate::event::Command::Submit). It expires after `lifetime`
+    /// blocks. The nonce is not reserved.
+    ///
+    /// # Errors
+    ///
+    /// Fails if this node has no account.
+    pub fn presign(
+        &self,
+        operation: Operation,
+        lifetime: u64,
+    ) -> Result<SignedTransaction, Refusal> {
+        let nonce = self.pending.next_nonce(&self.chain, &self.signer.peer());
+        let nonce = nonce.ok_or(Rejection::NoAccount)?;
+        Ok(self.signer.sign(operation, nonce, self.header().height, lifetime).signed().clone())
+    }
+
+    /// Returns whether a transaction is in this node's mempool.
+    pub fn is_waiting(&self, id: &TransactionId) -> bool {
+        self.chain.contains(id)
+    }
+
+    pub(crate) fn sign(&self, operation: Operation) -> Result<VerifiedTransaction, Refusal> {
+        let nonce = self.pending.next_nonce(&self.chain, &self.signer.peer());
+        let (nonce, height) = (nonce.ok_or(Rejection::NoAccount)?, self.chain.finalized().1.height);
+        Ok(self.signer.sign(operation, nonce, height, EXPIRES_AFTER_BLOCKS))
+    }
+
+    /// Submits a transaction for the local player. It is never evicted, so [`Notice::Failed`]
+    /// always means that it cannot become final.
+    pub(super) fn submit_local(&mut self, new: VerifiedTransaction) -> Result<CommandId, Refusal> {
+        let (own, sender) = (self.signer.peer(), new.transaction().sender.peer);
+        if !self.pending.admits_local(&self.chain, &own, new.transaction()) {
+            return Err(Refusal::MempoolFull);
+        }
+        let id = self.publish(new)?;
+        self.chain.pin(&id);
+        self.pending.add_command(id);
+        if sender == own {
+            self.pending.clear_nonce_gap();
+        }
+        Ok(id)
+    }
+
+    /// Adds a client's transaction to the mempool and broadcasts it.
+    pub(super) fn publish(&mut self, new: VerifiedTransaction) -> Result<TransactionId, Refusal> {
+        // Refuse what would fail after the pending transactions, unless it is merely too early.
+        let tip = self.consensus.tip().hash;
+        let base = if self.chain.knows(&tip) { tip } else { self.chain.finalized().0 };
+        if let Err(rejection) = self.chain.trial(&base, self.wall_clock(), &new)
+            && !rejection.is_early()
+        {
+            return Err(Refusal::Rejected(rejection));
+        }
+        if !self.pending.may_open(self.now, &self.chain, &new) {
+            return Err(Refusal::TooManyTables);
+        }
+        let (id, signed) = (new.id(), new.signed().clone());
+        // Later transactions must not keep postponing the offer of earlier ones.
+        if self.offer_deadline().is_none() {
+            self.pending.postpone_offer(self.now);
+        }
+        match self.chain.submit(new) {
+            Ok(displaced) => self.on_displaced(id, displaced),
+            Err(SubmitRefusal::Known) => {}
+            Err(SubmitRefusal::Rejected(rejection)) => return Err(Refusal::Rejected(rejection)),
+            Err(SubmitRefusal::Full) => return Err(Refusal::MempoolFull),
+        }
+        self.broadcast(&Packet::Transaction(signed), Attempt::default());
+        Ok(id)
+    }
+
+    pub(super) fn on_transaction(&mut self, link: LinkId, signed: SignedTransaction) {
+        if self.is_from_light_node(link) {
+            return self.on_submission(link, signed);
+        }
+        if self.chain.vouches_for(&signed) {
+            return self.relay();
+        }
+        if signed.read().is_ok_and(|claimed| !self.chain.has_room(&claimed)) {
+            return self.allow_redelivery();
+        }
+        let Some(transaction) = self.authenticate(link, signed) else { return };
+        // No penalty: it is offered again, and accepted once the rate limit allows.
+        if !self.pending.may_open(self.now, &self.chain, &transaction) {
+            self.allow_redelivery();
+            return self.charge(link, 1);
+        }
+        let (id, sender) = (transaction.id(), transaction.transaction().sender.peer);
+        if let Some(gossip) = &mut self.gossip {
+            gossip.set_author(sender);
+        }
+        let size = transaction.signed().size();
+        match self.chain.submit_relayed(transaction) {
+            Ok(displaced) => {
+                self.on_displaced(id, displaced);
+                if self.pending.may_relay(self.now, size, self.chain.is_ready(&sender)) {
+                    self.relay();
+                }
+            }
+            Err(SubmitRefusal::Known) => self.relay(),
+            Err(SubmitRefusal::Rejected(Rejection::NotProved)) => {
+                self.charge(link, FALSE_ACCUSATION_COST);
+            }
+            // The transaction is stale, or this node is behind: no penalty, and no relaying.
+            Err(SubmitRefusal::Rejected(why)) if !why.may_pass() => self.charge(link, 1),
+            Err(SubmitRefusal::Rejected(_) | SubmitRefusal::Full) => self.allow_redelivery(),
+        }
+    }
+
+    /// Verifies a transaction's signature, and penalises the link if that fails.
+    pub(super) fn authenticate(
+        &mut self,
+        link: LinkId,
+        signed: SignedTransaction,
+    ) -> Option<VerifiedTransaction> {
+        let fault = match self.chain.verify(signed) {
+            Ok(transaction) => return Some(transaction),
+            Err(NotAuthentic::Malformed(malformed)) => malformed.into(),
+            Err(NotAuthentic::BadSignature) => Fault::ForgedTransaction,
+        };
+        self.penalise(link, fault);
+        None
+    }
+
+    /// Handles the replacement of a pending transaction. A withdrawn one may still become final,
+    /// because peers hold it, so its result is reported only once its nonce is used.
+    fn on_displaced(&mut self, by: TransactionId, displaced: Option<(TransactionId, Rejection)>) {
+        match displaced {
+            Some((id, Rejection::Withdrawn)) => {
+                if self.pending.add_withdrawal(by, id) {
+                    self.chain.pin(&by);
+                }
+            }
+            other => self.report_failed(other),
+        }
+    }
+
+    /// Returns when to offer next, if there are pending transactions or key generation records.
+    pub(super) fn offer_deadline(&self) -> Option<Time> {
+        let has_pending = self.chain.mempool_len() > 0 || self.own_records().next().is_some();
+        has_pending.then(|| self.pending.offer_at())
+    }
+
+    /// Offers pending transactions and this validator's key generation records again, because a
+    /// peer may not have been connected when they were first sent.
+    pub(super) fn reoffer_pending(&mut self) {
+        if self.offer_deadline().is_none_or(|at| self.now < at) {
+            return;
+        }
+        let mut links = self.links_and_circuits();
+        links.retain(|link| !self.sync.is_light_link(*link) && !self.privacy.is_stranger(*link));
+        self.pending.back_off(self.now, links.len());
+        links.into_iter().for_each(|link| self.repeat_greeting(link));
+        for signed in self.own_records().cloned().collect::<Vec<_>>() {
+            self.reoffer(&Packet::KeyGeneration(signed), Some(self.signer.peer()));
+        }
+        for transaction in self.chain.offer(OFFER_BATCH) {
+            let author = transaction.transaction().sender.peer;
+            self.reoffer(&Packet::Transaction(transaction.signed().clone()), Some(author));
+        }
+        self.drain();
+    }
+
+    /// Reports the transactions that a final block executed, each with any table that it opened,
+    /// and those that it invalidated.
+    pub(super) fn resolve_transactions(
+        &mut self,
+        height: Height,
+        executed: impl Iterator<Item = (TransactionId, Option<TableId>)>,
+        dropped: Vec<(TransactionId, Rejection)>,
+    ) {
+        let mut resolved = Vec::new();
+        for (id, table) in executed {
+            self.report_final_to_clients(&id);
+            if let Some(entry) = table.and_then(|table| self.chain.state().table(table)) {
+                self.pending.charge_opening(self.now, &entry.owner);
+            }
+            if self.pending.remove_command(&id) {
+                self.notify(Notice::Done { id, height, table });
+            }
+            resolved.push(id);
+        }
+        resolved.extend(dropped.iter().map(|(id, _)| *id));
+        self.report_failed(dropped);
+        // Once a no-op is resolved, the command that it replaced has failed, unless that is final.
+        for no_op in resolved {
+            let replaced = self.pending.remove_withdrawal(&no_op);
+            self.report_failed(replaced.map(|id| (id, Rejection::Withdrawn)));
+        }
+        let stuck = self.chain.evict_stuck();
+        self.report_evicted(stuck);
+    }
+
+    /// Reports the pending transactions that the jump to a downloaded state has made obsolete.
+    pub(super) fn resolve_skipped(&mut self) {
+        for (id, rejection) in self.chain.drop_skipped() {
+            let ids = [Some(id), self.pending.remove_withdrawal(&id)].into_iter().flatten();
+            self.report_failed(ids.map(|id| (id, rejection.clone())));
+        }
+    }
+
+    /// Reports dropped transactions to the local player and to light nodes.
+    fn report_failed(&mut self, dropped: impl IntoIterator<Item = (TransactionId, Rejection)>) {
+        for (id, rejection) in dropped {
+            self.report_dropped_to_clients(&id, &Objection::Rejected(rejection.clone()));
+            if self.pending.remove_command(&id) {
+                self.notify(Notice::Failed { id, rejection });
+            }
+        }
+    }
+
+    /// Reports evicted transactions to light nodes, and lets the mesh deliver them again.
+    pub(super) fn report_evicted(&mut self, evicted: Vec<Evicted>) {
+        for Evicted { transaction, rejection } in evicted {
+            #[cfg(feature = "simulation")]
+            rejection.iter().for_each(|why| why.count(&self.hooks.coverage));
+            // Released light nodes ignore `MempoolFull` for a transaction that was accepted.
+            let objection = Objection::Rejected(rejection.unwrap_or(Rejection::NoRoom));
+            self.report_dropped_to_clients(&transaction.id(), &objection);
+            let packet = Packet::Transaction(transaction.signed().clone());
+            let message = self.seal_gossip(None, packet.traits().lane, packet.encode());
+            self.mesh.discard(self.now, message);
+        }
+    }
+}

@@ -1,0 +1,164 @@
+//! Circuits: virtual links between members of a private network that are connected only by a relay.
+//!
+//! A relay forwards gossip but, having no key, serves no requests. A node that missed something
+//! requests it from a member through the relay. Each message is sealed for its recipient and
+//! wrapped in a `Packet::Relayed`. Other components see a circuit as an ordinary link, with an ID
+//! that no driver assigns.
+//!
+//! A node opens a few circuits itself, to the relay's peers that are validators or, failing that,
+//! players. It accepts more from others. A relay can drop and replay messages, and members can
+//! impersonate each other, so everything received is verified by hash or signature, or is a hint.
+
+use alloc::collections::BTreeMap;
+use alloc::vec::Vec;
+use core::time::Duration;
+
+use crate::event::LinkId;
+use crate::identity::PeerId;
+use crate::mesh::{Buckets, Mesh, Rate};
+use crate::time::Time;
+
+/// The number of circuits that a node opens itself.
+const TARGET_CIRCUITS: usize = 3;
+const MAX_CIRCUITS: usize = 128;
+/// The time after connecting to a relay by which its peers are known.
+const FIRST_REFRESH: Duration = Duration::from_millis(250);
+const REFRESH_INTERVAL: Duration = Duration::from_secs(2);
+/// A circuit that receives nothing for this long is replaced.
+const IDLE_TIMEOUT: Duration = Duration::from_secs(20);
+
+#[derive(Debug)]
+pub(crate) struct Circuits {
+    own: PeerId,
+    circuits: BTreeMap<LinkId, Circuit>,
+    /// Counts down, whereas drivers count up.
+    next_id: LinkId,
+    refresh_at: Time,
+    /// The round-robin cursor: the last peer that this node opened a circuit to.
+    last_target: PeerId,
+    /// Each peer's work budget, as for a link.
+    work: Buckets<PeerId>,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct Circuit {
+    relay: LinkId,
+    peer: PeerId,
+    last_received: Time,
+}
+
+impl Circuits {
+    pub(crate) const fn new(own: PeerId, work: Rate) -> Self {
+        Self {
+            own,
+            circuits: BTreeMap::new(),
+            next_id: LinkId(u64::MAX),
+            refresh_at: Time::ZERO,
+            last_target: own,
+            work: Buckets::new(work, MAX_CIRCUITS),
+        }
+    }
+
+    /// Returns a circuit's remote peer and the link to its relay.
+    pub(crate) fn route(&self, link: LinkId) -> Option<(PeerId, LinkId)> {
+        self.circuits.get(&link).map(|circuit| (circuit.peer, circuit.relay))
+    }
+
+    pub(crate) fn links(&self) -> impl Iterator<Item = LinkId> {
+        self.circuits.keys().copied()
+    }
+
+    /// Returns up to [`TARGET_CIRCUITS`] circuits, newest first.
+    pub(crate) fn newest(&self) -> Vec<LinkId> {
+        self.links().take(TARGET_CIRCUITS).collect()
+    }
+
+    /// Charges a circuit's peer for work. Returns `false` if `link` is not a circuit.
+    pub(crate) fn charge(&mut self, now: Time, link: LinkId, work: u64) -> bool {
+        let Some((peer, _)) = self.route(link) else { return false };
+        self.work.charge(now, &peer, work);
+        true
+    }
+
+    /// Returns when to refresh next. Only a non-member can be a relay.
+    pub(crate) fn deadline(&self, has_strangers: bool) -> Option<Time> {
+        (has_strangers || !self.circuits.is_empty()).then_some(self.refresh_at)
+    }
+
+    /// Schedules an early refresh after a new link, which may lead to a relay.
+    pub(super) fn refresh_soon(&mut self, now: Time) {
+        self.refresh_at = now + FIRST_REFRESH;
+    }
+
+    /// Schedules the next refresh. Returns the circuits that are broken, redundant or idle.
+    pub(super) fn refresh(&mut self, now: Time, mesh: &Mesh) -> Vec<LinkId> {
+        self.refresh_at = now + REFRESH_INTERVAL;
+        self.select(|circuit| {
+            !mesh.is_next_to(circuit.relay, circuit.peer)
+                || mesh.is_linked(circuit.peer)
+                || now.since(circuit.last_received) > IDLE_TIMEOUT
+        })
+    }
+
+    pub(super) fn through(&self, relay: LinkId) -> Vec<LinkId> {
+        self.select(|circuit| circuit.relay == relay)
+    }
+
+    /// If there are too few circuits, opens one to the next of `candidates` that is connected to
+    /// one of `relays` but not to this node.
+    pub(super) fn open_next(
+        &mut self,
+        now: Time,
+        mesh: &Mesh,
+        relays: &[LinkId],
+        candidates: impl Iterator<Item = PeerId>,
+    ) -> Option<(LinkId, PeerId)> {
+        if self.circuits.len() >= TARGET_CIRCUITS {
+            return None;
+        }
+        let is_new =
+            |it: &PeerId| *it != self.own && !mesh.is_linked(*it) && self.to(*it).is_none();
+        let route = |peer| Some((*relays.iter().find(|it| mesh.is_next_to(**it, peer))?, peer));
+        let routes = candidates.filter(is_new).filter_map(route);
+        let (relay, peer) = routes.min_by_key(|(_, peer)| (*peer <= self.last_target, *peer))?;
+        self.last_target = peer;
+        Some((self.open(now, relay, peer), peer))
+    }
+
+    /// Accounts for an authentic message from `peer`. Returns its circuit and whether that is new,
+    /// or `None` if the peer's budget or the circuit limit is exhausted.
+    pub(super) fn accept(
+        &mut self,
+        now: Time,
+        relay: LinkId,
+        peer: PeerId,
+    ) -> Option<(LinkId, bool)> {
+        if !self.work.take(now, &peer, 1) {
+            return None;
+        }
+        if let Some((link, circuit)) = self.circuits.iter_mut().find(|(_, it)| it.peer == peer) {
+            circuit.last_received = now;
+            return Some((*link, false));
+        }
+        (self.circuits.len() < MAX_CIRCUITS).then(|| (self.open(now, relay, peer), true))
+    }
+
+    pub(super) fn close(&mut self, link: LinkId) {
+        self.circuits.remove(&link);
+    }
+
+    fn open(&mut self, now: Time, relay: LinkId, peer: PeerId) -> LinkId {
+        let link = self.next_id;
+        self.next_id = LinkId(link.0 - 1);
+        self.circuits.insert(link, Circuit { relay, peer, last_received: now });
+        link
+    }
+
+    fn to(&self, peer: PeerId) -> Option<LinkId> {
+        self.circuits.iter().find(|(_, circuit)| circuit.peer == peer).map(|(link, _)| *link)
+    }
+
+    fn select(&self, predicate: impl Fn(&Circuit) -> bool) -> Vec<LinkId> {
+        self.circuits.iter().filter(|(_, it)| predicate(it)).map(|(link, _)| *link).collect()
+    }
+}

@@ -1,0 +1,231 @@
+//! Creates snapshots of the state and serves them to peers.
+//!
+//! A node creates one at regular heights, for itself and for peers that are far behind, and one for
+//! itself alone whenever the driver requests it. A snapshot is written to the journal once its
+//! block can be proved final. The next start does not re-execute the blocks below it.
+
+use alloc::collections::{BTreeSet, VecDeque};
+use alloc::vec::Vec;
+use core::time::Duration;
+
+use crate::block::{BlockHash, Header, Height};
+use crate::chain::{Part, PartAnswer, PartId, State};
+use crate::consensus::{self, Certified, Decided, Notarization};
+use crate::event::{LinkId, Record};
+use crate::journal::Entry;
+use crate::node::common::packet::PACKET_BYTES;
+use crate::wire::List;
+
+/// The target size of a part. With its proof, it fits in one session record, so datagram links can
+/// carry it.
+const PART_BYTES: usize = 48 * 1024;
+
+/// The maximum size of a bucket that is sent unsliced; the rest of the packet holds the proof.
+pub(crate) const WHOLE_BUCKET_BYTES: usize = PACKET_BYTES - 512;
+
+/// The number of snapshots held for peers. With two, a download can finish after a newer one
+/// appears.
+const MAX_SERVED: usize = 2;
+
+/// The maximum distance from a snapshot's block to a descendant whose finalization proves it final.
+pub(crate) const MAX_DESCENDANTS: u64 = 64;
+
+/// The policy for creating and downloading snapshots.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct SnapshotConfig {
+    /// A snapshot is created at every multiple of this height. All nodes should use the same value,
+    /// so that several can serve each snapshot. Replaying 1,024 blocks at startup takes a few
+    /// seconds.
+    pub interval: u64,
+    /// A node downloads a state instead of blocks if a peer is more than this many blocks ahead.
+    /// The default is twice the interval, because a state is larger than a few blocks.
+    pub threshold: u64,
+    /// The timeout for a part, after which it is requested from another peer.
+    pub patience: Duration,
+}
+
+impl Default for SnapshotConfig {
+    fn default() -> Self {
+        Self { interval: 1024, threshold: 2048, patience: Duration::from_secs(5) }
+    }
+}
+
+/// The snapshots that a node creates and serves.
+#[derive(Debug)]
+pub(crate) struct Snapshots {
+    config: SnapshotConfig,
+    forming: Option<Forming>,
+    /// Whether the driver has requested one.
+    is_requested: bool,
+    /// Whether to create one at the next block, where consensus writes a checkpoint.
+    is_next: bool,
+    /// The height of the newest complete one.
+    newest: Option<Height>,
+    /// Oldest first.
+    served: VecDeque<(Certified, State)>,
+    /// Links whose peer has announced that it reads slices. Bounded by the number of links.
+    slice_readers: BTreeSet<LinkId>,
+}
+
+/// A snapshot whose block is not proved final yet.
+#[derive(Debug)]
+struct Forming {
+    header: Header,
+    notarization: Notarization,
+    descendants: Vec<Header>,
+    state: Option<State>,
+    finalization: Option<consensus::Finalization>,
+}
+
+impl Snapshots {
+    pub(crate) const fn new(config: SnapshotConfig) -> Self {
+        Self {
+            config,
+            forming: None,
+            is_requested: false,
+            is_next: false,
+            newest: None,
+            served: VecDeque::new(),
+            slice_readers: BTreeSet::new(),
+        }
+    }
+
+    /// Postpones an unfinished snapshot at the end of an epoch, because blocks of the next epoch
+    /// cannot prove its block final.
+    pub(super) fn end_epoch(&mut self) {
+        let is_late = self.forming.take().is_some() || self.is_next;
+        (self.is_next, self.is_requested) = (false, self.is_requested || is_late);
+    }
+
+    /// Whether a peer can read bucket slices.
+    pub(super) fn reads_slices(&self, link: LinkId) -> bool {
+        self.slice_readers.contains(&link)
+    }
+
+    pub(super) fn add_slice_reader(&mut self, link: LinkId) {
+        self.slice_readers.insert(link);
+    }
+
+    pub(super) fn remove_link(&mut self, link: LinkId) {
+        self.slice_readers.remove(&link);
+    }
+
+    pub(super) const fn request(&mut self) {
+        self.is_requested = true;
+    }
+
+    /// Assigns a requested snapshot to the next block, unless another is forming. Returns whether
+    /// it did.
+    pub(super) const fn start_requested(&mut self) -> bool {
+        let starts = self.is_requested && self.forming.is_none();
+        if starts {
+            (self.is_requested, self.is_next) = (false, true);
+        }
+        starts
+    }
+
+    pub(super) const fn interval(&self) -> u64 {
+        self.config.interval
+    }
+
+    /// The height of the newest complete snapshot in the journal, where the next start begins.
+    pub(crate) const fn newest(&self) -> Option<Height> {
+        self.newest
+    }
+
+    /// Whether every node creates a snapshot at this height.
+    const fn is_due_at(&self, height: Height) -> bool {
+        height.0.is_multiple_of(self.config.interval)
+    }
+
+    /// Handles a decided block, which may start a snapshot or prove the block of one final.
+    pub(super) fn on_decided(&mut self, decided: &Decided) {
+        let header = decided.block.header;
+        if core::mem::take(&mut self.is_next) || self.is_due_at(header.height) {
+            self.forming = Some(Forming {
+                header,
+                notarization: decided.notarization.clone(),
+                descendants: Vec::new(),
+                state: None,
+                finalization: decided.finalization.clone(),
+            });
+            return;
+        }
+        let Some(forming) = &mut self.forming else { return };
+        if forming.finalization.is_some() {
+            return;
+        }
+        if header.height.0 > forming.header.height.0 + MAX_DESCENDANTS {
+            self.forming = None;
+            return;
+        }
+        forming.descendants.push(header);
+        forming.finalization = decided.finalization.clone();
+    }
+
+    /// Captures the state after a final block, if a snapshot of that block is forming.
+    pub(super) fn on_state(&mut self, block: &BlockHash, state: &State) {
+        if let Some(forming) = &mut self.forming
+            && forming.header.hash() == *block
+        {
+            forming.state = Some(state.clone());
+        }
+    }
+
+    /// Takes the forming snapshot if it is complete.
+    pub(super) fn take_complete(&mut self) -> Option<(Certified, State)> {
+        let is_complete = |it: &mut Forming| it.state.is_some() && it.finalization.is_some();
+        let forming = self.forming.take_if(is_complete)?;
+        let certified = Certified {
+            header: forming.header,
+            notarization: forming.notarization,
+            descendants: List::new(forming.descendants).ok()?,
+            finalization: forming.finalization?,
+        };
+        Some((certified, forming.state?))
+    }
+
+    /// Records a snapshot. It is served to peers only if other nodes create the same one.
+    pub(crate) fn insert(&mut self, certified: Certified, state: State) {
+        let height = certified.header.height;
+        self.newest = self.newest.max(Some(height));
+        if !self.is_due_at(height) {
+            return;
+        }
+        if self.served.len() == MAX_SERVED {
+            self.served.pop_front();
+        }
+        self.served.push_back((certified, state));
+    }
+
+    /// Returns the certificate of the newest snapshot that peers can download.
+    pub(super) fn offer(&self) -> Option<&Certified> {
+        self.served.back().map(|(certified, _)| certified)
+    }
+
+    /// Looks up a part for a peer. Also returns the response for a part that is missing or too
+    /// large, and the number of bytes to charge for the search in that case.
+    pub(super) fn part(
+        &self,
+        link: LinkId,
+        block: BlockHash,
+        id: PartId,
+    ) -> (Option<Part>, PartAnswer, usize) {
+        let Some((_, state)) = self.served.iter().find(|(it, _)| it.header.hash() == block) else {
+            return (None, PartAnswer::Gone, 0);
+        };
+        if id.halves().is_some() {
+            (state.subtree(id, PART_BYTES), PartAnswer::Split(id), PART_BYTES)
+        } else if self.reads_slices(link) {
+            (state.subtree(id, PART_BYTES).or_else(|| state.slice(id)), PartAnswer::Gone, 0)
+        } else {
+            (state.subtree(id, WHOLE_BUCKET_BYTES), PartAnswer::Gone, WHOLE_BUCKET_BYTES)
+        }
+    }
+}
+
+/// Splits the state after `block` into journal records.
+pub(super) fn records(block: BlockHash, state: &State) -> Vec<Record> {
+    let parts = state.parts(PART_BYTES).into_iter();
+    parts.map(|part| Entry::Part { block, part }.to_record()).collect()
+}

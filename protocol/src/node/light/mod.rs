@@ -1,0 +1,400 @@
+//! The light node. It connects to full nodes, follows the headers that a quorum signs, answers
+//! queries with its peers' proofs (`queries.rs`), and submits transactions (`outbox/`) and chat
+//! (`chat.rs`) through them. It executes nothing, stores no block bodies, does not vote and relays
+//! nothing.
+
+mod chat;
+mod outbox;
+mod queries;
+mod receive;
+
+use alloc::collections::{BTreeMap, VecDeque};
+use alloc::string::{String, ToString};
+use alloc::vec::Vec;
+use core::time::Duration;
+
+use bytes::Bytes;
+
+use super::common::chat::Messenger;
+use super::common::mesh_io::mesh_input;
+use super::common::output::{LightOutput, NoProof, QuestionId, SubmissionId};
+use super::common::packet::{Packet, Traits};
+use super::common::sealing::{Scope, seal};
+use super::common::signer::{Signer, nonce_gap};
+use super::common::status::{DiceStatus, PrivateStatus, Status};
+use crate::block::{Header, Milestone, View};
+use crate::chain::{Genesis, Nonce, Operation, Rejection, SignedTransaction, TransactionId};
+use crate::event::{Action, Command, Endpoint, Event, Fault, LinkId, Notice, Refusal};
+use crate::hooks::Hooks;
+use crate::identity::{Context, Epoch, Keypair, PeerId, ProofOfWork};
+use crate::keyring::{Kept, Keyring, NoRotation};
+use crate::light::{Follower, Lie, Subject};
+use crate::mesh::{self, Mesh, direct};
+use crate::rng::Rng;
+use crate::session::LocalIdentity;
+use crate::time::{BlockTime, Time};
+use crate::wire::{Hash, Malformed};
+use outbox::{Outbox, POLL_INTERVAL};
+use queries::{MIN_POLL_INTERVAL, Peer, Query};
+
+/// The parameters for starting a [`LightNode`].
+#[derive(Debug)]
+pub struct LightSetup {
+    /// The network's genesis; must have passed [`Genesis::check`].
+    pub genesis: Genesis,
+    /// The node's identity, which must not be a validator's.
+    pub keypair: Keypair,
+    /// The proof of work of that identity.
+    pub proof: ProofOfWork,
+    /// The random seed; must be fresh for each process.
+    pub seed: [u8; 32],
+    /// Limits and timeouts of links and lanes.
+    pub mesh: mesh::Config,
+    /// The bytes of the last [`LightOutput::Keep`]. They are verified like a peer's response.
+    pub kept: Option<Bytes>,
+    /// As in [`Setup::keys`](super::Setup::keys).
+    pub keys: Kept,
+}
+
+impl LightSetup {
+    /// Creates the setup for a light node in an open network, with no stored headers and the
+    /// default policy.
+    pub fn new(genesis: Genesis, keypair: Keypair, proof: ProofOfWork, seed: [u8; 32]) -> Self {
+        let (mesh, keys) = (mesh::Config::default(), Kept::nothing());
+        Self { genesis, keypair, proof, seed, mesh, kept: None, keys }
+    }
+}
+
+/// A light node. It is driven like a [`Node`](super::Node), but has no journal.
+#[derive(Debug)]
+pub struct LightNode {
+    signer: Signer,
+    now: Time,
+    mesh: Mesh,
+    follower: Follower,
+    genesis_root: Hash,
+    peers: BTreeMap<LinkId, Peer>,
+    /// The peer that received the last periodic header request.
+    last_polled: LinkId,
+    poll_at: Time,
+    poll_interval: Duration,
+    queries: BTreeMap<QuestionId, Query>,
+    next_query: QuestionId,
+    /// Queries for the node's own use, whose answers the driver does not get.
+    internal: BTreeMap<QuestionId, Subject>,
+    pub(super) outbox: Outbox,
+    messenger: Messenger,
+    /// The last wall clock reading, and when it was taken.
+    clock: Option<(BlockTime, Time)>,
+    halted: Option<String>,
+    keyring: Keyring,
+    /// Whether peers use a network key that this node does not have.
+    saw_unknown_key: bool,
+    outputs: VecDeque<LightOutput>,
+}
+
+impl LightNode {
+    /// Creates a light node without links.
+    pub fn new(setup: LightSetup, now: Time) -> Self {
+        let LightSetup { genesis, keypair, proof, .. } = &setup;
+        let identity =
+            LocalIdentity::new(keypair, *proof, genesis.network(), genesis.proof_of_work_bits);
+        Self::assemble(setup, identity, Hooks::default(), now)
+    }
+
+    pub(super) fn assemble(
+        setup: LightSetup,
+        identity: LocalIdentity,
+        hooks: Hooks,
+        now: Time,
+    ) -> Self {
+        let LightSetup { genesis, keypair, proof, seed, mesh, kept, keys } = setup;
+        let rng = Rng::new(seed);
+        let bits = genesis.proof_of_work_bits;
+        let peers: Vec<PeerId> = genesis.validators.iter().map(|card| card.address.peer).collect();
+        let mut mesh = Mesh::new(identity, rng.fork("mesh"), mesh);
+        let validators = mesh::Input::Validators { peers: peers.iter().copied().collect() };
+        mesh.handle(now, validators);
+        let context = Context { network: genesis.network(), epoch: Epoch(0) };
+        let genesis_root = genesis.state_root();
+        let mut follower = Follower::new(genesis).with_hooks(hooks);
+        let faults = follower.validators().faults();
+        if let Some(bytes) = kept {
+            follower.resume(&bytes);
+        }
+        let signer = Signer::new(keypair.clone(), proof, context.network);
+        let gap = nonce_gap(&mut rng.fork("nonces"));
+        let mut node = Self {
+            now,
+            mesh,
+            follower,
+            genesis_root,
+            peers: BTreeMap::new(),
+            last_polled: LinkId(0),
+            poll_at: now,
+            poll_interval: MIN_POLL_INTERVAL,
+            queries: BTreeMap::new(),
+            next_query: QuestionId(0),
+            internal: BTreeMap::new(),
+            outbox: Outbox::new(signer.clone(), gap, now),
+            messenger: Messenger::new(signer.clone(), bits, rng.fork("post"), now),
+            signer,
+            clock: None,
+            halted: None,
+            keyring: Keyring::new(keys, keypair, context, peers, faults),
+            saw_unknown_key: false,
+            outputs: VecDeque::new(),
+        };
+        if node.follower.epoch() > Epoch(0) {
+            // Otherwise the founders could still replace the network key.
+            node.enter_epoch();
+        }
+        node
+    }
+
+    /// See [`Node::expect_milestone`](super::Node::expect_milestone). Call it before anything
+    /// else.
+    pub fn expect_milestone(&mut self, milestone: Milestone) {
+        if let Err(Lie::Contradiction(reason)) = self.follower.expect_milestone(milestone) {
+            self.halt(reason);
+        }
+    }
+
+    /// See [`Node::faults`](super::Node::faults).
+    pub fn faults(&self) -> Vec<u8> {
+        self.mesh.faults()
+    }
+
+    /// See [`Node::recall_faults`](super::Node::recall_faults).
+    pub fn recall_faults(
+        &mut self,
+        now: Time,
+        faults: &[u8],
+        elapsed: Duration,
+    ) -> Result<(), Malformed> {
+        self.mesh.recall_faults(now, faults, elapsed)
+    }
+
+    /// Handles an event. `now` must not be earlier than in the previous call.
+    pub fn handle(&mut self, now: Time, event: Event) {
+        self.now = now;
+        if self.halted.is_some() {
+            return;
+        }
+        if let Event::WallClock { unix_ms } = event {
+            self.clock = Some((BlockTime(unix_ms), now));
+            self.messenger.handle(self.now, direct::Input::WallClock { unix_ms });
+        }
+        if let Some(input) = mesh_input(event) {
+            self.mesh.handle(now, input);
+        }
+        self.run_until_idle();
+    }
+
+    /// Executes a command. An operation is signed with this node's key; a transaction signed by
+    /// another key, such as an invitation's, is sent unchanged. [`LightOutput::Submitted`] reports
+    /// whether it was accepted.
+    ///
+    /// # Errors
+    ///
+    /// Fails and changes nothing if the command cannot be attempted.
+    pub fn submit(&mut self, now: Time, command: Command) -> Result<SubmissionId, Refusal> {
+        self.now = now;
+        if self.halted.is_some() {
+            return Err(Refusal::Halted);
+        }
+        let id = match command {
+            Command::Operate(operation) => self.outbox.submit(now, operation)?,
+            Command::Submit(signed) => {
+                let network = self.follower.genesis().network();
+                let transaction = signed.verify(network).map_err(|_| Refusal::NotAuthentic)?;
+                self.outbox.submit_signed(now, self.follower.height(), transaction)?
+            }
+            Command::Say { room, words } => {
+                let id = self.send_chat(room, words)?;
+                self.outbox.acknowledge(id)
+            }
+            Command::Rotate { .. } | Command::Endorse { .. } => {
+                return Err(Refusal::NoRotation(NoRotation::NotAValidator));
+            }
+            Command::Upgrade => return Err(Refusal::Rejected(Rejection::NotAValidator)),
+        };
+        self.poll_at = self.poll_at.min(now + POLL_INTERVAL);
+        self.run_until_idle();
+        Ok(id)
+    }
+
+    /// Returns the nonce for this node's next transaction, if its account has used those up to
+    /// `used`.
+    pub fn next_nonce(&self, used: Nonce) -> Nonce {
+        self.outbox.next_nonce(used)
+    }
+
+    /// As [`Node::presign`](super::Node::presign), with a nonce from [`Self::next_nonce`].
+    pub fn presign(&self, operation: Operation, nonce: Nonce, lifetime: u64) -> SignedTransaction {
+        self.signer.sign(operation, nonce, self.follower.height(), lifetime).signed().clone()
+    }
+
+    /// As [`Node::withdrawals`](super::Node::withdrawals).
+    pub fn withdrawals(&self) -> Vec<(TransactionId, SignedTransaction)> {
+        self.outbox.withdrawals()
+    }
+
+    /// Returns the next output for the driver.
+    pub fn poll_output(&mut self) -> Option<LightOutput> {
+        self.outputs.pop_front()
+    }
+
+    /// Returns when the next [`Event::Tick`] is due; always later than the last call.
+    pub fn deadline(&self) -> Option<Time> {
+        if self.halted.is_some() {
+            return None;
+        }
+        let others = [self.mesh.deadline(), self.messenger.deadline(), self.outbox.deadline()];
+        others.into_iter().flatten().chain(self.query_deadline()).min()
+    }
+
+    /// Returns the verified headers.
+    pub const fn follower(&self) -> &Follower {
+        &self.follower
+    }
+
+    /// Returns the [discovered](Event::Discovered) endpoints whose node is connected, in either
+    /// direction.
+    pub fn reached(&self) -> impl Iterator<Item = &Endpoint> {
+        self.mesh.reached()
+    }
+
+    /// Returns the node's current status, without the fields that require the state.
+    pub fn status(&self) -> Status {
+        let (validators, genesis) = (self.follower.validators(), self.follower.genesis());
+        let network = genesis.network();
+        let waiting_for = if self.saw_unknown_key {
+            "peers use a network key that this node does not have: the network is private, or has \
+             a new key; ask a member for an invitation"
+        } else if self.peers.is_empty() {
+            "no full node is linked, so headers and proofs cannot be requested"
+        } else if self.follower.tip().is_none() {
+            "no peer has sent a final header yet"
+        } else {
+            ""
+        };
+        let tip = self.follower.tip();
+        let status =
+            Status::of_network(self.signer.address(), network, genesis, validators, &self.mesh);
+        Status {
+            light: true,
+            insecure_dealer: genesis.is_insecure() && self.follower.epoch() == Epoch(0),
+            epoch: self.follower.epoch(),
+            view: tip.map_or(View(0), |tip| tip.view),
+            height: self.follower.height(),
+            block: tip.map_or(network, Header::hash),
+            state_root: tip.map_or(self.genesis_root, |tip| tip.commitments.state),
+            time: tip.map_or(genesis.time, |tip| tip.time),
+            dice: DiceStatus {
+                members: validators.len() as u16,
+                state: "a light node does not know the state of the dice key".to_string(),
+                ..status.dice
+            },
+            waiting_for: waiting_for.to_string(),
+            halted: self.halted.clone(),
+            private: PrivateStatus::of(&self.keyring),
+            ..status
+        }
+    }
+
+    fn run_until_idle(&mut self) {
+        loop {
+            while let Some(output) = self.mesh.poll() {
+                self.on_mesh(output);
+            }
+            self.drain_messenger();
+            if self.mesh.deadline().is_some_and(|deadline| deadline <= self.now) {
+                self.mesh.handle(self.now, mesh::Input::Tick);
+                continue;
+            }
+            if self.messenger.deadline().is_some_and(|deadline| deadline <= self.now) {
+                self.messenger.handle(self.now, direct::Input::Tick);
+                continue;
+            }
+            if self.halted.is_some()
+                || !(self.poll_headers() | self.drive_queries() | self.drive_outbox())
+            {
+                break;
+            }
+        }
+        let now = self.now;
+        assert!(
+            self.deadline().is_none_or(|deadline| deadline > now),
+            "the next deadline is in the future"
+        );
+    }
+
+    /// Switches to the validators of the follower's new epoch.
+    fn enter_epoch(&mut self) {
+        let (validators, epoch) = (self.follower.validators(), self.follower.epoch());
+        let peers: Vec<PeerId> =
+            validators.indexes().filter_map(|index| validators.peer(index)).collect();
+        let faults = validators.faults();
+        let input = mesh::Input::Validators { peers: peers.iter().copied().collect() };
+        self.mesh.handle(self.now, input);
+        self.keyring.enter_epoch(epoch, peers, faults);
+        self.poll_at = self.now;
+    }
+
+    fn halt(&mut self, reason: String) {
+        for id in core::mem::take(&mut self.queries).into_keys() {
+            self.answer(id, Err(NoProof::Halted));
+        }
+        self.outbox.halt();
+        self.drive_outbox();
+        self.halted = Some(reason.clone());
+        self.notify(Notice::Halted { reason });
+    }
+
+    /// Advances the outbox and routes its outputs. Returns whether there were any.
+    fn drive_outbox(&mut self) -> bool {
+        self.outbox.advance(self.now, &self.follower);
+        let mut was_due = false;
+        while let Some(output) = self.outbox.poll() {
+            was_due = true;
+            match output {
+                outbox::Output::Send(link, signed) => {
+                    self.unicast(link, &Packet::Transaction(signed));
+                }
+                outbox::Output::Prove(subject) => {
+                    let id = self.add_query(subject);
+                    self.internal.insert(id, subject);
+                }
+                outbox::Output::RequestHeaders(link) => self.request_headers(link),
+                outbox::Output::Submitted(submission, answer) => {
+                    self.outputs.push_back(LightOutput::Submitted { submission, answer });
+                }
+                outbox::Output::Notify(notice) => self.notify(notice),
+                outbox::Output::Penalise(link, fault) => self.penalise(link, fault),
+            }
+        }
+        was_due
+    }
+
+    fn unicast(&mut self, link: LinkId, packet: &Packet) {
+        let Some(to) = self.mesh.peer(link) else { return };
+        let scope = Scope::Between { from: self.signer.peer(), to };
+        let (Traits { lane, is_sealed, .. }, message) = (packet.traits(), packet.encode());
+        let message =
+            if is_sealed { seal(&self.keyring, None, lane, scope, message) } else { message };
+        self.mesh.handle(self.now, mesh::Input::Unicast { link, lane, message });
+    }
+
+    fn penalise(&mut self, link: LinkId, fault: Fault) {
+        self.mesh.handle(self.now, mesh::Input::Penalise { link, fault });
+    }
+
+    fn act(&mut self, action: Action) {
+        self.outputs.push_back(LightOutput::Action(action));
+    }
+
+    fn notify(&mut self, notice: Notice) {
+        self.act(Action::Notify(notice));
+    }
+}

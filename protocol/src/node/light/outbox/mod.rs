@@ -1,0 +1,482 @@
+//! A light node's transactions in flight. The outbox signs each with the next nonce, sends it to
+//! every peer, and tracks it until its result is known (`results.rs`, `effects.rs`).
+//!
+//! The account is queried when there is something to sign and nothing is pending; later nonces
+//! count up from it. A transaction is signed only after its predecessor has been accepted by a peer
+//! or is resolved. This prevents nonce gaps, and gives peers of an older release, which never
+//! respond to transactions, one at a time.
+
+mod effects;
+mod results;
+
+use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
+use alloc::vec::Vec;
+use core::time::Duration;
+
+use crate::block::Height;
+use crate::chain::{
+    Meta, Nonce, Operation, Proof, Rejection, SignedTransaction, StateEntry, StateKey, Transaction,
+    TransactionId, VerifiedTransaction,
+};
+use crate::event::{Fault, LinkId, Notice, Refusal};
+use crate::identity::PeerId;
+use crate::ledger::Account;
+use crate::light::{Follower, Objection, Proven, Reason, Subject};
+use crate::node::common::output::{NoProof, NotTaken, SubmissionId};
+use crate::node::common::signer::{EXPIRES_AFTER_BLOCKS, Signer};
+use crate::time::Time;
+use crate::wire::limits;
+use effects::Effects;
+
+/// The maximum number of transactions in flight.
+const MAX_PENDING: usize = 64;
+/// The interval at which the outbox is polled while it is busy.
+pub(crate) const POLL_INTERVAL: Duration = Duration::from_millis(250);
+/// The time that an operation may wait to be signed.
+const SIGNING_TIMEOUT: Duration = Duration::from_secs(20);
+/// The initial interval for resending to peers that have not responded. It doubles each time.
+const MIN_RESEND_INTERVAL: Duration = Duration::from_secs(2);
+/// The limit of that interval.
+const MAX_RESEND_INTERVAL: Duration = Duration::from_secs(16);
+/// The delay of all queries after one has failed.
+const QUERY_RETRY_DELAY: Duration = Duration::from_secs(1);
+/// The interval for rechecking the account, in case a peer never reports the result.
+const ACCOUNT_REFRESH_INTERVAL: Duration = Duration::from_secs(5);
+
+/// An action for the light node to perform.
+#[derive(Debug)]
+pub(crate) enum Output {
+    /// Send a transaction to a peer.
+    Send(LinkId, SignedTransaction),
+    /// Start a query.
+    Prove(Subject),
+    /// Request newer headers from a peer.
+    RequestHeaders(LinkId),
+    /// Report whether a submission was accepted.
+    Submitted(SubmissionId, Result<TransactionId, NotTaken>),
+    /// Report a transaction's result.
+    Notify(Notice),
+    /// Penalise a peer for an invalid proof.
+    Penalise(LinkId, Fault),
+}
+
+/// The outbox of one light node.
+#[derive(Debug)]
+pub(crate) struct Outbox {
+    signer: Signer,
+    now: Time,
+    peers: BTreeSet<LinkId>,
+    /// Operations that are not signed yet, oldest first.
+    unsigned: VecDeque<Unsigned>,
+    sent: BTreeMap<TransactionId, Sent>,
+    /// The last proven account of each sender that has something in flight.
+    accounts: BTreeMap<PeerId, ProvenAccount>,
+    /// The pending queries.
+    queries: BTreeSet<Subject>,
+    effects: Effects,
+    /// Why the last query failed, and when to start new ones.
+    last_error: NoProof,
+    query_at: Time,
+    /// The earliest time to request the headers that a proof needs.
+    headers_at: Time,
+    /// The number of nonces to skip until the first own transaction is accepted.
+    nonce_gap: u64,
+    /// The highest nonce that was signed here.
+    last_signed: Nonce,
+    /// The highest nonce that the previous process may have left pending. Set when the first own
+    /// transaction is signed.
+    inherited: Option<Nonce>,
+    /// The highest nonce of an abandoned transaction. It is not reused, because without a peer's
+    /// proof two transactions with one nonce cannot be told apart.
+    abandoned: Nonce,
+    /// Simulates peers of an older release, which never respond to transactions.
+    #[cfg(test)]
+    pub(crate) ignores_reactions: bool,
+    next: SubmissionId,
+    outputs: VecDeque<Output>,
+}
+
+#[derive(Debug)]
+struct Unsigned {
+    submission: SubmissionId,
+    operation: Operation,
+    deadline: Time,
+}
+
+/// A verified account.
+#[derive(Clone, Copy, Debug)]
+struct ProvenAccount {
+    /// The block that the proof refers to.
+    height: Height,
+    at: Time,
+    account: Option<Account>,
+}
+
+#[derive(Debug)]
+struct Sent {
+    transaction: VerifiedTransaction,
+    /// Set until acceptance or refusal has been reported.
+    submission: Option<SubmissionId>,
+    since: Time,
+    /// The newest known height at that time.
+    height: Height,
+    /// The peers that it was sent to, each with its response, if any.
+    reactions: BTreeMap<LinkId, Option<Result<(), Reason>>>,
+    resend_at: Time,
+    interval: Duration,
+    /// Whether no other transaction was signed here with its nonce.
+    has_unique_nonce: bool,
+    /// Peers' proofs of inclusion, held until the block's header is known.
+    proofs: BTreeMap<LinkId, (Height, Proof)>,
+    /// When its nonce was first seen as used. Peers then get time to prove by which transaction.
+    nonce_used_at: Option<Time>,
+}
+
+impl Outbox {
+    pub(crate) fn new(signer: Signer, nonce_gap: u64, now: Time) -> Self {
+        Self {
+            signer,
+            now,
+            peers: BTreeSet::new(),
+            unsigned: VecDeque::new(),
+            sent: BTreeMap::new(),
+            accounts: BTreeMap::new(),
+            queries: BTreeSet::new(),
+            effects: Effects::default(),
+            last_error: NoProof::TooSlow,
+            query_at: now,
+            headers_at: now,
+            nonce_gap,
+            last_signed: Nonce(0),
+            inherited: None,
+            abandoned: Nonce(0),
+            #[cfg(test)]
+            ignores_reactions: false,
+            next: SubmissionId(0),
+            outputs: VecDeque::new(),
+        }
+    }
+
+    /// Whether anything in flight depends on new blocks.
+    pub(crate) fn is_busy(&self) -> bool {
+        !(self.unsigned.is_empty() && self.sent.is_empty() && self.effects.is_empty())
+    }
+
+    /// When to [`advance`](Self::advance) if nothing else happens.
+    pub(crate) fn deadline(&self) -> Option<Time> {
+        self.is_busy().then(|| self.now + POLL_INTERVAL)
+    }
+
+    pub(crate) fn poll(&mut self) -> Option<Output> {
+        self.outputs.pop_front()
+    }
+
+    /// Queues an operation to be signed with this node's key.
+    pub(crate) fn submit(
+        &mut self,
+        now: Time,
+        operation: Operation,
+    ) -> Result<SubmissionId, Refusal> {
+        let submission = self.next_id()?;
+        self.unsigned.push_back(Unsigned {
+            submission,
+            operation,
+            deadline: now + SIGNING_TIMEOUT,
+        });
+        Ok(submission)
+    }
+
+    /// Submits a transaction that is already signed.
+    pub(crate) fn submit_signed(
+        &mut self,
+        now: Time,
+        height: Height,
+        transaction: VerifiedTransaction,
+    ) -> Result<SubmissionId, Refusal> {
+        let submission = self.next_id()?;
+        if self.sent.contains_key(&transaction.id()) {
+            self.outputs.push_back(Output::Submitted(submission, Ok(transaction.id())));
+            return Ok(submission);
+        }
+        self.track(now, height, submission, transaction);
+        Ok(submission)
+    }
+
+    /// Reports a command that is not a transaction as accepted.
+    pub(crate) fn acknowledge(&mut self, id: TransactionId) -> SubmissionId {
+        let submission = self.next;
+        self.next = SubmissionId(submission.0 + 1);
+        self.outputs.push_back(Output::Submitted(submission, Ok(id)));
+        submission
+    }
+
+    fn next_id(&mut self) -> Result<SubmissionId, Refusal> {
+        if self.unsigned.len() + self.sent.len() + self.effects.openings() >= MAX_PENDING {
+            return Err(Refusal::MempoolFull);
+        }
+        let submission = self.next;
+        self.next = SubmissionId(submission.0 + 1);
+        Ok(submission)
+    }
+
+    /// See [`Node::withdrawals`](crate::node::Node::withdrawals).
+    pub(crate) fn withdrawals(&self) -> Vec<(TransactionId, SignedTransaction)> {
+        self.sent.values().filter_map(|sent| self.signer.withdrawal(&sent.transaction)).collect()
+    }
+
+    /// Whether a peer has accepted this transaction.
+    #[cfg(test)]
+    pub(crate) fn is_accepted(&self, id: &TransactionId) -> bool {
+        self.sent.get(id).is_some_and(Sent::is_accepted)
+    }
+
+    /// Adds a connected full node.
+    pub(crate) fn link_up(&mut self, link: LinkId) {
+        self.peers.insert(link);
+    }
+
+    /// Removes a peer and its responses.
+    pub(crate) fn link_down(&mut self, link: LinkId) {
+        self.peers.remove(&link);
+        for sent in self.sent.values_mut() {
+            sent.reactions.remove(&link);
+            sent.proofs.remove(&link);
+        }
+    }
+
+    /// Handles the result of a query.
+    pub(crate) fn on_proof(&mut self, subject: &Subject, answer: &Result<Proven, NoProof>) {
+        self.queries.remove(subject);
+        let Subject::Entry(key) = subject else { return };
+        let proven = match answer {
+            Ok(Proven::Entry(header, entry)) => Ok((header.height, entry.as_deref())),
+            Ok(Proven::Headers(_) | Proven::Receipt(..)) => return,
+            Err(reason) => {
+                (self.last_error, self.query_at) = (*reason, self.now + QUERY_RETRY_DELAY);
+                Err(())
+            }
+        };
+        match (key, proven) {
+            (StateKey::Account(peer), Ok((height, entry))) => {
+                let account = match entry {
+                    Some(StateEntry::Account(account)) => Some(*account),
+                    _ => None,
+                };
+                self.accounts.insert(*peer, ProvenAccount { height, at: self.now, account });
+            }
+            (StateKey::Meta, Ok((_, Some(StateEntry::Meta(Meta { next_table, .. }))))) => {
+                self.effects.on_next_table(*next_table);
+            }
+            (StateKey::Table(table), Ok((height, entry))) => {
+                let entry = match entry {
+                    Some(StateEntry::Table(entry)) => Some(&**entry),
+                    _ => None,
+                };
+                let notices = self.effects.on_table(*table, height, entry);
+                self.outputs.extend(notices.into_iter().map(Output::Notify));
+            }
+            (
+                StateKey::Account(_)
+                | StateKey::Meta
+                | StateKey::Table(_)
+                | StateKey::Generation
+                | StateKey::DiceKey(..)
+                | StateKey::Deal(..)
+                | StateKey::Council
+                | StateKey::Proposal(_)
+                | StateKey::NextGeneration
+                | StateKey::End(_)
+                | StateKey::Name(_),
+                _,
+            ) => {}
+        }
+    }
+
+    /// Performs all work that is due, given the follower's headers.
+    pub(crate) fn advance(&mut self, now: Time, follower: &Follower) {
+        self.now = now;
+        self.check_proofs(follower);
+        self.compare_nonces();
+        self.apply_reactions(follower.height());
+        self.sign_queued(follower);
+        self.send_to_peers();
+        self.request_proofs(follower);
+    }
+
+    /// Fails all submissions, because the node has halted.
+    pub(crate) fn halt(&mut self) {
+        let unsigned = core::mem::take(&mut self.unsigned).into_iter().map(|it| it.submission);
+        let sent = core::mem::take(&mut self.sent).into_values().filter_map(|it| it.submission);
+        for submission in unsigned.chain(sent) {
+            let answer = Err(NotTaken::Refused(Refusal::Halted));
+            self.outputs.push_back(Output::Submitted(submission, answer));
+        }
+        self.effects = Effects::default();
+    }
+
+    /// Signs queued operations once the account is known and their predecessors are accepted.
+    fn sign_queued(&mut self, follower: &Follower) {
+        let own = self.signer.peer();
+        while let Some(Unsigned { submission, deadline, .. }) = self.unsigned.front() {
+            let (submission, deadline) = (*submission, *deadline);
+            let of_own = |sent: &&Sent| sent.transaction.transaction().sender.peer == own;
+            let is_clear = self
+                .sent
+                .values()
+                .filter(of_own)
+                .all(|it| it.is_accepted() || it.submission.is_none());
+            let known = self.accounts.get(&own).filter(|_| is_clear && !self.peers.is_empty());
+            let Some(ProvenAccount { account, .. }) = known else {
+                if self.now < deadline {
+                    return;
+                }
+                self.unsigned.pop_front();
+                let answer = Err(NotTaken::Unproven(self.last_error));
+                self.outputs.push_back(Output::Submitted(submission, answer));
+                continue;
+            };
+            let Some(Unsigned { operation, .. }) = self.unsigned.pop_front() else { return };
+            let Some(account) = account else {
+                let answer = Err(NotTaken::Refused(Rejection::NoAccount.into()));
+                self.outputs.push_back(Output::Submitted(submission, answer));
+                continue;
+            };
+            self.inherited.get_or_insert(Nonce(account.nonce.0.saturating_add(limits::NONCE_GAP)));
+            let (nonce, height) = (self.next_nonce(account.nonce), follower.height());
+            let transaction = self.signer.sign(operation, nonce, height, EXPIRES_AFTER_BLOCKS);
+            self.track(self.now, height, submission, transaction);
+        }
+    }
+
+    /// Returns the next free nonce after `used` and the pending ones.
+    pub(crate) fn next_nonce(&self, used: Nonce) -> Nonce {
+        let pending = self.sent.values().map(|it| it.transaction.transaction());
+        let own = pending.filter(|it| it.sender.peer == self.signer.peer());
+        let last = own.map(|it| it.nonce).max().unwrap_or_default().max(used);
+        let is_near = self.abandoned.0 <= used.0.saturating_add(limits::NONCE_GAP / 2);
+        let last = if is_near { last.max(self.abandoned) } else { last };
+        Nonce(last.0.saturating_add(1).saturating_add(self.nonce_gap))
+    }
+
+    fn track(
+        &mut self,
+        now: Time,
+        height: Height,
+        submission: SubmissionId,
+        transaction: VerifiedTransaction,
+    ) {
+        let Transaction { sender, nonce, .. } = transaction.transaction();
+        let of_nonce = |other: &Sent| {
+            let other = other.transaction.transaction();
+            (other.sender.peer, other.nonce) == (sender.peer, *nonce)
+        };
+        let mut has_unique_nonce = true;
+        for other in self.sent.values_mut().filter(|other| of_nonce(other)) {
+            (other.has_unique_nonce, has_unique_nonce) = (false, false);
+        }
+        if sender.peer == self.signer.peer() {
+            has_unique_nonce &= *nonce > self.last_signed;
+            self.last_signed = self.last_signed.max(*nonce);
+        }
+        if let Operation::OpenTable { name, .. } = &transaction.transaction().operation {
+            let table = (sender.peer, name.clone());
+            self.effects.expect(transaction.id(), table, |id| self.sent.contains_key(id));
+        }
+        let sent = Sent {
+            submission: Some(submission),
+            since: now,
+            height,
+            reactions: BTreeMap::new(),
+            resend_at: now,
+            interval: MIN_RESEND_INTERVAL,
+            has_unique_nonce,
+            proofs: BTreeMap::new(),
+            nonce_used_at: None,
+            transaction,
+        };
+        self.sent.insert(sent.transaction.id(), sent);
+    }
+
+    /// Sends transactions to the peers that lack them, in nonce order, because each is validated
+    /// after its predecessors.
+    fn send_to_peers(&mut self) {
+        let mut order: Vec<&mut Sent> = self.sent.values_mut().collect();
+        order.sort_by_key(|sent| sent.transaction.transaction().nonce);
+        for sent in order {
+            let is_due = self.now >= sent.resend_at;
+            for link in &self.peers {
+                let is_silent = sent.reactions.get(link).is_some_and(Option::is_none);
+                // An accepted transaction that was evicted for lack of room is submitted again.
+                let reason = sent
+                    .reactions
+                    .get(link)
+                    .and_then(|response| response.as_ref()?.as_ref().err()?.read());
+                let is_evicted = sent.submission.is_none()
+                    && matches!(
+                        reason,
+                        Some(Objection::MempoolFull | Objection::Rejected(Rejection::NoRoom))
+                    );
+                if !sent.reactions.contains_key(link) || (is_due && (is_silent || is_evicted)) {
+                    sent.reactions.entry(*link).or_insert(None);
+                    self.outputs.push_back(Output::Send(*link, sent.transaction.signed().clone()));
+                }
+            }
+            if is_due {
+                sent.resend_at = self.now + sent.interval;
+                sent.interval = (sent.interval * 2).min(MAX_RESEND_INTERVAL);
+            }
+        }
+    }
+
+    /// Starts queries for the state that is unknown or may have changed.
+    fn request_proofs(&mut self, follower: &Follower) {
+        let (own, height) = (self.signer.peer(), follower.height());
+        let mut needed = BTreeSet::new();
+        let mut senders = BTreeSet::new();
+        for sent in self.sent.values() {
+            let sender = sent.transaction.transaction().sender.peer;
+            senders.insert(sender);
+            let interval =
+                if sent.is_accepted() { ACCOUNT_REFRESH_INTERVAL } else { POLL_INTERVAL };
+            let is_old =
+                |known: &ProvenAccount| known.height < height && self.now >= known.at + interval;
+            let known = self.accounts.get(&sender);
+            if known.map_or(self.now >= sent.since + POLL_INTERVAL, is_old) {
+                needed.insert(Subject::Entry(StateKey::Account(sender)));
+            }
+        }
+        if !self.unsigned.is_empty() {
+            senders.insert(own);
+            if !self.accounts.contains_key(&own) {
+                needed.insert(Subject::Entry(StateKey::Account(own)));
+            }
+        }
+        self.accounts.retain(|peer, _| senders.contains(peer));
+        needed.extend(self.effects.needs(height).map(Subject::Entry));
+        for subject in needed {
+            if self.now >= self.query_at && self.queries.insert(subject) {
+                self.outputs.push_back(Output::Prove(subject));
+            }
+        }
+    }
+}
+
+impl Sent {
+    /// Whether a peer has accepted it.
+    fn is_accepted(&self) -> bool {
+        self.reactions.values().any(|response| matches!(response, Some(Ok(()))))
+    }
+
+    /// The first reason that a peer gave for refusing it.
+    fn objection(&self) -> Option<NotTaken> {
+        let mut reasons =
+            self.reactions.values().filter_map(|response| response.as_ref()?.as_ref().err());
+        let reason = reasons.next()?;
+        Some(match reason.read() {
+            Some(Objection::Rejected(rejection)) => NotTaken::Refused(rejection.into()),
+            Some(Objection::MempoolFull) => NotTaken::Refused(Refusal::MempoolFull),
+            Some(Objection::TooManyTables) => NotTaken::Refused(Refusal::TooManyTables),
+            None => NotTaken::Unnamed,
+        })
+    }
+}
