@@ -15,9 +15,54 @@ pub const UNREACHABLE: &[(&str, &str)] = &[
     ("Invalid::UnknownParent", "consensus executes a block's ancestors first"),
     ("Invalid::OutOfOrder", "consensus checks height, view and time before the chain does"),
     ("BadRecord::NoRoom", "a body with more records cannot be decoded"),
+    ("Refusal::MempoolFull", "no drawn workload has 640 executable transactions pending at once"),
     ("Refusal::TooManyLetters", "the rate limit of chat applies first in a burst"),
     ("Refusal::Halted", "a run ends when an honest node halts"),
     ("Fault::WrongIdentity", "no adversary completes a Noise handshake under another identity"),
+];
+
+/// The variants that fewer than one in 14 drawn runs trigger. A swarm may miss them by chance.
+const RARE: &[&str] = &[
+    "BadChange::Card",
+    "BadRecord::Excluded",
+    "BadRecord::FalseComplaint",
+    "BadRecord::Late",
+    "BadRecord::NoSuchDeal",
+    "BadRecord::OtherDeals",
+    "Fault::Flooding",
+    "Fault::Handshake",
+    "Fault::NotAValidator",
+    "Fault::Replay",
+    "Fault::TooLarge",
+    "Fault::TooLittleWork",
+    "Fault::Unsealed",
+    "Fault::WrongNetwork",
+    "Invalid::BadCoin",
+    "Invalid::BadEnd",
+    "Invalid::BadRecord",
+    "Invalid::EpochIsOver",
+    "Invalid::NoPendingRoll",
+    "Invalid::Untrue",
+    "Invalid::WrongBody",
+    "RecordRefusal::Evidence",
+    "RecordRefusal::Occupied",
+    "Refusal::TooManyTables",
+    "Rejection::DiceRest",
+    "Rejection::NoRoom",
+    "Rejection::TooManyTables",
+    "RulesRefusal::Bets",
+    "RulesRefusal::Odds",
+    "RulesRefusal::Seats",
+    "RulesRefusal::Vig",
+    "RulesRefusal::WindowMillis",
+    "Suspicion::Replay",
+    "Untrue::BadDeal",
+    "Untrue::Malformed",
+    "Untrue::NotAMember",
+    "craps::Refusal::NoSevenBefore",
+    "craps::Refusal::NothingToRoll",
+    "craps::Refusal::ShooterHasTime",
+    "craps::Refusal::TooManyChips",
 ];
 
 /// Adds the rejections and faults of a finished run to its counters.
@@ -40,6 +85,12 @@ pub fn missed(counters: &BTreeMap<String, u64>) -> Vec<&'static str> {
     let is_reachable = |name: &&str| UNREACHABLE.iter().all(|(listed, _)| listed != name);
     let variants = counted_variants().into_iter().filter(is_reachable);
     variants.filter(|name| !counters.contains_key(*name)).collect()
+}
+
+/// Returns the variants that these counters lack, although many drawn runs trigger them. Their guard
+/// is probably gone.
+pub fn missed_common(counters: &BTreeMap<String, u64>) -> Vec<&'static str> {
+    missed(counters).into_iter().filter(|name| !RARE.contains(name)).collect()
 }
 
 /// Returns the lines that say which rejections and faults these counters lack.
@@ -65,7 +116,7 @@ mod tests {
     fn only_variants_that_exist_are_listed_as_unreachable() {
         let variants = counted_variants();
         assert!(variants.iter().all(|name| is_variant(name)));
-        for (name, _) in UNREACHABLE {
+        for name in UNREACHABLE.iter().map(|(name, _)| name).chain(RARE) {
             assert!(variants.contains(name), "{name}");
         }
     }
@@ -81,6 +132,7 @@ mod tests {
             "  not triggered in these runs: Fault::BadShare".to_owned(),
         ];
         assert_eq!(summary(&counters), expected);
+        assert_eq!(missed_common(&counters), ["Fault::BadShare"]);
         assert_eq!(summary(&BTreeMap::new()).len(), 2 + UNREACHABLE.len());
     }
 }

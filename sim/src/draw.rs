@@ -92,6 +92,7 @@ impl Config {
         // Hostile nodes must not be able to take all links of a node.
         base.views = base.views.map(|most| most.max(base.byzantine + base.hostile_players + 3));
         base.draw_quiet_hour(&mut root(seed).fork("drawn hour"));
+        base.draw_slow_links(&mut root(seed).fork("drawn slow links"));
         if root(seed).fork("drawn crowd").below(128) == 0 {
             return Self::crowded(seed);
         }
@@ -154,8 +155,21 @@ impl Config {
         }
     }
 
-    /// Turns a few small runs into quiet ones of an hour or more. It must be drawn last, because it
-    /// removes whatever would keep the network busy.
+    /// Makes the links of a few small runs so slow that no view succeeds within the initial timeout.
+    fn draw_slow_links(&mut self, rng: &mut Rng) {
+        let is_simple = self.nodes <= 7 && self.topology == Topology::Full && self.changes == 0;
+        if !is_simple || self.faulty_ms >= HOUR_MS || rng.below(12) > 0 {
+            return;
+        }
+        self.link.latency = Latency::Constant { micros: 600_000 + rng.below(300_000) };
+        for time in [&mut self.faulty_ms, &mut self.stabilises_ms, &mut self.absent_ms] {
+            *time *= 5;
+        }
+        self.workload.every_ms = 500;
+    }
+
+    /// Turns a few small runs into quiet ones of an hour or more. It must be drawn after the attacks,
+    /// because it removes whatever would keep the network busy.
     fn draw_quiet_hour(&mut self, rng: &mut Rng) {
         if self.nodes > 5 || rng.below(20) > 0 {
             return;
@@ -203,6 +217,7 @@ impl Faults {
             clock_jumps: some(3) as u16,
             drift_ppm: some(50_000) as u32,
             restarts_at_milestones: false,
+            eclipses: 0,
         };
         faults.delay_most_ms = some(1_500);
         let tolerated = nodes.saturating_sub(1) / 3;

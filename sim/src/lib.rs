@@ -8,6 +8,7 @@
 
 pub mod adversary;
 pub mod air;
+mod baseline;
 pub mod canary;
 pub mod checks;
 pub mod clock;

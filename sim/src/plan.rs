@@ -151,6 +151,22 @@ pub fn draw(config: &Config, roles: &Roles, rng: &Rng) -> Vec<(u64, TimedFault)>
     for id in 0..config.faults.cuts {
         draw_cut(id * FLAPS, stable, places as u16, &mut cuts, &mut plan);
     }
+    let mut eclipses = rng.fork("eclipses");
+    for nth in 0..config.faults.eclipses {
+        // The first one begins when the absent node returns, and has to catch up.
+        let returns = absentee.filter(|_| nth == 0).and_then(|place| {
+            let restart = TimedFault::Restart { place: place as u16 };
+            Some((plan.iter().find(|(_, fault)| *fault == restart)?.0, place))
+        });
+        let (at, victim) =
+            returns.unwrap_or_else(|| (eclipses.below(stable.max(1)), pick(&sound, &mut eclipses)));
+        let others =
+            (0..config.places()).filter(|it| *it != victim && !roles.byzantine.contains(it));
+        let (left, right) = (vec![victim as u16], others.map(|it| it as u16).collect());
+        let id = config.faults.cuts * FLAPS + nth;
+        plan.push((at, TimedFault::Cut { id, left, right, one_way: false, breaks: true }));
+        plan.push((at + 500_000 + eclipses.below(2_000_000), TimedFault::Heal { id }));
+    }
     plan.extend(config.timeline.iter().cloned());
     plan.sort_by_key(|(at, _)| *at);
     plan

@@ -121,9 +121,6 @@ pub struct Views {
     pub connected: bool,
 }
 
-/// Number of drawn runs from which on their median recovery time is checked.
-const RUNS_FOR_MEDIAN: usize = 200;
-
 /// Highest median recovery time of drawn runs. It is two to three times the usual one.
 const MOST_MEDIAN_US: u64 = 2_000_000;
 
@@ -132,7 +129,7 @@ const MOST_MEDIAN_US: u64 = 2_000_000;
 pub fn slow_recovery<'a>(drawn: impl Iterator<Item = &'a Report>) -> Option<String> {
     let mut times: Vec<u64> = drawn.filter_map(|it| Some(it.liveness?.needed_us)).collect();
     times.sort_unstable();
-    let median = *times.get(times.len() / 2).filter(|_| times.len() >= RUNS_FOR_MEDIAN)?;
+    let median = *times.get(times.len() / 2).filter(|_| times.len() >= crate::baseline::RUNS)?;
     (median > MOST_MEDIAN_US).then(|| {
         let (median, most) = (median / 1_000, MOST_MEDIAN_US / 1_000);
         format!("the median recovery takes {median} ms; at most {most} ms are allowed")

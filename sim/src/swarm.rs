@@ -17,8 +17,8 @@ use crate::digest::Digest;
 use crate::failure::Failure;
 use crate::network::Traffic;
 use crate::run::{self, Report, Watch};
-use crate::sometimes;
 use crate::verdict::{self, Requested};
+use crate::{baseline, sometimes};
 
 /// Number of hexadecimal digits in the short form of an id.
 const ID_DIGITS: usize = 8;
@@ -185,10 +185,13 @@ impl Summary {
             }
         }
         summary.vacuous = requested.missing(reports);
-        if let Some(slow) = run::slow_recovery(reports.iter().filter(|it| is_drawn(it))) {
+        let drawn: Vec<&Report> = reports.iter().filter(|it| is_drawn(it)).collect();
+        let slow_recovery = run::slow_recovery(drawn.iter().copied());
+        for slow in slow_recovery.into_iter().chain(baseline::regressions(&drawn)) {
             summary.failures.entry(format!("{}: {slow}", Check::Liveness)).or_default();
             summary.failed.entry(u64::MAX).or_insert(Check::Liveness);
         }
+        summary.vacuous.extend(baseline::missing_guards(&drawn));
         summary.vacuous.extend(sometimes::missed(reports, is_drawn));
         summary
     }

@@ -9,6 +9,7 @@ use bitcraps_protocol::wire::encode;
 
 use super::bodies::{OPENING, end_in};
 use super::fields::{Path, mutate, mutate_where};
+use super::filling::Entry;
 use super::mutants::weaken;
 use super::{Hostile, pick};
 
@@ -39,11 +40,26 @@ impl Hostile {
             let empty = Body::decode(&[0; 4]).ok()?;
             return Some(self.repaired(with_body(block, &empty, None)));
         }
+        if let Some(end) = end_in(block) {
+            let body = Body::decode(&block.body).ok()?;
+            return Some(self.repaired(with_body(block, &body, Some(weaken(&end, rng)?))));
+        }
         let filling = self.fill(block, rng)?;
         let chances = |why: &String| self.chances.get(why).copied();
         let fewest = filling.rejected.keys().map(chances).min()?;
         let rarest: Vec<_> = filling.rejected.iter().filter(|it| chances(it.0) == fewest).collect();
-        let (why, (at, entry)) = *pick(&rarest, rng)?;
+        // Other entries are rejected in every block, so they would never be the rarest.
+        let attacks_keys = self.makes_keys.is_some();
+        let is_other = |entry: &Entry| match entry {
+            Entry::Transaction(_) => false,
+            Entry::Record(_) => true,
+            Entry::Coin(_) | Entry::Roll(_) => !attacks_keys,
+        };
+        let is_new = |why: &String| chances(why) != Some(u32::MAX);
+        let others = filling.rejected.iter().filter(|it| is_other(&it.1.1) && is_new(it.0));
+        let others: Vec<_> = others.collect();
+        let is_their_turn = !others.is_empty() && (attacks_keys || rng.below(4) == 0);
+        let (why, (at, entry)) = *pick(if is_their_turn { &others } else { &rarest }, rng)?;
         self.chances.insert(why.clone(), u32::MAX);
         let [legal, illegal] = filling.around(*at, entry.clone())?;
         // These are the right commitments for an executor that skips the entry.
@@ -142,7 +158,7 @@ fn mutant_body(block: &Block, rng: &mut Rng) -> Option<Block> {
 }
 
 /// Returns `block` with another body, which opens an epoch if there is an `end`.
-fn with_body(block: &Block, content: &Body, end: Option<Decided>) -> Block {
+pub(crate) fn with_body(block: &Block, content: &Body, end: Option<Decided>) -> Block {
     let body = match end {
         Some(end) => [&OPENING[..], &encode(&(end, content))].concat().into(),
         None => content.encode(),

@@ -56,7 +56,7 @@ impl Forger {
 }
 
 /// Returns the end that an opening carries.
-pub(super) fn end_in(block: &Block) -> Option<Decided> {
+pub(crate) fn end_in(block: &Block) -> Option<Decided> {
     let bytes = block.body.strip_prefix(&OPENING)?;
     decode::<(Decided, Body)>(bytes, limits::BODY_BYTES).ok().map(|(end, _)| end)
 }

@@ -125,7 +125,13 @@ impl Forger {
         let others = self.deals(&record, generation, state, history);
         match (mutation, &record.statement) {
             (Mutation::Shares, Statement::Deal(deal)) => {
-                let deal = spoil_shares(deal, usize::from(record.author.0), rng)?;
+                // A member that is away complains late, when the key may be in use already.
+                let has_dealt = |it: &ValidatorIndex| others.iter().any(|(dealer, _)| dealer == it);
+                let mut members = (0..generation.members.len() as u16).map(ValidatorIndex);
+                let deal = match members.find(|it| *it != record.author && !has_dealt(it)) {
+                    Some(away) if rng.below(4) > 0 => spoil_share_of(deal, away)?,
+                    Some(_) | None => spoil_shares(deal, usize::from(record.author.0), rng)?,
+                };
                 Some(self.say(&record, Statement::Deal(Box::new(deal))))
             }
             (Mutation::Degree, Statement::Deal(deal)) => {
@@ -199,6 +205,40 @@ impl Forger {
             }
             _ => None,
         }
+    }
+
+    /// Returns properly signed records for the present run of `generation` that only its state or a
+    /// proof can refute, each with a label. `None` if this validator is no member.
+    pub(super) fn doubtful_records(
+        &self,
+        generation: &Generation,
+        rng: &mut Rng,
+    ) -> Option<Vec<(&'static str, SignedRecord)>> {
+        let (network, own) = (self.context.network, self.keypair.peer());
+        let author = generation.members.iter().position(|member| member.peer == own)?;
+        let (author, run) = (ValidatorIndex(author as u16), generation.run(network));
+        let (keys, threshold) = (generation.sealing_keys(), generation.threshold());
+        let deal = |threshold| Deal::make(&run, author, &keys, threshold, &self.keypair);
+        let (valid, secret) = (deal(threshold), SealingSecret::of(&self.keypair));
+        let complaint =
+            spoil_share_of(&valid, author)?.open(&run, author, author, &secret).err()?;
+        let complain = |dealer| {
+            let mut complaint = complaint.clone();
+            complaint.dealer = dealer;
+            let (deals, complaints) = (generation.deals_hash(network), List::new(vec![complaint]));
+            Some(Statement::Attest(Attest { deals, complaints: complaints.ok()? }))
+        };
+        let dealer = ValidatorIndex(rng.below(keys.len() as u64) as u16);
+        let statements = [
+            ("wrong degree", Statement::Deal(Box::new(deal(threshold + 1)))),
+            ("further deal", Statement::Deal(Box::new(valid.clone()))),
+            ("false complaint", complain(dealer)?),
+            ("complaint without a deal", complain(ValidatorIndex(keys.len() as u16))?),
+        ];
+        let (epoch, version) = (generation.epoch, generation.version);
+        let sign =
+            |statement| Record { epoch, version, author, statement }.sign(&self.keypair, network);
+        Some(statements.into_iter().map(|(label, statement)| (label, sign(statement))).collect())
     }
 
     fn say(&self, record: &Record, statement: Statement) -> Packet {

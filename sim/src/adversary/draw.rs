@@ -3,8 +3,10 @@
 use bitcraps_protocol::mesh::Access;
 use bitcraps_protocol::rng::Rng;
 
-use super::strategies::{named, playable};
-use crate::config::{Config, Faults};
+use super::pick;
+use super::strategies::{Strategy, named, playable};
+use crate::config::{Config, DiceKeySource, Faults};
+use crate::decision::TimedFault;
 
 /// The longest phase with faults of a run that gets a costly attack.
 const SHORT_MS: u64 = 15_000;
@@ -19,6 +21,9 @@ pub(crate) fn draw(config: &mut Config, rng: &mut Rng) {
         return;
     }
     let is_short = config.faulty_ms <= SHORT_MS;
+    if is_short && draw_focused(config, &mut rng.fork("focus")) {
+        return;
+    }
     match rng.below(100) {
         0..4 if is_short && !config.private => {
             follow_in_calm_network(config, &["unpayable-flood"], 4_000)
@@ -50,9 +55,44 @@ pub(crate) fn draw(config: &mut Config, rng: &mut Rng) {
                 |name: &str| if ["mutate", "illegal-blocks"].contains(&name) { 4 } else { 3 };
             let names: Vec<_> = generic.filter(|name| rng.below(5) < share(name)).collect();
             follow(config, if names.is_empty() { &["mutate"] } else { &names });
+            config.faults.eclipses = rng.below(2) as u16;
         }
         _ => {}
     }
+}
+
+/// Turns a few runs into short ones in which an attack is not hidden by other faults. Returns whether
+/// it did.
+fn draw_focused(config: &mut Config, rng: &mut Rng) -> bool {
+    let any = |rng: &mut Rng, is_wanted: fn(&Strategy) -> bool| {
+        let names: Vec<_> = playable().filter(|it| is_wanted(it)).map(|it| it.name).collect();
+        *pick(&names, rng).expect("there are strategies of each kind")
+    };
+    match rng.below(100) {
+        0..3 => {
+            let names = ["bad-shares", "illegal-blocks"];
+            follow_in_calm_network(config, &names[..=rng.below(2) as usize], 7_000);
+            // Long enough for both stages of key generation to time out.
+            let (place, back_us) = (rng.below(4) as u16, 4_000_000 + rng.below(1_500_000));
+            let crash = TimedFault::Crash { place, kept_permille: 0, lied: 0 };
+            config.timeline = vec![(0, crash), (back_us, TimedFault::Restart { place })];
+            (config.dice_key, config.workload.every_ms) = (DiceKeySource::Chain, 20);
+            config.changes = 0;
+        }
+        3..7 => {
+            let name = if rng.below(2) == 0 { "no-deal" } else { any(rng, Strategy::makes_keys) };
+            follow_in_calm_network(config, &[name, "illegal-blocks"], 3_000);
+            (config.dice_key, config.changes) = (DiceKeySource::Chain, config.changes.max(1));
+        }
+        7..15 => {
+            // Strategies 1 to 36 attack consensus, catching up and the coin.
+            let names = [(); 3].map(|()| any(rng, |it| (2..=36).contains(&it.number)));
+            follow_in_calm_network(config, &names, 2_500);
+            (config.gathers_from, config.views, config.relays) = (None, None, 0);
+        }
+        _ => return false,
+    }
+    true
 }
 
 /// Returns the allow list of all nodes. With generic adversaries nobody is banned, only
@@ -93,6 +133,7 @@ fn add_dependants(config: &mut Config, rng: &mut Rng) {
     config.light = config.light.max(4);
     (config.absent_ms, config.snapshot_blocks) = (2_500, [0, 0, 8][rng.below(3) as usize]);
     (config.faults.crashes, config.stabilises_ms) = (4, 3_500);
+    (config.faults.eclipses, config.faulty_ms) = (2, 5_000);
     config.workload.every_ms = 20;
 }
 

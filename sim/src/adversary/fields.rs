@@ -19,10 +19,10 @@ const ATTEMPTS: usize = 12;
 const OPAQUE_LENGTH: usize = 12;
 
 /// The names of the struct fields and enum variants that lead to a field.
-pub(super) type Path = Vec<&'static str>;
+pub(crate) type Path = Vec<&'static str>;
 
 /// Returns `value` with one field changed, and the path of that field.
-pub(super) fn mutate<T: Serialize + DeserializeOwned>(
+pub(crate) fn mutate<T: Serialize + DeserializeOwned>(
     value: &T,
     rng: &mut Rng,
 ) -> Option<(T, Path)> {

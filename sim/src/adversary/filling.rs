@@ -111,6 +111,9 @@ impl Hostile {
         let mutants = (0..MUTANTS).filter_map(|_| self.forger.record(pick(&seen, rng)?, rng));
         let mutants: Vec<_> = mutants.collect();
         let replayed = pick(&seen, rng).cloned();
+        // Making deals is expensive, so only strategies that attack key generation try these.
+        let generation = self.inner[0].state().generation().filter(|_| self.makes_keys.is_some());
+        let doubtful = generation.and_then(|it| self.forger.doubtful_records(it, rng));
         let old_coin = self.old_coin.clone();
         self.old_coin = honest.coins.first().cloned().or(old_coin.clone());
 
@@ -130,6 +133,7 @@ impl Hostile {
         mutants.into_iter().for_each(|it| session.record("wrong record", it));
         honest.key_generation.iter().for_each(|it| session.record("record", it.clone()));
         replayed.into_iter().for_each(|it| session.record("old record", it));
+        doubtful.into_iter().flatten().for_each(|(label, it)| session.record(label, it));
         honest.transactions.iter().for_each(|it| session.transaction(it.clone()));
         session.cheat(rng);
         session.roll_everywhere();
@@ -234,7 +238,10 @@ impl Session<'_> {
                 self.filling.rolls.push(table);
             } else {
                 let rejected = (self.filling.rolls.len(), Entry::Roll(table));
-                self.filling.rejected.insert(format!("roll {}", table.0 % 3), rejected);
+                let is_empty = table_at(&self.draft, table).map(|it| it.deadline().is_none());
+                self.filling
+                    .rejected
+                    .insert(format!("roll {} {is_empty:?}", table.0 % 2), rejected);
             }
         }
     }

@@ -160,7 +160,9 @@ impl Forger {
                 }
             }),
             Mutation::Nullify => {
-                self.sign(Statement::Nullify { view, highest: View(rng.below(view.0.max(1))) })
+                // After a failed view the highest claim names a notarization that does not exist.
+                let highest = rng.below(2 * view.0.max(1)).min(view.0.saturating_sub(1));
+                self.sign(Statement::Nullify { view, highest: View(highest) })
             }
             Mutation::Finalize => self.sign(Statement::Finalize { view, block }),
             Mutation::Time => self.sign(match statement {

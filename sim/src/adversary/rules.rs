@@ -155,7 +155,7 @@ pub enum Mutation {
     Block,
     /// Another of the three kinds of vote.
     Kind,
-    /// A nullify vote for the same view that claims a lower notarization.
+    /// A nullify vote for the same view that claims any earlier notarization.
     Nullify,
     /// A finalize vote for the same view.
     Finalize,

@@ -7,12 +7,14 @@ mod clocks;
 mod dice;
 pub(crate) mod differential;
 mod evidence;
+mod forgeries;
 mod keys;
 mod ledger;
 mod pace;
 mod records;
 mod shares;
 mod terms;
+mod timeouts;
 mod votes;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -38,10 +40,12 @@ use dice::DiceTable;
 use differential::Differential;
 use evidence::Evidences;
 pub use evidence::Heard;
+use forgeries::Forgeries;
 use keys::AllKeys;
 use ledger::Ledger;
 use pace::Pace;
 use terms::Terms;
+use timeouts::Timeouts;
 
 /// The kinds of checks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -54,7 +58,7 @@ pub enum Check {
     Linkage,
     /// Every stored certificate is valid.
     Certificate,
-    /// No sound validator makes contradicting votes.
+    /// No sound validator makes contradicting votes, or gives up a view without a reason.
     VoteDiscipline,
     /// No vote is sent before it is durable.
     Durability,
@@ -79,9 +83,9 @@ pub enum Check {
     Bounds,
     /// Deadlines are in the future.
     Deadline,
-    /// Every frame is accounted for.
+    /// Every frame is accounted for, and none is accepted twice.
     Accounting,
-    /// A node can restart from its journal.
+    /// A node can restart from its journal, and loses no block, view or vote.
     Recovery,
     /// No honest node halts.
     Halted,
@@ -169,6 +173,8 @@ pub struct Checks {
     oracle: Oracle,
     differential: Differential,
     clocks: Clocks,
+    forgeries: Forgeries,
+    timeouts: Timeouts,
     /// Nodes whose state comes from a snapshot, and has not been compared entry by entry since.
     loaded: BTreeSet<usize>,
     /// Whether the votes that nodes receive are reported, which they are not in large networks.
@@ -227,6 +233,8 @@ impl Checks {
             oracle: Oracle::new(genesis, stand_in),
             differential: Differential::new(genesis, places),
             clocks: Clocks::new(places),
+            forgeries: Forgeries::new(stand_in.is_none().then(|| genesis.clone())),
+            timeouts: Timeouts::default(),
             loaded: BTreeSet::new(),
             overhears: false,
             finals: Known::new(),
@@ -369,6 +377,7 @@ impl Checks {
         if let Some(sound) = marked.find(|peer| !self.terms.is_faulty(peer)) {
             return Err((Check::Accountability, format!("sound validator {sound:?} is marked")));
         }
+        self.forgeries.state(&self.oracle, state)?;
         self.differential.state(&self.oracle, state)
     }
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use bitcraps_protocol::block::{ValidatorIndex, View};
+use bitcraps_protocol::block::{Header, ValidatorIndex, View};
 use bitcraps_protocol::chain::{Body, Operation};
 use bitcraps_protocol::consensus::{
     Block, Certificate, Certified, Decided, Ended, Finalization, Justification, Notarization,
@@ -12,7 +12,7 @@ use bitcraps_protocol::identity::Epoch;
 use bitcraps_protocol::journal::Entry;
 use bitcraps_protocol::time::Time;
 
-use super::{Check, Checks, Verdict};
+use super::{Check, Checks, Forgeries, Verdict};
 use crate::adversary;
 use crate::oracle::{self, Effects};
 
@@ -29,7 +29,7 @@ impl Checks {
                 self.evidences.justified(block.header.justification);
                 self.oracle.candidate(block);
                 self.clocks.stored(now, &block.header);
-                self.justification(epoch, &block.justification)
+                is_intact(block).and_then(|()| self.justification(epoch, &block.justification))
             }
             Entry::Certificate(certificate) => self.certificate(epoch, certificate),
             Entry::Vote(_)
@@ -74,6 +74,7 @@ impl Checks {
         self.justification(epoch, &end.block.justification)?;
         self.notarization(epoch, &end.notarization)?;
         self.finalization(epoch, finalization)?;
+        self.forgeries.end(self.terms.of_mut(epoch)?, end)?;
         self.agreement.ended(&closing)?;
         self.terms.end(epoch, &closing)?;
         if self.terms.epoch_at(place) != closing.epoch {
@@ -142,6 +143,7 @@ impl Checks {
         }
         if self.nullified.insert((epoch, nullification.view)) {
             self.tally.nullified += 1;
+            self.forgeries.nullification(self.terms.of_mut(epoch)?, nullification)?;
         }
         self.agreement.nullified(epoch, nullification.view, View(oracle::highest(nullification)))
     }
@@ -219,7 +221,8 @@ impl Checks {
         Ok(())
     }
 
-    fn decided(&mut self, Decided { block, notarization, finalization }: &Decided) -> Verdict {
+    fn decided(&mut self, decided: &Decided) -> Verdict {
+        let Decided { block, notarization, finalization } = decided;
         let (header, epoch) = (&block.header, block.header.epoch);
         self.agreement.decided(header)?;
         let own = (header.view, header.hash());
@@ -238,6 +241,7 @@ impl Checks {
         self.justification(epoch, &block.justification)?;
         self.notarization(epoch, notarization)?;
         finalization.iter().try_for_each(|it| self.finalization(epoch, it))?;
+        self.forgeries.decided(self.terms.of_mut(epoch)?, decided)?;
         self.oracle.candidate(block);
         self.oracle.finalized(header);
         Ok(())
@@ -255,6 +259,10 @@ impl Checks {
         self.clocks.decided(now, block)?;
         let body = Body::decode(&block.body).expect("the oracle has decoded it");
         self.pace.body(now, &body)?;
+        Forgeries::justification(self.terms.of_mut(header.epoch)?, block)?;
+        // An opening carries votes of the epoch before its own.
+        let signers = adversary::end_in(block).map_or(header.epoch, |end| end.block.header.epoch);
+        self.forgeries.block(&self.oracle, self.terms.of_mut(signers)?, block, &body)?;
         for executed in &effects.executed {
             if let Operation::Bet { bet, .. } = executed.transaction.operation {
                 *self.tally.bets.entry(bet.to_string()).or_default() += 1;
@@ -268,6 +276,14 @@ impl Checks {
         }
         Ok(())
     }
+}
+
+/// Checks that a block's body and justification are those that its header commits to.
+fn is_intact(Block { header, body, justification }: &Block) -> Verdict {
+    if (header.body, header.justification) == (Header::body_hash(body), justification.hash()) {
+        return Ok(());
+    }
+    Err((Check::Linkage, format!("a block of view {} does not match its header", header.view)))
 }
 
 #[cfg(test)]

@@ -130,6 +130,7 @@ impl Config {
         }
         ensure!(self.blocks <= MILLION.into(), "--blocks must be at most {MILLION}");
         ensure!(faults.cuts <= MOST_CUTS, "--cuts must be at most {MOST_CUTS}");
+        ensure!(faults.eclipses <= MOST_CUTS, "faults.eclipses must be at most {MOST_CUTS}");
         Ok(())
     }
 }

@@ -1,11 +1,14 @@
 //! Executes the actions of processes, and passes their notices to the checks.
 
-use bitcraps_protocol::chain::PendingRoll;
-use bitcraps_protocol::event::{Action, Event, Notice};
+use bitcraps_protocol::chain::{Nonce, PendingRoll};
+use bitcraps_protocol::consensus::Statement;
+use bitcraps_protocol::event::{Action, CommandId, Event, Notice};
+use bitcraps_protocol::identity::PeerId;
 use bitcraps_protocol::keyring::Kept;
 use bitcraps_protocol::simulation::Observation;
 
-use super::{NodeKind, World, choice, links};
+use super::restarts::Milestone;
+use super::{NodeKind, Place, World, choice, links};
 use crate::checks::{Check, Heard};
 use crate::disk::Crash;
 use crate::process::Process;
@@ -42,17 +45,30 @@ impl World {
         {
             self.checks.state(self.now, place, self.places[place].height, node.state());
             self.owners.observe(&self.checks, node.state());
+            // A withdrawn transaction is not pending, and has a result once its nonce is used.
+            let is_lost = |id: &&CommandId| {
+                let is_used = |(sender, nonce): &(PeerId, Nonce)| {
+                    node.state().account(sender).is_some_and(|account| account.nonce >= *nonce)
+                };
+                !node.is_waiting(id) && self.presigned.get(*id).is_none_or(is_used)
+            };
+            if let Some(id) = self.places[place].commands.keys().find(is_lost) {
+                let message = format!("it has dropped command {} without a result", id.short());
+                self.checks.violate(self.now, Check::Client, place, message);
+            }
             if self.config.light > 0 {
                 self.beliefs.executed(self.places[place].height, node.state());
                 self.check_beliefs();
             }
         }
+        self.try_restart(place);
         self.rearm(place);
     }
 
     /// Passes what a process did internally to the checks and the recorder.
     fn observe(&mut self, place: usize) {
-        match &mut self.places[place].process {
+        let Place { process, voted, forgotten, .. } = &mut self.places[place];
+        match process {
             Some(Process::Hostile(hostile)) => {
                 for ((strategy, what), times) in hostile.take_followed() {
                     *self.counters.entry(what).or_default() += times;
@@ -84,10 +100,29 @@ impl World {
                         Observation::Vote(vote) => {
                             let leads = self.checks.leader(place, vote.view()) == Some(place);
                             self.recorder.vote(self.now, place, &vote, leads);
+                            *voted = vote.view().max(*voted);
+                            // Views begin again in each epoch, where it may vote at once.
+                            if vote.view() <= *forgotten && !liar && self.config.changes == 0 {
+                                let message =
+                                    "it votes in a view whose votes it has lost".to_owned();
+                                self.checks.violate(
+                                    self.now,
+                                    Check::VoteDiscipline,
+                                    place,
+                                    message,
+                                );
+                            }
+                            if !faulty && matches!(vote.statement, Statement::Nullify { .. }) {
+                                self.checks.gave_up(self.now, place, vote.view());
+                            }
+                        }
+                        Observation::Nullification(_) => {
+                            self.trials.note(place, Milestone::Nullification);
+                        }
+                        Observation::Finalization(_) => {
+                            self.trials.note(place, Milestone::Finalization);
                         }
                         Observation::Notarization(_)
-                        | Observation::Nullification(_)
-                        | Observation::Finalization(_)
                         | Observation::Share { .. }
                         | Observation::Heard { .. } => {}
                     }
@@ -177,6 +212,7 @@ impl World {
                 self.note(Kind::Entered, place, view.0);
                 if sound {
                     self.checks.entered(view);
+                    self.checks.began_view(self.now, view);
                     self.check_built_blocks(place);
                 }
             }
@@ -236,7 +272,10 @@ impl World {
             Notice::Delivered { .. } => self.count("letter delivered"),
             Notice::Undelivered { .. } => self.count("letter not delivered"),
             Notice::RotationProposed { .. } => self.count("new key proposed"),
-            Notice::KeyChanged { .. } => self.count("network key changed"),
+            Notice::KeyChanged { .. } => {
+                self.count("network key changed");
+                self.trials.note(place, Milestone::NetworkKey);
+            }
             Notice::LeftOut => {
                 if sound && !self.excluded.contains(&place) {
                     self.violate(Check::Bounds, place, "got no new network key".to_owned());

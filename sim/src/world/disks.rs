@@ -7,6 +7,7 @@ use bitcraps_protocol::journal::Entry;
 use bitcraps_protocol::keyring::NetworkKey;
 use bitcraps_protocol::time::Time;
 
+use super::restarts::Milestone;
 use super::{Place, Step, World};
 use crate::checks::Check;
 use crate::disk::Crash;
@@ -15,6 +16,9 @@ use crate::recorder::Kind;
 
 /// A crash that keeps less than this share of unsynced records also loses a light node's saved header.
 const LOSES_HEADER_PERMILLE: u32 = 250;
+
+/// A block with rolls is a milestone for restarts at every height that is a multiple of this.
+const ROLL_RESTARTS: u64 = 8;
 
 impl World {
     pub(super) fn persist(&mut self, place: usize, position: Position, mut record: Record) {
@@ -32,7 +36,10 @@ impl World {
                 Ok(Entry::Vote(written)) => vote = Some(written),
                 Ok(entry) => {
                     self.checks.written(self.now, place, &entry);
-                    is_milestone |= matches!(entry, Entry::Ended(_));
+                    if matches!(entry, Entry::Ended(_)) {
+                        is_milestone = true;
+                        self.trials.note(place, Milestone::EpochEnd);
+                    }
                     // What says in which epoch the node is, is read each time, too.
                     if !matches!(entry, Entry::Ended(_) | Entry::BaseInEpoch { .. }) {
                         self.written.insert(record.bytes.clone());
@@ -43,8 +50,21 @@ impl World {
                 }
             }
         }
+        if let Label::Block(height) = record.label {
+            // The roll has no coin on the chain yet.
+            let header =
+                self.checks.oracle().header(height).filter(|_| height.0 % ROLL_RESTARTS == 0);
+            is_milestone |= header.is_some_and(|header| header.commitments.has_rolls);
+        }
         if let Label::Base { height, follows: false } = record.label {
             self.checks.fetched(place, height);
+            self.trials.note(place, Milestone::FetchedSnapshot);
+        }
+        if matches!(record.label, Label::Whole(_)) {
+            let is_barred = self.node(place).is_some_and(|node| node.status().abstains.is_some());
+            let kind =
+                if is_barred { Milestone::CheckpointWhileBarred } else { Milestone::Checkpoint };
+            self.trials.note(place, kind);
         }
         let it = &mut self.places[place];
         let Some(count) = it.disk.append(position, record) else {
@@ -153,5 +173,6 @@ impl World {
         self.places[place].client.kept = None;
         self.places[place].promises.clear();
         self.places[place].lost = true;
+        self.places[place].forgotten = self.places[place].voted;
     }
 }

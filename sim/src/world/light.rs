@@ -10,6 +10,7 @@ use bitcraps_protocol::event::{Command, CommandId, Notice, Refusal};
 use bitcraps_protocol::identity::PeerId;
 use bitcraps_protocol::light::{Proven, Subject};
 use bitcraps_protocol::node::{LightNode, LightOutput, NotTaken, QuestionId, SubmissionId};
+use bitcraps_protocol::receipt::Trust;
 use bytes::Bytes;
 
 use super::World;
@@ -145,9 +146,11 @@ impl World {
                 self.believe(place, header.height, Belief::Block(header.hash()));
                 self.believe(place, header.height, Belief::Entry(key, entry));
             }
-            (Proven::Receipt(_, proven), Subject::Receipt { table, round, .. }) => {
+            (Proven::Receipt(receipt, proven), Subject::Receipt { table, round, .. }) => {
                 let (header, dice) = (proven.header, proven.settlement.dice);
                 self.count("light node verified a receipt");
+                let trusted = [Trust::Genesis(&self.genesis), Trust::Header(&header)];
+                self.checks.receipt(self.now, place, &receipt, &trusted);
                 self.believe(place, header.height, Belief::Block(header.hash()));
                 self.believe(place, header.height, Belief::Dice(table, round, dice));
             }

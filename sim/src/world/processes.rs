@@ -60,20 +60,11 @@ impl World {
             // A driver refuses the journal. An operator then removes it and declares it lost.
             *self.counters.entry("damaged journal refused").or_default() += 1;
             it.disk.wipe();
-            it.lost = true;
+            (it.lost, it.forgotten) = (true, it.voted);
             (Position(0), Vec::new())
         });
         let (life, local) = (it.life, it.clock.local(self.now));
-        let setup = || Setup {
-            genesis: self.genesis.clone(),
-            keypair: it.keypair.clone(),
-            proof: it.proof,
-            seed,
-            config: self.settings.clone(),
-            past: if it.lost { Past::Lost } else { Past::Known },
-            begins,
-            keys: it.keys.clone(),
-        };
+        let setup = || self.setup(place, seed, begins);
         let process = if self.roles.byzantine.contains(&place) {
             let nth = self.roles.byzantine.range(..place).count();
             let part = Part::of(&self.config, place, nth);
@@ -88,8 +79,8 @@ impl World {
             }
             Process::Honest(Box::new(node))
         };
-        it.height = process.node().map(|node| node.status().height).unwrap_or_default();
-        let height = it.height;
+        let height = process.node().map(|node| node.status().height).unwrap_or_default();
+        self.places[place].height = height;
         let epoch = process.node().map_or(Epoch(0), |node| node.validators().1.epoch);
         if begins > Position(0) {
             self.count("restarted from a base");
@@ -101,6 +92,21 @@ impl World {
         self.checks.restarted(place, height, begins > Position(0));
         self.checks.began_in(place, epoch);
         Ok(process)
+    }
+
+    /// Returns the setup of a full node whose journal is read from position `begins`.
+    pub(super) fn setup(&self, place: usize, seed: [u8; 32], begins: Position) -> Setup {
+        let it = &self.places[place];
+        Setup {
+            genesis: self.genesis.clone(),
+            keypair: it.keypair.clone(),
+            proof: it.proof,
+            seed,
+            config: self.settings.clone(),
+            past: if it.lost { Past::Lost } else { Past::Known },
+            begins,
+            keys: it.keys.clone(),
+        }
     }
 
     fn new_light_node(&self, place: usize, seed: [u8; 32]) -> Process {

@@ -4,8 +4,10 @@
 //! relays.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use bitcraps_protocol::block::ValidatorIndex;
+use bitcraps_protocol::chain::{PendingRoll, TableId};
 use bitcraps_protocol::craps::{Phase, Table};
 use bitcraps_protocol::event::CommandId;
 use bitcraps_protocol::node::Node;
@@ -63,6 +65,8 @@ fn heal(world: &mut World) -> BTreeSet<usize> {
             world.places[place].gone = true;
         }
     }
+    // The views of stopped validators are skipped.
+    world.checks.require_timeouts(Duration::ZERO);
     world.heal_links();
     world.owners.finish();
     world.invite_again(&core);
@@ -156,6 +160,10 @@ fn require_changes(world: &mut World, core: &BTreeSet<usize>) -> Result<(), Viol
         }
         let blocks = 2 * 8 * (KEY_PATIENCE_BLOCKS + world.checks.most_validators() as u64 + 1);
         if height > start + blocks {
+            // An epoch does not end while a roll waits.
+            if core.iter().filter_map(|place| world.node(*place)).any(|it| !frozen(it).is_empty()) {
+                return Ok(());
+            }
             let missing = world.owners.missing(world);
             let message =
                 format!("after {blocks} blocks a change of the validators is not over: {missing}");
@@ -248,10 +256,21 @@ fn require_dice(world: &mut World, core: &BTreeSet<usize>) -> Result<(), Violati
                 };
                 node.header().height < height
                     || node.state().table(*id).is_some_and(|entry| waits(&entry.table))
+                        && !frozen(node).contains(id)
             })?;
             Some(format!("node {place} has not settled round {} at table {}", round.0, table.0))
         })
     })
+}
+
+/// Returns the tables whose roll waits for a retired key. The validator that complained has no share of
+/// it and the hostile dealer gives none, so the protocol does not promise that the roll is settled.
+fn frozen(node: &Node) -> Vec<TableId> {
+    let state = node.state();
+    let is_retired = |roll: &&PendingRoll| {
+        state.generation().is_some_and(|it| it.retired.contains_key(&roll.key_version))
+    };
+    state.meta().pending.iter().filter(is_retired).map(|roll| roll.table).collect()
 }
 
 /// Requires that every light node catches up, and answers its commands and questions in time.

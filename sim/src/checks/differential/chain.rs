@@ -8,7 +8,7 @@ use bitcraps_protocol::block::{
     BlockHash, Commitments, Header, Height, Parent, ValidatorIndex, View,
 };
 use bitcraps_protocol::chain::{
-    Accusation, Body, Chain, Change, Finalized, Genesis, Invalid, Nonce, Operation,
+    Accusation, Body, Chain, Change, Finalized, Genesis, Invalid, Nonce, Operation, Rejection,
     SignedTransaction, Slot, State, TableId, Transaction, TransactionId, ValidatorCard,
     VerifiedTransaction,
 };
@@ -142,6 +142,13 @@ impl<'a> ChainPair<'a> {
             let transaction = &self.submitted[&id];
             let predicted = self.model.admits(self.slot, transaction);
             let what = || format!("to keep {}", describe(&transaction.operation));
+            let account = self.model.accounts.get(&transaction.sender.peer);
+            let is_alive = account.is_some_and(|it| it.nonce < transaction.nonce)
+                && transaction.expires >= self.slot.height;
+            let next = self.model.next_table;
+            if is_alive && matches!(rejection, Rejection::NoSuchTable { table } if table >= next) {
+                return Err(format!("the core refuses {}, whose table may still open", what()));
+            }
             agree(what, Err::<(), _>(rejection), predicted)?;
         }
         Ok(())

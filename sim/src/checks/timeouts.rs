@@ -1,0 +1,82 @@
+//! Checks that the view of a sound leader is not given up before its timeout. Otherwise a hostile
+//! validator could cancel any view, while the network still looks live.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use bitcraps_protocol::block::View;
+use bitcraps_protocol::time::Time;
+
+use super::{Check, Checks, Verdict};
+
+/// Number of recent views that are remembered.
+const VIEWS: usize = 64;
+
+/// The start of recent views.
+#[derive(Debug, Default)]
+pub(super) struct Timeouts {
+    /// The shortest view timeout; zero if the check does not apply.
+    shortest: Duration,
+    /// When the first sound node entered each view; `None` once a sound validator has given it up.
+    entered: BTreeMap<View, Option<Time>>,
+}
+
+impl Checks {
+    /// Sets how long validators must wait for a sound leader. Zero turns the check off.
+    pub(crate) const fn require_timeouts(&mut self, shortest: Duration) {
+        self.timeouts.shortest = shortest;
+    }
+
+    /// A sound node has entered a view.
+    pub(crate) fn began_view(&mut self, now: Time, view: View) {
+        self.timeouts.entered(now, view);
+    }
+
+    /// A sound validator votes to nullify a view.
+    pub(crate) fn gave_up(&mut self, now: Time, place: usize, view: View) {
+        let leader = self.leader(place, view);
+        let is_excused = leader.is_none_or(|it| self.faulty.contains(&it));
+        let verdict = self.timeouts.nullified(now, view, is_excused);
+        self.judge(now, place, verdict);
+    }
+}
+
+impl Timeouts {
+    fn entered(&mut self, now: Time, view: View) {
+        self.entered.entry(view).or_insert(Some(now));
+        if self.entered.len() > VIEWS {
+            self.entered.pop_first();
+        }
+    }
+
+    /// Checks a sound validator's vote to nullify a view. `is_excused` if the leader is faulty.
+    fn nullified(&mut self, now: Time, view: View, is_excused: bool) -> Verdict {
+        let entered = self.entered.get_mut(&view).and_then(Option::take);
+        match entered.map(|at| now.since(at)) {
+            Some(waited) if !is_excused && waited < self.shortest => {
+                let waited = waited.as_millis();
+                let message =
+                    format!("it gives up view {view} of a sound leader after {waited} ms");
+                Err((Check::VoteDiscipline, message))
+            }
+            Some(_) | None => Ok(()),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_first_nullify_vote_has_to_wait_for_the_timeout() {
+        let mut timeouts = Timeouts { shortest: Duration::from_millis(200), ..Timeouts::default() };
+        (1..=3).for_each(|view| timeouts.entered(Time::ZERO, View(view)));
+        let mut passes = |ms: u64, view, is_excused| {
+            timeouts.nullified(Time::from_micros(ms * 1_000), View(view), is_excused).is_ok()
+        };
+        assert!(!passes(199, 1, false));
+        assert!(passes(200, 2, false));
+        assert!(passes(1, 3, true) && passes(2, 3, false));
+    }
+}
