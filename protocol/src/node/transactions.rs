@@ -186,6 +186,11 @@ impl Node {
     /// A transaction has taken the place of another. One that was taken back may still become final,
     /// because others hold it, so the player hears of its end once the nonce is used.
     fn displace(&mut self, by: TransactionId, displaced: Option<(TransactionId, Rejection)>) {
+        // A withdrawal that has become invalid can be replaced in turn.
+        if let Some(id) = displaced.as_ref().and_then(|(old, _)| self.withdrawn.remove(old)) {
+            self.chain.pin(&by);
+            self.withdrawn.insert(by, id);
+        }
         match displaced {
             Some((id, Rejection::Withdrawn)) => {
                 if self.commands.contains(&id) {
