@@ -162,6 +162,12 @@ impl Node {
     /// Handles the replacement of a pending transaction. A withdrawn one may still become final,
     /// because peers hold it, so its result is reported only once its nonce is used.
     fn on_displaced(&mut self, by: TransactionId, displaced: Option<(TransactionId, Rejection)>) {
+        // A withdrawal that has become invalid can be replaced in turn.
+        if let Some(id) = displaced.as_ref().and_then(|it| self.pending.remove_withdrawal(&it.0))
+            && self.pending.add_withdrawal(by, id)
+        {
+            self.chain.pin(&by);
+        }
         match displaced {
             Some((id, Rejection::Withdrawn)) => {
                 if self.pending.add_withdrawal(by, id) {
