@@ -22,6 +22,9 @@ use crate::node::common::packet::{Author, Packet};
 #[cfg(feature = "simulation")]
 use crate::node::simulated::To;
 
+/// The work charged for a fault that a relay is not penalised for: one signature check.
+const EXCUSED_FAULT_COST: u64 = 2;
+
 /// The gossip message being handled, held so that it can be relayed if it is valid.
 #[derive(Debug)]
 pub(crate) struct Gossip {
@@ -125,6 +128,9 @@ impl Node {
             serial: traits.serial,
             key,
         });
+        if self.privacy.is_excused(link) && self.privacy.is_over_budget(self.now, link) {
+            return self.allow_redelivery();
+        }
         if traits.work > 0 {
             self.charge(link, traits.work);
         }
@@ -214,14 +220,18 @@ impl Node {
 
     /// Charges a link for work that does not benefit this node.
     pub(super) fn charge(&mut self, link: LinkId, work: u64) {
-        if !self.circuits.charge(self.now, link, work) {
+        if self.privacy.is_excused(link) {
+            self.privacy.charge_forwarded(self.now, link, work);
+        } else if !self.circuits.charge(self.now, link, work) {
             self.mesh.handle(self.now, mesh::Input::Spent { link, work });
         }
     }
 
     /// Counts a fault against a link. The peer of a circuit is ignored for a while instead.
     pub(super) fn penalise(&mut self, link: LinkId, fault: Fault) {
-        if !self.privacy.is_excused(link) && !self.circuits.charge(self.now, link, u64::MAX) {
+        if self.privacy.is_excused(link) {
+            self.privacy.charge_forwarded(self.now, link, EXCUSED_FAULT_COST);
+        } else if !self.circuits.charge(self.now, link, u64::MAX) {
             self.mesh.handle(self.now, mesh::Input::Penalise { link, fault });
         }
     }
@@ -229,7 +239,9 @@ impl Node {
     /// Like [`penalise`](Self::penalise), for a block, vote or share that may have arrived earlier.
     /// These are always sealed, so a relay cannot have checked them.
     pub(super) fn penalise_member(&mut self, link: LinkId, fault: Fault) {
-        if !self.privacy.is_stranger(link) {
+        if self.privacy.is_stranger(link) {
+            self.privacy.charge_forwarded(self.now, link, EXCUSED_FAULT_COST);
+        } else {
             self.penalise(link, fault);
         }
     }

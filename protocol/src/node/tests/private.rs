@@ -3,10 +3,14 @@
 mod members;
 
 use super::*;
+use crate::chain::{Nonce, Transaction};
 use crate::event::Fault;
 use crate::identity::PeerId;
 use crate::keyring::{NetworkKey, NoRotation};
+use crate::mesh::{Attempt, Rate};
 use crate::node::RelaySetup;
+use crate::node::common::packet::Packet;
+use crate::wire::{decode, encode};
 
 const SECOND: Duration = Duration::from_secs(1);
 const MINUTE: Duration = Duration::from_secs(60);
@@ -264,4 +268,35 @@ fn relayed_junk_penalises_neither_the_relay_nor_the_claimed_sender() {
     }
     // `World` panics if a link is closed.
     world.pay_players();
+}
+
+#[test]
+fn a_members_useless_gossip_is_rate_limited_and_does_not_close_the_relays_link() {
+    for is_forged in [false, true] {
+        let mut world = World::private(star);
+        world.config.mesh.allowance.work = Rate { burst: 200, per_second: 20 };
+        world.start_all(0..4);
+        world.start_relay(6);
+        world.run_until(SECOND, |_| false);
+        let (relay, sender) = (world.hosts[0].links[&6], world.address(1));
+        for amount in (1..300).map(Chips) {
+            let (nonce, expires) = (Nonce(0), Height(1_000));
+            let operation = Operation::Transfer { to: sender, amount };
+            let stale = Transaction { sender, nonce, expires, operation };
+            let mut bytes =
+                encode(stale.sign(&world.hosts[1].keypair, world.genesis.network()).signed());
+            *bytes.last_mut().unwrap() ^= u8::from(is_forged);
+            let packet = Packet::Transaction(decode(&bytes, bytes.len()).unwrap());
+            world.hosts[1].node.as_mut().unwrap().broadcast(&packet, Attempt::default());
+        }
+        world.deliver(1, Event::Tick);
+        // `World` panics if a link is closed.
+        let is_limited = (0..200).any(|_| {
+            world.run_until(SECOND / 200, |_| false);
+            let node = world.hosts[0].node.as_mut().unwrap();
+            node.privacy.is_over_budget(world.now, relay)
+        });
+        assert!(is_limited, "forged: {is_forged}");
+        world.pay_players();
+    }
 }

@@ -2,7 +2,8 @@
 //!
 //! A peer is a member once it has sent a message sealed for this node alone. Until then it is a
 //! *stranger*, and may be a relay: it carries gossip and direct messages, gets no requests, and is
-//! not penalised for contents that it cannot check.
+//! not penalised for contents that it cannot check. Invalid contents use up a work budget instead,
+//! and gossip over its link is dropped while that is empty.
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::string::{String, ToString};
@@ -28,8 +29,11 @@ use crate::wire::Hash;
 /// requesting it from a peer: a burst of four, then one every ten seconds.
 const REMINDER_RATE: Rate = Rate { burst: 4 * REMINDER_COST, per_second: 1 };
 const REMINDER_COST: u64 = 10;
-/// The maximum number of links tracked for that rate limit.
+/// The maximum number of links tracked for each rate limit.
 const MAX_LINKS: usize = 128;
+/// The work that must be left for a forwarded message to be handled: that of a false accusation.
+/// With less, each refilled unit would buy a whole check.
+const RESERVED_WORK: u64 = 50;
 
 #[derive(Debug)]
 pub(crate) struct Privacy {
@@ -47,10 +51,18 @@ pub(crate) struct Privacy {
     saw_unknown_key: bool,
     /// The stranger that forwarded the latest message, if that was sealed gossip.
     forwarded_by: Option<LinkId>,
+    /// The work budget of each stranger's sealed gossip.
+    forwarded_work: Buckets<LinkId>,
 }
 
 impl Privacy {
-    pub(crate) fn new(keyring: Keyring, network: NetworkId, rng: Rng, now: Time) -> Self {
+    pub(crate) fn new(
+        keyring: Keyring,
+        network: NetworkId,
+        rng: Rng,
+        work: Rate,
+        now: Time,
+    ) -> Self {
         Self {
             keyring,
             network,
@@ -63,6 +75,7 @@ impl Privacy {
             requests: Buckets::new(REMINDER_RATE, MAX_LINKS),
             saw_unknown_key: false,
             forwarded_by: None,
+            forwarded_work: Buckets::new(work, MAX_LINKS),
         }
     }
 
@@ -127,6 +140,16 @@ impl Privacy {
     /// of sealed gossip, or one member could get it banned everywhere.
     pub(crate) fn is_excused(&self, link: LinkId) -> bool {
         self.forwarded_by == Some(link)
+    }
+
+    /// Charges the work that a stranger's sealed gossip has wasted.
+    pub(crate) fn charge_forwarded(&mut self, now: Time, link: LinkId, work: u64) {
+        self.forwarded_work.charge(now, &link, work);
+    }
+
+    /// Whether a stranger's sealed gossip has used up its work budget.
+    pub(crate) fn is_over_budget(&mut self, now: Time, link: LinkId) -> bool {
+        !self.forwarded_work.affords(now, &link, RESERVED_WORK)
     }
 
     pub(super) const fn on_unknown_key(&mut self) {

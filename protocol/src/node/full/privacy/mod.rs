@@ -22,7 +22,7 @@ use crate::node::common::packet::{ENDS, Packet};
 use crate::node::common::sealing::{Scope, Unsealed, unseal};
 use crate::wire::{Hash, List, encode};
 pub(super) use circuits::Circuits;
-pub(super) use keys::Privacy;
+pub(crate) use keys::Privacy;
 use members::{MemberChanges, Roster};
 
 /// The cost to a link of a rotation that the validators of no known epoch have endorsed.
