@@ -1,9 +1,9 @@
 //! Runs a BitCraps node inside any program.
 //!
-//! The node is a state machine without I/O ([`bitcraps_protocol::node::Node`]). This crate gives it
-//! a plain thread of its own, a clock, random numbers, a key and a journal on disk. It also has
-//! the parts of the transports and of the local API that need no async runtime. Drivers such as
-//! `bitcraps-tokio` and `bitcraps-smol` add the asynchronous I/O.
+//! The node is a sans-IO state machine ([`bitcraps_protocol::node::Node`]). This crate gives it a
+//! dedicated thread, a clock, randomness, a key and an on-disk journal. It also contains the
+//! runtime-independent parts of the transports and the local API. Drivers such as `bitcraps-tokio`
+//! and `bitcraps-smol` add the asynchronous I/O.
 //!
 //! ```no_run
 //! use bitcraps_host::data_dir::DataDir;
@@ -24,8 +24,8 @@
 //! Each module uses only those below it; `tests/layers.rs` checks that.
 //!
 //! * [`launch`] starts the node of a data directory from its settings.
-//! * [`api`] answers requests of other programs on this machine.
-//! * [`net`] has the common part of TCP transports, and finds nodes on the local network.
+//! * [`api`] serves the local API.
+//! * [`net`] has the shared TCP transport code and local peer discovery.
 //! * [`observe`] has the signed audit log, health checks, logging and metrics.
 //! * [`runtime`] runs the node's thread. [`Host`] starts and stops it, and [`Handle`] talks to it
 //!   from any thread. A transport opens links through [`Links`], passes received frames to each

@@ -1,5 +1,5 @@
-//! Golden files: what version 0.1.0 wrote must read back, and be written the same way.
-//! `protocol/docs/formats.md` says what they mean. A difference here is another version of a format.
+//! Golden files: data written by version 0.1.0 must round-trip unchanged. The formats are
+//! described in `protocol/docs/formats.md`. Any difference requires a new format version.
 //!
 //! Keys in these files are public: never use them for anything else.
 
@@ -24,7 +24,7 @@ const FRIENDS: &str = "1539278d8a3ab3234f96a445bd9df049706025d4a551c8d17f9ec3169
 /// The network of the others, and of the audit log.
 const CELLAR: &str = "256537ff23d7cd8ab25ad11fdba45e5cecfa9b42e6da9e33541a5ab630eb1536";
 
-/// With nothing but the network and where it is; with a table and chips; with a network's key; for
+/// Tickets with: only the network and its addresses; a table and chips; a network key; and one for
 /// a relay of that network.
 const TICKETS: [&str; 4] = [
     "ticket1cu4spdmkhkzsgt4wurc33hpqjfygajouuvi4rul7t3brngngr5nqoztsnfsw4zdtaehtcmrxfyyc4mboge5din\
@@ -64,7 +64,7 @@ fn a_ticket_reads_back() {
 }
 
 #[test]
-fn an_audit_log_holds_and_every_event_is_written_as_before() {
+fn audit_log_verifies_and_every_event_round_trips() {
     let address = "craps1w4ryjurmxrxflfgnrzmxpy2wtlulxbmlr6bdu3pcd4m3ap2pdd2ph5yb3talkgy";
     let Address { peer, .. } = address.parse().unwrap();
     let visit = |entry: &audit::Entry, line: &str| {
@@ -80,7 +80,7 @@ fn an_audit_log_holds_and_every_event_is_written_as_before() {
 }
 
 #[test]
-fn a_backup_opens_for_its_key() {
+fn backup_decrypts_with_its_key() {
     let target = Directory::new(Path::new(GOLDEN));
     let listing = backup::list(&target).unwrap();
     let [backup] = &listing.backups[..] else { panic!("{listing:?}") };
@@ -107,7 +107,7 @@ fn the_json_form_of_a_receipt_is_written_as_before() {
     let receipt = Receipt::decode(&bytes).unwrap();
     let proven = receipt.verify(Trust::Genesis(&genesis), &Asked::default()).end.unwrap();
     let view = ReceiptView::of(&receipt, &proven);
-    // The bytes themselves are kept there.
+    // The receipt's bytes are a golden file of the protocol crate.
     let text = serde_json::to_string(&view).unwrap().replace(&HEXLOWER.encode(&bytes), "RECEIPT");
     assert_eq!(text, include_str!("golden/receipt.json").trim_end());
     let text = text.replace("RECEIPT", &HEXLOWER.encode(&bytes));

@@ -1,8 +1,8 @@
 //! Checks that the top-level modules of the drivers form layers. A module may use only modules on
 //! lower lines of its crate's table, which also rules out cycles.
 //!
-//! All features are checked at once; only modules and imports under `#[cfg(test)]` are skipped. A path through a
-//! re-export in the crate root counts for the module that the re-export names.
+//! All features are checked at once; only modules and imports under `#[cfg(test)]` are skipped. A
+//! path through a re-export in the crate root counts for the module that the re-export names.
 
 #![allow(clippy::unwrap_used, reason = "a test fails where it is surprised")]
 

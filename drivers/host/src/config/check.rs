@@ -6,8 +6,8 @@ use super::plugin::PLUGIN;
 use super::profile::Defaults;
 use super::{Config, Layer, Plugin, Source, Sourced, settings};
 
-/// Checks the settings of `layers`, of which an earlier one takes precedence over a later one.
-/// Returns the configuration or all errors, and the text chosen for each setting, valid or not.
+/// Validates the settings in `layers`; earlier layers take precedence. Returns the configuration
+/// or all errors, and the effective text of each setting, valid or not.
 pub(super) fn choose(
     data_dir: Sourced<PathBuf>,
     layers: &[(Source, Layer)],
@@ -20,14 +20,14 @@ pub(super) fn choose(
     let Checker { mut problems, chosen, .. } = checker;
     if let Some(config) = &config {
         let Sourced { value: level, source } = &config.security;
-        for what in level.lacks(config) {
-            problems.push(format!("security: {:?} demands {what} ({source})", level.name()));
+        for what in level.unmet_by_settings(config) {
+            problems.push(format!("security: {:?} requires {what} ({source})", level.name()));
         }
     }
     (config.filter(|_| problems.is_empty()).ok_or(problems), chosen)
 }
 
-/// The text that counts for a setting.
+/// The effective value of a setting, as text.
 pub(super) struct Chosen {
     pub(super) name: &'static str,
     pub(super) value: String,
@@ -35,7 +35,7 @@ pub(super) struct Chosen {
     pub(super) source: Source,
 }
 
-/// Has a method for each kind of setting, which returns `None` if the value is invalid.
+/// Validates settings. Each kind of setting has a method that returns `None` for an invalid value.
 pub(super) struct Checker {
     layers: Vec<(Source, Layer)>,
     problems: Vec<String>,
@@ -62,7 +62,7 @@ impl Checker {
         Some(Sourced { value: parsed.ok()?, source })
     }
 
-    /// A single value that is absent by default, and if it is empty or `false`.
+    /// A single value that is `None` if unset, empty or `false`.
     pub(super) fn optional<T>(
         &mut self,
         name: &'static str,
@@ -88,7 +88,7 @@ impl Checker {
         Some(Sourced { value: parsed.ok()?, source })
     }
 
-    /// The plugins, which are listed one by one under the name of their table.
+    /// The plugins. Each is listed separately under the `[[plugin]]` table name.
     pub(super) fn plugins(
         &mut self,
         _name: &'static str,
@@ -100,7 +100,7 @@ impl Checker {
             let (name, source) = (PLUGIN, plugins.source.clone());
             self.chosen.push(Chosen { name, value: plugin.to_string(), is_list: false, source });
             if is_light && plugin.rights.play.is_some() {
-                let reason = "play: is not possible: a light node cannot count a budget";
+                let reason = "play: not supported on a light node, which cannot track a budget";
                 let problem = format!("{PLUGIN} {}: {reason} ({})", plugin.name, plugins.source);
                 self.problems.push(problem);
             }

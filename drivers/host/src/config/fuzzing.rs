@@ -12,9 +12,8 @@ use super::{Config, Flags, Loaded, OFF, Plugin, Problems, Security};
 /// Fuzzes the loading of settings. The input is the configuration file and, after a zero byte,
 /// `BITCRAPS_*` variables as lines of `NAME=value` without that prefix.
 ///
-/// Settings that are accepted are within their documented limits, and load again to the same
-/// values when they are written to a file. Settings that are refused come with a reason. Messages
-/// have no control characters other than line breaks.
+/// Accepted settings are within their documented limits and round-trip through a file. Rejected
+/// settings come with a reason. Messages have no control characters other than line breaks.
 pub fn settings(bytes: &[u8]) {
     let Ok(text) = std::str::from_utf8(bytes) else { return };
     let (file, variables) = text.split_once('\0').unwrap_or((text, ""));
@@ -68,7 +67,7 @@ fn check_limits(config: &Config) {
     }
 }
 
-/// Writes every setting but the data directory.
+/// Serializes every setting except the data directory.
 fn to_file(config: &Config) -> String {
     fn or(value: Option<impl Display>, absent: &str) -> Value {
         value.map_or(absent.into(), |value| value.to_string().into())

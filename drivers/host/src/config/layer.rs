@@ -1,4 +1,4 @@
-//! Settings as one source states them: text that is not checked yet.
+//! Unvalidated settings from a single source.
 
 use std::path::PathBuf;
 
@@ -11,7 +11,7 @@ pub struct Flags {
     pub data_dir: Option<PathBuf>,
     /// `--config`.
     pub config: Option<PathBuf>,
-    /// Whether the command uses neither a data directory nor the configuration file in it.
+    /// Whether the command needs neither the data directory nor its configuration file.
     pub without_data_dir: bool,
     /// All other settings.
     pub layer: Layer,
@@ -19,12 +19,12 @@ pub struct Flags {
 
 /// One setting of a [`Layer`].
 pub(super) struct Setting {
-    /// Its name in files; in variables it is upper-case.
+    /// The key in the configuration file. The environment variable uses it in upper case.
     pub(super) name: &'static str,
     pub(super) put: fn(&mut Layer, Value) -> Result<(), &'static str>,
 }
 
-/// A value from a file, before it is known which of the two the setting needs.
+/// A raw value, not yet converted to the type of its setting.
 pub(super) enum Value {
     Text(String),
     List(Vec<String>),
@@ -41,11 +41,11 @@ pub(super) fn text(slot: &mut Option<String>, value: Value) -> Result<(), &'stat
     Ok(())
 }
 
-/// Sets a text that is empty if there is no such thing.
+/// Sets an optional string; `false` is stored as the empty string.
 pub(super) fn optional(slot: &mut Option<String>, value: Value) -> Result<(), &'static str> {
     match value {
         Value::Switch(false) => text(slot, Value::Text(String::new())),
-        Value::Switch(true) => Err("must be false or say where"),
+        Value::Switch(true) => Err("must be false or a location"),
         value => text(slot, value),
     }
 }
@@ -59,7 +59,7 @@ pub(super) fn list(slot: &mut Option<Vec<String>>, value: Value) -> Result<(), &
     Ok(())
 }
 
-/// The items of a list that is written as one text.
+/// Splits a comma-separated list.
 fn items(text: &str) -> Vec<String> {
     let items = text.split(',').map(str::trim).filter(|item| !item.is_empty());
     items.map(Into::into).collect()
@@ -75,15 +75,15 @@ impl Setting {
         (self.put)(layer, value)
     }
 
-    /// Sets a value from one text, in which commas separate the items of a list.
+    /// Sets a value from a string. List items are comma-separated.
     pub(super) fn parse(&self, layer: &mut Layer, text: String) {
-        self.put(layer, Value::Text(text)).expect("any setting can be written as one text");
+        self.put(layer, Value::Text(text)).expect("every setting accepts a string");
     }
 }
 
 impl Layer {
-    /// Sets the setting `name` to `value`, in which commas separate the items of a list. Returns
-    /// whether there is such a setting.
+    /// Sets the setting `name` to `value`, with list items comma-separated. Returns `false` if
+    /// there is no such setting.
     pub fn set(&mut self, name: &str, value: String) -> bool {
         Setting::named(name).map(|setting| setting.parse(self, value)).is_some()
     }

@@ -1,4 +1,4 @@
-//! Loading the settings: from the command line, the environment and the configuration file.
+//! Loads the settings from the command line, the environment and the configuration file.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -16,48 +16,48 @@ use super::{Config, FILE_NAME, Flags, Layer, Source, Sourced, settings};
 const PREFIX: &str = "BITCRAPS_";
 const DATA_DIR: &str = "DATA_DIR";
 const CONFIG: &str = "CONFIG";
-/// `true` is another way to choose the profile `mobile`.
+/// `true` selects the `mobile` profile.
 const MOBILE_MODE: &str = "MOBILE_MODE";
-/// `true` is another way to log at the level `debug`.
+/// `true` selects the `debug` log level.
 const DEBUG: &str = "DEBUG";
-/// The port of `listen`, on all addresses.
+/// The `listen` port, on all interfaces.
 const PORT: &str = "PORT";
-/// Other names: of the data directory, and of `links`.
+/// Aliases of the data directory and of `links`.
 const DB_PATH: &str = "DB_PATH";
 const MAX_CONNECTIONS: &str = "MAX_CONNECTIONS";
 /// Read where a passphrase is needed, and never stored in a configuration.
 const PASSPHRASE: &str = "PASSPHRASE";
 const PASSPHRASE_FILE: &str = "PASSPHRASE_FILE";
 
-/// The settings, and warnings about them.
+/// The loaded settings and any warnings.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Loaded {
     /// The settings.
     pub config: Config,
-    /// Sentences to print on standard error.
+    /// Warnings to print to standard error.
     pub warnings: Vec<String>,
 }
 
-/// Everything that is wrong with the settings.
+/// All errors in the settings.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Problems {
-    /// Each names its setting and its source.
+    /// The error messages. Each names the setting and its source.
     pub problems: Vec<String>,
-    /// Sentences to print on standard error.
+    /// Warnings to print to standard error.
     pub warnings: Vec<String>,
 }
 
-/// A setting, what it is set to, and by what.
+/// The effective value of a setting and its source.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[non_exhaustive]
 pub struct Choice {
-    /// Its name in the configuration file.
+    /// The key in the configuration file.
     pub name: String,
-    /// Its value as text. The items of a list are separated by commas.
+    /// The value as text. List items are comma-separated.
     pub value: String,
     /// Whether it is a list.
     pub is_list: bool,
-    /// Where the value comes from, in words.
+    /// A description of the value's source.
     pub origin: String,
 }
 
@@ -73,8 +73,8 @@ pub fn load(
     explain(flags, environment).0
 }
 
-/// Does the same as [`load`], and tells of each setting what counts and where that comes from, even
-/// if it is wrong.
+/// Like [`load`], but also returns the effective value and source of each setting, even if
+/// invalid.
 pub fn explain(
     flags: Flags,
     environment: impl IntoIterator<Item = (String, String)>,
@@ -151,8 +151,8 @@ pub(super) fn explain_with(
     (loaded, choices)
 }
 
-/// Replaces the control characters that messages quote, which a terminal would interpret. Keeps
-/// lines and columns, because TOML errors point at one.
+/// Replaces control characters, which a terminal would interpret. Preserves line and column
+/// positions, because TOML errors refer to them.
 fn printable(messages: &[String]) -> Vec<String> {
     let replace = |symbol: char| match symbol {
         '\n' => symbol,
@@ -163,7 +163,7 @@ fn printable(messages: &[String]) -> Vec<String> {
     messages.iter().map(|message| message.chars().map(replace).collect()).collect()
 }
 
-/// Adds the variable to a problem with a setting that was set by another name.
+/// Names the variable in an error about a setting that was set through an alias.
 fn name_variable(problem: &mut String, names: &BTreeMap<&str, String>) {
     let setting = problem.split(':').next().unwrap_or_default();
     let source = format!("({})", Source::Environment);
@@ -191,7 +191,7 @@ impl Chosen {
     }
 }
 
-/// Replaces a `~` at the beginning of the path in the setting `name`.
+/// Expands a leading `~` in the path setting `name`.
 fn expand_path(
     name: &str,
     path: &mut Sourced<PathBuf>,
@@ -199,7 +199,7 @@ fn expand_path(
     problems: &mut Vec<String>,
 ) {
     match expand(&path.value, home) {
-        Ok(whole) => path.value = whole,
+        Ok(expanded) => path.value = expanded,
         Err(reason) => {
             let Sourced { value, source } = path;
             problems.push(format!("{name}: {:?}: {reason} ({source})", value.display()));
@@ -207,22 +207,24 @@ fn expand_path(
     }
 }
 
-/// Likewise for the place of backups, which may also be in a bucket.
+/// Expands a leading `~` in the backup location, which may also be a bucket URL.
 fn expand_backup(
     backup: &mut Sourced<Option<String>>,
     home: Option<&Path>,
     problems: &mut Vec<String>,
 ) {
-    let Some(place) = backup.value.as_mut().filter(|place| place.starts_with('~')) else { return };
-    let mut path = Sourced { value: PathBuf::from(&*place), source: backup.source.clone() };
+    let Some(location) = backup.value.as_mut().filter(|location| location.starts_with('~')) else {
+        return;
+    };
+    let mut path = Sourced { value: PathBuf::from(&*location), source: backup.source.clone() };
     expand_path("backup", &mut path, home, problems);
     match path.value.into_os_string().into_string() {
-        Ok(whole) => *place = whole,
+        Ok(expanded) => *location = expanded,
         Err(_) => problems.push("backup: the home directory's name is not valid UTF-8".into()),
     }
 }
 
-/// What the environment says.
+/// Settings from environment variables.
 #[derive(Default)]
 struct Environment {
     data_dir: Option<PathBuf>,
@@ -232,9 +234,9 @@ struct Environment {
     /// `HOME`.
     home: Option<PathBuf>,
     layer: Layer,
-    /// Settings that their own variable sets.
+    /// Settings set by their canonical variable.
     own: BTreeSet<&'static str>,
-    /// Settings whose variable has another name.
+    /// Settings set through an alias, with the alias.
     names: BTreeMap<&'static str, String>,
     warnings: Vec<String>,
 }
@@ -270,8 +272,8 @@ impl Environment {
                 self.put_switch(name, &value, "profile", profile);
             }
             DEBUG => self.put_switch(name, &value, "log", |is_on| is_on.then_some("debug")),
-            PORT => self.put_other(name, "listen", format!("0.0.0.0:{value}")),
-            MAX_CONNECTIONS => self.put_other(name, "links", value),
+            PORT => self.put_alias(name, "listen", format!("0.0.0.0:{value}")),
+            MAX_CONNECTIONS => self.put_alias(name, "links", value),
             DB_PATH => {
                 if self.data_dir.is_none() {
                     self.data_dir = Some(value.into());
@@ -289,15 +291,15 @@ impl Environment {
         }
     }
 
-    /// Sets `setting` by a variable with another name. Its own variable counts before that.
-    fn put_other(&mut self, name: &str, setting: &'static str, value: String) {
+    /// Sets `setting` through the alias `name`. The canonical variable takes precedence.
+    fn put_alias(&mut self, name: &str, setting: &'static str, value: String) {
         if !self.own.contains(setting) {
             self.layer.set(setting, value);
             self.names.insert(setting, name.into());
         }
     }
 
-    /// The same for a variable that is `true` or `false`.
+    /// Sets `setting` through a boolean alias.
     fn put_switch(
         &mut self,
         name: &str,
@@ -308,10 +310,10 @@ impl Environment {
         let is_on = match value {
             "true" | "1" | "on" => true,
             "false" | "0" | "off" => false,
-            _ => return self.warnings.push(format!("{PREFIX}{name}: neither true nor false")),
+            _ => return self.warnings.push(format!("{PREFIX}{name}: must be true or false")),
         };
         if let Some(value) = meaning(is_on) {
-            self.put_other(name, setting, value.into());
+            self.put_alias(name, setting, value.into());
         }
     }
 }
@@ -336,7 +338,7 @@ fn unknown_variable(name: &str) -> String {
     format!("{PREFIX}{name}: no such setting{hint}")
 }
 
-/// The known name that is most like `name`, if one is similar.
+/// Returns the known name closest to `name`, if within an edit distance of 2.
 pub(super) fn similar<'a>(name: &str, known: impl Iterator<Item = &'a str>) -> Option<&'a str> {
     let distance = |known: &&str| strsim::damerau_levenshtein(known, name);
     known.min_by_key(distance).filter(|best| distance(best) <= 2)
@@ -347,7 +349,7 @@ fn default_data_dir(environment: &Environment) -> Option<PathBuf> {
     environment.data_home.clone().or_else(home).map(|directory| directory.join("bitcraps"))
 }
 
-/// Reads a configuration file. One without a source of its name may be missing.
+/// Reads a configuration file. It may be missing unless it was `named` explicitly.
 fn read_file(
     read: &dyn Fn(&Path) -> std::io::Result<String>,
     path: &Path,
@@ -376,10 +378,10 @@ fn read_file(
     };
     for (name, value) in table {
         if name == PLUGIN {
-            let (plugins, wrong) = plugin::read(value);
+            let (plugins, errors) = plugin::read(value);
             layer.plugins = Some(plugins);
-            let place = path.display();
-            problems.extend(wrong.into_iter().map(|problem| format!("{problem} (in {place})")));
+            let location = path.display();
+            problems.extend(errors.into_iter().map(|problem| format!("{problem} (in {location})")));
             continue;
         }
         let Some(setting) = Setting::named(&name) else {
@@ -409,7 +411,7 @@ pub(super) fn value_of(value: toml::Value) -> Result<Value, &'static str> {
     }
 }
 
-/// The text of a string or a number, which may be written without quotes.
+/// Converts a string or an unquoted number to text.
 fn text_of(value: toml::Value) -> Option<String> {
     match value {
         toml::Value::String(text) => Some(text),
@@ -422,7 +424,7 @@ fn text_of(value: toml::Value) -> Option<String> {
     }
 }
 
-/// The first value that is there.
+/// Returns the first candidate that is set.
 fn first<T, const N: usize>(candidates: [(Option<T>, Source); N]) -> Option<Sourced<T>> {
     let mut candidates = candidates.into_iter();
     candidates.find_map(|(value, source)| value.map(|value| Sourced { value, source }))
@@ -458,7 +460,7 @@ mod tests {
     }
 
     #[test]
-    fn a_flag_beats_a_variable_beats_the_file_beats_the_default() {
+    fn precedence_is_flag_variable_file_default() {
         let file = "listen = '127.0.0.1:3'";
         let cases = [
             (Some("127.0.0.1:1"), Some("127.0.0.1:2"), Some(file), "127.0.0.1:1", 0),
@@ -558,7 +560,7 @@ mod tests {
     }
 
     #[test]
-    fn other_names_of_variables_count_after_their_own_and_are_named_in_problems() {
+    fn aliases_yield_to_canonical_variables_and_are_named_in_errors() {
         let load = |pairs: &[(&str, &str)]| {
             let home = variables(&[("HOME", "/home/player"), ("BITCRAPS_DB_PATH", "/data")]);
             load(Flags::default(), home.into_iter().chain(variables(pairs)))
@@ -577,7 +579,7 @@ mod tests {
     }
 
     #[test]
-    fn a_tilde_is_the_home_directory_wherever_a_path_is_set() {
+    fn tilde_is_expanded_in_every_path_setting() {
         let home = directory_with(None);
         let at = |path: &str| home.path().join(path);
         let all = |pairs: &[(&str, &str)]| {
@@ -619,7 +621,7 @@ mod tests {
     }
 
     #[test]
-    fn a_mobile_machine_is_on_bluetooth_and_on_tcp_only_if_asked() {
+    fn mobile_profile_enables_bluetooth_and_disables_tcp_by_default() {
         let load = |pairs: &[(&str, &str)]| {
             let home = variables(&[("HOME", "/home/player")]);
             let loaded = load(Flags::default(), home.into_iter().chain(variables(pairs)));
@@ -646,7 +648,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_that_was_named_must_exist() {
+    fn explicit_config_file_must_exist() {
         let directory = directory_with(None);
         let missing = directory.path().join("other.toml");
         let flags = Flags {

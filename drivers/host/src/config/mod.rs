@@ -1,8 +1,8 @@
 //! The settings of a node.
 //!
 //! [`load`] merges command line flags, `BITCRAPS_*` variables, the configuration file and the
-//! defaults, in this order of precedence, and reports all mistakes at once, each with its setting
-//! and its source. A program that embeds a node starts from [`Config::embedded`].
+//! defaults, in this order of precedence, and reports all errors at once, each with its setting
+//! and source. A program that embeds a node starts from [`Config::embedded`].
 
 mod check;
 #[cfg(any(test, feature = "fuzzing"))]
@@ -29,19 +29,19 @@ pub use profile::Profile;
 pub use security::Security;
 pub use settings::{Config, Layer};
 
-/// Where peers are accepted by default.
+/// The default listen address for peers.
 pub const DEFAULT_LISTEN: &str = "0.0.0.0:7711";
-/// Where the page for browsers is served if nothing but `on` is said.
+/// The address of the web page with `web = "on"`.
 pub const DEFAULT_WEB: &str = "0.0.0.0:7713";
-/// Where health and metrics are served if nothing but `on` is said.
+/// The address of the health and metrics endpoints with `monitor = "on"`.
 pub const DEFAULT_MONITOR: &str = "127.0.0.1:7714";
-/// What is logged by default.
+/// The default log filter.
 pub const DEFAULT_LOG: &str =
     "warn,bitcraps=info,bitcraps_tokio=info,bitcraps_smol=info,bitcraps_host=info";
 /// The name of the configuration file in the data directory.
 pub const FILE_NAME: &str = "bitcraps.toml";
 
-/// Turns off a setting that is an address, or a switch.
+/// Disables an address or boolean setting.
 const OFF: &str = "off";
 
 /// A value and its source.
@@ -49,39 +49,39 @@ const OFF: &str = "off";
 pub struct Sourced<T> {
     /// The value.
     pub value: T,
-    /// Where it comes from.
+    /// The source of the value.
     pub source: Source,
 }
 
-/// Where a value comes from.
+/// The source of a setting's value.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Source {
     /// The command line, or the program that embeds the node.
     Flag,
     /// The environment.
     Environment,
-    /// This configuration file.
+    /// The configuration file at this path.
     File(PathBuf),
     /// The default.
     Default,
 }
 
-/// How a line of the log is written.
+/// The log output format.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum LogFormat {
-    /// For people.
+    /// Human-readable text.
     #[default]
     Text,
-    /// One JSON object.
+    /// One JSON object per line.
     Json,
-    /// `name=value` pairs, as `logfmt` has them.
+    /// `name=value` pairs in the `logfmt` format.
     Logfmt,
 }
 
 impl Config {
-    /// Settings for a node inside another program: it accepts no connections over the network, does
-    /// not announce itself, and serves its API on the Unix socket only. The other settings have
-    /// their defaults. Neither the environment nor a configuration file is read.
+    /// Returns the settings for an embedded node: it accepts no network connections, does not
+    /// announce itself, and serves its API only on the Unix socket. All other settings have their
+    /// defaults. Neither the environment nor a configuration file is read.
     ///
     /// Change a setting through its field:
     ///
@@ -102,7 +102,7 @@ impl Config {
     }
 }
 
-/// The connection policy in the settings.
+/// Returns the mesh connection policy that the settings describe.
 pub fn mesh_policy(config: &Config) -> mesh::Config {
     let (allow, deny) = (config.allow.value.clone(), config.deny.value.clone());
     mesh::Config {
@@ -129,7 +129,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_embedded_node_is_alone_and_otherwise_like_any_other() {
+    fn embedded_config_disables_networking_and_keeps_other_defaults() {
         let embedded = Config::embedded("somewhere");
         assert_eq!(embedded.data_dir.value, PathBuf::from("somewhere"));
         assert_eq!((embedded.listen.value, embedded.api.value), (None, None));

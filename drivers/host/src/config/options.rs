@@ -1,4 +1,4 @@
-//! What a node needs to start.
+//! Startup options of a node.
 
 use std::path::PathBuf;
 
@@ -8,7 +8,7 @@ use bitcraps_protocol::mesh;
 use bitcraps_protocol::node::Config;
 use bitcraps_store::Identity;
 
-/// What a full node or a light node needs to start.
+/// Startup options of a full or light node.
 pub struct Options {
     /// The data directory, which holds the journal and the lock.
     pub data_dir: PathBuf,
@@ -20,46 +20,46 @@ pub struct Options {
     pub proof: ProofOfWork,
     /// The node's local policy.
     pub config: Config,
-    /// Whether a validator whose journal was lost votes at once, without asking the other
-    /// validators how far its earlier votes may reach. Leave that decision to a person: a vote that
-    /// contradicts an earlier one is evidence against the validator.
+    /// Whether a validator whose journal was lost votes immediately, without first asking the
+    /// other validators for an upper bound on its earlier votes. Leave this decision to an
+    /// operator: a vote that contradicts an earlier one is evidence of equivocation.
     pub accept_lost_journal: bool,
-    /// How many blocks the node keeps.
+    /// The block retention policy.
     pub history: History,
     /// Whether to run a light node, which follows headers and proofs only and has no journal. A
     /// validator cannot be one.
     pub light: bool,
 }
 
-/// What a relay needs to start, besides a data directory for its lock.
+/// Startup options of a relay. It also needs a data directory for its lock.
 pub struct RelayOptions {
     /// The network whose messages it relays.
     pub network: NetworkId,
-    /// The proof of work that the identities of neighbours need, in leading zero bits.
+    /// The proof of work required of peer identities, in leading zero bits.
     pub work_bits: u8,
     /// The relay's key.
     pub keypair: Keypair,
     /// The proof of work of the key.
     pub proof: ProofOfWork,
-    /// How it connects with others.
+    /// The connection policy.
     pub mesh: mesh::Config,
 }
 
-/// How many blocks a node keeps. The current state is complete in any case.
+/// The block retention policy. The current state is always complete.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum History {
     /// All blocks.
     #[default]
     Archive,
-    /// At least the newest 131,072 blocks: a day and a half at one block a second, seven hours at
-    /// the pace of busy tables.
+    /// At least the latest 131,072 blocks: a day and a half at one block per second, or seven
+    /// hours with busy tables.
     Full,
-    /// At least the newest 4,096 blocks, which is what neighbours that have fallen behind need.
+    /// At least the latest 4,096 blocks, enough for lagging peers to catch up.
     Light,
 }
 
 impl Options {
-    /// A full node that keeps all blocks, with the default policy.
+    /// Returns the options for an archiving full node with the default policy.
     ///
     /// A validator whose `identity` did not come from [`Identity::load_or_create`] needs
     /// [`Identity::mark_as_new`] before its first start.
@@ -79,7 +79,7 @@ impl Options {
 }
 
 impl History {
-    /// How many of the newest blocks are kept at least; `None` for all.
+    /// Returns the minimum number of recent blocks to retain, or `None` for all.
     pub const fn blocks(self) -> Option<u64> {
         match self {
             Self::Archive => None,

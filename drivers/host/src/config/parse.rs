@@ -12,7 +12,8 @@ use tracing_subscriber::EnvFilter;
 
 use super::OFF;
 
-/// The most patterns in `allow` and in `deny`, because each is tried for every link.
+/// The maximum number of patterns in each of `allow` and `deny`. Every link is matched against
+/// all.
 const MAX_PATTERNS: usize = 256;
 
 pub(super) fn switch(text: &str) -> Result<bool, &'static str> {
@@ -37,22 +38,24 @@ pub(super) fn limit<T: FromStr + PartialOrd>(
     }
     number(text, range)
         .map(Some)
-        .ok_or("is neither a number above 0 that makes sense here, nor off")
+        .ok_or("is neither off nor a positive integer within this setting's range")
 }
 
 pub(super) fn duration_or_off(text: &str) -> Result<Option<Duration>, &'static str> {
     match text {
         OFF => Ok(None),
-        text => seconds(text).map(Some).ok_or("is neither a time such as 3600 or 12h, nor off"),
+        text => seconds(text).map(Some).ok_or("is neither a duration such as 3600 or 12h, nor off"),
     }
 }
 
-/// A time in seconds, or with a unit: `90`, `30m`, `12h`, `7d`.
+/// Parses a duration in seconds or with a unit: `90`, `30m`, `12h`, `7d`.
 fn seconds(text: &str) -> Option<Duration> {
     let units = [("s", 1), ("m", 60), ("h", 60 * 60), ("d", 24 * 60 * 60)];
-    let unit = units.iter().find_map(|(unit, long)| Some((text.strip_suffix(unit)?, *long)));
-    let (number, long) = unit.unwrap_or((text, 1));
-    let seconds = number.trim().parse::<u64>().ok()?.checked_mul(long)?;
+    let unit = units
+        .iter()
+        .find_map(|(unit, unit_seconds)| Some((text.strip_suffix(unit)?, *unit_seconds)));
+    let (number, unit_seconds) = unit.unwrap_or((text, 1));
+    let seconds = number.trim().parse::<u64>().ok()?.checked_mul(unit_seconds)?;
     (seconds > 0).then(|| Duration::from_secs(seconds))
 }
 
@@ -98,16 +101,16 @@ pub(super) fn patterns(items: Vec<String>) -> Result<Vec<Pattern>, Vec<String>> 
     if errors.is_empty() { Ok(patterns) } else { Err(errors) }
 }
 
-/// The address of a page, to which a ticket can be added. `None` if it is not one.
+/// Normalizes a page URL so that a ticket can be appended. Returns `None` if it is invalid.
 pub(super) fn page_url(text: &str) -> Option<String> {
     let (scheme, rest) = text.split_once("://")?;
     let (host, path) = rest.split_once('/').unwrap_or((rest, ""));
     let has_port = host.rsplit_once(':').is_some_and(|(_, port)| !port.contains(']'));
     let is_host = if has_port { is_endpoint(host) } else { is_endpoint(&format!("{host}:1")) };
     let is_plain = |symbol: char| symbol.is_ascii_alphanumeric() || "-._~/".contains(symbol);
-    let is_sound = matches!(scheme, "http" | "https") && is_host && path.chars().all(is_plain);
+    let is_valid = matches!(scheme, "http" | "https") && is_host && path.chars().all(is_plain);
     let end = if path.is_empty() || path.ends_with('/') { "" } else { "/" };
-    is_sound.then(|| format!("{scheme}://{host}/{path}{end}"))
+    is_valid.then(|| format!("{scheme}://{host}/{path}{end}"))
 }
 
 #[cfg(test)]
@@ -115,7 +118,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_address_of_a_page_ends_where_a_ticket_can_follow() {
+    fn page_url_is_validated_and_ends_with_a_slash() {
         let url = |text| page_url(text);
         assert_eq!(url("https://craps.example").as_deref(), Some("https://craps.example/"));
         assert_eq!(url("http://[::1]:80/a").as_deref(), Some("http://[::1]:80/a/"));

@@ -1,4 +1,4 @@
-//! `[[plugin]]` in the configuration file: programs that the node runs beside itself.
+//! `[[plugin]]` tables in the configuration file: child processes of the node.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -6,38 +6,38 @@ use std::fmt;
 use super::layer::{Setting, Value};
 use super::load::{similar, value_of};
 
-/// The most plugins of one node.
-const MOST: usize = 32;
-/// The longest name: it becomes a folder.
-const NAME: usize = 32;
-/// What a plugin is called in the configuration file.
+/// The maximum number of plugins.
+const MAX_PLUGINS: usize = 32;
+/// The maximum length of a plugin's name, which is used as a directory name.
+const MAX_NAME_BYTES: usize = 32;
+/// The name of the plugin tables in the configuration file.
 pub(super) const PLUGIN: &str = "plugin";
 
-/// A program that the node starts, feeds events and gives some rights.
+/// A child process that receives the node's events and has limited access to its API.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Plugin {
-    /// Its name, which is also that of its folder in `plugins` in the data directory.
+    /// The name, which also names its directory under `plugins` in the data directory.
     pub name: String,
     /// The program and its arguments.
     pub run: Vec<String>,
-    /// What it may ask the node for.
+    /// The permissions.
     pub rights: Rights,
-    /// Variables of its environment.
+    /// The environment variables.
     pub environment: BTreeMap<String, String>,
-    /// Whether it is started.
+    /// Whether the node starts the plugin.
     pub enabled: bool,
 }
 
-/// What a program may ask the node for.
+/// The permissions of a plugin.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Rights {
-    /// To know what the node knows of tables, accounts and itself.
+    /// Allows reading tables, accounts and the node's status.
     pub read: bool,
-    /// To read and write in the chat.
+    /// Allows reading and sending chat messages.
     pub chat: bool,
-    /// To sit at tables and bet, until it has lost so many chips.
+    /// Allows sitting at tables and betting, up to this loss limit in chips.
     pub play: Option<u64>,
 }
 
@@ -59,17 +59,17 @@ impl fmt::Display for Plugin {
     }
 }
 
-/// The plugins in a configuration file, and everything that is wrong with them.
+/// Parses the `[[plugin]]` tables. Returns the valid plugins and all errors.
 pub(super) fn read(value: toml::Value) -> (Vec<Plugin>, Vec<String>) {
     let tables = match value {
         toml::Value::Array(tables) => tables,
-        // People forget the second pair of brackets.
+        // Accept `[plugin]`, a common typo for `[[plugin]]`.
         table @ toml::Value::Table(_) => vec![table],
         _ => return (Vec::new(), vec![format!("{PLUGIN}: begin each one with [[{PLUGIN}]]")]),
     };
     let (mut plugins, mut problems) = (Vec::<Plugin>::new(), Vec::new());
-    if tables.len() > MOST {
-        problems.push(format!("{PLUGIN}: more than {MOST}"));
+    if tables.len() > MAX_PLUGINS {
+        problems.push(format!("{PLUGIN}: at most {MAX_PLUGINS} plugins are allowed"));
     }
     for (number, table) in (1..).zip(tables) {
         let toml::Value::Table(table) = table else {
@@ -77,14 +77,14 @@ pub(super) fn read(value: toml::Value) -> (Vec<Plugin>, Vec<String>) {
             continue;
         };
         let name = table.get("name").and_then(|name| name.as_str()).map(Into::into);
-        let called = name.unwrap_or_else(|| number.to_string());
+        let label = name.unwrap_or_else(|| number.to_string());
         match plugin(table) {
             Ok(plugin) if plugins.iter().any(|other| other.name == plugin.name) => {
-                problems.push(format!("{PLUGIN} {called}: there are two of this name"));
+                problems.push(format!("{PLUGIN} {label}: duplicate name"));
             }
             Ok(plugin) => plugins.push(plugin),
             Err(reasons) => {
-                problems.extend(reasons.iter().map(|why| format!("{PLUGIN} {called}: {why}")));
+                problems.extend(reasons.iter().map(|why| format!("{PLUGIN} {label}: {why}")));
             }
         }
     }
@@ -104,8 +104,8 @@ fn plugin(table: toml::Table) -> Result<Plugin, Vec<String>> {
         let read = match key.as_str() {
             "name" => text(value).and_then(|name| {
                 let is_plain = |it: char| it.is_ascii_alphanumeric() || matches!(it, '-' | '_');
-                if name.is_empty() || name.len() > NAME || !name.chars().all(is_plain) {
-                    return Err(format!("has up to {NAME} letters, digits, - and _"));
+                if name.is_empty() || name.len() > MAX_NAME_BYTES || !name.chars().all(is_plain) {
+                    return Err(format!("must be 1 to {MAX_NAME_BYTES} letters, digits, - or _"));
                 }
                 plugin.name = name;
                 Ok(())
@@ -133,17 +133,17 @@ fn plugin(table: toml::Table) -> Result<Plugin, Vec<String>> {
             "enabled" => match value_of(value) {
                 Ok(Value::Switch(is_on)) => Ok(is_on),
                 Ok(Value::Text(text)) if text == "on" || text == "off" => Ok(text == "on"),
-                _ => Err("is true or false".into()),
+                _ => Err("must be true or false".into()),
             }
             .map(|is_on| plugin.enabled = is_on),
             _ if Setting::named(&key).is_some() => {
-                Err(format!("is a setting of the node: write it above the first [[{PLUGIN}]]"))
+                Err(format!("is a node setting: move it above the first [[{PLUGIN}]]"))
             }
             _ => {
                 let known = ["name", "run", "rights", "budget", "environment", "enabled"];
                 let hint = similar(&key, known.into_iter());
                 let hint = hint.map_or(String::new(), |hint| format!("; did you mean {hint}?"));
-                Err(format!("there is no such key{hint}"))
+                Err(format!("unknown key{hint}"))
             }
         };
         if let Err(reason) = read {
@@ -159,9 +159,9 @@ fn plugin(table: toml::Table) -> Result<Plugin, Vec<String>> {
     match (plays, budget) {
         (true, Some(chips)) => plugin.rights.play = Some(chips),
         (true, None) if problems.is_empty() => {
-            problems.push("budget: is missing: how many chips may it lose?".into());
+            problems.push("budget: is missing: set the maximum chips it may lose".into());
         }
-        (false, Some(_)) => problems.push("budget: is only for plugins with the right play".into()),
+        (false, Some(_)) => problems.push("budget: requires play in rights".into()),
         (true, None) | (false, None) => {}
     }
     if problems.is_empty() { Ok(plugin) } else { Err(problems) }
@@ -170,7 +170,7 @@ fn plugin(table: toml::Table) -> Result<Plugin, Vec<String>> {
 fn text(value: toml::Value) -> Result<String, String> {
     match value_of(value) {
         Ok(Value::Text(text)) => Ok(text),
-        _ => Err("is one text".into()),
+        _ => Err("must be a string".into()),
     }
 }
 
@@ -181,37 +181,37 @@ fn list(value: toml::Value) -> Result<Vec<String>, String> {
             let items = text.split(',').map(str::trim).filter(|item| !item.is_empty());
             Ok(items.map(Into::into).collect())
         }
-        _ => Err("is a list of texts".into()),
+        _ => Err("must be a list of strings".into()),
     }
 }
 
-/// A command as a list, or as one text without quotes in it.
+/// Parses a command given as a list, or as a string without quotes or backslashes.
 fn words(value: toml::Value, key: &str) -> Result<Vec<String>, String> {
     let words = match value_of(value) {
         Ok(Value::List(words)) => words,
         Ok(Value::Text(text)) if text.contains(['"', '\'', '\\']) => {
-            return Err(format!("write a list: {key} = [\"program\", \"an argument\"]"));
+            return Err(format!("use a list: {key} = [\"program\", \"an argument\"]"));
         }
         Ok(Value::Text(text)) => text.split_whitespace().map(Into::into).collect(),
-        _ => return Err("is a list of texts".into()),
+        _ => return Err("must be a list of strings".into()),
     };
     if words.first().is_none_or(String::is_empty) || words.iter().any(|it| it.contains('\0')) {
-        return Err("names no program".into());
+        return Err("must name a program".into());
     }
     Ok(words)
 }
 
 fn variables(value: toml::Value) -> Result<BTreeMap<String, String>, String> {
     let toml::Value::Table(table) = value else {
-        return Err("is like { NAME = \"value\" }".into());
+        return Err("must be a table such as { NAME = \"value\" }".into());
     };
     let pair = |(name, value): (String, toml::Value)| {
         if name.is_empty() || name.contains(['=', '\0']) {
-            return Err(format!("{name:?} is not the name of a variable"));
+            return Err(format!("{name:?} is not a valid variable name"));
         }
         match text(value) {
             Ok(value) if !value.contains('\0') => Ok((name, value)),
-            _ => Err(format!("{name} is one text")),
+            _ => Err(format!("{name} must be a string")),
         }
     };
     table.into_iter().map(pair).collect()
@@ -226,7 +226,7 @@ mod tests {
     }
 
     #[test]
-    fn a_plugin_is_read_as_people_write_it() {
+    fn plugins_are_parsed_leniently() {
         let (plugins, problems) = read_all(
             "[[plugin]]\nname = 'ledger'\nrun = 'python3 ledger.py'\n\
              [[plugin]]\nname = 'molly'\nrun = ['play it', 'x y']\nrights = 'read, play'\n\
@@ -247,25 +247,25 @@ mod tests {
     }
 
     #[test]
-    fn each_mistake_is_named() {
+    fn each_invalid_key_has_a_specific_error() {
         let cases = [
             ("name = 'a'", "plugin a: run: is missing: the program and its arguments"),
             ("run = 'a'", "plugin 1: name: is missing"),
             (
                 "name = '../a'\nrun = 'a'",
-                "plugin ../a: name: has up to 32 letters, digits, - and _",
+                "plugin ../a: name: must be 1 to 32 letters, digits, - or _",
             ),
             (
                 "name = 'a'\nrun = \"a 'b c'\"",
-                "plugin a: run: write a list: run = [\"program\", \"an argument\"]",
+                "plugin a: run: use a list: run = [\"program\", \"an argument\"]",
             ),
             (
                 "name = 'a'\nrun = 'a'\nright = 'read'",
-                "plugin a: right: there is no such key; did you mean rights?",
+                "plugin a: right: unknown key; did you mean rights?",
             ),
             (
                 "name = 'a'\nrun = 'a'\nlan = false",
-                "plugin a: lan: is a setting of the node: write it above the first [[plugin]]",
+                "plugin a: lan: is a node setting: move it above the first [[plugin]]",
             ),
             (
                 "name = 'a'\nrun = 'a'\nrights = ['pay']",
@@ -273,12 +273,9 @@ mod tests {
             ),
             (
                 "name = 'a'\nrun = 'a'\nrights = ['play']",
-                "plugin a: budget: is missing: how many chips may it lose?",
+                "plugin a: budget: is missing: set the maximum chips it may lose",
             ),
-            (
-                "name = 'a'\nrun = 'a'\nbudget = 5",
-                "plugin a: budget: is only for plugins with the right play",
-            ),
+            ("name = 'a'\nrun = 'a'\nbudget = 5", "plugin a: budget: requires play in rights"),
         ];
         for (text, expected) in cases {
             assert_eq!(
@@ -287,6 +284,6 @@ mod tests {
             );
         }
         let twice = "[[plugin]]\nname = 'a'\nrun = 'a'\n".repeat(2);
-        assert_eq!(read_all(&twice).1, ["plugin a: there are two of this name"]);
+        assert_eq!(read_all(&twice).1, ["plugin a: duplicate name"]);
     }
 }

@@ -1,18 +1,18 @@
-//! Profiles: named sets of defaults, kept as data in `profiles.toml`.
+//! Profiles: named sets of defaults, defined in `profiles.toml`.
 
 use super::Layer;
 use super::layer::Setting;
 use super::load::value_of;
 
-/// The profiles and what each sets.
+/// The settings of each profile.
 const PROFILES: &str = include_str!("profiles.toml");
 
 /// The kind of machine on which a node runs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Profile {
-    /// On mains power: TCP, and Bluetooth if it is switched on.
+    /// Mains-powered: uses TCP, and Bluetooth if enabled.
     Desktop,
-    /// On battery: Bluetooth with less radio use, and TCP only if it is asked for.
+    /// Battery-powered: uses Bluetooth with less radio time, and TCP only if enabled.
     Mobile,
 }
 
@@ -28,7 +28,7 @@ pub(super) enum Defaults {
 impl Defaults {
     const ALL: [Self; 4] = [Self::Desktop, Self::Mobile, Self::Server, Self::Testing];
 
-    /// The machine for which they are.
+    /// Returns the kind of machine that these defaults target.
     pub(super) const fn machine(self) -> Profile {
         match self {
             Self::Mobile => Profile::Mobile,
@@ -36,12 +36,12 @@ impl Defaults {
         }
     }
 
-    /// The profile that is called so.
+    /// Looks up a profile by name.
     pub(super) fn named(name: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|profile| profile.name() == name)
     }
 
-    /// Its name in settings.
+    /// Returns the name used in settings.
     pub(super) const fn name(self) -> &'static str {
         match self {
             Self::Desktop => "desktop",
@@ -51,26 +51,26 @@ impl Defaults {
         }
     }
 
-    /// Whether it sets this setting.
+    /// Returns whether the profile sets the setting `name`.
     pub(super) fn sets(self, name: &str) -> bool {
         self.settings().contains_key(name)
     }
 
     fn settings(self) -> toml::Table {
-        let mut profiles: toml::Table = PROFILES.parse().expect("a test reads it");
+        let mut profiles: toml::Table = PROFILES.parse().expect("profiles.toml is valid TOML");
         match profiles.remove(self.name()) {
             Some(toml::Value::Table(settings)) => settings,
             _ => toml::Table::new(),
         }
     }
 
-    /// What it sets.
+    /// Returns the profile's settings as a layer.
     pub(super) fn layer(self) -> Layer {
         let mut layer = Layer::default();
         for (name, value) in self.settings() {
-            let setting = Setting::named(&name).expect("a test looks for each");
+            let setting = Setting::named(&name).expect("profiles.toml has only known settings");
             let put = value_of(value).and_then(|value| setting.put(&mut layer, value));
-            put.expect("a test sets each");
+            put.expect("profiles.toml has only valid values");
         }
         layer
     }
@@ -81,7 +81,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_data_describe_exactly_the_profiles_that_there_are() {
+    fn profiles_toml_defines_exactly_the_known_profiles() {
         let profiles: toml::Table = PROFILES.parse().unwrap();
         let mut names = Defaults::ALL.map(Defaults::name);
         names.sort_unstable();

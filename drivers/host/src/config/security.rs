@@ -1,30 +1,30 @@
-//! Levels of security: what a node demands of its own settings and keys before it starts.
+//! Security levels: requirements on a node's settings and keys, checked at startup.
 
 use super::Config;
 
-/// How much a node demands before it starts. Each level demands what the one before it does, too.
+/// The requirements that a node checks at startup. Each level includes the previous one.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Security {
-    /// Nothing.
+    /// No requirements.
     #[default]
     Development,
-    /// An audit log that works.
+    /// Requires a working audit log.
     Staging,
-    /// A sealed identity, dice that no dealer knows, and backups.
+    /// Requires a sealed identity, a dice key generated without a trusted dealer, and backups.
     Production,
-    /// A list of the peers that are admitted, and no API or page over TCP.
+    /// Requires a peer allow list, and forbids the API over TCP and the web page.
     High,
 }
 
 impl Security {
     const ALL: [Self; 4] = [Self::Development, Self::Staging, Self::Production, Self::High];
 
-    /// The level that is called so.
+    /// Looks up a level by name.
     pub(super) fn named(name: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|level| level.name() == name)
     }
 
-    /// Its name in settings.
+    /// Returns the name used in settings.
     pub const fn name(self) -> &'static str {
         match self {
             Self::Development => "development",
@@ -34,11 +34,11 @@ impl Security {
         }
     }
 
-    /// What the settings lack for this level, each with what to do.
-    pub(super) fn lacks(self, config: &Config) -> Vec<&'static str> {
+    /// Returns the requirements that the settings do not meet, each with its fix.
+    pub(super) fn unmet_by_settings(self, config: &Config) -> Vec<&'static str> {
         let admits_all = config.allow.value.is_empty()
-            || !config.deny.value.iter().any(|pattern| pattern.to_string() == EVERYBODY);
-        let demands = [
+            || !config.deny.value.iter().any(|pattern| pattern.to_string() == ALL_PEERS);
+        let requirements = [
             // A light node has nothing to back up.
             (
                 Self::Production,
@@ -48,30 +48,35 @@ impl Security {
             (
                 Self::High,
                 admits_all,
-                "a list of peers: name them in allow, and set deny = [\"peer:*\"]",
+                "an allow list: list the peers in allow, and set deny = [\"peer:*\"]",
             ),
-            (Self::High, config.api.value.is_some(), "no API over TCP: leave out api"),
-            (Self::High, config.web.value.is_some(), "no page for browsers: leave out web"),
+            (Self::High, config.api.value.is_some(), "no API over TCP: unset api"),
+            (Self::High, config.web.value.is_some(), "no web page: unset web"),
         ];
-        let lacking = demands.into_iter().filter(|(level, lacks, _)| self >= *level && *lacks);
-        lacking.map(|(_, _, what)| what).collect()
+        let unmet =
+            requirements.into_iter().filter(|(level, is_unmet, _)| self >= *level && *is_unmet);
+        unmet.map(|(_, _, what)| what).collect()
     }
 
-    /// What a node lacks for this level that only its keys and its network tell.
-    pub(crate) fn lacks_in(self, is_sealed: bool, is_dealt: bool) -> Vec<&'static str> {
-        let demands = [
+    /// Returns the requirements that the identity and the genesis do not meet.
+    pub(crate) fn unmet_by_keys(self, is_sealed: bool, is_dealt: bool) -> Vec<&'static str> {
+        let requirements = [
             (!is_sealed, "a sealed identity: `bitcraps key seal`"),
-            (is_dealt, "dice that nobody knows: make the network without --insecure-dealer"),
+            (
+                is_dealt,
+                "dice without a trusted dealer: create the network without --insecure-dealer",
+            ),
         ];
-        let lacking = demands.into_iter().filter(|(lacks, _)| self >= Self::Production && *lacks);
-        lacking.map(|(_, what)| what).collect()
+        let unmet =
+            requirements.into_iter().filter(|(is_unmet, _)| self >= Self::Production && *is_unmet);
+        unmet.map(|(_, what)| what).collect()
     }
 
-    /// Whether the node may only run with an audit log.
-    pub(crate) fn demands_audit(self) -> bool {
+    /// Returns whether this level requires an audit log.
+    pub(crate) fn requires_audit(self) -> bool {
         self >= Self::Staging
     }
 }
 
-/// The pattern of every peer.
-const EVERYBODY: &str = "peer:*";
+/// The pattern that matches every peer.
+const ALL_PEERS: &str = "peer:*";

@@ -22,7 +22,7 @@ use super::{
 /// Defines the items that have a field or an entry for each row.
 macro_rules! settings {
     ($($(#[$doc:meta])+ $name:ident: $type:ty = $kind:ident($($argument:expr),*);)*) => {
-        /// All settings of a node, checked.
+        /// The validated settings of a node.
         #[derive(Clone, Debug, PartialEq, Eq)]
         pub struct Config {
             /// The data directory, with the identity, genesis, journal and API socket.
@@ -30,7 +30,7 @@ macro_rules! settings {
             $($(#[$doc])+ pub $name: Sourced<$type>,)*
         }
 
-        /// Settings from one source, not checked yet.
+        /// Unvalidated settings from a single source.
         #[derive(Clone, Debug, Default, PartialEq, Eq)]
         pub struct Layer {
             $(
@@ -68,101 +68,100 @@ macro_rules! settings {
 }
 
 settings! {
-    /// The kind of machine, which decides other defaults.
+    /// The kind of machine, which selects other defaults.
     profile: Profile = text("desktop", |text| {
         let reason = "is neither desktop, mobile, server nor testing";
         Defaults::named(text).map(Defaults::machine).ok_or(reason)
     });
     /// Whether to run a light node, which follows headers and proofs only.
     light: bool = text(OFF, parse::switch);
-    /// The address on which peers are accepted over TCP, if any.
+    /// The TCP listen address for peers, if any.
     listen: Option<SocketAddr> = text(default_listen(is_on(&light)), parse::address_or_off);
-    /// The first peers to connect to, each `HOST:PORT`; the node finds further ones by itself.
+    /// Bootstrap peers, each `HOST:PORT`. The node discovers further peers from these.
     peers: Vec<String> = list(parse::endpoints);
-    /// The addresses at which others can reach this node, each `HOST:PORT`; they also go into
-    /// invitations. If empty, the address of `listen` is used.
+    /// The public addresses of this node, each `HOST:PORT`, also included in invitations. Defaults
+    /// to the `listen` address.
     advertise: Vec<String> = list(parse::endpoints);
     /// The loopback address on which the API is served in addition to its Unix socket, if any.
     api: Option<SocketAddr> = optional(parse::loopback);
-    /// The address on which health and metrics are served to anybody, if any.
+    /// The address of the unauthenticated health and metrics endpoints, if any.
     monitor: Option<SocketAddr> = text(OFF, |text| parse::listener(text, DEFAULT_MONITOR));
-    /// The addresses of `monitor` at all nodes with which this one founds a network, itself included,
-    /// each `HOST:PORT`; empty if it founds none.
+    /// The `monitor` addresses of all founders of a new network, including this node, each
+    /// `HOST:PORT`. Empty unless the node is founding a network.
     found: Vec<String> = list(|items| {
         let endpoints = parse::endpoints(items)?;
         if !endpoints.is_empty() && monitor.as_ref().is_some_and(|it| it.value.is_none()) {
-            return Err(vec!["needs monitor, where this node offers its card".into()]);
+            return Err(vec!["needs monitor, which serves this node's validator card".into()]);
         }
         Ok(endpoints)
     });
-    /// The address on which the page for browsers is served, if any.
+    /// The listen address of the web page, if any.
     web: Option<SocketAddr> = text(OFF, |text| {
         if text != OFF && is_on(&light) {
-            return Err("is not possible: a page needs a full node");
+            return Err("is not supported: the web page needs a full node");
         }
         parse::listener(text, DEFAULT_WEB)
     });
-    /// Where others find that page, if that is not its address: `https://craps.example/`.
+    /// The page's public URL, such as `https://craps.example/`, if it differs from `web`.
     web_url: Option<String> = optional(|text| {
-        parse::page_url(text).ok_or("is not like https://craps.example/")
+        parse::page_url(text).ok_or("is not a URL such as https://craps.example/")
     });
-    /// Whether this node's player takes part in the chat.
+    /// Whether chat is enabled for this node's player.
     chat: bool = text("on", parse::switch);
-    /// The programs that the node runs beside itself. Only the configuration file has them.
+    /// The plugins to run. Can be set only in the configuration file.
     plugins: Vec<Plugin> = plugins(is_on(&light));
-    /// Whether the node announces itself on the local network and looks for others there.
+    /// Whether to announce this node and discover peers on the local network.
     lan: bool = text("on", parse::switch);
-    /// Whether the node connects to others over Bluetooth.
+    /// Whether to connect to peers over Bluetooth.
     bluetooth: bool = text(OFF, parse::switch);
-    /// The Bluetooth adapters to use, by the system's names; all of them if empty.
+    /// The system names of the Bluetooth adapters to use; all adapters if empty.
     adapters: Vec<String> = list(Ok);
-    /// The size of the longest Bluetooth frame in bytes; smaller for adapters that lose long
-    /// frames.
+    /// The maximum Bluetooth frame size in bytes. Lower it for adapters that drop long frames.
     frame: u16 = text("510", |text| {
         parse::number(text, 18..=510).ok_or("is not a number from 18 to 510")
     });
-    /// The most peers that the node connects to.
+    /// The maximum number of peers.
     links: usize = text("64", |text| {
         parse::number(text, 1..=512).ok_or("is not a number from 1 to 512")
     });
-    /// Whether the node exchanges the addresses of other nodes with its peers.
+    /// Whether peer address exchange is enabled.
     exchange: bool = text("on", parse::switch);
-    /// Peers that are always admitted and never banned, even if `deny` matches them: patterns of
-    /// keys and addresses.
+    /// Key and address patterns of peers that are always admitted and never banned, even if they
+    /// match `deny`.
     allow: Vec<Pattern> = list(parse::patterns);
-    /// Peers that are not admitted.
+    /// Key and address patterns of peers to reject.
     deny: Vec<Pattern> = list(parse::patterns);
-    /// How many blocks the node keeps.
+    /// The block retention policy.
     history: History = text("archive", |text| match text {
         "archive" => Ok(History::Archive),
         "full" => Ok(History::Full),
         "light" => Ok(History::Light),
         _ => Err("is neither archive, full nor light"),
     });
-    /// Where hourly backups are written, if anywhere: a directory, or `s3://BUCKET/PREFIX`.
+    /// The destination of hourly backups, if any: a directory or `s3://BUCKET/PREFIX`.
     backup: Option<String> = optional(|text| {
         if is_on(&light) {
-            return Err("is not possible: a light node has nothing to back up");
+            return Err("is not supported: a light node has nothing to back up");
         }
         Ok(text.to_owned())
     });
-    /// What is logged, in the syntax of `tracing_subscriber::EnvFilter`.
+    /// The log filter, in `tracing_subscriber::EnvFilter` syntax.
     log: String = text(DEFAULT_LOG, parse::log_filter);
-    /// How each line of the log is written.
+    /// The log output format.
     log_format: LogFormat = text("text", |text| match text {
         "text" => Ok(LogFormat::Text),
         "json" => Ok(LogFormat::Json),
         "logfmt" => Ok(LogFormat::Logfmt),
         _ => Err("is neither text, json nor logfmt"),
     });
-    /// The most open tables that this node's player may own; `None` for as many as the chain takes.
+    /// The maximum number of open tables that this node's player may own; `None` for the chain's
+    /// limit.
     max_games: Option<usize> = text(OFF, |text| parse::limit(text, 1..=usize::MAX));
-    /// How long a connection that others opened may last. They can connect again.
+    /// The maximum lifetime of an inbound connection. The peer may reconnect.
     session_timeout: Option<Duration> = text(OFF, parse::duration_or_off);
-    /// The most that all connections over TCP receive, and the most that they send, in megabits a
-    /// second.
+    /// The total TCP bandwidth limit in each direction, in megabits per second.
     max_bandwidth_mbps: Option<u32> = text(OFF, |text| parse::limit(text, 1..=100_000));
-    /// What the node demands before it starts.
+    /// The security requirements checked at startup.
     security: Security = text(Security::default().name(), |text| {
         Security::named(text).ok_or("is neither development, staging, production nor high")
     });
@@ -172,7 +171,7 @@ fn is_on(switch: &Option<Sourced<bool>>) -> bool {
     switch.as_ref().is_some_and(|it| it.value)
 }
 
-/// Nobody gains anything from dialling a light node.
+/// A light node does not listen by default, because it has nothing to serve.
 const fn default_listen(is_light: bool) -> &'static str {
     if is_light { OFF } else { DEFAULT_LISTEN }
 }

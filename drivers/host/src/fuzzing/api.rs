@@ -1,4 +1,4 @@
-//! The fuzz target `api`, for texts that come from programs and people.
+//! The fuzz target `api`: JSON and text input from clients and users.
 
 use std::fmt::Debug;
 
@@ -20,31 +20,30 @@ use serde::de::DeserializeOwned;
 /// The kinds of input, chosen by the first byte.
 const KINDS: [fn(&[u8]); 20] = [
     |bytes| request(bytes),
-    |bytes| same::<OperationRequest>(bytes),
-    |bytes| same::<InvitationRequest>(bytes),
+    |bytes| round_trip::<OperationRequest>(bytes),
+    |bytes| round_trip::<InvitationRequest>(bytes),
     |bytes| script(bytes),
     |bytes| rules(bytes),
     |bytes| text(bytes),
-    |bytes| same::<StatusView>(bytes),
-    |bytes| same::<AccountView>(bytes),
-    |bytes| same::<TableView>(bytes),
-    |bytes| same::<TransactionView>(bytes),
-    |bytes| same::<InvitationView>(bytes),
-    |bytes| same::<EventView>(bytes),
-    |bytes| same::<Failure>(bytes),
-    |bytes| same::<OddsView>(bytes),
-    |bytes| same::<HeaderView>(bytes),
+    |bytes| round_trip::<StatusView>(bytes),
+    |bytes| round_trip::<AccountView>(bytes),
+    |bytes| round_trip::<TableView>(bytes),
+    |bytes| round_trip::<TransactionView>(bytes),
+    |bytes| round_trip::<InvitationView>(bytes),
+    |bytes| round_trip::<EventView>(bytes),
+    |bytes| round_trip::<Failure>(bytes),
+    |bytes| round_trip::<OddsView>(bytes),
+    |bytes| round_trip::<HeaderView>(bytes),
     |bytes| receipt(bytes),
     |bytes| blocks(bytes),
     |bytes| chat(bytes),
-    |bytes| same::<LinesView>(bytes),
+    |bytes| round_trip::<LinesView>(bytes),
     |bytes| rotation(bytes),
 ];
 
-/// Parses an input. The first byte chooses what the rest is: the JSON of a request or answer, a
-/// hand file, house rules, a ticket or the id of an account. Checks that a parsed value stays the
-/// same when it is written and parsed again, that the operation of a request has a unique encoding,
-/// and that hands can be played.
+/// Fuzzes the API's parsers. The first byte selects the input kind: a JSON request or response, a
+/// hand file, house rules, a ticket or an account id. Checks that parsed values round-trip, that a
+/// request's operation has a unique encoding, and that hands can be played.
 pub fn api(bytes: &[u8]) {
     let Some((kind, bytes)) = bytes.split_first() else { return };
     KINDS[usize::from(*kind) % KINDS.len()](bytes);
@@ -58,7 +57,7 @@ fn read<T: Serialize + DeserializeOwned + PartialEq + Debug>(bytes: &[u8]) -> Op
     Some(value)
 }
 
-fn same<T: Serialize + DeserializeOwned + PartialEq + Debug>(bytes: &[u8]) {
+fn round_trip<T: Serialize + DeserializeOwned + PartialEq + Debug>(bytes: &[u8]) {
     read::<T>(bytes);
 }
 
@@ -71,7 +70,7 @@ fn request(bytes: &[u8]) {
     assert_eq!(decode(&encoded, encoded.len()).as_ref(), Ok(&operation));
 }
 
-/// Bytes of the longest file that is played: a hand is not faster than its steps are many.
+/// The maximum size of a hand file to play, since run time grows with the number of steps.
 const SCRIPT_BYTES: usize = 16 * 1024;
 
 fn script(bytes: &[u8]) {
@@ -94,7 +93,7 @@ fn rules(bytes: &[u8]) {
     let encoded = encode(&rules);
     assert_eq!(decode(&encoded, encoded.len()).as_ref(), Ok(&rules));
     if rules.validate().is_ok() {
-        // What a house may offer has a value.
+        // Valid rules have computable odds.
         assert!(!OddsView::all(&rules).is_empty());
     }
 }
@@ -138,7 +137,7 @@ fn blocks(bytes: &[u8]) {
     }
 }
 
-/// Every request, a file of hands, and answers.
+/// Seeds: every request, a hand file, and responses.
 pub(super) fn seeds() -> Vec<Vec<u8>> {
     let (table, round) = (1, 2);
     let bet = || "place:6".to_owned();
@@ -178,7 +177,7 @@ pub(super) fn seeds() -> Vec<Vec<u8>> {
     seeds
 }
 
-/// Hands as the documentation shows them.
+/// The example hands from the documentation.
 const SCRIPT: &[u8] = br#"{"bankroll":100,"steps":[{"do":[{"op":"bet","bet":"pass","amount":10}],"dice":[3,3]}]}
 {"do":[{"op":"bet","bet":"odds:pass","amount":25},{"op":"bet","bet":"place:8","amount":12,"working":true}],"dice":[5,3]}
 {"do":[{"op":"down","bet":"place:8"}],"dice":[4,2]}

@@ -37,7 +37,7 @@ mod tests {
     }
 
     #[test]
-    fn texts_of_the_corpus_mean_one_thing() {
+    fn api_corpus_round_trips() {
         replay("api");
     }
 

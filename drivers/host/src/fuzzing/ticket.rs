@@ -1,4 +1,4 @@
-//! The fuzz target `ticket`: the content of tickets, behind their checksum.
+//! The fuzz target `ticket`: ticket payloads with a valid checksum.
 
 use bitcraps_api::endpoint::is_endpoint;
 use bitcraps_api::ticket::{HINT_BYTES, HINTS, Invitation, Ticket, Voucher};
@@ -20,9 +20,9 @@ const CONTENT_BYTES: usize = 2_048;
 /// Fuzzes the parser of tickets. The first byte chooses the version, and the rest is the content,
 /// to which the right checksum is added.
 ///
-/// Content that is refused is reported as invalid, not as mistyped. A ticket that is accepted has
-/// one encoding, is read however it is pasted, and is refused when it is cut off. Its addresses are
-/// valid, its texts printable, and its voucher signs a valid payment.
+/// A rejected payload is reported as invalid, not as mistyped. An accepted ticket has one
+/// encoding, parses in every pasted form, and is rejected when truncated. Its addresses are valid,
+/// its strings printable, and its voucher signs a valid payment.
 pub fn ticket(bytes: &[u8]) {
     let Some((version, content)) = bytes.split_first() else { return };
     let prefix = PREFIXES[usize::from(*version) % PREFIXES.len()];

@@ -15,19 +15,19 @@ use crate::launch::LaunchError;
 use crate::observe::audit::AuditError;
 use crate::runtime::{Exit, FailureKind, StartError};
 
-/// The answer is no, or an error without a code of its own.
+/// A negative result, or an error without a specific code.
 pub const NO: u8 = 1;
 /// Invalid arguments or settings.
 pub const USAGE: u8 = 2;
-/// No node can be reached.
+/// The node is unreachable.
 pub const UNREACHABLE: u8 = 3;
 /// Refused for safety.
 pub const UNSAFE: u8 = 4;
 /// The disk is full.
 pub const DISK_FULL: u8 = 5;
-/// Reading or writing failed.
+/// An I/O error.
 pub const DISK: u8 = 6;
-/// Ended by Ctrl-C, as shells report it.
+/// Interrupted by Ctrl-C, as shells report it.
 pub const INTERRUPTED: u8 = 130;
 
 /// An invalid argument.
@@ -35,7 +35,7 @@ pub const INTERRUPTED: u8 = 130;
 #[error("{0}")]
 pub struct Usage(pub String);
 
-/// A node that failed.
+/// The error of a node that stopped because of a failure.
 #[derive(Debug, thiserror::Error)]
 #[error("the node has stopped: {reason}")]
 pub struct Stopped {
@@ -44,12 +44,12 @@ pub struct Stopped {
 }
 
 impl Stopped {
-    /// A node that halted itself for this reason.
+    /// Creates the error for a node that halted itself with `reason`.
     pub const fn halted(reason: String) -> Self {
         Self { reason, kind: FailureKind::Halted }
     }
 
-    /// Fails unless the node ended because it was told to.
+    /// Returns an error unless the node stopped on request.
     pub fn check(exit: Exit) -> Result<(), Self> {
         match exit {
             Exit::Stopped => Ok(()),
@@ -58,8 +58,7 @@ impl Stopped {
     }
 }
 
-/// Joins an error and its causes into one text. A cause that an error already quotes is not
-/// repeated.
+/// Joins an error and its causes into one message, skipping causes that it already contains.
 pub fn sentence<'a>(chain: impl Iterator<Item = &'a (dyn Error + 'static)>) -> String {
     let mut text = String::new();
     for cause in chain.map(ToString::to_string) {
@@ -72,8 +71,8 @@ pub fn sentence<'a>(chain: impl Iterator<Item = &'a (dyn Error + 'static)>) -> S
     text
 }
 
-/// The exit code for an error with its causes: [`DISK_FULL`] if that is among them, whatever the
-/// program was doing, or else that of the first one for which `code_of` knows one.
+/// Returns the exit code for an error chain: [`DISK_FULL`] if any cause is a full disk, otherwise
+/// the first code that `code_of` returns, or [`NO`].
 pub fn code<'a>(
     chain: impl Iterator<Item = &'a (dyn Error + 'static)> + Clone,
     code_of: impl FnMut(&'a (dyn Error + 'static)) -> Option<u8>,
@@ -88,7 +87,7 @@ pub fn code<'a>(
     chain.find_map(code_of).unwrap_or(NO)
 }
 
-/// The exit code for an error of this crate, or for a file that does not exist or may not be used;
+/// Returns the exit code for an error of this crate or for a missing or inaccessible file, and
 /// `None` for other errors.
 pub fn code_of(error: &(dyn Error + 'static)) -> Option<u8> {
     use io::ErrorKind::{IsADirectory, NotADirectory, NotFound, PermissionDenied};
@@ -172,7 +171,7 @@ fn start(error: &StartError) -> u8 {
     }
 }
 
-/// The exit code for an error of a backup.
+/// Returns the exit code for a backup error.
 pub fn backup(error: &BackupError) -> u8 {
     match error {
         BackupError::Io { .. } | BackupError::NotBackup { .. } | BackupError::Exists { .. } => {

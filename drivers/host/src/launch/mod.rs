@@ -1,4 +1,4 @@
-//! Starts the node of a data directory as its settings say, before any transport is connected.
+//! Starts a node from its data directory and settings, before any transport is connected.
 
 pub mod exit;
 pub mod redeem;
@@ -26,23 +26,23 @@ use crate::runtime::{Handle, Host, StartError};
 pub struct Launched {
     /// The node.
     pub host: Host,
-    /// Its data directory.
+    /// The data directory.
     pub home: DataDir,
-    /// Its network.
+    /// The genesis of the network.
     pub genesis: Genesis,
-    /// Its key.
+    /// The node's key.
     pub keypair: Keypair,
-    /// Its address.
+    /// The node's address.
     pub address: Address,
-    /// Sends events to its audit log.
+    /// The sender for audit events.
     pub auditor: Auditor,
-    /// The events for the audit log, until that is started.
+    /// Audit events queued until the audit log starts.
     pub waiting: Option<Waiting>,
-    /// Whether it votes although its journal was lost, because it was told to.
+    /// Whether the operator told the node to vote despite a lost journal.
     pub voted_without_journal: bool,
 }
 
-/// Why a node does not start.
+/// An error that prevents a node from launching.
 #[derive(Debug, thiserror::Error)]
 pub enum LaunchError {
     /// The data directory cannot be used.
@@ -57,8 +57,8 @@ pub enum LaunchError {
 }
 
 impl Launched {
-    /// Starts the node in the data directory of `config`, which must have a genesis. Blocks for a
-    /// while.
+    /// Starts the node in the data directory of `config`, which must contain a genesis. Blocks
+    /// while the journal is replayed.
     ///
     /// Creates an identity if there is none, and replaces a proof of work that is too low for the
     /// network. A sealed identity needs its `passphrase`.
@@ -70,7 +70,8 @@ impl Launched {
         Self::reporting(config, passphrase, accept_lost_journal, || {})
     }
 
-    /// Does the same, and calls `has_keys` when only the journal is left to read.
+    /// Like [`new`](Self::new), but calls `has_keys` once the keys are loaded, before journal
+    /// replay.
     pub fn reporting(
         config: &Config,
         passphrase: Option<&Passphrase>,
@@ -83,8 +84,8 @@ impl Launched {
         let (identity, _) = Identity::load_or_create(home.directory(), bits, passphrase)?;
         let is_sealed = Identity::outside(home.directory())?.is_some_and(|it| it.is_sealed);
         let security = &config.security;
-        if let Some(what) = security.value.lacks_in(is_sealed, genesis.is_insecure()).first() {
-            return Err(demands(security, what));
+        if let Some(what) = security.value.unmet_by_keys(is_sealed, genesis.is_insecure()).first() {
+            return Err(security_error(security, what));
         }
         let (address, keypair) = (identity.address(), identity.keypair.clone());
         let mut options = Options::new(home.directory(), genesis.clone(), identity);
@@ -112,7 +113,7 @@ impl Launched {
     ///
     /// # Errors
     ///
-    /// If it fails and the level of security demands a log: then stop the node.
+    /// Fails if the log cannot be started and the security level requires it. Stop the node then.
     pub fn start_audit(
         &mut self,
         handle: &Handle,
@@ -131,25 +132,25 @@ impl Launched {
         let events = (&self.auditor, waiting);
         let data_dir = self.home.directory();
         if let Err(error) = audit::start(data_dir, keypair, network, handle, events, first) {
-            if config.security.value.demands_audit() {
-                let what = format!("an audit log, and {error}; {}", audit::AUDIT_NEXT);
-                return Err(demands(&config.security, &what));
+            if config.security.value.requires_audit() {
+                let what = format!("an audit log, and {error}; {}", audit::AUDIT_ADVICE);
+                return Err(security_error(&config.security, &what));
             }
-            handle.services().fails("audit", error.to_string(), audit::AUDIT_NEXT);
+            handle.services().fails("audit", error.to_string(), audit::AUDIT_ADVICE);
         }
         Ok(())
     }
 }
 
-/// Why a node does not start at this level of security.
-fn demands(security: &Sourced<Security>, what: &str) -> LaunchError {
+/// Creates the error for an unmet security requirement.
+fn security_error(security: &Sourced<Security>, what: &str) -> LaunchError {
     let Sourced { value, source } = security;
-    StartError::Refused(format!("security: {:?} demands {what} ({source})", value.name())).into()
+    StartError::Refused(format!("security: {:?} requires {what} ({source})", value.name())).into()
 }
 
-/// Leaves the port open if the node was invited and no address is configured, so that several nodes can
-/// share a machine. [`Places`](crate::net::tcp::Places) then reuses the port of the last run if
-/// it is free.
+/// Selects an automatic port if the node was invited and `listen` is not set, so that several
+/// nodes can share a machine. [`Addresses`](crate::net::tcp::Addresses) then reuses the port of
+/// the last run if it is free.
 pub fn choose_port(config: &mut Config, data_dir: &DataDir) {
     if config.listen.source == Source::Default
         && data_dir.was_invited()
@@ -159,7 +160,7 @@ pub fn choose_port(config: &mut Config, data_dir: &DataDir) {
     }
 }
 
-/// Logs the node's notices, each with where the node was then.
+/// Logs the node's notices, each with the current view and height.
 fn log_notices(handle: &Handle, address: Address) {
     let node = address.peer.short();
     let status = handle.status();
@@ -177,67 +178,67 @@ fn log_notices(handle: &Handle, address: Address) {
 
 fn log(node: &str, view: View, height: Height, notice: &Notice) {
     /// Logs at a level, with the fields that every line has.
-    macro_rules! say {
+    macro_rules! log_at {
         ($level:ident, $($rest:tt)*) => {
             tracing::$level!(node, %view, %height, $($rest)*)
         };
     }
     match notice {
-        Notice::PeerUp { peer, link } => say!(info, peer = %peer.short(), %link, "connected"),
-        Notice::PeerDown { peer } => say!(info, peer = %peer.short(), "disconnected"),
+        Notice::PeerUp { peer, link } => log_at!(info, peer = %peer.short(), %link, "connected"),
+        Notice::PeerDown { peer } => log_at!(info, peer = %peer.short(), "disconnected"),
         Notice::Misbehaved { link, peer, fault, response } => {
             let peer = peer.map(|peer| peer.short());
-            say!(
+            log_at!(
                 warn, peer, %link, ?fault, %response,
-                "a peer broke the protocol; nothing to do, unless it is yours: then update it, or \
-                 admit it with --allow"
+                "a peer violated the protocol; no action is needed unless it is yours: then \
+                 upgrade it, or admit it with --allow"
             );
         }
         Notice::Suspicious { suspicion, peer, severity, response } => {
             let peer = peer.map(|peer| peer.short());
-            say!(
+            log_at!(
                 warn, peer, %suspicion, %severity, %response,
-                "someone behaves as attackers do; keep a peer out that goes on with --deny"
+                "suspicious peer behaviour; if it continues, block the peer with --deny"
             );
         }
         Notice::Evidence { validator, what } => {
-            say!(
+            log_at!(
                 error, %validator, what,
-                "a validator contradicted itself; if it is yours, its key runs twice: stop one"
+                "a validator equivocated; if it is yours, two nodes are using its key: stop one"
             );
         }
-        Notice::Entered { .. } => say!(trace, "entered"),
+        Notice::Entered { .. } => log_at!(trace, "entered"),
         Notice::Finalized { view: proposed, hash, time, transactions, .. } => {
             let hash = hash.short();
-            say!(debug, %proposed, hash, block_time = %time, transactions, "final");
+            log_at!(debug, %proposed, hash, block_time = %time, transactions, "final");
         }
         Notice::Done { id, height: _, table } => {
             let table = table.map(|table| table.0);
-            say!(debug, id = id.short(), table, "transaction final");
+            log_at!(debug, id = id.short(), table, "transaction final");
         }
         Notice::Failed { id, rejection } => {
-            say!(info, id = id.short(), %rejection, "transaction failed");
+            log_at!(info, id = id.short(), %rejection, "transaction failed");
         }
         Notice::Rolled { table, round, dice, view: _ } => {
-            say!(debug, table = table.0, round = round.0, %dice, "rolled");
+            log_at!(debug, table = table.0, round = round.0, %dice, "rolled");
         }
         Notice::Settled { table, round, dice } => {
-            say!(debug, table = table.0, round = round.0, %dice, "settled");
+            log_at!(debug, table = table.0, round = round.0, %dice, "settled");
         }
         Notice::RotationProposed { id, version, by, needed } => {
             let id = id.to_string();
-            say!(info, id, version, by, needed, "new network key proposed");
+            log_at!(info, id, version, by, needed, "new network key proposed");
         }
-        Notice::KeyChanged { version } => say!(info, version, "new network key"),
+        Notice::KeyChanged { version } => log_at!(info, version, "new network key"),
         Notice::LeftOut => {
-            say!(warn, "left out of the new network key; ask a member for a new ticket");
+            log_at!(warn, "excluded from the new network key; ask a member for a new ticket");
         }
         Notice::Abstains { reason } => {
-            say!(
+            log_at!(
                 warn,
                 reason,
-                "this validator does not vote; wait if it says so, and never start a copy of its \
-                 data directory"
+                "this validator is not voting; wait if the reason says so, and never start a \
+                 copy of its data directory"
             );
         }
         // The text of a chat message is private.
@@ -246,16 +247,16 @@ fn log(node: &str, view: View, height: Height, notice: &Notice) {
                 Room::Table(table) => Some(table.0),
                 Room::Peer(_) => None,
             };
-            say!(debug, table, from = line.from.short(), "chat message");
+            log_at!(debug, table, from = line.from.short(), "chat message");
         }
         Notice::Delivered { id, to } => {
-            say!(debug, id = id.short(), to = to.short(), "direct message delivered");
+            log_at!(debug, id = id.short(), to = to.short(), "direct message delivered");
         }
         Notice::Undelivered { id, to } => {
-            say!(info, id = id.short(), to = to.short(), "direct message not delivered");
+            log_at!(info, id = id.short(), to = to.short(), "direct message not delivered");
         }
         Notice::Halted { reason } => {
-            say!(error, reason, "the node has halted; keep its data directory, and report this");
+            log_at!(error, reason, "the node has halted; keep its data directory, and report this");
         }
     }
 }

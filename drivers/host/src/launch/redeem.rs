@@ -1,5 +1,5 @@
-//! Claims the chips of an invitation: the one-time key in the ticket pays its whole balance to this
-//! node's account. The first to claim them gets them.
+//! Redeems an invitation: the ticket's one-time key transfers its whole balance to this node's
+//! account. The first claim wins.
 
 use std::pin::pin;
 use std::time::Duration;
@@ -16,39 +16,39 @@ use bitcraps_store::data_dir::{DataDir, DataDirError};
 use crate::api::{self, Code, Failure, Hub, Outcome, ask};
 use crate::runtime::Handle;
 
-/// The pause between two looks at the chain.
-const PAUSE: Duration = Duration::from_millis(100);
-/// How long an attempt may take to become final before the chain is checked again.
-const ATTEMPT: Duration = Duration::from_secs(10);
+/// The interval for polling the chain.
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
+/// The timeout for an attempt to become final, after which the chain is checked again.
+const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The result of claiming the chips of an invitation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Chips {
     /// There is no invitation with chips, or they were claimed earlier.
     None,
-    /// So many chips are in the node's account.
+    /// This many chips were credited to the node's account.
     Received(u64),
-    /// They were claimed before. [`claim`] says by whom.
+    /// The chips were already claimed. [`claim`] reports by whom.
     TakenBefore,
 }
 
-/// What became of the chips of an invitation.
+/// The detailed result of claiming the chips of an invitation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Claim {
-    /// There is no invitation with chips that are still to be claimed.
+    /// There is no invitation with unclaimed chips.
     None,
-    /// So many chips are in the node's account.
+    /// This many chips were credited to the node's account.
     Received(u64),
-    /// The node's account received so many chips from this invitation before.
+    /// The node's account already received this many chips from the invitation.
     ReceivedBefore(u64),
-    /// Somebody else has claimed them before.
+    /// Another account already claimed the chips.
     TakenBefore,
-    /// They were claimed before, and this light node cannot tell by whom.
+    /// The chips were already claimed, and this light node cannot determine by whom.
     Gone,
 }
 
-/// Why the chips of an invitation cannot be claimed.
+/// An error in claiming the chips of an invitation.
 #[derive(Debug, thiserror::Error)]
 pub enum TakeError {
     /// The stored invitation cannot be read or removed.
@@ -74,8 +74,8 @@ pub async fn take_chips<S: Future<Output = ()> + Send>(
     })
 }
 
-/// Claims the chips of the invitation accepted in `data_dir` for the account `to`. Waits until the
-/// chain shows them. `sleep` is that of the async runtime. May be cancelled and called again.
+/// Claims the chips of the invitation accepted in `data_dir` for the account `to`, and waits until
+/// the transfer is final. `sleep` is the async runtime's timer. Cancel-safe.
 pub async fn claim<S: Future<Output = ()> + Send>(
     data_dir: &DataDir,
     handle: &Handle,
@@ -98,8 +98,8 @@ pub async fn claim<S: Future<Output = ()> + Send>(
     Ok(claim)
 }
 
-/// Claims the chips of `voucher` for the account `to`. Waits until the chain, as far as this node
-/// has it, shows them. May be cancelled and called again.
+/// Claims the chips of `voucher` for the account `to`, and waits until this node sees the transfer
+/// finalized. Cancel-safe.
 async fn redeem<S: Future<Output = ()> + Send>(
     handle: &Handle,
     hub: &Hub,
@@ -109,12 +109,12 @@ async fn redeem<S: Future<Output = ()> + Send>(
 ) -> Result<Claim, Failure> {
     let from = voucher.address();
     loop {
-        let (height, account) = match look(handle, from.peer).await {
+        let (height, account) = match latest_account(handle, from.peer).await {
             Ok((height, Some(account))) => (height, account),
-            // Nobody can prove anything to a light node yet.
+            // A light node has no peer to request proofs from yet.
             Err(failure) if failure.code != Code::Busy => return Err(failure),
             Ok((_, None)) | Err(_) => {
-                sleep(PAUSE).await;
+                sleep(POLL_INTERVAL).await;
                 continue;
             }
         };
@@ -130,29 +130,33 @@ async fn redeem<S: Future<Output = ()> + Send>(
         let id = match ask::submit(handle, Command::Submit(signed.signed().clone())).await {
             Ok(id) => id,
             Err(failure) if failure.code == Code::Busy || failure.code == Code::Refused => {
-                // An earlier attempt may still be waiting, which the chain will show.
+                // An earlier attempt may still be pending; the next poll shows that.
                 tracing::debug!(%failure, "the invitation's chips are not claimed yet");
-                sleep(PAUSE).await;
+                sleep(POLL_INTERVAL).await;
                 continue;
             }
             Err(failure) => return Err(failure),
         };
         hub.expect(id, None);
-        if let Outcome::Final { .. } = hub.settled(id, pin!(sleep(ATTEMPT))).await {
+        if let Outcome::Final { .. } = hub.settled(id, pin!(sleep(ATTEMPT_TIMEOUT))).await {
             return Ok(Claim::Received(account.balance.0));
         }
     }
 }
 
-/// The newest height that this node knows, and an account there.
-async fn look(handle: &Handle, peer: PeerId) -> Result<(Height, Option<Account>), Failure> {
+/// Returns the node's latest height and the account of `peer` at that height.
+async fn latest_account(
+    handle: &Handle,
+    peer: PeerId,
+) -> Result<(Height, Option<Account>), Failure> {
     if handle.status().light {
         return api::proved_account(handle, peer).await;
     }
     ask::query(handle, move |node| (node.status().height, node.state().account(&peer))).await
 }
 
-/// Whom the one-time key `from` has paid, and how much. `None` if this node does not keep the block.
+/// Returns the payee and amount of the transfer from the one-time key `from`, or `None` if this
+/// node does not store the block.
 async fn payment_from(handle: &Handle, from: PeerId) -> Result<Option<(PeerId, u64)>, Failure> {
     let mut next = Height(1);
     loop {

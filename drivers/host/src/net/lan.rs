@@ -1,9 +1,9 @@
 //! Finds other nodes on the local network, and announces this one, by multicast DNS service
 //! discovery (RFC 6762, RFC 6763) with the service name `_bitcraps._tcp`.
 //!
-//! An announcement is only a hint, because anybody on the local network can make any number of
-//! them. It takes a place in a bounded list and may cause a dial; the handshake then verifies who
-//! answers.
+//! Announcements are unauthenticated hints: anyone on the local network can send any number of
+//! them. They fill a bounded list and may trigger a dial; the handshake then authenticates the
+//! peer.
 
 use std::collections::BTreeMap;
 use std::net::{IpAddr, SocketAddr};
@@ -29,25 +29,25 @@ const TABLES: &str = "tables";
 /// The prefix of the properties with the names of tables, followed by the table's number.
 const TABLE: &str = "table-";
 
-/// The most announcements that are remembered. Further ones are ignored.
-const MOST_FOUND: usize = 64;
-/// The most addresses of one announcement that are used.
-const MOST_ADDRESSES: usize = 4;
-/// The most tables that are announced by name.
-const MOST_TABLES: usize = 8;
-/// How often a node checks whether its announced tables are up to date.
-const TABLES_EVERY: Duration = Duration::from_secs(5);
-/// The shortest time after which the same address is suggested to the node again.
-const AGAIN_AFTER: Duration = Duration::from_secs(30);
+/// The maximum number of announcements to remember. Further ones are ignored.
+const MAX_FOUND: usize = 64;
+/// The maximum number of addresses used from one announcement.
+const MAX_ADDRESSES: usize = 4;
+/// The maximum number of tables announced by name.
+const MAX_TABLES: usize = 8;
+/// The interval for refreshing the announced tables.
+const REFRESH_INTERVAL: Duration = Duration::from_secs(5);
+/// The minimum interval between two suggestions of the same address.
+const SUGGEST_INTERVAL: Duration = Duration::from_secs(30);
 
-/// Announces a node and suggests others to it, until dropped.
+/// Announces a node and reports discovered peers to it, until dropped.
 pub struct Lan {
     daemon: ServiceDaemon,
     /// Dropping it ends the announcements.
     _announces: mpsc::Sender<()>,
 }
 
-/// What a node announces.
+/// The content of a node's announcement.
 struct Announcement {
     network: String,
     name: String,
@@ -58,13 +58,13 @@ struct Announcement {
 /// The tables that are open in a network.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Tables {
-    /// Their number.
+    /// The number of open tables.
     pub open: u32,
-    /// Numbers and names of the first eight.
+    /// The ids and names of the first eight.
     pub named: Vec<(u32, String)>,
 }
 
-/// A node that announces itself.
+/// A node discovered on the local network.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Found {
     /// Its network's id in hexadecimal.
@@ -79,18 +79,18 @@ pub struct Found {
     pub addresses: Vec<SocketAddr>,
 }
 
-/// Multicast DNS cannot be used.
+/// A multicast DNS error.
 #[derive(Debug, thiserror::Error)]
 #[error("cannot search the local network: {0}")]
 pub struct LanError(#[from] mdns_sd::Error);
 
-/// What to do if others on the local network cannot find this node.
-const LAN_NEXT: &str = "others find it by `--peers` and tickets; restart it once the network is up, or \
-                        set `lan = false`";
+/// The advice for a failure of local discovery.
+const LAN_ADVICE: &str = "peers can still connect with `--peers` and tickets; restart the node \
+    once the network is up, or set `lan = false`";
 
 impl Lan {
-    /// Starts discovery for the node behind `handle`, which accepts connections at `listens_on`.
-    /// Returns `None` if it is switched off, if others could not connect anyway, or if it fails.
+    /// Starts discovery for the node behind `handle`, which listens on `listens_on`. Returns
+    /// `None` if discovery is disabled, the address is a loopback address, or startup fails.
     pub fn join(config: &Config, handle: &Handle, listens_on: SocketAddr) -> Option<Self> {
         if !config.lan.value || listens_on.ip().is_loopback() {
             return None;
@@ -105,12 +105,12 @@ impl Lan {
         let lan = Self::start(announcement, handle);
         match &lan {
             Ok(_) => handle.services().works("lan"),
-            Err(error) => handle.services().fails("lan", error.to_string(), LAN_NEXT),
+            Err(error) => handle.services().fails("lan", error.to_string(), LAN_ADVICE),
         }
         lan.ok()
     }
 
-    /// Announces the node where it listens, and suggests other nodes of its network to it.
+    /// Announces the listen address, and reports discovered peers of the same network to the node.
     fn start(announcement: Announcement, handle: &Handle) -> Result<Self, LanError> {
         let daemon = ServiceDaemon::new()?;
         let announced = Tables::default();
@@ -120,9 +120,9 @@ impl Lan {
         let links = handle.links();
         // Ends when the daemon closes the channel.
         thread::spawn(move || suggest(&found, &network, &own, &links));
-        let (announces, over) = mpsc::channel();
+        let (announces, stop) = mpsc::channel();
         let (announcing, handle) = (daemon.clone(), handle.clone());
-        thread::spawn(move || keep_announcing(&announcing, &announcement, &handle, &over));
+        thread::spawn(move || keep_announcing(&announcing, &announcement, &handle, &stop));
         Ok(Self { daemon, _announces: announces })
     }
 }
@@ -148,8 +148,8 @@ impl Announcement {
     }
 }
 
-/// The addresses of this machine at which a socket can be reached that listens on all those of the
-/// kind of `ip`. One on `::` takes connections over IPv4 as well.
+/// Returns the interfaces on which a wildcard socket of the family of `ip` is reachable. A socket
+/// on `::` also accepts IPv4.
 const fn addresses(ip: IpAddr) -> IfKind {
     match ip {
         IpAddr::V4(_) => IfKind::IPv4,
@@ -161,7 +161,7 @@ impl Tables {
     /// The open tables in the state of `node`.
     pub fn of(node: &Node) -> Self {
         let open = node.state().tables();
-        let named = open.take(MOST_TABLES).map(|(id, entry)| (id.0, entry.name.to_string()));
+        let named = open.take(MAX_TABLES).map(|(id, entry)| (id.0, entry.name.to_string()));
         let named = named.collect();
         Self { open: node.state().tables().count().try_into().unwrap_or(u32::MAX), named }
     }
@@ -174,22 +174,22 @@ impl Drop for Lan {
     }
 }
 
-/// Updates the announcement whenever the open tables have changed, until `over` is closed.
+/// Updates the announcement whenever the open tables have changed, until `stop` is closed.
 fn keep_announcing(
     daemon: &ServiceDaemon,
     announcement: &Announcement,
     handle: &Handle,
-    over: &mpsc::Receiver<()>,
+    stop: &mpsc::Receiver<()>,
 ) {
     let mut announced = Tables::default();
-    while let Err(mpsc::RecvTimeoutError::Timeout) = over.recv_timeout(TABLES_EVERY) {
-        let (teller, told) = mpsc::channel();
-        handle.query(move |node| drop(teller.send(Tables::of(node))));
-        let Ok(tables) = told.recv_timeout(TABLES_EVERY) else { continue };
+    while let Err(mpsc::RecvTimeoutError::Timeout) = stop.recv_timeout(REFRESH_INTERVAL) {
+        let (sender, receiver) = mpsc::channel();
+        handle.query(move |node| drop(sender.send(Tables::of(node))));
+        let Ok(tables) = receiver.recv_timeout(REFRESH_INTERVAL) else { continue };
         if tables == announced {
             continue;
         }
-        // If it fails, the next round tries again.
+        // A failure is retried in the next iteration.
         if announcement.service(&tables).and_then(|service| daemon.register(service)).is_ok() {
             announced = tables;
         }
@@ -198,23 +198,23 @@ fn keep_announcing(
 
 /// Suggests the addresses of other nodes of the network to the node.
 fn suggest(found: &Receiver<ServiceEvent>, network: &str, own: &str, links: &Links) {
-    let mut told: BTreeMap<SocketAddr, Instant> = BTreeMap::new();
+    let mut suggested: BTreeMap<SocketAddr, Instant> = BTreeMap::new();
     while let Ok(event) = found.recv() {
         let Some(other) = resolved(event) else { continue };
         if other.network != network || other.node == own {
             continue;
         }
         let now = Instant::now();
-        told.retain(|_, at| now.duration_since(*at) < AGAIN_AFTER);
+        suggested.retain(|_, at| now.duration_since(*at) < SUGGEST_INTERVAL);
         for address in other.addresses {
-            if told.len() < MOST_FOUND && told.insert(address, now).is_none() {
+            if suggested.len() < MAX_FOUND && suggested.insert(address, now).is_none() {
                 links.discovered(endpoint_of(&address.to_string()));
             }
         }
     }
 }
 
-/// Collects announcements for the time `span`. Blocks.
+/// Collects announcements, blocking for `span`.
 ///
 /// # Errors
 ///
@@ -226,7 +226,7 @@ pub fn look_around(span: Duration) -> Result<Vec<Found>, LanError> {
     let mut found = BTreeMap::new();
     while let Ok(event) = announced.recv_deadline(end) {
         if let Some(one) = resolved(event)
-            && (found.len() < MOST_FOUND || found.contains_key(&one.node))
+            && (found.len() < MAX_FOUND || found.contains_key(&one.node))
         {
             found.insert(one.node.clone(), one);
         }
@@ -255,12 +255,12 @@ fn read(service: &ResolvedService) -> Option<Found> {
         .map(|ip| SocketAddr::new(ip, service.get_port()))
         .collect();
     addresses.sort();
-    addresses.truncate(MOST_ADDRESSES);
+    addresses.truncate(MAX_ADDRESSES);
     let named = service.get_properties().iter().filter_map(|property| {
         let id = property.key().strip_prefix(TABLE)?.parse().ok()?;
         Some((id, text(property.key())?.to_owned()))
     });
-    let mut named: Vec<_> = named.take(MOST_TABLES).collect();
+    let mut named: Vec<_> = named.take(MAX_TABLES).collect();
     named.sort();
     let open = text(TABLES).and_then(|count| count.parse().ok()).unwrap_or(0);
     let found = Found {
@@ -270,8 +270,8 @@ fn read(service: &ResolvedService) -> Option<Found> {
         tables: Tables { open, named },
         addresses,
     };
-    let sound = is_printable(node) && !found.addresses.is_empty() && service.get_port() != 0;
-    sound.then_some(found)
+    let is_valid = is_printable(node) && !found.addresses.is_empty() && service.get_port() != 0;
+    is_valid.then_some(found)
 }
 
 /// Whether it is safe to print on a terminal.
@@ -341,7 +341,7 @@ mod tests {
     }
 
     #[test]
-    fn announcements_that_make_no_sense_are_not() {
+    fn invalid_announcements_are_ignored() {
         let properties = [(NETWORK, "00ff"), (NAME, "friends")];
         assert_eq!(read(&service("abcd", "192.0.2.1", 7711, &properties[..1])), None);
         assert_eq!(read(&service("abcd", "127.0.0.1", 7711, &properties)), None);

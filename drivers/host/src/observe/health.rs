@@ -1,5 +1,5 @@
-//! Whether a node is well, for supervisors that restart it and balancers that send it players. All of
-//! it may be public: it tells no secret, and changes nothing.
+//! Health checks for supervisors and load balancers. They are read-only and reveal no secrets, so
+//! they may be public.
 
 use std::time::Duration;
 
@@ -8,25 +8,25 @@ use serde::{Deserialize, Serialize};
 use crate::runtime::Handle;
 use crate::sys::clock::unix_ms;
 
-/// How long the node's thread may be busy with one thing, such as a snapshot, before it counts as
+/// The time for which the node's thread may block, for example on a snapshot, before it counts as
 /// stuck.
-const STUCK: Duration = Duration::from_secs(60);
-/// How old the newest final block of a node may be that is caught up. A quiet network makes one every
-/// ten seconds, and a change of leader takes less than that.
-const BEHIND: Duration = Duration::from_secs(60);
+const STALL_TIMEOUT: Duration = Duration::from_secs(60);
+/// The maximum age of the latest final block of a synced node. An idle network finalizes a block
+/// every ten seconds, and a leader change takes less than that.
+const MAX_BLOCK_AGE: Duration = Duration::from_secs(60);
 
-/// What a supervisor asks.
+/// A kind of health probe.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Probe {
-    /// Whether a restart would not help.
+    /// Liveness: fails only if a restart may help.
     Live,
-    /// Whether it is caught up, so that players can use it.
+    /// Readiness: the node is synced and can serve players.
     Ready,
-    /// Whether its start is over.
+    /// Startup has completed.
     Startup,
 }
 
-/// The answer to a [`Probe`].
+/// The result of a [`Probe`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HealthView {
     /// Whether all checks have passed.
@@ -35,25 +35,25 @@ pub struct HealthView {
     pub checks: Vec<CheckView>,
 }
 
-/// One check.
+/// The result of one health check.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CheckView {
-    /// What was checked, such as `node` or `blocks`.
+    /// The name of the check, such as `node` or `blocks`.
     pub name: String,
     /// Whether it has passed.
     pub ok: bool,
-    /// What was found.
+    /// A description of the observed state.
     pub state: String,
-    /// Since when it fails, if it does and this is known, in Unix milliseconds.
+    /// The start of the failure in Unix milliseconds, if known.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub since_ms: Option<u64>,
-    /// What to do, if it fails.
+    /// The suggested fix, if the check failed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub next: Option<String>,
 }
 
 impl Probe {
-    /// The probe that is called so in paths and commands.
+    /// Looks up a probe by its name in URL paths and commands.
     pub fn named(name: &str) -> Option<Self> {
         match name {
             "live" => Some(Self::Live),
@@ -63,18 +63,18 @@ impl Probe {
         }
     }
 
-    /// Examines the node behind `handle`, or one that is still starting.
+    /// Runs the probe on the node behind `handle`; `None` means that the node is still starting.
     pub fn examine(self, handle: Option<&Handle>) -> HealthView {
         self.examine_at(handle, "starting")
     }
 
-    /// The same with a name for what a node does that has no handle yet.
+    /// Like [`examine`](Self::examine), with `begins` as the state of a node without a handle.
     pub(crate) fn examine_at(self, handle: Option<&Handle>, begins: &str) -> HealthView {
         let checks = match (self, handle) {
             (Self::Live, None) => vec![CheckView::passed("node", begins)],
             (Self::Ready | Self::Startup, None) => {
-                let next = "wait: a long journal takes minutes to read. `bitcraps store snapshot` \
-                            shortens the next start";
+                let next = "wait: replaying a long journal takes minutes. `bitcraps store \
+                    snapshot` shortens the next start";
                 vec![CheckView::failed("node", begins.into(), None, next)]
             }
             (Self::Startup, Some(_)) => vec![CheckView::passed("node", "started")],
@@ -86,38 +86,39 @@ impl Probe {
 }
 
 impl CheckView {
-    /// All is well with this, which is in this state.
+    /// Creates a passed check.
     pub fn passed(name: &str, state: &str) -> Self {
         Self { name: name.into(), ok: true, state: state.into(), since_ms: None, next: None }
     }
 
-    /// This is wrong since then, and that is what to do about it.
+    /// Creates a check that has failed since `since_ms`, with the suggested fix `next`.
     pub fn failed(name: &str, state: String, since_ms: Option<u64>, next: &str) -> Self {
         Self { name: name.into(), ok: false, state, since_ms, next: Some(next.into()) }
     }
 }
 
-/// Whether the node's thread runs.
+/// Checks that the node's thread is running.
 fn node(handle: &Handle) -> CheckView {
-    let silence = handle.silence();
-    let since = unix_ms().saturating_sub(silence.as_millis().try_into().unwrap_or(u64::MAX));
+    let since_heartbeat = handle.since_heartbeat();
+    let since =
+        unix_ms().saturating_sub(since_heartbeat.as_millis().try_into().unwrap_or(u64::MAX));
     if handle.has_stopped() {
         return CheckView::failed("node", "stopped".into(), Some(since), "start it again");
     }
-    if silence < STUCK {
+    if since_heartbeat < STALL_TIMEOUT {
         return CheckView::passed("node", "running");
     }
-    let next = "restart it, and check the disk: it may wait for a write";
+    let next = "restart it, and check the disk: it may be blocked on a write";
     CheckView::failed("node", "stuck".into(), Some(since), next)
 }
 
-/// Whether the node is caught up. A relay follows no blocks: it needs neighbours.
+/// Checks that the node is synced. A relay follows no blocks, so it only needs a peer.
 fn blocks(handle: &Handle) -> CheckView {
     let status = handle.status();
     if status.relay.is_some() {
         return match status.peers.len() {
             0 => {
-                let next = "`bitcraps status` names the peers that cannot be reached, and why";
+                let next = "`bitcraps status` lists the unreachable peers and the reasons";
                 CheckView::failed("blocks", "no peer is connected".into(), None, next)
             }
             _ => CheckView::passed("blocks", "relaying"),
@@ -128,7 +129,7 @@ fn blocks(handle: &Handle) -> CheckView {
 
 fn age(height: u64, made_ms: u64, now_ms: u64, waiting_for: &str) -> CheckView {
     let age = Duration::from_millis(now_ms.saturating_sub(made_ms));
-    if height > 0 && age < BEHIND {
+    if height > 0 && age < MAX_BLOCK_AGE {
         return CheckView::passed("blocks", &format!("caught up at block {height}"));
     }
     let mut state = match height {
@@ -138,8 +139,8 @@ fn age(height: u64, made_ms: u64, now_ms: u64, waiting_for: &str) -> CheckView {
     if !waiting_for.is_empty() {
         state = format!("{state}; {waiting_for}");
     }
-    let next = "wait if the height in `bitcraps status` grows; otherwise it names whom the network \
-                misses. Check this machine's clock, too";
+    let next = "wait if the height in `bitcraps status` is increasing; otherwise it lists the \
+        missing validators. Also check this machine's clock";
     let since = (height > 0).then_some(made_ms);
     CheckView::failed("blocks", state, since, next)
 }

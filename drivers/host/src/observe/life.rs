@@ -7,21 +7,21 @@ use crate::runtime::Handle;
 use crate::runtime::life::Step;
 
 impl Handle {
-    /// Where the node is in its life, and what does not work.
+    /// Returns the node's lifecycle state and the reasons for any degradation.
     pub fn life(&self) -> LifeView {
         let step = self.phase().step();
         let state = match step {
             Step::Stopping => LifeState::Stopping,
             Step::Stopped => LifeState::Stopped,
             Step::Failed(reason) => {
-                let next = "look at the exit code and the last line of the log".into();
+                let next = "check the exit code and the last line of the log".into();
                 let reason = ReasonView::new("node".into(), reason, next, None);
                 return LifeView::new(LifeState::Error, vec![reason]);
             }
             Step::Running => {
                 let reasons = self.troubles();
-                let is_well = reasons.is_empty();
-                let state = if is_well { LifeState::Running } else { LifeState::Degraded };
+                let is_healthy = reasons.is_empty();
+                let state = if is_healthy { LifeState::Running } else { LifeState::Degraded };
                 return LifeView::new(state, reasons);
             }
         };

@@ -4,14 +4,14 @@ use super::health::Probe;
 use crate::runtime::Handle;
 
 impl Handle {
-    /// What the node measures, in the OpenMetrics format:
-    /// <https://prometheus.io/docs/specs/om/open_metrics_spec>.
+    /// Returns the node's metrics in the
+    /// [OpenMetrics](https://prometheus.io/docs/specs/om/open_metrics_spec) text format.
     pub fn metrics(&self) -> String {
         self.registry().text(self, services(self))
     }
 }
 
-/// The parts of the node, and whether each works.
+/// Returns the name and health of each check and service.
 fn services(handle: &Handle) -> Vec<(String, bool)> {
     let checks = Probe::Ready.examine(Some(handle)).checks.into_iter();
     let own = handle.services().all().into_iter();

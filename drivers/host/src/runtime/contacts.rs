@@ -1,5 +1,5 @@
-//! Whom this node cannot reach, why, and since when. Only people and logs read this: the node itself
-//! decides whom to dial, and needs no reasons.
+//! Tracks unreachable peers and the reasons, for the status and the log. The node does not use
+//! this to decide whom to dial.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -12,21 +12,21 @@ use crate::runtime::endpoint::peer_of;
 use crate::sys::clock::unix_ms;
 use crate::sys::sync::{Mutex, lock};
 
-/// The most endpoints whose trouble is remembered. Only peers that this machine's settings, tickets
-/// and local network name are.
-const WANTED: usize = 64;
+/// The maximum number of tracked endpoints. Only peers from the settings, tickets and local
+/// discovery are tracked.
+const MAX_ENDPOINTS: usize = 64;
 
-/// How long a peer must have been unreachable before the log says so: nodes that are started
-/// together find one another within that time.
-const PATIENCE: Duration = Duration::from_secs(2);
+/// The time for which a peer must be unreachable before a warning. Nodes that start together
+/// connect within it.
+const WARN_AFTER: Duration = Duration::from_secs(2);
 
-/// What is known of the peers that this node should reach.
+/// The reachability of suggested peers and of validators.
 #[derive(Debug, Default)]
 pub(crate) struct Contacts(Mutex<Known>);
 
 #[derive(Debug, Default)]
 struct Known {
-    /// The endpoints that were suggested to the node, and what is wrong with each.
+    /// The endpoints suggested to the node, each with its current failure.
     wanted: BTreeMap<Endpoint, Option<Trouble>>,
     validators: Vec<PeerId>,
     /// When each validator was last connected, in Unix milliseconds.
@@ -44,42 +44,42 @@ struct Trouble {
 /// A peer that cannot be reached.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Unreachable {
-    /// Its address.
+    /// The peer's address.
     pub endpoint: String,
-    /// Why, in a few words.
+    /// A short description of the failure.
     pub reason: String,
-    /// Since when, in Unix milliseconds.
+    /// The time of the first failure, in Unix milliseconds.
     pub since_ms: u64,
 }
 
-/// A validator to which there is no connection, not even through others.
+/// A validator that is reachable neither directly nor through a relay.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Away {
-    /// Its index.
+    /// The validator's index.
     pub validator: u16,
-    /// Its key.
+    /// The validator's key.
     pub peer: PeerId,
     /// When it was last connected, in Unix milliseconds, or else when this node started.
     pub since_ms: u64,
 }
 
 impl Contacts {
-    /// Begins to watch for these validators.
+    /// Starts tracking these validators.
     pub(crate) fn watch(&self, validators: Vec<PeerId>) {
         let mut known = lock(&self.0);
         known.validators = validators;
         known.started_ms = unix_ms();
     }
 
-    /// Notes an endpoint that the node should reach.
+    /// Starts tracking an endpoint.
     pub(crate) fn want(&self, endpoint: &Endpoint) {
         let mut known = lock(&self.0);
-        if known.wanted.len() < WANTED && !known.wanted.contains_key(endpoint) {
+        if known.wanted.len() < MAX_ENDPOINTS && !known.wanted.contains_key(endpoint) {
             known.wanted.insert(endpoint.clone(), None);
         }
     }
 
-    /// Notes that an endpoint cannot be reached. The log names it once, until it was reached again.
+    /// Records a connection failure. Warns once per outage.
     pub(crate) fn fails(&self, endpoint: &Endpoint, reason: &str) {
         let mut known = lock(&self.0);
         let Some(trouble) = known.wanted.get_mut(endpoint) else { return };
@@ -90,22 +90,25 @@ impl Contacts {
             is_logged: false,
         });
         reason.clone_into(&mut trouble.reason);
-        let lasts = Duration::from_millis(now.saturating_sub(trouble.since_ms)) >= PATIENCE;
+        let lasts = Duration::from_millis(now.saturating_sub(trouble.since_ms)) >= WARN_AFTER;
         if !lasts || std::mem::replace(&mut trouble.is_logged, true) {
             return;
         }
         drop(known);
-        tracing::warn!(peer = %peer_of(endpoint), reason, "cannot reach a peer; still trying. Check its address, and whether it runs");
+        tracing::warn!(
+            peer = %peer_of(endpoint), reason,
+            "cannot reach a peer; retrying. Check its address and that it is running"
+        );
     }
 
-    /// Notes that an endpoint was reached, or that nobody else is there.
+    /// Clears the failure of an endpoint that was reached or is this node itself.
     pub(crate) fn reaches(&self, endpoint: &Endpoint) {
         if let Some(trouble) = lock(&self.0).wanted.get_mut(endpoint) {
             *trouble = None;
         }
     }
 
-    /// Notes which validators are connected.
+    /// Records which validators are connected.
     pub(crate) fn see(&self, status: &Status) {
         let now = unix_ms();
         let mut known = lock(&self.0);
@@ -140,23 +143,23 @@ impl Contacts {
     }
 }
 
-/// The validators to which there is a connection, perhaps through others.
+/// Returns the validators connected directly or through a relay.
 fn present(status: &Status) -> impl Iterator<Item = u16> {
     let linked = status.peers.iter().filter_map(|peer| peer.validator);
     linked.chain(status.relayed.iter().map(|peer| peer.validator))
 }
 
-/// Why a link that this node opened ended before the other side had proved who it is; `None` if the
-/// endpoint itself is in order. `closed` is the node's reason, if it closed the link.
+/// Describes why an outbound link ended during the handshake, or returns `None` if the endpoint is
+/// not at fault. `closed` is the node's reason, if it closed the link.
 pub(crate) const fn refusal(closed: Option<CloseReason>) -> Option<&'static str> {
     Some(match closed {
         None => {
-            "it closes the connection: it may belong to another network, be full, or refuse this \
+            "it closed the connection: it may belong to another network, be full, or deny this \
              node"
         }
         Some(CloseReason::Fault(Fault::WrongNetwork)) => "it belongs to another network",
-        Some(CloseReason::Fault(_)) => "it is no node that this one understands",
-        Some(CloseReason::TimedOut) => "it accepts connections, but does not answer",
+        Some(CloseReason::Fault(_)) => "it is not a compatible BitCraps node",
+        Some(CloseReason::TimedOut) => "it accepts connections, but the handshake timed out",
         Some(CloseReason::Banned) => "it is banned or on the deny list",
         Some(CloseReason::Duplicate | CloseReason::Oneself | CloseReason::Full) => return None,
     })

@@ -1,7 +1,7 @@
-//! Keeps what the node knows of the faults of others, so that points and bans survive a restart.
+//! Persists peer penalties, so that scores and bans survive a restart.
 //!
-//! The file begins with the time at which it was written, in Unix milliseconds, because bans end
-//! while the node is down as well. The rest is the node's own encoding.
+//! The file starts with its write time in Unix milliseconds, because bans also expire while the
+//! node is down. The rest is the node's own encoding.
 
 use std::path::Path;
 use std::time::Duration;
@@ -10,58 +10,58 @@ use bitcraps_protocol::time::Time;
 use bytes::Bytes;
 
 use crate::runtime::machine::Machine;
-use crate::runtime::trail::Trail;
+use crate::runtime::trail::StateFile;
 use crate::sys::clock::unix_ms;
 
-/// The file, and whether there is something new.
+/// The penalties file and its dirty flag.
 pub(crate) struct Faults {
-    file: Trail,
+    file: StateFile,
     has_changed: bool,
 }
 
 impl Faults {
-    /// Reminds `machine` of what the last run knew.
-    pub(crate) fn recalled(data_dir: &Path, machine: &mut Machine, now: Time) -> Self {
-        let file = Trail::of_faults(data_dir);
+    /// Restores the penalties of the last run into `machine`.
+    pub(crate) fn restore(data_dir: &Path, machine: &mut Machine, now: Time) -> Self {
+        let file = StateFile::of_faults(data_dir);
         if let Some(bytes) = file.read() {
             let read = bytes.split_first_chunk().map(|(written, faults)| {
-                // A clock that was set back has not moved.
+                // If the clock was set back, no time has elapsed.
                 let elapsed = unix_ms().saturating_sub(u64::from_le_bytes(*written));
                 machine.recall_faults(now, faults, Duration::from_millis(elapsed))
             });
             if !matches!(read, Some(Ok(()))) {
                 tracing::warn!(
-                    "the file `faults` is damaged: earlier bans are forgotten; nothing to do"
+                    "the file `faults` is damaged, so earlier bans are lost; no action is needed"
                 );
             }
         }
         Self { file, has_changed: false }
     }
 
-    /// Somebody was blamed.
-    pub(crate) fn note(&mut self) {
+    /// Marks the penalties as changed.
+    pub(crate) fn mark_changed(&mut self) {
         self.has_changed = true;
     }
 
-    /// Writes what has changed, at most once a minute.
+    /// Writes pending changes, at most once a minute.
     pub(crate) fn write_if_due(&mut self, machine: &Machine, now: Time) {
         if self.has_changed && self.file.is_due(now) {
-            self.keep(machine);
+            self.stage(machine);
             self.file.write_if_due(now);
         }
     }
 
-    /// Writes what has changed.
+    /// Writes pending changes.
     pub(crate) fn write(&mut self, machine: &Machine) {
         if self.has_changed {
-            self.keep(machine);
+            self.stage(machine);
             self.file.write();
         }
     }
 
-    fn keep(&mut self, machine: &Machine) {
+    fn stage(&mut self, machine: &Machine) {
         let written = unix_ms().to_le_bytes();
-        self.file.keep(Bytes::from([&written[..], &machine.faults()].concat()));
+        self.file.set(Bytes::from([&written[..], &machine.faults()].concat()));
         self.has_changed = false;
     }
 }

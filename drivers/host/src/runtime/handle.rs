@@ -19,17 +19,18 @@ use crate::runtime::services::Services;
 use crate::runtime::status::StatusCell;
 use crate::sys::sync::{Arc, StdArc};
 
-/// The most blocks in one page. Reading them takes a few milliseconds of the node's thread.
+/// The maximum number of blocks in a page. Reading them blocks the node's thread for a few
+/// milliseconds.
 pub const PAGE_BLOCKS: u64 = 64;
 
-/// Bytes of headers and bodies after which a page ends.
+/// The size of headers and bodies in bytes after which a page ends.
 pub const PAGE_BYTES: usize = 2 << 20;
 
-/// Talks to a running node. Cheap to clone, usable from any thread, never blocks.
+/// A handle to a running node. Cheap to clone, thread-safe and non-blocking.
 ///
-/// Closures run on the node's thread, in the order of the calls, and must not block. They are
-/// dropped without being called if the node has stopped, if too many requests are waiting, or if
-/// this kind of node cannot answer.
+/// Closures run on the node's thread in call order, and must not block. They are dropped uncalled
+/// if the node has stopped, the request queue is full, or this kind of node does not support the
+/// request.
 #[derive(Clone)]
 pub struct Handle {
     inbox: Arc<Shared>,
@@ -47,13 +48,14 @@ impl Handle {
         Self { history, ..self }
     }
 
-    /// What final blocks did; only a full node keeps that.
+    /// Returns the history index, which only a full node has.
     pub(crate) fn history(&self) -> Option<StdArc<History>> {
         self.history.clone()
     }
 
-    /// Submits `command`. `reply` gets its id, or the reason for a refusal. A light node drops it if
-    /// nobody proves what the command needs; [`submit_light`](Self::submit_light) tells that, too.
+    /// Submits `command` and calls `reply` with its id or the refusal. A light node drops `reply`
+    /// if no peer supplies the required proof; [`submit_light`](Self::submit_light) reports that
+    /// case too.
     pub fn submit(
         &self,
         command: Command,
@@ -62,8 +64,8 @@ impl Handle {
         self.request(Input::Submit(Box::new(command), Box::new(reply)));
     }
 
-    /// Submits `command` to a light node. `reply` gets its id once a neighbour has taken it, or the
-    /// reason why none has. Only a light node answers.
+    /// Submits `command` to a light node. Calls `reply` with its id once a peer has accepted it,
+    /// or with the error. Light nodes only.
     pub fn submit_light(
         &self,
         command: Command,
@@ -72,18 +74,18 @@ impl Handle {
         self.request(Input::SubmitLight(Box::new(command), Box::new(reply)));
     }
 
-    /// Calls `question` with the node, if it is a light one.
+    /// Calls `question` with the node. Light nodes only.
     pub fn query_light(&self, question: impl FnOnce(&LightNode) + Send + 'static) {
         self.request(Input::QueryLight(Box::new(question)));
     }
 
-    /// Calls `question` with the node. Only a full node can answer.
+    /// Calls `question` with the node. Full nodes only.
     pub fn query(&self, question: impl FnOnce(&Node) + Send + 'static) {
         self.request(Input::Query(Box::new(question)));
     }
 
-    /// Reads up to [`PAGE_BLOCKS`] records of final blocks, from the first
-    /// one at or above `from`. Only a full node can answer.
+    /// Reads up to [`PAGE_BLOCKS`] records of final blocks, starting with the first at or above
+    /// `from`. Full nodes only.
     pub fn blocks(
         &self,
         from: Height,
@@ -92,8 +94,8 @@ impl Handle {
         self.request(Input::Blocks(from, Box::new(readout)));
     }
 
-    /// Has the neighbours of a light node prove something. A full node does not answer, because it
-    /// has the state itself.
+    /// Requests a proof of `subject` from peers. A full node drops the request, because it has the
+    /// state itself.
     pub fn prove(
         &self,
         subject: Subject,
@@ -102,7 +104,7 @@ impl Handle {
         self.request(Input::Prove(subject, Box::new(reply)));
     }
 
-    /// Makes a snapshot of the state after the next final block. The [`status`](Self::status) shows
+    /// Requests a snapshot of the state after the next final block. [`status`](Self::status) shows
     /// when it is complete.
     pub fn make_snapshot(&self) {
         self.request(Input::Event(Event::SnapshotWanted));
@@ -113,27 +115,28 @@ impl Handle {
         self.request(Input::Subscribe(Box::new(observer)));
     }
 
-    /// The node's condition a few milliseconds ago, or at its end if it has stopped.
+    /// Returns the node's status as of a few milliseconds ago, or its final status if it has
+    /// stopped.
     pub fn status(&self) -> Arc<Status> {
         self.status.read()
     }
 
-    /// How the validators stood then. A light node does not know.
+    /// Returns the validators' standing, published with the status. Empty for a light node.
     pub fn standing(&self) -> Arc<Standing> {
         self.status.standing()
     }
 
-    /// The peers that were suggested to the node and that it cannot reach.
+    /// Returns the suggested peers that the node cannot reach.
     pub fn unreachable(&self) -> Vec<Unreachable> {
         self.inbox.contacts.unreachable()
     }
 
-    /// The validators to which there is no connection, not even through others.
+    /// Returns the validators that are reachable neither directly nor through a relay.
     pub fn away(&self) -> Vec<Away> {
         self.inbox.contacts.away(&self.status())
     }
 
-    /// The registry of the node.
+    /// Returns the node's metrics registry.
     pub(crate) fn registry(&self) -> &StdArc<Metrics> {
         &self.metrics
     }
@@ -142,35 +145,35 @@ impl Handle {
         &self.inbox.phase
     }
 
-    /// The parts around the node, which report here whether they work.
+    /// Returns the health registry of the node's services.
     pub fn services(&self) -> &Services {
         &self.inbox.services
     }
 
-    /// The node's newest backup was made at this Unix time in seconds.
+    /// Records the time of the latest backup, in Unix seconds.
     pub fn note_backup(&self, made: u64) {
         self.metrics.counted.backed_up(made);
     }
 
-    /// The node and everything around it runs, after a start that took so long.
+    /// Records how long the node and all its services took to start.
     pub fn note_start(&self, within: Duration) {
         self.metrics.has_started(within);
     }
 
-    /// The interface for transports.
+    /// Returns the interface for transports.
     pub fn links(&self) -> Links {
         Links::new(self.inbox.clone())
     }
 
-    /// Tells the node to stop, without waiting for it; see [`Host::join`](super::Host::join).
+    /// Requests a shutdown without waiting for it; see [`Host::join`](super::Host::join).
     pub fn shut_down(&self) {
-        self.inbox.phase.is_to_stop();
+        self.inbox.phase.set_stopping();
         self.inbox.stop();
     }
 
-    /// How long ago the node's thread was last seen to go on, which it does every second.
-    pub(crate) fn silence(&self) -> Duration {
-        self.status.pulse.silence()
+    /// Returns the time since the last heartbeat of the node's thread, which beats every second.
+    pub(crate) fn since_heartbeat(&self) -> Duration {
+        self.status.heartbeat.since_heartbeat()
     }
 
     /// Whether the node has stopped.

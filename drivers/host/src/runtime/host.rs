@@ -1,4 +1,4 @@
-//! Starts a node on a thread of its own, stops it and reports how it ended.
+//! Starts and stops the node's thread, and reports how it exited.
 
 use std::io;
 use std::path::Path;
@@ -21,25 +21,25 @@ use crate::runtime::inbox::Inbox;
 use crate::runtime::machine::Machine;
 use crate::runtime::run::Loop;
 use crate::runtime::status::StatusCell;
-use crate::runtime::trail::Trail;
+use crate::runtime::trail::StateFile;
 use crate::sys::clock::Clock;
 use crate::sys::sync::Arc;
 
-/// What is found where a light node or relay has no journal.
+/// The journal state of a light node or relay, which has no journal.
 const NO_JOURNAL: Opened = Opened { fresh: false, journal_lost: false };
 
-/// A node that runs on a thread of its own.
+/// A node running on a dedicated thread.
 ///
 /// Dropping it stops the node, waits until it has ended and so releases the data directory. Keep it
 /// for as long as the node should run; a [`Handle`] alone does not keep the node alive.
 pub struct Host {
     handle: Handle,
     opened: Opened,
-    /// `None` once it was waited for.
+    /// `None` once joined.
     thread: Option<JoinHandle<Exit>>,
 }
 
-/// Why a node did not start. Each message says what to do about it.
+/// An error that prevents a node from starting. Each message suggests a fix.
 #[derive(Debug, thiserror::Error)]
 pub enum StartError {
     /// The data directory is in use or cannot be locked.
@@ -55,48 +55,47 @@ pub enum StartError {
     #[error("{0}")]
     Refused(String),
     /// The operating system provided no random bytes.
-    #[error("cannot draw random bytes: {0}")]
+    #[error("cannot get random bytes from the operating system: {0}")]
     Entropy(getrandom::Error),
     /// The operating system could not start a thread.
     #[error("cannot start a thread: {0}")]
     Thread(io::Error),
 }
 
-/// How a node ended.
+/// The outcome of running a node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Exit {
-    /// It was told to stop.
+    /// The node stopped on request.
     Stopped,
-    /// It failed.
+    /// The node failed.
     Failed {
-        /// The reason, in a sentence.
+        /// The error message.
         reason: String,
-        /// The kind of reason.
+        /// The kind of failure.
         kind: FailureKind,
     },
 }
 
-/// Why a node failed.
+/// The cause of a node's failure.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum FailureKind {
     /// The disk is full. Nothing is damaged: free some space and start again.
     DiskFull,
-    /// Reading or writing failed. No damage is known.
+    /// An I/O error occurred. No damage is known.
     Disk,
     /// The journal is damaged.
     Journal,
-    /// The node halted itself because it could not go on safely.
+    /// The node halted because it could not continue safely.
     Halted,
-    /// A bug.
+    /// The node's thread panicked, which is a bug.
     Panicked,
 }
 
 impl Host {
     /// Locks the data directory, reads the journal and starts the node.
     ///
-    /// A data directory without a journal looks like one whose journal was lost, and a validator
-    /// then abstains; see [`Identity::mark_as_new`](bitcraps_store::Identity::mark_as_new) for a key that
-    /// has never been used.
+    /// A missing journal is treated as lost, so a validator abstains. For a key that has never
+    /// been used, see [`Identity::mark_as_new`](bitcraps_store::Identity::mark_as_new).
     pub fn start(options: Options) -> Result<Self, StartError> {
         if options.light {
             return Self::start_light(options);
@@ -149,7 +148,7 @@ impl Host {
         let lock = Lock::take(&data_dir)?;
         let seed = draw_seed()?;
         let clock = Clock::start();
-        let kept = Trail::of_headers(&data_dir).read();
+        let kept = StateFile::of_headers(&data_dir).read();
         let data_dir = DataDir::new(&data_dir);
         let (mesh, keys) = (config.mesh, data_dir.keys()?);
         let validators = validators(&genesis);
@@ -158,8 +157,8 @@ impl Host {
         Self::run(machine, validators, None, NO_JOURNAL, clock, data_dir, lock)
     }
 
-    /// Starts a relay. It needs no genesis and stores nothing in `data_dir` but the lock and
-    /// the faults of others.
+    /// Starts a relay. It needs no genesis, and stores only its lock and peer penalties in
+    /// `data_dir`.
     pub fn start_relay(data_dir: &Path, setup: RelayOptions) -> Result<Self, StartError> {
         let RelayOptions { network, work_bits, keypair, proof, mesh } = setup;
         let lock = Lock::take(data_dir)?;
@@ -182,32 +181,31 @@ impl Host {
         if let Some(milestone) = data_dir.milestone()? {
             machine.expect_milestone(milestone);
         }
-        let faults = Faults::recalled(data_dir.directory(), &mut machine, clock.now());
+        let faults = Faults::restore(data_dir.directory(), &mut machine, clock.now());
         let status = Arc::new(StatusCell::new(machine.status(), machine.standing()));
         let inbox = Inbox::new();
         inbox.shared().contacts.watch(validators);
         let history = kept.as_ref().map(|(_, keeper)| keeper.history());
         let handle = Handle::new(inbox.shared(), status.clone()).with_history(history);
-        let told = (status, handle.registry().clone());
-        let node = Loop::new((machine, faults), kept, clock, inbox, told, data_dir, lock)
+        let outputs = (status, handle.registry().clone());
+        let node = Loop::new((machine, faults), kept, clock, inbox, outputs, data_dir, lock)
             .map_err(StartError::Thread)?;
         let builder = thread::Builder::new().name("bitcraps-node".to_owned());
         let thread = builder.spawn(move || node.run()).map_err(StartError::Thread)?;
         Ok(Self { handle, opened, thread: Some(thread) })
     }
 
-    /// The way to talk to the node.
+    /// Returns a handle to the node.
     pub fn handle(&self) -> Handle {
         self.handle.clone()
     }
 
-    /// What was found where the journal should be.
+    /// Returns the state in which the journal was found at startup.
     pub fn opened(&self) -> Opened {
         self.opened
     }
 
-    /// Waits until the node has ended, which it does by itself only if it fails; see
-    /// [`Handle::shut_down`].
+    /// Waits for the node to exit, which it does only on failure or after [`Handle::shut_down`].
     pub fn join(mut self) -> Exit {
         self.thread.take().map_or(Exit::Stopped, wait)
     }
@@ -217,7 +215,7 @@ impl Drop for Host {
     fn drop(&mut self) {
         let Some(thread) = self.thread.take() else { return };
         self.handle.shut_down();
-        // A closure that the node runs may own the host: the node's thread cannot wait for itself.
+        // A closure on the node's thread may own the host, and a thread cannot join itself.
         if thread.thread().id() == thread::current().id() {
             return;
         }
@@ -249,9 +247,9 @@ fn draw_seed() -> Result<[u8; 32], StartError> {
 impl From<JournalError> for Exit {
     fn from(error: JournalError) -> Self {
         let (kind, advice) = if error.is_disk_full() {
-            (FailureKind::DiskFull, "; nothing is damaged: make room and start again")
+            (FailureKind::DiskFull, "; nothing is damaged: free some disk space and restart")
         } else if error.is_system() {
-            (FailureKind::Disk, "; nothing that was stored is lost: check the disk and start again")
+            (FailureKind::Disk, "; no stored data is lost: check the disk and restart")
         } else {
             (FailureKind::Journal, "")
         };
@@ -299,7 +297,7 @@ mod tests {
     }
 
     #[test]
-    fn a_host_that_its_own_node_drops_stops_too() {
+    fn host_can_be_dropped_on_its_own_thread() {
         let directory = tempfile::tempdir().unwrap();
         let (identity, _) = Identity::load_or_create(directory.path(), 0, None).unwrap();
         let host = start(directory.path(), &identity);
@@ -313,10 +311,10 @@ mod tests {
         assert!(handle.has_stopped());
     }
 
-    /// The other side of a link, which hears nothing.
-    struct Deaf;
+    /// A sink that discards all frames.
+    struct NullSink;
 
-    impl LinkSink for Deaf {
+    impl LinkSink for NullSink {
         fn send(&mut self, _frame: Bytes) {}
 
         fn close(&mut self, _reason: CloseReason) {}
@@ -333,7 +331,7 @@ mod tests {
             assert!(Instant::now() < end, "rubbish is not punished");
             let endpoint = endpoint_of("192.0.2.1:80");
             let (kind, direction) = (LinkKind::Stream, Direction::Inbound);
-            let link = links.open(kind, 65_536, direction, endpoint, Box::new(Deaf), || {});
+            let link = links.open(kind, 65_536, direction, endpoint, Box::new(NullSink), || {});
             drop(link.try_receive(Bytes::from_static(&[7; 100])));
             thread::sleep(Duration::from_millis(5));
         }
@@ -352,7 +350,7 @@ mod tests {
     }
 
     #[test]
-    fn only_a_full_node_answers_questions_about_the_state() {
+    fn only_a_full_node_answers_state_queries() {
         let [light, relay, full] = [0, 1, 2].map(|_| tempfile::tempdir().unwrap());
         let validator = Identity::generate(0).unwrap();
         let genesis = network_of(&validator);

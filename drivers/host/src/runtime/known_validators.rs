@@ -1,7 +1,7 @@
 //! The last known TCP addresses of the validators, stored for the next start.
 //!
-//! `known-peers` holds only addresses that this node dialled, and players push them out. Here both ends
-//! of a link store the other's announced address, so they meet again even if one of them has moved.
+//! `known-peers` holds only addresses that this node dialled, and players evict them. Here both
+//! ends of a link store the other's announced address, so they reconnect even if one has moved.
 
 use std::collections::BTreeMap;
 
@@ -13,8 +13,8 @@ use bitcraps_store::data_dir::DataDir;
 use crate::runtime::endpoint::{TRANSPORT, peer_of};
 
 const FILE: &str = "known-validators";
-/// Validators that are stored; the others are found through these. With four addresses of 128 bytes
-/// each, the file stays below the 16 KiB that are read back.
+/// The maximum number of stored validators; the rest are discovered through them. With four
+/// 128-byte addresses each, the file stays below the 16 KiB read limit.
 const MAX_VALIDATORS: usize = 16;
 
 /// The content of the file: one line per validator, with its key and its addresses.
@@ -53,7 +53,10 @@ impl KnownValidators {
         }
         let lines = addresses.iter().map(|(peer, at)| format!("{peer} {}\n", at.join(" ")));
         if let Err(error) = self.data_dir.write(FILE, lines.collect::<String>().as_bytes()) {
-            tracing::warn!(%error, "cannot store the validators' addresses for the next start; check the disk");
+            tracing::warn!(
+                %error,
+                "cannot store the validators' addresses for the next start; check the disk"
+            );
         }
         self.addresses = addresses;
     }

@@ -1,8 +1,8 @@
-//! Whether a node is running, stopping or has ended.
+//! The lifecycle state of a node.
 
 use crate::sys::sync::{Mutex, lock};
 
-/// What has happened to a node so far.
+/// The lifecycle state, shared between threads.
 #[derive(Debug, Default)]
 pub(crate) struct Phase(Mutex<Step>);
 
@@ -20,16 +20,16 @@ impl Phase {
         lock(&self.0).clone()
     }
 
-    /// It was told to stop.
-    pub(crate) fn is_to_stop(&self) {
+    /// Records a shutdown request.
+    pub(crate) fn set_stopping(&self) {
         let mut step = lock(&self.0);
         if *step == Step::Running {
             *step = Step::Stopping;
         }
     }
 
-    /// It has ended, because of `failure` if there is one.
-    pub(crate) fn has_ended(&self, failure: Option<String>) {
+    /// Records the exit, with the `failure` if there was one.
+    pub(crate) fn set_exited(&self, failure: Option<String>) {
         *lock(&self.0) = failure.map_or(Step::Stopped, Step::Failed);
     }
 }

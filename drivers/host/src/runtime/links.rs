@@ -20,14 +20,14 @@ pub trait LinkSink: Send {
     fn close(&mut self, reason: CloseReason);
 }
 
-/// Opens links to a host's node. Cheap to clone, usable from any thread, never blocks.
+/// Opens links to a host's node. Cheap to clone, thread-safe and non-blocking.
 #[derive(Clone)]
 pub struct Links {
     inbox: Arc<Shared>,
 }
 
 impl Links {
-    /// Links to the node that reads `inbox`.
+    /// Returns the links of the node that reads `inbox`.
     pub fn of(inbox: &Inbox) -> Self {
         Self { inbox: inbox.shared() }
     }
@@ -36,9 +36,9 @@ impl Links {
         Self { inbox }
     }
 
-    /// Tells the node of a new link. `on_credit` is called on the node's thread when a frame that
-    /// [`LinkInbound::try_receive`] returned may be offered again. If the host has stopped or has
-    /// too many links, the sink is dropped at once.
+    /// Registers a new link. `on_credit` is called on the node's thread when a frame that
+    /// [`LinkInbound::try_receive`] returned may be retried. If the host has stopped or has too
+    /// many links, the sink is dropped immediately.
     pub fn open(
         &self,
         kind: LinkKind,
@@ -57,17 +57,17 @@ impl Links {
     /// not block, and must lead to [`open`](Self::open) or [`dial_failed`](Self::dial_failed).
     pub fn dialer(&self, transport: u8, dial: impl FnMut(Endpoint) + Send + 'static) {
         let dial: Dialer = Box::new(dial);
-        // Refused only by a host that has stopped or is overloaded; it does not dial.
+        // Fails only if the host has stopped or is overloaded; it then does not dial.
         drop(self.inbox.request(Input::Dialer(transport, dial)));
     }
 
-    /// Reports that a dial which the node asked for has failed.
+    /// Reports that a requested dial has failed.
     pub fn dial_failed(&self, endpoint: Endpoint) {
         self.inbox.complete(Event::DialFailed { endpoint });
     }
 
-    /// Like [`dial_failed`](Self::dial_failed), with the reason in a few words. People find it in the
-    /// log and in the node's status, if the endpoint was [suggested](Self::discovered).
+    /// Like [`dial_failed`](Self::dial_failed), with a short reason. It appears in the log and the
+    /// node's status if the endpoint was [suggested](Self::discovered).
     pub fn dial_failed_because(&self, endpoint: Endpoint, reason: &str) {
         self.inbox.contacts.fails(&endpoint, reason);
         self.dial_failed(endpoint);
@@ -84,7 +84,7 @@ impl Links {
         drop(self.inbox.request(Input::Event(Event::Reachable { endpoint })));
     }
 
-    /// Where a transport reports whether it works.
+    /// Returns the registry in which a transport reports its health.
     pub fn services(&self) -> &Services {
         &self.inbox.services
     }
@@ -103,9 +103,8 @@ pub struct LinkInbound {
     inbox: Arc<Shared>,
 }
 
-/// Reports which frames of a link have been sent; for a transport whose sender runs apart from its
-/// receiver. Cheap to clone. Unlike [`LinkInbound`], it does not keep the link up, and dropping it
-/// has no effect.
+/// Reports sent frames of a link, for a transport with separate send and receive tasks. Cheap to
+/// clone. Unlike [`LinkInbound`], it does not keep the link up, and dropping it has no effect.
 #[derive(Clone)]
 pub struct LinkOutbound {
     link: Option<LinkId>,
@@ -113,9 +112,9 @@ pub struct LinkOutbound {
 }
 
 impl LinkInbound {
-    /// Hands over a received frame, which must not be longer than the link's MTU. Returns the frame
-    /// if too many are waiting: then stop reading and offer it again after `on_credit`. Frames on a
-    /// link that is down are discarded.
+    /// Delivers a received frame, which must not exceed the link's MTU. Returns the frame if the
+    /// link has no credit: stop reading and retry after `on_credit`. Frames on a link that is down
+    /// are discarded.
     pub fn try_receive(&self, frame: Bytes) -> Result<(), Bytes> {
         match self.link {
             Some(link) => self.inbox.receive(link, frame),

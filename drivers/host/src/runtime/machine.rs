@@ -15,7 +15,7 @@ use bitcraps_protocol::wire::Malformed;
 pub(crate) enum Machine {
     /// Executes every block; the only one with a journal.
     Full(Box<Node>),
-    /// Follows headers, and has everything else proved to it.
+    /// Follows headers, and requests proofs for everything else.
     Light(Box<LightNode>),
     /// Relays sealed messages and follows nothing.
     Relay(Box<Relay>),
@@ -30,7 +30,7 @@ impl Machine {
         }
     }
 
-    /// How the validators stand. Only a full node knows that.
+    /// Returns the validators' standing, which only a full node tracks.
     pub(crate) fn standing(&self) -> Standing {
         match self {
             Self::Full(node) => node.standing(),
@@ -38,7 +38,7 @@ impl Machine {
         }
     }
 
-    /// Tells it how the epoch began in which its owner was invited.
+    /// Sets the expected start of the epoch in which the node's owner was invited.
     pub(crate) fn expect_milestone(&mut self, milestone: Milestone) {
         match self {
             Self::Full(node) => node.expect_milestone(milestone),
@@ -47,7 +47,7 @@ impl Machine {
         }
     }
 
-    /// The endpoints that were suggested to it and whose node is linked, whoever opened the link.
+    /// Returns the suggested endpoints whose node is connected, in either direction.
     pub(crate) fn reached(&self) -> Vec<Endpoint> {
         match self {
             Self::Full(node) => node.reached().cloned().collect(),
@@ -80,7 +80,7 @@ impl Machine {
         }
     }
 
-    /// What it knows of the faults of others.
+    /// Returns the encoded peer penalties.
     pub(crate) fn faults(&self) -> Vec<u8> {
         match self {
             Self::Full(node) => node.faults(),
@@ -89,7 +89,7 @@ impl Machine {
         }
     }
 
-    /// Takes up what [`faults`](Self::faults) returned `elapsed` ago.
+    /// Restores the penalties that [`faults`](Self::faults) returned `elapsed` ago.
     pub(crate) fn recall_faults(
         &mut self,
         now: Time,
@@ -111,7 +111,7 @@ impl Machine {
         }
     }
 
-    /// The full node, if it is one: only it has a state to look at.
+    /// The full node, if it is one. Only a full node has state to query.
     pub(crate) fn full(&mut self) -> Option<&mut Node> {
         match self {
             Self::Full(node) => Some(node),
@@ -119,7 +119,7 @@ impl Machine {
         }
     }
 
-    /// Asks the neighbours for a proof. `None` for a full node, which needs none.
+    /// Requests a proof from peers. Returns `None` for a full node, which needs none.
     pub(crate) fn ask(
         &mut self,
         now: Time,

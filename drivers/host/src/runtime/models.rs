@@ -1,6 +1,6 @@
-//! Models of the threads that meet in this crate. Loom runs each model in every possible
-//! interleaving, and then once more with a deliberate bug that the model must detect. The journal
-//! needs no model, because only the node's thread uses it.
+//! Loom models of this crate's thread synchronization. Each model runs in every interleaving, and
+//! then again with an injected bug that it must detect. The journal needs no model, because only
+//! the node's thread uses it.
 //!
 //! ```text
 //! cargo test -p bitcraps-host --features loom --lib models -- --nocapture
@@ -24,18 +24,18 @@ use loom::thread;
 use crate::runtime::inbox::{Inbox, Input, Taken};
 use crate::runtime::links::{LinkInbound, LinkSink, Links};
 use crate::runtime::status::StatusCell;
-use crate::sys::sync::{Bug, Condvar, MADE, Mutex, lock};
+use crate::sys::sync::{Bug, Condvar, INJECTED, Mutex, lock};
 
 const FOR_EVER: Duration = Duration::from_secs(1);
 
-/// Set in the process in which a model makes its mistake.
-const MISTAKEN: &str = "BITCRAPS_MODEL_MISTAKEN";
+/// Set in the child process that runs a model with its injected bug.
+const INJECT_BUG: &str = "BITCRAPS_MODEL_MISTAKEN";
 
-/// Explores `model`, then once more in another process with `bug`, where it must fail: a thread
-/// that waits for ever cannot be unwound.
+/// Runs `model`, then runs it with `bug` and expects a failure. The second run uses a child
+/// process, because a deadlocked thread cannot be unwound.
 fn explore(bug: Bug, model: impl Fn() + Sync + Send + 'static) {
-    if std::env::var_os(MISTAKEN).is_some() {
-        MADE.set(Some(bug));
+    if std::env::var_os(INJECT_BUG).is_some() {
+        INJECTED.set(Some(bug));
         return loom::model(model);
     }
     let (explored, start) = (Arc::new(AtomicUsize::new(0)), Instant::now());
@@ -48,7 +48,7 @@ fn explore(bug: Bug, model: impl Fn() + Sync + Send + 'static) {
     let test = std::thread::current().name().expect("a test's thread").to_owned();
     println!("{test}: {explored} interleavings in {:?}", start.elapsed());
     let mut again = Command::new(std::env::current_exe().unwrap());
-    again.args(["--exact", &test]).env(MISTAKEN, "1").env("RUST_BACKTRACE", "0");
+    again.args(["--exact", &test]).env(INJECT_BUG, "1").env("RUST_BACKTRACE", "0");
     let failed = again.output().unwrap();
     assert!(!failed.status.success(), "{bug:?} was not noticed");
 }
@@ -67,7 +67,7 @@ fn open(links: &Links, on_credit: impl Fn() + Send + Sync + 'static) -> LinkInbo
     links.open(kind, 100, direction, endpoint, Box::new(Sink), on_credit)
 }
 
-/// Takes inputs until there were `count`, or the stop.
+/// Takes inputs until `count` have arrived or the inbox is stopped.
 fn take(inbox: &mut Inbox, count: usize) -> usize {
     let mut taken = 0;
     while taken < count {
@@ -80,7 +80,7 @@ fn take(inbox: &mut Inbox, count: usize) -> usize {
 }
 
 #[test]
-fn whatever_is_put_in_wakes_the_loop() {
+fn every_input_wakes_the_loop() {
     explore(Bug::InputWakesNobody, || {
         let mut inbox = Inbox::new();
         let (shared, other) = (inbox.shared(), inbox.shared());
@@ -96,7 +96,7 @@ fn whatever_is_put_in_wakes_the_loop() {
 }
 
 #[test]
-fn the_stop_wakes_the_loop_whatever_else_happens() {
+fn stop_always_wakes_the_loop() {
     explore(Bug::StopWakesNobody, || {
         let mut inbox = Inbox::new();
         let (shared, other) = (inbox.shared(), inbox.shared());
@@ -130,7 +130,7 @@ impl Credit {
 }
 
 #[test]
-fn a_reader_that_was_turned_away_is_told_of_credit() {
+fn blocked_reader_is_notified_of_credit() {
     explore(Bug::StarvedForgotten, || {
         let mut inbox = Inbox::new();
         let links = Links::of(&inbox);
@@ -146,13 +146,13 @@ fn a_reader_that_was_turned_away_is_told_of_credit() {
                 }
             }
         });
-        // Up, two frames, down: each frame needs all the credit there is.
+        // Link up, two frames, link down. Each frame uses all the credit.
         assert_eq!(take(&mut inbox, 4), 4);
         reader.join().unwrap();
     });
 }
 
-/// Says when it is dropped.
+/// Signals when it is dropped.
 struct Dropped(Arc<Credit>);
 
 impl Drop for Dropped {
@@ -162,7 +162,7 @@ impl Drop for Dropped {
 }
 
 #[test]
-fn nobody_waits_for_an_answer_from_a_loop_that_is_gone() {
+fn requests_to_a_dropped_inbox_do_not_hang() {
     explore(Bug::NeverClosed, || {
         let inbox = Inbox::new();
         let shared = inbox.shared();
@@ -170,7 +170,7 @@ fn nobody_waits_for_an_answer_from_a_loop_that_is_gone() {
             let answered = Arc::new(Credit::default());
             let question = Dropped(answered.clone());
             drop(shared.request(Input::Query(Box::new(move |_| drop(question)))));
-            // Called or dropped uncalled, the question is gone in the end.
+            // The closure is eventually dropped, whether or not it was called.
             answered.wait();
         });
         drop(inbox);
@@ -178,7 +178,7 @@ fn nobody_waits_for_an_answer_from_a_loop_that_is_gone() {
     });
 }
 
-/// The condition of a node that has just been made.
+/// Returns the status of a new node.
 fn status() -> Status {
     let keypair = Keypair::from_seed([1; 32]);
     let card = ValidatorCard::new(&keypair, ProofOfWork(0));
@@ -198,7 +198,7 @@ fn status() -> Status {
 }
 
 #[test]
-fn the_last_status_is_the_one_that_stays() {
+fn final_status_is_never_lost() {
     static STATUS: std::sync::LazyLock<Status> = std::sync::LazyLock::new(status);
     let at = |height: u64| {
         let mut status = STATUS.clone();
@@ -206,7 +206,7 @@ fn the_last_status_is_the_one_that_stays() {
         status
     };
     at(0);
-    explore(Bug::LastWordLost, move || {
+    explore(Bug::FinalStatusLost, move || {
         let cell = Arc::new(StatusCell::new(at(0), Standing::default()));
         let reading = cell.clone();
         let reader = thread::spawn(move || {

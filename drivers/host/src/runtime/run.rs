@@ -1,9 +1,8 @@
-//! The loop that runs a node: it hands events to the node and performs the actions that the node
-//! asks for.
+//! The event loop: passes events to the node and performs its actions.
 //!
-//! One turn takes a batch from the inbox, handles each input, and then has the journal synced once for
-//! the whole batch. Only a full node has a journal. A thread of its own waits for the disk, so that
-//! messages are relayed meanwhile.
+//! Each turn takes a batch from the inbox, handles each input, and then requests one journal sync
+//! for the whole batch. Only a full node has a journal. A background thread waits for the disk, so
+//! that messages are relayed meanwhile.
 
 use std::collections::BTreeMap;
 use std::convert::Infallible;
@@ -39,63 +38,63 @@ use crate::runtime::links::LinkSink;
 use crate::runtime::machine::Machine;
 use crate::runtime::metrics::Metrics;
 use crate::runtime::status::StatusCell;
-use crate::runtime::trail::Trail;
+use crate::runtime::trail::StateFile;
 use crate::sys::clock::{self, Clock};
 use crate::sys::memory;
 use crate::sys::sync::{Arc, StdArc};
 
-/// How often the node is told the wall clock. Also limits how late a deadline fires after the
-/// machine was suspended, because a suspended machine does not count waiting time.
-const WALL_CLOCK_EVERY: Duration = Duration::from_secs(1);
+/// The interval of wall clock events. Also bounds how late a deadline fires after a suspend,
+/// during which timed waits do not advance.
+const WALL_CLOCK_INTERVAL: Duration = Duration::from_secs(1);
 
-/// The shortest time between two published statuses.
-const STATUS_EVERY: Duration = Duration::from_millis(4);
-/// A status lists peers and validators, so that time is waited once for every so many of them.
+/// The minimum interval between two published statuses.
+const STATUS_INTERVAL: Duration = Duration::from_millis(4);
+/// A status lists peers and validators, so the interval is applied once per this many entries.
 const STATUS_LINES: usize = 4;
 
-/// How often memory, the journal and its disk are measured.
-const MEASURE_EVERY: Duration = Duration::from_secs(10);
-/// How often all chips are added up, which takes longer.
-const ADD_UP_EVERY: Duration = Duration::from_secs(60);
+/// The interval for measuring memory, journal size and free disk space.
+const MEASURE_INTERVAL: Duration = Duration::from_secs(10);
+/// The interval of the more expensive chip supply check.
+const SUPPLY_CHECK_INTERVAL: Duration = Duration::from_secs(60);
 
-/// The most observers at one time; further ones are dropped.
-const OBSERVERS: usize = 256;
+/// The maximum number of observers. Further ones are dropped.
+const MAX_OBSERVERS: usize = 256;
 
 /// Everything that the node's thread owns.
 pub(crate) struct Loop {
     machine: Machine,
-    /// What the next run is to know of the faults of others.
+    /// Peer penalties, persisted for the next run.
     faults: Faults,
     clock: Clock,
     inbox: Inbox,
     shared: Arc<Shared>,
     /// Only a full node has one.
     journal: Option<Background>,
-    /// Only a light node writes it.
-    trail: Trail,
+    /// The latest header. Only a light node writes it.
+    header_file: StateFile,
     known_validators: KnownValidators,
     data_dir: DataDir,
     status: Arc<StatusCell>,
     metrics: StdArc<Metrics>,
     measure_at: Time,
-    add_up_at: Time,
+    check_supply_at: Time,
     /// When to publish the status, if it may have changed.
     publish_at: Option<Time>,
-    /// The earliest time for that.
+    /// The earliest time for the next publication.
     publish_from: Time,
     wall_clock_at: Time,
     sinks: BTreeMap<LinkId, Box<dyn LinkSink>>,
-    /// Links that this node opened and whose other side has not proved who it is.
+    /// Outbound links whose handshake is incomplete.
     opening: BTreeMap<LinkId, Endpoint>,
     held: HeldFrames,
     dialers: BTreeMap<u8, Dialer>,
     observers: Vec<Observer>,
-    /// Those who wait for a proof.
-    askers: BTreeMap<QuestionId, ProofReply>,
-    /// Those who wait until a neighbour of a light node has taken their command.
-    submitters: BTreeMap<SubmissionId, LightReply>,
-    /// Results of actions that this thread performed itself, for the next turn. Bounded by what the
-    /// node asks for.
+    /// Callbacks of pending proof requests.
+    proof_replies: BTreeMap<QuestionId, ProofReply>,
+    /// Callbacks of light node commands that no peer has accepted yet.
+    submit_replies: BTreeMap<SubmissionId, LightReply>,
+    /// Results of actions performed on this thread, handled in the next turn. Bounded by the
+    /// node's requests.
     completions: Vec<Event>,
     /// The link of the frame that is being handled, and when the frame arrived.
     arrived: Option<(LinkId, Instant)>,
@@ -107,7 +106,7 @@ pub(crate) struct Loop {
 impl Loop {
     pub(crate) fn new(
         (machine, faults): (Machine, Faults),
-        kept: Option<(Journal, Keeper)>,
+        storage: Option<(Journal, Keeper)>,
         clock: Clock,
         inbox: Inbox,
         (status, metrics): (Arc<StatusCell>, StdArc<Metrics>),
@@ -115,10 +114,10 @@ impl Loop {
         lock: Lock,
     ) -> io::Result<Self> {
         let now = clock.now();
-        let (journal, history) = kept.unzip();
+        let (journal, history) = storage.unzip();
         let shared = inbox.shared();
-        let tell = move |position| shared.complete(Event::Persisted { position });
-        let journal = journal.map(|journal| Background::new(journal, tell)).transpose()?;
+        let on_synced = move |position| shared.complete(Event::Persisted { position });
+        let journal = journal.map(|journal| Background::new(journal, on_synced)).transpose()?;
         Ok(Self {
             machine,
             faults,
@@ -126,13 +125,13 @@ impl Loop {
             shared: inbox.shared(),
             inbox,
             journal,
-            trail: Trail::of_headers(data_dir.directory()),
+            header_file: StateFile::of_headers(data_dir.directory()),
             known_validators: KnownValidators::load(&data_dir),
             data_dir,
             status,
             metrics,
             measure_at: now,
-            add_up_at: now,
+            check_supply_at: now,
             publish_at: None,
             publish_from: now,
             wall_clock_at: now,
@@ -141,8 +140,8 @@ impl Loop {
             held: HeldFrames::default(),
             dialers: BTreeMap::new(),
             observers: Vec::new(),
-            askers: BTreeMap::new(),
-            submitters: BTreeMap::new(),
+            proof_replies: BTreeMap::new(),
+            submit_replies: BTreeMap::new(),
             completions: Vec::new(),
             arrived: None,
             _history: history,
@@ -150,15 +149,15 @@ impl Loop {
         })
     }
 
-    /// Runs until it is told to stop or the node fails.
+    /// Runs until shutdown or failure.
     pub(crate) fn run(mut self) -> Exit {
         let Err(exit) = self.turn_until_exit();
-        self.shared.phase.has_ended(match &exit {
+        self.shared.phase.set_exited(match &exit {
             Exit::Stopped => None,
             Exit::Failed { reason, .. } => Some(reason.clone()),
         });
         self.status.publish_last(self.machine.status(), self.machine.standing());
-        self.trail.write();
+        self.header_file.write();
         self.remember_validators();
         self.faults.write(&self.machine);
         if let (Exit::Stopped, Some(journal)) = (&exit, self.journal.take())
@@ -180,7 +179,7 @@ impl Loop {
     }
 
     fn turn(&mut self) -> Result<(), Exit> {
-        let inputs = match self.inbox.take(self.patience()) {
+        let inputs = match self.inbox.take(self.timeout()) {
             Taken::Inputs(inputs) => inputs,
             Taken::Stop => return Err(Exit::Stopped),
         };
@@ -202,7 +201,7 @@ impl Loop {
         }
         self.release_held()?;
         self.check_clocks()?;
-        self.trail.write_if_due(self.clock.now());
+        self.header_file.write_if_due(self.clock.now());
         self.faults.write_if_due(&self.machine, self.clock.now());
         self.publish();
         Ok(())
@@ -212,7 +211,7 @@ impl Loop {
         self.machine.full().is_some_and(|node| node.should_hold_frames(link))
     }
 
-    /// Delivers held frames, one of each link in turn, as far as the node has room for them.
+    /// Delivers held frames round-robin across links, while the node has capacity.
     fn release_held(&mut self) -> Result<(), Exit> {
         let mut links = self.held.links();
         while !links.is_empty() {
@@ -230,8 +229,8 @@ impl Loop {
         Ok(())
     }
 
-    /// How long the loop may wait for the next input.
-    fn patience(&self) -> Duration {
+    /// Returns the timeout for the next input.
+    fn timeout(&self) -> Duration {
         if !self.completions.is_empty() {
             return Duration::ZERO;
         }
@@ -248,8 +247,8 @@ impl Loop {
     fn check_clocks(&mut self) -> Result<(), Exit> {
         let now = self.clock.now();
         if self.wall_clock_at <= now {
-            self.wall_clock_at = now + WALL_CLOCK_EVERY;
-            self.status.pulse.beat();
+            self.wall_clock_at = now + WALL_CLOCK_INTERVAL;
+            self.status.heartbeat.beat();
             self.handle(Event::WallClock { unix_ms: clock::unix_ms() })?;
             self.shared.contacts.see(&self.status.read());
             self.machine.reached().iter().for_each(|it| self.shared.contacts.reaches(it));
@@ -276,18 +275,18 @@ impl Loop {
         self.inbox.prioritize(clients.chain(validators).collect());
     }
 
-    /// Measures what no event tells.
+    /// Samples the metrics that no event updates.
     fn measure(&mut self, now: Time) {
         let Some(node) = self.machine.full() else { return };
-        self.metrics.counted.look_at(node);
-        if self.add_up_at <= now {
+        self.metrics.counted.count_games(node);
+        if self.check_supply_at <= now {
             let began = Instant::now();
-            self.metrics.counted.add_up(node);
-            // However many accounts there are, it takes no more than a thousandth of the time.
-            self.add_up_at = now + ADD_UP_EVERY.max(began.elapsed() * 1000);
+            self.metrics.counted.check_supply(node);
+            // Limits the check to 0.1% of the time, however many accounts there are.
+            self.check_supply_at = now + SUPPLY_CHECK_INTERVAL.max(began.elapsed() * 1000);
         }
         if self.measure_at <= now {
-            self.measure_at = now + MEASURE_EVERY;
+            self.measure_at = now + MEASURE_INTERVAL;
             let left = memory::left_bytes(Path::new("/"));
             if left.is_some_and(|left| self.shared.services.check_memory(left)) {
                 node.shrink_caches();
@@ -301,8 +300,8 @@ impl Loop {
         }
     }
 
-    /// Handles one input. A request that this kind of node cannot answer is dropped with its reply,
-    /// which is how the asker learns of it.
+    /// Handles one input. An unsupported request is dropped with its callback, which notifies the
+    /// caller.
     fn accept(&mut self, input: Input) -> Result<(), Exit> {
         match input {
             Input::Event(event) => return self.accept_event(event),
@@ -326,7 +325,7 @@ impl Loop {
                 }
             }
             Input::Subscribe(observer) => {
-                if self.observers.len() < OBSERVERS {
+                if self.observers.len() < MAX_OBSERVERS {
                     self.observers.push(observer);
                 }
             }
@@ -337,7 +336,7 @@ impl Loop {
         Ok(())
     }
 
-    /// Skips what still happens on a link that the node has closed.
+    /// Handles an event, unless its link was closed by the node.
     fn accept_event(&mut self, event: Event) -> Result<(), Exit> {
         let is_relevant = match &event {
             Event::Received { link, .. } | Event::Sent { link } => self.sinks.contains_key(link),
@@ -397,7 +396,7 @@ impl Loop {
         let Some(node) = self.machine.light() else { return Ok(()) };
         match node.submit(now, command) {
             Ok(submission) => {
-                self.submitters.insert(submission, reply);
+                self.submit_replies.insert(submission, reply);
             }
             Err(refusal) => {
                 self.metrics.counted.refused(&refusal);
@@ -410,7 +409,7 @@ impl Loop {
     fn prove(&mut self, subject: Subject, reply: ProofReply) -> Result<(), Exit> {
         match self.machine.ask(self.clock.now(), subject) {
             Some(Ok(question)) => {
-                self.askers.insert(question, reply);
+                self.proof_replies.insert(question, reply);
             }
             Some(Err(reason)) => reply(Err(reason)),
             None => {}
@@ -423,7 +422,7 @@ impl Loop {
         self.perform()
     }
 
-    /// Performs everything that the node asks for.
+    /// Performs all pending actions of the node.
     fn perform(&mut self) -> Result<(), Exit> {
         let mut relayed = None;
         while let Some(output) = self.machine.poll() {
@@ -435,16 +434,16 @@ impl Loop {
                     self.act(action)?;
                 }
                 LightOutput::Answer { question, answer } => {
-                    if let Some(reply) = self.askers.remove(&question) {
+                    if let Some(reply) = self.proof_replies.remove(&question) {
                         reply(answer);
                     }
                 }
                 LightOutput::Submitted { submission, answer } => {
-                    if let Some(reply) = self.submitters.remove(&submission) {
+                    if let Some(reply) = self.submit_replies.remove(&submission) {
                         reply(answer);
                     }
                 }
-                LightOutput::Keep(bytes) => self.trail.keep(bytes),
+                LightOutput::Keep(bytes) => self.header_file.set(bytes),
             }
         }
         if let Some((_, arrived)) = relayed {
@@ -475,9 +474,13 @@ impl Loop {
                 }
             }
             Action::KeepKeys(keys) => {
-                // Without them a neighbour helps after the next start.
+                // Not fatal: a peer supplies the keys after the next start.
                 if let Err(error) = self.data_dir.keep_keys(&keys) {
-                    tracing::warn!(%error, "cannot store the network's new key; check the disk. A neighbour helps after a restart");
+                    tracing::warn!(
+                        %error,
+                        "cannot store the new network key; check the disk. After a restart it is \
+                         fetched from a peer"
+                    );
                 }
             }
             Action::Notify(notice) => return self.notify(notice),
@@ -496,7 +499,7 @@ impl Loop {
         }
     }
 
-    /// A link ended, because the node closed it or because the other side did.
+    /// Records that a link was closed by either side.
     fn note_end(&mut self, link: LinkId, closed: Option<CloseReason>) {
         let Some(endpoint) = self.opening.remove(&link) else { return };
         match contacts::refusal(closed) {
@@ -505,16 +508,19 @@ impl Loop {
         }
     }
 
-    /// The other side of a link has proved who it is.
+    /// Records that a link's handshake has completed.
     fn note_peer(&mut self, link: LinkId) {
         let Some(endpoint) = self.opening.remove(&link) else {
-            return self.metrics.counted.was_reached();
+            return self.metrics.counted.inbound_connected();
         };
         self.shared.contacts.reaches(&endpoint);
         if endpoint.transport == TRANSPORT
             && let Err(error) = self.data_dir.remember_peer(&peer_of(&endpoint))
         {
-            tracing::warn!(%error, "cannot store the address of a peer for the next start; check the disk");
+            tracing::warn!(
+                %error,
+                "cannot store a peer's address for the next start; check the disk"
+            );
         }
     }
 
@@ -523,7 +529,7 @@ impl Loop {
             self.note_peer(link);
         }
         if let Notice::Misbehaved { .. } | Notice::Suspicious { .. } = notice {
-            self.faults.note();
+            self.faults.mark_changed();
         }
         self.metrics.counted.note(&notice);
         self.observers.retain_mut(|observer| match observer(&notice) {
@@ -563,7 +569,7 @@ impl Loop {
         let status = self.machine.status();
         let lines = status.peers.len() + usize::from(status.validators);
         if self.status.try_publish(status, self.machine.standing()) {
-            self.publish_from = now + STATUS_EVERY * (lines / STATUS_LINES).max(1) as u32;
+            self.publish_from = now + STATUS_INTERVAL * (lines / STATUS_LINES).max(1) as u32;
             self.publish_at = None;
         } else {
             self.publish_at = Some(now + Duration::from_millis(1));
@@ -588,8 +594,8 @@ fn link_of_frame(input: &Input) -> Option<LinkId> {
     }
 }
 
-/// A page of records of final blocks. The node itself does not need them, so an unreadable one is
-/// reported to the asker and does not end the node.
+/// Reads a page of final block records. The node itself does not need them, so a read error goes
+/// to the caller and does not stop the node.
 fn read_blocks(journal: &mut Journal, from: Height) -> Result<Vec<(Height, Bytes)>, String> {
     let (mut blocks, mut size) = (Vec::new(), 0);
     for height in journal.heights(from, PAGE_BLOCKS) {

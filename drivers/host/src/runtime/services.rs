@@ -1,4 +1,5 @@
-//! The parts of a running node that may fail while the node goes on: its listeners, backups, logs.
+//! Health of the services that can fail without stopping the node, such as listeners, backups and
+//! logs.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -6,61 +7,61 @@ use std::io;
 use crate::sys::clock::unix_ms;
 use crate::sys::sync::{Mutex, lock};
 
-/// How each part is.
+/// The health of each of a node's services.
 #[derive(Debug, Default)]
 pub struct Services(Mutex<BTreeMap<&'static str, Option<Trouble>>>);
 
-/// A part that runs.
+/// A service and its health.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Service {
-    /// Its name: `peers`, `api`, `web`, `lan`, `bluetooth`, `backup`, `audit`, `plugins` or `memory`.
+    /// The name: `peers`, `api`, `web`, `lan`, `bluetooth`, `backup`, `audit`, `plugins` or
+    /// `memory`.
     pub name: &'static str,
-    /// What is wrong with it, if anything is.
+    /// The current failure, if any.
     pub trouble: Option<Trouble>,
 }
 
-/// What is wrong with a part.
+/// A service failure.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Trouble {
-    /// What happened, in a few words.
+    /// A short description of the failure.
     pub reason: String,
-    /// What to do about it.
+    /// The suggested fix.
     pub next: &'static str,
-    /// Since when, in Unix milliseconds.
+    /// The start of the failure, in Unix milliseconds.
     pub since_ms: u64,
 }
 
-/// What to do about a listener that cannot accept connections.
-const ACCEPT_NEXT: &str = "usually too many files are open: raise the limit (`ulimit -n`, or \
-                           `LimitNOFILE=` in a unit of systemd)";
+/// The advice for a listener that cannot accept connections.
+const ACCEPT_ADVICE: &str = "the usual cause is too many open files: raise the limit (`ulimit \
+    -n`, or `LimitNOFILE=` in the systemd unit)";
 
-/// With fewer bytes than these left, memory is short: about what a node's caches can come to.
-const SHORT_BYTES: u64 = 16 << 20;
+/// The low-memory threshold in bytes, about the maximum size of a node's caches.
+const LOW_MEMORY_BYTES: u64 = 16 << 20;
 
-const MEMORY_NEXT: &str = "the node keeps its caches empty, which makes it slower. Raise its limit \
-                    (`MemoryMax=` of systemd, `limits.memory` of Kubernetes), or stop other programs";
+const MEMORY_ADVICE: &str = "the node has dropped its caches and runs slower. Raise its memory \
+    limit (`MemoryMax=` in systemd, `limits.memory` in Kubernetes), or stop other programs";
 
 impl Services {
-    /// The listener `name` has accepted a connection, or could not.
+    /// Records the result of an `accept` on the listener `name`.
     pub fn accepts<T>(&self, name: &'static str, accepted: &io::Result<T>) {
         match accepted {
             Ok(_) => self.works(name),
-            Err(error) => self.fails(name, error.to_string(), ACCEPT_NEXT),
+            Err(error) => self.fails(name, error.to_string(), ACCEPT_ADVICE),
         }
     }
 
-    /// The part `name` works.
+    /// Marks the service `name` as healthy.
     pub fn works(&self, name: &'static str) {
         let before = lock(&self.0).insert(name, None);
         if before.flatten().is_some() {
-            tracing::info!(service = name, "works again");
+            tracing::info!(service = name, "service recovered");
         }
     }
 
-    /// The part `name` does not work, and `next` is to be done about it. The log says so once, until it
-    /// works again.
+    /// Marks the service `name` as failed, with the suggested fix `next`. Warns once per outage.
     pub fn fails(&self, name: &'static str, reason: impl Into<String>, next: &'static str) {
         let reason = reason.into();
         let mut services = lock(&self.0);
@@ -69,25 +70,25 @@ impl Services {
         services.insert(name, Some(Trouble { reason: reason.clone(), next, since_ms }));
         drop(services);
         if before.is_none() {
-            tracing::warn!(service = name, reason, next, "a part of the node does not work");
+            tracing::warn!(service = name, reason, next, "a service has failed");
         }
     }
 
-    /// Reports the part `memory` with `left` bytes available, and returns whether memory is short.
+    /// Updates the `memory` service for `left` available bytes, and returns whether memory is low.
     pub(crate) fn check_memory(&self, left: u64) -> bool {
-        if left < SHORT_BYTES {
+        if left < LOW_MEMORY_BYTES {
             self.fails(
                 "memory",
                 format!("only {} MiB of memory are left", left >> 20),
-                MEMORY_NEXT,
+                MEMORY_ADVICE,
             );
         } else {
             self.works("memory");
         }
-        left < SHORT_BYTES
+        left < LOW_MEMORY_BYTES
     }
 
-    /// All parts that run or should run.
+    /// Returns all services that have reported their health.
     pub fn all(&self) -> Vec<Service> {
         let services = lock(&self.0);
         let all = services.iter();
@@ -100,7 +101,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn trouble_lasts_from_its_first_report_until_the_part_works() {
+    fn failure_keeps_its_start_time_until_recovery() {
         let services = Services::default();
         services.works("api");
         services.fails("backup", "the disk is full", "make room");
@@ -114,7 +115,7 @@ mod tests {
     }
 
     #[test]
-    fn memory_is_a_part_in_trouble_for_as_long_as_it_is_short() {
+    fn memory_service_fails_while_memory_is_low() {
         let services = Services::default();
         for (left, reason) in [(4 << 20, Some("only 4 MiB of memory are left")), (99 << 20, None)] {
             assert_eq!(services.check_memory(left), reason.is_some());

@@ -1,4 +1,4 @@
-//! Publishes the node's condition, so that other threads can read it without disturbing the loop.
+//! Publishes the node's status, so that other threads can read it without blocking the loop.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
@@ -12,32 +12,32 @@ use crate::sys::sync::{Arc, Bug, Mutex, has, lock};
 #[derive(Debug)]
 pub(crate) struct StatusCell {
     newest: Mutex<Published>,
-    pub(crate) pulse: Pulse,
+    pub(crate) heartbeat: Heartbeat,
 }
 
 type Published = (Arc<Status>, Arc<Standing>);
 
-/// When the loop last went on.
+/// The heartbeat of the event loop.
 #[derive(Debug)]
-pub(crate) struct Pulse {
+pub(crate) struct Heartbeat {
     origin: Instant,
-    /// Milliseconds after that.
+    /// The last beat, in milliseconds since `origin`.
     last: AtomicU64,
 }
 
-impl Pulse {
+impl Heartbeat {
     fn new() -> Self {
         Self { origin: Instant::now(), last: AtomicU64::new(0) }
     }
 
-    /// The loop goes on.
+    /// Records a beat.
     pub(crate) fn beat(&self) {
         let after = u64::try_from(self.origin.elapsed().as_millis()).unwrap_or(u64::MAX);
         self.last.store(after, Ordering::Relaxed);
     }
 
-    /// How long ago that was.
-    pub(crate) fn silence(&self) -> Duration {
+    /// Returns the time since the last beat.
+    pub(crate) fn since_heartbeat(&self) -> Duration {
         let last = Duration::from_millis(self.last.load(Ordering::Relaxed));
         self.origin.elapsed().saturating_sub(last)
     }
@@ -46,7 +46,7 @@ impl Pulse {
 impl StatusCell {
     pub(crate) fn new(first: Status, standing: Standing) -> Self {
         let newest = Mutex::new((Arc::new(first), Arc::new(standing)));
-        Self { newest, pulse: Pulse::new() }
+        Self { newest, heartbeat: Heartbeat::new() }
     }
 
     pub(crate) fn read(&self) -> Arc<Status> {
@@ -57,7 +57,7 @@ impl StatusCell {
         lock(&self.newest).1.clone()
     }
 
-    /// Publishes these. Returns false if a reader holds the lock: then try again later.
+    /// Publishes a status. Returns `false` if a reader holds the lock; retry later.
     pub(crate) fn try_publish(&self, status: Status, standing: Standing) -> bool {
         let (failures, last_failure) =
             (standing.build_failures, standing.last_build_failure.clone());
@@ -75,7 +75,7 @@ impl StatusCell {
     /// Publishes the final status. Waits for a reader, which takes only an instant.
     pub(crate) fn publish_last(&self, status: Status, standing: Standing) {
         let mut newest = lock(&self.newest);
-        if !has(Bug::LastWordLost) || Arc::get_mut(&mut newest.0).is_some() {
+        if !has(Bug::FinalStatusLost) || Arc::get_mut(&mut newest.0).is_some() {
             *newest = (Arc::new(status), Arc::new(standing));
         }
     }

@@ -50,7 +50,7 @@ fn check_and_repair_agree_with_a_start() {
     let last = unreadable.iter_mut().rfind(|it| matches!(it.label, Label::Block(_)));
     last.unwrap().bytes = Bytes::from_static(&[3]);
 
-    for (records, is_sound, height) in
+    for (records, is_valid, height) in
         [(intact, true, blocks), (without_parts, false, blocks), (unreadable, false, blocks - 1)]
     {
         let home = tempfile::tempdir().unwrap();
@@ -65,9 +65,9 @@ fn check_and_repair_agree_with_a_start() {
         drop(journal);
         let start = || Host::start(Options::new(home.path(), genesis.clone(), identity.clone()));
         let findings = check_start(&data_dir, |_| {}).unwrap();
-        assert_eq!((findings.damage.is_none(), findings.blocks), (is_sound, height));
-        assert_eq!(start().is_ok(), is_sound);
-        assert_eq!(repair_start(&data_dir, false).unwrap().is_none(), is_sound);
+        assert_eq!((findings.damage.is_none(), findings.blocks), (is_valid, height));
+        assert_eq!(start().is_ok(), is_valid);
+        assert_eq!(repair_start(&data_dir, false).unwrap().is_none(), is_valid);
         assert!(start().unwrap().handle().status().height.0 >= height);
     }
 }

@@ -1,5 +1,5 @@
-//! The two clocks of a host: a monotonic one that drives the node and goes on while the machine
-//! sleeps, and the wall clock, whose time the node only reports to others.
+//! The two clocks of a host: a monotonic one that drives the node and advances during suspend, and
+//! the wall clock, which the node only reports to peers.
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 

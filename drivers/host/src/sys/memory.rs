@@ -1,57 +1,58 @@
-//! How much memory is left, as Linux tells it: on the machine, or in the control groups by which
-//! systemd and containers limit a process (`Documentation/admin-guide/cgroup-v2.rst` and
-//! `cgroup-v1/memory.rst` of the kernel).
+//! Available memory on Linux: of the machine, and of the cgroups through which systemd and
+//! containers limit a process (see `Documentation/admin-guide/cgroup-v2.rst` and
+//! `cgroup-v1/memory.rst` in the kernel).
 
 use std::fs;
 use std::path::Path;
 
-/// Where a version of control groups keeps its figures.
+/// The file layout of a cgroup version.
 struct Layout {
     directory: &'static str,
     limits: &'static [&'static str],
-    /// The line of `memory.stat` with what cannot be freed. Cached files can, and fill any limit.
+    /// The `memory.stat` key for unreclaimable memory. The page cache is excluded, because it is
+    /// reclaimable and fills any limit.
     used: &'static str,
 }
 
-const FIRST: Layout = Layout {
+const CGROUP_V1: Layout = Layout {
     directory: "sys/fs/cgroup/memory",
     limits: &["memory.limit_in_bytes"],
     used: "total_rss",
 };
-const SECOND: Layout =
+const CGROUP_V2: Layout =
     Layout { directory: "sys/fs/cgroup", limits: &["memory.max", "memory.high"], used: "anon" };
 
-/// Bytes of memory that the process holds.
+/// Returns the resident memory of the process in bytes.
 pub(crate) fn resident_bytes() -> Option<u64> {
-    Some(figure(Path::new("/proc/self/status"), "VmRSS:")? * 1024)
+    Some(read_value(Path::new("/proc/self/status"), "VmRSS:")? * 1024)
 }
 
-/// Bytes of memory that are left on the system whose files are under `root`.
+/// Returns the available memory in bytes, reading `proc` and `sys` under `root`.
 pub(crate) fn left_bytes(root: &Path) -> Option<u64> {
-    let machine = figure(&root.join("proc/meminfo"), "MemAvailable:").map(|left| left * 1024);
+    let machine = read_value(&root.join("proc/meminfo"), "MemAvailable:").map(|left| left * 1024);
     let groups = fs::read_to_string(root.join("proc/self/cgroup")).unwrap_or_default();
     groups.lines().filter_map(|line| left_in_group(root, line)).chain(machine).min()
 }
 
-/// What is left in the group that `line` names, and in those around it.
+/// Returns the minimum available memory of the cgroup in `line` and its ancestors.
 fn left_in_group(root: &Path, line: &str) -> Option<u64> {
     let (controllers, group) = line.split_once(':')?.1.split_once(":/")?;
     let layout = match controllers {
-        "memory" => FIRST,
-        "" => SECOND,
+        "memory" => CGROUP_V1,
+        "" => CGROUP_V2,
         _ => return None,
     };
     let left = |group| {
         let directory = root.join(layout.directory).join(group);
         let read = |name| fs::read_to_string(directory.join(name)).ok()?.trim().parse().ok();
         let limit: u64 = layout.limits.iter().filter_map(read).min()?;
-        Some(limit.saturating_sub(figure(&directory.join("memory.stat"), layout.used)?))
+        Some(limit.saturating_sub(read_value(&directory.join("memory.stat"), layout.used)?))
     };
     Path::new(group).ancestors().filter_map(left).min()
 }
 
-/// The number after `name` in a file of such lines.
-fn figure(path: &Path, name: &str) -> Option<u64> {
+/// Returns the number after the key `name` in a key-value file.
+fn read_value(path: &Path, name: &str) -> Option<u64> {
     let text = fs::read_to_string(path).ok()?;
     let mut words = text.split_whitespace().skip_while(|word| *word != name);
     words.nth(1)?.parse().ok()
@@ -82,7 +83,7 @@ mod tests {
         put(root, "sys/fs/cgroup/system.slice/memory.max", "5000\n");
         put(root, "sys/fs/cgroup/system.slice/memory.stat", "anon_thp 7\nanon 4700\n");
         assert_eq!(left_bytes(root), Some(300));
-        // A container sees its own group at the top, whatever that is called.
+        // A container sees its own cgroup at the root, regardless of its name.
         put(root, "proc/self/cgroup", "5:cpu,cpuacct:/docker/1\n4:memory:/docker/1\n");
         put(root, "sys/fs/cgroup/memory/memory.limit_in_bytes", "600\n");
         put(root, "sys/fs/cgroup/memory/memory.stat", "rss 1\ntotal_rss 400\n");

@@ -1,9 +1,9 @@
-//! What the whole process uses, as Linux tells it.
+//! Resource usage of the process on Linux.
 
 use std::fs;
 
-/// How many files and sockets it has open.
+/// Returns the number of open file descriptors.
 pub(crate) fn open_files() -> Option<u64> {
-    // Reading the list opens one more.
+    // Exclude the descriptor that reads the directory.
     Some(fs::read_dir("/proc/self/fd").ok()?.count().saturating_sub(1) as u64)
 }

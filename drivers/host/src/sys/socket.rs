@@ -1,17 +1,17 @@
 //! The Unix socket of the API, in a data directory whose path may be of any length.
 //!
-//! The address of a Unix socket holds little more than 100 bytes. A longer path is reached through a
-//! short symbolic link to its directory, which is needed only while the socket is bound or connected.
+//! A Unix socket address holds about 100 bytes. A longer path is reached through a short symbolic
+//! link to its directory, which is needed only during `bind` or `connect`.
 
 use std::io;
 use std::os::unix::fs::{PermissionsExt as _, symlink};
 use std::os::unix::net::UnixListener;
 use std::path::{Path, PathBuf};
 
-/// Bytes of a path that fits every system's socket addresses: macOS takes 103, Linux 107.
+/// The maximum socket path length on all systems: 103 bytes on macOS, 107 on Linux.
 const PATH_BYTES: usize = 103;
 
-/// A path that leads to a socket and fits a socket address. Dropping it removes what it needs.
+/// A path to a socket that fits a socket address. Dropping it removes its symbolic link, if any.
 #[derive(Debug)]
 pub struct ShortPath {
     path: PathBuf,
@@ -19,11 +19,11 @@ pub struct ShortPath {
 }
 
 impl ShortPath {
-    /// A short path to the socket at `socket`.
+    /// Returns a short path to `socket`.
     ///
     /// # Errors
     ///
-    /// If the directory for temporary files cannot hold a symbolic link.
+    /// Fails if a symbolic link cannot be created in the temporary directory.
     pub fn to(socket: &Path) -> io::Result<Self> {
         let (Some(directory), Some(name)) = (socket.parent(), socket.file_name()) else {
             return Ok(Self { path: socket.to_owned(), link: None });
@@ -34,7 +34,7 @@ impl ShortPath {
         let mut random = [0; 8];
         getrandom::fill(&mut random).map_err(io::Error::other)?;
         let link = std::env::temp_dir().join(format!("bitcraps-{}", bitcraps_api::hex(&random)));
-        // Fails if the name is taken, so nobody can lead this process elsewhere.
+        // Fails if the name exists, so another user cannot redirect this process.
         symlink(std::path::absolute(directory)?, &link)?;
         Ok(Self { path: link.join(name), link: Some(link) })
     }
@@ -49,7 +49,7 @@ impl AsRef<Path> for ShortPath {
 impl Drop for ShortPath {
     fn drop(&mut self) {
         if let Some(link) = &self.link {
-            // What is left behind is a link that leads nobody anywhere they may not go.
+            // A leftover link is harmless: it grants no access.
             drop(std::fs::remove_file(link));
         }
     }

@@ -18,35 +18,34 @@ pub(crate) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// Waits while `is_idle`, but at most for `patience`.
+/// Waits while `is_idle`, for at most `timeout`.
 #[cfg(not(feature = "loom"))]
 pub(crate) fn wait_while<'a, T>(
     condvar: &Condvar,
     guard: MutexGuard<'a, T>,
-    patience: Duration,
+    timeout: Duration,
     is_idle: impl FnMut(&mut T) -> bool,
 ) -> MutexGuard<'a, T> {
-    let waited = condvar.wait_timeout_while(guard, patience, is_idle);
+    let waited = condvar.wait_timeout_while(guard, timeout, is_idle);
     waited.unwrap_or_else(PoisonError::into_inner).0
 }
 
-/// Waits while `is_idle`. Time does not pass in a model, so a thread that is not woken waits for
-/// ever, which loom reports. With a `patience` of zero it does not wait.
+/// Waits while `is_idle`, unless `timeout` is zero. Time does not pass in a model, so a missed
+/// wakeup is a deadlock, which loom reports.
 #[cfg(feature = "loom")]
 pub(crate) fn wait_while<'a, T>(
     condvar: &Condvar,
     mut guard: MutexGuard<'a, T>,
-    patience: Duration,
+    timeout: Duration,
     mut is_idle: impl FnMut(&mut T) -> bool,
 ) -> MutexGuard<'a, T> {
-    while !patience.is_zero() && is_idle(&mut guard) {
+    while !timeout.is_zero() && is_idle(&mut guard) {
         guard = condvar.wait(guard).unwrap_or_else(PoisonError::into_inner);
     }
     guard
 }
 
-/// A deliberate bug, with which a model checks that it would detect it. Each is checked at the one
-/// line that it changes.
+/// A bug injected to check that a model detects it. Each variant changes one line.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Bug {
     /// Adding an input does not wake the loop.
@@ -58,7 +57,7 @@ pub(crate) enum Bug {
     /// Dropping the inbox does not close it.
     NeverClosed,
     /// The final status is lost if a reader still uses the previous one.
-    LastWordLost,
+    FinalStatusLost,
 }
 
 /// Whether the running model has this bug; never outside a model.
@@ -69,11 +68,11 @@ pub(crate) const fn has(_: Bug) -> bool {
 
 #[cfg(feature = "loom")]
 pub(crate) fn has(bug: Bug) -> bool {
-    MADE.get() == Some(bug)
+    INJECTED.get() == Some(bug)
 }
 
 #[cfg(feature = "loom")]
 std::thread_local! {
     /// Thread-local, because all threads of a model run on one thread of the operating system.
-    pub(crate) static MADE: std::cell::Cell<Option<Bug>> = const { std::cell::Cell::new(None) };
+    pub(crate) static INJECTED: std::cell::Cell<Option<Bug>> = const { std::cell::Cell::new(None) };
 }

@@ -1,6 +1,6 @@
-//! What every TCP driver must do, over real sockets on loopback; the test itself is the node's
-//! thread, at the other end of the inbox. A driver's tests include this file and name in `super`
-//! the `Transport` to test.
+//! Conformance tests for TCP drivers, over real loopback sockets. Each test acts as the node's
+//! thread and reads the inbox. A driver includes this file and defines the `Transport` under test
+//! in `super`.
 
 use std::collections::VecDeque;
 use std::io::{Read as _, Write as _};
@@ -16,7 +16,7 @@ use bytes::Bytes;
 
 use super::Transport;
 
-/// Whatever takes longer has failed.
+/// The timeout of every wait.
 const PATIENCE: Duration = Duration::from_secs(10);
 
 struct Node {
@@ -50,7 +50,7 @@ impl Node {
         connect(self.address())
     }
 
-    /// The next input, if there is one soon.
+    /// Returns the next input, if one arrives soon.
     fn next_within(&mut self, patience: Duration) -> Option<Input> {
         let end = Instant::now() + patience;
         while self.waiting.is_empty() && Instant::now() < end {
@@ -94,7 +94,7 @@ fn connect(address: SocketAddr) -> TcpStream {
     stream
 }
 
-/// That the other side has ended the connection, or soon does.
+/// Asserts that the other side closes the connection.
 fn assert_ended(stream: &mut TcpStream) {
     let began = Instant::now();
     assert_eq!(stream.read(&mut [0; 8]).unwrap_or(0), 0);

@@ -1,10 +1,10 @@
-//! The framing of TCP links: each frame follows its length, a big-endian `u32`.
+//! TCP framing: each frame is prefixed with its length as a big-endian `u32`.
 
 use std::io;
 
 use bytes::{Buf as _, Bytes, BytesMut};
 
-/// The size of the longest frame, and so the MTU of a TCP link: that of the longest Noise message.
+/// The maximum frame size and so the MTU of a TCP link. Equals the maximum Noise message size.
 pub const FRAME_BYTES: usize = 65_535;
 
 const LENGTH_BYTES: usize = 4;
@@ -23,7 +23,7 @@ pub fn take(received: &mut BytesMut) -> Result<Option<Bytes>, BadLength> {
     Ok(Some(received.split_to(length).freeze()))
 }
 
-/// How many bytes `received` lacks for a complete frame; 0 if it has one.
+/// Returns the number of bytes needed to complete the first frame, or 0 if it is complete.
 pub fn missing(received: &[u8]) -> usize {
     let length = first_length(received).ok().flatten().unwrap_or(0);
     (LENGTH_BYTES + length).saturating_sub(received.len())
@@ -31,14 +31,14 @@ pub fn missing(received: &[u8]) -> usize {
 
 /// Appends `frame` to `outgoing`.
 pub fn put(outgoing: &mut Vec<u8>, frame: &[u8]) {
-    let length = u32::try_from(frame.len()).expect("the node keeps to the MTU");
+    let length = u32::try_from(frame.len()).expect("frames do not exceed the MTU");
     outgoing.extend_from_slice(&length.to_be_bytes());
     outgoing.extend_from_slice(frame);
 }
 
 impl From<BadLength> for io::Error {
     fn from(BadLength(length): BadLength) -> Self {
-        Self::new(io::ErrorKind::InvalidData, format!("a frame cannot be {length} bytes long"))
+        Self::new(io::ErrorKind::InvalidData, format!("invalid frame length: {length} bytes"))
     }
 }
 
@@ -56,7 +56,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn frames_come_out_as_they_went_in_however_the_stream_is_cut() {
+    fn frames_round_trip_for_any_read_size() {
         let frames = [vec![1; 3], vec![2; FRAME_BYTES], vec![3]];
         let mut stream = Vec::new();
         for frame in &frames {
@@ -77,7 +77,7 @@ mod tests {
     }
 
     #[test]
-    fn lengths_that_no_frame_has_are_refused_before_the_frame_is_there() {
+    fn invalid_lengths_are_rejected_before_the_payload_arrives() {
         for bad in [0, FRAME_BYTES as u32 + 1, u32::MAX] {
             let mut received = BytesMut::from(&bad.to_be_bytes()[..]);
             assert_eq!(take(&mut received), Err(BadLength(bad)));
@@ -86,7 +86,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_missing_is_counted_to_the_byte() {
+    fn missing_returns_the_exact_byte_count() {
         assert_eq!(missing(&[]), 4);
         assert_eq!(missing(&[0, 0, 1]), 1);
         assert_eq!(missing(&[0, 0, 0, 9, 1, 2]), 7);

@@ -1,10 +1,10 @@
 //! The common part of TCP transports, which does not depend on the async runtime: the framing, the
 //! limits, and the socket options. A driver adds the asynchronous reading and writing.
 //!
-//! Each connection is a link. Everything that a stranger can make a driver hold is limited:
-//! connections in total and by source ([`Seats`]), received bytes that are not handled yet (the
-//! host's credit), frames that are not sent yet ([`OUTGOING_FRAMES`]), and the duration of a write.
-//! The node itself authenticates the other side, and limits how long that may take.
+//! Each connection is a link. Every resource that an untrusted peer can consume is bounded:
+//! connections in total and per source ([`ConnectionLimiter`]), unprocessed received bytes (the
+//! host's credit), unsent frames ([`OUTGOING_FRAMES`]), and the duration of a write. The node
+//! itself authenticates the peer and enforces the handshake timeout.
 
 pub mod frame;
 mod pace;
@@ -24,42 +24,40 @@ use bytes::Bytes;
 use socket2::{Domain, Protocol, SockRef, Socket, Type};
 
 pub use self::frame::FRAME_BYTES;
-pub use self::pace::Pace;
-pub use self::places::{Places, present};
+pub use self::pace::RateLimiter;
+pub use self::places::{Addresses, public_address};
 pub use self::race::{HEAD_START, race};
-pub use self::seats::{Seat, Seats};
+pub use self::seats::{ConnectionLimiter, ConnectionPermit};
 use crate::config::{Config, mesh_policy};
 use crate::runtime::LinkSink;
 pub use crate::runtime::endpoint::{TRANSPORT, endpoint_of, peer_of};
 
-/// How often the configured peers are suggested to the node, in case it was overloaded the last
-/// time.
+/// The interval for suggesting the configured peers again, in case the node was overloaded.
 pub const REMIND: Duration = Duration::from_secs(30);
 
-/// The pause after a connection could not be accepted, usually because there were no free file
-/// descriptors.
+/// The delay after a failed `accept`, usually caused by running out of file descriptors.
 pub const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 
-/// The most frames between the node's thread and a connection. The node has fewer in flight.
+/// The capacity of a connection's outgoing queue. Larger than the node's send window.
 pub const OUTGOING_FRAMES: usize = 64;
 
-/// The size of the buffer for reading a connection.
+/// The size of a connection's read buffer.
 pub const READ_BYTES: usize = 16 * 1024;
 
-/// The most connections that the operating system queues before they are accepted.
+/// The listen backlog.
 const BACKLOG: i32 = 256;
 
 /// The size of the operating system's send buffer. With a larger one, old frames could delay the
 /// newest vote; a smaller one would slow down synchronisation over long distances.
 const SEND_BUFFER_BYTES: usize = 256 * 1024;
 
-/// The bytes after which no further frames are added to one write.
+/// The size at which a write stops coalescing frames.
 const COALESCED_BYTES: usize = 32 * 1024;
 
-/// Where to listen and which peers to dial.
+/// The configuration of a TCP transport.
 #[derive(Clone, Debug, Default)]
 pub struct TcpConfig {
-    /// Where to listen, if at all. With port 0 the operating system chooses a free one.
+    /// The listen address, if any. With port 0 the operating system chooses a free port.
     pub listen: Option<SocketAddr>,
     /// Peers that are suggested to the node regularly, each `host:port`.
     pub peers: Vec<String>,
@@ -70,32 +68,32 @@ pub struct TcpConfig {
 /// The limits of a TCP transport.
 #[derive(Clone, Debug)]
 pub struct Limits {
-    /// The most connections opened by others. The default of 256 is more than a node needs, and
-    /// takes about 100 MB in the worst case.
+    /// The maximum number of inbound connections. The default of 256 is more than a node needs,
+    /// and uses about 100 MB in the worst case.
     pub inbound: usize,
-    /// The most connections from one IPv4 address or one IPv6 /64 network. The default of 64 is
-    /// enough for a whole test network on one machine.
+    /// The maximum number of connections from one IPv4 address or IPv6 /64 network. The default of
+    /// 64 is enough for a whole test network on one machine.
     pub inbound_per_source: usize,
-    /// The most connections that the node asked for, including those not established yet. The
-    /// default is 80; [`Limits::of`] allows as many as the node may have links.
+    /// The maximum number of outbound connections, including pending ones. The default is 80;
+    /// [`Limits::of`] raises it to the node's link limit.
     pub dials: usize,
-    /// How long resolving a name and connecting may take.
+    /// The timeout for name resolution and connecting.
     pub connect_timeout: Duration,
-    /// How long a write of at most two frames may take. The default of 20 s is for bad mobile
+    /// The timeout for a write of at most two frames. The default of 20 s allows for poor mobile
     /// connections.
     pub write_timeout: Duration,
-    /// How long a connection that others opened may last; by default for ever.
+    /// The maximum lifetime of an inbound connection; unlimited by default.
     pub session: Option<Duration>,
-    /// How fast all connections together may send; by default without a limit.
-    pub sending: Pace,
-    /// How fast all connections together may receive; by default without a limit.
-    pub receiving: Pace,
+    /// The send rate limit shared by all connections; unlimited by default.
+    pub sending: RateLimiter,
+    /// The receive rate limit shared by all connections; unlimited by default.
+    pub receiving: RateLimiter,
 }
 
 impl Limits {
-    /// The limits in the settings.
+    /// Returns the limits that the settings describe.
     pub fn of(config: &Config) -> Self {
-        let pace = || Pace::megabits(config.max_bandwidth_mbps.value);
+        let pace = || RateLimiter::megabits(config.max_bandwidth_mbps.value);
         let session = config.session_timeout.value;
         let usual = Self { session, sending: pace(), receiving: pace(), ..Self::default() };
         usual.with_room_for(&mesh_policy(config))
@@ -107,7 +105,7 @@ impl Limits {
         Self { inbound: self.inbound.max(links), dials: self.dials.max(links), ..self }
     }
 
-    /// How long a connection in this direction may last.
+    /// Returns the maximum lifetime of a connection in `direction`.
     pub fn lifetime(&self, direction: Direction) -> Duration {
         match direction {
             Direction::Inbound => self.session.unwrap_or(FOREVER),
@@ -128,8 +126,8 @@ impl Default for Limits {
             connect_timeout: Duration::from_secs(5),
             write_timeout: Duration::from_secs(20),
             session: None,
-            sending: Pace::default(),
-            receiving: Pace::default(),
+            sending: RateLimiter::default(),
+            receiving: RateLimiter::default(),
         }
     }
 }
@@ -148,21 +146,21 @@ pub fn listen(address: SocketAddr) -> io::Result<TcpListener> {
 /// Sets the socket options of a connection.
 pub fn prepare(stream: &impl AsFd) -> io::Result<()> {
     let socket = SockRef::from(stream);
-    // The node sends small frames and waits for answers.
+    // The protocol is latency-bound, with small request and response frames.
     socket.set_tcp_nodelay(true)?;
     socket.set_send_buffer_size(SEND_BUFFER_BYTES)
 }
 
-/// The error for a name that has no address.
+/// Returns the error for a host name that resolves to no address.
 pub fn no_address() -> io::Error {
-    io::Error::new(io::ErrorKind::NotFound, "the name has no address")
+    io::Error::new(io::ErrorKind::NotFound, "the host name resolved to no address")
 }
 
-/// Why a peer cannot be reached, in a few words.
+/// Describes a connection error briefly.
 pub fn unreachable(error: &io::Error) -> String {
     match error.kind() {
         io::ErrorKind::TimedOut => "no answer".into(),
-        io::ErrorKind::ConnectionRefused => "connection refused: no node listens there".into(),
+        io::ErrorKind::ConnectionRefused => "connection refused: no node is listening there".into(),
         _ => error.to_string(),
     }
 }
@@ -176,7 +174,7 @@ pub struct Batch {
 }
 
 impl Batch {
-    /// A batch of `first` and further frames that `waiting` returns.
+    /// Coalesces `first` with further frames from `waiting`.
     pub fn of(first: &Bytes, mut waiting: impl FnMut() -> Option<Bytes>) -> Self {
         let mut bytes = Vec::with_capacity(first.len() + 4);
         frame::put(&mut bytes, first);
@@ -199,13 +197,13 @@ pub struct Sink<F> {
 }
 
 impl<F: FnMut(Bytes) -> bool + Send> Sink<F> {
-    /// A sink that passes frames to `outgoing`, which returns whether there was room for the frame.
-    /// `outgoing` is dropped when there will be no more frames.
+    /// Creates a sink that passes frames to `outgoing`, which returns `false` if its queue is
+    /// full. `outgoing` is dropped after the last frame.
     pub fn new(outgoing: F) -> Self {
         Self { outgoing: Some(outgoing), reason: Arc::default() }
     }
 
-    /// The reason why the node closed the connection; set once it has.
+    /// Returns a cell that is set to the close reason once the node closes the connection.
     pub fn reason(&self) -> Arc<OnceLock<CloseReason>> {
         self.reason.clone()
     }
@@ -216,13 +214,13 @@ impl<F: FnMut(Bytes) -> bool + Send> LinkSink for Sink<F> {
         if let Some(outgoing) = &mut self.outgoing
             && !outgoing(frame)
         {
-            // A link without this frame would be broken, so the connection is closed.
+            // A stream link cannot drop a frame, so close the connection.
             self.outgoing = None;
         }
     }
 
     fn close(&mut self, reason: CloseReason) {
-        // It is the first call, because the sink is dropped next.
+        // Cannot fail: the sink is dropped after the first call.
         let _ = self.reason.set(reason);
     }
 }

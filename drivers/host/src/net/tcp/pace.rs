@@ -1,39 +1,39 @@
-//! A limit on the bytes that pass in a second, shared by all connections.
+//! A bandwidth limit shared by all connections.
 
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-/// What may pass at once after a pause, as a time at the full rate.
+/// The burst allowance after an idle period, as a duration at the full rate.
 const BURST: Duration = Duration::from_millis(200);
 
-/// How fast bytes may pass. Clones share the limit.
+/// A byte rate limiter. Clones share the limit.
 #[derive(Clone, Debug, Default)]
-pub struct Pace(Option<Arc<Limit>>);
+pub struct RateLimiter(Option<Arc<Limit>>);
 
 #[derive(Debug)]
 struct Limit {
-    bytes_a_second: f64,
-    /// When all that has passed would have passed at the full rate.
+    bytes_per_second: f64,
+    /// The time at which all counted bytes would have been transferred at the full rate.
     done: Mutex<Instant>,
 }
 
-impl Pace {
-    /// No more than so many megabits a second; `None` for no limit.
+impl RateLimiter {
+    /// Creates a limiter for `limit` megabits per second, or an unlimited one for `None`.
     pub fn megabits(limit: Option<u32>) -> Self {
         Self(limit.map(|limit| {
-            let bytes_a_second = f64::from(limit) * 1e6 / 8.0;
-            Arc::new(Limit { bytes_a_second, done: Mutex::new(Instant::now()) })
+            let bytes_per_second = f64::from(limit) * 1e6 / 8.0;
+            Arc::new(Limit { bytes_per_second, done: Mutex::new(Instant::now()) })
         }))
     }
 
-    /// Counts `bytes`, and returns how long to wait before more may pass.
+    /// Counts `bytes` and returns how long to wait before transferring more.
     pub fn pass(&self, bytes: usize) -> Duration {
         self.pass_at(Instant::now(), bytes)
     }
 
     fn pass_at(&self, now: Instant, bytes: usize) -> Duration {
         let Some(limit) = &self.0 else { return Duration::ZERO };
-        let takes = Duration::from_secs_f64(bytes as f64 / limit.bytes_a_second);
+        let takes = Duration::from_secs_f64(bytes as f64 / limit.bytes_per_second);
         let mut done = limit.done.lock().unwrap_or_else(PoisonError::into_inner);
         *done = (*done).max(now.checked_sub(BURST).unwrap_or(now)) + takes;
         done.saturating_duration_since(now)
@@ -45,8 +45,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn all_that_passes_keeps_to_the_limit_except_for_a_short_burst() {
-        let pace = Pace::megabits(Some(8));
+    fn throughput_stays_within_the_limit_except_for_a_short_burst() {
+        let pace = RateLimiter::megabits(Some(8));
         let begin = Instant::now() + Duration::from_secs(10);
         let (mut now, mut bytes) = (begin, 0);
         while now < begin + Duration::from_secs(10) {
@@ -54,6 +54,6 @@ mod tests {
             bytes += 16_384;
         }
         assert!((9_900_000..10_300_000).contains(&bytes), "{bytes} bytes in ten seconds");
-        assert_eq!(Pace::default().pass(1 << 40), Duration::ZERO);
+        assert_eq!(RateLimiter::default().pass(1 << 40), Duration::ZERO);
     }
 }

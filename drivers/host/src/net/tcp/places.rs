@@ -1,4 +1,4 @@
-//! The addresses of a node and its first peers.
+//! The addresses of a node and of its bootstrap peers.
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, UdpSocket};
 use std::thread;
@@ -11,25 +11,29 @@ use crate::observe::audit;
 use crate::runtime::Links;
 use crate::runtime::known_validators::KnownValidators;
 
-/// The addresses of a node and its first peers, from the settings, the invitation and earlier runs.
-pub struct Places {
-    /// Where others can reach this node; empty if not configured.
+/// The addresses of a node and its bootstrap peers, from the settings, the invitation and earlier
+/// runs.
+pub struct Addresses {
+    /// The configured public addresses; may be empty.
     advertised: Vec<String>,
-    /// The first peers to connect to.
+    /// The bootstrap peers.
     peers: Vec<String>,
-    /// The data directory that stores the port, if the settings leave it to the node.
+    /// The data directory that stores the port, if the port is automatic.
     port_store: Option<DataDir>,
 }
 
-impl Places {
-    /// Collects the addresses from the settings, from the accepted invitation, and from earlier runs.
+impl Addresses {
+    /// Collects the addresses from the settings, the accepted invitation and earlier runs.
     pub fn of(config: &Config, data_dir: &DataDir) -> Result<Self, DataDirError> {
         let mut peers = config.peers.value.clone();
         if matches!(config.peers.source, Source::Flag | Source::Environment) {
-            // The next start may come without them. A node that cannot store them runs all the same.
+            // The next start may omit them. Failing to store them is not fatal.
             if let Err(error) = data_dir.remember_given_peers(&peers) {
-                tracing::warn!(%error, "cannot store the addresses of peers for the next start; check the room and permissions of \
-                 the data directory");
+                tracing::warn!(
+                    %error,
+                    "cannot store the peer addresses for the next start; check the free space and \
+                     permissions of the data directory"
+                );
             }
         }
         peers.extend(data_dir.peers()?);
@@ -44,7 +48,7 @@ impl Places {
         Ok(Self { advertised: config.advertise.value.clone(), peers, port_store })
     }
 
-    /// The configuration of a transport that listens on `listen`.
+    /// Returns the configuration of a transport that listens on `listen`.
     pub fn tcp(&self, listen: Option<SocketAddr>) -> TcpConfig {
         let listen = listen.map(|listen| self.with_last_port(listen).unwrap_or(listen));
         TcpConfig { listen, peers: self.peers.clone(), ..TcpConfig::default() }
@@ -53,33 +57,37 @@ impl Places {
     /// `listen` with the port of the last run, which peers remember, if that port is free.
     fn with_last_port(&self, mut listen: SocketAddr) -> Option<SocketAddr> {
         let data_dir = self.port_store.as_ref().filter(|_| listen.port() == 0)?;
-        // Earlier releases noted the port only in the audit log.
+        // Earlier releases recorded the port only in the audit log.
         listen.set_port(data_dir.last_port().or_else(|| audit::last_port(data_dir.directory()))?);
         if let Err(error) = super::listen(listen) {
-            tracing::warn!(%listen, %error, "the port of the last run is unavailable, so another is used; update any port forwarding, or set `listen`");
+            tracing::warn!(
+                %listen, %error,
+                "the port of the last run is unavailable, using another; update any port \
+                 forwarding, or set `listen`"
+            );
             return None;
         }
         Some(listen)
     }
 
-    /// Tells the node at which addresses others can reach it. `listens` is where it listens. If this
-    /// machine has no network yet, the node is told once it has. An automatic port is stored for the
-    /// next run.
+    /// Reports the node's public addresses to it, given its listen address `listens`. If the
+    /// machine is offline, reports them once it is online. Stores an automatic port for the next
+    /// run.
     pub fn tell(&self, links: &Links, listens: Option<SocketAddr>) {
         if let Some((data_dir, listens)) = self.port_store.as_ref().zip(listens)
             && let Err(error) = data_dir.remember_port(listens.port())
         {
             tracing::warn!(%error, "cannot store the port for the next start; check the disk");
         }
-        for place in self.own(listens) {
-            if let Some(known) = present_if_known(&place) {
+        for address in self.own(listens) {
+            if let Some(known) = public_address_if_online(&address) {
                 links.reachable(endpoint_of(&known));
                 continue;
             }
             let links = links.clone();
             thread::spawn(move || {
                 while !links.are_over() {
-                    if let Some(known) = present_if_known(&place) {
+                    if let Some(known) = public_address_if_online(&address) {
                         return links.reachable(endpoint_of(&known));
                     }
                     thread::sleep(REMIND);
@@ -88,63 +96,62 @@ impl Places {
         }
     }
 
-    /// The addresses for tickets: those of this node and those of its first peers.
+    /// Returns the addresses for tickets: this node's, then those of its bootstrap peers.
     pub fn hints(self, listens: Option<SocketAddr>) -> Vec<String> {
-        self.lasting_hints(listens).iter().map(|hint| present(hint)).collect()
+        self.lasting_hints(listens).iter().map(|hint| public_address(hint)).collect()
     }
 
-    /// Like [`hints`](Self::hints), for a program that runs on while its machine moves from one
-    /// network to another: [`present`] turns each into what is right when a ticket is made.
+    /// Like [`hints`](Self::hints), but leaves wildcard addresses unresolved, for a program that
+    /// outlives network changes. Resolve each with [`public_address`] when a ticket is created.
     pub fn lasting_hints(self, listens: Option<SocketAddr>) -> Vec<String> {
         let mut hints = self.own(listens);
         hints.extend(self.peers);
         hints
     }
 
-    /// Where others find a page that is served on `at`.
+    /// Returns the public URL of a page served on `at`.
     pub fn page(&self, at: SocketAddr) -> String {
-        let host = self.advertised.first().and_then(|said| said.rsplit_once(':'));
+        let host = self.advertised.first().and_then(|advertised| advertised.rsplit_once(':'));
         match host.filter(|_| at.ip().is_unspecified()) {
             Some((host, _)) => format!("http://{host}:{}/", at.port()),
             None => format!("http://{}/", reachable(at)),
         }
     }
 
-    /// Where others can reach this node: as configured, or else where it listens, which may be on all
-    /// addresses.
+    /// Returns the advertised addresses, or else the listen address, which may be a wildcard.
     fn own(&self, listens: Option<SocketAddr>) -> Vec<String> {
         match &self.advertised[..] {
             [] => listens.iter().map(ToString::to_string).collect(),
-            said => said.to_vec(),
+            advertised => advertised.to_vec(),
         }
     }
 }
 
-/// The place `HOST:PORT` as others can reach it at present. Only a socket that listens on all
-/// addresses has another one than it says. Without a network that is this machine's own.
-pub fn present(place: &str) -> String {
-    match place.parse::<SocketAddr>() {
+/// Replaces a wildcard host in `HOST:PORT` with the machine's current address, or with loopback if
+/// the machine is offline. Returns other addresses unchanged.
+pub fn public_address(address: &str) -> String {
+    match address.parse::<SocketAddr>() {
         Ok(listens) => reachable(listens).to_string(),
-        Err(_) => place.to_owned(),
+        Err(_) => address.to_owned(),
     }
 }
 
-/// The same, or `None` if this machine has no network.
-fn present_if_known(place: &str) -> Option<String> {
-    match place.parse::<SocketAddr>() {
-        Ok(listens) => seen_by_others(listens).map(|address| address.to_string()),
-        Err(_) => Some(place.to_owned()),
+/// Like [`public_address`], but returns `None` for a wildcard if the machine is offline.
+fn public_address_if_online(address: &str) -> Option<String> {
+    match address.parse::<SocketAddr>() {
+        Ok(listens) => routable_address(listens).map(|address| address.to_string()),
+        Err(_) => Some(address.to_owned()),
     }
 }
 
 fn reachable(listens: SocketAddr) -> SocketAddr {
     let here = SocketAddr::from((Ipv4Addr::LOCALHOST, listens.port()));
-    seen_by_others(listens).unwrap_or(here)
+    routable_address(listens).unwrap_or(here)
 }
 
-/// The address at which others can probably reach a socket that listens on all addresses: the one
-/// that the operating system would use for outgoing connections. Nothing is sent to find it.
-fn seen_by_others(listens: SocketAddr) -> Option<SocketAddr> {
+/// Guesses the public address of a wildcard socket: the source address that the operating system
+/// would use for outgoing connections. No packet is sent.
+fn routable_address(listens: SocketAddr) -> Option<SocketAddr> {
     if !listens.ip().is_unspecified() {
         return Some(listens);
     }
@@ -167,37 +174,37 @@ mod tests {
     use super::*;
 
     #[test]
-    fn hints_are_what_the_owner_says_or_what_it_listens_on() {
+    fn hints_use_advertised_addresses_or_else_the_listen_address() {
         let listens = SocketAddr::from(([127, 0, 0, 1], 7711));
-        let places = |said: &[&str]| Places {
-            advertised: said.iter().map(|it| (*it).to_owned()).collect(),
+        let addresses = |advertised: &[&str]| Addresses {
+            advertised: advertised.iter().map(|it| (*it).to_owned()).collect(),
             peers: vec!["b.example:1".to_owned()],
             port_store: None,
         };
-        assert_eq!(places(&[]).hints(None), ["b.example:1"]);
+        assert_eq!(addresses(&[]).hints(None), ["b.example:1"]);
         let listens = Some(listens);
-        assert_eq!(places(&[]).hints(listens), ["127.0.0.1:7711", "b.example:1"]);
-        assert_eq!(places(&["a.example:2"]).hints(listens), ["a.example:2", "b.example:1"]);
+        assert_eq!(addresses(&[]).hints(listens), ["127.0.0.1:7711", "b.example:1"]);
+        assert_eq!(addresses(&["a.example:2"]).hints(listens), ["a.example:2", "b.example:1"]);
         let everywhere = SocketAddr::from(([0, 0, 0, 0], 7711));
         assert!(!reachable(everywhere).ip().is_unspecified());
-        // It is looked up when a ticket is made: the network may come or change after the start.
-        let lasting = places(&[]).lasting_hints(Some(everywhere));
+        // Resolved when a ticket is created, because the network may change after startup.
+        let lasting = addresses(&[]).lasting_hints(Some(everywhere));
         assert_eq!(lasting, ["0.0.0.0:7711", "b.example:1"]);
-        let now = lasting.iter().map(|hint| present(hint)).collect::<Vec<_>>();
+        let now = lasting.iter().map(|hint| public_address(hint)).collect::<Vec<_>>();
         assert_eq!(now, [reachable(everywhere).to_string(), "b.example:1".to_owned()]);
-        assert_eq!(places(&["a.example:2"]).page(everywhere), "http://a.example:7711/");
+        assert_eq!(addresses(&["a.example:2"]).page(everywhere), "http://a.example:7711/");
         let here = SocketAddr::from(([127, 0, 0, 1], 7713));
-        assert_eq!(places(&["a.example:2"]).page(here), "http://127.0.0.1:7713/");
+        assert_eq!(addresses(&["a.example:2"]).page(here), "http://127.0.0.1:7713/");
     }
 
     #[test]
     fn the_last_port_is_reused_unless_it_is_taken() {
         let home = tempfile::tempdir().unwrap();
         let data_dir = DataDir::new(home.path());
-        let places =
-            Places { advertised: vec![], peers: vec![], port_store: Some(data_dir.clone()) };
+        let addresses =
+            Addresses { advertised: vec![], peers: vec![], port_store: Some(data_dir.clone()) };
         let any = SocketAddr::from(([127, 0, 0, 1], 0));
-        let chosen = || places.tcp(Some(any)).listen.unwrap();
+        let chosen = || addresses.tcp(Some(any)).listen.unwrap();
         assert_eq!(chosen(), any);
 
         let listeners = [any; 2].map(|at| crate::net::tcp::listen(at).unwrap());

@@ -1,4 +1,5 @@
-//! Connecting to a name with several addresses, of which some may be dead (RFC 8305).
+//! Happy Eyeballs (RFC 8305): connects to a host with several addresses, some possibly
+//! unreachable.
 
 use std::collections::VecDeque;
 use std::future::poll_fn;
@@ -9,11 +10,12 @@ use std::time::Duration;
 
 use super::no_address;
 
-/// How long an address has to answer before the next one is tried as well (RFC 8305, section 5).
+/// The delay before the next address is tried concurrently (RFC 8305, section 5).
 pub const HEAD_START: Duration = Duration::from_millis(250);
 
-/// Connects to one of `addresses` with `connect`: the first that answers. Each gets a head start of
-/// one `pause` over the next, unless it fails before. Fails with the last error if all do.
+/// Calls `connect` on `addresses` concurrently and returns the first success. Each attempt starts
+/// one `pause` after the previous one, or as soon as one fails. Returns the last error if all
+/// fail.
 pub async fn race<S, C, P>(
     addresses: impl IntoIterator<Item = SocketAddr>,
     connect: impl Fn(SocketAddr) -> C,
@@ -23,7 +25,7 @@ where
     C: Future<Output = io::Result<S>>,
     P: Future<Output = ()>,
 {
-    let mut waiting = in_turns(addresses);
+    let mut waiting = interleave(addresses);
     let mut attempts = Vec::new();
     let mut head_start = None;
     let mut last = no_address();
@@ -58,17 +60,17 @@ where
     .await
 }
 
-/// The addresses, with those of IPv6 and IPv4 in turns, so that a network on which one of the two is
-/// broken costs one head start only (RFC 8305, section 4).
-fn in_turns(addresses: impl IntoIterator<Item = SocketAddr>) -> VecDeque<SocketAddr> {
+/// Interleaves IPv6 and IPv4 addresses, so that a broken address family costs only one delay (RFC
+/// 8305, section 4).
+fn interleave(addresses: impl IntoIterator<Item = SocketAddr>) -> VecDeque<SocketAddr> {
     let mut rest: VecDeque<SocketAddr> = addresses.into_iter().collect();
-    let mut turns = VecDeque::with_capacity(rest.len());
+    let mut interleaved = VecDeque::with_capacity(rest.len());
     while let Some(next) = rest.pop_front() {
-        turns.push_back(next);
+        interleaved.push_back(next);
         let other = rest.iter().position(|it| it.is_ipv6() != next.is_ipv6());
-        turns.extend(other.and_then(|index| rest.remove(index)));
+        interleaved.extend(other.and_then(|index| rest.remove(index)));
     }
-    turns
+    interleaved
 }
 
 #[cfg(test)]
@@ -89,7 +91,7 @@ mod tests {
     }
 
     #[test]
-    fn a_dead_address_costs_a_head_start_and_a_refusal_nothing() {
+    fn next_attempt_starts_after_the_delay_or_on_failure() {
         let [dead, refuses, alive] = ["[2001:db8::1]:1", "192.0.2.2:1", "192.0.2.3:1"].map(address);
         let tried = RefCell::new(Vec::new());
         let connect = async |at: SocketAddr| {
@@ -110,7 +112,7 @@ mod tests {
     }
 
     #[test]
-    fn it_fails_when_all_have_failed() {
+    fn race_fails_when_all_attempts_fail() {
         let refuse = |_| ready(Err::<(), _>(io::ErrorKind::ConnectionRefused.into()));
         let [one, other] = ["192.0.2.1:1", "192.0.2.2:1"].map(address);
         let failed = poll(race([one, other], refuse, pending));
@@ -121,10 +123,10 @@ mod tests {
     }
 
     #[test]
-    fn both_kinds_of_addresses_take_turns() {
+    fn address_families_are_interleaved() {
         let six = ["[2001:db8::1]:1", "[2001:db8::2]:1", "[2001:db8::3]:1"].map(address);
         let four = ["192.0.2.1:1"].map(address);
-        let turns = in_turns(six.into_iter().chain(four));
-        assert_eq!(turns, [six[0], four[0], six[1], six[2]]);
+        let interleaved = interleave(six.into_iter().chain(four));
+        assert_eq!(interleaved, [six[0], four[0], six[1], six[2]]);
     }
 }

@@ -5,11 +5,11 @@ use std::net::IpAddr;
 
 use crate::sys::sync::{Arc, Mutex, MutexGuard, lock};
 
-/// Counts incoming connections, in total and by source.
+/// Limits inbound connections, in total and per source.
 #[derive(Clone)]
-pub struct Seats {
-    most: usize,
-    most_per_source: usize,
+pub struct ConnectionLimiter {
+    max: usize,
+    max_per_source: usize,
     taken: Arc<Mutex<BTreeMap<Source, usize>>>,
 }
 
@@ -17,29 +17,29 @@ pub struct Seats {
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct Source(u128);
 
-/// The right to one connection, returned when dropped.
-pub struct Seat {
-    seats: Seats,
+/// A permit for one connection, released on drop.
+pub struct ConnectionPermit {
+    limiter: ConnectionLimiter,
     source: Source,
 }
 
-impl Seats {
-    /// Allows `most` connections, and `most_per_source` of them from one source.
-    pub fn new(most: usize, most_per_source: usize) -> Self {
-        Self { most, most_per_source, taken: Arc::new(Mutex::new(BTreeMap::new())) }
+impl ConnectionLimiter {
+    /// Creates a limiter for `max` connections, with `max_per_source` from any one source.
+    pub fn new(max: usize, max_per_source: usize) -> Self {
+        Self { max, max_per_source, taken: Arc::new(Mutex::new(BTreeMap::new())) }
     }
 
-    /// Takes a seat for a connection from `address`, if one is free.
-    pub fn take(&self, address: IpAddr) -> Option<Seat> {
+    /// Acquires a permit for a connection from `address`, or returns `None` if a limit is reached.
+    pub fn take(&self, address: IpAddr) -> Option<ConnectionPermit> {
         let source = Source::of(address);
         let mut taken = self.lock();
         let from_source = taken.get(&source).copied().unwrap_or(0);
-        if taken.values().sum::<usize>() >= self.most || from_source >= self.most_per_source {
+        if taken.values().sum::<usize>() >= self.max || from_source >= self.max_per_source {
             return None;
         }
         taken.insert(source, from_source + 1);
         drop(taken);
-        Some(Seat { seats: self.clone(), source })
+        Some(ConnectionPermit { limiter: self.clone(), source })
     }
 
     fn lock(&self) -> MutexGuard<'_, BTreeMap<Source, usize>> {
@@ -47,9 +47,9 @@ impl Seats {
     }
 }
 
-impl Drop for Seat {
+impl Drop for ConnectionPermit {
     fn drop(&mut self) {
-        let mut taken = self.seats.lock();
+        let mut taken = self.limiter.lock();
         let left = taken.get(&self.source).map_or(0, |count| count - 1);
         if left == 0 {
             taken.remove(&self.source);
@@ -77,19 +77,19 @@ mod tests {
     }
 
     #[test]
-    fn one_source_cannot_take_all_seats_and_all_sources_no_more_than_there_are() {
-        let seats = Seats::new(3, 2);
-        let first = seats.take(address("192.0.2.1"));
-        let second = seats.take(address("::ffff:192.0.2.1"));
+    fn total_and_per_source_limits_are_enforced() {
+        let limiter = ConnectionLimiter::new(3, 2);
+        let first = limiter.take(address("192.0.2.1"));
+        let second = limiter.take(address("::ffff:192.0.2.1"));
         assert!(first.is_some() && second.is_some());
-        assert!(seats.take(address("192.0.2.1")).is_none());
-        let third = seats.take(address("2001:db8::1"));
+        assert!(limiter.take(address("192.0.2.1")).is_none());
+        let third = limiter.take(address("2001:db8::1"));
         assert!(third.is_some());
-        assert!(seats.take(address("192.0.2.2")).is_none());
+        assert!(limiter.take(address("192.0.2.2")).is_none());
         drop(first);
-        let fourth = seats.take(address("2001:db8::ffff"));
+        let fourth = limiter.take(address("2001:db8::ffff"));
         assert!(fourth.is_some());
         drop((second, third, fourth));
-        assert!(seats.lock().is_empty());
+        assert!(limiter.lock().is_empty());
     }
 }

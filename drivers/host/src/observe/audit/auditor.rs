@@ -1,16 +1,16 @@
-//! Sends events to the audit log that are not notices of the node.
+//! Sends audit events other than the node's notices.
 
 use std::sync::mpsc::{Receiver, SyncSender, TrySendError, sync_channel};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Instant;
 
-use super::{Event, WAITING};
+use super::{Event, QUEUE_CAPACITY};
 
-/// How many refusals in a row are logged.
+/// The maximum burst of logged refusals.
 const BURST: u32 = 32;
-/// Seconds after which one more is logged.
-const PAUSE: u64 = 2;
-/// The most characters of a request that are logged.
+/// The interval in seconds at which one more refusal may be logged.
+const REFILL_SECONDS: u64 = 2;
+/// The maximum number of logged characters of a request.
 const REQUEST_BYTES: usize = 128;
 
 /// Sends events to the audit log. Cheap to clone; never blocks.
@@ -20,11 +20,11 @@ pub struct Auditor {
     budget: Arc<Mutex<Budget>>,
 }
 
-/// Events that wait for [`start`](super::start).
+/// Events queued until [`start`](super::start) is called.
 #[derive(Debug)]
 pub struct Waiting(pub(super) Receiver<Event>);
 
-/// Limits how many refusals are logged, so that repeated requests cannot fill the disk.
+/// Rate-limits logged refusals, so that repeated requests cannot fill the disk.
 #[derive(Debug)]
 struct Budget {
     left: u32,
@@ -33,9 +33,9 @@ struct Budget {
 }
 
 impl Auditor {
-    /// An auditor, and its events for the log that is started later.
+    /// Creates an auditor and the queue to pass to [`start`](super::start).
     pub fn new() -> (Self, Waiting) {
-        let (sender, receiver) = sync_channel(WAITING);
+        let (sender, receiver) = sync_channel(QUEUE_CAPACITY);
         let budget = Budget { left: BURST, since: Instant::now(), missed: 0 };
         (Self { sender, budget: Arc::new(Mutex::new(budget)) }, Waiting(receiver))
     }
@@ -44,8 +44,8 @@ impl Auditor {
         self.sender.clone()
     }
 
-    /// Logs that the API refused `request`, a method and a path. After some dozens in a row, only
-    /// one in two seconds is logged, with the number of those that were not.
+    /// Logs that the API refused `request`, a method and a path. After a burst of 32, logs one
+    /// refusal every two seconds, with the number of suppressed ones.
     pub fn refused(&self, request: &str, code: &str, reason: &str) {
         let cut = |text: &str| text.chars().take(REQUEST_BYTES).collect();
         let (request, code, reason) = (cut(request), code.to_owned(), cut(reason));
@@ -71,7 +71,7 @@ impl Auditor {
 
 impl Budget {
     fn take(&mut self, now: Instant) -> bool {
-        let earned = now.saturating_duration_since(self.since).as_secs() / PAUSE;
+        let earned = now.saturating_duration_since(self.since).as_secs() / REFILL_SECONDS;
         if earned > 0 {
             let earned = u32::try_from(earned).unwrap_or(BURST);
             self.left = self.left.saturating_add(earned).min(BURST);
@@ -90,7 +90,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn refusals_without_end_fill_no_disk() {
+    fn refusals_are_rate_limited() {
         let begun = Instant::now();
         let mut budget = Budget { left: BURST, since: begun, missed: 0 };
         let mut within = |seconds: u64| {
@@ -102,7 +102,7 @@ mod tests {
     }
 
     #[test]
-    fn how_many_refusals_were_not_written_is_written() {
+    fn suppressed_refusals_are_counted() {
         let (auditor, waiting) = Auditor::new();
         for _ in 0..40 {
             auditor.refused(&"x".repeat(1000), "refused", "no");

@@ -1,9 +1,9 @@
-//! What the audit log records of a node's notices.
+//! Audit events and their mapping from the node's notices.
 
 use bitcraps_protocol::event::Notice;
 use serde::{Deserialize, Serialize};
 
-/// What the audit log records.
+/// An event in the audit log.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "event", rename_all = "snake_case")]
 pub enum Event {
@@ -11,58 +11,58 @@ pub enum Event {
     Started {
         /// The program's version.
         version: String,
-        /// Its address.
+        /// The node's address.
         address: String,
-        /// The address on which it accepts peers, or `off`.
+        /// The listen address for peers, or `off`.
         listen: String,
         /// The configured peers.
         peers: Vec<String>,
-        /// Whether it votes although its journal was lost, because it was told to.
+        /// Whether the operator told the node to vote despite a lost journal.
         overridden: bool,
     },
     /// A peer has connected.
     Connected {
-        /// Its key.
+        /// The peer's key.
         peer: String,
     },
     /// A peer has disconnected.
     Disconnected {
-        /// Its key.
+        /// The peer's key.
         peer: String,
     },
-    /// A peer broke the protocol.
+    /// A peer violated the protocol.
     Misbehaved {
-        /// Its key, if known.
+        /// The peer's key, if known.
         peer: Option<String>,
-        /// The rule that it broke.
+        /// The violation.
         fault: String,
-        /// What was done about it. Entries of older versions lack it.
+        /// The node's response. Absent in entries of older versions.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         response: Option<String>,
     },
-    /// A peer behaved like an attacker.
+    /// A peer behaved suspiciously.
     Suspicious {
         /// The behaviour.
         suspicion: String,
-        /// Its key, if known.
+        /// The peer's key, if known.
         peer: Option<String>,
-        /// How much it matters.
+        /// The severity.
         severity: String,
-        /// What was done about it.
+        /// The node's response.
         response: String,
     },
-    /// A validator provably contradicted itself.
+    /// A validator provably equivocated.
     Evidence {
-        /// Its index.
+        /// The validator's index.
         validator: u16,
-        /// The contradiction.
+        /// The kind of equivocation.
         what: String,
     },
     /// A transaction of this node is final.
     Done {
         /// The transaction.
         transaction: String,
-        /// The block that holds it.
+        /// The height of its block.
         height: u64,
         /// The table it opened.
         table: Option<u32>,
@@ -71,51 +71,51 @@ pub enum Event {
     Failed {
         /// The transaction.
         transaction: String,
-        /// Why.
+        /// The reason for the failure.
         reason: String,
     },
-    /// The API refused a request that would have changed something, or whose sender had no access.
+    /// The API refused a state-changing or unauthorized request.
     Refused {
-        /// Its method and path.
+        /// The method and path.
         request: String,
         /// The error code of the API.
         code: String,
-        /// Why.
+        /// The reason for the refusal.
         reason: String,
     },
     /// A validator proposed or approved a new key of the private network.
     KeyProposed {
         /// The id of the proposal.
         key: String,
-        /// How many validators approve it.
+        /// The number of endorsing validators.
         endorsed_by: u16,
     },
     /// The private network has a new key.
     KeyChanged {
-        /// How many keys came before it.
+        /// The number of earlier keys.
         version: u32,
     },
     /// The private network has a new key that this node was not given.
     LeftOut,
     /// This validator does not vote.
     Abstains {
-        /// Why.
+        /// The reason for abstaining.
         reason: String,
     },
     /// The node has halted.
     Halted {
-        /// Why.
+        /// The reason for halting.
         reason: String,
     },
-    /// Some events are missing, because they came faster than they could be written.
+    /// Events were dropped because they arrived faster than they could be written.
     Missed {
-        /// How many.
+        /// The number of dropped events.
         events: u64,
     },
 }
 
 impl Event {
-    /// The event that records `notice`; `None` if it is not worth a record.
+    /// Converts `notice` to an event, or returns `None` if it is not audited.
     pub(super) fn of(notice: &Notice) -> Option<Self> {
         Some(match notice {
             Notice::PeerUp { peer, .. } => Self::Connected { peer: peer.to_string() },
@@ -153,7 +153,7 @@ impl Event {
             | Notice::Finalized { .. }
             | Notice::Rolled { .. }
             | Notice::Settled { .. } => return None,
-            // What people say to each other is private.
+            // Chat messages are private.
             Notice::Said { .. } | Notice::Delivered { .. } | Notice::Undelivered { .. } => {
                 return None;
             }

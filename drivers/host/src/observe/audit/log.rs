@@ -1,4 +1,4 @@
-//! Writing the log.
+//! The audit log writer.
 
 use std::fs::{self, File};
 use std::io::{self, Read as _, Seek as _, SeekFrom, Write as _};
@@ -13,10 +13,10 @@ use super::verify::Reader;
 use super::{AuditError, DIRECTORY, Event, LINE_BYTES, failed, log_files};
 use crate::sys::clock::unix_ms;
 
-/// Bytes after which a new file is begun.
+/// The file size at which the log is rotated.
 const FILE_BYTES: u64 = 8 * 1024 * 1024;
 
-/// A log, open at its end.
+/// An audit log, open for appending.
 pub(super) struct Log {
     directory: PathBuf,
     keypair: Keypair,
@@ -30,7 +30,8 @@ pub(super) struct Log {
 }
 
 impl Log {
-    /// Opens the log in `data_dir` after its last whole line, which this node must have written.
+    /// Opens the log in `data_dir` after its last complete line, which this node must have
+    /// written.
     pub(super) fn open(
         data_dir: &Path,
         keypair: Keypair,
@@ -87,7 +88,7 @@ fn append_to(path: &Path) -> Result<File, AuditError> {
     files::private().append(true).create(true).open(path).map_err(failed(path))
 }
 
-/// Removes half a line that a crash may have left at the end. Returns the file's length.
+/// Truncates a partial last line left by a crash. Returns the file's new length.
 fn drop_torn_line(path: &Path) -> io::Result<u64> {
     let mut file = File::options().read(true).write(true).open(path)?;
     let length = file.metadata()?.len();

@@ -1,9 +1,8 @@
-//! The audit log: what a node has seen and done that somebody may have to answer for.
+//! The audit log: a tamper-evident record of a node's security-relevant events.
 //!
-//! Each line is an event that the node signed together with the hash of the line before. So only
-//! the node can write a line, and no line can be changed, removed or moved. The log alone does not
-//! show whether its newest lines are missing. Long logs are split into several files; the chain of
-//! hashes goes on from one to the next.
+//! Each line is an event that the node signed together with the hash of the previous line, so
+//! lines cannot be forged, changed, removed or reordered. The log alone does not reveal truncation
+//! at its end. Long logs are rotated, and the hash chain continues across files.
 
 mod auditor;
 mod event;
@@ -28,12 +27,12 @@ pub use verify::verify;
 
 use crate::runtime::Handle;
 
-/// Bytes of the longest line.
+/// The maximum line length in bytes.
 const LINE_BYTES: u64 = 64 * 1024;
-/// Events that may wait to be written; further ones are only counted.
-const WAITING: usize = 4096;
+/// The capacity of the event queue. Further events are dropped and counted.
+const QUEUE_CAPACITY: usize = 4096;
 
-/// What is wrong with a log.
+/// An error in reading, writing or verifying the audit log.
 #[derive(Debug, thiserror::Error)]
 pub enum AuditError {
     /// A file could not be read or written.
@@ -44,7 +43,7 @@ pub enum AuditError {
         /// The operating system's error.
         source: io::Error,
     },
-    /// A line is not what the node wrote there.
+    /// A line failed verification.
     #[error(
         "{path}, line {line}: {what}; nothing from there on can be trusted",
         path = .path.display()
@@ -52,9 +51,9 @@ pub enum AuditError {
     Broken {
         /// The file.
         path: PathBuf,
-        /// The line, from 1.
+        /// The line number, starting at 1.
         line: u64,
-        /// What is wrong.
+        /// The reason.
         what: &'static str,
     },
 }
@@ -78,12 +77,12 @@ pub(crate) fn last_port(data_dir: &Path) -> Option<u16> {
     paths.iter().rev().find_map(|path| fs::read_to_string(path).ok()?.lines().rev().find_map(port))
 }
 
-/// What to do about an audit log that has ended.
-pub(crate) const AUDIT_NEXT: &str = "check the disk and the permissions of `audit/` in the data directory, \
-                                     and start the node again";
+/// The advice for a failed audit log.
+pub(crate) const AUDIT_ADVICE: &str = "check the disk and the permissions of `audit/` in the data \
+    directory, and restart the node";
 
-/// Starts to log the notices of the node behind `handle` and the events that `auditor` sends, after
-/// `first`. Ends when the node has stopped and every [`Auditor`] is dropped.
+/// Logs `first`, then the notices of the node behind `handle` and the events from `auditor`. The
+/// writer thread exits when the node has stopped and every [`Auditor`] is dropped.
 pub fn start(
     data_dir: &Path,
     keypair: Keypair,
@@ -110,17 +109,16 @@ pub fn start(
         }
     });
     handle.services().works("audit");
-    let told = handle.links();
+    let links = handle.links();
     std::thread::spawn(move || {
         if let Err(error) = write_all(&mut log, &receiver) {
-            told.services().fails("audit", error.to_string(), AUDIT_NEXT);
+            links.services().fails("audit", error.to_string(), AUDIT_ADVICE);
         }
     });
     Ok(())
 }
 
-/// Writes events until there can be no more. The node does not depend on its log, so an error ends
-/// only the log.
+/// Writes events until the channel closes. An error stops only the log, not the node.
 fn write_all(log: &mut Log, events: &Receiver<Event>) -> Result<(), AuditError> {
     while let Ok(event) = events.recv() {
         let mut written = log.append(event);
@@ -180,7 +178,7 @@ mod tests {
     }
 
     #[test]
-    fn a_log_goes_on_across_files_and_starts() {
+    fn log_continues_across_files_and_restarts() {
         let directory = tempfile::tempdir().unwrap();
         assert_eq!(read(directory.path()).unwrap(), (0, 0));
         written(directory.path(), 7);
@@ -198,7 +196,7 @@ mod tests {
     }
 
     #[test]
-    fn no_line_can_be_changed_taken_out_or_moved() {
+    fn changed_removed_or_reordered_lines_are_detected() {
         let directory = tempfile::tempdir().unwrap();
         written(directory.path(), 3);
         let path = log_files(&directory.path().join(DIRECTORY)).unwrap().remove(0);
@@ -224,7 +222,7 @@ mod tests {
     }
 
     #[test]
-    fn half_a_line_is_dropped_at_the_next_start() {
+    fn partial_line_is_truncated_on_open() {
         let directory = tempfile::tempdir().unwrap();
         written(directory.path(), 2);
         let path = log_files(&directory.path().join(DIRECTORY)).unwrap().remove(0);
@@ -236,7 +234,7 @@ mod tests {
     }
 
     #[test]
-    fn a_log_without_its_oldest_files_says_where_it_begins() {
+    fn pruned_log_reports_its_first_entry() {
         let directory = tempfile::tempdir().unwrap();
         written(directory.path(), 12);
         let all = log_files(&directory.path().join(DIRECTORY)).unwrap();

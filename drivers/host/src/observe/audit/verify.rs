@@ -1,4 +1,4 @@
-//! Reading the log, and checking that the node wrote every line of it.
+//! Reads and verifies the audit log.
 
 use std::fs::File;
 use std::io::{BufRead as _, BufReader, Read as _};
@@ -10,8 +10,8 @@ use bitcraps_protocol::wire::Hash;
 use super::line::{self, Entry, Signed};
 use super::{AuditError, DIRECTORY, LINE_BYTES, failed, log_files};
 
-/// Reads the whole log in `data_dir`, shows each entry and its line to `visit`, and checks that
-/// `peer` wrote every line, in this order.
+/// Verifies that `peer` wrote every line of the log in `data_dir`, in order, and passes each entry
+/// and its line to `visit`.
 ///
 /// Returns the number of entries and the number of the first one, which is more than 0 if older
 /// files were removed.
@@ -45,10 +45,10 @@ pub(super) struct Reader {
     lines: BufReader<File>,
     peer: PeerId,
     network: NetworkId,
-    /// The number of the line in the file, from 1.
+    /// The current line number in the file, starting at 1.
     line: u64,
     pub(super) next_number: u64,
-    /// The hash of the line before the next one.
+    /// The hash of the previous line.
     pub(super) previous: Hash,
     /// Whether `previous` is known. It is not for the first line of a file that is read alone,
     /// whose signature is therefore not checked.
@@ -86,10 +86,12 @@ impl Reader {
         }
         let signed = Signed::parse(&line).map_err(|what| self.broken(what))?;
         if signed.entry.number != self.next_number {
-            return Err(self.broken("its number is not the next one"));
+            return Err(self.broken("the entry number is out of sequence"));
         }
         if self.knows_previous && !signed.is_by(self.peer, self.network, &self.previous) {
-            return Err(self.broken("the signature is not this node's for this place"));
+            return Err(
+                self.broken("the signature does not match this node's key and the previous line")
+            );
         }
         self.knows_previous = true;
         self.next_number += 1;

@@ -1,4 +1,4 @@
-//! How each line is written.
+//! Log line formatting.
 
 use std::fmt;
 use std::sync::Arc;
@@ -39,14 +39,14 @@ where
         mut writer: Writer<'_>,
         event: &Event<'_>,
     ) -> fmt::Result {
-        let left_out = self.repeats.take_left_out(event);
+        let suppressed = self.repeats.take_suppressed(event);
         if self.format == Format::Text {
-            if left_out > 0 {
-                writeln!(writer, "({left_out} more like the next line were left out)")?;
+            if suppressed > 0 {
+                writeln!(writer, "({suppressed} messages like the next were suppressed)")?;
             }
             return self.text.format_event(context, writer, event);
         }
-        let fields = Fields::of(event, left_out);
+        let fields = Fields::of(event, suppressed);
         let line = match self.format {
             Format::Logfmt => fields.logfmt(),
             Format::Text | Format::Json => {
@@ -57,11 +57,11 @@ where
     }
 }
 
-/// What an event says, in order.
+/// The fields of an event, in order.
 struct Fields(Vec<(String, Value)>);
 
 impl Fields {
-    fn of(event: &Event<'_>, left_out: u64) -> Self {
+    fn of(event: &Event<'_>, suppressed: u64) -> Self {
         let mut time = String::new();
         // Writing to a string cannot fail.
         let _ = SystemTime.format_time(&mut Writer::new(&mut time));
@@ -72,8 +72,8 @@ impl Fields {
         fields.put("level", level);
         fields.put("target", metadata.target());
         event.record(&mut fields);
-        if left_out > 0 {
-            fields.put("left_out", left_out);
+        if suppressed > 0 {
+            fields.put("left_out", suppressed);
         }
         fields
     }
@@ -82,8 +82,7 @@ impl Fields {
         self.0.push((name.to_owned(), value.into()));
     }
 
-    /// The fields as `name=value` pairs. What could be mistaken for something else is quoted as in
-    /// JSON.
+    /// Formats the fields as `name=value` pairs. Ambiguous values are quoted as in JSON.
     fn logfmt(&self) -> String {
         let is_plain = |text: &str| {
             let plain = |letter: char| letter.is_ascii_graphic() && !"\"=\\".contains(letter);
@@ -106,7 +105,7 @@ impl Serialize for Fields {
 impl Visit for Fields {
     fn record_debug(&mut self, field: &Field, value: &dyn fmt::Debug) {
         let text = format!("{value:?}");
-        // Heights, views and links are numbers that are shown by `Display`.
+        // Heights, views and link ids are numbers recorded through `Display`.
         match text.parse::<u64>() {
             Ok(number) if number.to_string() == text => self.put(field.name(), number),
             _ => self.put(field.name(), text),
@@ -138,7 +137,7 @@ mod tests {
     use super::super::tests::Written;
     use super::*;
 
-    /// What a log in `format` says of an event with everything in it that could break a line.
+    /// Formats an event whose fields need escaping.
     fn written(format: Format) -> String {
         let written = Written::default();
         let writer = written.clone();
@@ -153,7 +152,7 @@ mod tests {
     }
 
     #[test]
-    fn each_event_is_one_line_that_programs_can_read() {
+    fn each_event_is_one_machine_readable_line() {
         let json = written(Format::Json);
         let fields: Value = serde_json::from_str(&json).unwrap();
         assert_eq!(json.matches('\n').count(), 1);

@@ -1,5 +1,5 @@
-//! What a node's process writes to standard error: one line for each event, as text for people or as
-//! fields for programs. Warnings that come again and again are counted instead.
+//! Logging to standard error: one line per event, as text, JSON or logfmt. Repeated warnings are
+//! rate-limited and counted.
 
 mod lines;
 mod repeats;
@@ -16,13 +16,13 @@ use tracing_subscriber::{EnvFilter, fmt, registry};
 pub use crate::config::LogFormat as Format;
 use crate::config::{Config, Source};
 use lines::Lines;
-use repeats::{Repeats, Rest};
+use repeats::{RateLimit, Repeats};
 
-/// Logs to standard error as `config` says, or by the filter `default` if it does not say what.
+/// Installs the global logger. `default` replaces the filter if `config` does not set one.
 ///
 /// # Panics
 ///
-/// If this process logs already.
+/// Panics if a global logger is already installed.
 pub fn start(config: &Config, default: Option<&str>) {
     let filter = match default {
         Some(default) if config.log.source == Source::Default => default,
@@ -38,13 +38,13 @@ where
 {
     let repeats = Arc::new(Repeats::default());
     let layer = fmt::layer().event_format(Lines::new(format, repeats.clone()));
-    // It would tell standard error that standard error is gone, and panic.
+    // Reporting a failed write to standard error on standard error would panic.
     let layer = layer.with_writer(writer).log_internal_errors(false).with_ansi(ansi);
-    // Not a filter of that layer alone: such ones must not refuse an event that they have let in.
-    registry().with(layer).with(Rest(repeats)).with(filter)
+    // A global filter, because a per-layer filter must not reject an event that it has enabled.
+    registry().with(layer).with(RateLimit(repeats)).with(filter)
 }
 
-/// Whether colours help: on a terminal whose user does not refuse them (<https://no-color.org>).
+/// Returns whether to use colours: on a terminal, unless disabled (<https://no-color.org>).
 fn is_colourful() -> bool {
     let is_refused = std::env::var_os("NO_COLOR").is_some_and(|value| !value.is_empty());
     !is_refused && std::io::stderr().is_terminal()
@@ -72,7 +72,7 @@ mod tests {
     }
 
     #[test]
-    fn a_warning_that_repeats_itself_ends_and_nothing_else_does() {
+    fn only_warnings_are_rate_limited() {
         let written = Written::default();
         let writer = written.clone();
         let log = subscriber(EnvFilter::new("info"), Format::Text, move || writer.clone(), false);

@@ -1,4 +1,4 @@
-//! Counts warnings that come again and again, so that nobody can fill a disk with them.
+//! Rate-limits repeated warnings, so that peers cannot fill the disk with them.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -8,45 +8,45 @@ use tracing::callsite::Identifier;
 use tracing::{Event, Level, Subscriber};
 use tracing_subscriber::layer::{Context, Layer};
 
-/// How many of one kind may come at once.
+/// The maximum burst per call site.
 const BURST: u64 = 10;
-/// How often one more may come after that.
-const THEN_EVERY: Duration = Duration::from_secs(10);
+/// The interval at which one more event is allowed after a burst.
+const REFILL_INTERVAL: Duration = Duration::from_secs(10);
 
-/// How often each warning came. There are as many kinds as places in the program that warn.
+/// A token bucket for each call site that logs a warning or error.
 #[derive(Default)]
-pub(super) struct Repeats(Mutex<HashMap<Identifier, Kind>>);
+pub(super) struct Repeats(Mutex<HashMap<Identifier, Bucket>>);
 
-struct Kind {
-    /// How many more may be written at once.
+struct Bucket {
+    /// The remaining burst allowance.
     left: u64,
     renewed: Instant,
-    left_out: u64,
+    suppressed: u64,
 }
 
 impl Repeats {
     fn admits(&self, event: &Event<'_>) -> bool {
-        let (kind, now) = (event.metadata().callsite(), Instant::now());
-        let mut kinds = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        kinds.entry(kind).or_insert_with(|| Kind::new(now)).admits(now)
+        let (bucket, now) = (event.metadata().callsite(), Instant::now());
+        let mut buckets = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        buckets.entry(bucket).or_insert_with(|| Bucket::new(now)).admits(now)
     }
 
-    /// How many like `event` were left out since the last one.
-    pub(super) fn take_left_out(&self, event: &Event<'_>) -> u64 {
-        let mut kinds = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        let kind = kinds.get_mut(&event.metadata().callsite());
-        kind.map_or(0, |kind| std::mem::take(&mut kind.left_out))
+    /// Returns and resets the number of suppressed events from the call site of `event`.
+    pub(super) fn take_suppressed(&self, event: &Event<'_>) -> u64 {
+        let mut buckets = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let bucket = buckets.get_mut(&event.metadata().callsite());
+        bucket.map_or(0, |bucket| std::mem::take(&mut bucket.suppressed))
     }
 }
 
-impl Kind {
+impl Bucket {
     fn new(now: Instant) -> Self {
-        Self { left: BURST, renewed: now, left_out: 0 }
+        Self { left: BURST, renewed: now, suppressed: 0 }
     }
 
     /// Whether one more may be written at `now`.
     fn admits(&mut self, now: Instant) -> bool {
-        let earned = now.duration_since(self.renewed).as_secs() / THEN_EVERY.as_secs();
+        let earned = now.duration_since(self.renewed).as_secs() / REFILL_INTERVAL.as_secs();
         if earned > 0 {
             self.left = BURST.min(self.left + earned);
             self.renewed = now;
@@ -55,16 +55,16 @@ impl Kind {
         if admits {
             self.left -= 1;
         } else {
-            self.left_out += 1;
+            self.suppressed += 1;
         }
         admits
     }
 }
 
-/// Lets pass what does not repeat itself.
-pub(super) struct Rest(pub(super) Arc<Repeats>);
+/// A layer that drops warnings and errors above the rate limit.
+pub(super) struct RateLimit(pub(super) Arc<Repeats>);
 
-impl<S: Subscriber> Layer<S> for Rest {
+impl<S: Subscriber> Layer<S> for RateLimit {
     fn event_enabled(&self, event: &Event<'_>, _context: Context<'_, S>) -> bool {
         *event.metadata().level() > Level::WARN || self.0.admits(event)
     }
@@ -75,14 +75,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn ten_come_at_once_and_then_one_every_ten_seconds() {
+    fn burst_of_ten_then_one_every_ten_seconds() {
         let begin = Instant::now();
-        let mut kind = Kind::new(begin);
+        let mut bucket = Bucket::new(begin);
         let mut admitted = |seconds| {
             let now = begin + Duration::from_secs(seconds);
-            (0..100).filter(|_| kind.admits(now)).count()
+            (0..100).filter(|_| bucket.admits(now)).count()
         };
         assert_eq!([0, 9, 10, 15, 40, 1000].map(&mut admitted), [10, 0, 1, 0, 3, 10]);
-        assert_eq!(kind.left_out, 90 + 100 + 99 + 100 + 97 + 90);
+        assert_eq!(bucket.suppressed, 90 + 100 + 99 + 100 + 97 + 90);
     }
 }

@@ -1,5 +1,5 @@
-//! Flow control for clients that ignore refusals. Their frames wait here until the node has room for
-//! them, and meanwhile their links are not read, so the excess stays in their own connections.
+//! Flow control for clients that ignore refusals. Their frames are held here until the node has
+//! capacity. Their links are not read meanwhile, so backpressure reaches the sender.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
@@ -8,8 +8,8 @@ use bitcraps_protocol::event::LinkId;
 use bitcraps_protocol::time::Time;
 use bytes::Bytes;
 
-/// How long a link may wait without progress. Then its frames are delivered and refused, so that a
-/// client is not left without responses while the network stands still.
+/// The timeout for a link without progress. Its frames are then delivered and refused, so that a
+/// client still gets responses while the network is stalled.
 const TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The frames that are held back, by link. Each link has at most as many as its credit allowed.

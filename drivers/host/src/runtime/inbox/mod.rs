@@ -1,9 +1,9 @@
-//! The queue of everything that happens, from all threads to the node's thread. In a backlog,
-//! validators' links go first (`queue`).
+//! The input queue from all other threads to the node's thread. In a backlog, validator links have
+//! priority (see `queue`).
 //!
-//! It is bounded: each link may have [`CREDIT_FRAMES`] frames or about [`CREDIT_BYTES`] waiting,
-//! and must stop reading from its peer until some of them are handled. There are at most [`LINKS`]
-//! links and at most [`REQUESTS`] waiting requests from this process. Adding an input never blocks.
+//! The queue is bounded: each link may have [`CREDIT_FRAMES`] frames or about [`CREDIT_BYTES`]
+//! queued, and must then stop reading until some are handled. There are at most [`LINKS`] links
+//! and [`REQUESTS`] queued local requests. Adding an input never blocks.
 
 mod held;
 mod queue;
@@ -29,44 +29,44 @@ pub(crate) use held::HeldFrames;
 pub(crate) use queue::Priority;
 use queue::{Queue, Source};
 
-/// The most waiting frames of one link.
+/// The maximum number of queued frames per link.
 pub const CREDIT_FRAMES: usize = if cfg!(feature = "loom") { 1 } else { 64 };
 
-/// The waiting bytes of one link after which no further frame is accepted.
+/// The number of queued bytes per link at which no further frame is accepted.
 pub const CREDIT_BYTES: usize = 256 * 1024;
 
-/// The most links at one time. Further ones are closed at once.
+/// The maximum number of concurrent links. Further ones are closed immediately.
 pub const LINKS: usize = 512;
 
-/// The most waiting requests from this process. Further ones are dropped.
+/// The maximum number of queued local requests. Further ones are dropped.
 pub const REQUESTS: usize = 1024;
 
-/// The most inputs in one batch. The loop has the journal synced after each batch, so this limits how
-/// long a message waits for the record on which it depends.
+/// The maximum number of inputs in a batch. The journal is synced after each batch, so this bounds
+/// how long a message waits for the record on which it depends.
 const BATCH: usize = 64;
 
-/// Gets the answer to a command.
+/// The callback for the result of a command.
 pub type Reply = Box<dyn FnOnce(Result<CommandId, Refusal>) + Send>;
 
-/// Gets a light node's answer to a command.
+/// The callback for the result of a light node's command.
 pub type LightReply = Box<dyn FnOnce(Result<CommandId, NotTaken>) + Send>;
 
-/// Looks at the node on the node's thread.
+/// A query that runs on a full node's thread.
 pub type Question = Box<dyn FnOnce(&Node) + Send>;
 
-/// Looks at a light node on its thread.
+/// A query that runs on a light node's thread.
 pub type LightQuestion = Box<dyn FnOnce(&LightNode) + Send>;
 
-/// Gets what was proved to a light node, or why nothing was.
+/// The callback for the result of a proof request.
 pub type ProofReply = Box<dyn FnOnce(Result<Proven, NoProof>) + Send>;
 
-/// Gets records of final blocks, or the reason why they cannot be read.
+/// The callback for a page of block records, or the read error.
 pub type Readout = Box<dyn FnOnce(Result<Vec<(Height, Bytes)>, String>) + Send>;
 
-/// Is called with every notice until it returns [`ControlFlow::Break`].
+/// A callback that receives every notice until it returns [`ControlFlow::Break`].
 pub type Observer = Box<dyn FnMut(&Notice) -> ControlFlow<()> + Send>;
 
-/// Tries to open a link to an endpoint of one transport.
+/// A transport's callback for dialling an endpoint.
 pub type Dialer = Box<dyn FnMut(Endpoint) + Send>;
 
 /// Called when a link may receive again.
@@ -82,37 +82,37 @@ pub enum Input {
     Submit(Box<Command>, Reply),
     /// A command of a light node's player.
     SubmitLight(Box<Command>, LightReply),
-    /// A look at the node.
+    /// A query of a full node.
     Query(Question),
-    /// A look at a light node.
+    /// A query of a light node.
     QueryLight(LightQuestion),
     /// A request for the records of final blocks from this height on.
     Blocks(Height, Readout),
-    /// A request for a proof by the neighbours of a light node.
+    /// A light node's request for a proof from its peers.
     Prove(Subject, ProofReply),
     /// A new observer of notices.
     Subscribe(Observer),
-    /// How to dial endpoints of the transport with this tag.
+    /// Registers the dialer of the transport with this tag.
     Dialer(u8, Dialer),
 }
 
 /// A link that came up.
 pub struct LinkUp {
-    /// Its id.
+    /// The link's id.
     pub link: LinkId,
-    /// Its kind.
+    /// The kind of link.
     pub kind: LinkKind,
-    /// The size of the largest frame that it carries.
+    /// The maximum frame size in bytes.
     pub mtu: u32,
-    /// Which side opened it.
+    /// The side that opened the link.
     pub direction: Direction,
-    /// The address of the other side.
+    /// The remote address.
     pub endpoint: Endpoint,
     /// The outgoing half.
     pub sink: Box<dyn LinkSink>,
 }
 
-/// What the loop takes from its inbox.
+/// The result of [`Inbox::take`].
 pub enum Taken {
     /// Inputs in the order of arrival, possibly none.
     Inputs(Vec<Input>),
@@ -124,7 +124,7 @@ pub enum Taken {
 /// come later.
 pub struct Inbox {
     shared: Arc<Shared>,
-    /// The credit of each link that the inputs of the last batch use.
+    /// The credit used by the last batch, per link.
     lent: BTreeMap<LinkId, Load>,
     /// Links that went down in the last batch.
     gone: Vec<LinkId>,
@@ -136,7 +136,7 @@ pub struct Inbox {
 pub(crate) struct Shared {
     state: Mutex<State>,
     arrived: Condvar,
-    /// Whom the node cannot reach, for people.
+    /// Peer reachability, for the status and the log.
     pub(crate) contacts: Contacts,
     pub(crate) services: Services,
     pub(crate) phase: Phase,
@@ -146,7 +146,7 @@ pub(crate) struct Shared {
 struct State {
     /// Each input with the time at which it arrived.
     queue: Queue<(Instant, Input)>,
-    /// How many inputs in `queue` are requests from this process.
+    /// The number of local requests in `queue`.
     requests: usize,
     links: BTreeMap<LinkId, LinkState>,
     last_link: u64,
@@ -160,7 +160,7 @@ struct LinkState {
     is_starved: bool,
     /// The node has closed the link, so further frames are ignored.
     is_closed: bool,
-    /// It has no credit, whatever is waiting.
+    /// The link has no credit, regardless of its load.
     is_paused: bool,
     on_credit: OnCredit,
 }
@@ -172,7 +172,7 @@ struct Load {
 }
 
 impl Inbox {
-    /// An empty inbox.
+    /// Creates an empty inbox.
     #[expect(clippy::new_without_default, reason = "an inbox is half of a pair")]
     pub fn new() -> Self {
         let shared = Shared {
@@ -194,15 +194,15 @@ impl Inbox {
         self.shared.clone()
     }
 
-    /// The next inputs. Waits for one, but at most for `patience`. The call implies that all
-    /// earlier inputs were handled, and returns their credit to the links.
-    pub fn take(&mut self, patience: Duration) -> Taken {
-        for wake in self.give_back() {
+    /// Returns the next batch, waiting at most `timeout` for an input. Calling it acknowledges the
+    /// previous batch and returns its credit to the links.
+    pub fn take(&mut self, timeout: Duration) -> Taken {
+        for wake in self.return_credit() {
             wake();
         }
         let state = lock(&self.shared.state);
         let is_idle = |state: &mut State| state.queue.len() == 0 && !state.must_stop;
-        let mut state = wait_while(&self.shared.arrived, state, patience, is_idle);
+        let mut state = wait_while(&self.shared.arrived, state, timeout, is_idle);
         if state.must_stop {
             return Taken::Stop;
         }
@@ -220,19 +220,19 @@ impl Inbox {
         std::mem::take(&mut self.arrivals)
     }
 
-    /// Sets the priorities of links. Those that are left out have the default.
+    /// Sets the link priorities. Omitted links get the default.
     pub(crate) fn prioritize(&self, priorities: BTreeMap<LinkId, Priority>) {
         lock(&self.shared.state).queue.prioritize(priorities);
     }
 
-    /// Takes a link's credit away until it is resumed, so that its transport stops reading.
+    /// Withholds a link's credit until it is resumed, so that its transport stops reading.
     pub(crate) fn pause(&self, link: LinkId) {
         if let Some(known) = lock(&self.shared.state).links.get_mut(&link) {
             known.is_paused = true;
         }
     }
 
-    /// Ends a pause. The next [`take`](Self::take) tells the transport.
+    /// Resumes a paused link. The next [`take`](Self::take) notifies the transport.
     pub(crate) fn resume(&mut self, link: LinkId) {
         if let Some(known) = lock(&self.shared.state).links.get_mut(&link) {
             known.is_paused = false;
@@ -260,7 +260,7 @@ impl Inbox {
         }
     }
 
-    fn give_back(&mut self) -> Vec<OnCredit> {
+    fn return_credit(&mut self) -> Vec<OnCredit> {
         let mut wakes = Vec::new();
         let mut state = lock(&self.shared.state);
         for (link, lent) in std::mem::take(&mut self.lent) {
@@ -291,8 +291,8 @@ impl Drop for Inbox {
 }
 
 impl Input {
-    /// The link with whose other inputs it must stay in order. `Sent` need not, and must not wait behind
-    /// received frames: the responses to those would pile up.
+    /// Returns the link whose input order this input must preserve. `Sent` has none: if it queued
+    /// behind received frames, the responses to those would pile up.
     const fn source(&self) -> Source {
         match self {
             Self::Event(Event::Received { link, .. } | Event::LinkDown { link })
@@ -341,7 +341,7 @@ impl Shared {
         Ok(())
     }
 
-    /// Adds the completion of an action. There are never more of these than the node has asked for.
+    /// Adds the completion of an action. Bounded by the number of actions that the node requested.
     pub(crate) fn complete(&self, event: Event) {
         let state = lock(&self.state);
         if !state.is_closed {
@@ -449,7 +449,7 @@ mod tests {
         }
     }
 
-    /// A link, how often its sink was dropped, and how often it was told of credit.
+    /// Opens a link, with counters of its sink's drops and its credit notifications.
     fn open(links: &Links) -> (LinkInbound, Arc<AtomicUsize>, Arc<AtomicUsize>) {
         let (dropped, woken) = (Arc::<AtomicUsize>::default(), Arc::<AtomicUsize>::default());
         let wake = woken.clone();
@@ -484,7 +484,7 @@ mod tests {
     }
 
     #[test]
-    fn what_happens_on_links_arrives_in_order() {
+    fn link_events_arrive_in_order() {
         let mut inbox = Inbox::new();
         let links = Links::of(&inbox);
         let (first, ..) = open(&links);
@@ -500,7 +500,7 @@ mod tests {
     }
 
     #[test]
-    fn a_link_has_credit_for_so_many_frames_and_gets_it_back_when_they_are_handled() {
+    fn frame_credit_is_limited_and_returned_after_handling() {
         let mut inbox = Inbox::new();
         let (link, _, woken) = open(&Links::of(&inbox));
         let frame = Bytes::from_static(b"frame");
@@ -533,7 +533,7 @@ mod tests {
     }
 
     #[test]
-    fn a_link_has_credit_for_so_many_bytes() {
+    fn byte_credit_is_limited_per_link() {
         let mut inbox = Inbox::new();
         let links = Links::of(&inbox);
         let (link, ..) = open(&links);
@@ -547,7 +547,7 @@ mod tests {
     }
 
     #[test]
-    fn a_link_that_the_node_closed_swallows_what_still_arrives() {
+    fn closed_link_discards_late_frames() {
         let mut inbox = Inbox::new();
         let (link, ..) = open(&Links::of(&inbox));
         take(&mut inbox);
@@ -590,12 +590,12 @@ mod tests {
     }
 
     #[test]
-    fn a_closed_inbox_drops_everything_and_takes_nothing() {
+    fn closed_inbox_drops_queued_and_new_inputs() {
         let inbox = Inbox::new();
         let links = Links::of(&inbox);
         let (link, dropped, _) = open(&links);
         link.try_receive(Bytes::from_static(b"a")).unwrap();
-        // A closure that comes back to the inbox when it is dropped must find it unlocked.
+        // A closure that re-enters the inbox on drop must not deadlock.
         let held = open(&links).0;
         let back = Input::Query(Box::new(move |_| drop(held)));
         assert!(inbox.shared().request(back).is_ok());
@@ -615,9 +615,9 @@ mod tests {
             thread::sleep(Duration::from_millis(20));
             shared.stop();
         });
-        let patience = Duration::from_secs(60);
-        assert!(matches!(inbox.take(patience), Taken::Inputs(inputs) if inputs.len() == 1));
-        assert!(matches!(inbox.take(patience), Taken::Stop));
+        let timeout = Duration::from_secs(60);
+        assert!(matches!(inbox.take(timeout), Taken::Inputs(inputs) if inputs.len() == 1));
+        assert!(matches!(inbox.take(timeout), Taken::Stop));
         waker.join().unwrap();
     }
 }

@@ -1,17 +1,17 @@
-//! The order in which waiting inputs are handled.
+//! The scheduling of queued inputs.
 //!
-//! While all of them fit into one batch, that is the order of arrival. In a backlog, batches are filled
-//! by [`Priority`], so that votes do not wait behind transactions, and links of the same priority
-//! take turns. The inputs of one link always stay in order.
+//! If all inputs fit into one batch, they are handled in arrival order. In a backlog, batches are
+//! filled by [`Priority`], so that votes do not wait behind transactions, and round-robin among
+//! links of equal priority. The inputs of one link always stay in order.
 
 use std::collections::{BTreeMap, VecDeque};
 
 use bitcraps_protocol::event::LinkId;
 
-/// The inputs that each priority gets in every batch, so that none can starve the others.
+/// The minimum share of each priority in a batch, which prevents starvation.
 const GUARANTEED: usize = 4;
 
-/// How urgent a link's inputs are, highest first.
+/// The priority of a link's inputs, highest first.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) enum Priority {
     /// A link to a validator. Inputs that belong to no link have this priority, too.
@@ -30,7 +30,7 @@ pub(super) type Source = Option<LinkId>;
 pub(super) struct Queue<T> {
     /// The inputs of each source that has any, numbered in the order of arrival.
     sources: BTreeMap<Source, VecDeque<(u64, T)>>,
-    /// These sources in the order of their turns, by priority.
+    /// The round-robin order of these sources, per priority.
     turns: [VecDeque<Source>; 3],
     priorities: BTreeMap<LinkId, Priority>,
     arrivals: u64,
@@ -104,7 +104,7 @@ mod tests {
     const FLOODER: LinkId = LinkId(2);
     const PLAYER: LinkId = LinkId(3);
 
-    /// A queue in which each link has so many inputs, which arrive link by link.
+    /// Creates a queue with the given number of inputs per link, arriving link by link.
     fn queue(counts: [(LinkId, usize); 3]) -> Queue<(LinkId, usize)> {
         let mut queue = Queue::default();
         let clients = [FLOODER, PLAYER].map(|link| (link, Priority::Client));

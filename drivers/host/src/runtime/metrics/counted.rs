@@ -1,4 +1,4 @@
-//! What the node's thread counts and times.
+//! Counters, histograms and gauges that the node's thread updates.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Debug;
@@ -13,22 +13,22 @@ use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::histogram::Histogram;
 use prometheus_client::registry::Unit;
 
-use super::{Book, Known, Label};
+use super::{Label, OptionalGauge, Registrar};
 use crate::sys::clock::unix_ms;
 use crate::sys::sync::{Mutex, lock};
 
-/// A frame is relayed within microseconds.
+/// Histogram buckets for relay latency, typically microseconds.
 const RELAY_SECONDS: [f64; 14] = [
     25e-6, 50e-6, 100e-6, 200e-6, 300e-6, 400e-6, 500e-6, 750e-6, 1e-3, 2e-3, 5e-3, 10e-3, 50e-3,
     250e-3,
 ];
-/// From a fast disk to one that holds the whole network up.
+/// Buckets for sync latency, from a fast disk to one that stalls the network.
 const SYNC_SECONDS: [f64; 12] =
     [100e-6, 250e-6, 500e-6, 1e-3, 2.5e-3, 5e-3, 10e-3, 25e-3, 50e-3, 100e-3, 500e-3, 2.5];
-/// From loopback to a network that struggles.
+/// Buckets for dice latency, from loopback to a congested network.
 const DICE_SECONDS: [f64; 10] = [0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 5.0, 10.0];
 
-/// All that peers can do wrong.
+/// Every kind of peer fault.
 const FAULTS: [Fault; 17] = [
     Fault::Malformed,
     Fault::Handshake,
@@ -56,11 +56,11 @@ const SUSPICIONS: [Suspicion; 5] = [
     Suspicion::Flooding,
 ];
 
-/// How many of the newest views are remembered until their blocks are final.
+/// The maximum number of recent views to track.
 const VIEWS: usize = 1024;
 
 /// The counters of one node. One thread writes them, and any thread can read them.
-pub(crate) struct Counted {
+pub(crate) struct Counters {
     messages: Counter,
     received: Counter,
     sent: Counter,
@@ -74,14 +74,14 @@ pub(crate) struct Counted {
     suspicions: Family<Label, Counter>,
     refusals: Family<Label, Counter>,
     api_refusals: Family<Label, Counter>,
-    clock_offset: Known,
-    games: Known,
-    supply: Known,
-    is_conserved: Known,
-    journal: Known,
-    free: Known,
-    backup: Known,
-    verified: Known,
+    clock_offset: OptionalGauge,
+    games: OptionalGauge,
+    supply: OptionalGauge,
+    is_conserved: OptionalGauge,
+    journal: OptionalGauge,
+    free: OptionalGauge,
+    backup: OptionalGauge,
+    verified: OptionalGauge,
     views: Mutex<Views>,
 }
 
@@ -89,66 +89,64 @@ pub(crate) struct Counted {
 #[derive(Default)]
 struct Views {
     entered: BTreeMap<View, Instant>,
-    /// Those of which it is open whether their block becomes final.
+    /// Views whose outcome is undecided.
     open: BTreeSet<View>,
     /// The newest final block, and this machine's clock when it became final.
     last: Option<(Height, u64)>,
 }
 
-impl Counted {
-    pub(super) fn new(book: &mut Book) -> Self {
-        let faults = book.counts("faults", "Faults of peers");
-        let suspicions = book.counts("suspicions", "Behaviour of others that attackers show");
-        // A first fault shows up as an increase only if there was none before.
-        FAULTS.iter().for_each(|fault| drop(faults.get_or_create(&[("fault", words_of(fault))])));
+impl Counters {
+    pub(super) fn new(reg: &mut Registrar) -> Self {
+        let faults = reg.counter_family("faults", "Protocol violations by peers");
+        let suspicions = reg.counter_family("suspicions", "Suspicious peer behaviour, by kind");
+        // Start every series at 0, so that the first fault shows as an increase.
+        FAULTS.iter().for_each(|fault| drop(faults.get_or_create(&[("fault", snake_case(fault))])));
         SUSPICIONS.iter().for_each(|it| {
-            drop(suspicions.get_or_create(&[("suspicion", words_of(it))]));
+            drop(suspicions.get_or_create(&[("suspicion", snake_case(it))]));
         });
-        let relayed = "Time from the arrival of a frame until the frames that it caused are \
-                       handed to other links";
+        let relayed = "Time from receiving a frame to passing the resulting frames to other links";
         Self {
-            messages: book.count("messages_processed", "Frames of peers that were processed"),
-            received: book.count("received_bytes", "Bytes of frames that came from peers"),
-            sent: book.count("sent_bytes", "Bytes of frames that were handed to links"),
-            relays: book.durations("relay", relayed, &RELAY_SECONDS),
-            syncs: book.durations("journal_sync", "Time to make records durable", &SYNC_SECONDS),
-            dice: book.durations(
+            messages: reg.counter("messages_processed", "Frames from peers that were processed"),
+            received: reg.counter("received_bytes", "Frame bytes received from peers"),
+            sent: reg.counter("sent_bytes", "Frame bytes passed to links for sending"),
+            relays: reg.histogram("relay", relayed, &RELAY_SECONDS),
+            syncs: reg.histogram("journal_sync", "Journal sync latency", &SYNC_SECONDS),
+            dice: reg.histogram(
                 "dice",
-                "Time from the beginning of the view with a roll until its dice are known",
+                "Time from entering a view with a roll until its dice are known",
                 &DICE_SECONDS,
             ),
-            failures: book.count("consensus_failures", "Views that ended without a final block"),
-            equivocations: book
-                .count("equivocations", "Proofs that a validator contradicted itself"),
-            inbound: book.count("inbound_peers", "Peers that have connected to this node"),
+            failures: reg.counter("consensus_failures", "Views that ended without a final block"),
+            equivocations: reg.counter("equivocations", "Equivocation proofs against validators"),
+            inbound: reg.counter("inbound_peers", "Authenticated inbound connections"),
             faults,
             suspicions,
-            refusals: book.counts("refusals", "Commands that the node refused, by reason"),
-            api_refusals: book.counts("api_refusals", "Requests to the API that it refused"),
-            clock_offset: book.known(
+            refusals: reg.counter_family("refusals", "Commands that the node refused, by reason"),
+            api_refusals: reg.counter_family("api_refusals", "Refused API requests, by error code"),
+            clock_offset: reg.optional(
                 "clock_offset",
-                "How far this machine's clock is ahead of those of the validators",
+                "Offset of the local clock from the validators' clocks; positive if ahead",
                 Some(Unit::Seconds),
             ),
-            games: book.known("active_games", "Tables with a player", None),
-            supply: book.known("supply_chips", "All chips of the network", None),
-            is_conserved: book.known(
+            games: reg.optional("active_games", "Tables with a seated player", None),
+            supply: reg.optional("supply_chips", "Total chip supply", None),
+            is_conserved: reg.optional(
                 "supply_conserved",
-                "Whether accounts and tables hold all chips, 1 or 0",
+                "Whether account and table balances add up to the supply, 1 or 0",
                 None,
             ),
-            journal: book.known("journal", "Size of the journal", Some(Unit::Bytes)),
-            free: book.known(
+            journal: reg.optional("journal", "Size of the journal", Some(Unit::Bytes)),
+            free: reg.optional(
                 "disk_free",
-                "Room on the disk of the data directory",
+                "Free space on the data directory's disk",
                 Some(Unit::Bytes),
             ),
-            backup: book.known(
+            backup: reg.optional(
                 "backup_timestamp",
                 "Unix time of the newest backup",
                 Some(Unit::Seconds),
             ),
-            verified: book.known(
+            verified: reg.optional(
                 "backup_verified_timestamp",
                 "Unix time at which a backup was last verified",
                 Some(Unit::Seconds),
@@ -157,33 +155,33 @@ impl Counted {
         }
     }
 
-    /// A frame of so many bytes arrived.
+    /// Counts a received frame.
     pub(crate) fn received(&self, bytes: usize) {
         self.messages.inc();
         self.received.inc_by(bytes as u64);
     }
 
-    /// A peer that opened the link itself has proved who it is.
-    pub(crate) fn was_reached(&self) {
+    /// Counts an authenticated inbound connection.
+    pub(crate) fn inbound_connected(&self) {
         self.inbound.inc();
     }
 
-    /// A frame of so many bytes left.
+    /// Counts a sent frame.
     pub(crate) fn sent(&self, bytes: usize) {
         self.sent.inc_by(bytes as u64);
     }
 
-    /// A frame stayed so long in this node before others got what it caused.
+    /// Records the time from a frame's arrival until the frames that it caused were sent.
     pub(crate) fn relayed(&self, stayed: Duration) {
         self.relays.observe(stayed.as_secs_f64());
     }
 
-    /// A batch of records was made durable.
+    /// Records the latency of a journal sync.
     pub(crate) fn synced(&self, within: Duration) {
         self.syncs.observe(within.as_secs_f64());
     }
 
-    /// The node refused a command.
+    /// Counts a refused command.
     pub(crate) fn refused(&self, refusal: &Refusal) {
         let reason = match refusal {
             Refusal::Rejected(_) => "rejected",
@@ -200,19 +198,19 @@ impl Counted {
         self.refusals.get_or_create(&[("reason", reason.to_owned())]).inc();
     }
 
-    /// The API refused a request with this code.
+    /// Counts a refused API request.
     pub(crate) fn api_refused(&self, code: &str) {
         self.api_refusals.get_or_create(&[("code", code.to_owned())]).inc();
     }
 
-    /// The node told something.
+    /// Updates the metrics for a notice.
     pub(crate) fn note(&self, notice: &Notice) {
         match notice {
             Notice::Misbehaved { fault, .. } => {
-                self.faults.get_or_create(&[("fault", words_of(fault))]).inc();
+                self.faults.get_or_create(&[("fault", snake_case(fault))]).inc();
             }
             Notice::Suspicious { suspicion, .. } => {
-                self.suspicions.get_or_create(&[("suspicion", words_of(suspicion))]).inc();
+                self.suspicions.get_or_create(&[("suspicion", snake_case(suspicion))]).inc();
             }
             Notice::Evidence { .. } => {
                 self.equivocations.inc();
@@ -244,8 +242,8 @@ impl Counted {
         let mut views = lock(&self.views);
         self.failures.inc_by(views.settle(view));
         let before = views.last.replace((height, unix_ms()));
-        // A block's time is when validators voted for the one before it. That of a block which is only
-        // fetched says nothing about clocks.
+        // A block's time is when validators voted for its parent. A block fetched during sync says
+        // nothing about clock offset.
         if let Some((parent, seen)) = before
             && parent.next() == height
             && views.entered.contains_key(&view)
@@ -255,29 +253,29 @@ impl Counted {
     }
 
     /// Counts the games of a full node.
-    pub(crate) fn look_at(&self, node: &Node) {
+    pub(crate) fn count_games(&self, node: &Node) {
         let games = node.state().tables().filter(|(_, it)| !it.table.seats().is_empty()).count();
         self.games.set(games as f64);
     }
 
-    /// Adds up all chips of a full node, which takes a while if there are many accounts.
-    pub(crate) fn add_up(&self, node: &Node) {
+    /// Checks the chip supply, in time linear in the number of accounts.
+    pub(crate) fn check_supply(&self, node: &Node) {
         self.supply.set(node.state().supply().0 as f64);
         self.is_conserved.set(if node.state().conserved() { 1.0 } else { 0.0 });
     }
 
-    /// The journal has so many bytes, and its disk room for so many.
+    /// Records the journal size and the free disk space, in bytes.
     pub(crate) fn measured(&self, journal: u64, free: u64) {
         self.journal.set(journal as f64);
         self.free.set(free as f64);
     }
 
-    /// The newest backup was made at this Unix time in seconds.
+    /// Records the time of the latest backup, in Unix seconds.
     pub(crate) fn backed_up(&self, at: u64) {
         self.backup.set(at as f64);
     }
 
-    /// A backup was last verified at this Unix time in seconds.
+    /// Records the time of the last backup verification, in Unix seconds.
     pub(crate) fn verified(&self, at: u64) {
         self.verified.set(at as f64);
     }
@@ -295,7 +293,8 @@ impl Views {
         }
     }
 
-    /// The block of `view` is final. Returns how many views before it can no longer have one.
+    /// Marks `view` as finalized, and returns the number of earlier views that have thereby
+    /// failed.
     fn settle(&mut self, view: View) -> u64 {
         let later = self.open.split_off(&view);
         let failed = std::mem::replace(&mut self.open, later);
@@ -304,8 +303,8 @@ impl Views {
     }
 }
 
-/// The name of a variant, as labels are written: `TooLarge` is `too_large`.
-fn words_of(variant: &impl Debug) -> String {
+/// Converts a variant name to a label value: `TooLarge` becomes `too_large`.
+fn snake_case(variant: &impl Debug) -> String {
     let mut words = String::new();
     for letter in format!("{variant:?}").chars() {
         if letter.is_uppercase() && !words.is_empty() {
@@ -321,7 +320,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn views_before_a_final_block_have_failed_unless_theirs_is_final_too() {
+    fn skipped_views_count_as_failed() {
         let mut views = Views::default();
         for view in 1..=6 {
             views.enter(View(view));
@@ -331,8 +330,8 @@ mod tests {
     }
 
     #[test]
-    fn labels_are_written_in_small_letters() {
-        assert_eq!(words_of(&Fault::TooLittleWork), "too_little_work");
-        assert_eq!(words_of(&Fault::Replay), "replay");
+    fn labels_are_snake_case() {
+        assert_eq!(snake_case(&Fault::TooLittleWork), "too_little_work");
+        assert_eq!(snake_case(&Fault::Replay), "replay");
     }
 }

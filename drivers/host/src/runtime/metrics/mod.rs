@@ -1,8 +1,8 @@
-//! What one node measures, in the OpenMetrics format. Each node has a registry of its own, because
-//! several may run in one process.
+//! A node's metrics in the OpenMetrics format. Each node has its own registry, because several may
+//! run in one process.
 //!
-//! The node's thread counts what happens ([`Counted`]), and a reading adds the node's condition
-//! ([`Shown`]).
+//! The node's thread updates the [`Counters`]. Each scrape refreshes the [`Gauges`] from the
+//! status.
 
 mod counted;
 mod shown;
@@ -19,61 +19,61 @@ use prometheus_client::metrics::histogram::Histogram;
 use prometheus_client::registry::{Metric, Registry, Unit};
 
 use crate::runtime::Handle;
-pub(crate) use counted::Counted;
-use shown::Shown;
+pub(crate) use counted::Counters;
+use shown::Gauges;
 
-/// Everything begins with this.
+/// The prefix of all metric names.
 const PREFIX: &str = "bitcraps";
 
-/// A gauge that is left out until its value is known.
+/// A gauge that is omitted until it has a value.
 #[derive(Clone, Default)]
-struct Known(Family<[(&'static str, &'static str); 0], Real>);
+struct OptionalGauge(Family<[(&'static str, &'static str); 0], FloatGauge>);
 
-impl Known {
+impl OptionalGauge {
     fn set(&self, value: f64) {
         self.0.get_or_create(&[]).set(value);
     }
 
-    fn forget(&self) {
+    fn clear(&self) {
         self.0.clear();
     }
 }
 
 /// One label and its value.
 type Label = [(&'static str, String); 1];
-type Whole = Gauge<u64, AtomicU64>;
-type Real = Gauge<f64, AtomicU64>;
+type IntGauge = Gauge<u64, AtomicU64>;
+type FloatGauge = Gauge<f64, AtomicU64>;
 
 /// The registry of one node.
 pub(crate) struct Metrics {
     registry: Registry,
-    pub(crate) counted: Counted,
-    shown: Shown,
-    startup: Known,
+    pub(crate) counted: Counters,
+    gauges: Gauges,
+    startup: OptionalGauge,
 }
 
 impl Metrics {
     pub(crate) fn new() -> Self {
-        let mut book = Book(Registry::with_prefix(PREFIX));
-        let startup = book.known(
+        let mut reg = Registrar(Registry::with_prefix(PREFIX));
+        let startup = reg.optional(
             "app_startup_duration",
-            "Time from the beginning of the start until everything ran",
+            "Time from startup until all services were running",
             Some(Unit::Seconds),
         );
-        let (counted, shown) = (Counted::new(&mut book), Shown::new(&mut book));
-        Self { registry: book.0, counted, shown, startup }
+        let (counted, gauges) = (Counters::new(&mut reg), Gauges::new(&mut reg));
+        Self { registry: reg.0, counted, gauges, startup }
     }
 
-    /// The start took so long.
+    /// Records the startup duration.
     pub(crate) fn has_started(&self, within: Duration) {
         self.startup.set(within.as_secs_f64());
     }
 
     /// Encodes all metrics of the node behind `handle`. `parts` are its services and their health.
     pub(crate) fn text(&self, handle: &Handle, parts: Vec<(String, bool)>) -> String {
-        let _reading = self.shown.update(handle, parts);
+        let _scrape = self.gauges.update(handle, parts);
         let mut text = String::new();
-        encode(&mut text, &self.registry).expect("a string takes everything");
+        encode(&mut text, &self.registry).expect("writing to a string cannot fail");
         text
     }
 }
@@ -84,10 +84,10 @@ impl fmt::Debug for Metrics {
     }
 }
 
-/// Registers metrics as it makes them. Help texts have no full stop: the registry adds it.
-struct Book(Registry);
+/// Creates and registers metrics. Help texts have no full stop, because the registry adds it.
+struct Registrar(Registry);
 
-impl Book {
+impl Registrar {
     fn add<M: Metric + Clone + Default>(&mut self, name: &str, help: &str) -> M {
         let metric = M::default();
         self.0.register(name, help, metric.clone());
@@ -99,34 +99,34 @@ impl Book {
         metric
     }
 
-    fn count(&mut self, name: &str, help: &str) -> Counter {
+    fn counter(&mut self, name: &str, help: &str) -> Counter {
         self.add(name, help)
     }
 
-    fn counts(&mut self, name: &str, help: &str) -> Family<Label, Counter> {
+    fn counter_family(&mut self, name: &str, help: &str) -> Family<Label, Counter> {
         self.add(name, help)
     }
 
-    fn whole(&mut self, name: &str, help: &str) -> Whole {
+    fn gauge(&mut self, name: &str, help: &str) -> IntGauge {
         self.add(name, help)
     }
 
-    /// A gauge that is left out until its value is known.
-    fn known(&mut self, name: &str, help: &str, unit: Option<Unit>) -> Known {
-        let known = Known::default();
+    /// Registers a gauge that is omitted until it has a value.
+    fn optional(&mut self, name: &str, help: &str, unit: Option<Unit>) -> OptionalGauge {
+        let gauge = OptionalGauge::default();
         match unit {
-            Some(unit) => self.0.register_with_unit(name, help, unit, known.0.clone()),
-            None => self.0.register(name, help, known.0.clone()),
+            Some(unit) => self.0.register_with_unit(name, help, unit, gauge.0.clone()),
+            None => self.0.register(name, help, gauge.0.clone()),
         }
-        known
+        gauge
     }
 
-    fn bytes(&mut self, name: &str, help: &str) -> Whole {
-        self.with_unit(name, help, Unit::Bytes, Whole::default())
+    fn bytes(&mut self, name: &str, help: &str) -> IntGauge {
+        self.with_unit(name, help, Unit::Bytes, IntGauge::default())
     }
 
     /// A histogram of durations, with these upper bounds in seconds.
-    fn durations(&mut self, name: &str, help: &str, bounds: &[f64]) -> Histogram {
+    fn histogram(&mut self, name: &str, help: &str, bounds: &[f64]) -> Histogram {
         let histogram = Histogram::new(bounds.iter().copied());
         self.with_unit(name, help, Unit::Seconds, histogram)
     }

@@ -1,4 +1,4 @@
-//! The node's condition as metrics, brought up to date by each reading.
+//! Metrics derived from the node's status, refreshed on each scrape.
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
@@ -8,97 +8,96 @@ use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::info::Info;
 use prometheus_client::registry::Unit;
 
-use super::{Book, Known, Label, Real, Whole};
+use super::{FloatGauge, IntGauge, Label, OptionalGauge, Registrar};
 use crate::runtime::Handle;
 use crate::sys::{memory, process};
 
 /// Gauges that follow the node's status.
-pub(super) struct Shown {
-    height: Whole,
-    view: Whole,
-    epoch: Whole,
-    peers: Whole,
-    links: Family<Label, Whole>,
-    final_block: Known,
-    validators: Whole,
-    quorum: Whole,
-    connected: Whole,
-    is_quorum_available: Whole,
-    is_quorum_healthy: Whole,
-    votes: Known,
+pub(super) struct Gauges {
+    height: IntGauge,
+    view: IntGauge,
+    epoch: IntGauge,
+    peers: IntGauge,
+    links: Family<Label, IntGauge>,
+    final_block: OptionalGauge,
+    validators: IntGauge,
+    quorum: IntGauge,
+    connected: IntGauge,
+    is_quorum_available: IntGauge,
+    is_quorum_healthy: IntGauge,
+    votes: OptionalGauge,
     build_failures: Counter,
-    is_congested: Whole,
+    is_congested: IntGauge,
     evictions: Counter,
-    has_dice: Whole,
-    round_trips: Family<Label, Real>,
-    unreachable: Whole,
-    bans: Whole,
-    waiting: Whole,
+    has_dice: IntGauge,
+    round_trips: Family<Label, FloatGauge>,
+    unreachable: IntGauge,
+    bans: IntGauge,
+    waiting: IntGauge,
     relayed: Family<Label, Counter>,
-    services: Family<Label, Whole>,
-    memory: Whole,
-    files: Whole,
-    /// Held while a reading is made, which must not see half of another one.
-    reading: Mutex<()>,
+    services: Family<Label, IntGauge>,
+    memory: IntGauge,
+    files: IntGauge,
+    /// Serializes scrapes, so that none sees a partial update.
+    scrape: Mutex<()>,
 }
 
-impl Shown {
-    pub(super) fn new(book: &mut Book) -> Self {
+impl Gauges {
+    pub(super) fn new(reg: &mut Registrar) -> Self {
         let version = Info::new([("version", env!("CARGO_PKG_VERSION"))]);
-        book.0.register("build", "The program", version);
+        reg.0.register("build", "Build information", version);
         Self {
-            height: book.whole("height", "Height of the newest final block"),
-            view: book.whole("view", "Present view of the node"),
-            epoch: book.whole("epoch", "Period in which the present validators serve"),
-            peers: book.whole("peers", "Connected peers"),
-            links: book.add("links", "Connected peers by transport"),
-            final_block: book.known(
+            height: reg.gauge("height", "Height of the newest final block"),
+            view: reg.gauge("view", "Current consensus view"),
+            epoch: reg.gauge("epoch", "Current validator set epoch"),
+            peers: reg.gauge("peers", "Connected peers"),
+            links: reg.add("links", "Connected peers by transport"),
+            final_block: reg.optional(
                 "final_block_timestamp",
                 "Agreed Unix time of the newest final block",
                 Some(Unit::Seconds),
             ),
-            validators: book.whole("validators", "Validators of the network"),
-            quorum: book.whole("quorum", "Validators that a block needs"),
-            connected: book.whole(
+            validators: reg.gauge("validators", "Size of the validator set"),
+            quorum: reg.gauge("quorum", "Votes required for a quorum"),
+            connected: reg.gauge(
                 "validators_connected",
-                "Validators that this node reaches, itself included, also through a neighbour",
+                "Validators reachable directly or through a relay, including this node",
             ),
-            is_quorum_available: book.whole(
-                "quorum_available",
-                "Whether enough validators for a block take part, 1 or 0",
-            ),
-            is_quorum_healthy: book
-                .whole("quorum_healthy", "Whether all validators are reached, 1 or 0"),
-            votes: book.known("votes", "Whether this validator votes, 1 or 0", None),
-            build_failures: book.count("block_build_failures", "Own blocks that failed validation"),
-            is_congested: book.whole(
+            is_quorum_available: reg
+                .gauge("quorum_available", "Whether a quorum of validators is available, 1 or 0"),
+            is_quorum_healthy: reg
+                .gauge("quorum_healthy", "Whether all validators are reachable, 1 or 0"),
+            votes: reg.optional("votes", "Whether this validator votes, 1 or 0", None),
+            build_failures: reg
+                .counter("block_build_failures", "Own blocks that failed validation"),
+            is_congested: reg.gauge(
                 "mempool_congested",
                 "Whether transactions are refused because of load, 1 or 0",
             ),
-            evictions: book.count("mempool_evictions", "Pending transactions that were evicted"),
-            has_dice: book.whole("dice_available", "Whether dice can be thrown, 1 or 0"),
+            evictions: reg.counter("mempool_evictions", "Pending transactions that were evicted"),
+            has_dice: reg.gauge("dice_available", "Whether dice can be rolled, 1 or 0"),
             round_trips: {
                 let family = Family::default();
-                let help = "Time to a validator and back, by its index";
-                book.with_unit("round_trip", help, Unit::Seconds, family)
+                let help = "Round-trip time to a validator, by index";
+                reg.with_unit("round_trip", help, Unit::Seconds, family)
             },
-            unreachable: book
-                .whole("peers_unreachable", "Peers from settings and tickets that are not reached"),
-            bans: book.whole("bans", "Bans in force"),
-            waiting: book.whole("waiting_transactions", "Transactions that wait for a block"),
-            relayed: book.counts("relay_messages", "Messages at a relay, by what became of them"),
-            services: book.add("service_health", "Whether a part of the node works, 1 or 0"),
-            memory: book.bytes("resident_memory", "Memory that the whole process holds"),
-            files: book.whole("open_files", "Files and sockets that the whole process has open"),
-            reading: Mutex::new(()),
+            unreachable: reg
+                .gauge("peers_unreachable", "Unreachable peers from settings and tickets"),
+            bans: reg.gauge("bans", "Active bans"),
+            waiting: reg.gauge("waiting_transactions", "Pending transactions"),
+            relayed: reg.counter_family("relay_messages", "Messages handled by a relay, by result"),
+            services: reg.add("service_health", "Whether a service is healthy, 1 or 0"),
+            memory: reg.bytes("resident_memory", "Resident memory of the process"),
+            files: reg.gauge("open_files", "Open file descriptors of the process"),
+            scrape: Mutex::new(()),
         }
     }
 
-    /// Brings everything up to date. The reading is whole until the guard is dropped.
+    /// Refreshes all gauges. They stay consistent until the guard is dropped.
     pub(super) fn update(&self, handle: &Handle, parts: Vec<(String, bool)>) -> MutexGuard<'_, ()> {
-        let guard = self.reading.lock().unwrap_or_else(PoisonError::into_inner);
+        let guard = self.scrape.lock().unwrap_or_else(PoisonError::into_inner);
         let status = handle.status();
-        let is_fresh = parts.iter().any(|(name, is_well)| name == "blocks" && *is_well);
+        let is_fresh = parts.iter().any(|(name, is_healthy)| name == "blocks" && *is_healthy);
         self.follow(&status, is_fresh);
         let standing = handle.standing();
         self.build_failures
@@ -107,15 +106,16 @@ impl Shown {
         self.is_congested.set(standing.is_congested.into());
         self.unreachable.set(handle.unreachable().len() as u64);
         self.services.clear();
-        for (name, is_well) in parts {
-            self.services.get_or_create(&[("service_name", name)]).set(is_well.into());
+        for (name, is_healthy) in parts {
+            self.services.get_or_create(&[("service_name", name)]).set(is_healthy.into());
         }
         self.memory.set(memory::resident_bytes().unwrap_or_default());
         self.files.set(process::open_files().unwrap_or_default());
         guard
     }
 
-    /// A fresh block proves that there is a quorum, wherever it is.
+    /// Applies `status`. A recent block proves that a quorum exists, even if it is not connected
+    /// here.
     fn follow(&self, status: &Status, is_fresh: bool) {
         self.height.set(status.height.0);
         self.view.set(status.view.0);
@@ -139,8 +139,8 @@ impl Shown {
                 let votes = status.abstains.is_none() && status.halted.is_none();
                 self.votes.set(if votes { 1.0 } else { 0.0 });
             }
-            // An epoch may end without it.
-            None => self.votes.forget(),
+            // The node may have left the validator set at an epoch change.
+            None => self.votes.clear(),
         }
         self.has_dice.set((status.insecure_dealer || status.dice.version.is_some()).into());
         self.round_trips.clear();
