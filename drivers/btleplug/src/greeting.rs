@@ -25,11 +25,11 @@
 use bitcraps_protocol::identity::{NetworkId, PeerId};
 use bytes::{BufMut as _, Bytes, BytesMut};
 
-/// Longest frame that every connection can carry, in bytes: the lowest MTU of Bluetooth LE without
-/// the header of a notification among several.
+/// The frame size that every connection supports, in bytes: the minimum Bluetooth LE MTU less the
+/// header of a multiple-value notification.
 pub const LEAST_FRAME_BYTES: u16 = 18;
-/// Longest frame on any connection, in bytes. BlueZ before 5.69 silently drops longer writes, and
-/// an attribute has at most 512 bytes.
+/// The maximum frame size in bytes. BlueZ before 5.69 silently drops longer writes, and an
+/// attribute has at most 512 bytes.
 pub const MOST_FRAME_BYTES: u16 = 510;
 /// Size of the header before a frame of the node, in bytes.
 pub const HEADER_BYTES: u16 = 2;
@@ -48,7 +48,7 @@ pub(crate) struct Channel(pub(crate) u8);
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Nonce(pub(crate) u32);
 
-/// What one driver sends to another.
+/// A packet between two drivers.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Packet {
     /// A central asks for a link with frames of at most `most_bytes`.
@@ -114,7 +114,7 @@ impl Packet {
     }
 }
 
-/// An advertisement: who the node is, and how many tables are open.
+/// An advertisement: the node's identity and the number of open tables.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Beacon {
     /// The node.

@@ -1,6 +1,6 @@
 //! Bluetooth LE links for a BitCraps node, so that machines in radio range play without a network.
 //!
-//! * [`transport`] makes all decisions: whom to connect to, which frame belongs to which link, when
+//! * [`transport`] decides which devices to connect to, which frame belongs to which link, when
 //!   to scan and advertise. It is a pure state machine without radio, clock or thread.
 //! * [`radio`] defines what the transport needs of a radio. The feature `radio` adds the module
 //!   `system`, which implements it: btleplug as the central and, on Linux, bluer as the peripheral.

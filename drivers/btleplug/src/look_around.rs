@@ -13,11 +13,11 @@ use crate::run::Near;
 /// Maximum number of devices in the result.
 const MOST: usize = 256;
 
-/// Returns the nodes of all networks that `radio` hears within `span`.
+/// Returns the nodes of all networks that `radio` discovers within `span`.
 ///
 /// # Errors
 ///
-/// If no radio is on. The text says what to do.
+/// Fails if no adapter is on. The message suggests a fix.
 pub async fn look_around(mut radio: impl Radio, span: Duration) -> Result<Vec<Near>, String> {
     let (commander, commands) = mpsc::channel(16);
     let (reporter, mut events) = mpsc::channel(256);
@@ -55,8 +55,6 @@ pub async fn look_around(mut radio: impl Radio, span: Duration) -> Result<Vec<Ne
         lost = radio.run(commands, reporter) => return Err(lost),
         _ = timeout(span, looking) => {}
     }
-    why_not.unwrap_or_else(|| {
-        Err("no Bluetooth adapter has answered; search for longer".to_owned())
-    })?;
+    why_not.unwrap_or_else(|| Err("no Bluetooth adapter responded; scan for longer".to_owned()))?;
     Ok(near.into_values().collect())
 }

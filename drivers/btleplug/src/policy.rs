@@ -6,7 +6,7 @@ use bitcraps_protocol::time::Time;
 
 use crate::greeting::MOST_FRAME_BYTES;
 
-/// Kinds of machines.
+/// The power profile of a machine.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Profile {
     /// Runs on a battery: scans less and keeps fewer connections.
@@ -23,29 +23,29 @@ pub struct Policy {
     pub outbound: usize,
     /// Maximum number of links that an adapter accepts. It stops advertising when it has that many.
     pub inbound: usize,
-    /// Weakest signal of a device that is used, in dBm. Below −90 connections keep breaking.
+    /// The minimum signal strength of a usable device, in dBm. Below −90, connections are
+    /// unstable.
     pub least_rssi: i16,
     /// Scanning schedule of an adapter with few links.
     pub seeking: Cycle,
     /// Scanning schedule of an adapter with more links.
     pub settled: Cycle,
-    /// Largest number of links that counts as few.
+    /// The maximum number of links for which the `seeking` schedule applies.
     pub few: usize,
-    /// Time between two renewals of the advertisement. Controllers drop it when a connection is
-    /// made.
+    /// The interval for renewing the advertisement. Controllers drop it when a connection is made.
     pub advertise_every: Duration,
-    /// Longest frame on any connection, in bytes.
+    /// The maximum frame size in bytes.
     pub frame_bytes: u16,
-    /// Pause before a failed radio is started again.
+    /// The delay before a failed radio is restarted.
     pub retry_after: Duration,
 }
 
 /// A schedule that alternates between scanning and pausing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Cycle {
-    /// Time of scanning.
+    /// The duration of a scan.
     pub on: Duration,
-    /// Pause.
+    /// The pause between scans.
     pub off: Duration,
 }
 
@@ -56,7 +56,7 @@ impl Cycle {
 }
 
 impl Profile {
-    /// Returns the limits for such a machine. Phones can hold about seven connections, laptops
+    /// Returns the limits for this profile. Phones support about seven connections, and laptops
     /// about as many in each role.
     pub fn policy(self) -> Policy {
         let common = Policy {

@@ -16,7 +16,7 @@ use tokio::sync::mpsc;
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Adapter(pub Arc<str>);
 
-/// The address of another device, as the system writes it.
+/// The address of a remote device, in the system's format.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Device(pub Arc<str>);
 
@@ -38,7 +38,7 @@ pub enum Role {
     Peripheral,
 }
 
-/// Identifies a [`Command::Send`] in the event that ends it.
+/// Matches a [`Command::Send`] with its completion event.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Token(pub u64);
 
@@ -52,7 +52,7 @@ pub enum Condition {
     },
     /// The adapter cannot be used.
     Off {
-        /// Why, and what to do about it.
+        /// The cause and a suggested fix.
         reason: String,
     },
 }
@@ -114,7 +114,7 @@ pub enum Event {
         /// The adapter.
         adapter: Adapter,
     },
-    /// A device that advertises the service was heard.
+    /// An advertisement of the service was received.
     Seen {
         /// The adapter and the device.
         port: Port,
@@ -132,7 +132,7 @@ pub enum Event {
     Unreachable {
         /// The adapter and the device.
         port: Port,
-        /// Why.
+        /// The cause of the failure.
         reason: String,
     },
     /// A connection has ended.
@@ -154,7 +154,7 @@ pub enum Event {
         role: Role,
         /// The frame.
         frame: Bytes,
-        /// Longest frame on this connection, in bytes. Only a peripheral knows it.
+        /// The maximum frame size on this connection, in bytes. Known only to a peripheral.
         most_bytes: Option<u16>,
     },
     /// A [`Command::Send`] has ended, whether or not the frame was sent.
@@ -164,10 +164,10 @@ pub enum Event {
     },
 }
 
-/// A radio.
+/// A Bluetooth radio with any number of adapters.
 pub trait Radio: Send {
-    /// Carries out `commands` and reports `events` until the radio fails. Returns why it failed and
-    /// what to do about it. The caller starts it again then, and also after a panic.
+    /// Executes `commands` and reports `events` until the radio fails. Returns the cause and a
+    /// suggested fix. The caller restarts the radio after a failure or panic.
     ///
     /// Received frames and sightings are dropped if `events` is full. Other events wait for room.
     fn run(

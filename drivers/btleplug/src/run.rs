@@ -26,7 +26,7 @@ use crate::transport::{Input, Key, Output, TRANSPORT, Transport};
 const COMMANDS: usize = 1024;
 /// Capacity of the channel for events of the radio.
 const EVENTS: usize = 1024;
-/// Capacity of the channel for dials of the node. It makes fewer at a time.
+/// Capacity of the channel for dials. Larger than the node's limit of concurrent dials.
 const DIALS: usize = 64;
 /// Shortest time between two updates of the report, except for changes of adapters.
 const PUBLISH_EVERY: Duration = Duration::from_millis(500);
@@ -45,9 +45,9 @@ pub struct Config {
     pub seed: [u8; 32],
 }
 
-/// What to do about a radio that does not work, which is tried again and again.
-const NEXT: &str = "switch the adapter on (`bluetoothctl power on`), and see that the Bluetooth service \
-                    runs; or set `bluetooth = false`";
+/// The advice for a failed radio, which is retried indefinitely.
+const NEXT: &str = "switch the adapter on (`bluetoothctl power on`), and check that the \
+                    Bluetooth service is running; or set `bluetooth = false`";
 
 /// The Bluetooth links of a node, run on a separate thread. Dropping it closes them.
 pub struct Bluetooth {
@@ -62,7 +62,7 @@ pub struct Bluetooth {
 pub struct Report {
     /// The adapters, each with the reason why it cannot be used, if there is one.
     pub adapters: Vec<(String, Option<String>)>,
-    /// Why the radio has failed and what to do about it, if it has.
+    /// The cause and a suggested fix, if the radio has failed.
     pub lost: Option<String>,
     /// Nodes in range, of all networks.
     pub near: Vec<Near>,
@@ -94,12 +94,12 @@ enum Request {
 }
 
 impl Bluetooth {
-    /// Starts to look for other nodes with `radio`, for the node behind `links`. A radio that does
-    /// not work is not an error; it is tried again regularly.
+    /// Starts discovery and connections on `radio` for the node behind `links`. A failing radio is
+    /// not an error; it is retried periodically.
     ///
     /// # Errors
     ///
-    /// If no thread can be started.
+    /// Fails if the thread cannot be spawned.
     pub fn start(links: Links, config: Config, radio: impl Radio + 'static) -> io::Result<Self> {
         let (stop, stopped) = watch::channel(false);
         let (tables, counted) = watch::channel(0);
@@ -333,7 +333,7 @@ impl<'a> Driver<'a> {
             Event::Adapter { adapter, condition: Condition::Off { reason } } => {
                 tracing::warn!(%adapter, "no Bluetooth: {reason}");
             }
-            Event::Gone { adapter } => tracing::warn!(%adapter, "a Bluetooth adapter is gone"),
+            Event::Gone { adapter } => tracing::warn!(%adapter, "a Bluetooth adapter was removed"),
             Event::Seen { .. }
             | Event::Connected { .. }
             | Event::Unreachable { .. }
@@ -351,7 +351,7 @@ impl<'a> Driver<'a> {
                 Output::Radio(command) => self.command(commander, command),
                 Output::Up { link, mtu, direction, endpoint } => {
                     let there = String::from_utf8_lossy(&endpoint.bytes);
-                    tracing::debug!(link = link.0, %there, mtu, ?direction, "a Bluetooth link");
+                    tracing::debug!(link = link.0, %there, mtu, ?direction, "Bluetooth link up");
                     let sink = Box::new(Sink { link, requests: self.requester.clone() });
                     let kind = LinkKind::Datagram;
                     // Frames without credit are lost, as on the air.
@@ -369,7 +369,7 @@ impl<'a> Driver<'a> {
                     }
                 }
                 Output::Down { link } => {
-                    tracing::debug!(link = link.0, "a Bluetooth link is down");
+                    tracing::debug!(link = link.0, "Bluetooth link down");
                     self.inbounds.remove(&link);
                 }
                 Output::DialFailed { endpoint } => self.links.dial_failed(endpoint),
@@ -446,7 +446,7 @@ impl LinkSink for Sink {
     }
 
     fn close(&mut self, reason: CloseReason) {
-        tracing::debug!(link = self.link.0, ?reason, "a Bluetooth link is closed");
+        tracing::debug!(link = self.link.0, ?reason, "Bluetooth link closed");
     }
 }
 

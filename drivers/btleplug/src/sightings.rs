@@ -1,4 +1,4 @@
-//! The devices heard so far: which node each claims to be, and when to try it again.
+//! Discovered devices, with their claimed identities and retry backoff.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -8,10 +8,10 @@ use bitcraps_protocol::time::Time;
 use crate::greeting::{Beacon, Card};
 use crate::radio::{Adapter, Device, Port};
 
-/// Maximum number of devices. The one heard least recently is forgotten first.
+/// Maximum number of devices. The least recently seen is evicted first.
 const MOST: usize = 256;
-/// Time for which a device counts as in range after it was heard: several cycles of the slowest
-/// scan.
+/// Time for which a device counts as in range after its last advertisement: several cycles of the
+/// slowest scan.
 const NEAR: Duration = Duration::from_secs(90);
 /// Shortest time between two reports of the same device to the node.
 const TELL_EVERY: Duration = Duration::from_secs(10);
@@ -24,7 +24,7 @@ const LONGEST_PAUSE: Duration = Duration::from_secs(60);
 const PATIENCE: Duration = Duration::from_secs(8);
 const MOST_PATIENCE: Duration = Duration::from_secs(20);
 
-/// A device heard by an adapter.
+/// A device discovered by an adapter.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Sighting {
     /// Its advertisement.

@@ -83,8 +83,8 @@ async fn read(central: &Central, event: CentralEvent) -> Option<AdapterEvent> {
     }
 }
 
-/// Starts and stops scans as requested, until the adapter is removed. One after the other, since a
-/// slow service might handle parallel calls in any outgoing.
+/// Starts and stops scans as requested, until the adapter is removed. Calls are sequential, since
+/// a slow service might handle parallel calls in any order.
 pub(super) async fn scan(adapter: Adapter, central: Central, mut wanted: watch::Receiver<bool>) {
     while wanted.changed().await.is_ok() {
         let on = *wanted.borrow_and_update();
@@ -122,7 +122,7 @@ pub(super) async fn serve(
     };
     let connected = tokio::select! {
         connected = timeout(CONNECT, connect(&device, &port, &low_energy)) => {
-            Some(connected.unwrap_or_else(|_| Err("connecting took too long".to_owned())))
+            Some(connected.unwrap_or_else(|_| Err("connection timed out".to_owned())))
         }
         // The end of an earlier connection does not matter here.
         () = refuse(&mut messages, &events, |_| false) => None,
@@ -193,7 +193,7 @@ async fn connect(
     if !is_theirs {
         dial(device, low_energy).await?;
     }
-    tracing::debug!(%port, is_theirs, "a connection");
+    tracing::debug!(%port, is_theirs, "device connected");
     let characteristic = loop {
         call(device.discover_services()).await?;
         let ours = |it: &Characteristic| it.uuid == FRAMES && it.service_uuid == SERVICE;
@@ -202,7 +202,7 @@ async fn connect(
         }
         sleep(AGAIN).await;
     };
-    tracing::debug!(%port, "the service is there");
+    tracing::debug!(%port, "service found");
     // Before subscribing, since notifications may follow at once.
     let notifications = call(device.notifications()).await?;
     // Without the time limit of local calls, since the other device has to answer.
@@ -216,7 +216,7 @@ async fn dial(device: &Peripheral, low_energy: &LowEnergy) -> Result<(), String>
         return low_energy.connect().await;
     }
     match device.connect().await.map_err(|error| error.to_string()) {
-        // So begin the names of BlueZ's errors of the classic radio (its `src/error.h`).
+        // The prefix of BlueZ's BR/EDR error names (see its `src/error.h`).
         Err(reason) if reason.contains("br-connection-") => low_energy.connect().await,
         dialled => dialled,
     }
@@ -231,7 +231,7 @@ async fn write(
 ) {
     let written = call(device.write(characteristic, &frame, WriteType::WithoutResponse)).await;
     if let Err(reason) = written {
-        tracing::debug!(%port, reason, "a frame was not written");
+        tracing::debug!(%port, reason, "cannot write a frame");
     }
     drop(events.send(Event::Left { token }).await);
 }

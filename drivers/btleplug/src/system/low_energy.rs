@@ -1,9 +1,10 @@
-//! Connects over Bluetooth LE to a device that has the classic radio, too.
+//! Forces a Bluetooth LE connection to a dual-mode device.
 //!
-//! BlueZ chooses the radio by itself, and takes the classic one if a public address advertises both
-//! (`select_conn_bearer` in its `src/device.c`), as a discoverable Linux machine does. No node answers
-//! there. A socket names the radio: the kernel connects for it, the other side refuses its channel, and
-//! BlueZ keeps the connection like one that came in (`connect_cb` in `src/gatt-database.c`).
+//! BlueZ selects the bearer itself, and prefers BR/EDR if a public address advertises both
+//! (`select_conn_bearer` in its `src/device.c`), as a discoverable Linux machine does. Nodes do
+//! not serve BR/EDR. A socket can select the bearer: the kernel connects for it, the peer refuses
+//! its channel, and BlueZ adopts the connection as an incoming one (`connect_cb` in
+//! `src/gatt-database.c`).
 
 use std::io;
 use std::time::Duration;
@@ -15,20 +16,21 @@ use tokio::time::sleep;
 use super::call;
 use crate::radio::Port;
 
-/// Pause before BlueZ is asked again whether it has read the device's services.
+/// The interval for polling BlueZ until it has resolved the device's services.
 const AGAIN: Duration = Duration::from_millis(300);
 /// The flag of an advertisement that says "BR/EDR not supported".
 const NO_CLASSIC: u8 = 0x04;
 
-/// The way to one device over Bluetooth LE.
+/// An LE-only connector for one device.
 pub(super) struct LowEnergy {
     pub(super) session: Session,
     pub(super) port: Port,
 }
 
 impl LowEnergy {
-    /// Whether BlueZ may choose the classic radio: the device advertises one. Older versions of BlueZ do
-    /// not tell that; then it counts whether the adapter has one, and so a class.
+    /// Whether BlueZ may choose BR/EDR, because the device advertises it. Older versions of BlueZ
+    /// do not report that; the fallback is whether the adapter supports BR/EDR, and so has a
+    /// device class.
     pub(super) async fn is_needed(&self) -> bool {
         let Ok((adapter, device)) = self.ends() else { return false };
         let flags = call(device.advertising_flags()).await.ok().flatten().unwrap_or_default();

@@ -1,9 +1,9 @@
 //! The radio of the machine. Adapters are centrals through btleplug and, on Linux, peripherals
 //! through bluer. Both use the Bluetooth service of the system.
 //!
-//! Calls may hang when that service stops, and tasks of these libraries may die unnoticed. So every
-//! call has a time limit, and the adapters are checked every few seconds. If that fails, the radio
-//! fails as a whole, and its caller starts it again.
+//! Calls may hang when that service stops, and tasks of these libraries may die unnoticed. So
+//! every call has a timeout, and the adapters are checked every few seconds. If that check fails,
+//! the whole radio fails and its caller restarts it.
 
 mod central;
 #[cfg(target_os = "linux")]
@@ -37,8 +37,8 @@ pub const SERVICE: Uuid = Uuid::from_u128(0xb17c_0001_c4a5_4e1d_9a5e_d1ce_7ab1_e
 /// UUID of its only characteristic. Centrals write to it without response, and subscribe to it.
 pub const FRAMES: Uuid = Uuid::from_u128(0xb17c_0002_c4a5_4e1d_9a5e_d1ce_7ab1_e000);
 
-/// Time limit for a call to the Bluetooth service. On a slow machine it can stall for many seconds
-/// and then go on, and a shorter limit would end working links.
+/// Timeout of a call to the Bluetooth service. On a slow machine it can stall for many seconds and
+/// then recover, and a shorter timeout would close working links.
 const CALL: Duration = Duration::from_secs(20);
 /// Time between two checks of the adapters.
 const LOOK_EVERY: Duration = Duration::from_secs(3);
@@ -102,7 +102,7 @@ impl Radio for System {
         events: mpsc::Sender<Event>,
     ) -> String {
         match run(self.adapters.clone(), commands, events).await {
-            Ok(()) => "it was told to stop".to_owned(),
+            Ok(()) => "shutdown requested".to_owned(),
             Err(reason) => reason,
         }
     }
@@ -147,14 +147,14 @@ fn check(ended: Result<(), JoinError>) -> Result<(), String> {
     }
 }
 
-/// Calls the Bluetooth service with a time limit.
+/// Calls the Bluetooth service with a timeout.
 async fn call<T, E: std::fmt::Display>(
     question: impl Future<Output = Result<T, E>>,
 ) -> Result<T, String> {
     match timeout(CALL, question).await {
         Ok(Ok(answer)) => Ok(answer),
         Ok(Err(error)) => Err(advice(&error.to_string())),
-        Err(_) => Err("the Bluetooth service does not answer; restart it".to_owned()),
+        Err(_) => Err("the Bluetooth service is not responding; restart it".to_owned()),
     }
 }
 
@@ -324,7 +324,7 @@ impl Running {
     async fn connect(&mut self, port: Port) {
         let Some(air) = self.adapters.get_mut(&port.adapter) else { return };
         let Some(known) = air.known.get(&port.device) else {
-            let reason = "the device has not been heard".to_owned();
+            let reason = "the device has not been discovered".to_owned();
             return self.report(Event::Unreachable { port, reason }).await;
         };
         let (id, turn) = (known.id.clone(), known.turn.clone());

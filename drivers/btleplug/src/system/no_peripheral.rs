@@ -15,7 +15,7 @@ pub(super) struct Peripherals;
 /// An adapter as a peripheral, which does not exist here.
 pub(super) enum Peripheral {}
 
-/// A choice of the radio, which nobody needs here: btleplug connects over Bluetooth LE only.
+/// Bearer selection, unused here: btleplug connects only over Bluetooth LE.
 pub(super) struct LowEnergy;
 
 impl LowEnergy {

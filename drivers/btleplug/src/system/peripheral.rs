@@ -57,7 +57,7 @@ impl Peripherals {
         Ok(presented.boxed())
     }
 
-    /// The way to a device for which BlueZ may choose the classic radio.
+    /// Returns an LE-only connector for a device for which BlueZ may choose BR/EDR.
     pub(super) fn low_energy(&self, port: &Port) -> LowEnergy {
         LowEnergy { session: self.session.clone(), port: port.clone() }
     }
@@ -120,7 +120,7 @@ impl Peripheral {
     }
 }
 
-/// Reports writes. It does not wait for anything, so that they stay in outgoing.
+/// Reports writes. Never waits, so that they stay in order.
 fn written(adapter: Adapter, events: mpsc::Sender<Event>) -> CharacteristicWriteMethod {
     CharacteristicWriteMethod::Fun(Box::new(move |frame, request| {
         if request.offset != 0 {
@@ -162,7 +162,7 @@ async fn notify(
                 if let Some(subscribed) = &mut subscribed
                     && let Err(error) = subscribed.notify(frame.into()).await
                 {
-                    tracing::debug!(%error, "a notification was not sent");
+                    tracing::debug!(%error, "cannot send a notification");
                 }
                 drop(events.send(Event::Left { token }).await);
             }

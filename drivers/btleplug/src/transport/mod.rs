@@ -41,10 +41,10 @@ const ADAPTERS: usize = 16;
 /// that the addresses belong to the same node.
 const SPARED: Duration = Duration::from_secs(300);
 
-/// Token of frames whose end nobody waits for.
+/// Token of frames whose completion is ignored.
 const NOBODY: Token = Token(0);
 
-/// Identifies a link within this driver. Never used twice.
+/// Identifies a link within this driver. Never reused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Key(pub u64);
 
@@ -77,7 +77,7 @@ pub enum Input {
         /// Number of open tables. 255 stands for 255 or more.
         open: u8,
     },
-    /// The deadline has come.
+    /// The deadline has passed.
     Tick,
 }
 
@@ -263,7 +263,7 @@ impl Transport {
     fn send(&mut self, key: Key, frame: &Bytes) {
         let Some(link) = self.links.get(&key) else { return };
         let most = usize::from(link.frame_bytes - HEADER_BYTES);
-        assert!((1..=most).contains(&frame.len()), "the node keeps to the MTU");
+        assert!((1..=most).contains(&frame.len()), "frames do not exceed the MTU");
         let packet = Packet::Frame { channel: link.channel, frame: frame.clone() };
         let (port, role) = (link.port.clone(), link.role);
         self.say(port, role, &packet, Token(key.0));
@@ -593,7 +593,7 @@ impl Transport {
             self.outputs.push_back(Output::DialFailed { endpoint });
         }
         while let Some(attempt) = self.dials.take_overdue(now) {
-            tracing::debug!(port = %attempt.port, "no answer");
+            tracing::debug!(port = %attempt.port, "connection attempt timed out");
             self.failed(now, attempt);
         }
         for (port, nonce) in self.dials.hellos(now) {

@@ -1,4 +1,4 @@
-//! One transport and a radio that does exactly what the test says.
+//! Tests of one transport against a scripted radio.
 
 use std::time::Duration;
 
