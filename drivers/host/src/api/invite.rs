@@ -16,7 +16,7 @@ use serde::{Deserialize, Serialize};
 
 use super::elsewhere::elsewhere;
 use super::{Code, Failure, InvitationRequest, ask};
-use crate::net::tcp::present;
+use crate::net::tcp::public_address;
 use crate::runtime::Handle;
 
 /// The file in the data directory that lists all tickets with chips, so that none is lost if the
@@ -89,7 +89,7 @@ impl Inviter {
             Ok::<_, Failure>((genesis.network(), node.status().name, bits, key, milestone))
         })
         .await??;
-        let places: Vec<String> = self.hints.iter().map(|hint| present(hint)).collect();
+        let places: Vec<String> = self.hints.iter().map(|hint| public_address(hint)).collect();
         let hints = places.iter().filter_map(|place| Text::new(place.as_str()).ok()).collect();
         let ticket = Ticket {
             network,

@@ -65,7 +65,7 @@ fn a_full_disk_ends_the_node_with_its_own_code_and_nothing_is_lost() {
     let ended = node.wait_with_output().unwrap();
     let said = text(&ended.stderr);
     assert_eq!(ended.status.code(), Some(5), "{said}");
-    assert!(said.contains("make room and start again"), "{said}");
+    assert!(said.contains("free some disk space and restart"), "{said}");
 
     let checked = json(&data_dir, &["store", "check"]);
     assert_eq!(checked["sound"], true, "{checked}");

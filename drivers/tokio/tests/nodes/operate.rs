@@ -164,7 +164,7 @@ fn limits_and_levels_of_security_are_kept() {
     };
     let (code, said) = refused("high");
     assert_eq!(code, Some(2), "{said}");
-    for demand in ["backups: set backup to", "a list of peers"] {
+    for demand in ["backups: set backup to", "an allow list"] {
         assert!(said.contains(demand), "{said}");
     }
     let backups = directory.path().join("backups").display().to_string();
