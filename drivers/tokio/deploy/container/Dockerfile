@@ -1,12 +1,12 @@
-# The node alone, for a user without rights on a read-only root. Build it from the project's root:
+# The node, run as an unprivileged user on a read-only file system. Build from the repository root:
 #   docker build -f drivers/tokio/deploy/container/Dockerfile -t bitcraps .
 FROM rust:1.95.0-slim-bookworm AS build
-# The one that is there, without the tools that rust-toolchain.toml asks for.
+# Use the image's toolchain, so that rustup does not fetch the components in rust-toolchain.toml.
 ENV RUSTUP_TOOLCHAIN=1.95.0
 WORKDIR /source
 COPY . .
-RUN cargo build --release --locked --package bitcraps-tokio \
-    && install -D -t /image/usr/local/bin target/release/bitcraps target/release/bitcraps-player \
+RUN cargo build --profile dist --locked --package bitcraps-tokio \
+    && install -D -t /image/usr/local/bin target/dist/bitcraps target/dist/bitcraps-player \
     && install -d -m 0700 -o 65532 -g 65532 /image/data
 
 FROM gcr.io/distroless/cc-debian12:nonroot
