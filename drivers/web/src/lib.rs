@@ -16,6 +16,8 @@ extern crate alloc;
 
 #[cfg(target_arch = "wasm32")]
 mod abi;
+#[cfg(not(target_arch = "wasm32"))]
+mod assets;
 mod condition;
 mod desk;
 mod joining;
@@ -27,6 +29,8 @@ mod tests;
 mod voucher;
 mod watch;
 
+#[cfg(not(target_arch = "wasm32"))]
+pub use assets::{ASSETS, Asset};
 pub use condition::Condition;
 pub use page::{Happened, Output, Page, seed_of};
 pub use question::Question;

@@ -4,29 +4,11 @@ use std::io::Write as _;
 use std::sync::LazyLock;
 
 use bitcraps_protocol::wire::Hash;
+use bitcraps_web::{ASSETS, Asset};
 use bytes::Bytes;
 use flate2::Compression;
 use flate2::write::GzEncoder;
 use sha2::{Digest as _, Sha256};
-
-/// A file as the program has it.
-struct Source {
-    name: &'static str,
-    bytes: &'static [u8],
-}
-
-/// A file that is served under `name`, by its path in the repository's `drivers/web`.
-macro_rules! serve {
-    ($name:literal, $path:literal) => {
-        Source {
-            name: $name,
-            bytes: include_bytes!(concat!(env!("CARGO_MANIFEST_DIR"), "/../web/", $path)),
-        }
-    };
-}
-
-/// The list is a file of its own, beside the page.
-static SOURCES: &[Source] = &include!("../../../web/files.txt");
 
 /// A file as it is sent.
 pub(super) struct File {
@@ -39,7 +21,7 @@ pub(super) struct File {
     pub(super) gzip: Option<Bytes>,
 }
 
-static FILES: LazyLock<Vec<File>> = LazyLock::new(|| SOURCES.iter().map(File::of).collect());
+static FILES: LazyLock<Vec<File>> = LazyLock::new(|| ASSETS.iter().map(File::of).collect());
 
 /// Compresses the files, which takes a moment, before anybody asks for them.
 pub(super) fn prepare() {
@@ -59,14 +41,14 @@ pub(super) fn find(path: &str) -> Option<&'static File> {
 /// it from the repository with `cat` and `sha256sum`.
 pub fn fingerprint() -> String {
     let mut hasher = Sha256::new();
-    SOURCES.iter().for_each(|source| hasher.update(source.bytes));
+    ASSETS.iter().for_each(|source| hasher.update(source.bytes));
     let hash: [u8; 32] = hasher.finalize().into();
     data_encoding::HEXLOWER.encode(&hash)
 }
 
 impl File {
-    fn of(source: &Source) -> Self {
-        let Source { name, bytes } = *source;
+    fn of(source: &Asset) -> Self {
+        let Asset { name, bytes } = *source;
         Self {
             name,
             content_type: content_type(name),

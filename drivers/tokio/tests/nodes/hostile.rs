@@ -96,10 +96,7 @@ async fn network(member: &Member) -> NetworkId {
 }
 
 fn resident_bytes(member: &Member) -> u64 {
-    let process = member.process.as_ref().and_then(Child::id).unwrap();
-    let status = std::fs::read_to_string(format!("/proc/{process}/status")).unwrap();
-    let line = status.lines().find(|line| line.starts_with("VmRSS:")).unwrap();
-    line.split_whitespace().nth(1).unwrap().parse::<u64>().unwrap() * 1024
+    crate::support::resident_kilobytes(member.process.as_ref().and_then(Child::id).unwrap()) * 1024
 }
 
 /// What a newcomer says to a network that is not private; it does not matter who that is.

@@ -62,10 +62,7 @@ async fn patient_table(member: &Member, name: &str) -> u32 {
 }
 
 fn resident_kilobytes(member: &Member) -> u64 {
-    let id = member.process.as_ref().unwrap().id().unwrap();
-    let status = std::fs::read_to_string(format!("/proc/{id}/status")).unwrap();
-    let line = status.lines().find_map(|line| line.strip_prefix("VmRSS:")).unwrap();
-    line.trim().trim_end_matches(" kB").parse().unwrap()
+    crate::support::resident_kilobytes(member.process.as_ref().unwrap().id().unwrap())
 }
 
 /// Prints and asks without end, in as many threads as it has connections.

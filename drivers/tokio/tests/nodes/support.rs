@@ -71,3 +71,13 @@ pub(crate) fn json(data_dir: &Path, arguments: &[&str]) -> Value {
     assert!(output.status.success(), "{arguments:?}: {said}");
     serde_json::from_slice(&output.stdout).unwrap()
 }
+
+/// Returns the resident memory of a process: from `/proc` on Linux, from `ps` elsewhere.
+pub(crate) fn resident_kilobytes(process: u32) -> u64 {
+    if let Ok(status) = std::fs::read_to_string(format!("/proc/{process}/status")) {
+        let line = status.lines().find_map(|line| line.strip_prefix("VmRSS:")).unwrap();
+        return line.trim().trim_end_matches(" kB").parse().unwrap();
+    }
+    let ps = Command::new("ps").args(["-o", "rss=", "-p", &process.to_string()]).output().unwrap();
+    String::from_utf8_lossy(&ps.stdout).trim().parse().unwrap()
+}
