@@ -1,4 +1,4 @@
-//! Accounts, and where all chips are.
+//! Account balances and the chip supply.
 
 use alloc::string::{String, ToString as _};
 
@@ -10,40 +10,40 @@ use serde::{Deserialize, Serialize};
 
 use crate::{Failure, peer};
 
-/// `GET /v1/accounts/{id}`: the balance of an account, which is 0 if the account does not exist.
-/// `id` is an address or the hexadecimal digits of its key.
+/// `GET /v1/accounts/{id}`: returns an account's balance, which is 0 if the account does not
+/// exist. `id` is an address or a hex public key.
 pub fn account(state: &State, id: &str) -> Result<AccountView, Failure> {
     let peer = peer(id)?;
     Ok(AccountView::of(peer, state.account(&peer)))
 }
 
-/// `GET /v1/supply`: where all chips are.
+/// `GET /v1/supply`: returns the distribution of the chip supply.
 pub fn supply(node: &Node) -> SupplyView {
     SupplyView::of(node)
 }
 
-/// An account.
+/// An account's balance and nonce.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AccountView {
-    /// Its key.
+    /// The account's public key.
     pub peer: String,
-    /// Whether it exists: somebody has paid to it.
+    /// Whether the account exists. Its first incoming payment creates it.
     pub exists: bool,
-    /// Its chips that are not on a table.
+    /// The balance in chips, excluding chips on tables.
     pub balance: u64,
-    /// The highest nonce it has used.
+    /// The highest nonce used.
     pub nonce: u64,
-    /// If a light node answers: the height of the block for which the balance was proved.
+    /// The block height at which the balance was proved. Only light nodes set it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub proved_at: Option<u64>,
 }
 
-/// Where all chips are, after one block.
+/// The distribution of the chip supply after a block.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SupplyView {
-    /// The height of the block.
+    /// The block height.
     pub height: u64,
-    /// The state root after it.
+    /// The state root after the block.
     pub state_root: String,
     /// The chips created in genesis.
     pub supply: u64,
@@ -51,7 +51,7 @@ pub struct SupplyView {
     pub accounts: u64,
     /// Chips on tables: banks and bets.
     pub tables: u64,
-    /// Whether accounts and tables together hold exactly the supply.
+    /// Whether `accounts` and `tables` add up to `supply`.
     pub conserved: bool,
 }
 

@@ -1,4 +1,4 @@
-//! Who validates, by which rules, and what is to change.
+//! The validator set, the rules version, and proposals to change them.
 
 use alloc::boxed::Box;
 use alloc::collections::BTreeMap;
@@ -17,123 +17,123 @@ use serde::{Deserialize, Serialize};
 
 use crate::{Code, Failure, peer};
 
-/// `POST /v1/changes`: proposes a change of the validators or the rules, or approves one.
+/// A request to propose or approve a change of the validator set or the rules version.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
 pub enum ChangeRequest {
-    /// Proposes a change, and approves it.
+    /// Proposes a change and approves it.
     Propose {
-        /// The cards of those who join.
+        /// The cards (`card1…`) of the validators to add.
         #[serde(default)]
         add: Vec<String>,
-        /// Who leaves: names, addresses or keys.
+        /// The validators to remove, by name, address or public key.
         #[serde(default)]
         remove: Vec<String>,
-        /// The number of new rules, if they change.
+        /// The new rules version, if it changes.
         #[serde(default)]
         rules: Option<u32>,
     },
     /// Approves a proposal.
     Approve {
-        /// Who proposed it: a name, an address or a key. Not needed if there is only one.
+        /// The proposer's name, address or public key. Optional if there is only one proposal.
         #[serde(default)]
         proposer: Option<String>,
     },
-    /// Leaves the first rules, once the owners of enough validators want that.
+    /// Votes to upgrade from rules version 1. Takes effect once enough validators have voted.
     Upgrade {},
 }
 
-/// `GET /v1/changes`: who validates, and what is to change.
+/// The validator set, the rules version and pending changes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct ChangesView {
-    /// The number of the network's rules.
+    /// The network's rules version.
     pub rules: u32,
-    /// The newest rules that the node's program knows.
+    /// The latest rules version that this node supports.
     pub known_rules: u32,
-    /// The epoch, which begins anew with every change.
+    /// The current epoch. Every change starts a new one.
     pub epoch: u64,
-    /// How many validators must approve a change.
+    /// The number of validators that must approve a change.
     pub approvals_needed: u16,
-    /// The validators, in the order of their indexes.
+    /// The validators, ordered by index.
     pub validators: Vec<PersonView>,
-    /// Changes that wait for approval.
+    /// Proposals awaiting approval.
     pub proposals: Vec<ProposalView>,
-    /// The change that is approved and prepared.
+    /// The approved change that is being prepared, if any.
     pub preparing: Option<PreparationView>,
-    /// Validators that provably broke the rules. The next change leaves them out.
+    /// Validators with proven misbehaviour. The next change removes them.
     #[serde(default)]
     pub marked: Vec<MarkView>,
 }
 
-/// A validator that provably broke the rules.
+/// A validator with proven misbehaviour.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct MarkView {
-    /// Who.
+    /// The validator.
     pub validator: PersonView,
-    /// What it did, in words that follow its name.
+    /// The offence, as a phrase that follows the validator's name.
     pub what: String,
 }
 
-/// Somebody with a key.
+/// A public key and its display name.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct PersonView {
-    /// The key.
+    /// The public key.
     pub peer: String,
-    /// What to call them: their name, with the first digits of the key if others have it too, or those
-    /// digits alone.
+    /// The display name: the chosen name, followed by a key prefix if it is ambiguous, or only the
+    /// key prefix if there is no name.
     pub called: String,
 }
 
-/// A change that waits for approval.
+/// A proposed change awaiting approval.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct ProposalView {
-    /// Who proposed it.
+    /// The proposer.
     pub proposer: PersonView,
-    /// The change's hash.
+    /// The hash of the change.
     pub change: String,
-    /// Who would leave.
+    /// The validators to remove.
     pub leave: Vec<PersonView>,
-    /// Who would join.
+    /// The validators to add.
     pub join: Vec<PersonView>,
-    /// The new rules, if they change.
+    /// The new rules version, if it changes.
     pub rules: Option<u32>,
-    /// Who has approved it.
+    /// The approvals so far.
     pub approved_by: Vec<PersonView>,
-    /// How many more validators must approve it.
+    /// The number of validator approvals still needed.
     pub approvals_missing: u16,
-    /// Who would join and has not approved it.
+    /// The joining validators that have not approved yet.
     pub joiners_missing: Vec<PersonView>,
-    /// All of this in a sentence.
+    /// A human-readable summary.
     pub state: String,
 }
 
-/// An approved change, whose validators are making their dice key.
+/// An approved change whose validators are generating their dice key.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct PreparationView {
     /// The next epoch's validators.
     pub validators: Vec<PersonView>,
-    /// Its rules.
+    /// The next epoch's rules version.
     pub rules: u32,
-    /// The height up to which it may take.
+    /// The block height by which key generation must finish.
     pub until: u64,
-    /// How far it is, in a sentence.
+    /// A human-readable progress summary.
     pub state: String,
 }
 
-/// What people call one another.
+/// Resolves public keys to display names and back.
 pub struct Names<'a> {
     state: &'a State,
-    /// How many have each name.
+    /// The number of accounts with each name.
     counts: BTreeMap<&'a str, usize>,
 }
 
 impl<'a> Names<'a> {
-    /// The names in a state.
+    /// Indexes the names in `state`.
     pub fn of(state: &'a State) -> Self {
         let mut counts = BTreeMap::new();
         for (_, name) in state.names() {
@@ -142,7 +142,7 @@ impl<'a> Names<'a> {
         Self { state, counts }
     }
 
-    /// What to call somebody.
+    /// Returns the display name of `peer`.
     pub fn called(&self, peer: &PeerId) -> String {
         match self.state.name(peer) {
             Some(name) if self.counts.get(&*name.name) == Some(&1) => name.name.to_string(),
@@ -159,29 +159,28 @@ impl<'a> Names<'a> {
         peers.into_iter().map(|peer| self.person(peer)).collect()
     }
 
-    /// Who is meant by a name, an address, a key or its first digits, among these.
+    /// Resolves an address or public key, or else a name or key prefix of a peer in `among`.
     fn find(&self, who: &str, among: &[PeerId]) -> Result<PeerId, Failure> {
         let who = who.trim();
         if let Ok(found) = peer(who) {
             return Ok(found);
         }
-        let is_meant = |peer: &&PeerId| {
+        let matches = |peer: &&PeerId| {
             let name = self.state.name(peer).map(|name| name.name.to_string());
             name.is_some_and(|name| name == who)
                 || self.called(peer) == who
                 || (who.len() >= 4 && peer.to_string().starts_with(&who.to_lowercase()))
         };
-        let found: Vec<&PeerId> = among.iter().filter(is_meant).collect();
+        let found: Vec<&PeerId> = among.iter().filter(matches).collect();
         match found[..] {
             [one] => Ok(*one),
             [] => {
                 let known: Vec<String> = among.iter().map(|peer| self.called(peer)).collect();
-                let message = format!("nobody is called {who:?} here: there are {}", list(&known));
+                let message = format!("{who:?} matches none of {}", list(&known));
                 Err(Failure::new(Code::BadRequest, message))
             }
             [..] => {
-                let message =
-                    format!("several are called {who:?}: use the first digits of the key");
+                let message = format!("{who:?} is ambiguous: use the first digits of the key");
                 Err(Failure::new(Code::BadRequest, message))
             }
         }
@@ -189,9 +188,9 @@ impl<'a> Names<'a> {
 }
 
 impl ChangeRequest {
-    /// The command for a node with this state.
+    /// Converts the request to a node command, resolving names against `state`.
     pub fn command(self, state: &State) -> Result<Command, Failure> {
-        let council = || state.council().ok_or_else(first_rules);
+        let council = || state.council().ok_or_else(upgrade_required);
         let operation = match self {
             Self::Upgrade {} => return Ok(Command::Upgrade),
             Self::Propose { add, remove, rules } => {
@@ -204,16 +203,17 @@ impl ChangeRequest {
                 });
                 let (leave, join) =
                     (leave.collect::<Result<_, _>>()?, join.collect::<Result<_, _>>()?);
-                let many = |_| Failure::new(Code::BadRequest, "too many for one change");
-                let leave = List::new(leave).map_err(many)?;
-                let change = Change { leave, join: List::new(join).map_err(many)?, rules };
+                let too_many =
+                    |_| Failure::new(Code::BadRequest, "too many validators in one change");
+                let leave = List::new(leave).map_err(too_many)?;
+                let change = Change { leave, join: List::new(join).map_err(too_many)?, rules };
                 Operation::Propose { change: Box::new(change) }
             }
             Self::Approve { proposer } => {
                 council()?;
                 let proposals: Vec<(PeerId, &Proposal)> = state.proposals().collect();
                 let proposers: Vec<PeerId> = proposals.iter().map(|(peer, _)| *peer).collect();
-                let meant = match (proposer, &proposers[..]) {
+                let selected = match (proposer, &proposers[..]) {
                     (_, []) => Err(Failure::new(Code::NotFound, "nobody has proposed a change")),
                     (Some(who), _) => Names::of(state).find(&who, &proposers),
                     (None, [one]) => Ok(*one),
@@ -222,8 +222,8 @@ impl ChangeRequest {
                         Err(Failure::new(Code::BadRequest, message))
                     }
                 }?;
-                let proposal = proposals.iter().find(|(peer, _)| *peer == meant);
-                let none = || Failure::new(Code::NotFound, "this validator has proposed nothing");
+                let proposal = proposals.iter().find(|(peer, _)| *peer == selected);
+                let none = || Failure::new(Code::NotFound, "this validator has no proposal");
                 let (proposer, proposal) = proposal.ok_or_else(none)?;
                 Operation::Approve { proposer: *proposer, change: proposal.change.hash() }
             }
@@ -232,7 +232,7 @@ impl ChangeRequest {
     }
 }
 
-/// `GET /v1/changes` for a node.
+/// `GET /v1/changes`: returns the validator set and pending changes.
 pub fn changes(node: &Node) -> ChangesView {
     let (state, status, names) = (node.state(), node.status(), Names::of(node.state()));
     let founders = || node.genesis().validators.iter().map(|card| card.address.peer).collect();
@@ -261,7 +261,7 @@ pub fn changes(node: &Node) -> ChangesView {
 impl MarkView {
     pub(crate) fn of(marked: &Marked) -> Self {
         let peer = &marked.peer;
-        // Others may have the same name, and this is no place for a mistake.
+        // Names are not unique, so an accusation always includes the key prefix.
         let called = match &marked.name {
             Some(name) => format!("{} ({})", &**name, peer.short()),
             None => peer.short(),
@@ -275,7 +275,7 @@ impl ProposalView {
     fn of(proposer: PeerId, proposal: &Proposal, council: &Council, names: &Names<'_>) -> Self {
         let Proposal { change, approvals, .. } = proposal;
         let join: Vec<PeerId> = change.join.iter().map(|card| card.address.peer).collect();
-        let (missing, silent) = council.lacks(proposal);
+        let (missing, unapproved) = council.lacks(proposal);
         let called = |peers: &[PeerId]| {
             list(&peers.iter().map(|peer| names.called(peer)).collect::<Vec<_>>())
         };
@@ -290,20 +290,20 @@ impl ProposalView {
             parts.push(format!("rules {rules} would begin"));
         }
         if parts.is_empty() {
-            parts.push("the validators would make a new dice key".into());
+            parts.push("the validators would generate a new dice key".into());
         }
-        let mut waits: Vec<String> = Vec::new();
+        let mut awaited: Vec<String> = Vec::new();
         if missing > 0 {
             let plural = if missing == 1 { "" } else { "s" };
-            waits.push(format!("{missing} more validator{plural}"));
+            awaited.push(format!("{missing} more validator{plural}"));
         }
-        if !silent.is_empty() {
-            waits.push(called(&silent));
+        if !unapproved.is_empty() {
+            awaited.push(called(&unapproved));
         }
-        let state = if waits.is_empty() {
+        let state = if awaited.is_empty() {
             format!("{}: approved", list(&parts))
         } else {
-            format!("{}, once approved by {}", list(&parts), list(&waits))
+            format!("{}, once approved by {}", list(&parts), list(&awaited))
         };
         Self {
             proposer: names.person(&proposer),
@@ -313,7 +313,7 @@ impl ProposalView {
             rules: change.rules,
             approved_by: names.people(approvals),
             approvals_missing: u16::try_from(missing).unwrap_or(u16::MAX),
-            joiners_missing: names.people(&silent),
+            joiners_missing: names.people(&unapproved),
             state,
         }
     }
@@ -338,7 +338,7 @@ impl PreparationView {
     }
 }
 
-fn first_rules() -> Failure {
+fn upgrade_required() -> Failure {
     let message = "this network still has the first rules, under which validators cannot change: the \
                    owners of its validators have to run `bitcraps network upgrade` first";
     Failure::new(Code::Refused, message)
@@ -348,7 +348,7 @@ fn short(word: &str) -> String {
     word.trim().chars().take(12).collect()
 }
 
-/// "one", "one and another", "one, another and a third".
+/// Joins items as "a", "a and b" or "a, b and c".
 fn list(items: &[String]) -> String {
     match items {
         [] => String::new(),

@@ -1,4 +1,4 @@
-//! The requests and answers of the chat.
+//! Chat requests and responses.
 
 use alloc::format;
 use alloc::string::{String, ToString as _};
@@ -11,52 +11,52 @@ use serde::{Deserialize, Serialize};
 
 use crate::{Code, Failure, peer};
 
-/// `POST /v1/chat`: sends a message to a table or to one peer.
+/// A chat message for a table or a single peer.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ChatRequest {
-    /// The table. Give either this or `peer`.
+    /// The table id. Exactly one of `table` and `peer` is required.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub table: Option<u32>,
-    /// The peer: an address or the hexadecimal digits of its key.
+    /// The recipient's address or hex public key.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub peer: Option<String>,
-    /// One line of at most [`TEXT_BYTES`](bitcraps_protocol::chat::TEXT_BYTES) bytes.
+    /// A single line of at most 512 bytes.
     pub text: String,
 }
 
-/// The answer of `POST /v1/chat`.
+/// An accepted chat message.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ChatView {
-    /// The id of a message to a peer in the events `delivered` and `undelivered`.
+    /// The message id. For a direct message, the `delivered` or `undelivered` event refers to it.
     pub id: String,
 }
 
-/// `GET /v1/tables/{id}/chat` and `GET /v1/peers/{id}/chat`: the latest messages.
+/// The most recent messages of a table or a direct conversation.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LinesView {
     /// The messages, oldest first.
     pub lines: Vec<LineView>,
 }
 
-/// One message.
+/// A chat message.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LineView {
-    /// The sender's key.
+    /// The sender's public key.
     pub from: String,
-    /// When this node received it, in Unix milliseconds.
+    /// The time at which this node received it, in Unix milliseconds.
     pub at_ms: u64,
     /// The text.
     pub text: String,
 }
 
 impl ChatRequest {
-    /// A message to a table.
+    /// Creates a message for a table.
     pub fn at(table: u32, text: String) -> Self {
         Self { table: Some(table), peer: None, text }
     }
 
-    /// The checked room and text.
+    /// Validates the request and returns its room and text.
     pub fn said(self) -> Result<(Room, Words), Failure> {
         let bad = |message: &str| Failure::new(Code::BadRequest, message);
         let room = match (self.table, self.peer) {
@@ -71,12 +71,12 @@ impl ChatRequest {
     }
 }
 
-/// The latest messages in a room.
+/// Returns the most recent messages in a room.
 pub fn lines(node: &Node, room: Room) -> LinesView {
     shown(node.lines(room))
 }
 
-/// The view of these messages.
+/// Converts messages to their JSON form.
 pub fn shown<'a>(lines: impl Iterator<Item = &'a Line>) -> LinesView {
     LinesView { lines: lines.map(LineView::of).collect() }
 }

@@ -1,4 +1,4 @@
-//! Addresses of nodes as people write them.
+//! Validation of `HOST:PORT` strings.
 
 use core::net::Ipv6Addr;
 

@@ -1,4 +1,4 @@
-//! `GET /v1/events`: the node's notices.
+//! `GET /v1/events`: the JSON form of the node's notices.
 
 use alloc::format;
 use alloc::string::{String, ToString as _};
@@ -9,57 +9,57 @@ use serde::{Deserialize, Serialize};
 
 use crate::table::pips;
 
-/// `GET /v1/events`: the JSON form of a notice.
+/// Converts a notice to its JSON form.
 pub fn event(notice: &Notice) -> EventView {
     EventView::of(notice)
 }
 
-/// A line of `GET /v1/events`.
+/// An event with its position in the stream.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct EventLine {
     /// The event.
     #[serde(flatten)]
     pub event: EventView,
-    /// With this a reader goes on after the event. Lines that report missing events have none.
+    /// The cursor for resuming after this event. Absent from `missed` events.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub event_id: Option<String>,
 }
 
-/// An event; see [`Notice`].
+/// A node event.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
 #[expect(missing_docs, reason = "the fields are those of the notices")]
 pub enum EventView {
-    /// A peer is connected.
+    /// A peer connected.
     PeerUp { peer: String },
-    /// A peer has disconnected.
+    /// A peer disconnected.
     PeerDown { peer: String },
-    /// A peer broke the protocol.
+    /// A peer violated the protocol.
     Misbehaved { peer: Option<String>, link: u64, fault: String, response: String },
-    /// A peer behaves like an attacker.
+    /// A peer's behaviour matches an attack pattern.
     Suspicious { suspicion: String, peer: Option<String>, severity: String, response: String },
-    /// A validator provably contradicted itself.
+    /// There is proof that a validator equivocated.
     Evidence { validator: u16, what: String },
-    /// A view began.
+    /// The node entered a consensus view.
     Entered { view: u64 },
-    /// A block became final.
+    /// A block was finalized.
     Finalized { height: u64, view: u64, hash: String, time_ms: u64, transactions: u32 },
-    /// A transaction submitted to this node is final.
+    /// A transaction submitted to this node was finalized.
     Done { id: String, height: u64, table: Option<u32> },
-    /// A transaction submitted to this node can no longer become final.
+    /// A transaction submitted to this node can no longer be finalized.
     Failed { id: String, reason: String },
     /// The dice of a roll are known.
     Rolled { table: u32, round: u64, dice: [u8; 2], view: u64 },
-    /// A roll was settled.
+    /// The bets of a roll were settled.
     Settled { table: u32, round: u64, dice: [u8; 2] },
-    /// The node has halted.
+    /// The node halted.
     Halted { reason: String },
-    /// A validator proposed or approved a new key of the private network.
+    /// A validator proposed or approved a new key for the private network.
     KeyProposed { id: String, version: u32, endorsed_by: u16, needed: u16 },
-    /// The private network has a new key.
+    /// The private network's key was rotated.
     KeyChanged { version: u32 },
-    /// The private network has a new key that this node was not given.
+    /// The private network's key was rotated, and this node did not receive the new key.
     LeftOut {},
     /// This validator abstains until it is safe to vote.
     Abstains { reason: String },
@@ -67,9 +67,9 @@ pub enum EventView {
     Said { table: Option<u32>, peer: Option<String>, from: String, at_ms: u64, text: String },
     /// A direct message was delivered.
     Delivered { id: String, to: String },
-    /// A direct message was given up without a confirmation that it arrived.
+    /// A direct message was dropped without a delivery confirmation.
     Undelivered { id: String, to: String },
-    /// Some events are missing here, because the reader was too slow.
+    /// Events were dropped because the client read too slowly.
     Missed { events: u64 },
 }
 

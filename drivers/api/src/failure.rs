@@ -1,4 +1,4 @@
-//! The errors of the API.
+//! API errors.
 
 use alloc::string::{String, ToString as _};
 
@@ -13,21 +13,21 @@ use bitcraps_protocol::node::{NoProof, NotTaken};
 use serde::ser::SerializeStruct as _;
 use serde::{Deserialize, Serialize, Serializer};
 
-/// The message for a transaction that is refused because of load.
+/// The message for a transaction refused because of load. Clients compare it to decide on a retry.
 const NETWORK_BUSY: &str = "the network is busy and nothing was spent: retry in a second";
-/// How long a client should wait before it repeats a request that was refused because of load.
+/// The delay before a client should retry a request that was refused because of load.
 const RETRY_AFTER_MS: u64 = 1000;
 
-/// Why a request failed. It has changed nothing, except where [`Code::Failed`] says so.
+/// An API error. The request had no effect, unless the code is `failed`.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 pub struct Failure {
-    /// For programs.
+    /// The machine-readable error code.
     pub code: Code,
-    /// For people.
+    /// A human-readable description, which may change between releases.
     pub message: String,
 }
 
-/// The kind of failure.
+/// A machine-readable error code.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Code {
@@ -35,23 +35,23 @@ pub enum Code {
     BadRequest,
     /// The request lacks a valid token.
     Unauthorized,
-    /// The request came from another website or through another host name.
+    /// The `Host` or `Origin` header is not allowed, or a plugin lacks the required right.
     Forbidden,
-    /// The requested thing does not exist.
+    /// The resource does not exist.
     NotFound,
     /// The path does not support this method.
     MethodNotAllowed,
-    /// The request took too long to arrive.
+    /// The request was not received in time.
     TimedOut,
-    /// The request is too long.
+    /// The request exceeds the size limit.
     TooLarge,
-    /// The request's body is not JSON.
+    /// The content type is not `application/json`.
     UnsupportedMediaType,
-    /// The chain would reject it.
+    /// The node or the chain rejects the request in the current state.
     Refused,
-    /// The transaction was accepted, but can no longer become final.
+    /// The transaction was accepted but can no longer be finalized.
     Failed,
-    /// The node is busy; try again.
+    /// The node is busy; retry later.
     Busy,
     /// The node has halted.
     Halted,
@@ -60,17 +60,17 @@ pub enum Code {
 }
 
 impl Failure {
-    /// A failure with a message.
+    /// Creates an error.
     pub fn new(code: Code, message: impl Into<String>) -> Self {
         Self { code, message: message.into() }
     }
 
-    /// The failure of a node that no longer answers.
+    /// Returns the error for a node that no longer responds.
     pub fn halted() -> Self {
         Self::new(Code::Halted, "the node has stopped working")
     }
 
-    /// How long to wait before repeating the request, if the failure is temporary.
+    /// Returns the delay before a retry, if the error is temporary.
     pub fn retry_after(&self) -> Option<Duration> {
         let is_temporary = self.code == Code::Busy || self.message == NETWORK_BUSY;
         is_temporary.then_some(Duration::from_millis(RETRY_AFTER_MS))

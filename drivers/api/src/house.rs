@@ -1,4 +1,4 @@
-//! House rules as a JSON file: a preset, and what differs from it.
+//! The JSON format of house rules: a preset plus overrides.
 
 use alloc::borrow::ToOwned as _;
 use alloc::format;
@@ -14,15 +14,15 @@ use serde_json::{Map, Value};
 #[cfg(feature = "std")]
 use crate::saved_text::{Piece, Values};
 
-/// House rules as they are written: `{"preset": "standard", "vig": {"when": "upfront"}}`. What differs
-/// from the preset may also stand under `overrides`.
+/// House rules as a preset plus overrides: `{"preset": "standard", "vig": {"when": "upfront"}}`.
+/// The overrides may also be nested under `overrides`.
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
 pub struct House {
     #[serde(skip_serializing_if = "Option::is_none")]
     preset: Option<String>,
     #[serde(skip_serializing_if = "Map::is_empty")]
     overrides: Map<String, Value>,
-    /// Whether the overrides stood beside the preset.
+    /// Whether the overrides were at the top level rather than under `overrides`.
     #[serde(skip)]
     is_flat: bool,
 }
@@ -33,19 +33,19 @@ pub struct House {
 pub struct BadField {
     /// The path of the field, such as `steps[0].do[1].bet`; empty for the whole file.
     pub field: String,
-    /// What is wrong with it.
+    /// The reason why it is invalid.
     pub reason: String,
 }
 
-/// The most bytes of a file of rules.
+/// The maximum size of a rules file.
 #[cfg(feature = "std")]
 const FILE_BYTES: usize = 1 << 20;
 
-/// How long a shooter has at least after the betting time, unless the rules say otherwise.
+/// The shooter's minimum time after the betting window, unless `shooter_ms` is overridden.
 const SHOOTER_MILLIS: u64 = 40_000;
 
 impl House {
-    /// The shortest file for `rules`.
+    /// Expresses `rules` as the preset that needs the fewest overrides.
     pub fn of(rules: &Rules) -> Self {
         let value = |rules: &Rules| serde_json::to_value(rules).expect("rules are plain data");
         let houses = Rules::PRESETS.into_iter().filter_map(|name| {
@@ -64,25 +64,25 @@ impl House {
         house
     }
 
-    /// The rules of a preset without changes. Whether it exists is checked with the rules.
+    /// Selects a preset without overrides. The name is validated by [`rules`](Self::rules).
     pub fn preset(name: &str) -> Self {
         Self { preset: Some(name.into()), ..Self::default() }
     }
 
-    /// Parses and checks rules.
+    /// Parses and validates a rules file.
     #[cfg(feature = "std")]
     pub fn read(text: &[u8]) -> Result<Rules, BadField> {
         Self::parse(text)?.rules("")
     }
 
-    /// Parses rules, as editors save them, without checking them.
+    /// Parses a rules file without validating it. Accepts the formats of [`crate::saved_text`].
     #[cfg(feature = "std")]
     pub fn parse(text: &[u8]) -> Result<Self, BadField> {
         let bad = |reason: String| BadField { field: String::new(), reason };
         let memory = "reading memory cannot fail";
         let mut values = Values::new(text, FILE_BYTES).expect(memory);
         let Some(Piece { line: first, text }) = values.next_piece().expect(memory) else {
-            return Err(bad("there are no rules in it: write {} for the standard ones".into()));
+            return Err(bad("the file has no rules: write {} for the standard rules".into()));
         };
         let house = parse(&text.map_err(bad)?).map_err(|(bad, line)| match first + line {
             0..=2 => bad,
@@ -90,16 +90,16 @@ impl House {
         })?;
         match values.next_piece().expect(memory) {
             None => Ok(house),
-            Some(more) => Err(bad(format!("more follows after the rules (line {})", more.line))),
+            Some(more) => Err(bad(format!("unexpected text after the rules (line {})", more.line))),
         }
     }
 
-    /// Sets the betting time.
+    /// Sets the length of the betting window.
     pub fn set_window(&mut self, milliseconds: u64) {
         self.overrides.insert("window_ms".into(), milliseconds.into());
     }
 
-    /// Sets the smallest and the largest stake of all bets. Limits that name neither stay.
+    /// Sets the minimum and maximum stake of all bets. `None` leaves that limit unchanged.
     pub fn set_limits(&mut self, min: Option<u64>, max: Option<u64>) {
         let kinds = serde_json::to_value(Rules::default().limits).expect("limits are plain data");
         let kinds = kinds.as_object().into_iter().flat_map(Map::keys);
@@ -111,7 +111,7 @@ impl House {
         self.set("limits", Value::Object(limits.collect()));
     }
 
-    /// Sets the odds that the house takes, written like `3-4-5x` or `10x`.
+    /// Sets the maximum odds, such as `3-4-5x` or `10x`.
     pub fn set_odds(&mut self, multiples: &str) {
         self.overrides.remove("dont_odds");
         self.overrides.insert("odds".into(), multiples.into());
@@ -121,7 +121,7 @@ impl House {
         merge(self.overrides.entry(name).or_insert(Value::Null), &over);
     }
 
-    /// The checked rules. `at` is their path in the file, for errors.
+    /// Resolves and validates the rules. `at` is their path in the file, for error messages.
     pub fn rules(&self, at: &str) -> Result<Rules, BadField> {
         let rules = self.unchecked(at)?;
         let refused = |refusal: bitcraps_protocol::craps::RulesRefusal| BadField {
@@ -132,11 +132,12 @@ impl House {
         Ok(rules)
     }
 
-    /// The rules, which a table may still refuse. `at` is their path in the file, for errors.
+    /// Resolves the rules without validating them. `at` is their path in the file, for error
+    /// messages.
     pub fn unchecked(&self, at: &str) -> Result<Rules, BadField> {
         let preset = self.preset.as_deref().unwrap_or(Rules::PRESETS[0]);
         let Some(rules) = Rules::preset(preset.trim().to_lowercase().as_str()) else {
-            let reason = format!("no such preset: there are {}", Rules::PRESETS.join(", "));
+            let reason = format!("no such preset: use one of {}", Rules::PRESETS.join(", "));
             let field = if at.is_empty() { "preset".into() } else { format!("{at}.preset") };
             return Err(BadField { field, reason });
         };
@@ -154,8 +155,8 @@ impl House {
         Ok(rules)
     }
 
-    /// The overrides with odds such as `10x` written out by number. If nothing is said of odds laid
-    /// behind don't bets, they may win as much.
+    /// Returns the overrides with odds such as `10x` expanded per number. Unless `dont_odds` is
+    /// set, lay odds are allowed to win the same amount.
     fn with_multiples(&self, at: &str) -> Result<Map<String, Value>, BadField> {
         let mut overrides = self.overrides.clone();
         for name in ["odds", "dont_odds"] {
@@ -183,7 +184,7 @@ impl House {
         Ok(overrides)
     }
 
-    /// The path of an override in the file.
+    /// Returns the path of an override in the file.
     fn field(&self, at: &str, name: &str) -> String {
         let within = if self.is_flat { "" } else { "overrides" };
         let parts = [at, within, name].into_iter().filter(|part| !part.is_empty());
@@ -197,17 +198,17 @@ impl<'de> Deserialize<'de> for House {
         let preset = match fields.remove("preset") {
             None | Some(Value::Null) => None,
             Some(Value::String(name)) => Some(name),
-            Some(_) => return Err(D::Error::custom("preset: this must be the name of a preset")),
+            Some(_) => return Err(D::Error::custom("preset: expected a preset name")),
         };
         match fields.remove("overrides") {
             None | Some(Value::Null) => Ok(Self { preset, is_flat: true, overrides: fields }),
             Some(Value::Object(overrides)) => match fields.keys().next() {
                 None => Ok(Self { preset, overrides, is_flat: false }),
                 Some(other) => Err(D::Error::custom(format!(
-                    "unknown field `{other}` beside `overrides`: move it in there"
+                    "unknown field `{other}` beside `overrides`: move it inside"
                 ))),
             },
-            Some(_) => Err(D::Error::custom("overrides: this must be an object of fields")),
+            Some(_) => Err(D::Error::custom("overrides: expected an object")),
         }
     }
 }
@@ -220,22 +221,20 @@ fn rules_of(value: Value) -> Result<Rules, BadField> {
     })
 }
 
-/// Without the field's name, whose search takes code that every page would load: the page's form makes
-/// rules of the right shape.
+/// Omits the field path to keep the web page small: its form only produces well-formed rules.
 #[cfg(not(feature = "std"))]
 fn rules_of(value: Value) -> Result<Rules, BadField> {
     serde_json::from_value(value)
         .map_err(|error| BadField { field: String::new(), reason: error.to_string() })
 }
 
-/// Parses JSON. An error names the invalid field, and comes with the line of the text on which it is,
-/// from 1, or 0 if that is unknown.
+/// Parses JSON. An error holds the invalid field and its 1-based line number, or 0 if unknown.
 #[cfg(feature = "std")]
 pub fn parse<'de, T: Deserialize<'de>>(text: &'de [u8]) -> Result<T, (BadField, u64)> {
     let mut json = serde_json::Deserializer::from_slice(text);
     let value = serde_path_to_error::deserialize(&mut json).map_err(|error| {
         let field = match error.path().to_string() {
-            // What the text breaks off in has no name.
+            // The error is at the top level, or the input ends before the field name.
             path if matches!(path.as_str(), "." | "?") => String::new(),
             path => path,
         };
@@ -245,12 +244,12 @@ pub fn parse<'de, T: Deserialize<'de>>(text: &'de [u8]) -> Result<T, (BadField, 
     Ok(value)
 }
 
-/// The reason without its line and column, and the line.
+/// Splits a JSON error into its message and its line number.
 #[cfg(feature = "std")]
 fn located(field: String, error: &serde_json::Error) -> (BadField, u64) {
-    let place = format!(" at line {} column {}", error.line(), error.column());
+    let position = format!(" at line {} column {}", error.line(), error.column());
     let text = error.to_string();
-    let reason = text.strip_suffix(&place).unwrap_or(&text).to_owned();
+    let reason = text.strip_suffix(&position).unwrap_or(&text).to_owned();
     (BadField { field, reason }, error.line() as u64)
 }
 
@@ -267,7 +266,7 @@ fn merge(value: &mut Value, over: &Value) {
     }
 }
 
-/// The overrides that turn `value` into `wanted`.
+/// Returns the overrides that turn `value` into `wanted`.
 fn difference(value: &Value, wanted: &Value) -> Value {
     match (value, wanted) {
         (Value::Object(value), Value::Object(wanted)) if !is_pay_table(wanted) => {
@@ -282,7 +281,7 @@ fn difference(value: &Value, wanted: &Value) -> Value {
     }
 }
 
-/// Whether all names are numbers, as in a pay table.
+/// Whether all keys are numbers, as in a pay table.
 fn is_pay_table(value: &Map<String, Value>) -> bool {
     let is_score = |name: &String| name.bytes().all(|byte| byte.is_ascii_digit());
     !value.is_empty() && value.keys().all(is_score)
@@ -295,7 +294,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_not_overridden_is_as_the_preset_says() {
+    fn unset_fields_come_from_the_preset() {
         let rules =
             House::read(br#"{"overrides":{"vig":{"when":"upfront"},"odds":{"six_eight":"2:1"}}}"#);
         let mut expected = Rules::default();
@@ -310,7 +309,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_may_be_flat_partial_and_saved_by_any_editor() {
+    fn parses_flat_partial_and_utf16_files() {
         let mut expected = Rules::preset("crapless").unwrap();
         expected.limits.place.min = Chips(25);
         expected.window_ms = 90_000;
@@ -323,7 +322,7 @@ mod tests {
             assert_eq!(House::read(file), Ok(expected.clone()));
         }
         let both = House::read(br#"{"overrides":{},"big":"1:1"}"#).unwrap_err();
-        assert!(both.to_string().contains("move it in there"), "{both}");
+        assert!(both.to_string().contains("move it inside"), "{both}");
         let copied = format!("```json\n// ours\n{flat}\n```\n");
         assert_eq!(House::read(copied.as_bytes()), Ok(expected));
         assert!(House::read(b"").unwrap_err().to_string().contains("no rules"));
@@ -333,7 +332,7 @@ mod tests {
     }
 
     #[test]
-    fn odds_are_written_as_houses_do() {
+    fn parses_odds_multiples() {
         let odds = |text: &str| House::read(format!(r#"{{"odds":"{text}"}}"#).as_bytes());
         assert_eq!(odds("3-4-5x"), Ok(Rules::default()));
         let tenfold = odds("10x").unwrap();
@@ -343,7 +342,7 @@ mod tests {
     }
 
     #[test]
-    fn any_rules_can_be_written_and_a_pay_table_replaces_the_other() {
+    fn rules_round_trip_and_pay_tables_are_replaced_whole() {
         let mut rules = Rules { crapless: true, max_bets: 5, ..Rules::default() };
         rules.sides.fire.pays = Ladder::new(&[(5, 200), (6, 2000)]);
         rules.vig.when = VigWhen::Upfront;
@@ -357,19 +356,19 @@ mod tests {
     }
 
     #[test]
-    fn what_is_wrong_is_named() {
-        let told = |text: &str| House::read(text.as_bytes()).unwrap_err().to_string();
+    fn errors_name_the_invalid_field() {
+        let error = |text: &str| House::read(text.as_bytes()).unwrap_err().to_string();
         assert_eq!(
-            told(r#"{"preset":"lunar"}"#),
-            "preset: no such preset: there are standard, crapless"
+            error(r#"{"preset":"lunar"}"#),
+            "preset: no such preset: use one of standard, crapless"
         );
         assert!(
-            told(r#"{"overrides":{"vig":{"wen":1}}}"#)
+            error(r#"{"overrides":{"vig":{"wen":1}}}"#)
                 .starts_with("overrides.vig.wen: unknown field")
         );
-        assert!(told(r#"{"overrides":{"big":"3:0"}}"#).starts_with("overrides.big: not a ratio"));
+        assert!(error(r#"{"overrides":{"big":"3:0"}}"#).starts_with("overrides.big: not a ratio"));
         assert!(
-            told(r#"{"overrides":{"bar":"none"}}"#).contains("dont_pass would favour the player")
+            error(r#"{"overrides":{"bar":"none"}}"#).contains("dont_pass would favour the player")
         );
         let allowed = br#"{"overrides":{"bar":"none","allow_player_edge":true}}"#;
         assert!(House::read(allowed).is_ok());

@@ -1,11 +1,11 @@
 #![no_std]
-//! What the drivers of BitCraps have in common and what needs no operating system: the JSON forms of
-//! a node's requests and answers, which a program, the command line and the page in a browser all
-//! read and write, and [tickets](ticket) and [recovery phrases](phrase).
+//! The `no_std` types that all BitCraps drivers share: the JSON requests and responses of a node's
+//! API, [tickets](ticket) and [recovery phrases](phrase). Programs, the command line and the web
+//! page all use them.
 //!
-//! Keys, hashes and ids are strings, chips and heights are numbers, and times are Unix milliseconds.
-//! Functions that compute an answer from a node's state are here as well; asking a running node is up
-//! to the driver.
+//! Keys, hashes and ids are strings, chips and heights are numbers, and times are Unix
+//! milliseconds. The crate also computes responses from a node's state; querying a running node is
+//! up to the driver.
 
 extern crate alloc;
 #[cfg(feature = "std")]
@@ -66,17 +66,17 @@ pub use table::{BetView, SeatView, TableSummary, TableView, no_table, table, tab
 pub use transaction::{TransactionState, TransactionView};
 pub use verdict::{FailedView, VerdictView, check};
 
-/// Writes bytes in lower-case hexadecimal digits.
+/// Encodes bytes as lowercase hex.
 pub fn hex(bytes: &[u8]) -> String {
     data_encoding::HEXLOWER.encode(bytes)
 }
 
-/// Reads lower-case hexadecimal digits.
+/// Decodes lowercase hex.
 pub fn unhex(digits: &str) -> Option<Vec<u8>> {
     data_encoding::HEXLOWER.decode(digits.as_bytes()).ok()
 }
 
-/// Parses the id of an account: its address, or the hexadecimal digits of its key.
+/// Parses an account id: an address or a hex public key.
 pub fn peer(id: &str) -> Result<PeerId, Failure> {
     let id = id.trim();
     if let Ok(Hash(bytes)) = id.parse() {

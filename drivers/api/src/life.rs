@@ -1,65 +1,65 @@
-//! Where a node is in its life, and why.
+//! The node's lifecycle state.
 
 use alloc::string::String;
 use alloc::vec::Vec;
 
 use serde::{Deserialize, Serialize};
 
-/// Where a node is in its life.
+/// A node's lifecycle state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 #[non_exhaustive]
 pub enum LifeState {
-    /// It reads its settings and keys.
+    /// Loading settings and keys.
     Initializing,
-    /// It reads its journal and opens its sockets.
+    /// Replaying the journal and opening sockets.
     Starting,
-    /// All of it works.
+    /// All components are healthy.
     Running,
-    /// It runs, and a part of it does not work.
+    /// Running, but at least one component is failing.
     Degraded,
-    /// It was told to stop.
+    /// Shutting down on request.
     Stopping,
-    /// It has stopped because it was told to.
+    /// Stopped on request.
     Stopped,
-    /// It has stopped because it could not go on.
+    /// Stopped by a fatal error.
     Error,
 }
 
-/// A node's state with its reasons.
+/// A node's lifecycle state and its failing components.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct LifeView {
     /// The state.
     pub state: LifeState,
-    /// What does not work.
+    /// The failing components.
     #[serde(default)]
     pub reasons: Vec<ReasonView>,
 }
 
-/// A part of a node that does not work.
+/// A failing component.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct ReasonView {
-    /// The part, as `bitcraps_service_health` names it.
+    /// The component's name, as in the `bitcraps_service_health` metric.
     pub part: String,
-    /// What is wrong with it.
+    /// The cause of the failure.
     pub reason: String,
-    /// What to do about it.
+    /// The suggested fix.
     pub next: String,
-    /// Since when, in Unix milliseconds, if that is known.
+    /// The start of the failure in Unix milliseconds, if known.
     pub since_ms: Option<u64>,
 }
 
 impl LifeView {
-    /// This state for these reasons.
+    /// Creates a view of `state` with its failing components.
     pub fn new(state: LifeState, reasons: Vec<ReasonView>) -> Self {
         Self { state, reasons }
     }
 }
 
 impl ReasonView {
-    /// This part does not work.
+    /// Creates a view of a failing component.
     pub fn new(part: String, reason: String, next: String, since_ms: Option<u64>) -> Self {
         Self { part, reason, next, since_ms }
     }

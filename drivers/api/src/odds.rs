@@ -1,4 +1,4 @@
-//! The odds of bets.
+//! Bet limits, probabilities and house edges.
 
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
@@ -12,27 +12,27 @@ use serde::{Deserialize, Serialize};
 pub struct OddsView {
     /// The kind of bet, such as `place:6`.
     pub bet: String,
-    /// An explanation in one sentence.
+    /// A one-sentence explanation of the bet.
     pub help: String,
-    /// When the bet can be made, in words.
+    /// A human-readable description of when the bet can be made.
     pub when: String,
     /// Stakes must be multiples of this.
     pub unit: u64,
-    /// The smallest stake.
+    /// The minimum stake.
     pub minimum: u64,
-    /// Stakes above this are refused, whatever their unit. Odds bets are limited by their flat bet
-    /// instead.
+    /// The maximum stake, not necessarily a multiple of `unit`. Odds bets are limited by their
+    /// flat bet instead.
     pub maximum: u64,
-    /// The largest win.
+    /// The maximum win.
     pub maximum_win: u64,
-    /// The stake to which the odds apply: one whose win needs no rounding.
+    /// The stake for which the edges are computed. Its win needs no rounding.
     pub stake: u64,
-    /// The price of that stake, with the commission if that is paid up front.
+    /// The cost of `stake`, including any commission paid up front.
     pub price: u64,
-    /// The smallest such stake within the table's limits.
+    /// The smallest stake within the table's limits whose win needs no rounding.
     #[serde(default)]
     pub possible_stake: u64,
-    /// Its price.
+    /// The cost of `possible_stake`.
     #[serde(default)]
     pub possible_price: u64,
     /// The house edge per bet made.
@@ -47,8 +47,7 @@ pub struct OddsView {
     pub pushes: Share,
     /// The average number of rolls until the bet is decided, as a fraction.
     pub rolls: String,
-    /// The house edge per bet made with the smallest stake, whose win is rounded down to whole
-    /// chips.
+    /// The house edge per bet made at the minimum stake, whose win is rounded down to whole chips.
     pub minimum_per_bet_made: Share,
 }
 
@@ -68,7 +67,7 @@ impl Share {
 }
 
 impl OddsView {
-    /// The odds of one bet; `None` if a table with these rules does not take it.
+    /// Computes the odds of one bet, or returns `None` if these rules do not offer it.
     pub fn of(bet: Bet, rules: &Rules) -> Option<Self> {
         let (odds, offer) = (Odds::of(bet, rules)?, Offer::of(bet, rules)?);
         let of_stake = |stake, known: &Odds| match known.stake == stake {
@@ -100,8 +99,7 @@ impl OddsView {
         })
     }
 
-    /// The odds of all bets that a table with these rules takes. They are computed, which takes a
-    /// moment.
+    /// Computes the odds of all bets that these rules offer. This is CPU-intensive.
     pub fn all(rules: &Rules) -> Vec<Self> {
         Bet::all().filter_map(|bet| Self::of(bet, rules)).collect()
     }

@@ -1,4 +1,4 @@
-//! The outcomes of the latest transactions that were submitted to this node.
+//! Tracks the outcomes of transactions recently submitted to this node.
 
 use alloc::string::{String, ToString as _};
 
@@ -9,28 +9,28 @@ use bitcraps_protocol::chain::{TableId, TransactionId};
 use bitcraps_protocol::craps::{Dice, Round};
 use bitcraps_protocol::event::Notice;
 
-/// How many transactions and rolls are remembered; the oldest are forgotten first.
-const REMEMBERED: usize = 4096;
+/// The maximum number of transactions, and of rolls, tracked. The oldest are evicted first.
+const CAPACITY: usize = 4096;
 
-/// The outcome of a transaction so far.
+/// The current outcome of a transaction.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Outcome {
-    /// Not submitted to this node since it started, or forgotten since.
+    /// Not submitted to this node since it started, or already evicted.
     Unknown,
-    /// Waiting to become final or, for a roll, to be settled.
+    /// Awaiting finalization or, for a roll, settlement.
     Waiting,
-    /// Final.
+    /// Finalized.
     Final {
         /// The height of its block.
         height: Height,
-        /// The table, if it opened one.
+        /// The new table, if the transaction opened one.
         table: Option<TableId>,
-        /// The dice, if it was a roll.
+        /// The dice, if the transaction was a roll.
         dice: Option<Dice>,
     },
-    /// It can no longer become final.
+    /// The transaction can no longer be finalized.
     Failed {
-        /// Why.
+        /// The cause.
         reason: String,
     },
 }
@@ -38,8 +38,8 @@ pub enum Outcome {
 /// Collects outcomes from notices.
 #[derive(Debug, Default)]
 pub struct Outcomes {
-    transactions: Remembered<TransactionId, Entry>,
-    rolls: Remembered<(TableId, Round), Dice>,
+    transactions: BoundedMap<TransactionId, Entry>,
+    rolls: BoundedMap<(TableId, Round), Dice>,
 }
 
 #[derive(Debug, Default)]
@@ -49,36 +49,39 @@ struct Entry {
 }
 
 #[derive(Debug)]
-struct Remembered<K, V> {
+struct BoundedMap<K, V> {
     entries: BTreeMap<K, V>,
     order: VecDeque<K>,
 }
 
 impl Outcomes {
-    /// Starts to track an accepted transaction, and the roll that it asks for. Their notices may
-    /// have come before.
+    /// Starts tracking an accepted transaction and the roll that it requests, if any. Their
+    /// notices may already have arrived.
     pub fn expect(&mut self, id: TransactionId, roll: Option<(TableId, Round)>) {
-        self.transactions.at(id).or_default().roll = roll;
+        self.transactions.entry(id).or_default().roll = roll;
     }
 
-    /// Forgets a transaction, before it is submitted again.
+    /// Removes a transaction so that it can be resubmitted.
     pub fn forget(&mut self, id: TransactionId) {
         if self.transactions.entries.remove(&id).is_some() {
             self.transactions.order.retain(|other| *other != id);
         }
     }
 
-    /// Takes in a notice. Returns whether an outcome may have changed.
+    /// Processes a notice. Returns whether an outcome may have changed.
     pub fn note(&mut self, notice: &Notice) -> bool {
         match notice {
             Notice::Done { id, height, table } => {
-                self.transactions.at(*id).or_default().end = Some(Ok((*height, *table)));
+                self.transactions.entry(*id).or_default().end = Some(Ok((*height, *table)));
             }
             Notice::Failed { id, rejection } => {
-                self.transactions.at(*id).or_default().end = Some(Err(rejection.to_string()));
+                self.transactions.entry(*id).or_default().end = Some(Err(rejection.to_string()));
             }
             Notice::Settled { table, round, dice } => {
-                self.rolls.at((*table, *round)).and_modify(|known| *known = *dice).or_insert(*dice);
+                self.rolls
+                    .entry((*table, *round))
+                    .and_modify(|known| *known = *dice)
+                    .or_insert(*dice);
             }
             // The dice are known, but until the bets are paid the table takes no new ones.
             Notice::Rolled { .. }
@@ -101,12 +104,12 @@ impl Outcomes {
         true
     }
 
-    /// The roll that a transaction asked for, if it is known and was one.
+    /// Returns the roll that a tracked transaction requested, if any.
     pub fn roll(&self, id: TransactionId) -> Option<(TableId, Round)> {
         self.transactions.entries.get(&id)?.roll
     }
 
-    /// The outcome of a transaction so far.
+    /// Returns the current outcome of a transaction.
     pub fn get(&self, id: TransactionId) -> Outcome {
         let Some(entry) = self.transactions.entries.get(&id) else { return Outcome::Unknown };
         let (height, table) = match &entry.end {
@@ -122,10 +125,10 @@ impl Outcomes {
     }
 }
 
-impl<K: Copy + Ord, V> Remembered<K, V> {
-    fn at(&mut self, key: K) -> btree_map::Entry<'_, K, V> {
+impl<K: Copy + Ord, V> BoundedMap<K, V> {
+    fn entry(&mut self, key: K) -> btree_map::Entry<'_, K, V> {
         if !self.entries.contains_key(&key) {
-            if self.order.len() == REMEMBERED
+            if self.order.len() == CAPACITY
                 && let Some(oldest) = self.order.pop_front()
             {
                 self.entries.remove(&oldest);
@@ -136,7 +139,7 @@ impl<K: Copy + Ord, V> Remembered<K, V> {
     }
 }
 
-impl<K, V> Default for Remembered<K, V> {
+impl<K, V> Default for BoundedMap<K, V> {
     fn default() -> Self {
         Self { entries: BTreeMap::new(), order: VecDeque::new() }
     }
@@ -154,12 +157,12 @@ mod tests {
     }
 
     #[test]
-    fn a_roll_is_not_over_before_its_bets_are_paid_whatever_comes_first() {
+    fn roll_is_pending_until_settled_in_any_notice_order() {
         let (id, table, round) = (Hash([1; 32]), TableId(1), Round(2));
         let dice = Dice::new(2, 5).expect("two faces");
         let rolled = Notice::Rolled { table, round, dice, view: View(4) };
         let settled = Notice::Settled { table, round, dice };
-        let over = Outcome::Final { height: Height(3), table: None, dice: Some(dice) };
+        let finalized = Outcome::Final { height: Height(3), table: None, dice: Some(dice) };
         let mut outcomes = Outcomes::default();
         assert_eq!(outcomes.get(id), Outcome::Unknown);
         outcomes.expect(id, Some((table, round)));
@@ -168,26 +171,26 @@ mod tests {
         assert!(!outcomes.note(&rolled));
         assert_eq!(outcomes.get(id), Outcome::Waiting);
         assert!(outcomes.note(&settled));
-        assert_eq!(outcomes.get(id), over);
+        assert_eq!(outcomes.get(id), finalized);
         assert_eq!(outcomes.roll(id), Some((table, round)));
 
         let mut outcomes = Outcomes::default();
         outcomes.note(&settled);
         outcomes.note(&done(id));
         outcomes.expect(id, Some((table, round)));
-        assert_eq!(outcomes.get(id), over);
+        assert_eq!(outcomes.get(id), finalized);
     }
 
     #[test]
-    fn the_oldest_is_forgotten_first() {
+    fn oldest_transaction_is_evicted_first() {
         let id = |number: usize| Hash::of("bitcraps test", &(number as u64));
         let mut outcomes = Outcomes::default();
-        for number in 0..=REMEMBERED {
+        for number in 0..=CAPACITY {
             outcomes.note(&done(id(number)));
         }
         assert_eq!(outcomes.get(id(0)), Outcome::Unknown);
-        let over = Outcome::Final { height: Height(3), table: None, dice: None };
-        assert_eq!(outcomes.get(id(1)), over);
-        assert_eq!(outcomes.get(id(REMEMBERED)), over);
+        let finalized = Outcome::Final { height: Height(3), table: None, dice: None };
+        assert_eq!(outcomes.get(id(1)), finalized);
+        assert_eq!(outcomes.get(id(CAPACITY)), finalized);
     }
 }

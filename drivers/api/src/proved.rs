@@ -1,5 +1,5 @@
-//! Answers from what neighbours prove to a light node. Each function asks for what it needs through
-//! `prove`, which asks at once and returns the answer later.
+//! API responses of a light node, built from its neighbours' proofs. Each function takes `prove`,
+//! which sends a proof request immediately and returns a future of the result.
 
 use alloc::boxed::Box;
 use alloc::vec::Vec;
@@ -19,12 +19,12 @@ use crate::{
     AccountView, Code, Failure, HeaderView, RolledView, TableSummary, TableView, no_table, peer,
 };
 
-/// How many of the newest table numbers are looked at for open tables.
-const NEWEST_TABLES: u32 = 512;
-/// How many of them are asked for at a time: a part of the questions that may wait.
-const TABLES_AT_ONCE: u32 = 16;
+/// The number of most recent table ids that are searched for open tables.
+const RECENT_TABLES: u32 = 512;
+/// The number of concurrent table requests; below the light node's limit on pending requests.
+const TABLE_BATCH: u32 = 16;
 
-/// The proved balance of an account.
+/// Fetches the proved balance of an account.
 pub async fn account<F>(prove: impl Fn(Subject) -> F, id: &str) -> Result<AccountView, Failure>
 where
     F: Future<Output = Result<Proven, Failure>>,
@@ -34,7 +34,7 @@ where
     Ok(AccountView { proved_at: Some(header.height.0), ..AccountView::of(peer, account) })
 }
 
-/// An account, if it exists, and the header of the block for which that was proved.
+/// Fetches an account, if it exists, and the header of the block at which it was proved.
 pub async fn balance<F>(
     prove: impl Fn(Subject) -> F,
     peer: PeerId,
@@ -45,11 +45,11 @@ where
     match entry(prove(Subject::Entry(StateKey::Account(peer)))).await? {
         (header, None) => Ok((header, None)),
         (header, Some(StateEntry::Account(account))) => Ok((header, Some(account))),
-        (_, Some(_)) => Err(no_sense()),
+        (_, Some(_)) => Err(unexpected_proof()),
     }
 }
 
-/// The open tables, each of them proved.
+/// Fetches the open tables, with a proof for each.
 pub async fn tables<F>(
     prove: impl Fn(Subject) -> F,
     insecure_dealer: bool,
@@ -58,16 +58,16 @@ where
     F: Future<Output = Result<Proven, Failure>>,
 {
     let Some(StateEntry::Meta(meta)) = entry(prove(Subject::Entry(StateKey::Meta))).await?.1 else {
-        return Err(no_sense());
+        return Err(unexpected_proof());
     };
     let (mut tables, mut next) = (Vec::new(), meta.next_table.0);
-    let least = next.saturating_sub(NEWEST_TABLES).max(1);
-    while tables.len() < meta.open_tables as usize && next > least {
-        let first = next.saturating_sub(TABLES_AT_ONCE).max(least);
-        let ask = |id| (TableId(id), prove(Subject::Entry(StateKey::Table(TableId(id)))));
-        let answers: Vec<_> = (first..next).rev().map(ask).collect();
-        for (id, answer) in answers {
-            if let Some(StateEntry::Table(entry)) = entry(answer).await?.1 {
+    let oldest = next.saturating_sub(RECENT_TABLES).max(1);
+    while tables.len() < meta.open_tables as usize && next > oldest {
+        let first = next.saturating_sub(TABLE_BATCH).max(oldest);
+        let request = |id| (TableId(id), prove(Subject::Entry(StateKey::Table(TableId(id)))));
+        let responses: Vec<_> = (first..next).rev().map(request).collect();
+        for (id, response) in responses {
+            if let Some(StateEntry::Table(entry)) = entry(response).await?.1 {
                 tables.push(TableSummary::of(id, &entry, insecure_dealer));
             }
         }
@@ -77,7 +77,7 @@ where
     Ok(tables)
 }
 
-/// A proved table with everything on it.
+/// Fetches a proved table with its seats and bets.
 pub async fn table<F>(
     prove: impl Fn(Subject) -> F,
     id: TableId,
@@ -89,7 +89,7 @@ where
     Ok(TableView::of(id, &table_entry(prove, id).await?.1, insecure_dealer))
 }
 
-/// A table, and the header of the block for which it was proved.
+/// Fetches a table and the header of the block at which it was proved.
 pub async fn table_entry<F>(
     prove: impl Fn(Subject) -> F,
     id: TableId,
@@ -99,13 +99,12 @@ where
 {
     match entry(prove(Subject::Entry(StateKey::Table(id)))).await? {
         (header, Some(StateEntry::Table(entry))) => Ok((header, entry)),
-        (_, Some(_)) => Err(no_sense()),
+        (_, Some(_)) => Err(unexpected_proof()),
         (_, None) => Err(no_table(id)),
     }
 }
 
-/// Everything that a player sees of a proved table, with what the last roll did if a neighbour proves
-/// that, too.
+/// Fetches a player's view of a table, and the last roll's result if a neighbour can prove it.
 pub async fn seat<F>(
     prove: impl Fn(Subject) -> F,
     id: TableId,
@@ -130,7 +129,7 @@ where
     Ok((Sight { id, entry: *entry, player, account, at, insecure_dealer, names }, last))
 }
 
-/// What a settled roll did to a player.
+/// Fetches a player's result of a settled roll.
 pub async fn rolled<F>(
     prove: impl Fn(Subject) -> F,
     table: TableId,
@@ -146,14 +145,14 @@ where
     Ok(rolled_by(&proven.settlement, rules, player, account.balance.0))
 }
 
-/// Fails unless the player may speak at the table. Full nodes drop the lines of others without a word.
+/// Checks that the player may chat at the table. Full nodes silently drop other players' messages.
 pub fn may_speak(entry: &TableEntry, player: PeerId) -> Result<(), Failure> {
     let table: &Table = &entry.table;
     let is_seated = table.seats().iter().any(|seat| seat.player == Player(player.0));
     if entry.owner == player || is_seated { Ok(()) } else { Err(Refusal::NotAtTable.into()) }
 }
 
-/// The checked receipt of a roll, and what it proves.
+/// Fetches the verified receipt of a roll and the facts that it proves.
 pub async fn receipt<F>(
     prove: impl Fn(Subject) -> F,
     table: TableId,
@@ -165,32 +164,32 @@ where
 {
     match prove(Subject::Receipt { table, round, player }).await? {
         Proven::Receipt(receipt, proven) => Ok((receipt, proven)),
-        Proven::Headers(_) | Proven::Entry(..) => Err(no_sense()),
+        Proven::Headers(_) | Proven::Entry(..) => Err(unexpected_proof()),
     }
 }
 
-/// The newest header.
+/// Fetches the latest block header.
 pub async fn header<F>(prove: impl Fn(Subject) -> F) -> Result<HeaderView, Failure>
 where
     F: Future<Output = Result<Proven, Failure>>,
 {
     match prove(Subject::Headers).await? {
         Proven::Headers(header) => Ok(HeaderView::of(&header)),
-        Proven::Entry(..) | Proven::Receipt(..) => Err(no_sense()),
+        Proven::Entry(..) | Proven::Receipt(..) => Err(unexpected_proof()),
     }
 }
 
-/// The entry of the state that was proved, and the header of the block for which it was.
+/// Awaits a proved state entry and the header of the block at which it was proved.
 async fn entry(
-    answer: impl Future<Output = Result<Proven, Failure>>,
+    response: impl Future<Output = Result<Proven, Failure>>,
 ) -> Result<(Header, Option<StateEntry>), Failure> {
-    match answer.await? {
+    match response.await? {
         Proven::Entry(header, entry) => Ok((*header, entry.map(|entry| *entry))),
-        Proven::Headers(_) | Proven::Receipt(..) => Err(no_sense()),
+        Proven::Headers(_) | Proven::Receipt(..) => Err(unexpected_proof()),
     }
 }
 
-/// A quorum signed a state that has the wrong kind of entry under a key.
-fn no_sense() -> Failure {
-    Failure::new(Code::Failed, "this is a bug: the proof answers another question")
+/// Returns the error for a valid proof that contains the wrong kind of entry.
+fn unexpected_proof() -> Failure {
+    Failure::new(Code::Failed, "internal error: the proof does not match the request")
 }

@@ -1,4 +1,4 @@
-//! Receipts: the bytes that prove a roll, and what they prove.
+//! The JSON form of roll receipts.
 
 use alloc::format;
 use alloc::string::{String, ToString as _};
@@ -18,38 +18,38 @@ use crate::{Code, Failure, hex};
 /// The version of the JSON form.
 const VERSION: u16 = 1;
 
-/// The JSON form of a receipt. The field `receipt` is the proof; the other fields repeat what it
-/// proves, and a form in which they differ from it is refused.
+/// The receipt of a roll. `receipt` is the proof; the other fields repeat what it proves, and
+/// verification fails if they differ from it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ReceiptView {
-    /// The version of this form.
+    /// The version of this JSON format.
     pub version: u16,
-    /// The network.
+    /// The network id.
     pub network: String,
-    /// The table's number.
+    /// The table id.
     pub table: u32,
     /// The table's name.
     pub name: String,
-    /// The number of the roll at this table.
+    /// The round of the roll at this table.
     pub round: u64,
-    /// The player whose bets it shows; those of all players if missing.
+    /// The public key of the player whose bets are listed, or `None` for all players.
     pub player: Option<String>,
     /// The hash of the block that contains the throw.
     pub block: String,
-    /// Its height.
+    /// The block height.
     pub height: u64,
-    /// Its view, to which the coin belongs.
+    /// The block's consensus view, to which the coin belongs.
     pub view: u64,
-    /// Its time, in Unix milliseconds.
+    /// The block time, in Unix milliseconds.
     pub time_ms: u64,
-    /// How many validators there are.
+    /// The number of validators.
     pub validators: u64,
-    /// The indexes of those that signed the block.
+    /// The indexes of the validators that signed the block.
     pub signers: Vec<u16>,
-    /// The indexes of those whose shares make up the coin.
+    /// The indexes of the validators whose shares form the coin.
     pub sharers: Vec<u16>,
-    /// The player who threw the dice; the house if missing.
+    /// The shooter's public key, or `None` if the house threw.
     pub shooter: Option<String>,
     /// The random value from which the dice are derived.
     pub coin: String,
@@ -57,9 +57,9 @@ pub struct ReceiptView {
     pub dice: [u8; 2],
     /// The bets that the roll decided.
     pub bets: Vec<DecidedView>,
-    /// The chips that they pay in total.
+    /// The total paid out for these bets.
     pub paid: u64,
-    /// The bytes of a receipt file in hexadecimal.
+    /// The binary receipt, hex-encoded.
     pub receipt: String,
 }
 
@@ -67,38 +67,38 @@ pub struct ReceiptView {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct DecidedView {
-    /// The key of the player.
+    /// The player's public key.
     pub player: String,
     /// The kind of bet, such as `place:6`.
     pub bet: String,
     /// The stake.
     pub stake: u64,
-    /// `win`, `lose` or `push`.
+    /// The outcome of the bet.
     pub result: Outcome,
-    /// The chips paid to the player, with the stake unless that was lost or stays up.
+    /// The chips paid to the player, including the stake unless it was lost or stays up.
     pub credited: u64,
     /// Whether the stake stays on the table.
     pub stays: bool,
 }
 
-/// A block header, which a receipt can be checked against.
+/// A block header, against which receipts can be verified.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HeaderView {
     /// The block's height.
     pub height: u64,
-    /// Its hash.
+    /// The block hash.
     pub hash: String,
-    /// The header's bytes in hexadecimal.
+    /// The binary header, hex-encoded.
     pub header: String,
 }
 
-/// `GET /v1/header`: the header of the newest final block.
+/// `GET /v1/header`: returns the header of the latest finalized block.
 pub fn header(node: &Node) -> HeaderView {
     HeaderView::of(node.header())
 }
 
-/// The first half of `GET /v1/tables/{id}/rolls/{round}/receipt`, for the node's thread: collects
-/// the material for the receipt.
+/// Collects the data for a receipt. This step of `GET /v1/tables/{id}/rolls/{round}/receipt` runs
+/// on the node's thread.
 pub fn receipt_material(
     node: &Node,
     table: TableId,
@@ -108,7 +108,7 @@ pub fn receipt_material(
     Ok((material, node.genesis().clone()))
 }
 
-/// The second half, for any thread: makes the receipt and verifies it.
+/// Builds and verifies a receipt from [`receipt_material`]. Can run on any thread.
 pub fn receipt(
     (material, genesis): (Material, Genesis),
     player: Option<PeerId>,
@@ -117,13 +117,13 @@ pub fn receipt(
     match receipt.verify(Trust::Genesis(&genesis), &Asked::default()).end {
         Ok(proven) => Ok(ReceiptView::of(&receipt, &proven)),
         Err(Failed { step, why }) => {
-            let message = format!("this is a bug: the receipt's {step} does not hold: {why}");
+            let message = format!("internal error: the receipt failed its {step} check: {why}");
             Err(Failure::new(Code::Failed, message))
         }
     }
 }
 
-/// Why there is no receipt.
+/// Converts the reason for a missing receipt to an API error.
 pub fn no_receipt(none: NoReceipt) -> Failure {
     let code = match none {
         NoReceipt::Unknown | NoReceipt::NoBet => Code::NotFound,
@@ -134,7 +134,7 @@ pub fn no_receipt(none: NoReceipt) -> Failure {
 }
 
 impl HeaderView {
-    /// The view of `header`.
+    /// Converts a header to its JSON form.
     pub fn of(header: &Header) -> Self {
         let hash = header.hash().to_string();
         Self { height: header.height.0, hash, header: hex(&encode(header)) }
@@ -142,7 +142,7 @@ impl HeaderView {
 }
 
 impl ReceiptView {
-    /// The view of `receipt`, which was verified and proves `proven`.
+    /// Converts a receipt to its JSON form. `proven` is the result of verifying it.
     pub fn of(receipt: &Receipt, proven: &Proven) -> Self {
         let Proven { header, settlement, .. } = proven;
         let concerned = |whose: Player| proven.player.is_none_or(|player| player.0 == whose.0);
@@ -181,7 +181,7 @@ impl ReceiptView {
         }
     }
 
-    /// The receipt's bytes; `None` if they are not hexadecimal.
+    /// Decodes the binary receipt, or returns `None` if it is not valid hex.
     pub fn bytes(&self) -> Option<Vec<u8>> {
         super::unhex(&self.receipt)
     }

@@ -1,4 +1,4 @@
-//! The requests that change something.
+//! Requests that change state.
 
 use alloc::boxed::Box;
 use alloc::format;
@@ -17,41 +17,41 @@ use serde::{Deserialize, Deserializer, Serialize};
 use crate::house::House;
 use crate::{Code, Failure};
 
-/// `POST /v1/transactions`: signs an operation with the node's key and submits it to the chain.
+/// An operation for the node to sign with its key and submit to the chain.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct TransactionRequest {
     /// The operation.
     pub operation: OperationRequest,
-    /// Whether to delay the answer until the transaction is final and, for a roll, the dice are
-    /// known. The wait has a time limit.
+    /// Whether to delay the response until the transaction is finalized and, for a roll, settled.
+    /// The wait times out after 20 seconds.
     #[serde(default)]
     pub wait: bool,
 }
 
-/// `POST /v1/invitations`: makes a ticket.
+/// A request to create an invitation ticket.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct InvitationRequest {
     /// Chips that the ticket carries, paid by this node's account.
     #[serde(default, deserialize_with = "amount")]
     pub chips: u64,
-    /// The table to which it invites.
+    /// The id of the table to invite to.
     #[serde(default)]
     pub table: Option<u32>,
-    /// Whether it is for a relay, which passes on the messages of members without reading them. The
-    /// ticket then contains no network key.
+    /// Whether the ticket is for a relay, which forwards members' messages without decrypting
+    /// them. Such a ticket contains no network key.
     #[serde(default)]
     pub relay: bool,
 }
 
-/// An operation of this node's account; see [`Operation`] for the details.
+/// An operation on behalf of this node's account.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "type", rename_all = "snake_case", deny_unknown_fields)]
 pub enum OperationRequest {
     /// Pays another account.
     Transfer {
-        /// Its address.
+        /// The recipient's address.
         to: String,
         /// The number of chips.
         #[serde(deserialize_with = "amount")]
@@ -59,35 +59,35 @@ pub enum OperationRequest {
     },
     /// Opens a table.
     OpenTable {
-        /// Its name.
+        /// The table's name.
         name: String,
-        /// Its house rules, read like a file of them; the standard ones if missing.
+        /// The house rules, in the format of a rules file. Defaults to the standard rules.
         #[serde(default, deserialize_with = "rules")]
         rules: Option<Box<Rules>>,
-        /// Chips for its bank.
+        /// The initial bank, in chips.
         #[serde(deserialize_with = "amount")]
         bank: u64,
     },
-    /// Closes a table of this node.
+    /// Closes a table that this account owns.
     CloseTable {
-        /// The table.
+        /// The table id.
         table: u32,
     },
     /// Takes a seat.
     Sit {
-        /// The table.
+        /// The table id.
         table: u32,
     },
     /// Leaves a seat.
     Stand {
-        /// The table.
+        /// The table id.
         table: u32,
     },
     /// Makes a bet, or adds to one.
     Bet {
-        /// The table.
+        /// The table id.
         table: u32,
-        /// The number of the roll.
+        /// The table's current round.
         round: u64,
         /// The kind of bet, for example `pass` or `place:6`.
         bet: String,
@@ -97,25 +97,25 @@ pub enum OperationRequest {
     },
     /// Takes a bet down.
     TakeDown {
-        /// The table.
+        /// The table id.
         table: u32,
-        /// The number of the next roll.
+        /// The table's current round.
         round: u64,
         /// The kind of bet.
         bet: String,
-        /// How many chips of it; all if missing.
+        /// The number of chips to take down. Defaults to the whole bet.
         #[serde(
             default,
-            deserialize_with = "amount_if_any",
+            deserialize_with = "optional_amount",
             skip_serializing_if = "Option::is_none"
         )]
         amount: Option<u64>,
     },
     /// Turns a bet on or off.
     SetWorking {
-        /// The table.
+        /// The table id.
         table: u32,
-        /// The number of the next roll.
+        /// The table's current round.
         round: u64,
         /// The kind of bet.
         bet: String,
@@ -124,15 +124,15 @@ pub enum OperationRequest {
     },
     /// Adds chips to a table's bank.
     Fund {
-        /// The table.
+        /// The table id.
         table: u32,
         /// The number of chips.
         #[serde(deserialize_with = "amount")]
         amount: u64,
     },
-    /// Takes chips that no bet needs out of the bank of a table of this node.
+    /// Withdraws unreserved chips from the bank of a table that this account owns.
     Draw {
-        /// The table.
+        /// The table id.
         table: u32,
         /// The number of chips.
         #[serde(deserialize_with = "amount")]
@@ -140,26 +140,26 @@ pub enum OperationRequest {
     },
     /// Agrees to roll before the betting window ends.
     Ready {
-        /// The table.
+        /// The table id.
         table: u32,
-        /// The number of the roll.
+        /// The table's current round.
         round: u64,
     },
     /// Passes the dice to the next player.
     PassDice {
-        /// The table.
+        /// The table id.
         table: u32,
-        /// The number of the next roll.
+        /// The table's current round.
         round: u64,
     },
     /// Throws the dice.
     Roll {
-        /// The table.
+        /// The table id.
         table: u32,
-        /// The number of the roll.
+        /// The table's current round.
         round: u64,
     },
-    /// Chooses a name for this node's player.
+    /// Sets the player's display name.
     SetName {
         /// The name.
         name: String,
@@ -167,7 +167,7 @@ pub enum OperationRequest {
 }
 
 impl OperationRequest {
-    /// The checked operation.
+    /// Validates the request and converts it to an [`Operation`].
     pub fn operation(self) -> Result<Operation, Failure> {
         Ok(match self {
             Self::Transfer { to, amount } => {
@@ -231,15 +231,15 @@ impl OperationRequest {
         })
     }
 
-    /// The table whose bets tell which odds the operation means, if it names odds without their flat
-    /// bet.
+    /// Returns the table if the operation names odds without their flat bet, so that the bets on
+    /// that table are needed to resolve them.
     pub fn unnamed_odds(&self) -> Option<TableId> {
-        self.some_odds().map(|(table, ..)| table)
+        self.unresolved_odds().map(|(table, ..)| table)
     }
 
-    /// The same operation with odds named as the bets of `player` at `table` tell.
+    /// Resolves such odds against the bets of `player` at `table`.
     pub fn with_odds_named(mut self, table: &Table, player: Player) -> Result<Self, Failure> {
-        let Some((_, odds, to_make)) = self.some_odds() else { return Ok(self) };
+        let Some((_, odds, to_make)) = self.unresolved_odds() else { return Ok(self) };
         let named =
             if to_make { odds.to_make(table, player) } else { odds.that_are_up(table, player) };
         let named = named.map_err(|misread| Failure::new(Code::Refused, misread.to_string()))?;
@@ -251,8 +251,8 @@ impl OperationRequest {
         Ok(self)
     }
 
-    /// Odds without their flat bet, their table, and whether they are to be made.
-    fn some_odds(&self) -> Option<(TableId, SomeOdds, bool)> {
+    /// Returns the table, the unresolved odds, and whether the operation places them.
+    fn unresolved_odds(&self) -> Option<(TableId, SomeOdds, bool)> {
         let (table, bet, to_make) = match self {
             Self::Bet { table, bet, .. } => (*table, bet, true),
             Self::TakeDown { table, bet, .. } | Self::SetWorking { table, bet, .. } => {
@@ -266,7 +266,7 @@ impl OperationRequest {
         }
     }
 
-    /// The roll whose dice the operation asks for, if it is one.
+    /// Returns the table and round if the operation is a roll.
     pub fn roll(&self) -> Option<(TableId, Round)> {
         match *self {
             Self::Roll { table, round } => Some((TableId(table), Round(round))),
@@ -296,27 +296,27 @@ fn amount<'de, D: Deserializer<'de>>(deserializer: D) -> Result<u64, D::Error> {
     Chips::deserialize(deserializer).map(|Chips(number)| number)
 }
 
-fn amount_if_any<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<u64>, D::Error> {
+fn optional_amount<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<u64>, D::Error> {
     let chips = Option::<Chips>::deserialize(deserializer)?;
     Ok(chips.map(|Chips(number)| number))
 }
 
-/// Reads rules as a file has them. Whether they are valid is for the chain to say.
+/// Deserializes rules in the format of a rules file. The chain validates them.
 fn rules<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Box<Rules>>, D::Error> {
     let Some(house) = Option::<House>::deserialize(deserializer)? else { return Ok(None) };
     house.unchecked("rules").map(|rules| Some(Box::new(rules))).map_err(D::Error::custom)
 }
 
-/// `POST /v1/rotations`: proposes a new key for a private network, or approves a proposed one.
+/// A request to propose or approve a new key for a private network.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
 pub enum RotationRequest {
     /// Proposes a new key for the member list.
     Make {
-        /// Members that do not get the key, as addresses or keys. Validators cannot be excluded.
+        /// The members to exclude, by address or public key. Validators cannot be excluded.
         #[serde(default)]
         without: Vec<String>,
-        /// Further members.
+        /// The members to add.
         #[serde(default)]
         with: Vec<String>,
     },
@@ -325,7 +325,7 @@ pub enum RotationRequest {
 }
 
 impl RotationRequest {
-    /// The checked command.
+    /// Validates the request and converts it to a node command.
     pub fn command(self) -> Result<Command, Failure> {
         let peers = |ids: Vec<String>| {
             ids.iter().map(|id| super::peer(id)).collect::<Result<Vec<PeerId>, Failure>>()
@@ -343,10 +343,10 @@ impl RotationRequest {
     }
 }
 
-/// The answer of `POST /v1/rotations`.
+/// An approved key proposal.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RotationView {
-    /// The id of the proposal, with which the other validators approve it.
+    /// The proposal id, which other validators use to approve it.
     pub id: String,
 }
 
@@ -364,7 +364,7 @@ mod tests {
     }
 
     #[test]
-    fn bets_and_amounts_are_read_as_people_type_them() {
+    fn accepts_informal_bet_names_and_amounts() {
         let typed =
             json!({"type": "bet", "table": 1, "round": 2, "bet": "Don’t Pass", "amount": "$1,000"});
         let plain =
@@ -375,7 +375,7 @@ mod tests {
     }
 
     #[test]
-    fn a_table_opens_with_the_rules_of_a_file() {
+    fn open_table_accepts_the_rules_file_format() {
         let open = |rules| {
             operation(json!({"type": "open_table", "name": "x", "bank": 5, "rules": rules}))
         };

@@ -1,5 +1,6 @@
-//! Text and JSON as editors, spreadsheets and people save them: with a byte order mark or in UTF-16, laid out
-//! over lines or one value a line, as a list or without one, with comments and `10.0` for 10.
+//! Lenient parsing of text and JSON files saved by editors and spreadsheets. Accepts byte order
+//! marks, UTF-16, pretty-printed or line-delimited values, an optional enclosing array, comments,
+//! and `10.0` for 10.
 
 use alloc::format;
 use alloc::string::String;
@@ -7,36 +8,36 @@ use alloc::vec::Vec;
 
 use std::io::{self, BufRead, Read as _};
 
-/// The JSON objects of a file, one after the other.
+/// A reader that splits a file into JSON values.
 pub struct Values<R> {
     input: Decoded<R>,
-    /// The line of the next byte, from 1.
+    /// The 1-based line number of the next byte.
     line: u64,
-    /// The line on which a list around the objects begins.
+    /// The line on which the enclosing array starts, if one is open.
     list: Option<u64>,
-    most_bytes: usize,
+    max_bytes: usize,
 }
 
-/// A text between two others that should be a value.
+/// The unparsed text of one value.
 pub struct Piece {
-    /// The line on which it begins.
+    /// The line on which the value starts.
     pub line: u64,
-    /// Its text, or why it has none.
+    /// The text, or the reason why it could not be read.
     pub text: Result<Vec<u8>, String>,
 }
 
 impl<R: BufRead> Values<R> {
-    /// The values of `input`, each of at most `most_bytes`.
-    pub fn new(input: R, most_bytes: usize) -> io::Result<Self> {
-        Ok(Self { input: Decoded::new(input)?, line: 1, list: None, most_bytes })
+    /// Creates a reader that limits each value to `max_bytes`.
+    pub fn new(input: R, max_bytes: usize) -> io::Result<Self> {
+        Ok(Self { input: Decoded::new(input)?, line: 1, list: None, max_bytes })
     }
 
-    /// The next value, or what stands in its place.
+    /// Reads the next value, or returns `None` at the end of the input.
     pub fn next_piece(&mut self) -> io::Result<Option<Piece>> {
         loop {
             match self.input.peek()? {
                 None => {
-                    let cut = "the list that begins here is not closed: the file is incomplete";
+                    let cut = "the array that starts here is not closed: the file is incomplete";
                     return Ok(self.list.take().map(|line| Piece { line, text: Err(cut.into()) }));
                 }
                 Some(b'[') if self.list.is_none() => self.list = Some(self.line),
@@ -52,12 +53,12 @@ impl<R: BufRead> Values<R> {
         }
         let line = self.line;
         let text = self.value()?;
-        let is_whole = text.len() <= self.most_bytes;
-        if !is_whole {
+        let fits = text.len() <= self.max_bytes;
+        if !fits {
             self.skip_line()?;
         }
-        let too_long = || format!("longer than {} bytes", self.most_bytes);
-        Ok(Some(Piece { line, text: if is_whole { Ok(text) } else { Err(too_long()) } }))
+        let too_long = || format!("longer than {} bytes", self.max_bytes);
+        Ok(Some(Piece { line, text: if fits { Ok(text) } else { Err(too_long()) } }))
     }
 
     /// Reads up to the bracket that closes the value, or to the end of the line if none is open.
@@ -70,11 +71,11 @@ impl<R: BufRead> Values<R> {
             }
             self.bump()?;
             text.push(byte);
-            if text.len() > self.most_bytes {
+            if text.len() > self.max_bytes {
                 break;
             }
             if byte == b'\n' {
-                // Where no value can follow, another one begins: this one was cut off.
+                // A `{` where no nested value is allowed starts a new value: this one is truncated.
                 let may_follow = matches!(last, b':' | b',' | b'[');
                 if !may_follow && self.input.peek()? == Some(b'{') {
                     break;
@@ -97,7 +98,7 @@ impl<R: BufRead> Values<R> {
                 last = byte;
             }
         }
-        without_zero_decimals(&mut text);
+        blank_zero_decimals(&mut text);
         Ok(text)
     }
 
@@ -111,7 +112,7 @@ impl<R: BufRead> Values<R> {
     fn bump(&mut self) -> io::Result<()> {
         let byte = self.input.peek()?;
         self.input.bump();
-        // A carriage return ends a line unless the line feed that does follows.
+        // CR, LF and CRLF each count as one line break.
         if byte == Some(b'\n') || byte == Some(b'\r') && self.input.peek()? != Some(b'\n') {
             self.line += 1;
         }
@@ -119,9 +120,9 @@ impl<R: BufRead> Values<R> {
     }
 }
 
-/// A whole text file as UTF-8, without a byte order mark.
+/// Converts a whole text file to UTF-8 without a byte order mark.
 pub fn decoded(file: &[u8]) -> Vec<u8> {
-    // What was read may be secret: growing would leave copies of it.
+    // The text may be secret, and reallocation would leave copies in memory.
     let mut text = Vec::with_capacity(2 * file.len());
     let mut input = Decoded::new(file).expect("reading memory cannot fail");
     while let Some(byte) = input.peek().expect("reading memory cannot fail") {
@@ -131,8 +132,8 @@ pub fn decoded(file: &[u8]) -> Vec<u8> {
     text
 }
 
-/// Blanks out decimals that are zeros, such as those of `10.0`, so that columns stay as they are.
-fn without_zero_decimals(json: &mut [u8]) {
+/// Replaces an all-zero fraction, as in `10.0`, with spaces, which preserves column numbers.
+fn blank_zero_decimals(json: &mut [u8]) {
     let (mut in_string, mut is_escaped, mut at) = (false, false, 0);
     while at < json.len() {
         let byte = json[at];
@@ -144,8 +145,8 @@ fn without_zero_decimals(json: &mut [u8]) {
         } else if byte == b'.' && at > 0 && json[at - 1].is_ascii_digit() {
             let zeros = json[at + 1..].iter().take_while(|digit| **digit == b'0').count();
             let end = at + 1 + zeros;
-            let goes_on = json.get(end).is_some_and(|next| next.is_ascii_alphanumeric());
-            if zeros > 0 && !goes_on {
+            let continues = json.get(end).is_some_and(|next| next.is_ascii_alphanumeric());
+            if zeros > 0 && !continues {
                 json[at..end].fill(b' ');
             }
             at = end;
@@ -155,7 +156,7 @@ fn without_zero_decimals(json: &mut [u8]) {
     }
 }
 
-/// Bytes as UTF-8, without a byte order mark.
+/// A reader that yields UTF-8 without a byte order mark.
 struct Decoded<R> {
     input: R,
     encoding: Encoding,
@@ -174,7 +175,7 @@ impl<R: BufRead> Decoded<R> {
     fn new(mut input: R) -> io::Result<Self> {
         let mut start = Vec::new();
         input.by_ref().take(3).read_to_end(&mut start)?;
-        // JSON begins with an ASCII character, so a zero beside it is the other half of its unit.
+        // JSON begins with an ASCII character, so an adjacent zero byte means UTF-16.
         let (encoding, mark) = match start[..] {
             [0xef, 0xbb, 0xbf] => (Encoding::Utf8, 3),
             [0xff, 0xfe, ..] => (Encoding::LittleUtf16, 2),
@@ -194,7 +195,7 @@ impl<R: BufRead> Decoded<R> {
         Ok(decoded)
     }
 
-    /// The next byte.
+    /// Returns the next byte without consuming it.
     fn peek(&mut self) -> io::Result<Option<u8>> {
         if let Some(byte) = self.ahead.last() {
             return Ok(Some(*byte));
@@ -212,7 +213,7 @@ impl<R: BufRead> Decoded<R> {
         }
     }
 
-    /// Reads a character of UTF-16, whose first bytes may be known, in reverse order.
+    /// Decodes one UTF-16 character. `first` holds any bytes already read, in reverse order.
     fn decode(&mut self, mut first: Vec<u8>) -> io::Result<()> {
         let unit = match self.encoding {
             Encoding::Utf8 => return Ok(()),
@@ -238,8 +239,9 @@ impl<R: BufRead> Decoded<R> {
                 }
             }
             units.push(unit(bytes));
-            let is_half = units.last().is_some_and(|unit| (0xd800..0xdc00).contains(unit));
-            if first.is_empty() && (!is_half || units.len() > 3) {
+            let is_high_surrogate =
+                units.last().is_some_and(|unit| (0xd800..0xdc00).contains(unit));
+            if first.is_empty() && (!is_high_surrogate || units.len() > 3) {
                 break;
             }
         }
@@ -266,7 +268,7 @@ mod tests {
     }
 
     #[test]
-    fn values_are_found_however_they_are_laid_out() {
+    fn splits_values_in_any_layout() {
         let lines = values(b"{\"a\":1}\n\n{\"b\":[2,\"}\"]}\n");
         assert_eq!(lines, [(1, r#"{"a":1}"#.into()), (3, r#"{"b":[2,"}"]}"#.into())]);
         let laid_out = b"[\n  {\n    \"a\": 1\n  },\n  {\n\"b\": [\n{\"c\":\n2}]\n}\n]\n";
@@ -277,7 +279,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_cut_off_does_not_swallow_the_rest() {
+    fn truncated_value_does_not_consume_later_values() {
         let cut = values(b"{\"a\":[1\n{\"b\":2}\n\"x\n{\"c\":3}");
         let texts: Vec<&str> = cut.iter().map(|(_, text)| text.as_str()).collect();
         assert_eq!(texts, [r#"{"a":[1"#, r#"{"b":2}"#, "\"x", r#"{"c":3}"#]);
@@ -293,7 +295,7 @@ mod tests {
         let text = "{\"n\":10.0,\"x\":\"é 1.0 😀\",\"f\":1.50,\"e\":1.0e3}";
         let plain = "{\"n\":10  ,\"x\":\"é 1.0 😀\",\"f\":1.50,\"e\":1.0e3}";
         let mut blanked = text.as_bytes().to_vec();
-        without_zero_decimals(&mut blanked);
+        blank_zero_decimals(&mut blanked);
         assert_eq!(String::from_utf8(blanked).unwrap(), plain);
         let units = |bytes: fn(u16) -> [u8; 2]| text.encode_utf16().flat_map(bytes).collect();
         let (little, big): (Vec<u8>, Vec<u8>) = (units(u16::to_le_bytes), units(u16::to_be_bytes));

@@ -1,4 +1,4 @@
-//! A table as one player sees it, and what a roll did to that player.
+//! A player's view of a table, and a player's result of a roll.
 
 use alloc::collections::BTreeMap;
 use alloc::string::{String, ToString};
@@ -20,55 +20,55 @@ use serde::{Deserialize, Serialize};
 use crate::table::{name, no_table};
 use crate::{Failure, TransactionView};
 
-/// How far the newest block's time can lag on an idle network: two pauses between blocks, and a margin.
+/// The maximum lag of the latest block time on an idle network: two block intervals plus a margin.
 const BLOCK_TIME_LAG_MS: u64 = 25_000;
 
-/// `GET /v1/tables/{id}/seat`: a table as one player sees it.
+/// A table from one player's point of view.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct PlayerView {
-    /// The table's number.
+    /// The table id.
     pub table: u32,
-    /// Its name.
+    /// The table's name.
     pub name: String,
-    /// The key of the player.
+    /// The player's public key.
     pub player: String,
     /// Whether the player has a seat.
     pub seated: bool,
-    /// The number of the present roll, which bets must name.
+    /// The current round, which bets must specify.
     pub round: u64,
     /// Whether the dice are rolling.
     pub rolling: bool,
     /// The point, if the puck is on.
     pub point: Option<u8>,
-    /// The key of the player who has the dice.
+    /// The shooter's public key.
     pub shooter: Option<String>,
-    /// Why this player cannot throw the dice, if they cannot.
+    /// The reason why this player cannot throw the dice, if any.
     pub cannot_roll: Option<String>,
-    /// How long the dice wait for bets, if they wait for anybody.
+    /// The time left in the betting window, or `None` if no bet is up or all players are ready.
     pub betting_left_ms: Option<u64>,
-    /// After what time the house throws in place of the shooter, if there are bets.
+    /// The time until the house throws for the shooter, or `None` if no bet is up.
     pub house_throws_in_ms: Option<u64>,
-    /// The player's chips that are on no table.
+    /// The player's balance, excluding chips on tables.
     pub balance: u64,
-    /// The player's stakes on this table.
+    /// The sum of the player's stakes on this table.
     pub on_table: u64,
     /// The player's bets.
     pub bets: Vec<StandingView>,
     /// The bets that the player can make now or, without a seat, could make with one.
     pub choices: Vec<BetChoice>,
-    /// The table's other bets, by the reason for which they cannot be made now.
+    /// The table's other bets, grouped by the reason why they are unavailable.
     pub closed: Vec<ClosedView>,
-    /// What the last roll did to the player, if the node still knows.
+    /// The player's result of the last roll, if the node still has it.
     pub last_roll: Option<RollResult>,
-    /// Whether a single dealer made the dice key and could therefore know every roll in advance.
+    /// Whether a single dealer generated the dice key and could therefore predict every roll.
     pub insecure_dealer: bool,
-    /// What those who sit at the table are called, by their keys, as far as they chose a name.
+    /// The names of seated players who have set one, by public key. Empty on a light node.
     #[serde(default)]
     pub names: BTreeMap<String, String>,
 }
 
-/// A bet of the player on the table.
+/// One of the player's bets on the table.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct StandingView {
@@ -80,78 +80,78 @@ pub struct StandingView {
     pub working: bool,
 }
 
-/// Bets that cannot be made now.
+/// Bets that are currently unavailable for the same reason.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct ClosedView {
-    /// The reason, which they share.
+    /// The reason.
     pub why: String,
     /// The kinds of bet.
     pub bets: Vec<String>,
 }
 
-/// A transaction, and what its roll did to this node's player.
+/// A transaction's state and, for a roll, the result for this node's player.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct PlayedView {
     /// The transaction.
     #[serde(flatten)]
     pub transaction: TransactionView,
-    /// What the roll did, if it was one and is settled.
+    /// The result, if the transaction is a settled roll.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub roll: Option<RolledView>,
 }
 
-/// What a roll did to this node's player.
+/// The result of a roll for this node's player.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct RolledView {
     /// The dice, and the player's bets that they decided.
     #[serde(flatten)]
     pub result: RollResult,
-    /// The key of the player.
+    /// The player's public key.
     pub player: String,
-    /// The player's chips that are on no table.
+    /// The player's balance, excluding chips on tables.
     pub balance: u64,
-    /// The key of the player who has the dice now.
+    /// The public key of the shooter after the roll.
     pub shooter: Option<String>,
 }
 
 impl PlayedView {
-    /// A transaction, and what its roll did, if it was one and that is known.
+    /// Combines a transaction with its roll result, if known.
     pub fn new(transaction: TransactionView, roll: Option<RolledView>) -> Self {
         Self { transaction, roll }
     }
 }
 
 impl From<TransactionView> for PlayedView {
-    /// A transaction of which no more is known.
+    /// Wraps a transaction without a roll result.
     fn from(transaction: TransactionView) -> Self {
         Self { transaction, roll: None }
     }
 }
 
-/// Everything that the view of a seat is made of.
+/// The inputs of a [`PlayerView`].
 #[derive(Clone, Debug)]
 pub struct Sight {
-    /// The table's number.
+    /// The table id.
     pub id: TableId,
     /// The table.
     pub entry: TableEntry,
-    /// The player who looks at it.
+    /// The player whose view this is.
     pub player: PeerId,
     /// The player's account.
     pub account: Account,
-    /// When the next block may come.
+    /// The expected height and time of the next block.
     pub at: Moment,
-    /// Whether a single dealer made the dice key.
+    /// Whether a single dealer generated the dice key.
     pub insecure_dealer: bool,
-    /// The names of those who sit at the table, as far as they are known.
+    /// The known names of seated players.
     pub names: Vec<(PeerId, String)>,
 }
 
 impl Sight {
-    /// What the node knows. For its thread, so it only copies.
+    /// Copies the inputs from the node. Runs on the node's thread, so it computes nothing.
     pub fn of(node: &Node, id: TableId, player: PeerId) -> Result<(Self, Option<Thrown>), Failure> {
         let state = node.state();
         let entry = state.table(id).ok_or_else(|| no_table(id))?.clone();
@@ -171,9 +171,9 @@ impl Sight {
         Ok((sight, thrown))
     }
 
-    /// Advances the time of a sight that was proved to a light node by the local clock. A network
-    /// sleeps between deadlines, so its newest block's time lags. A clock that is further ahead than
-    /// that can explain is wrong, and ignored.
+    /// Advances the time to the local clock, for light nodes. An idle network produces few blocks,
+    /// so the latest block time lags. A clock further ahead than that lag explains is ignored as
+    /// wrong.
     #[must_use]
     pub fn with_clock(mut self, unix_ms: u64) -> Self {
         if unix_ms.checked_sub(self.at.time.as_millis()).is_some_and(|lag| lag <= BLOCK_TIME_LAG_MS)
@@ -183,7 +183,7 @@ impl Sight {
         self
     }
 
-    /// The view. With many bets on the table this takes a moment.
+    /// Computes the view. This is CPU-intensive if the table has many bets.
     pub fn view(self, last_roll: Option<RollResult>) -> PlayerView {
         let Self { id, entry, player, account, at, insecure_dealer, names } = self;
         let view = seat::PlayerView::of(&entry.table, player, account, at);
@@ -220,29 +220,29 @@ impl Sight {
     }
 }
 
-/// The newest roll that is settled, if there is one.
+/// Returns the latest settled round, if any.
 pub fn last_round(entry: &TableEntry) -> Option<Round> {
     entry.table.round().0.checked_sub(1).filter(|round| *round > 0).map(Round)
 }
 
-/// When the block after this one may come.
+/// Returns the earliest height and time of the following block.
 pub const fn next(height: Height, time: BlockTime) -> Moment {
     Moment { height: Height(height.0.saturating_add(1)), time }
 }
 
-/// What the roll did to `player`.
+/// Computes the result of a roll for `player`.
 pub fn result(thrown: Thrown, player: PeerId) -> RollResult {
     let (settlement, rules) = thrown.settle();
     RollResult::of(&settlement, &rules, Player(player.0))
 }
 
-/// What the roll did to `player`, whose balance this is.
+/// Computes the result of a roll for `player`, whose current balance is `balance`.
 pub fn rolled(thrown: Thrown, player: PeerId, balance: u64) -> RolledView {
     let (settlement, rules) = thrown.settle();
     rolled_by(&settlement, &rules, player, balance)
 }
 
-/// What a settlement did to `player`, whose balance this is.
+/// Like [`rolled`], but from an existing settlement.
 pub fn rolled_by(
     settlement: &Settlement,
     rules: &Rules,
@@ -262,7 +262,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_light_node_counts_down_by_its_clock_unless_that_is_implausible() {
+    fn light_node_uses_the_local_clock_only_if_plausible() {
         let (player, at) = (PeerId([1; 32]), next(Height(1), BlockTime(100_000)));
         let table = Table::open(Rules::default(), Player(player.0), Chips(10), at);
         let (table, name) = (table.expect("default rules"), Text::new("table").expect("short"));

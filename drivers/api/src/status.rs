@@ -1,4 +1,4 @@
-//! `GET /v1/status`: the node's condition.
+//! `GET /v1/status`: the node's status.
 
 use alloc::format;
 use alloc::string::{String, ToString as _};
@@ -11,153 +11,153 @@ use serde::{Deserialize, Serialize};
 use crate::change::MarkView;
 use crate::life::LifeView;
 
-/// The node's condition, without whom it misses.
+/// Converts the core's status to its JSON form.
 pub fn status(status: &Status) -> StatusView {
     StatusView::of(status)
 }
 
-/// The node's condition, and whom it misses.
+/// The node's status, with unreachable peers, plugins and other driver state.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct ConditionView {
-    /// The condition.
+    /// The core's status.
     #[serde(flatten)]
     pub status: StatusView,
-    /// Peers from the settings, from tickets and from the local network that cannot be reached.
+    /// Unreachable peers from the settings, tickets and local network discovery.
     #[serde(default)]
     pub unreachable: Vec<UnreachableView>,
-    /// Validators to which there is no connection, not even through others.
+    /// Validators with neither a direct nor a relayed connection.
     #[serde(default)]
     pub away: Vec<AwayView>,
-    /// Where the page for browsers is, if the node serves it.
+    /// The URL of the web page, if the node serves it.
     #[serde(default)]
     pub web: Option<String>,
-    /// Where the node is in its life, and what does not work.
+    /// The node's lifecycle state and failing components.
     #[serde(default)]
     pub life: Option<LifeView>,
-    /// Validators that provably broke the rules, and will be left out.
+    /// Validators with proven misbehaviour. The next change removes them.
     #[serde(default)]
     pub marked: Vec<MarkView>,
-    /// Whether the node may go offline, if it is a validator that a change leaves out.
+    /// Whether the node may go offline, if it is a validator that a change removes.
     #[serde(default)]
     pub leaving: Option<LeavingView>,
-    /// The programs that the node runs beside itself.
+    /// The node's plugins.
     #[serde(default)]
     pub plugins: Vec<PluginView>,
-    /// The indexes of the validators whose votes in the present view have arrived.
+    /// The indexes of the validators whose votes for the current view have arrived.
     #[serde(default)]
     pub voted: Vec<u16>,
     /// The latest block built by this validator that failed its own check, and why. Indicates a bug.
     #[serde(default)]
     pub build_failure: Option<String>,
-    /// Whether more transactions are pending than the next block can take, so that some are refused.
+    /// Whether more transactions are pending than fit in the next block, so that some are refused.
     #[serde(default)]
     pub congested: bool,
     /// Whether this node's transactions are delayed because its account has used up its allowance.
     #[serde(default)]
     pub paced: bool,
-    /// The keys on the member list of a private network's current key, if the node has one.
+    /// The public keys on the member list of a private network's current key, if the node has it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub members: Option<Vec<String>>,
 }
 
-/// A program that a node runs beside itself.
+/// The status of a plugin process.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct PluginView {
-    /// Its name.
+    /// The plugin's name.
     pub name: String,
-    /// `running`, `waiting` to be started again, `finished` or `off`.
+    /// `running`, `waiting` (for a restart), `finished` or `off`.
     pub state: String,
-    /// Since when, in Unix milliseconds.
+    /// The time of the last state change, in Unix milliseconds.
     pub since_ms: u64,
-    /// How often it was started again.
+    /// The number of restarts.
     pub restarts: u64,
-    /// How it ended last, if it failed.
+    /// The cause of the last exit, if it was a failure.
     pub reason: Option<String>,
-    /// Since when it has not taken an event that waits for it, in Unix milliseconds.
+    /// The time since which an event has been waiting unread, in Unix milliseconds.
     pub unread_since_ms: Option<u64>,
-    /// What it may ask the node for, in words.
+    /// A human-readable list of the plugin's rights.
     pub rights: String,
-    /// The chips that are left of its budget, if it may play.
+    /// The remaining budget in chips, if the plugin may play.
     pub left: Option<u64>,
 }
 
-/// Whether a validator that a change leaves out may go offline.
+/// The status of a validator that a change removes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct LeavingView {
-    /// Whether it may.
+    /// Whether the node may go offline.
     pub may_go: bool,
-    /// The same in a sentence, and if not, until when.
+    /// A human-readable explanation, including how long the node must stay online.
     pub state: String,
 }
 
-/// A peer that cannot be reached.
+/// An unreachable peer.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct UnreachableView {
-    /// Its address.
+    /// The peer's network address.
     pub endpoint: String,
-    /// Why, in a few words.
+    /// A short description of the cause.
     pub reason: String,
-    /// Since when, in Unix milliseconds.
+    /// The time since which it has been unreachable, in Unix milliseconds.
     pub since_ms: u64,
 }
 
-/// A validator to which there is no connection.
+/// A disconnected validator.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct AwayView {
-    /// Its index.
+    /// The validator's index.
     pub validator: u16,
-    /// Its key.
+    /// The validator's public key.
     pub peer: String,
-    /// When it was last connected, in Unix milliseconds, or else when this node started.
+    /// The time of the last connection, or else of this node's start, in Unix milliseconds.
     pub since_ms: u64,
 }
 
-/// The node's condition.
+/// The status of a node and its network.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StatusView {
-    /// The node's address, to which others pay.
+    /// The node's account address, for receiving chips.
     pub address: String,
-    /// Its key.
+    /// The node's public key.
     pub peer: String,
     /// The network's id.
     pub network: String,
     /// The name of the network.
     pub name: String,
-    /// The node's index among the validators, if it is one.
+    /// The node's validator index, if it is a validator.
     pub validator: Option<u16>,
-    /// Whether it is a light node, which follows headers and proofs only.
+    /// Whether this is a light node, which follows only headers and proofs.
     #[serde(default)]
     pub light: bool,
-    /// How many validators there are.
+    /// The number of validators.
     pub validators: u16,
-    /// How many of them must sign a block.
+    /// The number of validators that must sign a block.
     pub quorum: u16,
-    /// How many of them may fail or cheat without harm.
+    /// The number of faulty or malicious validators that the network tolerates.
     pub tolerated_faults: u16,
-    /// The period in which the present validators serve.
+    /// The current epoch: the period during which the validator set is fixed.
     pub epoch: u64,
-    /// The present view, which is an attempt to agree on a block.
+    /// The current consensus view: one attempt to agree on a block.
     pub view: u64,
-    /// The height of the newest final block.
+    /// The height of the latest finalized block.
     pub height: u64,
-    /// Its hash.
+    /// The hash of that block.
     pub block: String,
-    /// The state root after it.
+    /// The state root after that block.
     pub state_root: String,
-    /// Its time as the validators agreed on it, in Unix milliseconds.
+    /// The agreed time of that block, in Unix milliseconds.
     pub time_ms: u64,
-    /// The height of the newest complete snapshot in the node's journal, at which its next start
-    /// begins to read.
+    /// The height of the latest complete snapshot in the journal, from which the next start
+    /// replays.
     #[serde(default)]
     pub snapshot: Option<u64>,
-    /// The connected peers, and the validators that are reached through them.
+    /// The connected peers, and the validators reached through them.
     pub peers: Vec<PeerView>,
-    /// The bans in force.
+    /// The active bans.
     #[serde(default)]
     pub bans: Vec<BanView>,
     /// Patterns of peers that are always admitted and never banned.
@@ -166,24 +166,24 @@ pub struct StatusView {
     /// Patterns of peers that are not admitted.
     #[serde(default)]
     pub deny: Vec<String>,
-    /// How many transactions wait for a block.
+    /// The number of pending transactions.
     pub waiting_transactions: u64,
-    /// Whether a single dealer made the dice key and could therefore know every roll in advance.
+    /// Whether a single dealer generated the dice key and could therefore predict every roll.
     pub insecure_dealer: bool,
-    /// How many validators' shares are needed to throw the dice.
+    /// The number of validator shares needed for a roll.
     pub dice_threshold: u16,
     /// The state of the dice key.
     pub dice: DiceView,
-    /// What the node waits for, in a sentence; empty if nothing.
+    /// A human-readable description of what the node is waiting for, or an empty string.
     pub waiting_for: String,
-    /// Why this validator does not vote, if it does not.
+    /// The reason why this validator is not voting, if any.
     pub abstains: Option<String>,
-    /// Why the node has halted, if it has.
+    /// The reason why the node halted, if it did.
     pub halted: Option<String>,
     /// The state of the network keys, if the network is private.
     #[serde(default)]
     pub private: Option<PrivateView>,
-    /// What it has relayed, if it is a relay.
+    /// Relay counters, if the node is a relay.
     #[serde(default)]
     pub relay: Option<RelayView>,
 }
@@ -191,23 +191,23 @@ pub struct StatusView {
 /// A connected peer.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PeerView {
-    /// Its key.
+    /// The peer's public key.
     pub peer: String,
-    /// How it is reached.
+    /// The transport.
     pub path: Path,
-    /// Its address; empty if relayed.
+    /// The peer's network address; empty if relayed.
     pub endpoint: String,
-    /// The round-trip time in microseconds, if known: over Bluetooth a recent one, over TCP one
-    /// from when the link came up.
+    /// The round-trip time in microseconds, if known. It is a recent measurement over Bluetooth,
+    /// and measured at connection time over TCP.
     pub round_trip_us: Option<u64>,
-    /// Its index among the validators, if it is one.
+    /// The peer's validator index, if it is a validator.
     pub validator: Option<u16>,
-    /// Penalty points for faults. They decrease by 10 a minute; 100 lead to a ban.
+    /// Penalty points for faults. They decay by 10 per minute; 100 cause a ban.
     #[serde(default)]
     pub points: u32,
 }
 
-/// How a peer is reached.
+/// The transport over which a peer is reached.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Path {
@@ -217,81 +217,81 @@ pub enum Path {
     Ble,
     /// Through another peer that is connected to it.
     Relayed,
-    /// Over a transport that this program does not know.
+    /// Over an unknown transport.
     Other,
 }
 
-/// A ban in force.
+/// An active ban.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct BanView {
-    /// Who is banned: `peer:` and a key, or `address:` and a host.
+    /// The banned party: `peer:KEY` or `address:HOST`.
     pub culprit: String,
-    /// How many seconds it still lasts.
+    /// The remaining duration in seconds.
     pub seconds: u64,
 }
 
 /// The state of the network's dice key.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DiceView {
-    /// The version of the key in use in this epoch; none while the first is being generated.
+    /// The version of this epoch's active key, or `None` while the first is being generated.
     pub version: Option<u32>,
-    /// How many validators have a share of it.
+    /// The number of validators that hold a share.
     pub members: u16,
-    /// How many of them have proved that their share works.
+    /// The number of validators that have proved their share valid.
     pub usable_shares: u16,
-    /// The same in words, or the progress of the key generation.
+    /// A human-readable summary, or the progress of key generation.
     pub state: String,
 }
 
-/// The state of the keys of a private network.
+/// The key state of a private network.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PrivateView {
-    /// How many keys came before the one that this node uses.
+    /// The version of the key that this node uses, counted from 0.
     pub version: u32,
-    /// Whether there is a newer key that this node was not given.
+    /// Whether there is a newer key that this node did not receive.
     pub left_out: bool,
-    /// How many validators must approve a new key.
+    /// The number of validators that must approve a new key.
     pub endorsements_needed: u16,
-    /// Proposed keys that too few validators have approved yet.
+    /// Proposed keys awaiting approval.
     pub pending: Vec<PendingKeyView>,
-    /// How many links lead to neighbours that have not proved to be members.
+    /// The number of links to neighbours that have not proved membership.
     pub strangers: u16,
 }
 
-/// A proposed key that too few validators have approved yet.
+/// A proposed network key awaiting approval.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PendingKeyView {
-    /// Its id, with which it is approved.
+    /// The proposal id, used to approve it.
     pub id: String,
-    /// How many keys came before it.
+    /// The key's version, counted from 0.
     pub version: u32,
     /// The indexes of the validators that have approved it.
     pub endorsed_by: Vec<u16>,
-    /// The keys of the members who will get it.
+    /// The public keys of the members that will receive it.
     pub members: Vec<String>,
 }
 
-/// What a relay has relayed.
+/// A relay's message counters.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RelayView {
-    /// Messages that it relayed.
+    /// Messages forwarded.
     pub carried: u64,
-    /// Messages that exceeded the budget of the link on which they came.
+    /// Messages dropped because they exceeded the incoming link's budget.
     pub refused: u64,
-    /// Unencrypted messages, which a relay does not pass on.
+    /// Messages dropped because they were not encrypted.
     pub in_the_clear: u64,
 }
 
-/// The answer of `POST /v1/snapshots`. The snapshot is complete once the status shows one above
-/// `newest`.
+/// An accepted snapshot request. The snapshot is complete once `snapshot` in the node's status
+/// exceeds `newest`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SnapshotView {
-    /// The height of the newest snapshot so far.
+    /// The height of the latest snapshot before the request.
     pub newest: Option<u64>,
 }
 
 impl ConditionView {
-    /// The condition `status`, and whom the node misses.
+    /// Combines the core's status with the unreachable peers and disconnected validators.
     pub fn new(status: StatusView, unreachable: Vec<UnreachableView>, away: Vec<AwayView>) -> Self {
         Self {
             status,
@@ -310,7 +310,7 @@ impl ConditionView {
         }
     }
 
-    /// The same with how the validators stand.
+    /// Adds the validator, membership and congestion details from `standing`.
     #[must_use]
     pub fn with_standing(self, standing: &Standing) -> Self {
         let marked = standing.marked.iter().map(MarkView::of).collect();
@@ -351,14 +351,14 @@ impl LeavingView {
 }
 
 impl UnreachableView {
-    /// The peer at `endpoint`, which has been out of reach since `since_ms`.
+    /// Creates a view of a peer that has been unreachable since `since_ms`.
     pub fn new(endpoint: String, reason: String, since_ms: u64) -> Self {
         Self { endpoint, reason, since_ms }
     }
 }
 
 impl AwayView {
-    /// The validator with this index and key, which has been away since `since_ms`.
+    /// Creates a view of a validator that has been disconnected since `since_ms`.
     pub fn new(validator: u16, peer: PeerId, since_ms: u64) -> Self {
         Self { validator, peer: peer.to_string(), since_ms }
     }

@@ -12,86 +12,86 @@ use serde::{Deserialize, Serialize};
 
 use crate::{Code, Failure};
 
-/// `GET /v1/tables`: all open tables.
+/// `GET /v1/tables`: lists the open tables.
 pub fn tables(state: &State) -> Vec<TableSummary> {
     let insecure = state.is_dealt();
     state.tables().map(|(id, entry)| TableSummary::of(id, entry, insecure)).collect()
 }
 
-/// `GET /v1/tables/{id}`: one table with everything on it.
+/// `GET /v1/tables/{id}`: returns a table with its seats and bets.
 pub fn table(state: &State, id: TableId) -> Result<TableView, Failure> {
     let entry = state.table(id).ok_or_else(|| no_table(id))?;
     Ok(TableView::of(id, entry, state.is_dealt()))
 }
 
-/// The failure of a request for a table that is not open.
+/// Returns the error for a table that is not open.
 pub fn no_table(id: TableId) -> Failure {
     Failure::new(Code::NotFound, format!("there is no open table {}", id.0))
 }
 
-/// A table in a list.
+/// A summary of an open table.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TableSummary {
-    /// Its number.
+    /// The table id.
     pub id: u32,
-    /// Its name.
+    /// The table's name.
     pub name: String,
-    /// The key of the account that owns the bank.
+    /// The public key of the account that owns the bank.
     pub owner: String,
-    /// Chips in its bank.
+    /// The chips in the bank.
     pub bank: u64,
-    /// How many players are seated.
+    /// The number of seated players.
     pub seats: u64,
-    /// The number of the present roll.
+    /// The current round.
     pub round: u64,
     /// The point, if the puck is on.
     pub point: Option<u8>,
-    /// Whether a single dealer made the dice key and could therefore know every roll in advance.
+    /// Whether a single dealer generated the dice key and could therefore predict every roll.
     pub insecure_dealer: bool,
 }
 
-/// A table with everything on it.
+/// A table with its rules, seats and bets.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TableView {
-    /// Its number.
+    /// The table id.
     pub id: u32,
-    /// Its name.
+    /// The table's name.
     pub name: String,
-    /// The key of the account that owns the bank.
+    /// The public key of the account that owns the bank.
     pub owner: String,
-    /// Its house rules.
+    /// The house rules.
     pub rules: Rules,
-    /// Chips in its bank.
+    /// The chips in the bank.
     pub bank: u64,
-    /// How many of them are reserved to pay the bets on the table.
+    /// The part of the bank that is reserved to pay the current bets.
     pub reserved: u64,
-    /// The number of the present roll, which bets must name.
+    /// The current round, which bets must specify.
     pub round: u64,
     /// Whether the dice are rolling: bets cannot change until the roll is settled.
     pub rolling: bool,
     /// The point, if the puck is on.
     pub point: Option<u8>,
-    /// Whose turn it is to roll.
+    /// The shooter's public key.
     pub shooter: Option<String>,
-    /// When the betting window ends, in block time. The dice cannot be thrown earlier unless all
-    /// players are ready.
+    /// The block time at which the betting window ends. The dice cannot be thrown earlier unless
+    /// all players are ready.
     pub window_ends_ms: Option<u64>,
-    /// When the house throws in place of the shooter, in block time, if there are bets.
+    /// The block time at which the house throws for the shooter, if any bet is up.
     pub deadline_ms: Option<u64>,
-    /// The seats taken, in order.
+    /// The occupied seats, in order.
     pub seats: Vec<SeatView>,
     /// The bets on the table.
     pub bets: Vec<BetView>,
     /// The latest rolls, oldest first.
     pub history: Vec<[u8; 2]>,
-    /// Whether a single dealer made the dice key and could therefore know every roll in advance.
+    /// Whether a single dealer generated the dice key and could therefore predict every roll.
     pub insecure_dealer: bool,
 }
 
-/// A seat that is taken.
+/// An occupied seat.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SeatView {
-    /// The key of the player.
+    /// The player's public key.
     pub player: String,
     /// Whether the player agreed to roll now.
     pub ready: bool,
@@ -102,7 +102,7 @@ pub struct SeatView {
 /// A bet on the table.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct BetView {
-    /// The key of the player.
+    /// The player's public key.
     pub player: String,
     /// The kind of bet, such as `place:6`.
     pub bet: String,
@@ -129,7 +129,7 @@ impl TableSummary {
 }
 
 impl TableView {
-    /// The view of a table with this number.
+    /// Converts a table to its JSON form.
     pub fn of(id: TableId, entry: &TableEntry, insecure_dealer: bool) -> Self {
         let table = &entry.table;
         let window_ends = match table.phase() {
@@ -168,13 +168,13 @@ impl TableView {
     }
 }
 
-/// The faces of two dice.
+/// Returns the faces of two dice.
 pub(crate) fn pips(dice: Dice) -> [u8; 2] {
     let (first, second) = dice.faces();
     [first, second]
 }
 
-/// The key of a player: the players of the game are accounts of the chain.
+/// Returns a player's hex public key. Players are accounts of the chain.
 pub(crate) fn name(player: Player) -> String {
     PeerId(player.0).to_string()
 }

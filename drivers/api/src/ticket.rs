@@ -1,9 +1,9 @@
-//! An invitation as one word that people can copy. It contains the network's id, addresses of
-//! nodes, and optionally a table, the key of a private network, and a one-time key that holds
+//! Tickets: invitations encoded as one copyable string. A ticket contains the network id, node
+//! addresses, and optionally a table, the key of a private network, and a one-time key that holds
 //! chips.
 //!
-//! Anybody who has the ticket can take the chips, so it must be kept as safe as cash. The nodes at
-//! its addresses need not be trusted: what they send is checked against the network's id.
+//! Anyone who has the ticket can claim the chips, so treat it like cash. The nodes at its
+//! addresses need not be trusted: their responses are verified against the network id.
 
 use core::fmt;
 use core::str::FromStr;
@@ -19,21 +19,21 @@ use serde::{Deserialize, Serialize};
 
 use crate::endpoint::is_endpoint;
 
-/// The most addresses in one ticket.
+/// The maximum number of addresses in a ticket.
 pub const HINTS: usize = 8;
-/// The most bytes of one address.
+/// The maximum length of an address, in bytes.
 pub const HINT_BYTES: usize = 64;
 
 const PREFIX: &str = "ticket1";
 const TICKET_BYTES: usize = 1024;
-/// The prefix of tickets that name a milestone.
-const LATER_PREFIX: &str = "ticket2";
-/// A ticket, an epoch's number and a hash.
-const LATER_TICKET_BYTES: usize = TICKET_BYTES + 10 + 32;
-/// How many blocks the payment of a voucher is valid for. A later attempt makes a new one.
+/// The prefix of tickets that include a milestone.
+const MILESTONE_PREFIX: &str = "ticket2";
+/// The maximum size of a ticket plus an epoch number and a hash.
+const MILESTONE_TICKET_BYTES: usize = TICKET_BYTES + 10 + 32;
+/// The number of blocks for which a voucher payment is valid. A retry signs a new payment.
 const EXPIRES_AFTER: u64 = 1000;
 
-/// An invitation.
+/// The contents of an invitation.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Ticket {
     /// The id of the network.
@@ -42,24 +42,24 @@ pub struct Ticket {
     pub name: Text<{ limits::NAME_BYTES }>,
     /// The addresses of nodes, each `HOST:PORT`.
     pub hints: List<Text<HINT_BYTES>, HINTS>,
-    /// The table to which it invites.
+    /// The table to invite to.
     pub table: Option<TableId>,
-    /// Chips for the first who claims them.
+    /// Chips for whoever claims them first.
     pub voucher: Option<Voucher>,
-    /// The key of a private network. Without it, the ticket is only good for a relay.
+    /// The key of a private network. Without it, the ticket admits only a relay.
     pub key: Option<NetworkKey>,
-    /// The proof of work that an identity needs there, in leading zero bits.
+    /// The proof of work that the network requires of an identity, in leading zero bits.
     pub work_bits: u8,
 }
 
-/// What a ticket says, in any epoch: from epoch 1 on also how the newest epoch began. So nobody with the
-/// keys of former validators can lead the reader to another network. Displays as `ticket1…`, or `ticket2…`
-/// with a milestone.
+/// A ticket and, from epoch 1 on, the milestone at which the latest epoch began. The milestone
+/// stops former validators from leading the recipient onto a fork. Displays as `ticket1…`, or as
+/// `ticket2…` with a milestone.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Invitation {
-    /// The invitation.
+    /// The ticket.
     pub ticket: Ticket,
-    /// What the reader must meet on the way to the present.
+    /// The epoch boundary that the recipient's chain must contain.
     pub milestone: Option<Milestone>,
 }
 
@@ -75,17 +75,18 @@ pub struct Voucher {
 }
 
 impl Voucher {
-    /// The one-time key.
+    /// Returns the one-time key.
     pub fn keypair(&self) -> Keypair {
         Keypair::from_seed(self.seed)
     }
 
-    /// The account that holds the chips.
+    /// Returns the address of the account that holds the chips.
     pub fn address(&self) -> Address {
         Address { peer: self.keypair().peer(), proof: self.proof }
     }
 
-    /// The payment of all its chips to `to`. `account` is the key's, and `height` the newest block's.
+    /// Signs a transfer of the whole balance to `to`. `account` is the voucher's account, and
+    /// `height` the latest block height.
     pub fn payment(
         &self,
         account: Account,
@@ -117,15 +118,15 @@ impl fmt::Display for Ticket {
 
 impl Ticket {
     fn check(self) -> Result<Self, BadText> {
-        let sound = self.hints.iter().all(|hint| is_endpoint(hint));
-        if sound { Ok(self) } else { Err(BadText::Content) }
+        let is_valid = self.hints.iter().all(|hint| is_endpoint(hint));
+        if is_valid { Ok(self) } else { Err(BadText::Content) }
     }
 }
 
 impl FromStr for Ticket {
     type Err = BadText;
 
-    /// Reads a ticket of any epoch. What it says of that epoch is in an [`Invitation`].
+    /// Parses a ticket of any epoch and discards its milestone; [`Invitation`] retains it.
     fn from_str(text: &str) -> Result<Self, BadText> {
         text.parse::<Invitation>().map(|invitation| invitation.ticket)
     }
@@ -136,7 +137,7 @@ impl fmt::Display for Invitation {
         let Self { ticket, milestone } = self;
         match milestone {
             Some(milestone) => {
-                formatter.write_str(&armor(LATER_PREFIX, &encode(&(ticket, milestone))))
+                formatter.write_str(&armor(MILESTONE_PREFIX, &encode(&(ticket, milestone))))
             }
             None => ticket.fmt(formatter),
         }
@@ -147,13 +148,13 @@ impl FromStr for Invitation {
     type Err = BadText;
 
     fn from_str(text: &str) -> Result<Self, BadText> {
-        let word = word_in(text);
-        match read_armored(LATER_PREFIX, word, LATER_TICKET_BYTES) {
+        let text = strip_url(text);
+        match read_armored(MILESTONE_PREFIX, text, MILESTONE_TICKET_BYTES) {
             Ok((ticket, milestone)) => {
                 Ok(Self { ticket: Ticket::check(ticket)?, milestone: Some(milestone) })
             }
             Err(BadText::Prefix(_)) => {
-                let ticket = read_armored::<Ticket>(PREFIX, word, TICKET_BYTES)?.check()?;
+                let ticket = read_armored::<Ticket>(PREFIX, text, TICKET_BYTES)?.check()?;
                 Ok(Self { ticket, milestone: None })
             }
             Err(error) => Err(error),
@@ -161,9 +162,8 @@ impl FromStr for Invitation {
     }
 }
 
-/// The ticket in what people paste, which may be the whole link of an invitation:
-/// `http://HOST:PORT/#ticket1…`.
-fn word_in(text: &str) -> &str {
+/// Extracts the ticket from pasted text, which may be a link such as `http://HOST:PORT/#ticket1…`.
+fn strip_url(text: &str) -> &str {
     text.rsplit_once('#').map_or(text, |(_, ticket)| ticket)
 }
 
@@ -191,16 +191,17 @@ mod tests {
         }
     }
 
-    fn later() -> Invitation {
+    fn with_milestone() -> Invitation {
         let milestone = Milestone { epoch: Epoch(300), closing: Hash([4; 32]) };
         Invitation { ticket: ticket(), milestone: Some(milestone) }
     }
 
     #[test]
-    fn a_ticket_of_any_epoch_reads_back_however_it_is_pasted() {
-        for (invitation, prefix) in
-            [(Invitation { milestone: None, ..later() }, "ticket1"), (later(), "ticket2")]
-        {
+    fn parses_pasted_tickets_of_both_versions() {
+        for (invitation, prefix) in [
+            (Invitation { milestone: None, ..with_milestone() }, "ticket1"),
+            (with_milestone(), "ticket2"),
+        ] {
             let text = invitation.to_string();
             assert!(text.starts_with(prefix), "{text}");
             let (start, end) = text.split_at(40);
@@ -215,14 +216,14 @@ mod tests {
             let incomplete = text[..text.len() - 60].parse::<Invitation>();
             assert!(matches!(incomplete, Err(BadText::Incomplete { .. })), "{incomplete:?}");
         }
-        assert_eq!(later().to_string().parse(), Ok(ticket()));
+        assert_eq!(with_milestone().to_string().parse(), Ok(ticket()));
         assert_eq!("craps1".parse::<Invitation>(), Err(BadText::Prefix("ticket1")));
-        assert_eq!(ticket().to_string(), later().ticket.to_string());
+        assert_eq!(ticket().to_string(), with_milestone().ticket.to_string());
     }
 
     proptest! {
         #[test]
-        fn a_ticket_reads_back(
+        fn ticket_round_trips(
             network: [u8; 32], seed: [u8; 32], proof: u64, amount: u64, with_voucher: bool,
             name in "[a-z ]{0,64}", ports in prop::collection::vec(1u16.., 0..=HINTS),
             table in prop::option::of(any::<u32>()),
@@ -247,7 +248,7 @@ mod tests {
     }
 
     #[test]
-    fn no_ticket_survives_a_changed_letter_or_a_cut() {
+    fn modified_or_truncated_tickets_are_rejected() {
         let text = ticket().to_string();
         for position in 0..text.len() {
             let mut changed = text.clone().into_bytes();
@@ -259,14 +260,14 @@ mod tests {
     }
 
     #[test]
-    fn hints_that_cannot_be_dialled_are_refused() {
+    fn invalid_hints_are_rejected() {
         let hints = List::new(vec![Text::new("not an endpoint").unwrap()]).unwrap();
         let text = Ticket { hints, ..ticket() }.to_string();
         assert_eq!(text.parse::<Ticket>(), Err(BadText::Content));
     }
 
     #[test]
-    fn the_secret_is_not_shown_by_debug() {
+    fn debug_output_hides_the_voucher_seed() {
         assert!(format!("{:?}", ticket()).contains("Voucher(100 chips)"));
     }
 }

@@ -11,7 +11,7 @@ use crate::table::pips;
 /// A transaction and its state.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TransactionView {
-    /// Its id.
+    /// The transaction id.
     pub id: String,
     /// Its state.
     #[serde(flatten)]
@@ -22,33 +22,33 @@ pub struct TransactionView {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "state", rename_all = "snake_case")]
 pub enum TransactionState {
-    /// Not submitted to this node since it started, or forgotten since.
+    /// Not submitted to this node since it started, or no longer tracked.
     Unknown,
-    /// Waiting to become final or, for a roll, for the dice.
+    /// Awaiting finalization or, for a roll, settlement.
     Waiting {
-        /// What the node waits for, in a sentence.
+        /// A human-readable description of what the node is waiting for.
         waiting_for: String,
     },
-    /// Final.
+    /// Finalized.
     Final {
         /// The height of its block.
         height: u64,
-        /// The table, if it opened one.
+        /// The id of the new table, if the transaction opened one.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         table: Option<u32>,
-        /// The dice, if it was a roll.
+        /// The dice, if the transaction was a roll.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         dice: Option<[u8; 2]>,
     },
-    /// It can no longer become final.
+    /// The transaction can no longer be finalized.
     Failed {
-        /// Why.
+        /// The cause.
         reason: String,
     },
 }
 
 impl TransactionView {
-    /// The view of transaction `id`; `waiting_for` is what the node waits for.
+    /// Converts an outcome to its JSON form. `waiting_for` comes from the node's status.
     pub fn of(id: TransactionId, outcome: Outcome, waiting_for: &str) -> Self {
         let state = match outcome {
             Outcome::Unknown => TransactionState::Unknown,

@@ -1,4 +1,4 @@
-//! Checking a receipt's file, and what came of it.
+//! Verification of receipt files.
 
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
@@ -8,29 +8,29 @@ use serde::Serialize;
 
 use crate::ReceiptView;
 
-/// What checking a receipt came to.
+/// The result of verifying a receipt.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct VerdictView {
-    /// Whether the roll was fair.
+    /// Whether the receipt is valid, which proves that the roll was fair.
     pub holds: bool,
-    /// The steps that hold, in their order.
+    /// The verification steps that passed, in order.
     pub passed: Vec<Passed>,
-    /// The step that does not.
+    /// The step that failed, if any.
     pub failed: Option<FailedView>,
-    /// What the receipt proves.
+    /// The verified contents of the receipt.
     pub shows: Option<ReceiptView>,
 }
 
-/// A step that does not hold.
+/// A failed verification step.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct FailedView {
-    /// The step.
+    /// The name of the step.
     pub step: String,
-    /// Why it does not hold.
+    /// The cause of the failure.
     pub why: String,
 }
 
-/// Checks a receipt in either form: its bytes, or the JSON that contains them.
+/// Verifies a receipt in binary or JSON form.
 pub fn check(bytes: &[u8], trust: Trust<'_>, asked: &Asked) -> VerdictView {
     let failed = |step: &str, why: String, passed| VerdictView {
         holds: false,
@@ -48,7 +48,7 @@ pub fn check(bytes: &[u8], trust: Trust<'_>, asked: &Asked) -> VerdictView {
         Ok(proven) => {
             let shows = ReceiptView::of(&receipt, &proven);
             if stated.is_some_and(|stated| stated != shows) {
-                let why = "its JSON fields contradict the bytes they come with".into();
+                let why = "its JSON fields do not match the encoded receipt".into();
                 return failed("words", why, passed);
             }
             VerdictView { holds: true, passed, failed: None, shows: Some(shows) }
@@ -56,7 +56,7 @@ pub fn check(bytes: &[u8], trust: Trust<'_>, asked: &Asked) -> VerdictView {
     }
 }
 
-/// The receipt, and what its JSON form states beside it.
+/// Decodes a receipt and, for the JSON form, the fields that accompany it.
 fn parse(bytes: &[u8]) -> Result<(Option<ReceiptView>, Receipt), String> {
     let binary = |bytes: &[u8]| Receipt::decode(bytes).map_err(|not: NotAReceipt| not.to_string());
     if bytes.first() != Some(&b'{') {
