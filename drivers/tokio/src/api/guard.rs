@@ -1,13 +1,15 @@
 //! Access control of the API over TCP: a token from a file that only the node's owner can read,
 //! and no requests from other web sites or for other host names.
 
-use std::fmt::Write as _;
 use std::io::{self, Read as _, Write as _};
 use std::net::IpAddr;
 use std::path::Path;
 
 use bitcraps_host::api::{Code, Failure};
+use data_encoding::HEXLOWER;
 use hyper::header::{AUTHORIZATION, HOST, HeaderMap, HeaderName, ORIGIN};
+use hyper::http::uri::Authority;
+use subtle::ConstantTimeEq as _;
 
 const TOKEN_BYTES: usize = 32;
 
@@ -19,10 +21,7 @@ pub(super) fn token(path: &Path) -> io::Result<String> {
         Ok(mut file) => {
             let mut secret = [0; TOKEN_BYTES];
             getrandom::fill(&mut secret).map_err(io::Error::other)?;
-            let mut token = String::with_capacity(2 * TOKEN_BYTES);
-            for byte in secret {
-                write!(token, "{byte:02x}").expect("writing to a string cannot fail");
-            }
+            let token = HEXLOWER.encode(&secret);
             file.write_all(token.as_bytes())?;
             Ok(token)
         }
@@ -58,7 +57,7 @@ pub(super) fn admit(headers: &HeaderMap, token: &str) -> Result<(), Failure> {
         return Err(Failure::new(Code::Forbidden, "the Origin header names another site"));
     }
     let given = only(headers, &AUTHORIZATION)?.and_then(bearer);
-    if !given.is_some_and(|given| is_same(given.as_bytes(), token.as_bytes())) {
+    if !given.is_some_and(|given| given.as_bytes().ct_eq(token.as_bytes()).into()) {
         return Err(Failure::new(
             Code::Unauthorized,
             "send the header \"Authorization: Bearer TOKEN\" with the token in api.token",
@@ -90,19 +89,18 @@ fn only<'a>(headers: &'a HeaderMap, name: &HeaderName) -> Result<Option<&'a str>
 
 /// Whether `host` (`NAME` or `NAME:PORT`) can only mean this machine.
 fn is_loopback(host: &str) -> bool {
-    let name = match host.rsplit_once(':') {
-        Some((name, port)) if port.bytes().all(|byte| byte.is_ascii_digit()) => name,
-        _ => host,
-    };
-    let address = name.strip_prefix('[').and_then(|name| name.strip_suffix(']')).unwrap_or(name);
-    name.eq_ignore_ascii_case("localhost")
-        || address.parse::<IpAddr>().is_ok_and(|address| address.is_loopback())
+    let Some(name) = host_name(host) else { return false };
+    let address = name.strip_prefix('[').and_then(|name| name.strip_suffix(']')).unwrap_or(&name);
+    name == "localhost" || address.parse::<IpAddr>().is_ok_and(|address| address.is_loopback())
 }
 
-/// Compares in a time that depends on the lengths only.
-fn is_same(one: &[u8], other: &[u8]) -> bool {
-    let difference = one.iter().zip(other).fold(0, |sum, (one, other)| sum | (one ^ other));
-    one.len() == other.len() && std::hint::black_box(difference) == 0
+/// Returns the lowercase name in a `Host` header, or `None` unless it is `NAME` or `NAME:PORT`.
+pub(crate) fn host_name(host: &str) -> Option<String> {
+    let authority: Authority = host.parse().ok()?;
+    // `Authority` also accepts user info, and any text after the name.
+    let rest = host.strip_prefix(authority.host())?;
+    let is_valid = rest.is_empty() || rest.strip_prefix(':')?.bytes().all(|it| it.is_ascii_digit());
+    is_valid.then(|| authority.host().to_ascii_lowercase())
 }
 
 #[cfg(test)]
@@ -139,6 +137,10 @@ mod tests {
             (vec![token.clone()], Some(Code::Forbidden)),
             (vec![(HOST, "evil.example:80"), token.clone()], Some(Code::Forbidden)),
             (vec![(HOST, "127.0.0.1.evil.example"), token.clone()], Some(Code::Forbidden)),
+            (vec![(HOST, "evil.example@localhost"), token.clone()], Some(Code::Forbidden)),
+            (vec![(HOST, "localhost:1@localhost"), token.clone()], Some(Code::Forbidden)),
+            (vec![(HOST, "localhost:evil.example"), token.clone()], Some(Code::Forbidden)),
+            (vec![(HOST, "[::1].evil.example"), token.clone()], Some(Code::Forbidden)),
             (vec![(HOST, "192.0.2.1"), token.clone()], Some(Code::Forbidden)),
             (
                 vec![host.clone(), token.clone(), (ORIGIN, "http://evil.example")],

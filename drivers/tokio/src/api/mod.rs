@@ -36,6 +36,7 @@ use tokio::net::UnixListener;
 use tokio::sync::watch;
 use tokio::time::sleep;
 
+pub(crate) use self::guard::host_name;
 pub(crate) use self::listen::Listeners;
 use self::serve::Server;
 pub(crate) use self::serve::carried;

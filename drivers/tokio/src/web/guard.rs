@@ -5,11 +5,13 @@ use std::net::IpAddr;
 
 use hyper::header::{HOST, HeaderMap, HeaderName, ORIGIN};
 
+use crate::api::host_name;
+
 /// The names under which the page is served.
 #[derive(Clone, Debug)]
 pub(super) struct Names {
     /// The host of the page's address.
-    own: String,
+    own: Option<String>,
 }
 
 /// Endings of names that only a local network gives: RFC 6762, RFC 8375, and what ICANN and routers
@@ -20,7 +22,7 @@ impl Names {
     /// Those of a page that others find at `url`.
     pub(super) fn of(url: &str) -> Self {
         let host = url.split_once("://").map_or(url, |(_, rest)| rest).split('/').next();
-        Self { own: host.unwrap_or_default().to_ascii_lowercase() }
+        Self { own: host.and_then(host_name) }
     }
 
     /// The host for which a request is, with its port. A page of another site may lead a browser here
@@ -28,11 +30,10 @@ impl Names {
     /// refused.
     pub(super) fn host<'a>(&self, headers: &'a HeaderMap) -> Result<&'a str, &'static str> {
         let host = only(headers, &HOST).ok_or("the request names no host")?;
-        let (name, port) = split(host);
-        let is_sound =
-            name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-._:[]".contains(&byte))
-                && port.is_none_or(|port| port.bytes().all(|byte| byte.is_ascii_digit()));
-        if is_sound && !name.is_empty() && self.has(name) {
+        // The host is echoed in the content security policy, where `;` and `'` are syntax.
+        let is_safe = |byte: u8| byte.is_ascii_alphanumeric() || b"-._:[]".contains(&byte);
+        let name = host_name(host).filter(|name| !name.is_empty() && name.bytes().all(is_safe));
+        if name.is_some_and(|name| self.has(&name)) {
             Ok(host)
         } else {
             Err("this page is not served under this name; its owner can set `web_url` to it")
@@ -40,13 +41,12 @@ impl Names {
     }
 
     fn has(&self, name: &str) -> bool {
-        let name = name.to_ascii_lowercase();
-        let bare = name.strip_prefix('[').and_then(|name| name.strip_suffix(']')).unwrap_or(&name);
+        let bare = name.strip_prefix('[').and_then(|name| name.strip_suffix(']')).unwrap_or(name);
         bare.parse::<IpAddr>().is_ok()
             // A name without a dot is one of the local network.
             || !name.contains('.')
             || LOCAL.iter().any(|ending| name.ends_with(ending))
-            || split(&self.own).0 == name
+            || self.own.as_deref() == Some(name)
     }
 }
 
@@ -63,14 +63,6 @@ pub(super) fn only<'a>(headers: &'a HeaderMap, name: &HeaderName) -> Option<&'a 
     let mut values = headers.get_all(name).iter();
     let first = values.next()?.to_str().ok()?;
     values.next().is_none().then_some(first)
-}
-
-/// The name and the port of a host.
-fn split(host: &str) -> (&str, Option<&str>) {
-    match host.rsplit_once(':') {
-        Some((name, port)) if !port.contains(']') => (name, Some(port)),
-        _ => (host, None),
-    }
 }
 
 #[cfg(test)]
@@ -96,6 +88,9 @@ mod tests {
         }
         for host in ["", "evil.example", "192.0.2.1.evil.example:7713", "a b", "x:y", "local.evil"]
         {
+            assert!(!admits(&plain, host), "{host}");
+        }
+        for host in [":7713", "a;b", "a'b", "a@localhost", "[::1];a", "localhost:1;a"] {
             assert!(!admits(&plain, host), "{host}");
         }
         let named = Names::of("https://Craps.example/");
