@@ -6,8 +6,8 @@
 
 mod guard;
 mod listen;
+mod plugin;
 mod serve;
-mod visitor;
 
 use std::fs::DirBuilder;
 use std::io;
@@ -40,7 +40,7 @@ pub(crate) use self::guard::host_name;
 pub(crate) use self::listen::Listeners;
 use self::serve::Server;
 pub(crate) use self::serve::carried;
-use self::visitor::Visitor;
+use self::plugin::Visitor;
 use crate::tcp::Door;
 
 /// The name of the file with the TCP token in the data directory.

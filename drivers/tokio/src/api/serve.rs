@@ -24,7 +24,7 @@ use tokio::time::{Instant, sleep, timeout};
 
 use super::guard::admit;
 use super::listen::Answers;
-use super::visitor::{REST, Visitor};
+use super::plugin::{REST, Visitor};
 
 /// Names the last event that the reader of a stream has seen.
 const LAST_EVENT_ID: HeaderName = HeaderName::from_static("last-event-id");
