@@ -1,5 +1,5 @@
-//! Access control of the API over TCP: a token from a file that only the node's owner can read,
-//! and no requests from other web sites or for other host names.
+//! Access control for the API over TCP: a bearer token from a file that only the node's owner can
+//! read, and checks of `Host` and `Origin` against DNS rebinding and cross-site requests.
 
 use std::io::{self, Read as _, Write as _};
 use std::net::IpAddr;
@@ -13,7 +13,7 @@ use subtle::ConstantTimeEq as _;
 
 const TOKEN_BYTES: usize = 32;
 
-/// The token in `path`, made if there is none.
+/// Reads the token from `path`, creating the file if it does not exist.
 pub(super) fn token(path: &Path) -> io::Result<String> {
     use std::os::unix::fs::OpenOptionsExt as _;
     let mut options = std::fs::OpenOptions::new();
@@ -32,7 +32,7 @@ pub(super) fn token(path: &Path) -> io::Result<String> {
             if token.len() < 2 * TOKEN_BYTES {
                 let path = path.display();
                 return Err(io::Error::other(format!(
-                    "{path} holds no valid token; delete it, and the next start makes a new one"
+                    "{path} contains no valid token; delete it and restart to generate a new one"
                 )));
             }
             Ok(token.to_owned())
@@ -41,22 +41,19 @@ pub(super) fn token(path: &Path) -> io::Result<String> {
     }
 }
 
-/// Admits a request if it has the token and does not come through another web site.
+/// Checks a request's `Host`, `Origin` and `Authorization` headers.
 pub(super) fn admit(headers: &HeaderMap, token: &str) -> Result<(), Failure> {
-    // A page of another site may lead a browser here by a host name of its own.
-    let host = only(headers, &HOST)?.unwrap_or_default();
+    // DNS rebinding: another site can point its own host name at this address.
+    let host = single_header(headers, &HOST)?.unwrap_or_default();
     if !is_loopback(host) {
-        return Err(Failure::new(
-            Code::Forbidden,
-            "the Host header does not name a loopback address",
-        ));
+        return Err(Failure::new(Code::Forbidden, "the Host header is not a loopback address"));
     }
-    if let Some(origin) = only(headers, &ORIGIN)?
+    if let Some(origin) = single_header(headers, &ORIGIN)?
         && origin.strip_prefix("http://") != Some(host)
     {
-        return Err(Failure::new(Code::Forbidden, "the Origin header names another site"));
+        return Err(Failure::new(Code::Forbidden, "cross-origin requests are not allowed"));
     }
-    let given = only(headers, &AUTHORIZATION)?.and_then(bearer);
+    let given = single_header(headers, &AUTHORIZATION)?.and_then(bearer);
     if !given.is_some_and(|given| given.as_bytes().ct_eq(token.as_bytes()).into()) {
         return Err(Failure::new(
             Code::Unauthorized,
@@ -66,15 +63,18 @@ pub(super) fn admit(headers: &HeaderMap, token: &str) -> Result<(), Failure> {
     Ok(())
 }
 
-/// The token in the value of an `Authorization` header. The scheme's letters may be of any size, and
-/// more than one space may follow (RFC 9110, section 11).
+/// Extracts the token from an `Authorization` header. The scheme is case-insensitive and may be
+/// followed by several spaces (RFC 9110, section 11).
 fn bearer(value: &str) -> Option<&str> {
     let (scheme, token) = value.split_once(' ')?;
     scheme.eq_ignore_ascii_case("bearer").then(|| token.trim_start_matches(' '))
 }
 
-/// The header's value if it is there, once, in ASCII.
-fn only<'a>(headers: &'a HeaderMap, name: &HeaderName) -> Result<Option<&'a str>, Failure> {
+/// Returns a header's value, if present. Fails if the header is repeated or not ASCII.
+fn single_header<'a>(
+    headers: &'a HeaderMap,
+    name: &HeaderName,
+) -> Result<Option<&'a str>, Failure> {
     let mut values = headers.get_all(name).iter();
     let first = values.next();
     let text = first.map(|value| value.to_str()).transpose();
@@ -87,7 +87,7 @@ fn only<'a>(headers: &'a HeaderMap, name: &HeaderName) -> Result<Option<&'a str>
     }
 }
 
-/// Whether `host` (`NAME` or `NAME:PORT`) can only mean this machine.
+/// Whether `host` (`NAME` or `NAME:PORT`) is `localhost` or a loopback address.
 fn is_loopback(host: &str) -> bool {
     let Some(name) = host_name(host) else { return false };
     let address = name.strip_prefix('[').and_then(|name| name.strip_suffix(']')).unwrap_or(&name);
@@ -118,7 +118,7 @@ mod tests {
     }
 
     #[test]
-    fn only_the_token_s_holder_is_admitted_and_only_directly() {
+    fn requires_the_token_a_loopback_host_and_the_same_origin() {
         let token = (AUTHORIZATION, "Bearer secret");
         let host = (HOST, "127.0.0.1:80");
         let cases = [
@@ -154,13 +154,13 @@ mod tests {
     }
 
     #[test]
-    fn a_token_is_made_once_and_for_its_owner_only() {
+    fn token_is_created_once_with_owner_only_permissions() {
         use std::os::unix::fs::PermissionsExt as _;
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("api.token");
-        let made = token(&path).unwrap();
-        assert_eq!(made.len(), 2 * TOKEN_BYTES);
-        assert_eq!(token(&path).unwrap(), made);
+        let created = token(&path).unwrap();
+        assert_eq!(created.len(), 2 * TOKEN_BYTES);
+        assert_eq!(token(&path).unwrap(), created);
         assert_eq!(std::fs::metadata(&path).unwrap().permissions().mode() & 0o777, 0o600);
         std::fs::write(&path, "").unwrap();
         assert!(token(&path).is_err());

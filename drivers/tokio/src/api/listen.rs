@@ -1,4 +1,4 @@
-//! Accepts the API's connections: a bounded number at a time, each with time limits.
+//! Accepts API connections, with a connection limit and timeouts.
 
 use std::convert::Infallible;
 use std::io;
@@ -18,47 +18,61 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 
-use super::serve::Carried;
+use super::serve::HttpResponse;
 use crate::tcp::Door;
 
-/// The size limit of a connection's buffers, and so of a request's head.
+/// The maximum size of a connection's buffers, and so of a request head.
 const BUFFER_BYTES: usize = 64 * 1024;
 
-/// What answers the requests of a listener.
-pub(crate) type Answers = Arc<
-    dyn Fn(Request<Incoming>, Arc<Connection>) -> BoxFuture<'static, Result<Carried, Infallible>>
+/// The request handler of a listener.
+pub(crate) type Handler = Arc<
+    dyn Fn(
+            Request<Incoming>,
+            Arc<Connection>,
+        ) -> BoxFuture<'static, Result<HttpResponse, Infallible>>
         + Send
         + Sync,
 >;
 
-/// Is told whether each connection could be accepted.
-pub(crate) type Witness = Arc<dyn Fn(&io::Result<()>) + Send + Sync>;
+/// A callback that receives the result of every `accept`.
+pub(crate) type AcceptObserver = Arc<dyn Fn(&io::Result<()>) + Send + Sync>;
 
 /// The listeners of one API.
 pub(crate) struct Listeners {
-    witness: Witness,
+    on_accept: AcceptObserver,
     stop: watch::Receiver<bool>,
     tasks: JoinSet<()>,
 }
 
 impl Listeners {
-    pub(crate) fn new(stop: watch::Receiver<bool>, witness: Witness) -> Self {
-        Self { witness, stop, tasks: JoinSet::new() }
+    pub(crate) fn new(stop: watch::Receiver<bool>, on_accept: AcceptObserver) -> Self {
+        Self { on_accept, stop, tasks: JoinSet::new() }
     }
 
-    /// Serves a socket with at most `most` streams; see [`Connections`].
-    pub(super) fn serve_unix(&mut self, listener: UnixListener, answer: Answers, most: usize) {
+    /// Serves a socket with at most `max_streams` streams; see [`Connections`].
+    pub(super) fn serve_unix(
+        &mut self,
+        listener: UnixListener,
+        handler: Handler,
+        max_streams: usize,
+    ) {
         let accept = async move || listener.accept().await.map(|(stream, _)| stream);
-        self.tasks.spawn(serve(accept, answer, self.witness.clone(), self.stop.clone(), most));
+        self.tasks.spawn(serve(
+            accept,
+            handler,
+            self.on_accept.clone(),
+            self.stop.clone(),
+            max_streams,
+        ));
     }
 
-    pub(crate) fn serve_tcp(&mut self, mut door: Door, answer: Answers) {
-        let accept = async move || door.accept().await.map(|(stream, _)| stream);
-        let (witness, stop) = (self.witness.clone(), self.stop.clone());
-        self.tasks.spawn(serve(accept, answer, witness, stop, CONNECTIONS));
+    pub(crate) fn serve_tcp(&mut self, mut listener: Door, handler: Handler) {
+        let accept = async move || listener.accept().await.map(|(stream, _)| stream);
+        let (on_accept, stop) = (self.on_accept.clone(), self.stop.clone());
+        self.tasks.spawn(serve(accept, handler, on_accept, stop, CONNECTIONS));
     }
 
-    /// Does some work beside them until the stop signal.
+    /// Runs a background task until the stop signal.
     pub(super) fn spawn(&mut self, work: impl Future<Output = ()> + Send + 'static) {
         let mut stop = self.stop.clone();
         self.tasks.spawn(async move {
@@ -69,7 +83,7 @@ impl Listeners {
         });
     }
 
-    /// Waits until all have ended after the stop signal.
+    /// Waits for all tasks to end after the stop signal.
     pub(super) async fn finish(mut self) {
         while self.tasks.join_next().await.is_some() {}
     }
@@ -77,12 +91,12 @@ impl Listeners {
 
 async fn serve<S: AsyncRead + AsyncWrite + Unpin + Send + 'static>(
     mut accept: impl AsyncFnMut() -> io::Result<S>,
-    answer: Answers,
-    witness: Witness,
+    handler: Handler,
+    on_accept: AcceptObserver,
     mut stop: watch::Receiver<bool>,
-    most: usize,
+    max_streams: usize,
 ) {
-    let slots = Connections::new(most);
+    let slots = Connections::new(max_streams);
     let mut connections = JoinSet::new();
     while !*stop.borrow() {
         let next = async {
@@ -97,11 +111,11 @@ async fn serve<S: AsyncRead + AsyncWrite + Unpin + Send + 'static>(
             Ok(stream) => (Some(stream), Ok(())),
             Err(error) => (None, Err(error)),
         };
-        witness(&outcome);
+        on_accept(&outcome);
         match stream {
             Some((stream, (slot, evicted))) => {
                 let connection =
-                    serve_connection(stream, Arc::new(slot), answer.clone(), stop.clone());
+                    serve_connection(stream, Arc::new(slot), handler.clone(), stop.clone());
                 connections.spawn(async move {
                     tokio::select! {
                         biased;
@@ -114,20 +128,20 @@ async fn serve<S: AsyncRead + AsyncWrite + Unpin + Send + 'static>(
         }
         while connections.try_join_next().is_some() {}
     }
-    let rest = async { while connections.join_next().await.is_some() {} };
-    // What is not over by then is cut off when the set is dropped.
-    let _ = timeout(GRACE, rest).await;
+    let drain = async { while connections.join_next().await.is_some() {} };
+    // Dropping the set aborts the remaining connections.
+    let _ = timeout(GRACE, drain).await;
 }
 
 async fn serve_connection<S: AsyncRead + AsyncWrite + Unpin + Send + 'static>(
     stream: S,
     slot: Arc<Connection>,
-    answer: Answers,
+    handler: Handler,
     mut stop: watch::Receiver<bool>,
 ) {
     let mut builder = http1::Builder::new();
     builder.timer(TokioTimer::new()).header_read_timeout(HEAD_TIMEOUT).max_buf_size(BUFFER_BYTES);
-    let service = service_fn(move |request| answer(request, slot.clone()));
+    let service = service_fn(move |request| handler(request, slot.clone()));
     let mut connection = std::pin::pin!(builder.serve_connection(TokioIo::new(stream), service));
     let stopping = async { stop.wait_for(|stopping| *stopping).await.is_ok() };
     let ended = tokio::select! {
@@ -138,6 +152,6 @@ async fn serve_connection<S: AsyncRead + AsyncWrite + Unpin + Send + 'static>(
         }
     };
     if let Err(error) = ended {
-        tracing::debug!(%error, "an API connection broke off");
+        tracing::debug!(%error, "an API connection failed");
     }
 }

@@ -1,8 +1,8 @@
-//! The local HTTP API of a node, and the types of its requests and answers.
+//! The local HTTP API of a node, and its request and response types.
 //!
-//! It is served on a Unix socket in the data directory, which only its owner can open, and if
-//! configured on a loopback address, for clients that send the token in [`TOKEN_NAME`].
-//! [`bitcraps_host::api`] decides what is answered.
+//! The API is served on a Unix socket in the data directory, which only its owner can open, and
+//! optionally on a loopback address, where clients must send the token in [`TOKEN_NAME`].
+//! [`bitcraps_host::api`] handles the requests.
 
 mod guard;
 mod listen;
@@ -38,21 +38,21 @@ use tokio::time::sleep;
 
 pub(crate) use self::guard::host_name;
 pub(crate) use self::listen::Listeners;
+use self::plugin::ThrottledPlugin;
 use self::serve::Server;
 pub(crate) use self::serve::carried;
-use self::plugin::Visitor;
 use crate::tcp::Door;
 
 /// The name of the file with the TCP token in the data directory.
 pub const TOKEN_NAME: &str = "api.token";
 
-/// What [`Api::start`] needs besides the node.
+/// Options for [`Api::start`].
 pub struct ApiOptions {
     /// The data directory: it holds the socket, the token and the record of tickets.
     pub data_dir: PathBuf,
-    /// A loopback address on which to serve the API too.
+    /// An additional loopback address to listen on.
     pub tcp: Option<SocketAddr>,
-    /// The addresses at which others can reach this node; they go into tickets.
+    /// The node's advertised addresses, for tickets.
     pub hints: Vec<String>,
     /// The audit log, which records refused requests.
     pub auditor: Auditor,
@@ -66,10 +66,10 @@ pub struct Api {
     listeners: Listeners,
 }
 
-/// Why the API cannot be served.
+/// An error while starting the API.
 #[derive(Debug, thiserror::Error)]
 pub enum ApiError {
-    /// The socket or the token could not be made.
+    /// The socket or the token file could not be created.
     #[error("cannot serve the API at {at}: {source}")]
     Io {
         /// The path or the address.
@@ -77,35 +77,35 @@ pub enum ApiError {
         /// The operating system's error.
         source: io::Error,
     },
-    /// The address is not a loopback address: others on the network could reach it.
+    /// The address is not a loopback address, so other hosts could reach the API.
     #[error("the API is served on loopback addresses only, not on {0}")]
     NotLoopback(SocketAddr),
 }
 
-/// The most streams, and the most long waits, of a plugin.
+/// The maximum number of streams, and of long waits, per plugin.
 const GUEST_CONNECTIONS: usize = 8;
-/// How often the node's state is looked at, for those who watch it.
-const LOOK_EVERY: Duration = Duration::from_secs(1);
+/// The interval at which the lifecycle state is polled for `GET /v1/life`.
+const LIFE_POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 impl Api {
-    /// Serves the API of the node behind `handle`. Replaces a socket that an earlier process left
-    /// behind: the caller holds the data directory's lock.
+    /// Serves the API of the node behind `handle`. Replaces a stale socket, so the caller must
+    /// hold the data directory's lock.
     pub async fn start(handle: Handle, options: ApiOptions) -> Result<Self, ApiError> {
-        let ApiOptions { data_dir, tcp: wanted, hints, auditor } = options;
+        let ApiOptions { data_dir, tcp: configured, hints, auditor } = options;
         let service = Arc::new(Service::new(handle.clone(), &data_dir, hints, auditor));
         let (stop, stopped) = watch::channel(false);
-        let witness = handle.clone();
-        let witness = Arc::new(move |accepted: &_| witness.services().accepts("api", accepted));
-        let mut listeners = Listeners::new(stopped, witness);
+        let observer = handle.clone();
+        let on_accept = Arc::new(move |accepted: &_| observer.services().accepts("api", accepted));
+        let mut listeners = Listeners::new(stopped, on_accept);
 
         let path = data_dir.join(SOCKET_NAME);
         let at = |source| ApiError::Io { at: path.display().to_string(), source };
         let socket = bitcraps_host::api::listen(&path).and_then(UnixListener::from_std);
-        let server = Server { service: Arc::clone(&service), token: None, visitor: None };
-        listeners.serve_unix(socket.map_err(at)?, server.clone().answers(), CONNECTIONS);
+        let server = Server { service: Arc::clone(&service), token: None, plugin: None };
+        listeners.serve_unix(socket.map_err(at)?, server.clone().into_handler(), CONNECTIONS);
 
         let mut tcp = None;
-        if let Some(address) = wanted {
+        if let Some(address) = configured {
             if !address.ip().is_loopback() {
                 return Err(ApiError::NotLoopback(address));
             }
@@ -114,34 +114,34 @@ impl Api {
             let door = Door::open(address).map_err(at)?;
             tcp = Some(door.local_addr());
             let token = Some(Arc::from(token));
-            listeners.serve_tcp(door, Server { token, ..server }.answers());
+            listeners.serve_tcp(door, Server { token, ..server }.into_handler());
         }
-        let looking = Arc::clone(&service);
+        let polled = Arc::clone(&service);
         listeners.spawn(async move {
             loop {
-                looking.look();
-                sleep(LOOK_EVERY).await;
+                polled.look();
+                sleep(LIFE_POLL_INTERVAL).await;
             }
         });
         Ok(Self { service, tcp, stop, listeners })
     }
 
-    /// The TCP address on which it is served, if any.
+    /// Returns the TCP address of the API, if any.
     pub fn tcp_addr(&self) -> Option<SocketAddr> {
         self.tcp
     }
 
-    /// Follows outcomes and events.
+    /// Returns the tracker of transaction outcomes and events.
     pub(crate) fn hub(&self) -> &Hub {
         self.service.hub()
     }
 
-    /// What answers the requests.
+    /// Returns the request handler.
     pub(crate) fn service(&self) -> &Arc<Service> {
         &self.service
     }
 
-    /// Serves a program with some rights only, on a socket in `directory`.
+    /// Serves a plugin with restricted rights on a socket in `directory`.
     pub(crate) fn serve_guest(
         &mut self,
         guest: &Arc<Guest>,
@@ -151,24 +151,24 @@ impl Api {
         let at = |source| ApiError::Io { at: path.display().to_string(), source };
         DirBuilder::new().recursive(true).mode(0o700).create(directory).map_err(at)?;
         let socket = bitcraps_host::api::listen(&path).and_then(UnixListener::from_std);
-        let visitor = Arc::new(Visitor::new(guest.clone()));
+        let plugin = Arc::new(ThrottledPlugin::new(guest.clone()));
         let service = Arc::clone(&self.service);
-        let server = Server { service, token: None, visitor: Some(visitor) };
-        self.listeners.serve_unix(socket.map_err(at)?, server.answers(), GUEST_CONNECTIONS);
+        let server = Server { service, token: None, plugin: Some(plugin) };
+        self.listeners.serve_unix(socket.map_err(at)?, server.into_handler(), GUEST_CONNECTIONS);
         Ok(())
     }
 
-    /// The node's player may own so many open tables.
+    /// Limits the number of open tables that the node's player may own.
     pub(crate) fn limits_games(&self, most: usize) {
         self.service.limits_games(most);
     }
 
-    /// The node also serves the page for browsers, which others find at `url`.
+    /// Sets the URL of the web page, for the status.
     pub(crate) fn serves_page_at(&self, url: String) {
         self.service.serves_page_at(url);
     }
 
-    /// Ends all streams, gives requests a moment to finish, and closes the sockets.
+    /// Ends all streams, gives open requests a grace period, and closes the sockets.
     pub async fn stop(self) {
         self.service.end();
         self.stop.send_replace(true);

@@ -1,4 +1,4 @@
-//! A program with some rights only, and how much of the node's time it gets.
+//! Throttles a plugin's requests to limit its share of the node's time.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -7,25 +7,25 @@ use bitcraps_host::api::{Answer, Guest, IdempotencyKey, Route, Service};
 use tokio::sync::Mutex;
 use tokio::time::{Instant, sleep, sleep_until};
 
-/// After each answer it waits so many times as long as the answer took.
-pub(super) const REST: u32 = 4;
-/// It waits at least so long, and at most so long.
-const SHORTEST: Duration = Duration::from_millis(5);
-const LONGEST: Duration = Duration::from_secs(2);
+/// The pause after a response, as a multiple of the time that the request took.
+pub(super) const PAUSE_FACTOR: u32 = 4;
+/// The bounds of that pause.
+const MIN_PAUSE: Duration = Duration::from_millis(5);
+const MAX_PAUSE: Duration = Duration::from_secs(2);
 
-/// One such program.
-pub(super) struct Visitor {
+/// A plugin and its throttling state.
+pub(super) struct ThrottledPlugin {
     guest: Arc<Guest>,
-    /// When its next request is answered.
+    /// The earliest time for its next request.
     due: Mutex<Instant>,
 }
 
-impl Visitor {
+impl ThrottledPlugin {
     pub(super) fn new(guest: Arc<Guest>) -> Self {
         Self { guest, due: Mutex::new(Instant::now()) }
     }
 
-    /// Answers its requests one by one, with rests between them.
+    /// Handles the plugin's requests one at a time, with a pause after each.
     pub(super) async fn answer(
         &self,
         service: &Service,
@@ -36,9 +36,9 @@ impl Visitor {
     ) -> Answer {
         let mut due = self.due.lock().await;
         sleep_until(*due).await;
-        let begun = Instant::now();
-        *due = begun + SHORTEST;
-        // The time for which these wait is not the node's.
+        let started = Instant::now();
+        *due = started + MIN_PAUSE;
+        // These routes mostly wait, which costs the node nothing.
         let waits = matches!(
             route,
             Route::Submit
@@ -51,10 +51,10 @@ impl Visitor {
             drop(due);
             return service.answer_guest_with_key(&self.guest, route, body, key, sleep(wait)).await;
         }
-        // Applies if the plugin disconnects, because the work that it started goes on.
-        *due = begun + LONGEST;
+        // Applies if the plugin disconnects, because the work that it started continues.
+        *due = started + MAX_PAUSE;
         let answer = service.answer_guest(&self.guest, route, body, sleep(wait)).await;
-        *due = Instant::now() + (REST * begun.elapsed()).clamp(SHORTEST, LONGEST);
+        *due = Instant::now() + (PAUSE_FACTOR * started.elapsed()).clamp(MIN_PAUSE, MAX_PAUSE);
         answer
     }
 }

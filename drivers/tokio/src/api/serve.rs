@@ -1,4 +1,4 @@
-//! Translates between hyper's requests and responses and those of the API.
+//! Converts between hyper's requests and responses and those of the API.
 
 use std::convert::Infallible;
 use std::pin::Pin;
@@ -23,30 +23,30 @@ use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::guard::admit;
-use super::listen::Answers;
-use super::plugin::{REST, Visitor};
+use super::listen::Handler;
+use super::plugin::{PAUSE_FACTOR, ThrottledPlugin};
 
-/// Names the last event that the reader of a stream has seen.
+/// The header with which a client resumes an event stream.
 const LAST_EVENT_ID: HeaderName = HeaderName::from_static("last-event-id");
 
-/// Lines that wait for a slow reader.
-const LINES: usize = 16;
+/// The number of lines buffered for a slow client.
+const BUFFERED_LINES: usize = 16;
 
-pub(crate) type Carried = Response<Either<Full<Bytes>, Streamed>>;
+pub(crate) type HttpResponse = Response<Either<Full<Bytes>, Streamed>>;
 
-/// Answers the requests of one listener.
+/// Handles the requests of one listener.
 #[derive(Clone)]
 pub(super) struct Server {
     pub(super) service: Arc<Service>,
-    /// What a request must show, if anybody on this machine can make one.
+    /// The required bearer token, if any local user can reach the listener.
     pub(super) token: Option<Arc<str>>,
-    /// The program that it serves, if that has some rights only.
-    pub(super) visitor: Option<Arc<Visitor>>,
+    /// The plugin that this listener serves, if any.
+    pub(super) plugin: Option<Arc<ThrottledPlugin>>,
 }
 
 impl Server {
-    /// The same for a listener.
-    pub(super) fn answers(self) -> Answers {
+    /// Converts the server to a listener's handler.
+    pub(super) fn into_handler(self) -> Handler {
         Arc::new(move |request, connection| self.clone().answer(request, connection).boxed())
     }
 
@@ -54,17 +54,17 @@ impl Server {
         self,
         request: Request<Incoming>,
         connection: Arc<Connection>,
-    ) -> Result<Carried, Infallible> {
+    ) -> Result<HttpResponse, Infallible> {
         let (method, target) = (request.method().clone(), request.uri().clone());
-        let (answer, active) = match self.find(request, &connection).await {
+        let (answer, active) = match self.handle(request, &connection).await {
             Ok((answer, active)) => (answer, Some(active)),
             Err(answer) => (answer, None),
         };
         self.service.note(method.as_str(), target.path(), &answer);
-        Ok(carried_at(answer, self.visitor.as_ref().map_or(0, |_| REST), active))
+        Ok(throttled_response(answer, self.plugin.as_ref().map_or(0, |_| PAUSE_FACTOR), active))
     }
 
-    async fn find(
+    async fn handle(
         &self,
         request: Request<Incoming>,
         connection: &Connection,
@@ -73,27 +73,27 @@ impl Server {
             admit(request.headers(), token)?;
         }
         let target = request.uri().path_and_query().map_or("", |target| target.as_str());
-        let said = |name| request.headers().get(name).and_then(|value| value.to_str().ok());
+        let header = |name| request.headers().get(name).and_then(|value| value.to_str().ok());
         let route = Route::of(request.method().as_str(), target)?;
-        let route = route.heeding(said(ACCEPT), said(LAST_EVENT_ID))?;
+        let route = route.heeding(header(ACCEPT), header(LAST_EVENT_ID))?;
         let keys = request.headers().get_all(IdempotencyKey::HEADER);
         let key = IdempotencyKey::from_headers(keys.iter().map(HeaderValue::as_bytes))?;
-        let content_type = said(CONTENT_TYPE);
+        let content_type = header(CONTENT_TYPE);
         let body = match route.takes_body(content_type)? {
             true => read(request.into_body()).await?,
             false => Bytes::new(),
         };
         let active = connection.begin(&route)?;
         let (key, wait) = (key.as_ref(), active.wait_limit());
-        let answer = match &self.visitor {
+        let answer = match &self.plugin {
             None => self.service.answer_with_key(route, &body, key, sleep(wait)).await,
-            Some(visitor) => visitor.answer(&self.service, route, &body, key, wait).await,
+            Some(plugin) => plugin.answer(&self.service, route, &body, key, wait).await,
         };
         Ok((answer, active))
     }
 }
 
-/// A request's body, bounded in bytes and time.
+/// Reads a request body, with a size limit and a timeout.
 async fn read(body: Incoming) -> Result<Bytes, Failure> {
     let collected = timeout(BODY_TIMEOUT, Limited::new(body, BODY_BYTES).collect()).await;
     let body = collected.map_err(|_| body_too_slow())?.map_err(|error| {
@@ -102,20 +102,26 @@ async fn read(body: Incoming) -> Result<Bytes, Failure> {
     Ok(body.to_bytes())
 }
 
-pub(crate) fn carried(answer: Answer) -> Carried {
-    carried_at(answer, 0, None)
+pub(crate) fn carried(answer: Answer) -> HttpResponse {
+    throttled_response(answer, 0, None)
 }
 
-/// The same with rests between parts that are computed, each so many times as long as the part took.
-fn carried_at(answer: Answer, rest: u32, active: Option<ActiveRequest>) -> Carried {
+/// Converts an answer to a response. After each computed chunk of a stream, it sleeps
+/// `pause_factor` times as long as the chunk took.
+fn throttled_response(
+    answer: Answer,
+    pause_factor: u32,
+    active: Option<ActiveRequest>,
+) -> HttpResponse {
     let retry_after = answer.retry_after();
     let Answer { status, allow, body } = answer;
     let content_type = HeaderValue::from_static(body.content_type());
     let mut response = Response::new(match body {
         Body::Json(text) | Body::Metrics(text) => Either::Left(Full::new(text)),
-        Body::Lines(lines) => Either::Right(streamed(lines, rest, active)),
+        Body::Lines(lines) => Either::Right(streamed(lines, pause_factor, active)),
     });
-    *response.status_mut() = StatusCode::from_u16(status).expect("the host knows HTTP's");
+    *response.status_mut() =
+        StatusCode::from_u16(status).expect("the host uses valid status codes");
     response.headers_mut().insert(CONTENT_TYPE, content_type);
     if let Some(allow) = allow {
         response.headers_mut().insert(ALLOW, HeaderValue::from_static(allow));
@@ -129,20 +135,20 @@ fn carried_at(answer: Answer, rest: u32, active: Option<ActiveRequest>) -> Carri
     response
 }
 
-/// Lines as they become known, until they or their reader have come to an end.
-fn streamed(mut lines: Lines, rest: u32, active: Option<ActiveRequest>) -> Streamed {
-    let (sender, receiver) = mpsc::channel(LINES);
+/// Forwards lines until the stream ends or the client disconnects.
+fn streamed(mut lines: Lines, pause_factor: u32, active: Option<ActiveRequest>) -> Streamed {
+    let (sender, receiver) = mpsc::channel(BUFFERED_LINES);
     let is_computed = matches!(lines, Lines::Hands(_));
     tokio::spawn(async move {
         loop {
-            let begun = Instant::now();
+            let started = Instant::now();
             let line = tokio::select! {
                 line = lines.next() => line,
                 () = sender.closed() => return,
             };
             let Some(line) = line else { return };
-            if is_computed && rest > 0 {
-                sleep(rest * begun.elapsed()).await;
+            if is_computed && pause_factor > 0 {
+                sleep(pause_factor * started.elapsed()).await;
             }
             if sender.send(line).await.is_err() {
                 return;
@@ -152,7 +158,7 @@ fn streamed(mut lines: Lines, rest: u32, active: Option<ActiveRequest>) -> Strea
     Streamed { receiver, _active: active }
 }
 
-/// Lines on their way out.
+/// A streaming response body.
 pub(crate) struct Streamed {
     receiver: mpsc::Receiver<Bytes>,
     _active: Option<ActiveRequest>,

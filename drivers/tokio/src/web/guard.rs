@@ -1,5 +1,5 @@
-//! Which requests the page's listener answers: those for a name that no other site can have made its
-//! own, and WebSockets of this page alone.
+//! Access control for the web page: a `Host` check against DNS rebinding, and a same-origin check
+//! for its WebSocket.
 
 use std::net::IpAddr;
 
@@ -7,59 +7,58 @@ use hyper::header::{HOST, HeaderMap, HeaderName, ORIGIN};
 
 use crate::api::host_name;
 
-/// The names under which the page is served.
+/// The host names under which the page is served.
 #[derive(Clone, Debug)]
-pub(super) struct Names {
-    /// The host of the page's address.
+pub(super) struct AllowedHosts {
+    /// The host name in the page's public URL.
     own: Option<String>,
 }
 
-/// Endings of names that only a local network gives: RFC 6762, RFC 8375, and what ICANN and routers
-/// reserve.
-const LOCAL: [&str; 5] = [".local", ".home.arpa", ".internal", ".lan", ".localhost"];
+/// Suffixes that only resolve on a local network: RFC 6762, RFC 8375, and those reserved by ICANN
+/// or used by routers.
+const LOCAL_SUFFIXES: [&str; 5] = [".local", ".home.arpa", ".internal", ".lan", ".localhost"];
 
-impl Names {
-    /// Those of a page that others find at `url`.
+impl AllowedHosts {
+    /// Allows the host of `url`, in addition to IP addresses and local names.
     pub(super) fn of(url: &str) -> Self {
         let host = url.split_once("://").map_or(url, |(_, rest)| rest).split('/').next();
         Self { own: host.and_then(host_name) }
     }
 
-    /// The host for which a request is, with its port. A page of another site may lead a browser here
-    /// under a name of its own (DNS rebinding), and would then count as this page: such names are
-    /// refused.
+    /// Returns the request's `Host` header if it is allowed. Other names are refused because
+    /// another site could point its own name here (DNS rebinding) and so become same-origin.
     pub(super) fn host<'a>(&self, headers: &'a HeaderMap) -> Result<&'a str, &'static str> {
-        let host = only(headers, &HOST).ok_or("the request names no host")?;
+        let host = single_header(headers, &HOST).ok_or("the Host header is missing or invalid")?;
         // The host is echoed in the content security policy, where `;` and `'` are syntax.
         let is_safe = |byte: u8| byte.is_ascii_alphanumeric() || b"-._:[]".contains(&byte);
         let name = host_name(host).filter(|name| !name.is_empty() && name.bytes().all(is_safe));
-        if name.is_some_and(|name| self.has(&name)) {
+        if name.is_some_and(|name| self.allows(&name)) {
             Ok(host)
         } else {
-            Err("this page is not served under this name; its owner can set `web_url` to it")
+            Err("this host name is not allowed; the node's owner can set `web_url` to it")
         }
     }
 
-    fn has(&self, name: &str) -> bool {
+    fn allows(&self, name: &str) -> bool {
         let bare = name.strip_prefix('[').and_then(|name| name.strip_suffix(']')).unwrap_or(name);
         bare.parse::<IpAddr>().is_ok()
-            // A name without a dot is one of the local network.
+            // Single-label names only resolve on a local network.
             || !name.contains('.')
-            || LOCAL.iter().any(|ending| name.ends_with(ending))
+            || LOCAL_SUFFIXES.iter().any(|suffix| name.ends_with(suffix))
             || self.own.as_deref() == Some(name)
     }
 }
 
-/// Whether a WebSocket is asked for by a page of `host` itself. Browsers always say.
-pub(super) fn is_own_page(headers: &HeaderMap, host: &str) -> bool {
-    let origin = only(headers, &ORIGIN).and_then(|origin| origin.split_once("://"));
+/// Whether the request's `Origin` is `host`. Browsers always send it for WebSockets.
+pub(super) fn is_same_origin(headers: &HeaderMap, host: &str) -> bool {
+    let origin = single_header(headers, &ORIGIN).and_then(|origin| origin.split_once("://"));
     origin.is_some_and(|(scheme, from)| {
         matches!(scheme, "http" | "https") && from.eq_ignore_ascii_case(host)
     })
 }
 
-/// The header's value if it is there, once, in ASCII.
-pub(super) fn only<'a>(headers: &'a HeaderMap, name: &HeaderName) -> Option<&'a str> {
+/// Returns a header's value if it occurs exactly once and is ASCII.
+pub(super) fn single_header<'a>(headers: &'a HeaderMap, name: &HeaderName) -> Option<&'a str> {
     let mut values = headers.get_all(name).iter();
     let first = values.next()?.to_str().ok()?;
     values.next().is_none().then_some(first)
@@ -80,9 +79,9 @@ mod tests {
     }
 
     #[test]
-    fn names_that_a_stranger_can_register_are_refused() {
-        let plain = Names::of("http://192.0.2.1:7713/");
-        let admits = |names: &Names, host| names.host(&headers(&[(HOST, host)])).is_ok();
+    fn publicly_registrable_and_malformed_hosts_are_refused() {
+        let plain = AllowedHosts::of("http://192.0.2.1:7713/");
+        let admits = |names: &AllowedHosts, host| names.host(&headers(&[(HOST, host)])).is_ok();
         for host in ["192.0.2.1:7713", "[2001:db8::1]:7713", "localhost:1", "kitchen", "pi.local"] {
             assert!(admits(&plain, host), "{host}");
         }
@@ -93,7 +92,7 @@ mod tests {
         for host in [":7713", "a;b", "a'b", "a@localhost", "[::1];a", "localhost:1;a"] {
             assert!(!admits(&plain, host), "{host}");
         }
-        let named = Names::of("https://Craps.example/");
+        let named = AllowedHosts::of("https://Craps.example/");
         assert!(admits(&named, "craps.example") && admits(&named, "craps.EXAMPLE:443"));
         assert!(!admits(&named, "evil.example"));
         let twice = headers(&[(HOST, "192.0.2.1"), (HOST, "evil.example")]);
@@ -101,12 +100,12 @@ mod tests {
     }
 
     #[test]
-    fn only_the_page_itself_opens_its_websocket() {
-        let asks = |origin| is_own_page(&headers(&[(ORIGIN, origin)]), "192.0.2.1:7713");
-        assert!(asks("http://192.0.2.1:7713"));
+    fn websocket_requires_the_same_origin() {
+        let accepts = |origin| is_same_origin(&headers(&[(ORIGIN, origin)]), "192.0.2.1:7713");
+        assert!(accepts("http://192.0.2.1:7713"));
         for origin in ["http://192.0.2.1", "http://evil.example", "null", "file://192.0.2.1:7713"] {
-            assert!(!asks(origin), "{origin}");
+            assert!(!accepts(origin), "{origin}");
         }
-        assert!(!is_own_page(&headers(&[]), "192.0.2.1:7713"));
+        assert!(!is_same_origin(&headers(&[]), "192.0.2.1:7713"));
     }
 }

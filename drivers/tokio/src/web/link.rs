@@ -1,4 +1,4 @@
-//! One WebSocket as one link of the node: each binary message is a frame.
+//! Runs a WebSocket as a link of the node. Each binary message is one frame.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -21,33 +21,34 @@ use crate::tcp::{deliver, keep_to};
 
 type Socket = WebSocketStream<TokioIo<Upgraded>>;
 
-/// How long the connection may take to become a WebSocket.
-const UPGRADE: Duration = Duration::from_secs(10);
+/// The timeout for the WebSocket upgrade.
+const UPGRADE_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// The most unsent bytes, pongs included. Frames wait for the socket long before that.
+/// The maximum number of unsent bytes, including pongs. Frames are subject to backpressure long
+/// before that.
 const WRITE_BUFFER_BYTES: usize = 2 * FRAME_BYTES;
 
-/// The most pings and pongs in one [`CONTROL_WINDOW`]. They bypass the node's budget for the link;
-/// browsers and proxies send a few a minute.
+/// The maximum number of pings and pongs per [`CONTROL_WINDOW`]. They bypass the node's budget for
+/// the link; browsers and proxies send a few per minute.
 const CONTROL_FRAMES: u32 = 64;
 const CONTROL_WINDOW: Duration = Duration::from_secs(10);
 
-/// Why a WebSocket ended.
+/// The error that ended a WebSocket.
 #[derive(Debug, thiserror::Error)]
-enum Broken {
+enum LinkError {
     #[error(transparent)]
     Socket(#[from] tungstenite::Error),
-    #[error("it took too long to send a frame")]
-    Slow,
-    #[error("it sent something that is no frame")]
+    #[error("timed out sending a frame")]
+    WriteTimeout,
+    #[error("the page sent a message that is not a frame")]
     NotAFrame,
-    #[error("it sent too many pings or pongs")]
+    #[error("the page sent too many pings or pongs")]
     ControlFlood,
 }
 
 /// Serves a connection as a link of the node until either of them ends.
 pub(super) async fn serve(upgrade: OnUpgrade, endpoint: Endpoint, links: &Links, limits: &Limits) {
-    let Ok(Ok(upgraded)) = timeout(UPGRADE, upgrade).await else { return };
+    let Ok(Ok(upgraded)) = timeout(UPGRADE_TIMEOUT, upgrade).await else { return };
     let config = WebSocketConfig::default()
         .read_buffer_size(READ_BYTES)
         .write_buffer_size(READ_BYTES)
@@ -76,13 +77,13 @@ pub(super) async fn serve(upgrade: OnUpgrade, endpoint: Endpoint, links: &Links,
     tracing::debug!(?result, ?lived, reason = ?reason.get(), "a page's connection ended");
 }
 
-/// Reads frames, no faster than the node takes them, until the page closes the connection.
+/// Reads frames, with backpressure from the node, until the page closes the connection.
 async fn receive(
     mut reader: SplitStream<Socket>,
     inbound: &LinkInbound,
     credit: &Notify,
     limits: &Limits,
-) -> Result<(), Broken> {
+) -> Result<(), LinkError> {
     let (mut window, mut control_frames) = (Instant::now(), 0);
     while let Some(message) = reader.next().await {
         match message? {
@@ -97,12 +98,12 @@ async fn receive(
                 }
                 control_frames += 1;
                 if control_frames > CONTROL_FRAMES {
-                    return Err(Broken::ControlFlood);
+                    return Err(LinkError::ControlFlood);
                 }
             }
             Message::Close(_) => return Ok(()),
             Message::Binary(_) | Message::Text(_) | Message::Frame(_) => {
-                return Err(Broken::NotAFrame);
+                return Err(LinkError::NotAFrame);
             }
         }
     }
@@ -115,7 +116,7 @@ async fn send(
     mut frames: mpsc::Receiver<Bytes>,
     inbound: &LinkInbound,
     limits: &Limits,
-) -> Result<(), Broken> {
+) -> Result<(), LinkError> {
     while let Some(first) = frames.recv().await {
         let write = async {
             let (mut next, mut sent, mut bytes) = (Some(first), 0, 0);
@@ -129,7 +130,7 @@ async fn send(
             Ok::<_, tungstenite::Error>((sent, bytes))
         };
         let (sent, bytes) =
-            timeout(limits.write_timeout, write).await.map_err(|_| Broken::Slow)??;
+            timeout(limits.write_timeout, write).await.map_err(|_| LinkError::WriteTimeout)??;
         keep_to(&limits.sending, bytes).await;
         for _ in 0..sent {
             inbound.sent();
@@ -138,6 +139,6 @@ async fn send(
     match timeout(limits.write_timeout, writer.close()).await {
         Ok(Ok(()) | Err(tungstenite::Error::ConnectionClosed)) => Ok(()),
         Ok(Err(error)) => Err(error.into()),
-        Err(_) => Err(Broken::Slow),
+        Err(_) => Err(LinkError::WriteTimeout),
     }
 }

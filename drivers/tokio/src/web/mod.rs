@@ -1,9 +1,9 @@
-//! Serves the page with which people play in a browser, and its WebSocket. The page is a node of its
-//! own (`drivers/web`); this end only passes its frames to the node, as [`tcp`](crate::tcp) does.
+//! Serves the web page and its WebSocket. The page is a light node itself (`drivers/web`); this
+//! module only passes its frames to the node, as [`tcp`](crate::tcp) does.
 //!
-//! The listener is public like that for peers, so everything is limited: connections in total and by
-//! source, what they may send, and how long they may take. It serves nothing but the files that are
-//! built into the program, and tells nothing but the network's name.
+//! The listener is public, so it limits connections in total and per source, request sizes and
+//! durations. It serves only the embedded files and the network's name, id and proof-of-work
+//! requirement.
 
 mod files;
 mod guard;
@@ -27,34 +27,34 @@ use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 
 pub use self::files::fingerprint;
-use self::guard::Names;
+use self::guard::AllowedHosts;
 use self::respond::Site;
 use crate::tcp::Door;
 
-/// How long a connection may take for all its requests, besides a WebSocket: long enough to load the
-/// page over a bad mobile connection.
-const LOADING: Duration = Duration::from_secs(180);
+/// The maximum lifetime of a connection other than a WebSocket: long enough to load the page over
+/// a poor mobile link.
+const HTTP_CONNECTION_TIMEOUT: Duration = Duration::from_secs(180);
 
-/// How many connections a browser opens at once to load a page. It keeps them for a while, so they
-/// are counted apart from WebSockets, whose number the limits name.
-const AT_ONCE: usize = 6;
+/// The number of parallel connections that a browser opens to load a page. They stay open for a
+/// while, so they are counted separately from WebSockets, to which the configured limits apply.
+const CONNECTIONS_PER_BROWSER: usize = 6;
 
-/// Where to serve the page.
+/// The configuration of the web listener.
 #[derive(Clone, Debug)]
 pub struct WebConfig {
-    /// The address on which it is served.
+    /// The address to listen on.
     pub at: SocketAddr,
-    /// Where others find it, such as `https://craps.example/`. It is served under this name, under
-    /// addresses, and under names of the local network.
+    /// The public URL, such as `https://craps.example/`. Requests are accepted for its host, for
+    /// IP addresses and for local network names.
     pub url: String,
-    /// Whether a proxy on this machine serves it there. That says for whom it asks, in the header
+    /// Whether a reverse proxy on this machine serves `url` and reports the client's address in
     /// `X-Forwarded-For`.
     pub is_proxied: bool,
-    /// The limits.
+    /// The connection and bandwidth limits.
     pub limits: Limits,
 }
 
-/// The listener for the pages of one node. Dropping it ends all their connections.
+/// The web listener of one node. Dropping it closes all its connections.
 pub struct Web {
     at: SocketAddr,
     stop: watch::Sender<()>,
@@ -67,8 +67,8 @@ impl Web {
         Self::serve(handle.links(), genesis, config)
     }
 
-    /// As [`start`](Self::start), for a program that drives its node itself: each page becomes one of
-    /// these links.
+    /// Like [`start`](Self::start), for a program that drives its own node: each open page becomes
+    /// a link in `links`.
     pub fn serve(links: Links, genesis: &Genesis, config: WebConfig) -> io::Result<Self> {
         let WebConfig { at, url, is_proxied, limits } = config;
         let door = Door::open(at)?;
@@ -77,10 +77,13 @@ impl Web {
         let stop = watch::Sender::new(());
         // Behind a proxy, all connections come from one address.
         let per_source = if is_proxied { limits.inbound } else { limits.inbound_per_source };
-        let seats = Seats::new(limits.inbound * AT_ONCE, per_source * AT_ONCE);
+        let seats = Seats::new(
+            limits.inbound * CONNECTIONS_PER_BROWSER,
+            per_source * CONNECTIONS_PER_BROWSER,
+        );
         links.services().works("web");
         let services = links.clone();
-        let site = Site::new(links, genesis, Names::of(&url), is_proxied, limits);
+        let site = Site::new(links, genesis, AllowedHosts::of(&url), is_proxied, limits);
         let (mut stopped, stops) = (stop.subscribe(), stop.subscribe());
         tokio::spawn(async move {
             tokio::select! {
@@ -91,7 +94,7 @@ impl Web {
         Ok(Self { at, stop })
     }
 
-    /// The address on which it is served.
+    /// Returns the bound address.
     pub fn local_addr(&self) -> SocketAddr {
         self.at
     }
@@ -121,42 +124,42 @@ async fn accept(
             tracing::debug!(%source, "too many connections to the page");
             continue;
         };
-        let visitor = Visitor { source, stop: stop.clone() };
+        let client = Client { source, stop: stop.clone() };
         let site = site.clone();
         tokio::spawn(async move {
-            serve(stream, site, visitor).await;
+            serve(stream, site, client).await;
             drop(seat);
         });
     }
 }
 
-/// Whoever is at the other end of a connection.
+/// The remote end of a connection.
 #[derive(Clone)]
-struct Visitor {
+struct Client {
     source: SocketAddr,
     stop: watch::Receiver<()>,
 }
 
-async fn serve(stream: TcpStream, site: Arc<Site>, visitor: Visitor) {
+async fn serve(stream: TcpStream, site: Arc<Site>, client: Client) {
     if let Err(error) = bitcraps_host::tcp::prepare(&stream) {
         tracing::debug!(%error, "a connection to the page ended");
         return;
     }
-    let mut stop = visitor.stop.clone();
+    let mut stop = client.stop.clone();
     let answer = |request| {
-        let (site, visitor) = (site.clone(), visitor.clone());
-        async move { Ok::<_, std::convert::Infallible>(site.answer(request, visitor)) }
+        let (site, client) = (site.clone(), client.clone());
+        async move { Ok::<_, std::convert::Infallible>(site.answer(request, client)) }
     };
     let mut builder = http1::Builder::new();
     builder.timer(TokioTimer::new()).header_read_timeout(HEAD_TIMEOUT).max_buf_size(HEAD_BYTES);
     let connection = builder.serve_connection(TokioIo::new(stream), service_fn(answer));
     tokio::select! {
-        ended = timeout(LOADING, connection.with_upgrades()) => {
+        ended = timeout(HTTP_CONNECTION_TIMEOUT, connection.with_upgrades()) => {
             tracing::trace!(?ended, "a connection to the page ended");
         }
         _ = stop.changed() => {}
     }
 }
 
-/// The most bytes of a request's head. Browsers send their cookies and languages, a kilobyte or two.
+/// The maximum size of a request head. Browsers send one or two kilobytes, including cookies.
 const HEAD_BYTES: usize = 16 * 1024;

@@ -1,4 +1,4 @@
-//! Answers the requests of browsers.
+//! Handles HTTP requests from browsers.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -20,28 +20,28 @@ use serde::Serialize;
 use tokio_tungstenite::tungstenite::handshake::derive_accept_key;
 
 use super::files::{self, File};
-use super::guard::{Names, is_own_page, only};
-use super::{Visitor, link};
+use super::guard::{AllowedHosts, is_same_origin, single_header};
+use super::{Client, link};
 
 /// The path of the WebSocket.
 const LINK: &str = "/link";
-/// The path of the network's name.
+/// The path of the network's description.
 const NETWORK: &str = "/network.json";
 
-type Answer = Response<Full<Bytes>>;
+type HttpResponse = Response<Full<Bytes>>;
 
-/// What is served, and for which node.
+/// The request handler for one node's page.
 pub(super) struct Site {
     links: Links,
-    names: Names,
+    hosts: AllowedHosts,
     is_proxied: bool,
     limits: Arc<Limits>,
-    /// The WebSockets, counted by the browser's own address.
+    /// Limits WebSockets by client address.
     seats: Seats,
     network: Bytes,
 }
 
-/// What a page without a ticket needs to know of the network.
+/// The network details that a page without a ticket needs.
 #[derive(Serialize)]
 struct Network {
     network: String,
@@ -53,7 +53,7 @@ impl Site {
     pub(super) fn new(
         links: Links,
         genesis: &Genesis,
-        names: Names,
+        hosts: AllowedHosts,
         is_proxied: bool,
         limits: Limits,
     ) -> Self {
@@ -64,21 +64,22 @@ impl Site {
         });
         let network = network.expect("names are plain data").into();
         let seats = Seats::new(limits.inbound, limits.inbound_per_source);
-        Self { links, names, is_proxied, limits: Arc::new(limits), seats, network }
+        Self { links, hosts, is_proxied, limits: Arc::new(limits), seats, network }
     }
 
-    pub(super) fn answer(&self, request: Request<Incoming>, visitor: Visitor) -> Answer {
-        let host = match self.names.host(request.headers()) {
+    pub(super) fn answer(&self, request: Request<Incoming>, client: Client) -> HttpResponse {
+        let host = match self.hosts.host(request.headers()) {
             Ok(host) => host.to_owned(),
-            Err(why) => return refusal(StatusCode::MISDIRECTED_REQUEST, why),
+            Err(why) => return error_response(StatusCode::MISDIRECTED_REQUEST, why),
         };
         if !matches!(*request.method(), Method::GET | Method::HEAD) {
-            let mut answer = refusal(StatusCode::METHOD_NOT_ALLOWED, "there is nothing to send to");
+            let mut answer =
+                error_response(StatusCode::METHOD_NOT_ALLOWED, "only GET and HEAD are allowed");
             answer.headers_mut().insert(ALLOW, HeaderValue::from_static("GET, HEAD"));
             return answer;
         }
         let mut answer = match request.uri().path() {
-            LINK => return self.link(request, &host, visitor),
+            LINK => return self.link(request, &host, client),
             NETWORK => {
                 let mut answer = Response::new(Full::new(self.network.clone()));
                 let json = HeaderValue::from_static("application/json");
@@ -87,44 +88,54 @@ impl Site {
                 answer
             }
             path => match files::find(path) {
-                Some(file) => sent(file, request.headers()),
-                None => return refusal(StatusCode::NOT_FOUND, "there is no such page"),
+                Some(file) => file_response(file, request.headers()),
+                None => return error_response(StatusCode::NOT_FOUND, "not found"),
             },
         };
         let policy = HeaderValue::from_str(&policy(&host)).expect("the host was checked");
         answer.headers_mut().insert(CONTENT_SECURITY_POLICY, policy);
-        guarded(answer)
+        with_security_headers(answer)
     }
 
-    /// Makes the connection a WebSocket, and that a link of the node.
-    fn link(&self, mut request: Request<Incoming>, host: &str, visitor: Visitor) -> Answer {
+    /// Upgrades the connection to a WebSocket and opens a link to the node over it.
+    fn link(&self, mut request: Request<Incoming>, host: &str, client: Client) -> HttpResponse {
         let headers = request.headers();
         let has = |name: &HeaderName, wanted: &str| {
-            let value = only(headers, name).unwrap_or_default();
+            let value = single_header(headers, name).unwrap_or_default();
             value.split(',').any(|one| one.trim().eq_ignore_ascii_case(wanted))
         };
-        let is_asked = has(&UPGRADE, "websocket") && has(&CONNECTION, "upgrade");
-        let key = only(headers, &SEC_WEBSOCKET_KEY).filter(|_| has(&SEC_WEBSOCKET_VERSION, "13"));
-        let (true, Some(key)) = (is_asked, key) else {
-            let mut answer = refusal(StatusCode::UPGRADE_REQUIRED, "this is the page's WebSocket");
+        let is_upgrade = has(&UPGRADE, "websocket") && has(&CONNECTION, "upgrade");
+        let key = single_header(headers, &SEC_WEBSOCKET_KEY)
+            .filter(|_| has(&SEC_WEBSOCKET_VERSION, "13"));
+        let (true, Some(key)) = (is_upgrade, key) else {
+            let mut answer = error_response(
+                StatusCode::UPGRADE_REQUIRED,
+                "this path requires a WebSocket upgrade",
+            );
             answer.headers_mut().insert(UPGRADE, HeaderValue::from_static("websocket"));
             return answer;
         };
-        if !is_own_page(headers, host) {
-            return refusal(StatusCode::FORBIDDEN, "only this node's own page may connect here");
+        if !is_same_origin(headers, host) {
+            return error_response(
+                StatusCode::FORBIDDEN,
+                "cross-origin WebSockets are not allowed",
+            );
         }
         let accept = derive_accept_key(key.as_bytes());
         let accept = HeaderValue::from_str(&accept).expect("a hash in base64 is ASCII");
-        let source = self.source(headers, &visitor);
+        let source = self.source(headers, &client);
         let Some(seat) = self.seats.take(source.ip()) else {
             tracing::debug!(%source, "too many pages");
-            return refusal(StatusCode::SERVICE_UNAVAILABLE, "too many pages are open; close some");
+            return error_response(
+                StatusCode::SERVICE_UNAVAILABLE,
+                "too many pages are open; close some",
+            );
         };
         let source = source.to_string();
         let upgrade = hyper::upgrade::on(&mut request);
         let (links, limits) = (self.links.clone(), self.limits.clone());
         tokio::spawn(async move {
-            let Visitor { mut stop, .. } = visitor;
+            let Client { mut stop, .. } = client;
             tokio::select! {
                 () = link::serve(upgrade, endpoint_of(&source), &links, &limits) => {}
                 _ = stop.changed() => {}
@@ -140,14 +151,14 @@ impl Site {
         answer
     }
 
-    /// The address of the browser, by which it can be banned. A proxy on this machine says for whom it
-    /// asks, if the page is meant to be behind one.
-    fn source(&self, headers: &HeaderMap, visitor: &Visitor) -> SocketAddr {
-        let source = visitor.source;
+    /// Returns the client's address, for limits and bans. Behind a local reverse proxy, it is
+    /// taken from `X-Forwarded-For`.
+    fn source(&self, headers: &HeaderMap, client: &Client) -> SocketAddr {
+        let source = client.source;
         if self.is_proxied && source.ip().to_canonical().is_loopback() {
-            let said = headers.get_all("x-forwarded-for").iter().next_back();
-            let said = said.and_then(|value| value.to_str().ok());
-            let last = said.and_then(|said| said.rsplit(',').next()).map(str::trim);
+            let forwarded = headers.get_all("x-forwarded-for").iter().next_back();
+            let forwarded = forwarded.and_then(|value| value.to_str().ok());
+            let last = forwarded.and_then(|forwarded| forwarded.rsplit(',').next()).map(str::trim);
             if let Some(Ok(browser)) = last.map(str::parse) {
                 return SocketAddr::new(browser, source.port());
             }
@@ -156,8 +167,8 @@ impl Site {
     }
 }
 
-/// A file, or that the browser has it already.
-fn sent(file: &File, headers: &HeaderMap) -> Answer {
+/// Responds with a file, or with 304 if the browser's cached copy is current.
+fn file_response(file: &File, headers: &HeaderMap) -> HttpResponse {
     let has = |name, wanted: &str| {
         let values =
             headers.get_all(name).iter().filter_map(|value: &HeaderValue| value.to_str().ok());
@@ -166,11 +177,11 @@ fn sent(file: &File, headers: &HeaderMap) -> Answer {
         })
     };
     let mut answer = Response::new(Full::default());
-    let is_known = has(IF_NONE_MATCH, &file.tag);
+    let is_cached = has(IF_NONE_MATCH, &file.tag);
     match &file.gzip {
-        _ if is_known => *answer.status_mut() = StatusCode::NOT_MODIFIED,
-        Some(packed) if has(ACCEPT_ENCODING, "gzip") => {
-            *answer.body_mut() = Full::new(packed.clone());
+        _ if is_cached => *answer.status_mut() = StatusCode::NOT_MODIFIED,
+        Some(compressed) if has(ACCEPT_ENCODING, "gzip") => {
+            *answer.body_mut() = Full::new(compressed.clone());
             answer.headers_mut().insert(CONTENT_ENCODING, HeaderValue::from_static("gzip"));
         }
         Some(_) | None => *answer.body_mut() = Full::new(file.plain.clone()),
@@ -178,14 +189,14 @@ fn sent(file: &File, headers: &HeaderMap) -> Answer {
     let headers = answer.headers_mut();
     headers.insert(CONTENT_TYPE, HeaderValue::from_static(file.content_type));
     headers.insert(ETAG, HeaderValue::from_str(&file.tag).expect("a tag is hexadecimal"));
-    // Asked again each time, so that a page never has files of two versions.
+    // Always revalidated, so that a page never mixes files of two versions.
     headers.insert(CACHE_CONTROL, HeaderValue::from_static("no-cache"));
     headers.insert(VARY, HeaderValue::from_static("accept-encoding"));
     answer
 }
 
-/// Nothing comes from elsewhere, and nothing goes there. The WebSocket is named because not every
-/// browser counts it as `'self'`.
+/// Returns a content security policy that allows only this origin. The WebSocket is listed because
+/// not every browser counts it as `'self'`.
 fn policy(host: &str) -> String {
     format!(
         "default-src 'none'; script-src 'self' 'wasm-unsafe-eval'; style-src 'self'; \
@@ -195,15 +206,15 @@ fn policy(host: &str) -> String {
     )
 }
 
-fn refusal(status: StatusCode, why: &'static str) -> Answer {
+fn error_response(status: StatusCode, why: &'static str) -> HttpResponse {
     let mut answer = Response::new(Full::new(Bytes::from(format!("{why}\n"))));
     *answer.status_mut() = status;
     let text = HeaderValue::from_static("text/plain; charset=utf-8");
     answer.headers_mut().insert(CONTENT_TYPE, text);
-    guarded(answer)
+    with_security_headers(answer)
 }
 
-fn guarded(mut answer: Answer) -> Answer {
+fn with_security_headers(mut answer: HttpResponse) -> HttpResponse {
     let headers = answer.headers_mut();
     headers.insert(X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"));
     headers.insert(REFERRER_POLICY, HeaderValue::from_static("no-referrer"));
