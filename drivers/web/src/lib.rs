@@ -16,8 +16,8 @@ extern crate alloc;
 
 #[cfg(target_arch = "wasm32")]
 mod abi;
+mod bridge;
 mod condition;
-mod desk;
 mod joining;
 mod page;
 mod question;

@@ -32,7 +32,7 @@ use bytes::Bytes;
 use serde_json::{Value, json};
 
 use crate::condition::Condition;
-use crate::desk::{Desk, Slot, Wanted};
+use crate::bridge::{Desk, Slot, Wanted};
 use crate::joining::{Joining, Next};
 use crate::question::{Asker, Question};
 use crate::setup::{Setup, Start, bad};

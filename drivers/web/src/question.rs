@@ -20,7 +20,7 @@ use bitcraps_protocol::receipt::{Asked, Receipt, Trust};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use crate::desk::Desk;
+use crate::bridge::Desk;
 use crate::voucher;
 
 /// How often a receipt is asked for again that cannot be made yet, and the pause between.

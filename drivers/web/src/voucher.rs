@@ -9,7 +9,7 @@ use bitcraps_protocol::event::Command;
 use bitcraps_protocol::identity::{Address, NetworkId};
 use serde::Serialize;
 
-use crate::desk::Desk;
+use crate::bridge::Desk;
 
 /// The pause between two looks at the chain.
 const PAUSE: Duration = Duration::from_millis(250);

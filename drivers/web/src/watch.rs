@@ -9,7 +9,7 @@ use bitcraps_protocol::chain::{TableEntry, TableId};
 use bitcraps_protocol::craps::{Player, Round};
 use bitcraps_protocol::identity::PeerId;
 
-use crate::desk::Desk;
+use crate::bridge::Desk;
 
 /// The pause between two looks after something has changed: short beside the time that a roll takes.
 const SHORTEST_PAUSE: Duration = Duration::from_millis(250);
