@@ -24,6 +24,7 @@ pub fn supply(node: &Node) -> SupplyView {
 
 /// An account's balance and nonce.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct AccountView {
     /// The account's public key.
     pub peer: String,
@@ -40,6 +41,7 @@ pub struct AccountView {
 
 /// The distribution of the chip supply after a block.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct SupplyView {
     /// The block height.
     pub height: u64,

@@ -19,6 +19,7 @@ use crate::{Code, Failure, peer};
 
 /// A request to propose or approve a change of the validator set or the rules version.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
 pub enum ChangeRequest {
     /// Proposes a change and approves it.
@@ -45,6 +46,7 @@ pub enum ChangeRequest {
 
 /// The validator set, the rules version and pending changes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[non_exhaustive]
 pub struct ChangesView {
     /// The network's rules version.
@@ -68,6 +70,7 @@ pub struct ChangesView {
 
 /// A validator with proven misbehaviour.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[non_exhaustive]
 pub struct MarkView {
     /// The validator.
@@ -78,6 +81,7 @@ pub struct MarkView {
 
 /// A public key and its display name.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[non_exhaustive]
 pub struct PersonView {
     /// The public key.
@@ -89,6 +93,7 @@ pub struct PersonView {
 
 /// A proposed change awaiting approval.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[non_exhaustive]
 pub struct ProposalView {
     /// The proposer.
@@ -113,6 +118,7 @@ pub struct ProposalView {
 
 /// An approved change whose validators are generating their dice key.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[non_exhaustive]
 pub struct PreparationView {
     /// The next epoch's validators.

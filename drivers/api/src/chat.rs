@@ -13,6 +13,8 @@ use crate::{Code, Failure, peer};
 
 /// A chat message for a table or a single peer.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[cfg_attr(feature = "schema", schemars(transform = crate::schema::require_one_room))]
 #[serde(deny_unknown_fields)]
 pub struct ChatRequest {
     /// The table id. Exactly one of `table` and `peer` is required.
@@ -27,6 +29,7 @@ pub struct ChatRequest {
 
 /// An accepted chat message.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct ChatView {
     /// The message id. For a direct message, the `delivered` or `undelivered` event refers to it.
     pub id: String,
@@ -34,6 +37,7 @@ pub struct ChatView {
 
 /// The most recent messages of a table or a direct conversation.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct LinesView {
     /// The messages, oldest first.
     pub lines: Vec<LineView>,
@@ -41,6 +45,7 @@ pub struct LinesView {
 
 /// A chat message.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct LineView {
     /// The sender's public key.
     pub from: String,

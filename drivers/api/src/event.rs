@@ -16,6 +16,7 @@ pub fn event(notice: &Notice) -> EventView {
 
 /// An event with its position in the stream.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[non_exhaustive]
 pub struct EventLine {
     /// The event.
@@ -28,6 +29,7 @@ pub struct EventLine {
 
 /// A node event.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(tag = "type", rename_all = "snake_case")]
 #[expect(missing_docs, reason = "the fields are those of the notices")]
 pub enum EventView {

@@ -20,6 +20,8 @@ const RETRY_AFTER_MS: u64 = 1000;
 
 /// An API error. The request had no effect, unless the code is `failed`.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[cfg_attr(feature = "schema", schemars(transform = crate::schema::add_retry_after))]
 pub struct Failure {
     /// The machine-readable error code.
     pub code: Code,
@@ -29,6 +31,7 @@ pub struct Failure {
 
 /// A machine-readable error code.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 pub enum Code {
     /// The request is invalid.

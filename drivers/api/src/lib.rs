@@ -27,6 +27,8 @@ mod receipt;
 mod request;
 #[cfg(feature = "std")]
 pub mod saved_text;
+#[cfg(feature = "schema")]
+mod schema;
 pub mod seat;
 mod status;
 mod table;

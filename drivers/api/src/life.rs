@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 
 /// A node's lifecycle state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(rename_all = "lowercase")]
 #[non_exhaustive]
 pub enum LifeState {
@@ -28,6 +29,7 @@ pub enum LifeState {
 
 /// A node's lifecycle state and its failing components.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[non_exhaustive]
 pub struct LifeView {
     /// The state.
@@ -39,6 +41,7 @@ pub struct LifeView {
 
 /// A failing component.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[non_exhaustive]
 pub struct ReasonView {
     /// The component's name, as in the `bitcraps_service_health` metric.

@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 
 /// The limits and odds of a bet at a table.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct OddsView {
     /// The kind of bet, such as `place:6`.
     pub bet: String,
@@ -53,6 +54,7 @@ pub struct OddsView {
 
 /// A proportion.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct Share {
     /// The exact value, such as `7/495`.
     pub fraction: String,

@@ -21,6 +21,7 @@ const VERSION: u16 = 1;
 /// The receipt of a roll. `receipt` is the proof; the other fields repeat what it proves, and
 /// verification fails if they differ from it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct ReceiptView {
     /// The version of this JSON format.
@@ -65,6 +66,7 @@ pub struct ReceiptView {
 
 /// A bet that a roll decided.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct DecidedView {
     /// The player's public key.
@@ -83,6 +85,7 @@ pub struct DecidedView {
 
 /// A block header, against which receipts can be verified.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct HeaderView {
     /// The block's height.
     pub height: u64,

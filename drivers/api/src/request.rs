@@ -19,6 +19,7 @@ use crate::{Code, Failure};
 
 /// An operation for the node to sign with its key and submit to the chain.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct TransactionRequest {
     /// The operation.
@@ -31,10 +32,12 @@ pub struct TransactionRequest {
 
 /// A request to create an invitation ticket.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct InvitationRequest {
     /// Chips that the ticket carries, paid by this node's account.
     #[serde(default, deserialize_with = "amount")]
+    #[cfg_attr(feature = "schema", schemars(with = "crate::schema::Amount"))]
     pub chips: u64,
     /// The id of the table to invite to.
     #[serde(default)]
@@ -47,6 +50,7 @@ pub struct InvitationRequest {
 
 /// An operation on behalf of this node's account.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(tag = "type", rename_all = "snake_case", deny_unknown_fields)]
 pub enum OperationRequest {
     /// Pays another account.
@@ -55,6 +59,7 @@ pub enum OperationRequest {
         to: String,
         /// The number of chips.
         #[serde(deserialize_with = "amount")]
+        #[cfg_attr(feature = "schema", schemars(with = "crate::schema::Amount"))]
         amount: u64,
     },
     /// Opens a table.
@@ -63,9 +68,11 @@ pub enum OperationRequest {
         name: String,
         /// The house rules, in the format of a rules file. Defaults to the standard rules.
         #[serde(default, deserialize_with = "rules")]
+        #[cfg_attr(feature = "schema", schemars(with = "Option<House>"))]
         rules: Option<Box<Rules>>,
         /// The initial bank, in chips.
         #[serde(deserialize_with = "amount")]
+        #[cfg_attr(feature = "schema", schemars(with = "crate::schema::Amount"))]
         bank: u64,
     },
     /// Closes a table that this account owns.
@@ -93,6 +100,7 @@ pub enum OperationRequest {
         bet: String,
         /// The number of chips.
         #[serde(deserialize_with = "amount")]
+        #[cfg_attr(feature = "schema", schemars(with = "crate::schema::Amount"))]
         amount: u64,
     },
     /// Takes a bet down.
@@ -109,6 +117,7 @@ pub enum OperationRequest {
             deserialize_with = "optional_amount",
             skip_serializing_if = "Option::is_none"
         )]
+        #[cfg_attr(feature = "schema", schemars(with = "Option<crate::schema::Amount>"))]
         amount: Option<u64>,
     },
     /// Turns a bet on or off.
@@ -128,6 +137,7 @@ pub enum OperationRequest {
         table: u32,
         /// The number of chips.
         #[serde(deserialize_with = "amount")]
+        #[cfg_attr(feature = "schema", schemars(with = "crate::schema::Amount"))]
         amount: u64,
     },
     /// Withdraws unreserved chips from the bank of a table that this account owns.
@@ -136,6 +146,7 @@ pub enum OperationRequest {
         table: u32,
         /// The number of chips.
         #[serde(deserialize_with = "amount")]
+        #[cfg_attr(feature = "schema", schemars(with = "crate::schema::Amount"))]
         amount: u64,
     },
     /// Agrees to roll before the betting window ends.
@@ -345,6 +356,7 @@ impl RotationRequest {
 
 /// An approved key proposal.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct RotationView {
     /// The proposal id, which other validators use to approve it.
     pub id: String,

@@ -25,6 +25,7 @@ const BLOCK_TIME_LAG_MS: u64 = 25_000;
 
 /// A table from one player's point of view.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[non_exhaustive]
 pub struct PlayerView {
     /// The table id.
@@ -70,6 +71,7 @@ pub struct PlayerView {
 
 /// One of the player's bets on the table.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[non_exhaustive]
 pub struct StandingView {
     /// The kind of bet, such as `place:6`.
@@ -82,6 +84,7 @@ pub struct StandingView {
 
 /// Bets that are currently unavailable for the same reason.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[non_exhaustive]
 pub struct ClosedView {
     /// The reason.
@@ -92,6 +95,7 @@ pub struct ClosedView {
 
 /// A transaction's state and, for a roll, the result for this node's player.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[non_exhaustive]
 pub struct PlayedView {
     /// The transaction.
@@ -104,6 +108,7 @@ pub struct PlayedView {
 
 /// The result of a roll for this node's player.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[non_exhaustive]
 pub struct RolledView {
     /// The dice, and the player's bets that they decided.

@@ -18,6 +18,7 @@ pub fn status(status: &Status) -> StatusView {
 
 /// The node's status, with unreachable peers, plugins and other driver state.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[non_exhaustive]
 pub struct ConditionView {
     /// The core's status.
@@ -63,6 +64,7 @@ pub struct ConditionView {
 
 /// The status of a plugin process.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[non_exhaustive]
 pub struct PluginView {
     /// The plugin's name.
@@ -85,6 +87,7 @@ pub struct PluginView {
 
 /// The status of a validator that a change removes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[non_exhaustive]
 pub struct LeavingView {
     /// Whether the node may go offline.
@@ -95,6 +98,7 @@ pub struct LeavingView {
 
 /// An unreachable peer.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[non_exhaustive]
 pub struct UnreachableView {
     /// The peer's network address.
@@ -107,6 +111,7 @@ pub struct UnreachableView {
 
 /// A disconnected validator.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[non_exhaustive]
 pub struct AwayView {
     /// The validator's index.
@@ -119,6 +124,7 @@ pub struct AwayView {
 
 /// The status of a node and its network.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct StatusView {
     /// The node's account address, for receiving chips.
     pub address: String,
@@ -190,6 +196,7 @@ pub struct StatusView {
 
 /// A connected peer.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct PeerView {
     /// The peer's public key.
     pub peer: String,
@@ -209,6 +216,7 @@ pub struct PeerView {
 
 /// The transport over which a peer is reached.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(rename_all = "lowercase")]
 pub enum Path {
     /// Over TCP.
@@ -223,6 +231,7 @@ pub enum Path {
 
 /// An active ban.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct BanView {
     /// The banned party: `peer:KEY` or `address:HOST`.
     pub culprit: String,
@@ -232,6 +241,7 @@ pub struct BanView {
 
 /// The state of the network's dice key.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct DiceView {
     /// The version of this epoch's active key, or `None` while the first is being generated.
     pub version: Option<u32>,
@@ -245,6 +255,7 @@ pub struct DiceView {
 
 /// The key state of a private network.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct PrivateView {
     /// The version of the key that this node uses, counted from 0.
     pub version: u32,
@@ -260,6 +271,7 @@ pub struct PrivateView {
 
 /// A proposed network key awaiting approval.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct PendingKeyView {
     /// The proposal id, used to approve it.
     pub id: String,
@@ -273,6 +285,7 @@ pub struct PendingKeyView {
 
 /// A relay's message counters.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct RelayView {
     /// Messages forwarded.
     pub carried: u64,
@@ -285,6 +298,7 @@ pub struct RelayView {
 /// An accepted snapshot request. The snapshot is complete once `snapshot` in the node's status
 /// exceeds `newest`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct SnapshotView {
     /// The height of the latest snapshot before the request.
     pub newest: Option<u64>,

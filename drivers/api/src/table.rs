@@ -31,6 +31,7 @@ pub fn no_table(id: TableId) -> Failure {
 
 /// A summary of an open table.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct TableSummary {
     /// The table id.
     pub id: u32,
@@ -52,6 +53,7 @@ pub struct TableSummary {
 
 /// A table with its rules, seats and bets.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct TableView {
     /// The table id.
     pub id: u32,
@@ -90,6 +92,7 @@ pub struct TableView {
 
 /// An occupied seat.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct SeatView {
     /// The player's public key.
     pub player: String,
@@ -101,6 +104,7 @@ pub struct SeatView {
 
 /// A bet on the table.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct BetView {
     /// The player's public key.
     pub player: String,

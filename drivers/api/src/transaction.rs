@@ -10,6 +10,7 @@ use crate::table::pips;
 
 /// A transaction and its state.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct TransactionView {
     /// The transaction id.
     pub id: String,
@@ -20,6 +21,7 @@ pub struct TransactionView {
 
 /// The state of a transaction.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(tag = "state", rename_all = "snake_case")]
 pub enum TransactionState {
     /// Not submitted to this node since it started, or no longer tracked.
