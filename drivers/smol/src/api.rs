@@ -1,6 +1,6 @@
-//! Serves the local API over HTTP on a Unix socket in the data directory. The file permissions of
-//! the socket decide who can use it. The answers come from [`bitcraps_host::api`]. The number of
-//! connections and the duration of their requests are limited.
+//! Serves the local API over HTTP on a Unix socket in the data directory, with connection limits
+//! and timeouts. The socket's file permissions control access. [`bitcraps_host::api`] handles the
+//! requests.
 
 use std::io;
 use std::path::Path;
@@ -21,8 +21,8 @@ use smol::net::unix::{UnixListener, UnixStream};
 use crate::http::{NoRequest, Request, refuse};
 use crate::tasks::{Executor, Group, Stop, sleep};
 
-/// How often the node's state is looked at, for those who watch it.
-const LOOK_EVERY: Duration = Duration::from_secs(1);
+/// The interval at which the lifecycle state is polled for `GET /v1/life`.
+const LIFE_POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The API of one running node.
 pub struct Api {
@@ -53,28 +53,28 @@ impl Api {
         let server = Server { executor: executor.clone(), service: service.clone() };
         let work = server.accept(listener, answering.group());
         executor.spawn(accepting.group().during(work)).detach();
-        let looking = service.clone();
-        let look = async move {
+        let polled = service.clone();
+        let poll = async move {
             loop {
-                looking.look();
-                sleep(LOOK_EVERY).await;
+                polled.look();
+                sleep(LIFE_POLL_INTERVAL).await;
             }
         };
-        executor.spawn(accepting.group().during(look)).detach();
+        executor.spawn(accepting.group().during(poll)).detach();
         Ok(Self { service, accepting, answering })
     }
 
-    /// The outcomes and events of the node.
+    /// Returns the tracker of transaction outcomes and events.
     pub(crate) fn hub(&self) -> &Hub {
         self.service.hub()
     }
 
-    /// The node's player takes no part in the chat.
+    /// Disables the chat for this node.
     pub(crate) fn mutes_chat(&self) {
         self.service.mutes_chat();
     }
 
-    /// Closes the socket and ends all streams of events. Open requests get a moment to finish.
+    /// Closes the socket, ends all event streams, and gives open requests a grace period.
     pub async fn stop(self) {
         self.service.end();
         self.accepting.stop().await;
@@ -99,8 +99,10 @@ impl Server {
                     let service = self.service.clone();
                     let work = async move {
                         let evicted = async { evicted.await.or(Ok(())) };
-                        if let Err(error) = or(evicted, converse(stream, &slot, &service)).await {
-                            tracing::debug!(%error, "an API connection has failed");
+                        if let Err(error) =
+                            or(evicted, serve_connection(stream, &slot, &service)).await
+                        {
+                            tracing::debug!(%error, "an API connection failed");
                         }
                     };
                     self.executor.spawn(group.during(work)).detach();
@@ -114,15 +116,19 @@ impl Server {
     }
 }
 
-/// Answers the one request of a connection, unless the client disconnects before.
-async fn converse(mut stream: UnixStream, slot: &Connection, service: &Service) -> io::Result<()> {
+/// Serves a connection's single request, unless the client disconnects first.
+async fn serve_connection(
+    mut stream: UnixStream,
+    slot: &Connection,
+    service: &Service,
+) -> io::Result<()> {
     let mut request = match Request::read(&mut stream).await {
         Ok(request) => request,
         Err(NoRequest::Gone) => return Ok(()),
         Err(NoRequest::Bad(answer)) => return refuse(&mut stream, answer).await,
     };
     let listener = stream.clone();
-    let answer = match question(&mut request, &mut stream, slot).await {
+    let answer = match route_request(&mut request, &mut stream, slot).await {
         Ok((route, body, active)) => {
             let answering = async {
                 let (key, wait) = (request.idempotency_key.as_ref(), sleep(active.wait_limit()));
@@ -131,7 +137,7 @@ async fn converse(mut stream: UnixStream, slot: &Connection, service: &Service) 
                 service.note(&request.method, &request.target, &answer);
                 request.answer(&mut stream, answer).await
             };
-            return or(answering, hung_up(listener)).await;
+            return or(answering, disconnected(listener)).await;
         }
         Err(answer) => answer,
     };
@@ -140,7 +146,7 @@ async fn converse(mut stream: UnixStream, slot: &Connection, service: &Service) 
 }
 
 /// Routes a request and reads its body.
-pub(crate) async fn question(
+pub(crate) async fn route_request(
     request: &mut Request,
     stream: &mut (impl AsyncRead + AsyncWrite + Unpin),
     slot: &Connection,
@@ -155,8 +161,8 @@ pub(crate) async fn question(
     Ok((route, body, active))
 }
 
-/// Waits until the client disconnects. Ignores what it sends.
-async fn hung_up(mut stream: UnixStream) -> io::Result<()> {
+/// Waits until the client disconnects, discarding its input.
+async fn disconnected(mut stream: UnixStream) -> io::Result<()> {
     while stream.read(&mut [0; 1024]).await? > 0 {
         smol::future::yield_now().await;
     }

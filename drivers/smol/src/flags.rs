@@ -14,63 +14,64 @@ Runs a BitCraps node on small machines.
 Usage: bitcraps-smol node [OPTIONS]
 
 The data directory must have a network, from `bitcraps join`, `bitcraps network new` or --genesis.
-The `bitcraps` command talks to this node as to any other: bitcraps --data-dir DIR status
+Use the `bitcraps` command to control the node: bitcraps --data-dir DIR status
 
 Options:
-  --data-dir DIR         Where the identity, the network and the journal are stored
+  --data-dir DIR         Directory for the identity, the network and the journal
                          [default: ~/.local/share/bitcraps]
   --config FILE          Configuration file [default: bitcraps.toml in the data directory]
-  --genesis FILE         The genesis file that `network new` writes; needed once
-  --network-key FILE     The key of a private network, in the file beside it; needed once
-  --listen IP:PORT       Where to accept peers
+  --genesis FILE         Genesis file from `network new`; first start only
+  --network-key FILE     Key file of a private network, from `network new`; first start only
+  --listen IP:PORT       Address to listen on for peers
                          [default: 0.0.0.0:7711, or after `join` a free port
                          that later starts reuse]
-  --peers HOST:PORT,…    The first peers to connect to
-  --advertise HOST:PORT,…  Where others can reach this node, for tickets
-                         [default: where it listens]
-  --lan on|off           Announce the node on the local network and look for others there
+  --peers HOST:PORT,…    Bootstrap peers to connect to
+  --advertise HOST:PORT,…  Addresses of this node to put in tickets
+                         [default: the listen address]
+  --lan on|off           Announce this node and discover peers on the local network
                          [default: on]
-  --links N              The most peers to connect to [default: 64]
-  --exchange on|off      Exchange the addresses of other nodes with peers [default: on]
+  --links N              Maximum number of peers [default: 64]
+  --exchange on|off      Exchange node addresses with peers [default: on]
   --allow, --deny peer:HEX|address:HOST,…
-                         Peers that are always admitted, and peers that never are;
+                         Peers to always accept, and peers to reject;
                          * matches any text
   --history archive|full|light
                          How many blocks to keep [default: archive]
-  --light                Run a light node, which plays without keeping blocks
-  --log FILTER           What to log on standard error, for example debug
+  --light                Run as a light node, which verifies proofs and stores no blocks
+  --log FILTER           Log filter for standard error, such as `debug`
   --log-format text|json|logfmt
-                         How to write the log [default: text]
+                         Log format [default: text]
   --security development|staging|production|high
-                         What to demand before the node starts [default: development]
-  --session-timeout TIME How long connections that others opened may last, for example 12h
-  --max-bandwidth-mbps N The most that all connections send, and receive, in megabits a second
-  --accept-lost-journal  Vote although the journal of this identity was lost. The validator may
+                         Security level to enforce at startup [default: development]
+  --session-timeout TIME Maximum lifetime of inbound connections, such as 12h
+  --max-bandwidth-mbps N Total bandwidth limit per direction, in Mbit/s
+  --accept-lost-journal  Vote even though this validator's journal was lost. It may then
                          contradict its earlier votes, which is evidence against it: use this
                          only if no other validator can help it to recover
   --help, --version
 
-Settings can also be given as variables: BITCRAPS_DATA_DIR, BITCRAPS_LISTEN and so on.
+Settings can also be environment variables: BITCRAPS_DATA_DIR, BITCRAPS_LISTEN and so on.
 The passphrase of a sealed identity is read from the file named by BITCRAPS_PASSPHRASE_FILE, or from
 BITCRAPS_PASSPHRASE.
 
 Examples:
-  bitcraps --data-dir b key card                 an identity for the light node
+  bitcraps --data-dir b key card                 create an identity in b
   bitcraps-smol node --data-dir b --genesis a/genesis --listen 127.0.0.1:7712 --peers 127.0.0.1:7711
   bitcraps --data-dir b status
 
-SIGTERM and SIGINT stop it. Exit codes: 0 success, 1 other errors, 2 invalid arguments or settings,
+SIGTERM and SIGINT stop the node.
+Exit codes: 0 success, 1 other errors, 2 invalid arguments or settings,
 4 refused for safety, 5 disk full, 6 disk failure.";
 
-/// What the command line asks for.
-pub(crate) enum Asked {
-    /// To run a node.
+/// The action that the command line selects.
+pub(crate) enum Invocation {
+    /// Run a node.
     Node(Box<Arguments>),
-    /// To print this text.
+    /// Print this text and exit.
     Text(String),
 }
 
-/// How to run a node.
+/// The arguments of the `node` command.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(crate) struct Arguments {
     pub(crate) flags: Flags,
@@ -80,17 +81,17 @@ pub(crate) struct Arguments {
 }
 
 /// Parses the arguments after the program's name.
-pub(crate) fn read(arguments: impl IntoIterator<Item = OsString>) -> Result<Asked, Usage> {
+pub(crate) fn read(arguments: impl IntoIterator<Item = OsString>) -> Result<Invocation, Usage> {
     let mut read = Arguments::default();
     let mut is_node = false;
     let mut parser = Parser::from_args(arguments);
-    let wrong = |error: lexopt::Error| Usage(format!("{error}; see bitcraps-smol --help"));
-    while let Some(argument) = parser.next().map_err(wrong)? {
+    let usage = |error: lexopt::Error| Usage(format!("{error}; see bitcraps-smol --help"));
+    while let Some(argument) = parser.next().map_err(usage)? {
         let name = match argument {
-            Arg::Short('h') | Arg::Long("help") => return Ok(Asked::Text(HELP.into())),
+            Arg::Short('h') | Arg::Long("help") => return Ok(Invocation::Text(HELP.into())),
             Arg::Short('V') | Arg::Long("version") => {
                 let version = env!("CARGO_PKG_VERSION");
-                return Ok(Asked::Text(format!("bitcraps-smol {version}")));
+                return Ok(Invocation::Text(format!("bitcraps-smol {version}")));
             }
             Arg::Value(value) if !is_node && value == "node" => {
                 is_node = true;
@@ -105,9 +106,9 @@ pub(crate) fn read(arguments: impl IntoIterator<Item = OsString>) -> Result<Aske
                 continue;
             }
             Arg::Long(name) => name.to_owned(),
-            Arg::Short(_) | Arg::Value(_) => return Err(wrong(argument.unexpected())),
+            Arg::Short(_) | Arg::Value(_) => return Err(usage(argument.unexpected())),
         };
-        let value = |parser: &mut Parser| parser.value().map_err(wrong);
+        let value = |parser: &mut Parser| parser.value().map_err(usage);
         match &*name {
             "data-dir" => read.flags.data_dir = Some(value(&mut parser)?.into()),
             "config" => read.flags.config = Some(value(&mut parser)?.into()),
@@ -120,11 +121,11 @@ pub(crate) fn read(arguments: impl IntoIterator<Item = OsString>) -> Result<Aske
                 let text = text.map_err(|_| Usage(format!("--{name} is not valid UTF-8")))?;
                 read.flags.layer.set(&name.replace('-', "_"), text);
             }
-            _ => return Err(wrong(Arg::Long(&name).unexpected())),
+            _ => return Err(usage(Arg::Long(&name).unexpected())),
         }
     }
     match is_node {
-        true => Ok(Asked::Node(Box::new(read))),
+        true => Ok(Invocation::Node(Box::new(read))),
         false => Err(Usage("the command is missing; see bitcraps-smol --help".into())),
     }
 }
@@ -135,7 +136,7 @@ mod tests {
 
     use super::*;
 
-    fn arguments(line: &str) -> Result<Asked, Usage> {
+    fn arguments(line: &str) -> Result<Invocation, Usage> {
         read(line.split_whitespace().map(OsString::from))
     }
 
@@ -143,7 +144,7 @@ mod tests {
     fn flags_are_settings() {
         let line = "--data-dir d node --listen 1.2.3.4:5 --peers a:1,b:2 --links=7 --log info \
                     --genesis g --network-key k --accept-lost-journal";
-        let Ok(Asked::Node(read)) = arguments(line) else { panic!("it is right") };
+        let Ok(Invocation::Node(read)) = arguments(line) else { panic!("the arguments are valid") };
         let layer = Layer {
             listen: Some("1.2.3.4:5".into()),
             peers: Some(vec!["a:1".into(), "b:2".into()]),
@@ -159,12 +160,12 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_a_flag_is_refused_and_help_is_given() {
+    fn rejects_unknown_arguments_and_prints_help() {
         for line in ["", "join", "node node", "node --lisen x", "node --listen", "node -x"] {
             assert!(arguments(line).is_err(), "{line}");
         }
         for line in ["--help", "node --help", "-h", "--version"] {
-            assert!(matches!(arguments(line), Ok(Asked::Text(_))), "{line}");
+            assert!(matches!(arguments(line), Ok(Invocation::Text(_))), "{line}");
         }
     }
 }

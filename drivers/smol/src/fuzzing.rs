@@ -12,7 +12,7 @@ use bitcraps_host::fuzzing::assert_printable;
 use smol::future::block_on;
 use smol::io::{AsyncRead, AsyncWrite};
 
-use crate::api::question;
+use crate::api::route_request;
 use crate::http::{HEAD_BYTES, NoRequest, Request, refuse};
 use crate::tasks::sleep;
 
@@ -72,7 +72,7 @@ async fn serve(sent: &[u8], read_size: usize) -> Outcome {
     };
     let connections = Connections::new(1);
     let (slot, _evicted) = connections.admit(sleep).await;
-    match question(&mut request, &mut stream, &slot).await {
+    match route_request(&mut request, &mut stream, &slot).await {
         Ok((route, body, _)) => {
             let takes_body = route.takes_body(request.content_type.as_deref()) == Ok(true);
             let (method, target) = (request.method, request.target);
@@ -187,7 +187,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn requests_of_the_corpus_are_read_like_the_reference_does() {
+    fn corpus_matches_the_reference_parser() {
         assert!(TARGETS[0].replay() > 0);
     }
 }

@@ -1,4 +1,4 @@
-//! The part of HTTP/1.1 that the local API needs: one request and one answer per connection. A
+//! The subset of HTTP/1.1 that the local API needs: one request and one response per connection. A
 //! request body must have a `Content-Length`. Everything else is refused.
 
 use std::io;
@@ -9,11 +9,11 @@ use bitcraps_host::api::route::{
 use bitcraps_host::api::{Answer, Body, Code, Failure, IdempotencyKey};
 use smol::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
 
-use crate::tasks::within;
+use crate::tasks::timeout;
 
-/// The most bytes of a request's head.
+/// The maximum size of a request head.
 pub(crate) const HEAD_BYTES: usize = 16 * 1024;
-/// The most headers of a request.
+/// The maximum number of request headers.
 const HEADERS: usize = 64;
 
 /// A request's head, and the part of its body that was received with it.
@@ -26,27 +26,27 @@ pub(crate) struct Request {
     pub(crate) accept: Option<String>,
     pub(crate) last_event_id: Option<String>,
     pub(crate) idempotency_key: Option<IdempotencyKey>,
-    /// Whether the answer may be chunked, which HTTP/1.0 does not support.
-    chunks: bool,
+    /// Whether the response may be chunked, which HTTP/1.0 does not support.
+    allows_chunked: bool,
     /// The length of the body.
     length: u64,
     /// Whether the client waits for `100 Continue` before it sends the body.
-    waits: bool,
-    begun: Vec<u8>,
+    expects_continue: bool,
+    buffered: Vec<u8>,
 }
 
-/// Why there is no request.
+/// The reason why no request was read.
 pub(crate) enum NoRequest {
-    /// The client has disconnected, or was too slow.
+    /// The client disconnected or timed out.
     Gone,
-    /// The request is invalid; this is the answer.
+    /// The request is invalid; this is the error response.
     Bad(Answer),
 }
 
 impl Request {
-    /// Reads the head of a request, within limits of size and time.
+    /// Reads a request head, with a size limit and a timeout.
     pub(crate) async fn read(stream: &mut (impl AsyncRead + Unpin)) -> Result<Self, NoRequest> {
-        let head = within(HEAD_TIMEOUT, Self::read_head(stream)).await;
+        let head = timeout(HEAD_TIMEOUT, Self::read_head(stream)).await;
         head.unwrap_or(Err(NoRequest::Gone))
     }
 
@@ -72,7 +72,7 @@ impl Request {
         }
     }
 
-    /// Reads the body, within limits of size and time.
+    /// Reads the body, with a size limit and a timeout.
     pub(crate) async fn body(
         &mut self,
         stream: &mut (impl AsyncRead + AsyncWrite + Unpin),
@@ -81,33 +81,33 @@ impl Request {
         if length > BODY_BYTES {
             return Err(body_too_long());
         }
-        let mut body = std::mem::take(&mut self.begun);
+        let mut body = std::mem::take(&mut self.buffered);
         body.truncate(length);
-        let waits = self.waits && body.len() < length;
+        let expects_continue = self.expects_continue && body.len() < length;
         let rest = async {
-            if waits {
+            if expects_continue {
                 stream.write_all(b"HTTP/1.1 100 Continue\r\n\r\n").await?;
             }
-            let begun = body.len();
+            let buffered = body.len();
             body.resize(length, 0);
-            stream.read_exact(&mut body[begun..]).await
+            stream.read_exact(&mut body[buffered..]).await
         };
-        let read = within(BODY_TIMEOUT, rest).await.map_err(|_| body_too_slow())?;
+        let read = timeout(BODY_TIMEOUT, rest).await.map_err(|_| body_too_slow())?;
         read.map_err(|_| body_broken())?;
         Ok(body)
     }
 
-    /// Sends the answer.
+    /// Sends the response.
     pub(crate) async fn answer(
         &self,
         stream: &mut (impl AsyncWrite + Unpin),
         answer: Answer,
     ) -> io::Result<()> {
-        write(stream, answer, self.chunks).await
+        write(stream, answer, self.allows_chunked).await
     }
 }
 
-/// Sends the answer to an invalid request.
+/// Sends the response to an invalid request.
 pub(crate) async fn refuse(
     stream: &mut (impl AsyncWrite + Unpin),
     answer: Answer,
@@ -120,13 +120,13 @@ fn parse(head: &[u8]) -> Result<Option<Request>, Failure> {
     let mut headers = [httparse::EMPTY_HEADER; HEADERS];
     let mut parsed = httparse::Request::new(&mut headers);
     let bad = |what: String| Failure::new(Code::BadRequest, what);
-    let read = parsed.parse(head).map_err(|error| bad(format!("this is not HTTP: {error}")))?;
+    let read = parsed.parse(head).map_err(|error| bad(format!("invalid HTTP request: {error}")))?;
     let httparse::Status::Complete(end) = read else { return Ok(None) };
     let (Some(method), Some(target), Some(version)) = (parsed.method, parsed.path, parsed.version)
     else {
-        return Err(bad("this is not HTTP".into()));
+        return Err(bad("invalid HTTP request".into()));
     };
-    let only = |name: &str| {
+    let single = |name: &str| {
         let mut values = parsed.headers.iter().filter(|it| it.name.eq_ignore_ascii_case(name));
         let first = values.next().map(|it| std::str::from_utf8(it.value));
         match (first.transpose(), values.next()) {
@@ -134,15 +134,15 @@ fn parse(head: &[u8]) -> Result<Option<Request>, Failure> {
             (Ok(_) | Err(_), _) => Err(bad(format!("the header {name} is invalid"))),
         }
     };
-    // What only expresses a wish may be repeated.
+    // Headers that only state a preference may be repeated.
     let first = |name: &str| {
-        let said = parsed.headers.iter().find(|it| it.name.eq_ignore_ascii_case(name))?;
-        std::str::from_utf8(said.value).ok().map(Into::into)
+        let header = parsed.headers.iter().find(|it| it.name.eq_ignore_ascii_case(name))?;
+        std::str::from_utf8(header.value).ok().map(Into::into)
     };
-    if only("transfer-encoding")?.is_some() {
-        return Err(bad("send the body as a whole, with its Content-Length".into()));
+    if single("transfer-encoding")?.is_some() {
+        return Err(bad("Transfer-Encoding is not supported: send Content-Length".into()));
     }
-    let length = match only("content-length")? {
+    let length = match single("content-length")? {
         None => 0,
         Some(digits) if !digits.is_empty() && digits.bytes().all(|it| it.is_ascii_digit()) => {
             // A number that does not fit is too large anyway.
@@ -155,21 +155,22 @@ fn parse(head: &[u8]) -> Result<Option<Request>, Failure> {
     Ok(Some(Request {
         method: method.to_owned(),
         target: target.to_owned(),
-        content_type: only("content-type")?.map(Into::into),
+        content_type: single("content-type")?.map(Into::into),
         accept: first("accept"),
         last_event_id: first("last-event-id"),
         idempotency_key: IdempotencyKey::from_headers(keys.map(|it| it.value))?,
-        chunks: version == 1,
+        allows_chunked: version == 1,
         length,
-        waits: only("expect")?.is_some_and(|it| it.eq_ignore_ascii_case("100-continue")),
-        begun: head[end..].to_vec(),
+        expects_continue: single("expect")?
+            .is_some_and(|it| it.eq_ignore_ascii_case("100-continue")),
+        buffered: head[end..].to_vec(),
     }))
 }
 
 async fn write(
     stream: &mut (impl AsyncWrite + Unpin),
     answer: Answer,
-    chunks: bool,
+    allows_chunked: bool,
 ) -> io::Result<()> {
     let retry_after = answer.retry_after();
     let Answer { status, allow, body } = answer;
@@ -188,16 +189,20 @@ async fn write(
             stream.write_all(&[head.as_bytes(), &text].concat()).await?;
         }
         Body::Lines(mut lines) => {
-            head.push_str(if chunks { "Transfer-Encoding: chunked\r\n\r\n" } else { "\r\n" });
+            head.push_str(if allows_chunked {
+                "Transfer-Encoding: chunked\r\n\r\n"
+            } else {
+                "\r\n"
+            });
             stream.write_all(head.as_bytes()).await?;
             while let Some(line) = lines.next().await {
-                let chunk = match chunks {
+                let chunk = match allows_chunked {
                     true => [format!("{:x}\r\n", line.len()).as_bytes(), &line, b"\r\n"].concat(),
                     false => line.to_vec(),
                 };
                 stream.write_all(&chunk).await?;
             }
-            if chunks {
+            if allows_chunked {
                 stream.write_all(b"0\r\n\r\n").await?;
             }
         }
@@ -238,7 +243,7 @@ mod tests {
     }
 
     #[test]
-    fn a_request_is_read_however_it_is_cut() {
+    fn request_is_parsed_however_it_is_split() {
         let text = "POST /v1/transactions?x HTTP/1.1\r\nHost: localhost\r\n\
                     content-TYPE: application/json\r\nContent-Length: 4\r\n\r\nbodymore";
         let end = text.len() - "bodymore".len();
@@ -253,10 +258,10 @@ mod tests {
             accept: None,
             last_event_id: None,
             idempotency_key: None,
-            chunks: true,
+            allows_chunked: true,
             length: 4,
-            waits: false,
-            begun: b"bodymore".to_vec(),
+            expects_continue: false,
+            buffered: b"bodymore".to_vec(),
         };
         assert_eq!(read, expected);
         let body = smol::block_on(read.body(&mut Cursor::new(Vec::new())));
@@ -270,9 +275,9 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_request_is_refused() {
+    fn malformed_requests_are_refused() {
         assert_eq!(request(""), Err(0));
-        assert_eq!(request("GET / HTTP/1.1\r\n"), Err(0), "it broke off");
+        assert_eq!(request("GET / HTTP/1.1\r\n"), Err(0), "truncated head");
         for bad in [
             "GET\r\n\r\n",
             "\x16\x03\x01\x02",
@@ -293,7 +298,7 @@ mod tests {
     }
 
     #[test]
-    fn an_answer_says_how_long_it_is_and_that_it_is_the_last() {
+    fn response_has_content_length_and_closes_the_connection() {
         let mut written = Vec::new();
         let failure = Failure::new(Code::NotFound, "no");
         smol::block_on(refuse(&mut written, failure.into())).unwrap();

@@ -1,8 +1,8 @@
-//! Runs a BitCraps node with TCP links and the local API on the async runtime smol, for small
+//! Runs a BitCraps node with TCP links and the local API on the smol async runtime, for small
 //! machines. Nothing in its dependency tree uses tokio.
 //!
-//! The node itself runs on its own thread and belongs to `bitcraps-host`, like everything that does
-//! not wait for a socket. This crate only transfers frames, requests and answers.
+//! The node itself runs on its own thread in `bitcraps-host`, like everything that does not wait
+//! on a socket. This crate only transports frames, requests and responses.
 
 pub mod api;
 #[cfg(any(test, feature = "fuzzing"))]

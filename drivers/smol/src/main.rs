@@ -1,5 +1,5 @@
-//! The `bitcraps-smol` command: runs a node on small machines. The `bitcraps` command talks to it
-//! as to any other node.
+//! The `bitcraps-smol` command: runs a node on small machines. The `bitcraps` command controls it
+//! like any other node.
 
 mod flags;
 
@@ -22,10 +22,10 @@ use smol::Timer;
 use smol::future::or;
 use smol::stream::StreamExt as _;
 
-use crate::flags::{Arguments, Asked};
+use crate::flags::{Arguments, Invocation};
 
-/// How long a start waits for the chips of an invitation before it reports that it is ready.
-const CHIPS_WAIT: Duration = Duration::from_secs(30);
+/// How long startup waits for an invitation's chips before it reports readiness.
+const CLAIM_TIMEOUT: Duration = Duration::from_secs(30);
 
 fn main() -> ExitCode {
     match run() {
@@ -36,8 +36,8 @@ fn main() -> ExitCode {
 
 fn run() -> anyhow::Result<()> {
     let arguments = match flags::read(std::env::args_os().skip(1))? {
-        Asked::Node(arguments) => *arguments,
-        Asked::Text(text) => return Ok(print(&text)?),
+        Invocation::Node(arguments) => *arguments,
+        Invocation::Text(text) => return Ok(print(&text)?),
     };
     let Arguments { flags, genesis, network_key, accept_lost_journal } = arguments;
     let variables = std::env::vars_os().filter_map(|(name, value)| {
@@ -46,25 +46,25 @@ fn run() -> anyhow::Result<()> {
     });
     let Loaded { mut config, warnings } = config::load(flags, variables)?;
     for warning in &warnings {
-        aside(&format!("warning: {warning}"));
+        print_stderr(&format!("warning: {warning}"));
     }
     if config.api.value.is_some() || config.backup.value.is_some() {
-        aside("warning: this program serves its Unix socket only, and makes no backups");
+        print_stderr("warning: this program ignores `api` and `backup`; use bitcraps");
     }
     if config.monitor.value.is_some() {
-        aside("warning: this program does not serve health and metrics; use bitcraps");
+        print_stderr("warning: this program does not serve health and metrics; use bitcraps");
     }
     if config.web.value.is_some() {
-        aside("warning: this program does not serve the page for browsers; use bitcraps");
+        print_stderr("warning: this program does not serve the web page; use bitcraps");
     }
     if config.max_games.value.is_some() {
-        aside("warning: this program does not count tables; use bitcraps for max_games");
+        print_stderr("warning: this program ignores `max_games`; use bitcraps");
     }
     if !config.plugins.value.is_empty() {
-        aside("warning: this program runs no plugins; use bitcraps");
+        print_stderr("warning: this program does not run plugins; use bitcraps");
     }
     if config.bluetooth.value {
-        aside("warning: this program has no Bluetooth");
+        print_stderr("warning: this program does not support Bluetooth");
     }
     log::start(&config, None);
     let data_dir = DataDir::new(&config.data_dir.value);
@@ -81,7 +81,7 @@ fn run() -> anyhow::Result<()> {
     smol::block_on(executor.run(serving))
 }
 
-/// The passphrase of the identity, if it is sealed or does not exist yet.
+/// Returns the passphrase if the identity is sealed or does not exist yet.
 fn passphrase(data_dir: &DataDir) -> anyhow::Result<Option<Passphrase>> {
     let outside = Identity::outside(data_dir.directory())?;
     let passphrase = match outside {
@@ -89,7 +89,7 @@ fn passphrase(data_dir: &DataDir) -> anyhow::Result<Option<Passphrase>> {
         Some(_) | None => given_passphrase()?,
     };
     if passphrase.is_none() {
-        aside(
+        print_stderr(
             "warning: the identity is not sealed; anybody who can read its file can use its key and \
              spend its chips. Seal it with: bitcraps key seal",
         );
@@ -116,36 +116,35 @@ async fn serve(
             .map_or_else(|| anyhow::anyhow!("the node has stopped"), Into::into))
     };
     let played = or(ended, or(signalled, play(&running, config))).await;
-    let said = print("stopping");
+    let printed = print("stopping");
     let stopped = Stopped::check(running.stop().await);
     // The reason for the stop matters more than an output error.
     played?;
     stopped?;
-    Ok(said?)
+    Ok(printed?)
 }
 
-/// Claims the chips of the invitation and reports that the node is ready. Never returns unless it
-/// fails.
+/// Claims the invitation's chips and reports readiness. Returns only on error.
 async fn play(running: &Running, config: &Config) -> anyhow::Result<()> {
     let in_time = async {
         take_chips(running).await;
         true
     };
     let late = async {
-        Timer::after(CHIPS_WAIT).await;
+        Timer::after(CLAIM_TIMEOUT).await;
         false
     };
     let taken = or(in_time, late).await;
-    say_ready(running, config)?;
+    print_ready(running, config)?;
     if !taken {
-        aside("the chips of the invitation have not arrived yet; still waiting for them");
+        print_stderr("the chips of the invitation have not arrived yet; still waiting for them");
         take_chips(running).await;
     }
     std::future::pending().await
 }
 
 async fn take_chips(running: &Running) {
-    let said = match running.claim_chips().await {
+    let printed = match running.claim_chips().await {
         Ok(Claim::Received(amount)) => print(&format!("received {amount} chips")),
         Ok(Claim::ReceivedBefore(amount)) => {
             print(&format!("you have already received its {amount} chips"))
@@ -157,19 +156,19 @@ async fn take_chips(running: &Running) {
         Ok(_) => Ok(()),
         Err(error) => print(&format!("cannot claim the chips of the invitation: {error}")),
     };
-    if let Err(error) = said {
+    if let Err(error) = printed {
         tracing::debug!(%error, "cannot write to standard output");
     }
 }
 
-fn say_ready(running: &Running, config: &Config) -> io::Result<()> {
+fn print_ready(running: &Running, config: &Config) -> io::Result<()> {
     let status = running.handle().status();
     if let Some(reason) = &status.abstains {
-        aside(&format!("this validator does not vote: {reason}"));
+        print_stderr(&format!("this validator does not vote: {reason}"));
     }
     if running.voted_without_journal() {
-        aside(
-            "WARNING: this validator votes although its journal was lost, because it was told to; \
+        print_stderr(
+            "WARNING: this validator votes although its journal was lost (--accept-lost-journal); \
              a vote that contradicts an earlier one is evidence against it",
         );
     }
@@ -192,10 +191,10 @@ fn report(error: &anyhow::Error) -> ExitCode {
     if let Some(error) = error.downcast_ref::<io::Error>()
         && error.kind() == io::ErrorKind::BrokenPipe
     {
-        // The reader of the output has closed it on purpose.
+        // The reader closed the pipe, as `head` does.
         return ExitCode::SUCCESS;
     }
-    aside(&format!("error: {}", exit::sentence(error.chain())));
+    print_stderr(&format!("error: {}", exit::sentence(error.chain())));
     ExitCode::from(exit::code(error.chain(), code_of))
 }
 
@@ -209,7 +208,7 @@ fn code_of(error: &(dyn std::error::Error + 'static)) -> Option<u8> {
 }
 
 /// Prints a message to standard error.
-fn aside(text: &str) {
+fn print_stderr(text: &str) {
     // If even standard error is closed, nothing can be reported.
     let _ = writeln!(io::stderr().lock(), "{text}");
 }

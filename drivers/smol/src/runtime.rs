@@ -30,27 +30,27 @@ pub struct Running {
     data_dir: DataDir,
     address: Address,
     handle: Handle,
-    around: Around,
-    exit: Ending,
+    transports: Transports,
+    exit: ExitWatcher,
     voted_without_journal: bool,
 }
 
 /// The transports and the API of a node.
-struct Around {
+struct Transports {
     tcp: Tcp,
     lan: Option<Lan>,
     listens_on: Option<SocketAddr>,
     api: Api,
 }
 
-/// The end of a node. Dropping it stops the node.
-struct Ending {
+/// Waits for the node's exit. Dropping it stops the node.
+struct ExitWatcher {
     handle: Handle,
-    coming: Receiver<Exit>,
+    receiver: Receiver<Exit>,
     exit: OnceCell<Exit>,
 }
 
-/// Why a node cannot run.
+/// An error while starting a node.
 #[derive(Debug, thiserror::Error)]
 pub enum RunError {
     /// The node itself cannot start.
@@ -89,25 +89,25 @@ impl Running {
         let began = Instant::now();
         let mut launched = Launched::new(config, passphrase, accept_lost_journal)?;
         let handle = launched.host.handle();
-        let around = Around::start(executor, config, &launched, &handle)?;
-        launched.start_audit(&handle, config, around.listens_on)?;
+        let transports = Transports::start(executor, config, &launched, &handle)?;
+        launched.start_audit(&handle, config, transports.listens_on)?;
         handle.note_start(began.elapsed());
         let Launched { host, home: data_dir, address, voted_without_journal, .. } = launched;
-        let exit = Ending::of(host);
-        Ok(Self { data_dir, address, handle, around, exit, voted_without_journal })
+        let exit = ExitWatcher::of(host);
+        Ok(Self { data_dir, address, handle, transports, exit, voted_without_journal })
     }
 
-    /// Whether it votes although its journal was lost, because it was told to.
+    /// Whether the validator votes despite a lost journal, because of `accept_lost_journal`.
     pub fn voted_without_journal(&self) -> bool {
         self.voted_without_journal
     }
 
-    /// The address on which it accepts peers, if any.
+    /// Returns the address on which the node accepts peers, if any.
     pub fn listens_on(&self) -> Option<SocketAddr> {
-        self.around.listens_on
+        self.transports.listens_on
     }
 
-    /// The way to talk to the node.
+    /// Returns the node's handle.
     pub fn handle(&self) -> &Handle {
         &self.handle
     }
@@ -115,25 +115,26 @@ impl Running {
     /// Claims the chips of the accepted invitation, as soon as the chain shows them. May be
     /// cancelled and called again.
     pub async fn take_chips(&self) -> Result<Chips, TakeError> {
-        take_chips(&self.data_dir, &self.handle, self.around.api.hub(), self.address, sleep).await
+        take_chips(&self.data_dir, &self.handle, self.transports.api.hub(), self.address, sleep)
+            .await
     }
 
-    /// Like [`take_chips`](Self::take_chips), and tells chips that this node received earlier from
-    /// those that somebody else has taken.
+    /// Like [`take_chips`](Self::take_chips), but distinguishes chips that this node claimed
+    /// earlier from chips that someone else claimed.
     pub async fn claim_chips(&self) -> Result<Claim, TakeError> {
-        claim(&self.data_dir, &self.handle, self.around.api.hub(), self.address, sleep).await
+        claim(&self.data_dir, &self.handle, self.transports.api.hub(), self.address, sleep).await
     }
 
-    /// Waits until the node has ended, which it does by itself only if it fails.
+    /// Waits until the node exits, which it does on its own only after a failure.
     pub async fn ended(&self) -> Exit {
         self.exit.wait().await
     }
 
-    /// Stops the node and everything around it. Returns how the node ended.
+    /// Stops the node, its transports and its API. Returns the node's exit status.
     pub async fn stop(self) -> Exit {
         self.handle.shut_down();
         let exit = self.exit.wait().await;
-        let Around { tcp, lan, listens_on: _, api } = self.around;
+        let Transports { tcp, lan, listens_on: _, api } = self.transports;
         drop(lan);
         api.stop().await;
         tcp.shut_down().await;
@@ -141,7 +142,7 @@ impl Running {
     }
 }
 
-impl Around {
+impl Transports {
     fn start(
         executor: &Arc<Executor>,
         config: &Config,
@@ -156,8 +157,9 @@ impl Around {
             handle.links(),
             TcpConfig { limits: Limits::of(config), ..places.tcp(at) },
         );
-        let nowhere = SocketAddr::from((Ipv4Addr::UNSPECIFIED, 0));
-        let tcp = tcp.map_err(|source| RunError::Listen { at: at.unwrap_or(nowhere), source })?;
+        let unspecified = SocketAddr::from((Ipv4Addr::UNSPECIFIED, 0));
+        let tcp =
+            tcp.map_err(|source| RunError::Listen { at: at.unwrap_or(unspecified), source })?;
         let listens_on = tcp.local_addr();
         places.tell(&handle.links(), listens_on);
         let (directory, hints) = (data_dir.directory(), places.lasting_hints(listens_on));
@@ -174,28 +176,29 @@ impl Around {
     }
 }
 
-impl Ending {
+impl ExitWatcher {
     fn of(host: Host) -> Self {
-        let (handle, (sender, coming)) = (host.handle(), bounded(1));
+        let (handle, (sender, receiver)) = (host.handle(), bounded(1));
         thread::spawn(move || {
             // Fails only if the receiver is dropped.
             let _ = sender.send_blocking(host.join());
         });
-        Self { handle, coming, exit: OnceCell::new() }
+        Self { handle, receiver, exit: OnceCell::new() }
     }
 
     async fn wait(&self) -> Exit {
-        let coming = async { self.coming.recv().await.expect("joining a thread does not panic") };
-        self.exit.get_or_init(|| coming).await.clone()
+        let receiver =
+            async { self.receiver.recv().await.expect("joining a thread does not panic") };
+        self.exit.get_or_init(|| receiver).await.clone()
     }
 }
 
-impl Drop for Ending {
+impl Drop for ExitWatcher {
     fn drop(&mut self) {
         self.handle.shut_down();
         if !self.exit.is_initialized() {
             // Fails only if the exit was received by a `wait` that was cancelled.
-            let _ = self.coming.recv_blocking();
+            let _ = self.receiver.recv_blocking();
         }
     }
 }

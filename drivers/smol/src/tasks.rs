@@ -40,7 +40,7 @@ impl Stop {
         Self { signal, running, group: Group { stopped, running: holding } }
     }
 
-    /// The group, for its tasks.
+    /// Returns a membership for a task.
     pub(crate) fn group(&self) -> Group {
         self.group.clone()
     }
@@ -55,7 +55,7 @@ impl Stop {
         let Self { signal, running, group } = self;
         drop(group);
         // Nothing is ever sent: this ends when all senders are dropped.
-        if within(grace, running.recv()).await.is_err() {
+        if timeout(grace, running.recv()).await.is_err() {
             signal.close();
             let _ = running.recv().await;
         }
@@ -87,16 +87,16 @@ impl WeakGroup {
     }
 }
 
-/// Runs `work` for at most `span`.
-pub(crate) async fn within<T>(span: Duration, work: impl Future<Output = T>) -> io::Result<T> {
+/// Runs `work` with a timeout.
+pub(crate) async fn timeout<T>(duration: Duration, work: impl Future<Output = T>) -> io::Result<T> {
     let late = async {
-        Timer::after(span).await;
+        Timer::after(duration).await;
         Err(io::ErrorKind::TimedOut.into())
     };
     or(async { Ok(work.await) }, late).await
 }
 
-/// Waits for `span`.
-pub(crate) async fn sleep(span: Duration) {
-    Timer::after(span).await;
+/// Waits for `duration`.
+pub(crate) async fn sleep(duration: Duration) {
+    Timer::after(duration).await;
 }

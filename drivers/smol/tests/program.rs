@@ -1,6 +1,6 @@
-//! The program as people start it: what it says of itself, and how it ends.
+//! Tests the output and exit codes of the `bitcraps-smol` binary.
 
-#![allow(clippy::unwrap_used, reason = "a test fails where it is surprised")]
+#![allow(clippy::unwrap_used, reason = "a panic fails the test")]
 
 use std::process::{Command, Output};
 
@@ -12,24 +12,26 @@ fn smol(arguments: &[&str]) -> Output {
 }
 
 #[test]
-fn help_and_version_are_answers() {
-    for (flag, said) in [("--help", "Usage: bitcraps-smol node"), ("--version", "bitcraps-smol")] {
+fn help_and_version_exit_with_0() {
+    for (flag, expected) in
+        [("--help", "Usage: bitcraps-smol node"), ("--version", "bitcraps-smol")]
+    {
         let output = smol(&[flag]);
         assert_eq!(output.status.code(), Some(0));
-        assert!(String::from_utf8(output.stdout).unwrap().contains(said), "{flag}");
+        assert!(String::from_utf8(output.stdout).unwrap().contains(expected), "{flag}");
     }
 }
 
 #[test]
-fn wrong_usage_and_a_directory_without_a_network_are_told_apart_from_other_ends() {
-    for (arguments, said) in [
+fn usage_errors_and_a_missing_network_exit_with_2() {
+    for (arguments, expected) in [
         (&["node", "--frobnicate"][..], "frobnicate"),
         (&["node", "--listen", "nowhere"], "listen"),
         (&["node", "--listen", "127.0.0.1:0", "--lan", "off"], "no network yet"),
     ] {
         let output = smol(arguments);
         let error = String::from_utf8(output.stderr).unwrap();
-        assert!(error.contains("error: ") && error.contains(said), "{arguments:?}: {error}");
+        assert!(error.contains("error: ") && error.contains(expected), "{arguments:?}: {error}");
         assert_eq!(output.status.code(), Some(2), "{arguments:?}: {error}");
     }
 }

@@ -15,7 +15,7 @@ use smol::future::or;
 use smol::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use smol::net::TcpStream;
 
-use crate::tasks::{sleep, within};
+use crate::tasks::{sleep, timeout};
 
 /// Runs `stream` as a link until one of them ends.
 pub(super) async fn serve(
@@ -29,10 +29,10 @@ pub(super) async fn serve(
     let (outgoing, frames) = bounded(OUTGOING_FRAMES);
     let sink = Box::new(Sink::new(move |frame| outgoing.try_send(frame).is_ok()));
     let reason = sink.reason();
-    // Has a message when there is credit again.
+    // Signals that the node can accept frames again.
     let (credit, credits) = bounded(1);
     let on_credit = move || {
-        // If it is full, the last message was not read yet.
+        // A full channel means that a signal is already pending.
         let _ = credit.try_send(());
     };
     let mtu = u32::try_from(FRAME_BYTES).expect("a frame's length is a u32");
@@ -41,19 +41,19 @@ pub(super) async fn serve(
         Err(error) => Err(error),
         Ok(()) => {
             let receiving = receive(stream.clone(), &inbound, &credits, &limits.receiving);
-            let over = async {
+            let expired = async {
                 sleep(limits.lifetime(direction)).await;
                 Ok(())
             };
             let sending = send(stream, frames, inbound.outbound(), limits);
-            or(receiving, or(sending, over)).await
+            or(receiving, or(sending, expired)).await
         }
     };
     let lived = began.elapsed();
     tracing::debug!(?result, ?lived, reason = ?reason.get(), "connection ended");
 }
 
-/// Reads frames, no faster than the node handles them, until the other side closes the connection.
+/// Reads frames, with backpressure from the node, until the peer closes the connection.
 async fn receive(
     mut stream: TcpStream,
     inbound: &LinkInbound,
@@ -71,12 +71,12 @@ async fn receive(
             return Ok(());
         }
         received.extend_from_slice(&read[..count]);
-        keep_to(pace, count).await;
+        throttle(pace, count).await;
     }
 }
 
-/// Waits until more than these `bytes` may pass.
-async fn keep_to(pace: &Pace, bytes: usize) {
+/// Counts `bytes` against the bandwidth limit and waits until more may pass.
+async fn throttle(pace: &Pace, bytes: usize) {
     let wait = pace.pass(bytes);
     if !wait.is_zero() {
         sleep(wait).await;
@@ -91,7 +91,7 @@ async fn deliver(mut frame: Bytes, inbound: &LinkInbound, credits: &Receiver<()>
     }
 }
 
-/// Writes the frames of the node, several at once if they wait, until the node drops the link.
+/// Writes the node's frames in batches until the node drops the link.
 async fn send(
     mut stream: TcpStream,
     frames: Receiver<Bytes>,
@@ -100,8 +100,8 @@ async fn send(
 ) -> io::Result<()> {
     while let Ok(first) = frames.recv().await {
         let batch = Batch::of(&first, || frames.try_recv().ok());
-        within(limits.write_timeout, stream.write_all(&batch.bytes)).await??;
-        keep_to(&limits.sending, batch.bytes.len()).await;
+        timeout(limits.write_timeout, stream.write_all(&batch.bytes)).await??;
+        throttle(&limits.sending, batch.bytes.len()).await;
         for _ in 0..batch.frames {
             outbound.sent();
         }

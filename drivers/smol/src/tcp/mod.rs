@@ -19,7 +19,7 @@ use smol::Async;
 use smol::lock::Semaphore;
 use smol::net::{TcpListener, TcpStream, resolve};
 
-use crate::tasks::{Executor, Group, Stop, sleep, within};
+use crate::tasks::{Executor, Group, Stop, sleep, timeout};
 
 /// The TCP links of one node. Dropping it ends them all.
 pub struct Tcp {
@@ -27,7 +27,7 @@ pub struct Tcp {
     local_addr: Option<SocketAddr>,
 }
 
-/// What all tasks share.
+/// State shared by all tasks.
 struct Shared {
     executor: Arc<Executor>,
     links: Links,
@@ -57,11 +57,11 @@ impl Tcp {
             executor.spawn(stop.group().during(accepting)).detach();
         }
         dial_on_request(&shared, &stop.group());
-        executor.spawn(stop.group().during(remind(peers, shared))).detach();
+        executor.spawn(stop.group().during(suggest_peers(peers, shared))).detach();
         Ok(Self { stop, local_addr })
     }
 
-    /// The address on which it listens, if any.
+    /// Returns the bound address, if any.
     pub fn local_addr(&self) -> Option<SocketAddr> {
         self.local_addr
     }
@@ -72,7 +72,7 @@ impl Tcp {
     }
 }
 
-/// Dials the endpoints that the node asks for, until stopped.
+/// Dials the endpoints that the node requests, until stopped.
 fn dial_on_request(shared: &Arc<Shared>, group: &Group) {
     let (dialling, group) = (shared.clone(), group.downgrade());
     shared.links.dialer(TRANSPORT, move |endpoint| {
@@ -112,7 +112,7 @@ async fn accept(listener: TcpListener, shared: Arc<Shared>, group: Group) {
 }
 
 /// Suggests the configured peers to the node regularly. The node decides when to dial.
-async fn remind(peers: Vec<String>, shared: Arc<Shared>) {
+async fn suggest_peers(peers: Vec<String>, shared: Arc<Shared>) {
     while !shared.links.are_over() {
         peers.iter().for_each(|peer| shared.links.discovered(endpoint_of(peer)));
         sleep(REMIND).await;
@@ -136,7 +136,7 @@ async fn dial_once(endpoint: Endpoint, shared: &Shared) {
 async fn connect(peer: &str, limits: &Limits) -> io::Result<TcpStream> {
     let connecting =
         async { race(resolve(peer).await?, TcpStream::connect, || sleep(HEAD_START)).await };
-    within(limits.connect_timeout, connecting).await?
+    timeout(limits.connect_timeout, connecting).await?
 }
 
 impl Shared {

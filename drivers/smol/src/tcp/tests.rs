@@ -1,4 +1,4 @@
-//! The cases of every TCP driver, on smol.
+//! Runs the shared TCP driver tests on smol.
 
 #[path = "../../../host/tests/shared/tcp.rs"]
 mod cases;
@@ -12,7 +12,7 @@ use bitcraps_host::Links;
 use smol::channel::{Sender, bounded};
 
 use super::{Executor, Tcp, TcpConfig};
-use crate::tasks::within;
+use crate::tasks::timeout;
 
 struct Transport {
     tcp: Tcp,
@@ -34,6 +34,6 @@ impl Transport {
     }
 
     fn shut_down(self) {
-        smol::block_on(within(Duration::from_secs(10), self.tcp.shut_down())).unwrap();
+        smol::block_on(timeout(Duration::from_secs(10), self.tcp.shut_down())).unwrap();
     }
 }
