@@ -1,8 +1,8 @@
-//! What the page's script calls: functions of numbers, and two buffers for bytes. The only unsafe code
-//! of the project is here: the one page of this instance, and the room for the script's bytes.
+//! The WebAssembly exports that the page's script calls: numeric arguments, plus an input and an
+//! output buffer. The project's only unsafe code is here, for the global instance.
 //!
-//! A page has one thread, and nothing here calls back into its script. After a panic it makes no
-//! further call.
+//! A page has one thread, and nothing here calls back into the script. The script makes no further
+//! call after a panic.
 #![allow(unsafe_code, reason = "exports and a static without a lock need it")]
 #![allow(unreachable_pub, reason = "the page's script reaches them")]
 
@@ -24,7 +24,7 @@ use crate::{Happened, Output, Page, seed_of};
 #[global_allocator]
 static HEAP: GlobalDlmalloc = GlobalDlmalloc;
 
-/// Everything that this instance holds.
+/// The global state.
 struct Instance {
     input: Vec<u8>,
     output: Vec<u8>,
@@ -32,26 +32,26 @@ struct Instance {
     page: Option<Page>,
 }
 
-struct One(UnsafeCell<Instance>);
+struct Global(UnsafeCell<Instance>);
 
 // SAFETY: WebAssembly without shared memory has one thread.
-unsafe impl Sync for One {}
+unsafe impl Sync for Global {}
 
-static ONE: One = One(UnsafeCell::new(Instance {
+static INSTANCE: Global = Global(UnsafeCell::new(Instance {
     input: Vec::new(),
     output: Vec::new(),
     link: LinkId(0),
     page: None,
 }));
 
-/// The instance. Every export takes it once and returns before another is called.
-fn one() -> &'static mut Instance {
+/// Returns the instance. Each export calls this once and returns before another export is called.
+fn instance() -> &'static mut Instance {
     // SAFETY: there is one thread, and no two of these references live at a time.
-    unsafe { &mut *ONE.0.get() }
+    unsafe { &mut *INSTANCE.0.get() }
 }
 
 impl Instance {
-    /// Writes an answer as JSON; 0 if it went well, 1 if the output says why not.
+    /// Writes a result to the output buffer as JSON. Returns 0 on success and 1 on error.
     fn answer(&mut self, answer: Result<impl Serialize, Failure>) -> u32 {
         let (code, bytes) = match answer {
             Ok(value) => (0, serde_json::to_vec(&value)),
@@ -76,51 +76,51 @@ fn read<'a, T: serde::Deserialize<'a>>(input: &'a [u8]) -> Result<T, Failure> {
     })
 }
 
-/// Room for `length` bytes, which the next call reads.
+/// Resizes the input buffer to `length` bytes for the next call, and returns its address.
 #[unsafe(no_mangle)]
 pub extern "C" fn input(length: usize) -> *mut u8 {
-    let input = &mut one().input;
+    let input = &mut instance().input;
     input.clear();
     input.resize(length, 0);
     input.as_mut_ptr()
 }
 
-/// Where the last call's bytes are.
+/// Returns the address of the last call's output.
 #[unsafe(no_mangle)]
 pub extern "C" fn output() -> *const u8 {
-    one().output.as_ptr()
+    instance().output.as_ptr()
 }
 
-/// How many they are.
+/// Returns the length of that output.
 #[unsafe(no_mangle)]
 pub extern "C" fn output_length() -> usize {
-    one().output.len()
+    instance().output.len()
 }
 
-/// The link that the last output of [`poll`] is about.
+/// Returns the link to which the last output of [`poll`] refers.
 #[unsafe(no_mangle)]
 pub extern "C" fn output_link() -> f64 {
-    one().link.0 as f64
+    instance().link.0 as f64
 }
 
 /// Starts the page's node with a [`Setup`](crate::Setup).
 #[unsafe(no_mangle)]
 pub extern "C" fn start(now: f64) -> u32 {
-    let one = one();
-    let input = core::mem::take(&mut one.input);
+    let instance = instance();
+    let input = core::mem::take(&mut instance.input);
     let page = read(&input).and_then(|setup| Page::new(setup, time(now)));
-    let started = page.map(|page| one.page = Some(page));
-    one.answer(started)
+    let started = page.map(|page| instance.page = Some(page));
+    instance.answer(started)
 }
 
-/// What happened: on `link` 0 it is up, 1 it is down, 2 the input arrived, 3 the oldest frame has left;
-/// 4 it is time; 5 the device's clock says `number`.
+/// Handles an event. `what` is 0 (link up), 1 (link down), 2 (frame in the input buffer received)
+/// or 3 (oldest frame sent), with the link in `number`; 4 (tick); or 5 (wall clock, in `number`).
 #[unsafe(no_mangle)]
 pub extern "C" fn handle(now: f64, what: u32, number: f64) {
-    let one = one();
-    let frame = Bytes::from(core::mem::take(&mut one.input));
+    let instance = instance();
+    let frame = Bytes::from(core::mem::take(&mut instance.input));
     let link = LinkId(number as u64);
-    let Some(page) = &mut one.page else { return };
+    let Some(page) = &mut instance.page else { return };
     page.handle(
         time(now),
         match what {
@@ -134,36 +134,36 @@ pub extern "C" fn handle(now: f64, what: u32, number: f64) {
     );
 }
 
-/// Asks the [`Question`](crate::Question) in the input under a number.
+/// Starts the [`Question`](crate::Question) in the input buffer, with `number` as its id.
 #[unsafe(no_mangle)]
 pub extern "C" fn ask(now: f64, number: u32) -> u32 {
-    let one = one();
-    let input = core::mem::take(&mut one.input);
-    let asked = read(&input).and_then(|question| one.page()?.ask(time(now), number, question));
-    one.answer(asked)
+    let instance = instance();
+    let input = core::mem::take(&mut instance.input);
+    let asked = read(&input).and_then(|question| instance.page()?.ask(time(now), number, question));
+    instance.answer(asked)
 }
 
-/// Follows a table; 0 is none.
+/// Follows a table, or none if `table` is 0.
 #[unsafe(no_mangle)]
 pub extern "C" fn follow(now: f64, table: u32) {
-    if let Some(page) = &mut one().page {
+    if let Some(page) = &mut instance().page {
         page.follow(time(now), (table != 0).then_some(TableId(table)));
     }
 }
 
-/// The next thing to do: 0 nothing, 1 send the output on a link, 2 close a link, 3 the output is JSON:
-/// an answer, an event, something to keep, or a change.
+/// Returns the next action: 0 (none), 1 (send the output on a link), 2 (close a link) or 3 (the
+/// output is JSON: a response, an event, a value to store, or a change notification).
 #[unsafe(no_mangle)]
 pub extern "C" fn poll() -> u32 {
-    let one = one();
-    let Some(output) = one.page.as_mut().and_then(Page::poll) else { return 0 };
+    let instance = instance();
+    let Some(output) = instance.page.as_mut().and_then(Page::poll) else { return 0 };
     let message = match output {
         Output::Send { link, frame } => {
-            (one.link, one.output) = (link, frame.to_vec());
+            (instance.link, instance.output) = (link, frame.to_vec());
             return 1;
         }
         Output::Close { link, reason } => {
-            (one.link, one.output) = (link, reason.into_bytes());
+            (instance.link, instance.output) = (link, reason.into_bytes());
             return 2;
         }
         Output::Answer { question, answer: Ok(answer) } => {
@@ -176,70 +176,70 @@ pub extern "C" fn poll() -> u32 {
         Output::Keep { name, value } => json!({ "keep": name, "value": value }),
         Output::Changed => json!({ "changed": true }),
     };
-    one.answer(Ok(message));
+    instance.answer(Ok(message));
     3
 }
 
-/// When to call [`handle`] with 4 if nothing else happens.
+/// Returns the time of the next tick.
 #[unsafe(no_mangle)]
 pub extern "C" fn deadline() -> f64 {
-    let due = one().page.as_ref().and_then(Page::deadline);
+    let due = instance().page.as_ref().and_then(Page::deadline);
     due.map_or(f64::INFINITY, |due| due.as_micros() as f64 / 1000.0)
 }
 
-/// Whether the page wants a WebSocket.
+/// Whether the script should open a WebSocket.
 #[unsafe(no_mangle)]
 pub extern "C" fn wants_link() -> u32 {
-    u32::from(one().page.as_ref().is_some_and(Page::wants_link))
+    u32::from(instance().page.as_ref().is_some_and(Page::wants_link))
 }
 
-/// The node's condition.
+/// Outputs the node's status.
 #[unsafe(no_mangle)]
 pub extern "C" fn condition() -> u32 {
-    let one = one();
-    let condition = one.page().map(|page| page.condition());
-    one.answer(condition)
+    let instance = instance();
+    let condition = instance.page().map(|page| page.condition());
+    instance.answer(condition)
 }
 
-/// The page's ticket, or `null`.
+/// Outputs the page's ticket, or `null`.
 #[unsafe(no_mangle)]
 pub extern "C" fn invitation() -> u32 {
-    let one = one();
-    let invitation = one.page().map(|page| page.invitation());
-    one.answer(invitation)
+    let instance = instance();
+    let invitation = instance.page().map(|page| page.invitation());
+    instance.answer(invitation)
 }
 
-/// The latest lines at a table.
+/// Outputs the most recent chat messages at a table.
 #[unsafe(no_mangle)]
 pub extern "C" fn lines(table: u32) -> u32 {
-    let one = one();
-    let lines = one.page().map(|page| page.lines(TableId(table)));
-    one.answer(lines)
+    let instance = instance();
+    let lines = instance.page().map(|page| page.lines(TableId(table)));
+    instance.answer(lines)
 }
 
-/// The 24 words of the page's key.
+/// Outputs the recovery phrase of the page's key.
 #[unsafe(no_mangle)]
 pub extern "C" fn words() -> u32 {
-    let one = one();
-    let words = one.page().map(|page| page.words());
-    one.answer(words)
+    let instance = instance();
+    let words = instance.page().map(|page| page.words());
+    instance.answer(words)
 }
 
-/// The seed that 24 words stand for.
+/// Decodes the recovery phrase in the input buffer.
 #[unsafe(no_mangle)]
 pub extern "C" fn seed() -> u32 {
-    let one = one();
-    let input = core::mem::take(&mut one.input);
-    one.answer(seed_of(&String::from_utf8_lossy(&input)))
+    let instance = instance();
+    let input = core::mem::take(&mut instance.input);
+    instance.answer(seed_of(&String::from_utf8_lossy(&input)))
 }
 
-/// Checks the receipt in the input.
+/// Verifies the receipt in the input buffer.
 #[unsafe(no_mangle)]
 pub extern "C" fn check() -> u32 {
-    let one = one();
-    let input = core::mem::take(&mut one.input);
-    let verdict = one.page().and_then(|page| page.check(&input));
-    one.answer(verdict)
+    let instance = instance();
+    let input = core::mem::take(&mut instance.input);
+    let verdict = instance.page().and_then(|page| page.check(&input));
+    instance.answer(verdict)
 }
 
 #[panic_handler]

@@ -1,6 +1,6 @@
-//! Between the page's tasks and its node. A task is a future that asks here for a proof, submits a
-//! command or waits for a time; [`Page`](crate::Page) carries that out and polls all tasks again after
-//! every event, so that nothing needs to be woken. All of it runs on the page's one thread.
+//! Connects the page's async tasks with its sans-IO node. A task requests a proof, submits a
+//! command or sleeps; [`Page`](crate::Page) executes the requests and polls all tasks after every
+//! event, so no wakers are needed. Everything runs on the page's single thread.
 
 use alloc::boxed::Box;
 use alloc::collections::VecDeque;
@@ -20,94 +20,97 @@ use bitcraps_protocol::node::NoProof;
 use bitcraps_protocol::time::Time;
 use bitcraps_protocol::wire::Hash;
 
-/// How long the newest header counts as such: what was proved for its state is not asked again.
-const FRESH: Duration = Duration::from_millis(200);
-/// Proved entries of the state that are remembered; the oldest goes.
-const ENTRIES: usize = 16;
-/// Receipts that are remembered; the oldest goes.
-const RECEIPTS: usize = 8;
+/// How long the latest header counts as current, so that entries proved for it are served from
+/// cache.
+const TIP_TTL: Duration = Duration::from_millis(200);
+/// The capacity of the state entry cache. The oldest entry is evicted.
+const CACHED_ENTRIES: usize = 16;
+/// The capacity of the receipt cache. The oldest receipt is evicted.
+const CACHED_RECEIPTS: usize = 8;
 
-/// Where the answer to something wanted goes.
+/// A one-shot cell for the response to a request.
 pub(crate) type Slot<T> = Rc<Cell<Option<T>>>;
 
-/// What a task wants of the node.
-pub(crate) enum Wanted {
+/// A task's request to the node.
+pub(crate) enum Request {
     Proof(Subject, Slot<Result<Proven, NoProof>>),
     Command(Box<Command>, Slot<Result<CommandId, Failure>>),
 }
 
-/// The desk of one page. Clones are the same desk.
+/// A shared handle to the requests, events and caches of one page.
 #[derive(Clone, Default)]
-pub(crate) struct Desk(Rc<RefCell<Papers>>);
+pub(crate) struct Bridge(Rc<RefCell<Shared>>);
 
 #[derive(Default)]
-struct Papers {
+struct Shared {
     now: Time,
     /// The wall clock at `now`; 0 if it is not known.
     unix_ms: u64,
-    wanted: VecDeque<Wanted>,
+    requests: VecDeque<Request>,
     events: VecDeque<EventView>,
     has_changed: bool,
     outcomes: Outcomes,
     wake_at: Option<Time>,
-    /// The newest header that was proved, and when.
+    /// The latest proved header, and the time at which it was proved.
     tip: Option<(Header, Time)>,
     entries: VecDeque<(StateKey, Hash, Option<Box<StateEntry>>)>,
     receipts: VecDeque<(Subject, Proven)>,
 }
 
-impl Desk {
-    /// Has the neighbours prove something, unless it is known. It is asked for at once.
+impl Bridge {
+    /// Requests a proof from the neighbours, unless it is cached. The request is queued before the
+    /// future is polled.
     pub(crate) fn prove(
         &self,
         subject: Subject,
     ) -> impl Future<Output = Result<Proven, Failure>> + use<> {
-        let (desk, slot) = (self.clone(), Slot::default());
-        let mut papers = self.0.borrow_mut();
-        match papers.recall(&subject) {
+        let (bridge, slot) = (self.clone(), Slot::default());
+        let mut shared = self.0.borrow_mut();
+        match shared.lookup(&subject) {
             Some(known) => slot.set(Some(Ok(known))),
-            None => papers.wanted.push_back(Wanted::Proof(subject, slot.clone())),
+            None => shared.requests.push_back(Request::Proof(subject, slot.clone())),
         }
         async move {
             let proven = filled(&slot).await?;
-            desk.0.borrow_mut().remember(subject, &proven);
+            bridge.0.borrow_mut().cache(subject, &proven);
             Ok(proven)
         }
     }
 
-    /// Submits a command, and returns its id once it is on its way. `roll` is the roll that it asks for.
+    /// Submits a command and returns its id once it is accepted. `roll` is the roll that it
+    /// requests.
     pub(crate) async fn submit(
         &self,
         command: Command,
         roll: Option<(TableId, Round)>,
     ) -> Result<CommandId, Failure> {
         let slot = Slot::default();
-        self.0.borrow_mut().wanted.push_back(Wanted::Command(Box::new(command), slot.clone()));
+        self.0.borrow_mut().requests.push_back(Request::Command(Box::new(command), slot.clone()));
         let id = filled(&slot).await?;
         self.0.borrow_mut().outcomes.expect(id, roll);
         Ok(id)
     }
 
-    /// Waits for the end of a transaction and, if it was a roll, of that.
+    /// Waits for a transaction's outcome and, for a roll, its settlement.
     pub(crate) async fn settled(&self, id: TransactionId) -> Outcome {
         poll_fn(|_| match self.0.borrow().outcomes.get(id) {
             Outcome::Waiting => Poll::Pending,
-            over => Poll::Ready(over),
+            outcome => Poll::Ready(outcome),
         })
         .await
     }
 
-    /// Waits for a while. With none, other events get their turn.
+    /// Sleeps for `pause`. A zero duration yields to other events.
     pub(crate) async fn sleep(&self, pause: Duration) {
         let until = self.now() + pause;
         let mut has_waited = false;
         poll_fn(|_| {
-            let mut papers = self.0.borrow_mut();
-            if has_waited && papers.now >= until {
+            let mut shared = self.0.borrow_mut();
+            if has_waited && shared.now >= until {
                 return Poll::Ready(());
             }
             has_waited = true;
-            papers.wake_at = Some(papers.wake_at.map_or(until, |at| at.min(until)));
+            shared.wake_at = Some(shared.wake_at.map_or(until, |at| at.min(until)));
             Poll::Pending
         })
         .await;
@@ -121,34 +124,34 @@ impl Desk {
         self.0.borrow().unix_ms
     }
 
-    /// Time has come to `now`. The tasks are polled next, and say again for what they wait.
-    pub(crate) fn turn(&self, now: Time, unix_ms: Option<u64>) {
-        let mut papers = self.0.borrow_mut();
-        papers.now = now;
-        papers.unix_ms = unix_ms.unwrap_or_default();
-        papers.wake_at = None;
+    /// Advances the time and clears the deadline, which the tasks set again when they are polled.
+    pub(crate) fn advance(&self, now: Time, unix_ms: Option<u64>) {
+        let mut shared = self.0.borrow_mut();
+        shared.now = now;
+        shared.unix_ms = unix_ms.unwrap_or_default();
+        shared.wake_at = None;
     }
 
     pub(crate) fn wake_at(&self) -> Option<Time> {
         self.0.borrow().wake_at
     }
 
-    pub(crate) fn wanted(&self) -> Option<Wanted> {
-        self.0.borrow_mut().wanted.pop_front()
+    pub(crate) fn next_request(&self) -> Option<Request> {
+        self.0.borrow_mut().requests.pop_front()
     }
 
-    /// Takes in a notice of the node. What was proved before a transaction became final is asked again,
-    /// so that whoever waited for it sees what it did.
+    /// Processes a notice. A finalized transaction invalidates older cached proofs, so that a task
+    /// that awaited it sees its effects.
     pub(crate) fn note(&self, notice: &Notice) {
-        let mut papers = self.0.borrow_mut();
+        let mut shared = self.0.borrow_mut();
         if let Notice::Done { height, .. } = notice {
-            papers.tip = papers.tip.filter(|(tip, _)| tip.height >= *height);
+            shared.tip = shared.tip.filter(|(tip, _)| tip.height >= *height);
         }
-        papers.outcomes.note(notice);
+        shared.outcomes.note(notice);
     }
 
-    /// Tells the page of an event.
-    pub(crate) fn tell(&self, event: EventView) {
+    /// Queues an event for the page.
+    pub(crate) fn emit(&self, event: EventView) {
         self.0.borrow_mut().events.push_back(event);
     }
 
@@ -156,7 +159,7 @@ impl Desk {
         self.0.borrow_mut().events.pop_front()
     }
 
-    /// What the page shows may differ.
+    /// Marks the displayed state as possibly changed.
     pub(crate) fn changed(&self) {
         self.0.borrow_mut().has_changed = true;
     }
@@ -170,16 +173,15 @@ async fn filled<T>(slot: &Slot<T>) -> T {
     poll_fn(|_| slot.take().map_or(Poll::Pending, Poll::Ready)).await
 }
 
-impl Papers {
-    fn recall(&self, subject: &Subject) -> Option<Proven> {
+impl Shared {
+    fn lookup(&self, subject: &Subject) -> Option<Proven> {
         match subject {
             Subject::Headers => None,
             Subject::Receipt { .. } => {
                 self.receipts.iter().find(|(of, _)| of == subject).map(|(_, proven)| proven.clone())
             }
             Subject::Entry(key) => {
-                let (tip, at) = self.tip.as_ref().filter(|(_, at)| self.now < *at + FRESH)?;
-                let _ = at;
+                let (tip, _) = self.tip.as_ref().filter(|(_, at)| self.now < *at + TIP_TTL)?;
                 let root = tip.commitments.state;
                 let known = self.entries.iter().find(|(of, at, _)| (of, *at) == (key, root));
                 known.map(|(.., entry)| Proven::Entry(Box::new(*tip), entry.clone()))
@@ -187,19 +189,19 @@ impl Papers {
         }
     }
 
-    fn remember(&mut self, subject: Subject, proven: &Proven) {
+    fn cache(&mut self, subject: Subject, proven: &Proven) {
         match (subject, proven) {
-            (_, Proven::Headers(header)) => self.reach(header),
+            (_, Proven::Headers(header)) => self.update_tip(header),
             (Subject::Entry(key), Proven::Entry(header, entry)) => {
-                self.reach(header);
+                self.update_tip(header);
                 self.entries.retain(|(of, ..)| *of != key);
-                if self.entries.len() == ENTRIES {
+                if self.entries.len() == CACHED_ENTRIES {
                     self.entries.pop_front();
                 }
                 self.entries.push_back((key, header.commitments.state, entry.clone()));
             }
             (Subject::Receipt { .. }, Proven::Receipt(..)) => {
-                if self.receipts.len() == RECEIPTS {
+                if self.receipts.len() == CACHED_RECEIPTS {
                     self.receipts.pop_front();
                 }
                 self.receipts.push_back((subject, proven.clone()));
@@ -208,7 +210,7 @@ impl Papers {
         }
     }
 
-    fn reach(&mut self, header: &Header) {
+    fn update_tip(&mut self, header: &Header) {
         if self.tip.as_ref().is_none_or(|(tip, _)| tip.height <= header.height) {
             self.tip = Some((*header, self.now));
         }

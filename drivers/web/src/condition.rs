@@ -1,4 +1,4 @@
-//! The condition of a page's node: that of a light node, and what happens before there is one.
+//! The status of the page's node, including the stages before the light node starts.
 
 use alloc::string::{String, ToString as _};
 
@@ -8,30 +8,30 @@ use serde::Serialize;
 
 use crate::setup::Start;
 
-/// The condition of a page's node.
+/// The status of the page's node.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Condition {
-    /// Whether it is linked to a full node.
+    /// Whether the node is connected to a full node.
     pub online: bool,
-    /// Whether the server has said what it cannot prove. The page has believed nothing of it.
+    /// Whether the server sent an invalid proof or signature. Such data is discarded.
     pub deceived: bool,
-    /// Its condition, as in `GET /v1/status`.
+    /// The status, as in `GET /v1/status`.
     #[serde(flatten)]
     pub known: Known,
 }
 
-/// As much as is known.
+/// The status fields that are available so far.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(untagged)]
-#[expect(clippy::large_enum_variant, reason = "there is one at a time")]
+#[expect(clippy::large_enum_variant, reason = "only one value exists")]
 pub enum Known {
-    /// That of the light node.
+    /// The light node's status.
     Node(StatusView),
-    /// That of a page which does not have the genesis yet.
+    /// The status before the genesis has arrived.
     Newcomer(Newcomer),
 }
 
-/// The condition of a page which does not have the genesis yet: fields of [`StatusView`].
+/// The subset of [`StatusView`] that is reported before the genesis has arrived.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Newcomer {
     address: String,

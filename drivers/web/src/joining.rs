@@ -1,5 +1,5 @@
-//! Asks whoever serves the page for the network's genesis. Its hash is the network's id, so that
-//! nobody need be trusted.
+//! Fetches the network's genesis from the page's server. Its hash is the network id, so the server
+//! need not be trusted.
 
 use alloc::string::String;
 
@@ -23,12 +23,12 @@ pub(crate) struct Joining {
     key: Option<NetworkKey>,
     keypair: Keypair,
     mesh: Mesh,
-    talk: Option<Introduction>,
-    /// Why the last attempt failed.
+    introduction: Option<Introduction>,
+    /// The cause of the last failed attempt.
     pub(crate) failed: Option<&'static str>,
 }
 
-/// What came of a step.
+/// An output of [`Joining::poll`].
 #[derive(Debug)]
 pub(crate) enum Next {
     Do(Output),
@@ -46,7 +46,7 @@ impl Joining {
         let identity = LocalIdentity::new(&keypair, proof, network, 0);
         let config = mesh::Config { exchanges_contacts: false, ..mesh::Config::default() };
         let mesh = Mesh::new(identity, rng.fork("newcomer"), config);
-        Self { network, key, keypair, mesh, talk: None, failed: None }
+        Self { network, key, keypair, mesh, introduction: None, failed: None }
     }
 
     pub(crate) fn handle(&mut self, now: Time, happened: Happened, server: &str) {
@@ -81,9 +81,10 @@ impl Joining {
                 }
                 From::PeerUp { link, peer } => {
                     let key = self.key.clone();
-                    let talk = Introduction::new(self.network, key, &self.keypair, peer.peer);
-                    let message = talk.request();
-                    self.talk = Some(talk);
+                    let introduction =
+                        Introduction::new(self.network, key, &self.keypair, peer.peer);
+                    let message = introduction.request();
+                    self.introduction = Some(introduction);
                     self.mesh.handle(now, Input::Unicast { link, lane: Lane::Control, message });
                 }
                 From::Deliver { link, message, .. } => {
@@ -91,7 +92,7 @@ impl Joining {
                         return Some(Next::Joined(link, genesis));
                     }
                 }
-                // Nothing else concerns somebody who only asks for the genesis.
+                // Other outputs are irrelevant while fetching the genesis.
                 _ => {}
             }
         }
@@ -99,12 +100,12 @@ impl Joining {
     }
 
     fn read(&mut self, message: Bytes) -> Option<Genesis> {
-        match self.talk.as_ref()?.read_answer(message) {
+        match self.introduction.as_ref()?.read_answer(message) {
             Ok(Some(genesis)) if genesis.network() == self.network && genesis.check().is_ok() => {
                 Some(genesis)
             }
             Ok(Some(_)) => {
-                self.failed = Some("the server gave the genesis of another network");
+                self.failed = Some("the server sent the genesis of another network");
                 None
             }
             Ok(None) => None,

@@ -1,15 +1,15 @@
 #![cfg_attr(target_arch = "wasm32", no_std)]
-//! The node of a page in a browser: the core's light node with a key of its own, which follows the
-//! chain, has balances and tables proved, claims the chips of a ticket, signs bets and checks
+//! The node that runs in the web page: the core's light node with its own key. It follows the
+//! chain, verifies proofs of balances and tables, claims a ticket's chips, signs bets and verifies
 //! receipts.
 //!
 //! [`Page`] is a state machine like those of the core: events go in, [`Output`]s come out, and time is
 //! a parameter. The page's script (`page/node.js`) moves frames between it and one WebSocket, and
-//! stores what it keeps. Requests and answers are JSON as in a node's local API.
+//! persists its state. Requests and responses use the JSON of a node's local API.
 //!
 //! ```text
 //!  page/node.js ──► abi.rs (wasm32 only) ──► Page ──► Stage: Mining ─► Joining ─► Following
-//!                                             └─────► tasks: one for each question of the page
+//!                                             └─────► tasks: one for each request of the page
 //! ```
 
 extern crate alloc;

@@ -1,5 +1,5 @@
-//! The machine of a page: it finds a proof of work for its key, asks for the genesis, and then follows
-//! the chain as a light node, while tasks answer the page's questions.
+//! The page's state machine. It finds a proof of work for its key, fetches the genesis, and then
+//! follows the chain as a light node while tasks serve the page's requests.
 
 use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, VecDeque};
@@ -31,31 +31,31 @@ use bitcraps_protocol::time::Time;
 use bytes::Bytes;
 use serde_json::{Value, json};
 
+use crate::bridge::{Bridge, Request, Slot};
 use crate::condition::Condition;
-use crate::bridge::{Desk, Slot, Wanted};
 use crate::joining::{Joining, Next};
-use crate::question::{Asker, Question};
+use crate::question::{Question, RequestContext};
 use crate::setup::{Setup, Start, bad};
 use crate::watch::watch;
 
-/// The longest frame of a link.
+/// The maximum frame size of a link.
 pub(crate) const FRAME_BYTES: u32 = 65_535;
-/// Proofs of work that are tried in one turn: a few milliseconds.
-const TRIES: u64 = 8192;
-/// Questions that wait for an answer at a time; a further one is refused.
-const QUESTIONS: usize = 64;
-/// How often the newest headers are stored.
-const TRAIL_PAUSE: Duration = Duration::from_secs(5);
+/// The number of proof-of-work attempts per tick: a few milliseconds of work.
+const MINING_BATCH: u64 = 8192;
+/// The maximum number of pending requests. Further ones are refused.
+const MAX_PENDING_REQUESTS: usize = 64;
+/// The minimum interval between writes of the latest headers.
+const TRAIL_WRITE_INTERVAL: Duration = Duration::from_secs(5);
 
-/// What happened to a page.
+/// An input event of a [`Page`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Happened {
-    /// The WebSocket is open; it is this link.
+    /// The WebSocket opened.
     Up {
         /// The link.
         link: LinkId,
     },
-    /// The WebSocket is closed.
+    /// The WebSocket closed.
     Down {
         /// The link.
         link: LinkId,
@@ -67,26 +67,26 @@ pub enum Happened {
         /// The message, which is one frame.
         frame: Bytes,
     },
-    /// The oldest frame on its way was sent.
+    /// The oldest queued frame was sent.
     Sent {
         /// The link.
         link: LinkId,
     },
-    /// The device's clock says this, in Unix milliseconds.
+    /// A reading of the device's wall clock.
     Clock {
-        /// The time.
+        /// The time, in Unix milliseconds.
         unix_ms: u64,
     },
     /// The deadline has passed.
     Tick,
 }
 
-/// What a page wants done.
+/// An action for the page's script.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Output {
     /// Send a frame as one message.
     Send {
-        /// On this link.
+        /// The link.
         link: LinkId,
         /// The frame.
         frame: Bytes,
@@ -95,21 +95,21 @@ pub enum Output {
     Close {
         /// The link.
         link: LinkId,
-        /// Why.
+        /// The cause.
         reason: String,
     },
-    /// Answers a question.
+    /// Deliver the response to a request.
     Answer {
-        /// The question's number.
+        /// The request's id.
         question: u32,
-        /// The answer.
+        /// The response.
         answer: Result<Value, Failure>,
     },
-    /// Something happened, as in `GET /v1/events`.
+    /// Deliver an event, as in `GET /v1/events`.
     Event(EventView),
-    /// What the page shows may differ.
+    /// The displayed state may have changed.
     Changed,
-    /// Store this for the next start, in place of what has the same name.
+    /// Store a value for the next start, replacing any value with the same name.
     Keep {
         /// The field of [`Setup`].
         name: &'static str,
@@ -125,16 +125,17 @@ pub struct Page {
     now: Time,
     stage: Stage,
     genesis: Rc<OnceCell<Genesis>>,
-    /// The page's address, whose proof of work is found while questions wait already.
+    /// The page's address. It is shared because requests can start before its proof of work is
+    /// found.
     address: Rc<Cell<Address>>,
-    /// The device's clock, and when it said so.
+    /// The last wall clock reading, and the time at which it was taken.
     clock: Option<(u64, Time)>,
-    /// Whether the server has told a lie.
+    /// Whether the server sent an invalid proof or signature.
     is_deceived: bool,
-    desk: Desk,
+    bridge: Bridge,
     tasks: Vec<(u32, Task<Result<Value, Failure>>)>,
     watched: Option<(TableId, Task<()>)>,
-    /// When headers may be stored again.
+    /// The earliest time at which headers are stored again.
     trail_at: Time,
     questions: BTreeMap<QuestionId, Slot<Result<bitcraps_protocol::light::Proven, NoProof>>>,
     submissions: BTreeMap<SubmissionId, Slot<Result<bitcraps_protocol::event::CommandId, Failure>>>,
@@ -144,14 +145,14 @@ pub struct Page {
 type Task<T> = Pin<Box<dyn Future<Output = T>>>;
 
 enum Stage {
-    /// Looks for a proof of work, from this number on.
+    /// Searching for a proof of work, starting at this nonce.
     Mining(u64),
     Joining(Box<Joining>),
     Following(Box<LightNode>),
 }
 
 impl Page {
-    /// The node of a page that is just opened.
+    /// Creates the node of a newly opened page.
     pub fn new(setup: Setup, now: Time) -> Result<Self, Failure> {
         let start = setup.check()?;
         let address = start.address();
@@ -168,7 +169,7 @@ impl Page {
             address: Rc::new(Cell::new(address)),
             clock: None,
             is_deceived: false,
-            desk: Desk::default(),
+            bridge: Bridge::default(),
             tasks: Vec::new(),
             watched: None,
             trail_at: now,
@@ -176,13 +177,13 @@ impl Page {
             submissions: BTreeMap::new(),
             outputs: VecDeque::new(),
         };
-        if page.is_worked() {
-            page.set_out();
+        if page.has_proof_of_work() {
+            page.start_node();
         }
         Ok(page)
     }
 
-    /// Handles what happened at `now`, which must not be earlier than at the last call.
+    /// Handles an event. `now` must not be earlier than in the previous call.
     pub fn handle(&mut self, now: Time, happened: Happened) {
         self.now = now;
         if let Happened::Clock { unix_ms } = happened {
@@ -191,13 +192,13 @@ impl Page {
         match &mut self.stage {
             Stage::Mining(from) => {
                 let (peer, bits) = (self.start.keypair.peer(), self.start.bits());
-                let mut tries = (*from..*from + TRIES).map(ProofOfWork);
-                *from += TRIES;
+                let mut tries = (*from..*from + MINING_BATCH).map(ProofOfWork);
+                *from += MINING_BATCH;
                 if let Some(proof) = tries.find(|proof| proof.bits(peer) >= u32::from(bits)) {
                     self.start.proof = Some(proof);
                     self.address.set(self.start.address());
                     self.keep("proof", json!(proof.0));
-                    self.set_out();
+                    self.start_node();
                 }
             }
             Stage::Joining(joining) => joining.handle(now, happened, &self.start.endpoint),
@@ -222,61 +223,61 @@ impl Page {
                 );
             }
         }
-        self.settle_down();
+        self.run_until_idle();
     }
 
-    /// Asks a question, which [`Output::Answer`] answers under this number.
+    /// Starts a request. Its [`Output::Answer`] carries `number`.
     pub fn ask(&mut self, now: Time, number: u32, question: Question) -> Result<(), Failure> {
         self.now = now;
         question.check()?;
-        if self.tasks.len() >= QUESTIONS {
-            return Err(Failure::new(Code::Busy, "too many questions wait for an answer already"));
+        if self.tasks.len() >= MAX_PENDING_REQUESTS {
+            return Err(Failure::new(Code::Busy, "too many pending requests"));
         }
-        let asker = Asker {
-            desk: self.desk.clone(),
+        let context = RequestContext {
+            bridge: self.bridge.clone(),
             address: self.address.clone(),
             ticket: self.start.ticket.clone(),
             genesis: self.genesis.clone(),
         };
-        self.tasks.push((number, Box::pin(asker.answer(question))));
-        self.settle_down();
+        self.tasks.push((number, Box::pin(context.answer(question))));
+        self.run_until_idle();
         Ok(())
     }
 
-    /// Follows a table, or none: what happens there is told.
+    /// Selects the table whose changes are reported, if any.
     pub fn follow(&mut self, now: Time, table: Option<TableId>) {
         self.now = now;
         if self.watched.as_ref().map(|(id, _)| *id) != table {
             self.watched = table.map(|id| {
                 let task: Task<()> =
-                    Box::pin(watch(self.desk.clone(), id, self.start.keypair.peer()));
+                    Box::pin(watch(self.bridge.clone(), id, self.start.keypair.peer()));
                 (id, task)
             });
         }
-        self.settle_down();
+        self.run_until_idle();
     }
 
-    /// The next thing for the page's script to do.
+    /// Returns the next action for the page's script.
     pub fn poll(&mut self) -> Option<Output> {
         self.outputs.pop_front()
     }
 
-    /// When to handle a tick if nothing else happens.
+    /// Returns the time at which to handle the next [`Happened::Tick`].
     pub fn deadline(&self) -> Option<Time> {
         let of_node = match &self.stage {
             Stage::Mining(_) => Some(self.now),
             Stage::Joining(joining) => joining.deadline(),
             Stage::Following(node) => node.deadline(),
         };
-        of_node.into_iter().chain(self.desk.wake_at()).min()
+        of_node.into_iter().chain(self.bridge.wake_at()).min()
     }
 
-    /// Whether the page wants to be linked.
+    /// Whether the script should open a WebSocket.
     pub fn wants_link(&self) -> bool {
         !matches!(self.stage, Stage::Mining(_))
     }
 
-    /// Its condition now.
+    /// Returns the current status.
     pub fn condition(&self) -> Condition {
         match &self.stage {
             Stage::Mining(_) => Condition::of_newcomer(&self.start, "finding a proof of work"),
@@ -288,14 +289,14 @@ impl Page {
         }
     }
 
-    /// The latest lines at a table, oldest first.
+    /// Returns the most recent chat messages at a table, oldest first.
     pub fn lines(&self, table: TableId) -> Value {
         let Stage::Following(node) = &self.stage else { return json!([]) };
         let lines = bitcraps_api::shown(node.lines(Room::Table(table))).lines;
         serde_json::to_value(lines).expect("lines are plain data")
     }
 
-    /// The ticket that the page was opened with.
+    /// Returns the ticket that the page was opened with.
     pub fn invitation(&self) -> Value {
         let Some(Ticket { network, name, table, voucher, .. }) = &self.start.ticket else {
             return Value::Null;
@@ -309,7 +310,7 @@ impl Page {
         })
     }
 
-    /// Checks a receipt's file by the network's genesis.
+    /// Verifies a receipt file against the network's genesis.
     pub fn check(&self, receipt: &[u8]) -> Result<VerdictView, Failure> {
         let genesis = self.genesis.get();
         let genesis = genesis.ok_or_else(|| {
@@ -318,18 +319,18 @@ impl Page {
         Ok(check(receipt, Trust::Genesis(genesis), &Asked::default()))
     }
 
-    /// The 24 words from which the page's key is restored.
+    /// Returns the recovery phrase of the page's key.
     pub fn words(&self) -> String {
         phrase::of(&self.start.keypair.seed()).to_string()
     }
 
-    fn is_worked(&self) -> bool {
+    fn has_proof_of_work(&self) -> bool {
         let (peer, bits) = (self.start.keypair.peer(), self.start.bits());
         self.start.proof.is_some_and(|proof| proof.bits(peer) >= u32::from(bits))
     }
 
-    /// The key is ready: follows the chain, or asks for the genesis first.
-    fn set_out(&mut self) {
+    /// Starts the light node, or first fetches the genesis. The proof of work must be known.
+    fn start_node(&mut self) {
         let proof = self.start.address().proof;
         let Some(genesis) = &self.start.genesis else {
             let Start { network, keypair, ticket, .. } = &self.start;
@@ -364,20 +365,20 @@ impl Page {
         Some(unix_ms.saturating_add(self.now.since(at).as_millis() as u64))
     }
 
-    /// Does everything that can be done at this time.
-    fn settle_down(&mut self) {
-        self.desk.turn(self.now, self.unix_ms());
+    /// Runs the tasks and the node until neither can make progress.
+    fn run_until_idle(&mut self) {
+        self.bridge.advance(self.now, self.unix_ms());
         loop {
             self.poll_tasks();
-            let has_asked = self.pass_on();
-            if !(self.poll_stage() | has_asked) {
+            let has_forwarded = self.forward_requests();
+            if !(self.poll_stage() | has_forwarded) {
                 break;
             }
         }
-        while let Some(event) = self.desk.event() {
+        while let Some(event) = self.bridge.event() {
             self.outputs.push_back(Output::Event(event));
         }
-        if self.desk.has_changed() {
+        if self.bridge.has_changed() {
             self.outputs.push_back(Output::Changed);
         }
     }
@@ -398,29 +399,29 @@ impl Page {
         });
     }
 
-    /// Passes what the tasks want on to the node. Returns whether there was anything.
-    fn pass_on(&mut self) -> bool {
+    /// Forwards the tasks' requests to the node. Returns whether there were any.
+    fn forward_requests(&mut self) -> bool {
         let Stage::Following(node) = &mut self.stage else { return false };
-        let mut has_asked = false;
-        while let Some(wanted) = self.desk.wanted() {
-            has_asked = true;
-            match wanted {
-                Wanted::Proof(subject, slot) => match node.ask(self.now, subject) {
+        let mut has_forwarded = false;
+        while let Some(request) = self.bridge.next_request() {
+            has_forwarded = true;
+            match request {
+                Request::Proof(subject, slot) => match node.ask(self.now, subject) {
                     Ok(id) => drop(self.questions.insert(id, slot)),
                     Err(none) => slot.set(Some(Err(none))),
                 },
-                Wanted::Command(command, slot) => match node.submit(self.now, *command) {
+                Request::Command(command, slot) => match node.submit(self.now, *command) {
                     Ok(id) => drop(self.submissions.insert(id, slot)),
                     Err(refusal) => slot.set(Some(Err(refusal.into()))),
                 },
             }
         }
-        has_asked
+        has_forwarded
     }
 
-    /// Takes in what the node wants done. Returns whether a task may go on.
+    /// Drains the node's outputs. Returns whether a task may be able to make progress.
     fn poll_stage(&mut self) -> bool {
-        let mut may_go_on = false;
+        let mut may_progress = false;
         match &mut self.stage {
             Stage::Mining(_) => {}
             Stage::Joining(joining) => {
@@ -440,23 +441,23 @@ impl Page {
                     outputs.push(output);
                 }
                 for output in outputs {
-                    may_go_on |= self.on_node(output);
+                    may_progress |= self.on_node(output);
                 }
             }
         }
-        may_go_on
+        may_progress
     }
 
-    /// The genesis is there. The node makes a link of its own.
+    /// Stores the genesis and closes the link, so that the light node opens its own.
     fn join(&mut self, link: LinkId, genesis: Genesis) {
         self.keep("genesis", json!(hex(&genesis.encode())));
         self.genesis.set(genesis.clone()).expect("there was none");
         self.start.genesis = Some(genesis);
         self.outputs.push_back(Output::Close { link, reason: "the genesis is there".into() });
-        if self.is_worked() {
-            self.set_out();
+        if self.has_proof_of_work() {
+            self.start_node();
         } else {
-            // The ticket demanded less than the network does.
+            // The network requires more work than the ticket stated.
             self.stage = Stage::Mining(0);
         }
     }
@@ -476,7 +477,7 @@ impl Page {
             }
             LightOutput::Keep(bytes) => {
                 if self.now >= self.trail_at {
-                    self.trail_at = self.now + TRAIL_PAUSE;
+                    self.trail_at = self.now + TRAIL_WRITE_INTERVAL;
                     self.keep("trail", json!(hex(&bytes)));
                 }
                 return false;
@@ -490,9 +491,9 @@ impl Page {
             Action::Send { link, frame } => self.outputs.push_back(Output::Send { link, frame }),
             Action::Close { link, reason } => {
                 self.outputs.push_back(Output::Close { link, reason: format!("{reason:?}") });
-                self.desk.changed();
+                self.bridge.changed();
             }
-            // A page reaches nobody but its server.
+            // A page can only connect to its server.
             Action::Dial { endpoint } => {
                 if let Stage::Following(node) = &mut self.stage {
                     node.handle(self.now, Event::DialFailed { endpoint });
@@ -501,19 +502,19 @@ impl Page {
             Action::KeepKeys(keys) => self.keep("keys", json!(hex(&keys))),
             Action::Notify(notice) => {
                 if let Notice::Misbehaved { fault, .. } = notice {
-                    self.is_deceived |= is_lie(fault);
+                    self.is_deceived |= is_forgery(fault);
                 }
-                self.desk.note(&notice);
+                self.bridge.note(&notice);
                 let event = bitcraps_api::event(&notice);
-                // Rolls at the table that is followed are told with all others there.
-                let is_told = matches!((&event, &self.watched),
+                // `watch` reports the rolls of the followed table.
+                let is_watched = matches!((&event, &self.watched),
                     (EventView::Settled { table, .. }, Some((id, _))) if *table == id.0);
-                if !is_told {
+                if !is_watched {
                     self.outputs.push_back(Output::Event(event));
                 }
-                // A block alone is nothing new at a table, which is looked at anyhow.
+                // A new block alone is no change to a followed table, which `watch` polls.
                 if self.watched.is_none() || !matches!(notice, Notice::Finalized { .. }) {
-                    self.desk.changed();
+                    self.bridge.changed();
                 }
                 return true;
             }
@@ -527,8 +528,9 @@ impl Page {
     }
 }
 
-/// Whether a fault is a statement without a proof. Others may be accidents, or another version's.
-const fn is_lie(fault: Fault) -> bool {
+/// Whether a fault is an invalid proof or signature. Other faults may be accidents or version
+/// mismatches.
+const fn is_forgery(fault: Fault) -> bool {
     match fault {
         Fault::BadSignature
         | Fault::BadCertificate
@@ -550,7 +552,7 @@ const fn is_lie(fault: Fault) -> bool {
     }
 }
 
-/// Reads 24 words as people keep them; the seed of their key, in hexadecimal.
+/// Decodes a recovery phrase to a hex seed.
 pub fn seed_of(words: &str) -> Result<String, Failure> {
     match phrase::seed(words) {
         Ok(seed) => Ok(hex(&*seed)),

@@ -1,4 +1,4 @@
-//! What the page asks its node, and the answers, which are those of a node's local API.
+//! The page's requests to its node. The responses are those of a node's local API.
 
 use alloc::boxed::Box;
 use alloc::rc::Rc;
@@ -20,14 +20,14 @@ use bitcraps_protocol::receipt::{Asked, Receipt, Trust};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use crate::bridge::Desk;
+use crate::bridge::Bridge;
 use crate::voucher;
 
-/// How often a receipt is asked for again that cannot be made yet, and the pause between.
-const ATTEMPTS: u32 = 20;
-const PAUSE: Duration = Duration::from_millis(250);
+/// The number of retries for a receipt that is not available yet, and the delay between them.
+const RECEIPT_RETRIES: u32 = 20;
+const RETRY_DELAY: Duration = Duration::from_millis(250);
 
-/// A question of the page.
+/// A request of the page.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 #[serde(tag = "ask", rename_all = "snake_case", deny_unknown_fields)]
 pub enum Question {
@@ -47,7 +47,7 @@ pub enum Question {
     Odds {
         /// The table.
         id: u32,
-        /// The only bet that is asked for: all of them take seconds.
+        /// Limits the response to one bet. Computing all of them takes seconds.
         #[serde(default)]
         bet: Option<Bet>,
     },
@@ -56,14 +56,14 @@ pub enum Question {
         /// An address or a key.
         id: String,
     },
-    /// The receipt of a roll, checked by the genesis.
+    /// The receipt of a roll, verified against the genesis.
     Receipt {
         /// The table.
         table: u32,
         /// The roll.
         round: u64,
     },
-    /// `POST /v1/transactions`, answered when there is an outcome.
+    /// `POST /v1/transactions`, with the response delayed until there is an outcome.
     Submit {
         /// The operation.
         operation: OperationRequest,
@@ -75,36 +75,36 @@ pub enum Question {
         /// One line.
         text: String,
     },
-    /// What became of the ticket's chips.
+    /// Claims the ticket's chips.
     Claim,
 }
 
-/// A receipt, and what came of checking it here.
+/// A receipt and the result of verifying it locally.
 #[derive(Serialize)]
 struct CheckedReceipt {
     verdict: VerdictView,
-    /// The receipt's bytes in hexadecimal.
+    /// The binary receipt, hex-encoded.
     receipt: String,
 }
 
-/// Who asks.
+/// The state that a request's task needs.
 #[derive(Clone)]
-pub(crate) struct Asker {
-    pub(crate) desk: Desk,
+pub(crate) struct RequestContext {
+    pub(crate) bridge: Bridge,
     pub(crate) address: Rc<Cell<Address>>,
     pub(crate) ticket: Option<Ticket>,
     pub(crate) genesis: Rc<OnceCell<Genesis>>,
 }
 
 impl Question {
-    /// Finds what is wrong with a question before anybody else is asked.
+    /// Validates a request without network access.
     pub(crate) fn check(&self) -> Result<(), Failure> {
         match self {
-            // Which odds are meant, only the table's bets tell.
+            // Odds without their flat bet can only be resolved against the table.
             Self::Submit { operation } if operation.unnamed_odds().is_none() => {
                 operation.clone().operation().map(drop)
             }
-            Self::Say { table, text } => said(*table, text.clone()).map(drop),
+            Self::Say { table, text } => chat_command(*table, text.clone()).map(drop),
             Self::Submit { .. }
             | Self::Tables
             | Self::Table { .. }
@@ -117,30 +117,30 @@ impl Question {
     }
 }
 
-fn said(table: u32, text: String) -> Result<Command, Failure> {
+fn chat_command(table: u32, text: String) -> Result<Command, Failure> {
     let (room, words) = ChatRequest::at(table, text).said()?;
     Ok(Command::Say { room, words })
 }
 
-impl Asker {
+impl RequestContext {
     pub(crate) async fn answer(self, question: Question) -> Result<Value, Failure> {
-        let (desk, own) = (&self.desk, self.address.get().peer);
-        let prove = |subject| desk.prove(subject);
+        let (bridge, own) = (&self.bridge, self.address.get().peer);
+        let prove = |subject| bridge.prove(subject);
         let dealt = self.genesis.get().is_some_and(Genesis::is_insecure);
         match question {
             Question::Tables => json(&proved::tables(prove, dealt).await?),
             Question::Table { id } => json(&proved::table(prove, TableId(id), dealt).await?),
             Question::Seat { id } => {
                 let (sight, last) = proved::seat(prove, TableId(id), own, dealt).await?;
-                json(&sight.with_clock(self.desk.unix_ms()).view(last))
+                json(&sight.with_clock(self.bridge.unix_ms()).view(last))
             }
             Question::Odds { id, bet: only } => {
                 let (_, entry) = proved::table_entry(prove, TableId(id)).await?;
                 let mut odds: Vec<OddsView> = Vec::new();
                 for bet in Bet::all().filter(|bet| only.is_none_or(|only| only == *bet)) {
                     odds.extend(OddsView::of(bet, entry.table.rules()));
-                    // The page stays responsive: all odds together take a while.
-                    desk.sleep(Duration::ZERO).await;
+                    // Yield to keep the page responsive.
+                    bridge.sleep(Duration::ZERO).await;
                 }
                 json(&odds)
             }
@@ -154,7 +154,7 @@ impl Asker {
             Question::Submit { operation } => json(&self.submit(operation).await?),
             Question::Say { table, text } => {
                 proved::may_speak(&proved::table_entry(prove, TableId(table)).await?.1, own)?;
-                let id = desk.submit(said(table, text)?, None).await?;
+                let id = bridge.submit(chat_command(table, text)?, None).await?;
                 json(&id.to_string())
             }
             Question::Claim => {
@@ -162,31 +162,31 @@ impl Asker {
                 let network = network.or(self.ticket.as_ref().map(|ticket| ticket.network));
                 let network = network.ok_or_else(Failure::halted)?;
                 let chips = self.ticket.and_then(|ticket| ticket.voucher);
-                json(&voucher::claim(desk, chips, network, &self.address).await?)
+                json(&voucher::claim(bridge, chips, network, &self.address).await?)
             }
         }
     }
 
-    /// The receipt of a roll. If that was settled just now, the block after it may have to be signed
-    /// first.
+    /// Fetches the receipt of a roll, with retries: a roll that was just settled may need the next
+    /// block to be signed first.
     async fn receipt(&self, table: TableId, round: Round) -> Result<Box<Receipt>, Failure> {
         let mut attempts = 0;
         loop {
-            let found = proved::receipt(|it| self.desk.prove(it), table, round, None).await;
+            let found = proved::receipt(|it| self.bridge.prove(it), table, round, None).await;
             match found {
                 Ok((receipt, _)) => return Ok(receipt),
-                Err(failure) if failure.code != Code::Busy || attempts == ATTEMPTS => {
+                Err(failure) if failure.code != Code::Busy || attempts == RECEIPT_RETRIES => {
                     return Err(failure);
                 }
                 Err(_) => attempts += 1,
             }
-            self.desk.sleep(PAUSE).await;
+            self.bridge.sleep(RETRY_DELAY).await;
         }
     }
 
     async fn submit(&self, operation: OperationRequest) -> Result<PlayedView, Failure> {
-        let (desk, own) = (&self.desk, self.address.get().peer);
-        let prove = |subject| desk.prove(subject);
+        let (bridge, own) = (&self.bridge, self.address.get().peer);
+        let prove = |subject| bridge.prove(subject);
         let operation = match operation.unnamed_odds() {
             Some(id) => {
                 let (_, entry) = proved::table_entry(prove, id).await?;
@@ -195,9 +195,9 @@ impl Asker {
             None => operation,
         };
         let roll = operation.roll();
-        let id = desk.submit(Command::Operate(operation.operation()?), roll).await?;
-        let outcome = desk.settled(id).await;
-        desk.changed();
+        let id = bridge.submit(Command::Operate(operation.operation()?), roll).await?;
+        let outcome = bridge.settled(id).await;
+        bridge.changed();
         let rolled = match (&outcome, roll) {
             (Outcome::Final { .. }, Some((table, round))) => {
                 match self.receipt(table, round).await {

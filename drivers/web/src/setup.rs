@@ -1,4 +1,5 @@
-//! What a page gives its node at the start: its key, what it kept, and the ticket in its link.
+//! The startup parameters of the page's node: its key, its stored state, and the ticket in its
+//! URL.
 
 use alloc::format;
 use alloc::string::{String, ToString as _};
@@ -12,11 +13,11 @@ use bitcraps_protocol::identity::{Address, Keypair, NetworkId, ProofOfWork};
 use bitcraps_protocol::keyring::Kept;
 use serde::Deserialize;
 
-/// The start of a page, as its script states it. Bytes are in hexadecimal.
+/// The startup parameters from the page's script. Bytes are hex-encoded.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Setup {
-    /// The seed of the page's key: 32 random bytes that it keeps.
+    /// The seed of the page's key: 32 random bytes that the page stores.
     pub seed: String,
     /// 32 random bytes, new for each start.
     pub entropy: String,
@@ -29,41 +30,41 @@ pub struct Setup {
     /// The network of the server, for a page without a ticket.
     #[serde(default)]
     pub server: Option<Server>,
-    /// The network for which the page has kept what follows.
+    /// The network to which the following stored values belong.
     #[serde(default)]
     pub kept_for: Option<String>,
-    /// The genesis, if the page has kept it.
+    /// The stored genesis, if any.
     #[serde(default)]
     pub genesis: Option<String>,
-    /// The newest headers that the page has kept.
+    /// The stored recent headers, if any.
     #[serde(default)]
     pub trail: Option<String>,
-    /// The keys of a private network that the page has kept.
+    /// The stored keys of a private network, if any.
     #[serde(default)]
     pub keys: Option<String>,
-    /// Where the page's WebSocket leads, as `HOST:PORT`.
+    /// The WebSocket's server, as `HOST:PORT`.
     pub endpoint: String,
 }
 
-/// The network of the server that the page comes from.
+/// The network of the server that served the page.
 #[derive(Clone, Debug, Deserialize)]
 pub struct Server {
     /// The network's id.
     pub network: String,
     /// Its name.
     pub name: String,
-    /// The proof of work that an identity needs there, in leading zero bits.
+    /// The proof of work that the network requires of an identity, in leading zero bits.
     pub work_bits: u8,
 }
 
-/// A checked [`Setup`].
+/// A validated [`Setup`].
 #[derive(Debug)]
 pub(crate) struct Start {
     pub(crate) keypair: Keypair,
     pub(crate) entropy: [u8; 32],
     pub(crate) proof: Option<ProofOfWork>,
     pub(crate) ticket: Option<Ticket>,
-    /// How the epoch began in which the ticket was made.
+    /// The start of the epoch in which the ticket was created.
     pub(crate) milestone: Option<Milestone>,
     pub(crate) network: NetworkId,
     pub(crate) name: String,
@@ -83,7 +84,8 @@ impl Setup {
         let (network, name, work_bits) = match (&ticket, &self.server) {
             (Some(it), _) => (it.network, it.name.to_string(), it.work_bits),
             (None, Some(it)) => {
-                let network = it.network.parse().map_err(|_| bad("the server names no network"))?;
+                let network =
+                    it.network.parse().map_err(|_| bad("invalid network id from the server"))?;
                 (network, it.name.clone(), it.work_bits)
             }
             (None, None) => return Err(bad("there is neither a ticket nor a network")),
@@ -97,13 +99,14 @@ impl Setup {
                 &*ticket.name, server.name
             )));
         }
-        // What was kept for another network, or by another version, is asked for again.
-        let is_kept = self.kept_for.is_some_and(|of| of == network.to_string());
-        let kept = |digits: Option<String>| digits.as_deref().filter(|_| is_kept).and_then(unhex);
-        let genesis = kept(self.genesis);
+        // State stored for another network, or by another version, is fetched again.
+        let is_same_network = self.kept_for.is_some_and(|of| of == network.to_string());
+        let stored =
+            |digits: Option<String>| digits.as_deref().filter(|_| is_same_network).and_then(unhex);
+        let genesis = stored(self.genesis);
         let genesis = genesis.and_then(|bytes| Genesis::decode(&bytes).ok());
         let genesis = genesis.filter(|it| it.network() == network && it.check().is_ok());
-        let keys = kept(self.keys);
+        let keys = stored(self.keys);
         let keys = keys.and_then(|bytes| Kept::decode(&bytes).ok()).unwrap_or_else(Kept::nothing);
         let keys = match ticket.as_ref().and_then(|it| it.key.clone()) {
             Some(key) => keys.with(key),
@@ -119,7 +122,7 @@ impl Setup {
             name,
             work_bits,
             genesis,
-            trail: kept(self.trail),
+            trail: stored(self.trail),
             keys,
             endpoint: self.endpoint,
         })
@@ -127,7 +130,7 @@ impl Setup {
 }
 
 impl Start {
-    /// The proof of work that the network demands, in bits.
+    /// Returns the proof of work that the network requires, in bits.
     pub(crate) fn bits(&self) -> u8 {
         self.genesis.as_ref().map_or(self.work_bits, |genesis| genesis.proof_of_work_bits)
     }

@@ -1,4 +1,4 @@
-//! A page beside a validator that plays alone, on simulated time: what a friend with a link does.
+//! Tests a page against a single validator, on simulated time.
 
 use std::collections::VecDeque;
 
@@ -20,7 +20,7 @@ use crate::{Happened, Output, Page, Question, Setup, seed_of};
 const WORK_BITS: u8 = 8;
 const START: BlockTime = BlockTime(1_800_000_000_000);
 const CHIPS: u64 = 100;
-/// Events after which a test has failed: some minutes of simulated time.
+/// The number of events after which a test times out: a few minutes of simulated time.
 const PATIENCE: usize = 200_000;
 
 enum To {
@@ -33,12 +33,12 @@ struct World {
     now: Time,
     node: Node,
     page: Page,
-    /// What happens next.
+    /// The pending events.
     events: VecDeque<To>,
     link: Option<LinkId>,
     links: u64,
     answers: Vec<(u32, Result<Value, Failure>)>,
-    told: Vec<Value>,
+    reported: Vec<Value>,
     kept: Vec<(&'static str, Value)>,
     questions: u32,
 }
@@ -101,7 +101,7 @@ impl World {
             link: None,
             links: 0,
             answers: Vec::new(),
-            told: Vec::new(),
+            reported: Vec::new(),
             kept: Vec::new(),
             questions: 0,
         };
@@ -115,7 +115,7 @@ impl World {
         world
     }
 
-    /// Lets everything happen that is under way; then time passes until the next deadline.
+    /// Processes pending events and advances to the next deadline until `is_done`.
     fn run_until(&mut self, is_done: impl Fn(&Self) -> bool) {
         for _ in 0..PATIENCE {
             self.execute();
@@ -127,7 +127,7 @@ impl World {
         panic!("it takes too long: {:?}", self.page.condition());
     }
 
-    /// The next thing happens.
+    /// Processes the next event.
     fn step(&mut self) {
         match self.events.pop_front() {
             Some(To::Node(event)) => self.node.handle(self.now, event),
@@ -164,7 +164,7 @@ impl World {
                     self.events.push_back(To::Node(Event::LinkDown { link }));
                 }
                 Output::Answer { question, answer } => self.answers.push((question, answer)),
-                Output::Event(event) => self.told.push(serde_json::to_value(event).unwrap()),
+                Output::Event(event) => self.reported.push(serde_json::to_value(event).unwrap()),
                 Output::Changed => {}
                 Output::Keep { name, value } => self.kept.push((name, value)),
             }
@@ -219,7 +219,7 @@ impl World {
 }
 
 #[test]
-fn a_friend_with_a_link_gets_chips_sits_bets_rolls_and_checks_the_receipt() {
+fn invited_player_claims_chips_bets_rolls_and_verifies_the_receipt() {
     let mut world = World::new();
     let claim = world.ask(json!({"ask": "claim"})).unwrap();
     assert_eq!(claim, json!({"state": "received", "amount": CHIPS}));
@@ -239,8 +239,8 @@ fn a_friend_with_a_link_gets_chips_sits_bets_rolls_and_checks_the_receipt() {
     let dice = &played["dice"];
     assert_eq!((&played["state"], &played["roll"]["dice"]), (&json!("final"), dice));
     let settled = json!({"type": "settled", "table": 1, "round": 1, "dice": dice});
-    world.run_until(|world| world.told.contains(&settled));
-    assert_eq!(world.told.iter().filter(|event| **event == settled).count(), 1);
+    world.run_until(|world| world.reported.contains(&settled));
+    assert_eq!(world.reported.iter().filter(|event| **event == settled).count(), 1);
 
     let checked = world.ask(json!({"ask": "receipt", "table": 1, "round": 1})).unwrap();
     assert_eq!(checked["verdict"]["holds"], true, "{checked}");
@@ -253,7 +253,7 @@ fn a_friend_with_a_link_gets_chips_sits_bets_rolls_and_checks_the_receipt() {
     world.ask(json!({"ask": "say", "table": 1, "text": "nice <b>roll</b>"})).unwrap();
     assert_eq!(world.page.lines(TableId(1))[0]["text"], "nice <b>roll</b>");
 
-    // The same page again, with what it kept: it needs no genesis, and gets no more chips.
+    // The same page again, with its stored state: it needs no genesis, and gets no more chips.
     let kept = |name| {
         let values = world.kept.iter().rev().find(|(of, _)| *of == name);
         values.and_then(|(_, value)| value.as_str()).map(str::to_owned)
@@ -277,7 +277,7 @@ fn a_friend_with_a_link_gets_chips_sits_bets_rolls_and_checks_the_receipt() {
 }
 
 #[test]
-fn what_is_final_is_seen_at_once_by_somebody_who_looked_just_before() {
+fn finalized_transaction_invalidates_cached_proofs() {
     let mut world = World::new();
     world.ask(json!({"ask": "claim"})).unwrap();
     world.submit(json!({"type": "sit", "table": 1}));
@@ -296,7 +296,7 @@ fn what_is_final_is_seen_at_once_by_somebody_who_looked_just_before() {
 }
 
 #[test]
-fn what_makes_no_sense_is_refused_before_anybody_is_asked() {
+fn invalid_requests_are_refused_locally() {
     let mut world = World::new();
     let mut refused = |question: Value| {
         let question: Question = serde_json::from_value(question).unwrap();
@@ -311,7 +311,7 @@ fn what_makes_no_sense_is_refused_before_anybody_is_asked() {
 }
 
 #[test]
-fn a_key_comes_back_from_its_words_and_a_ticket_for_elsewhere_is_named() {
+fn recovery_phrase_round_trips_and_foreign_ticket_is_refused() {
     let (.., genesis) = validator();
     let ticket = ticket(&genesis);
     let page = Page::new(setup(&ticket), Time::ZERO).unwrap();
