@@ -3,11 +3,11 @@
 use std::fmt::Display;
 
 use bitcraps_api::endpoint::is_endpoint;
+use bitcraps_protocol::fuzzing::assert_printable;
 use toml::{Table, Value};
 
 use super::load::explain_with;
 use super::{Config, Flags, Loaded, OFF, Plugin, Problems, Security};
-use crate::fuzzing::assert_printable;
 
 /// Fuzzes the loading of settings. The input is the configuration file and, after a zero byte,
 /// `BITCRAPS_*` variables as lines of `NAME=value` without that prefix.
@@ -107,7 +107,9 @@ fn to_file(config: &Config) -> String {
         ("log_format", name(&config.log_format.value)),
         ("plugin", config.plugins.value.iter().map(plugin_table).collect::<Vec<_>>().into()),
     ];
-    Table::from_iter(settings.map(|(name, value)| (name.to_owned(), value))).to_string()
+    let table = Table::from_iter(settings.map(|(name, value)| (name.to_owned(), value)));
+    assert!(super::settings::all().all(|it| table.contains_key(it.name)), "a setting is missing");
+    table.to_string()
 }
 
 fn plugin_table(plugin: &Plugin) -> Table {
