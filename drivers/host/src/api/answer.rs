@@ -1,4 +1,4 @@
-//! An HTTP response: a status, and JSON, lines of JSON or metrics.
+//! An HTTP response: a status and a body of JSON, NDJSON or metrics.
 
 use std::time::Duration;
 
@@ -10,10 +10,10 @@ use super::hand_file::HandFile;
 use super::stream::EventStream;
 use super::{Code, Failure};
 
-/// The body of a failure: `{"error":{"code":…,"message":…}}`.
+/// The body of an error response.
 #[derive(Serialize, Deserialize)]
 pub struct FailureBody {
-    /// The failure.
+    /// The error.
     pub error: Failure,
 }
 
@@ -21,7 +21,7 @@ pub struct FailureBody {
 pub struct Answer {
     /// The HTTP status.
     pub status: u16,
-    /// The content of the header `Allow`, with status 405.
+    /// The value of the `Allow` header, for status 405.
     pub allow: Option<&'static str>,
     /// The body.
     pub body: Body,
@@ -33,29 +33,29 @@ pub enum Body {
     Json(Bytes),
     /// Metrics in the OpenMetrics format.
     Metrics(Bytes),
-    /// Lines of JSON, sent as they become available.
+    /// Newline-delimited JSON, streamed as it becomes available.
     Lines(Lines),
 }
 
-/// Lines that are produced while they are read.
+/// A stream of lines, produced on demand.
 pub enum Lines {
     /// The lines of `GET /v1/life`.
     Events(mpsc::Receiver<Bytes>),
     /// The lines of `GET /v1/events`.
     Stream(Box<EventStream>),
-    /// The same as server-sent events.
+    /// The lines of `GET /v1/events` as server-sent events.
     ServerSent(Box<EventStream>),
     /// The lines of `GET /v1/tables/{id}/hands`.
     Hands(Box<HandFile>),
 }
 
 impl Answer {
-    /// One JSON value, with status 200.
+    /// Creates a JSON response with status 200.
     pub fn of(value: &impl Serialize) -> Self {
         Self::json(200, json(value))
     }
 
-    /// The value of the header `Retry-After`, if this is a temporary failure.
+    /// Returns the value of the `Retry-After` header, if this is a temporary error.
     pub fn retry_after(&self) -> Option<Duration> {
         let (400.., Body::Json(json)) = (self.status, &self.body) else { return None };
         serde_json::from_slice::<FailureBody>(json).ok()?.error.retry_after()
@@ -75,7 +75,7 @@ impl Answer {
 }
 
 impl Body {
-    /// The content of the header `Content-Type`.
+    /// Returns the value of the `Content-Type` header.
     pub const fn content_type(&self) -> &'static str {
         match self {
             Self::Json(_) => "application/json",
@@ -89,7 +89,7 @@ impl Body {
 }
 
 impl Lines {
-    /// The next lines; `None` after the last ones.
+    /// Returns the next chunk of lines, or `None` at the end of the stream.
     pub async fn next(&mut self) -> Option<Bytes> {
         match self {
             Self::Events(events) => events.recv().await.ok(),

@@ -1,5 +1,4 @@
-//! Asks the node, which runs on its own thread, and waits for the answer with futures that need no
-//! particular runtime.
+//! Queries the node, which runs on its own thread, through runtime-independent futures.
 
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::event::{Command, CommandId, Refusal};
@@ -11,28 +10,28 @@ use futures_channel::oneshot;
 use super::{Code, Failure};
 use crate::runtime::Handle;
 
-/// Calls `question` with the node and returns the result.
+/// Calls `query` with the node and returns the result.
 pub(crate) async fn query<T: Send + 'static>(
     handle: &Handle,
-    question: impl FnOnce(&Node) -> T + Send + 'static,
+    query: impl FnOnce(&Node) -> T + Send + 'static,
 ) -> Result<T, Failure> {
     let (sender, receiver) = oneshot::channel();
     handle.query(move |node| {
         // Fails only if the request was cancelled.
-        let _ = sender.send(question(node));
+        let _ = sender.send(query(node));
     });
     receiver.await.map_err(|_| Failure::halted())
 }
 
-/// Calls `question` with the light node and returns the result.
+/// Calls `query` with the light node and returns the result.
 pub(super) async fn query_light<T: Send + 'static>(
     handle: &Handle,
-    question: impl FnOnce(&LightNode) -> T + Send + 'static,
+    query: impl FnOnce(&LightNode) -> T + Send + 'static,
 ) -> Result<T, Failure> {
     let (sender, receiver) = oneshot::channel();
     handle.query_light(move |node| {
         // Fails only if the request was cancelled.
-        let _ = sender.send(question(node));
+        let _ = sender.send(query(node));
     });
     receiver.await.map_err(|_| Failure::halted())
 }
@@ -48,13 +47,13 @@ pub(crate) async fn blocks(handle: &Handle, from: Height) -> Result<Vec<(Height,
     records.map_err(|reason| Failure::new(Code::Failed, reason))
 }
 
-/// Has the neighbours of a light node prove something.
+/// Requests a proof from a light node's neighbours.
 pub(crate) fn prove(
     handle: &Handle,
     subject: Subject,
 ) -> impl Future<Output = Result<Proven, Failure>> + use<> {
     let (sender, receiver) = oneshot::channel();
-    // Asked at once, so that several can be asked before the first answer.
+    // Sent before the future is polled, so that several requests can be in flight.
     handle.prove(subject, move |answer| {
         // Fails only if the request was cancelled.
         let _ = sender.send(answer);
@@ -62,12 +61,12 @@ pub(crate) fn prove(
     async { receiver.await.map_err(|_| Failure::halted())?.map_err(Failure::from) }
 }
 
-/// Submits a command. A light node answers once a neighbour has taken it.
+/// Submits a command. A light node responds once a neighbour has accepted it.
 pub(crate) async fn submit(handle: &Handle, command: Command) -> Result<CommandId, Failure> {
     Ok(try_submit(handle, command).await?)
 }
 
-/// As [`submit`], with the exact reason for a refusal.
+/// Like [`submit`], but returns the exact reason for a refusal.
 pub(super) async fn try_submit(handle: &Handle, command: Command) -> Result<CommandId, NotTaken> {
     let (sender, receiver) = oneshot::channel();
     // Fails only if the request was cancelled.

@@ -1,4 +1,4 @@
-//! `GET /v1/blocks`: the final blocks, in pages.
+//! `GET /v1/blocks`: finalized blocks, in pages.
 
 use bitcraps_protocol::block::{Header, Height};
 use bitcraps_protocol::chain::{Body, StateEntry, StateKey};
@@ -11,45 +11,44 @@ use serde::{Deserialize, Serialize};
 
 use super::{Code, Failure, PAGE_BYTES, hex, unhex};
 
-/// Bytes of the largest encoded header.
+/// The maximum size of an encoded header.
 const HEADER_BYTES: usize = 1024;
 
-/// One page of final blocks.
+/// A page of finalized blocks.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct BlocksView {
-    /// Consecutive blocks, beginning with the requested one, or with the oldest that the node
-    /// keeps.
+    /// Consecutive blocks, starting at the requested height or at the oldest that the node stores.
     pub blocks: Vec<BlockView>,
-    /// Where the next page begins; missing if there is none.
+    /// The height at which the next page starts, or `None` on the last page.
     pub next: Option<u64>,
-    /// The chain's dice keys so far.
+    /// The dice keys of the current epoch.
     pub dice_keys: Vec<DiceKeyView>,
-    /// The hash of the dice key in genesis; zero if there was none.
+    /// The hash of the dice key in the genesis, or all zeros if there was none.
     pub first_dice_key: String,
 }
 
-/// A final block.
+/// A finalized block.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct BlockView {
-    /// Its height.
+    /// The block height.
     pub height: u64,
-    /// The header's bytes in hexadecimal.
+    /// The binary header, hex-encoded.
     pub header: String,
-    /// The body's bytes in hexadecimal.
+    /// The binary body, hex-encoded.
     pub body: String,
 }
 
 /// A dice key of the chain.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DiceKeyView {
-    /// Its version within its epoch.
+    /// The key's version within its epoch.
     pub version: u32,
-    /// Its hash, as in block headers.
+    /// The key's hash, as in block headers.
     pub hash: String,
 }
 
-/// The first half of `GET /v1/blocks?from=…`, for the node's thread: the newest height, and a page
-/// without blocks.
+/// Returns the latest height and a page without blocks. This step of `GET /v1/blocks` runs on the
+/// node's thread.
 pub fn blocks_frame(node: &Node) -> (Height, BlocksView) {
     let state = node.state();
     let epoch = state.meta().epoch;
@@ -70,7 +69,7 @@ pub fn blocks_frame(node: &Node) -> (Height, BlocksView) {
     (node.header().height, frame)
 }
 
-/// The second half, for any thread: fills the page with the blocks in `records`.
+/// Fills a page from [`blocks_frame`] with the blocks in `records`. Can run on any thread.
 pub fn blocks(
     (newest, mut page): (Height, BlocksView),
     records: Vec<(Height, Bytes)>,
@@ -96,7 +95,7 @@ pub fn blocks(
 }
 
 impl BlocksView {
-    /// A history that begins with the first block of this page.
+    /// Creates a history that starts with the first block of this page.
     pub fn history(&self) -> History {
         match (self.blocks.first(), self.first_dice_key.parse()) {
             (Some(first), Ok(key)) if first.height == 1 => History::new(key),

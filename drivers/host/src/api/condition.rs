@@ -1,9 +1,9 @@
-//! `GET /v1/status`: the node's condition.
+//! `GET /v1/status`: the node's status.
 
 use super::{AwayView, ConditionView, UnreachableView, status};
 use crate::runtime::Handle;
 
-/// `GET /v1/status`: the node's condition, and whom it misses.
+/// Returns the node's status, with its unreachable peers and lifecycle state.
 pub fn condition(handle: &Handle) -> ConditionView {
     let unreachable = handle.unreachable().into_iter();
     let unreachable =

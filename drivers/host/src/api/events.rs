@@ -1,5 +1,5 @@
-//! The newest events of a node, kept once for all who read them, and the ids with which a reader goes
-//! on where it was.
+//! A buffer of the node's recent events, shared by all readers, and the cursors for resuming a
+//! stream.
 
 use std::collections::VecDeque;
 use std::fmt;
@@ -15,52 +15,56 @@ use super::answer::json;
 use super::{Code, Failure};
 use crate::sys::sync::{Mutex, lock};
 
-/// The most wakers that are stored between two events; far more than there can be readers.
+/// The maximum number of wakers stored between two events; far more than there can be readers.
 const WAKERS: usize = 4096;
 
-/// The most events that are kept, which is how far a reader may be behind before it misses some.
+/// The capacity of the buffer: a reader that lags further behind misses events.
 const EVENTS: usize = 2048;
-/// The most bytes of them.
+/// The capacity of the buffer in bytes.
 const BYTES: usize = 512 * 1024;
 
-/// How far a reader is in the events that follow from the chain: `told` of those of the block at
-/// `height`, and all of earlier blocks. A block's first event is that it is final, and then come the
+/// A position among the events that derive from the chain: after all events of earlier blocks, and
+/// the first `emitted` of the block at `height`. A block's events are its finalization, then the
 /// rolls that it settled.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Place {
+pub(crate) struct ChainPosition {
     pub(crate) height: u64,
-    pub(crate) told: u32,
+    pub(crate) emitted: u32,
 }
 
-impl Place {
-    /// After everything that the block at `height` did.
+impl ChainPosition {
+    /// Returns the position after all events of the block at `height`.
     pub(crate) const fn after(height: u64) -> Self {
-        Self { height: height + 1, told: 0 }
+        Self { height: height + 1, emitted: 0 }
     }
 }
 
-/// How far a reader is, as a short text: `79985c01f2a9-1042-18-2`.
+/// A cursor in the event stream, written like `79985c01f2a9-1042-18-2`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct EventId {
     pub(super) run: Run,
-    /// How many events of this run there were.
+    /// The number of preceding events in this run.
     pub(super) next: u64,
-    pub(super) place: Place,
+    pub(super) position: ChainPosition,
 }
 
-/// A network, and one run of a node in it.
+/// Identifies a network and one run of a node in it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Run {
     /// The first bytes of the network's id.
     pub(super) network: u16,
-    /// Drawn when the node starts.
+    /// A random number chosen at startup.
     number: u32,
 }
 
 impl fmt::Display for EventId {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { run: Run { network, number }, next, place: Place { height, told } } = self;
-        write!(formatter, "{network:04x}{number:08x}-{next}-{height}-{told}")
+        let Self {
+            run: Run { network, number },
+            next,
+            position: ChainPosition { height, emitted },
+        } = self;
+        write!(formatter, "{network:04x}{number:08x}-{next}-{height}-{emitted}")
     }
 }
 
@@ -74,59 +78,59 @@ impl FromStr for EventId {
         let network = u16::try_from(digits(&run[..4])?).map_err(drop)?;
         let run = Run { network, number: digits(&run[4..])? };
         let mut number = || parts.next().ok_or(())?.parse::<u64>().map_err(drop);
-        let (next, height, told) = (number()?, number()?, number()?);
-        let place = Place { height, told: u32::try_from(told).map_err(drop)? };
-        if parts.next().is_some() { Err(()) } else { Ok(Self { run, next, place }) }
+        let (next, height, emitted) = (number()?, number()?, number()?);
+        let position = ChainPosition { height, emitted: u32::try_from(emitted).map_err(drop)? };
+        if parts.next().is_some() { Err(()) } else { Ok(Self { run, next, position }) }
     }
 }
 
-/// The newest events of one run of a node.
+/// The recent events of one run of a node.
 pub(super) struct Events {
     pub(super) run: Run,
-    kept: Mutex<Kept>,
+    buffer: Mutex<Buffer>,
 }
 
-struct Kept {
+struct Buffer {
     events: VecDeque<Event>,
-    /// How many there were before them.
+    /// The number of evicted events.
     dropped: u64,
     bytes: usize,
-    /// After all of them.
-    place: Place,
-    /// Readers that wait for the next one.
+    /// The position after all buffered events.
+    position: ChainPosition,
+    /// The readers that are waiting for the next event.
     waiting: Vec<Waker>,
-    are_over: bool,
+    is_closed: bool,
 }
 
-/// An event as readers get it.
+/// A serialized event.
 #[derive(Clone)]
 pub(super) struct Event {
-    /// An object, to which each reader's id is added.
+    /// A JSON object, to which each reader's cursor is appended.
     pub(super) json: Bytes,
-    before: Place,
-    pub(super) after: Place,
-    /// Whether it is about what people say.
+    before: ChainPosition,
+    pub(super) after: ChainPosition,
+    /// Whether it is a chat event.
     pub(super) is_chat: bool,
 }
 
-/// What there is for a reader.
-pub(super) enum Found {
+/// The result of polling for an event.
+pub(super) enum Polled {
     Event(Event),
-    /// The events that it wants are no longer kept; this is the first that is.
+    /// The requested event was evicted; this is the number of the oldest buffered one.
     Lost(u64),
     /// The node has stopped.
     End,
 }
 
 impl Event {
-    /// Whether it follows from the chain, so that a replay of the blocks tells it, too.
+    /// Whether the event derives from the chain, so that replaying the blocks reproduces it.
     pub(super) fn is_of_chain(&self) -> bool {
         self.before != self.after
     }
 }
 
 impl Events {
-    /// The events of a node that is at this height.
+    /// Creates an empty buffer for a node at `height`.
     pub(super) fn new(network: NetworkId, height: u64) -> Self {
         let [first, second, ..] = network.0;
         let mut number = [0; 4];
@@ -134,120 +138,120 @@ impl Events {
         let _ = getrandom::fill(&mut number);
         let network = u16::from_be_bytes([first, second]);
         let run = Run { network, number: u32::from_be_bytes(number) };
-        let kept = Kept {
+        let buffer = Buffer {
             events: VecDeque::new(),
             dropped: 0,
             bytes: 0,
-            place: Place::after(height),
+            position: ChainPosition::after(height),
             waiting: Vec::new(),
-            are_over: false,
+            is_closed: false,
         };
-        Self { run, kept: Mutex::new(kept) }
+        Self { run, buffer: Mutex::new(buffer) }
     }
 
-    /// Adds an event, and wakes those who wait for it.
+    /// Appends an event and wakes the readers.
     pub(super) fn add(&self, notice: &Notice) {
-        let mut kept = lock(&self.kept);
-        let (before, after) = kept.place.around(notice);
+        let mut buffer = lock(&self.buffer);
+        let (before, after) = buffer.position.around(notice);
         let json = json(&event(notice));
-        kept.bytes += json.len();
-        kept.place = after;
+        buffer.bytes += json.len();
+        buffer.position = after;
         let is_chat = matches!(
             notice,
             Notice::Said { .. } | Notice::Delivered { .. } | Notice::Undelivered { .. }
         );
-        kept.events.push_back(Event { json, before, after, is_chat });
-        while kept.events.len() > EVENTS || kept.bytes > BYTES {
-            let Some(oldest) = kept.events.pop_front() else { break };
-            kept.bytes -= oldest.json.len();
-            kept.dropped += 1;
+        buffer.events.push_back(Event { json, before, after, is_chat });
+        while buffer.events.len() > EVENTS || buffer.bytes > BYTES {
+            let Some(oldest) = buffer.events.pop_front() else { break };
+            buffer.bytes -= oldest.json.len();
+            buffer.dropped += 1;
         }
-        let waiting = std::mem::take(&mut kept.waiting);
-        drop(kept);
+        let waiting = std::mem::take(&mut buffer.waiting);
+        drop(buffer);
         waiting.into_iter().for_each(Waker::wake);
     }
 
-    /// There are no more events. Readers get what is kept.
+    /// Closes the buffer. Readers still receive the buffered events.
     pub(super) fn end(&self) {
-        let mut kept = lock(&self.kept);
-        kept.are_over = true;
-        let waiting = std::mem::take(&mut kept.waiting);
-        drop(kept);
+        let mut buffer = lock(&self.buffer);
+        buffer.is_closed = true;
+        let waiting = std::mem::take(&mut buffer.waiting);
+        drop(buffer);
         waiting.into_iter().for_each(Waker::wake);
     }
 
-    /// After all events so far.
+    /// Returns the cursor after the latest event.
     pub(super) fn newest(&self) -> EventId {
-        let kept = lock(&self.kept);
-        let next = kept.dropped + kept.events.len() as u64;
-        EventId { run: self.run, next, place: kept.place }
+        let buffer = lock(&self.buffer);
+        let next = buffer.dropped + buffer.events.len() as u64;
+        EventId { run: self.run, next, position: buffer.position }
     }
 
-    /// The number of the first event that is kept.
+    /// Returns the number of the oldest buffered event.
     pub(super) fn oldest(&self) -> u64 {
-        lock(&self.kept).dropped
+        lock(&self.buffer).dropped
     }
 
-    /// How far the chain was before the event with this number, or is now. `None` if the event is no
-    /// longer kept.
-    pub(super) fn place_before(&self, number: u64) -> Option<Place> {
-        let kept = lock(&self.kept);
-        let index = usize::try_from(number.checked_sub(kept.dropped)?).ok()?;
-        Some(kept.events.get(index).map_or(kept.place, |event| event.before))
+    /// Returns the chain position before event `number`, or the current position if that event is
+    /// yet to come. Returns `None` if it was evicted.
+    pub(super) fn position_before(&self, number: u64) -> Option<ChainPosition> {
+        let buffer = lock(&self.buffer);
+        let index = usize::try_from(number.checked_sub(buffer.dropped)?).ok()?;
+        Some(buffer.events.get(index).map_or(buffer.position, |event| event.before))
     }
 
-    /// The event with this number, once there is one.
-    pub(super) fn poll(&self, number: u64, context: &Context<'_>) -> Poll<Found> {
-        let mut kept = lock(&self.kept);
-        let Some(index) = number.checked_sub(kept.dropped) else {
-            return Poll::Ready(Found::Lost(kept.dropped));
+    /// Polls for event `number`.
+    pub(super) fn poll(&self, number: u64, context: &Context<'_>) -> Poll<Polled> {
+        let mut buffer = lock(&self.buffer);
+        let Some(index) = number.checked_sub(buffer.dropped) else {
+            return Poll::Ready(Polled::Lost(buffer.dropped));
         };
-        let event = usize::try_from(index).ok().and_then(|index| kept.events.get(index));
+        let event = usize::try_from(index).ok().and_then(|index| buffer.events.get(index));
         if let Some(event) = event {
-            return Poll::Ready(Found::Event(event.clone()));
+            return Poll::Ready(Polled::Event(event.clone()));
         }
-        if kept.are_over {
-            return Poll::Ready(Found::End);
+        if buffer.is_closed {
+            return Poll::Ready(Polled::End);
         }
-        if !kept.waiting.iter().any(|waker| waker.will_wake(context.waker())) {
+        if !buffer.waiting.iter().any(|waker| waker.will_wake(context.waker())) {
             // Disconnected readers leave their wakers behind. The others register again.
-            if kept.waiting.len() >= WAKERS {
-                kept.waiting.drain(..).for_each(Waker::wake);
+            if buffer.waiting.len() >= WAKERS {
+                buffer.waiting.drain(..).for_each(Waker::wake);
             }
-            kept.waiting.push(context.waker().clone());
+            buffer.waiting.push(context.waker().clone());
         }
         Poll::Pending
     }
 }
 
-impl Place {
-    /// The places before and after an event.
+impl ChainPosition {
+    /// Returns the positions before and after an event.
     fn around(self, notice: &Notice) -> (Self, Self) {
         match notice {
             Notice::Finalized { height, .. } => {
-                // A block between them was final before events were followed.
-                let follows = self.height + u64::from(self.told > 0) == height.0;
-                let before = if follows { self } else { Self { height: height.0, told: 0 } };
-                (before, Self { height: height.0, told: 1 })
+                // There is a gap if a block was finalized before the subscription started.
+                let follows = self.height + u64::from(self.emitted > 0) == height.0;
+                let before = if follows { self } else { Self { height: height.0, emitted: 0 } };
+                (before, Self { height: height.0, emitted: 1 })
             }
-            Notice::Settled { .. } => (self, Self { told: self.told + 1, ..self }),
+            Notice::Settled { .. } => (self, Self { emitted: self.emitted + 1, ..self }),
             _ => (self, self),
         }
     }
 }
 
-/// What `GET /v1/events` is asked for.
+/// The parameters of `GET /v1/events`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Follow {
-    /// What the reader has seen; if missing, it wants what happens from now on.
+    /// The point to resume after. `None` starts with the next new event.
     pub after: Option<After>,
-    /// Whether to begin with a snapshot, or to send one where events are missing.
+    /// Whether to start with a snapshot. With `after`, it is sent only if events are missing.
     pub snapshot: bool,
-    /// Whether to write server-sent events instead of lines of JSON.
+    /// Whether to send server-sent events instead of NDJSON.
     pub server_sent: bool,
 }
 
-/// What a reader has seen.
+/// The point after which a reader resumes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum After {
     /// This event.
@@ -264,9 +268,7 @@ impl FromStr for After {
             return Ok(Self::Block(height));
         }
         text.parse().map(Self::Event).map_err(|()| {
-            let message = format!(
-                "after is the event_id of an event, or the height of a block, not {text:?}"
-            );
+            let message = format!("after must be an event_id or a block height, not {text:?}");
             Failure::new(Code::BadRequest, message)
         })
     }
@@ -288,7 +290,7 @@ mod tests {
     }
 
     #[test]
-    fn an_id_reads_back_and_nothing_else_is_one() {
+    fn event_id_round_trips_and_rejects_other_text() {
         let events = Events::new(NetworkId::default(), 17);
         events.add(&finalized(18));
         let id = events.newest();
@@ -309,17 +311,17 @@ mod tests {
     }
 
     #[test]
-    fn a_place_tells_which_events_of_the_chain_a_reader_has() {
+    fn position_tracks_the_chain_events() {
         let dice = Dice::new(2, 5).expect("two faces");
         let settled = Notice::Settled { table: TableId(1), round: Round(1), dice };
         let events = Events::new(NetworkId::default(), 17);
         let notices = [finalized(18), settled.clone(), settled, finalized(19), finalized(30)];
         notices.iter().for_each(|notice| events.add(notice));
-        let place = |height, told| Place { height, told };
-        let places = (0..=5).map(|number| events.place_before(number));
+        let position = |height, emitted| ChainPosition { height, emitted };
+        let places = (0..=5).map(|number| events.position_before(number));
         // Before the last one there is a gap, which a reader closes from the chain.
         let expected = [(18, 0), (18, 1), (18, 2), (18, 3), (30, 0), (30, 1)];
-        let expected = expected.map(|(height, told)| Some(place(height, told)));
+        let expected = expected.map(|(height, emitted)| Some(position(height, emitted)));
         assert_eq!(places.collect::<Vec<_>>(), expected);
     }
 }

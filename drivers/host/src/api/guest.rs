@@ -1,4 +1,5 @@
-//! Programs that may ask a node for some things only: what each request needs, and who has it.
+//! Authorization of plugins: the right that each request requires, and the rights that a plugin
+//! has.
 
 use std::path::PathBuf;
 
@@ -7,25 +8,25 @@ use super::{Code, Failure, OperationRequest, Route};
 use crate::config::Rights;
 use crate::sys::sync::StdArc;
 
-/// A program with some rights at a node.
+/// A plugin with restricted rights.
 pub struct Guest {
     name: String,
     rights: Rights,
     purse: Option<StdArc<Purse>>,
 }
 
-/// What a request needs.
+/// The right that a request requires.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Need {
+enum Permission {
     Read,
     Chat,
     Play,
-    /// Only the node's owner may ask for it.
+    /// Only the node's owner may make the request.
     Owner,
 }
 
 impl Guest {
-    /// The program with this name and these rights. What it has lost is kept in `record`.
+    /// Creates a plugin with these rights. Its budget usage is stored in the file `record`.
     pub fn new(name: &str, rights: Rights, record: PathBuf) -> Self {
         let purse = rights.play.map(|budget| StdArc::new(Purse::open(budget, record)));
         Self { name: name.into(), rights, purse }
@@ -35,28 +36,28 @@ impl Guest {
         &self.name
     }
 
-    /// Whether it hears what people say.
+    /// Whether the plugin receives chat events.
     pub(super) fn hears_chat(&self) -> bool {
         self.rights.chat
     }
 
-    /// What is left of its budget, as far as that is known.
+    /// Returns the remaining budget as of the last bet, if the plugin may play.
     pub fn left(&self) -> Option<u64> {
         self.purse.as_ref().map(|purse| purse.left())
     }
 
-    /// Its budget.
+    /// Returns the plugin's budget.
     pub(super) fn purse(&self) -> Option<&StdArc<Purse>> {
         self.purse.as_ref()
     }
 
-    /// Refuses a request that it has no right to.
+    /// Refuses a request for which the plugin lacks the right.
     pub(super) fn admit(&self, route: &Route) -> Result<(), Failure> {
-        let (has, right) = match need(route) {
-            Need::Read => (self.rights.read, "read"),
-            Need::Chat => (self.rights.chat, "chat"),
-            Need::Play => (self.rights.play.is_some(), "play"),
-            Need::Owner => {
+        let (has, right) = match required_permission(route) {
+            Permission::Read => (self.rights.read, "read"),
+            Permission::Chat => (self.rights.chat, "chat"),
+            Permission::Play => (self.rights.play.is_some(), "play"),
+            Permission::Owner => {
                 let message = format!("the plugin {:?} may not do this: only you may", self.name);
                 return Err(Failure::new(Code::Forbidden, message));
             }
@@ -71,7 +72,7 @@ impl Guest {
         Err(Failure::new(Code::Forbidden, message))
     }
 
-    /// Refuses an operation that does anything but play.
+    /// Refuses any operation other than playing at a table.
     pub(super) fn admit_operation(&self, operation: &OperationRequest) -> Result<(), Failure> {
         match operation {
             OperationRequest::Sit { .. }
@@ -95,7 +96,7 @@ impl Guest {
     }
 }
 
-fn need(route: &Route) -> Need {
+fn required_permission(route: &Route) -> Permission {
     match route {
         Route::Status
         | Route::Metrics
@@ -115,11 +116,11 @@ fn need(route: &Route) -> Need {
         | Route::Changes
         | Route::Events
         | Route::Follow(_)
-        | Route::Life => Need::Read,
-        Route::Say | Route::Lines(_) => Need::Chat,
-        Route::Submit => Need::Play,
+        | Route::Life => Permission::Read,
+        Route::Say | Route::Lines(_) => Permission::Chat,
+        Route::Submit => Permission::Play,
         Route::Cancel | Route::Invite | Route::Rotate | Route::Change | Route::Snapshot => {
-            Need::Owner
+            Permission::Owner
         }
     }
 }

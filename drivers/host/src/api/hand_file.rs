@@ -13,12 +13,12 @@ use super::answer::FailureBody;
 use super::{Code, Failure, HandLine, Hands, ask};
 use crate::runtime::Handle;
 
-/// The hands of a table, from its opening to the block that was the newest final one at the time of
-/// the request. If an error occurs on the way, the last line is a failure in the form of other
-/// answers, which cannot be part of a hand file.
+/// The hands of a table, from its opening to the latest finalized block at the time of the
+/// request. If an error occurs midway, the last line is an error body, which is never a valid line
+/// of a hand file.
 pub struct HandFile {
     handle: Handle,
-    /// `None` once everything was returned.
+    /// `None` once all blocks are processed.
     hands: Option<Hands>,
     height: Height,
     end: Height,
@@ -26,7 +26,7 @@ pub struct HandFile {
 }
 
 impl HandFile {
-    /// The hands of `table`, which may be closed by now.
+    /// Starts exporting the hands of `table`, which may be closed.
     pub(super) async fn of(handle: &Handle, table: TableId) -> Result<Self, Failure> {
         let known = ask::query(handle, move |node| {
             table > TableId(0) && table < node.state().meta().next_table
@@ -44,10 +44,10 @@ impl HandFile {
         })
     }
 
-    /// The next lines.
+    /// Returns the next line.
     pub(super) async fn next(&mut self) -> Option<Bytes> {
         while self.lines.is_empty() {
-            if let Err(error) = self.go_on().await? {
+            if let Err(error) = self.advance().await? {
                 self.hands = None;
                 let mut text = super::answer::json(&FailureBody { error }).to_vec();
                 text.push(b'\n');
@@ -57,11 +57,11 @@ impl HandFile {
         self.lines.pop_front()
     }
 
-    /// Reads some more blocks; `None` if everything was returned.
-    async fn go_on(&mut self) -> Option<Result<(), Failure>> {
+    /// Processes the next batch of blocks. Returns `None` if the export is complete.
+    async fn advance(&mut self) -> Option<Result<(), Failure>> {
         if self.height >= self.end {
             let played = self.hands.take()?.finish();
-            self.lines.extend(played.into_iter().map(written));
+            self.lines.extend(played.into_iter().map(format_line));
             return Some(Ok(()));
         }
         let hands = self.hands.as_mut()?;
@@ -87,7 +87,7 @@ impl HandFile {
             }
             self.height = at;
             match hands.block(&block, &keys) {
-                Ok(played) => self.lines.extend(played.into_iter().map(written)),
+                Ok(played) => self.lines.extend(played.into_iter().map(format_line)),
                 Err(failure) => return Some(Err(failure)),
             }
         }
@@ -95,6 +95,6 @@ impl HandFile {
     }
 }
 
-fn written(line: HandLine) -> Bytes {
+fn format_line(line: HandLine) -> Bytes {
     hands::line(line).into()
 }

@@ -23,7 +23,7 @@ use super::{Code, Failure};
 /// number that every JSON reader represents exactly.
 pub const BANKROLL: Chips = Chips(1 << 52);
 
-/// The most actions that are collected for one roll; more of them become a step without dice.
+/// The maximum number of actions per step. Further actions start a new step.
 const ACTIONS: usize = 256;
 
 /// Derives the hands of one table from the chain's blocks.
@@ -43,7 +43,7 @@ pub struct Hands {
 }
 
 impl Hands {
-    /// The hands of the table with this number, which may be closed by now.
+    /// Starts deriving the hands of `table`, which may be closed.
     pub const fn new(table: TableId) -> Self {
         Self {
             id: table,
@@ -83,7 +83,7 @@ impl Hands {
         Ok(std::mem::take(&mut self.lines))
     }
 
-    /// The actions since the last roll, to be called after the last block.
+    /// Returns the actions since the last roll. Call it after the last block.
     pub fn finish(mut self) -> Vec<HandLine> {
         self.flush(None);
         self.lines
@@ -212,7 +212,7 @@ impl Hands {
         }
     }
 
-    /// Makes a step of the collected actions and the dice.
+    /// Emits a step with the collected actions and the dice.
     fn flush(&mut self, dice: Option<Dice>) {
         let Some(game) = &self.game else { return };
         if self.actions.is_empty() && dice.is_none() {

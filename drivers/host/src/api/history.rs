@@ -1,4 +1,4 @@
-//! `GET /v1/history`: what final blocks did to an account, and to the bank of its table.
+//! `GET /v1/history`: the balance changes of an account and of its table's bank.
 
 use bitcraps_protocol::craps::{BetResult, Outcome};
 use bitcraps_protocol::identity::PeerId;
@@ -9,92 +9,91 @@ use super::elsewhere::elsewhere;
 use super::{Code, Failure, ask, peer};
 use crate::runtime::Handle;
 
-/// The most entries in one answer.
+/// The maximum number of entries in a response.
 pub const HISTORY_ENTRIES: usize = 10_000;
 
-/// How many of the newest entries an answer has if the request does not say.
+/// The default number of entries in a response.
 pub const HISTORY_LAST: usize = 50;
 
-/// Which entries are wanted.
+/// The parameters of `GET /v1/history`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct HistoryQuery {
-    /// Only those at this table.
+    /// Only entries at this table.
     pub table: Option<u32>,
-    /// At most so many of the newest.
+    /// The maximum number of entries, counted from the latest.
     pub last: Option<usize>,
-    /// Only from this time on, in Unix milliseconds.
+    /// Only entries from this time on, in Unix milliseconds.
     pub since: Option<u64>,
-    /// Whose; the node's own if missing.
+    /// The account; this node's by default.
     pub player: Option<PeerId>,
 }
 
-/// What final blocks did to an account.
+/// The balance history of an account.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HistoryView {
-    /// The account's key.
+    /// The account's public key.
     pub player: String,
-    /// The height at which history begins: 0 if this node has every block since genesis.
+    /// The height at which the history starts; 0 if this node has every block since genesis.
     pub begins: u64,
     /// The time of that block, in Unix milliseconds.
     pub begins_ms: u64,
-    /// The newest block that history has.
+    /// The height of the latest indexed block.
     pub height: u64,
-    /// The newest final block of the node. If it is higher, the node still derives history from its
-    /// blocks.
+    /// The height of the latest finalized block. If it exceeds `height`, the node is still
+    /// indexing.
     pub newest: u64,
-    /// The account.
+    /// The account's ledger.
     pub account: LedgerView,
-    /// If the request names a table that is or was the account's own: its bank.
+    /// The bank's ledger, if the request names a table that the account owns or owned.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub bank: Option<LedgerView>,
 }
 
-/// What happened to the chips of an account or a bank. `opening` and the `change`s of all entries
-/// add up to `balance`, unless the request names a table: an account's entries elsewhere are then
-/// left out.
+/// The ledger of an account or a bank. `opening` plus the `change` of all entries equals
+/// `balance`, unless a table filter omits some of the account's entries.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LedgerView {
-    /// The chips before the first entry.
+    /// The balance before the first entry.
     pub opening: u64,
-    /// The chips after the newest entry of all.
+    /// The current balance.
     pub balance: u64,
-    /// What the entries add up to.
+    /// The sum of the entries' changes.
     pub change: i128,
-    /// Whether earlier entries were left out, because there are more than were wanted or fit.
+    /// Whether earlier entries were omitted because of `last` or the size limit.
     pub more: bool,
     /// The entries, oldest first.
     pub entries: Vec<EntryView>,
-    /// The sessions at tables to which they belong, oldest first.
+    /// The table sessions to which the entries belong, oldest first.
     pub sessions: Vec<SessionView>,
 }
 
-/// An entry. What does not apply to it is missing.
+/// A ledger entry. Fields that do not apply are absent.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct EntryView {
-    /// The height of the block that did it.
+    /// The block height.
     pub height: u64,
-    /// Its time, in Unix milliseconds.
+    /// The block time, in Unix milliseconds.
     pub time_ms: u64,
-    /// What happened: `carried`, `sit`, `stand`, `bet`, `down`, `roll`, `sent`, `received`,
+    /// The kind of entry: `carried`, `sit`, `stand`, `bet`, `down`, `roll`, `sent`, `received`,
     /// `opened`, `closed`, `funded` or `drew`.
     pub event: String,
-    /// The chips that it added, or took if negative.
+    /// The change in balance.
     pub change: i128,
-    /// The chips after it.
+    /// The balance after this entry.
     pub balance: u64,
-    /// The table.
+    /// The table id.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub table: Option<u32>,
     /// The table's name.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub name: Option<String>,
-    /// The number of the roll at this table.
+    /// The round at this table.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub round: Option<u64>,
     /// The bet that was made or taken down, such as `place:6`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub bet: Option<String>,
-    /// The stake that was added to the bet, without a commission.
+    /// The stake added to the bet, excluding commission.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub amount: Option<u64>,
     /// The dice.
@@ -103,91 +102,94 @@ pub struct EntryView {
     /// The player's bets that the roll decided.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub bets: Vec<ResultView>,
-    /// The key of the account that sent, received or funded.
+    /// The counterparty's public key.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub peer: Option<String>,
-    /// Of `carried`: the first and last block that are missing here and explain the change.
+    /// For `carried`: the first and last height of the blocks that caused the change and that this
+    /// node lacks.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub missing: Option<[u64; 2]>,
 }
 
-/// How a bet ended.
+/// The result of a bet.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ResultView {
     /// The kind of bet, such as `place:6`.
     pub bet: String,
     /// The stake.
     pub stake: u64,
-    /// `win`, `lose` or `push`.
+    /// The outcome of the bet.
     pub result: Outcome,
-    /// What it won, or lost if negative. A commission is deducted.
+    /// The net win after commission, or the loss if negative.
     pub net: i64,
-    /// The chips paid to the player, with the stake unless that was lost or stays up.
+    /// The chips paid to the player, including the stake unless it was lost or stays up.
     pub credited: u64,
     /// Whether the stake stays on the table.
     pub stays: bool,
 }
 
-/// A player's time at a table.
+/// A player's session at a table, from taking a seat until the seat is free.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SessionView {
-    /// The table.
+    /// The table id.
     pub table: u32,
     /// The table's name.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub name: Option<String>,
-    /// When the player sat down, in Unix milliseconds.
+    /// The start of the session, in Unix milliseconds.
     pub begun_ms: u64,
-    /// When the seat was free again; missing while it is not.
+    /// The end of the session, in Unix milliseconds. Absent while it lasts.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ended_ms: Option<u64>,
-    /// Rolls that decided a bet of the player.
+    /// The number of rolls that decided a bet of the player.
     pub rolls: u64,
-    /// What the player won, or lost if negative. Bets that are up count as their stakes.
+    /// The net win, or the loss if negative. Bets that are up count at their stakes.
     pub net: i128,
-    /// The stakes that are up.
+    /// The sum of the stakes that are up.
     pub up: u64,
-    /// Whether all its blocks are here. If not, `net` lacks what the missing ones did.
+    /// Whether this node has all blocks of the session. If not, `net` omits the missing ones.
     pub complete: bool,
 }
 
-/// Reads the query of `GET /v1/history`.
+/// Parses the query of `GET /v1/history`.
 pub(super) fn query(text: &str) -> Result<HistoryQuery, Failure> {
     let bad = |message: String| Failure::new(Code::BadRequest, message);
-    let number = |name: &str, said: &str| {
-        said.parse::<u64>().map_err(|_| bad(format!("{name} is a number, not {said:?}")))
+    let number = |name: &str, value: &str| {
+        value.parse::<u64>().map_err(|_| bad(format!("{name} must be a number, not {value:?}")))
     };
     let mut query = HistoryQuery::default();
     for pair in text.split('&').filter(|pair| !pair.is_empty()) {
-        let (name, said) = pair.split_once('=').unwrap_or((pair, ""));
+        let (name, value) = pair.split_once('=').unwrap_or((pair, ""));
         let is_first = match name {
             "table" => {
-                let table = u32::try_from(number(name, said)?);
-                let table = table.map_err(|_| bad(format!("there is no table {said}")))?;
+                let table = u32::try_from(number(name, value)?);
+                let table = table.map_err(|_| bad(format!("there is no table {value}")))?;
                 query.table.replace(table).is_none()
             }
             "last" => {
-                let last = usize::try_from(number(name, said)?).unwrap_or(usize::MAX);
+                let last = usize::try_from(number(name, value)?).unwrap_or(usize::MAX);
                 if !(1..=HISTORY_ENTRIES).contains(&last) {
-                    return Err(bad(format!("last is from 1 to {HISTORY_ENTRIES}, not {said}")));
+                    return Err(bad(format!(
+                        "last must be from 1 to {HISTORY_ENTRIES}, not {value}"
+                    )));
                 }
                 query.last.replace(last).is_none()
             }
-            "since" => query.since.replace(number(name, said)?).is_none(),
-            "player" => query.player.replace(peer(said)?).is_none(),
+            "since" => query.since.replace(number(name, value)?).is_none(),
+            "player" => query.player.replace(peer(value)?).is_none(),
             _ => {
-                let known = "the query may be table, last, since and player";
+                let known = "the parameters are table, last, since and player";
                 return Err(bad(format!("unexpected {pair:?}: {known}")));
             }
         };
         if !is_first {
-            return Err(bad(format!("{name} is there twice")));
+            return Err(bad(format!("{name} is given twice")));
         }
     }
     Ok(query)
 }
 
-/// Answers `GET /v1/history`.
+/// Handles `GET /v1/history`.
 pub(super) async fn find(handle: &Handle, query: HistoryQuery) -> Result<HistoryView, Failure> {
     let history = handle.history().ok_or_else(Failure::halted)?;
     let known = ask::query(handle, |node| (node.address().peer, node.header().height.0));
@@ -207,7 +209,7 @@ pub(super) async fn find(handle: &Handle, query: HistoryQuery) -> Result<History
         let page = history.page(scope)?;
         let facts = page.facts;
         if facts.is_none() && newest > 0 {
-            let message = "the node still derives history from its blocks; try again in a moment";
+            let message = "the node is still indexing its history; try again in a moment";
             return Err(Failure::new(Code::Busy, message));
         }
         let bank = match query.table {
@@ -320,7 +322,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_query_says_what_is_wrong_with_it() {
+    fn query_errors_name_the_invalid_parameter() {
         let id = "1f".repeat(32);
         let all = format!("table=3&last=20&since=1800000000000&player={id}");
         let wanted = HistoryQuery {
@@ -332,15 +334,15 @@ mod tests {
         assert_eq!(query(&all), Ok(wanted));
         assert_eq!(query(""), Ok(HistoryQuery::default()));
         let wrong = [
-            ("table=one", "table is a number"),
+            ("table=one", "table must be a number"),
             ("table=99999999999", "no table"),
             ("last=0", "from 1 to 10000"),
             ("last=10001", "from 1 to 10000"),
             ("last=5&last=6", "twice"),
-            ("since=-1", "since is a number"),
+            ("since=-1", "since must be a number"),
             ("player=me", "the account"),
             ("before=1", "unexpected"),
-            ("table", "table is a number"),
+            ("table", "table must be a number"),
         ];
         for (text, why) in wrong {
             let failure = query(text).unwrap_err();

@@ -1,5 +1,5 @@
-//! Passes notices on to requests: outcomes to those that wait for a transaction, events to those
-//! that watch.
+//! Dispatches the node's notices: outcomes to requests that wait for a transaction, and events to
+//! streams.
 
 use std::ops::ControlFlow;
 use std::pin::Pin;
@@ -17,41 +17,41 @@ use super::events::Events;
 use super::{LifeView, Outcome, Outcomes};
 use crate::sys::sync::{Mutex, StdArc, lock};
 
-/// How many states of the node a reader may be behind before it is taken for gone.
-const STATES: usize = 1024;
+/// The number of lifecycle states by which a reader may lag before it is dropped.
+const LIFE_BACKLOG: usize = 1024;
 
-/// A timeout: over when the future is ready.
-pub(crate) type Patience<'a> = Pin<&'a mut (dyn Future<Output = ()> + Send)>;
+/// A future that completes when a wait times out.
+pub(crate) type Timeout<'a> = Pin<&'a mut (dyn Future<Output = ()> + Send)>;
 
 /// The outcomes and events of one node.
 pub struct Hub {
-    outcomes: Mutex<Known>,
+    outcomes: Mutex<Tracked>,
     events: StdArc<Events>,
-    lives: Mutex<Lives>,
+    lives: Mutex<LifeWatchers>,
 }
 
-/// Those who watch the node's state, and what they were told.
+/// The subscribers to the lifecycle state, and the last line sent to them.
 #[derive(Default)]
-struct Lives {
-    told: Bytes,
+struct LifeWatchers {
+    last: Bytes,
     watching: Vec<mpsc::Sender<Bytes>>,
 }
 
 #[derive(Default)]
-struct Known {
+struct Tracked {
     outcomes: Outcomes,
     /// Requests that wait for a change. Cancelled ones are removed when the next one is added.
     waiting: Vec<oneshot::Sender<()>>,
 }
 
 impl Hub {
-    /// The hub of a node that is at this height.
+    /// Creates the hub of a node at `height`.
     pub(super) fn new(network: NetworkId, height: u64) -> StdArc<Self> {
         let events = StdArc::new(Events::new(network, height));
         StdArc::new(Self { outcomes: Mutex::default(), events, lives: Mutex::default() })
     }
 
-    /// The listener that feeds this hub until it is dropped. Never blocks.
+    /// Returns a listener that feeds this hub until the hub is dropped. It never blocks.
     pub(super) fn listener(
         hub: &StdArc<Self>,
     ) -> impl FnMut(&Notice) -> ControlFlow<()> + Send + 'static {
@@ -77,12 +77,12 @@ impl Hub {
         self.events.add(notice);
     }
 
-    /// Starts to track an accepted transaction, and the roll that it asks for.
+    /// Starts tracking an accepted transaction and the roll that it requests, if any.
     pub(crate) fn expect(&self, id: TransactionId, roll: Option<(TableId, Round)>) {
         lock(&self.outcomes).outcomes.expect(id, roll);
     }
 
-    /// Forgets that a transaction has failed, before it is submitted again.
+    /// Removes a failed transaction so that it can be resubmitted.
     pub(super) fn forget(&self, id: TransactionId) {
         lock(&self.outcomes).outcomes.forget(id);
     }
@@ -92,18 +92,18 @@ impl Hub {
         lock(&self.outcomes).outcomes.note(notice);
     }
 
-    /// The roll that a transaction asked for, if it was one.
+    /// Returns the roll that a transaction requested, if any.
     pub(super) fn roll(&self, id: TransactionId) -> Option<(TableId, Round)> {
         lock(&self.outcomes).outcomes.roll(id)
     }
 
-    /// The outcome of a transaction so far.
+    /// Returns the current outcome of a transaction.
     pub(crate) fn outcome(&self, id: TransactionId) -> Outcome {
         lock(&self.outcomes).outcomes.get(id)
     }
 
-    /// Waits until the outcome is no longer [`Outcome::Waiting`], or until `patience` is over.
-    pub(crate) async fn settled(&self, id: TransactionId, mut patience: Patience<'_>) -> Outcome {
+    /// Waits until the outcome is no longer [`Outcome::Waiting`], or until `timeout` completes.
+    pub(crate) async fn settled(&self, id: TransactionId, mut timeout: Timeout<'_>) -> Outcome {
         loop {
             let mut changed = {
                 let mut known = lock(&self.outcomes);
@@ -120,7 +120,7 @@ impl Hub {
                 if Pin::new(&mut changed).poll(context).is_ready() {
                     return Poll::Ready(true);
                 }
-                patience.as_mut().poll(context).map(|()| false)
+                timeout.as_mut().poll(context).map(|()| false)
             });
             if !has_changed.await {
                 return self.outcome(id);
@@ -128,30 +128,30 @@ impl Hub {
         }
     }
 
-    /// The newest events.
+    /// Returns the buffer of recent events.
     pub(super) fn events(&self) -> &StdArc<Events> {
         &self.events
     }
 
-    /// The node's state, and every other one from then on, each a line of JSON.
+    /// Subscribes to the lifecycle state: one line of JSON now, and one per change.
     pub(super) fn watch_life(&self, now: &LifeView) -> mpsc::Receiver<Bytes> {
-        let (mut sender, receiver) = mpsc::channel(STATES);
+        let (mut sender, receiver) = mpsc::channel(LIFE_BACKLOG);
         self.note_life(now);
         let mut lives = lock(&self.lives);
         // The channel is empty.
-        let _ = sender.try_send(lives.told.clone());
+        let _ = sender.try_send(lives.last.clone());
         lives.watching.retain(|watcher| !watcher.is_closed());
         lives.watching.push(sender);
         receiver
     }
 
-    /// Tells the node's state to those who watch, if it is another one.
+    /// Publishes the lifecycle state if it has changed.
     pub(super) fn note_life(&self, now: &LifeView) {
         let line = line(now);
         let mut lives = lock(&self.lives);
-        if lives.told != line {
-            lives.told = line.clone();
-            // Whoever has not read a thousand of them is not there.
+        if lives.last != line {
+            lives.last = line.clone();
+            // Drop readers that have disconnected or lag too far.
             lives.watching.retain_mut(|watcher| watcher.try_send(line.clone()).is_ok());
         }
     }

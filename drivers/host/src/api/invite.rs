@@ -1,5 +1,5 @@
-//! `POST /v1/invitations`: makes a ticket, which leads to the network and may carry chips. The
-//! chips are paid by this node's account to a new one-time key in the ticket.
+//! `POST /v1/invitations`: creates a ticket for the network, optionally with chips. This node's
+//! account pays the chips to a new one-time key in the ticket.
 
 use std::collections::BTreeSet;
 use std::io::{self, Write as _};
@@ -20,17 +20,17 @@ use crate::net::tcp::present;
 use crate::runtime::Handle;
 
 /// The file in the data directory that lists all tickets with chips, so that none is lost if the
-/// process ends between the payment and the answer.
+/// process exits between the payment and the response.
 const RECORD_NAME: &str = "invitations";
 
 /// An invitation.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct InvitationView {
-    /// The ticket. If it carries chips, whoever has it can take them.
+    /// The ticket. Anyone who has it can claim its chips.
     pub ticket: String,
     /// The chips that it carries.
     pub chips: u64,
-    /// The addresses at which the network can be reached.
+    /// The node addresses in the ticket.
     pub hints: Vec<String>,
 }
 
@@ -49,7 +49,7 @@ impl Inviter {
         self.record.parent().expect("it was joined to the data directory")
     }
 
-    /// The one-time keys of all tickets with chips that this node made.
+    /// Returns the one-time keys of all tickets with chips that this node created.
     pub(super) fn ticket_keys(&self) -> Result<BTreeSet<PeerId>, Failure> {
         let text = match std::fs::read_to_string(&self.record) {
             Ok(text) => text,
@@ -65,7 +65,8 @@ impl Inviter {
         Ok(vouchers.map(|voucher| voucher.address().peer).collect())
     }
 
-    /// Makes a ticket. If it carries chips, also returns the payment that the caller must submit.
+    /// Creates a ticket. If it carries chips, also returns the payment that the caller must
+    /// submit.
     pub(super) async fn invite(
         &self,
         handle: &Handle,
@@ -89,8 +90,9 @@ impl Inviter {
             Ok::<_, Failure>((genesis.network(), node.status().name, bits, key, milestone))
         })
         .await??;
-        let places: Vec<String> = self.hints.iter().map(|hint| present(hint)).collect();
-        let hints = places.iter().filter_map(|place| Text::new(place.as_str()).ok()).collect();
+        let addresses: Vec<String> = self.hints.iter().map(|hint| present(hint)).collect();
+        let hints =
+            addresses.iter().filter_map(|address| Text::new(address.as_str()).ok()).collect();
         let ticket = Ticket {
             network,
             name: Text::new(name).map_err(internal)?,
@@ -109,15 +111,15 @@ impl Inviter {
             record(&self.record, &invitation).map_err(internal)?;
             payment = Some(Operation::Transfer { to, amount: Chips(chips) });
         }
-        Ok((InvitationView { ticket: invitation.to_string(), chips, hints: places }, payment))
+        Ok((InvitationView { ticket: invitation.to_string(), chips, hints: addresses }, payment))
     }
 }
 
 fn internal(error: impl std::fmt::Display) -> Failure {
-    Failure::new(Code::Failed, format!("cannot make a ticket: {error}"))
+    Failure::new(Code::Failed, format!("cannot create a ticket: {error}"))
 }
 
-/// A new one-time key with its proof of work.
+/// Generates a one-time key with its proof of work.
 fn make_voucher(bits: u8, chips: u64) -> io::Result<Voucher> {
     let mut seed = [0; 32];
     getrandom::fill(&mut seed).map_err(io::Error::other)?;

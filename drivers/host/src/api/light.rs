@@ -1,4 +1,5 @@
-//! The answers of a light node, which its neighbours prove, and what it submits through them.
+//! API requests on a light node, which relies on its neighbours for proofs and for submitting
+//! transactions.
 
 use bitcraps_api::proved;
 use bitcraps_protocol::block::Height;
@@ -16,12 +17,12 @@ use super::{
 };
 use crate::runtime::Handle;
 
-/// The proved balance of an account.
+/// Fetches the proved balance of an account.
 pub(super) async fn account(handle: &Handle, id: &str) -> Result<AccountView, Failure> {
     proved::account(|subject| ask::prove(handle, subject), id).await
 }
 
-/// An account, if it exists, after the block of this height.
+/// Fetches an account, if it exists, and the height at which it was proved.
 pub(crate) async fn proved_account(
     handle: &Handle,
     peer: PeerId,
@@ -30,19 +31,19 @@ pub(crate) async fn proved_account(
     Ok((header.height, account))
 }
 
-/// The open tables, each of them proved.
+/// Fetches the open tables, with a proof for each.
 pub(super) async fn tables(handle: &Handle) -> Result<Vec<TableSummary>, Failure> {
     let insecure_dealer = handle.status().insecure_dealer;
     proved::tables(|subject| ask::prove(handle, subject), insecure_dealer).await
 }
 
-/// What the roll of a settled transaction did to this node's player, if a neighbour proves it.
+/// Fetches this player's result of a settled roll, if a neighbour can prove it.
 pub(super) async fn rolled(handle: &Handle, table: TableId, round: Round) -> Option<RolledView> {
     let player = handle.status().peer;
     proved::rolled(|subject| ask::prove(handle, subject), table, round, player).await.ok()
 }
 
-/// Names odds that only the table's bets tell.
+/// Resolves odds without their flat bet against the table's bets.
 pub(super) async fn with_odds_named(
     handle: &Handle,
     table: TableId,
@@ -52,8 +53,8 @@ pub(super) async fn with_odds_named(
     operation.with_odds_named(&entry.table, Player(handle.status().peer.0))
 }
 
-/// Says a line. Full nodes drop one at a table from somebody who may not speak there, so this is
-/// checked first.
+/// Sends a chat message. Checks first that the player may chat at the table, because full nodes
+/// would drop the message silently.
 pub(super) async fn say(handle: &Handle, room: Room, words: Words) -> Result<ChatView, Failure> {
     if let Room::Table(table) = room {
         let (_, entry) = proved::table_entry(|subject| ask::prove(handle, subject), table).await?;
@@ -63,13 +64,13 @@ pub(super) async fn say(handle: &Handle, room: Room, words: Words) -> Result<Cha
     Ok(ChatView { id: id.to_string() })
 }
 
-/// A proved table with everything on it.
+/// Fetches a proved table with its seats and bets.
 pub(super) async fn table(handle: &Handle, id: TableId) -> Result<TableView, Failure> {
     let insecure_dealer = handle.status().insecure_dealer;
     proved::table(|subject| ask::prove(handle, subject), id, insecure_dealer).await
 }
 
-/// A proved table as one player sees it, with what the last roll did if a neighbour proves that, too.
+/// Fetches a player's view of a table, with the last roll's result if a neighbour can prove it.
 pub(super) async fn seat(
     handle: &Handle,
     id: TableId,
@@ -83,7 +84,7 @@ pub(super) async fn seat(
     elsewhere(move || Ok(sight.view(last))).await
 }
 
-/// The checked receipt of a roll.
+/// Fetches the verified receipt of a roll.
 pub(super) async fn receipt(
     handle: &Handle,
     table: TableId,
@@ -95,12 +96,12 @@ pub(super) async fn receipt(
     Ok(ReceiptView::of(&receipt, &proven))
 }
 
-/// The newest header.
+/// Fetches the latest block header.
 pub(super) async fn header(handle: &Handle) -> Result<HeaderView, Failure> {
     proved::header(|subject| ask::prove(handle, subject)).await
 }
 
-/// The failure of a request that a light node cannot answer.
+/// Returns the error for a request that a light node cannot serve.
 pub(super) fn refuses(what: &str) -> Failure {
     let message = format!(
         "this is a light node: it follows headers and proofs, and cannot {what}; ask a full node"

@@ -1,11 +1,12 @@
-//! The local API of a node, which other programs on this machine use.
+//! The local API of a node, for other programs on the same machine.
 //!
-//! [`Route`] maps a method and path to a request, and [`Service`] answers requests for a running
-//! node; a driver carries both over HTTP. Most answers are computed by the plain functions here,
-//! from the node's state and the request.
+//! [`Route`] maps a method and path to a request, and [`Service`] handles requests for a running
+//! node; a driver transports both over HTTP. Most responses are computed by the plain functions
+//! here, from the node's state and the request.
 //!
-//! The types of requests and answers are used by both ends. Keys, hashes and ids are strings, chips
-//! and heights are numbers, and times are Unix milliseconds.
+//! Clients and servers share the request and response types. Keys, hashes and ids are strings,
+//! chips and heights are numbers, and times are Unix milliseconds. `GET /v1/openapi.json` serves
+//! their OpenAPI description.
 
 mod answer;
 pub(crate) mod ask;

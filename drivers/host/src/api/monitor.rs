@@ -3,8 +3,8 @@
 use super::{Answer, Code, Failure, Probe};
 use crate::runtime::Handle;
 
-/// Answers a request to a listener that serves nothing but health and metrics. `node` is what to ask, or
-/// what a node without a handle does: it initializes or starts.
+/// Handles a request to the listener that serves only health probes and metrics. `node` is the
+/// node's handle or, while it has none, the name of its startup phase.
 pub fn monitor(method: &str, path: &str, node: Result<&Handle, &str>) -> Answer {
     let probe = match path {
         "/metrics" => None,
@@ -13,13 +13,14 @@ pub fn monitor(method: &str, path: &str, node: Result<&Handle, &str>) -> Answer 
         path => match path.strip_prefix("/health/").and_then(Probe::named) {
             Some(probe) => Some(probe),
             None => {
-                let message = "there are /health/live, /health/ready, /health/startup and /metrics";
+                let message =
+                    "the paths are /health/live, /health/ready, /health/startup and /metrics";
                 return Failure::new(Code::NotFound, message).into();
             }
         },
     };
     if !matches!(method, "GET" | "HEAD") {
-        let failure = Failure::new(Code::MethodNotAllowed, "this path can only be read");
+        let failure = Failure::new(Code::MethodNotAllowed, "only GET and HEAD are allowed");
         return Answer { allow: Some("GET, HEAD"), ..Answer::from(failure) };
     }
     match probe {

@@ -1,4 +1,4 @@
-//! `GET /v1/tables/{id}/odds`: the odds of all bets, computed once for equal rules.
+//! `GET /v1/tables/{id}/odds`: a cache of the odds of all bets, keyed by house rules.
 
 use std::collections::VecDeque;
 
@@ -9,31 +9,31 @@ use super::OddsView;
 use super::answer::json;
 use crate::sys::sync::{Mutex, lock};
 
-/// How many rules are cached; the oldest are removed first.
-const REMEMBERED: usize = 16;
+/// The number of rule sets cached. The oldest is evicted first.
+const CAPACITY: usize = 16;
 
-/// A cache of answers.
+/// A cache of serialized responses.
 pub(super) struct OddsMemory {
-    known: Mutex<VecDeque<(Rules, Bytes)>>,
+    entries: Mutex<VecDeque<(Rules, Bytes)>>,
 }
 
 impl OddsMemory {
     pub(super) fn new() -> Self {
-        Self { known: Mutex::new(VecDeque::new()) }
+        Self { entries: Mutex::new(VecDeque::new()) }
     }
 
-    /// The odds under `rules`. Computing them takes a while; other callers wait meanwhile, so that
-    /// nothing is computed twice.
+    /// Returns the odds under `rules`. Computing them is slow; other callers block meanwhile, so
+    /// that nothing is computed twice.
     pub(super) fn of(&self, rules: Rules) -> Bytes {
-        let mut known = lock(&self.known);
-        if let Some((_, odds)) = known.iter().find(|(other, _)| *other == rules) {
+        let mut entries = lock(&self.entries);
+        if let Some((_, odds)) = entries.iter().find(|(other, _)| *other == rules) {
             return odds.clone();
         }
         let odds = json(&OddsView::all(&rules));
-        if known.len() == REMEMBERED {
-            known.pop_front();
+        if entries.len() == CAPACITY {
+            entries.pop_front();
         }
-        known.push_back((rules, odds.clone()));
+        entries.push_back((rules, odds.clone()));
         odds
     }
 }
@@ -43,14 +43,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_same_rules_are_worked_out_once() {
-        let memory = OddsMemory::new();
-        let one = memory.of(Rules::default());
-        let again = memory.of(Rules::default());
+    fn equal_rules_are_computed_once() {
+        let cache = OddsMemory::new();
+        let one = cache.of(Rules::default());
+        let again = cache.of(Rules::default());
         assert_eq!(one.as_ptr(), again.as_ptr());
         let odds: Vec<OddsView> = serde_json::from_slice(&one).unwrap();
         let pass = odds.iter().find(|view| view.bet == "pass").unwrap();
         assert_eq!(pass.per_bet_resolved.fraction, "7/495");
-        assert_eq!(lock(&memory.known).len(), 1);
+        assert_eq!(lock(&cache.entries).len(), 1);
     }
 }

@@ -1,6 +1,5 @@
-//! The budget of a program that plays with a node's chips. It counts everything that the node's player
-//! wins and loses at the tables where the program plays, so that no bet of the program can lose more
-//! than the budget.
+//! A plugin's budget. It counts everything that the node's player wins and loses at the tables
+//! where the plugin plays, so that the plugin's bets cannot lose more than the budget.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -16,9 +15,9 @@ use super::hub::Hub;
 use super::{Code, Failure, Outcome};
 use crate::sys::sync::{Mutex, StdArc, lock};
 
-/// What a program may still lose.
+/// The chips that a plugin may still lose.
 pub(super) struct Purse {
-    /// Where `Record` is kept.
+    /// The file that stores the [`Record`].
     file: PathBuf,
     state: Mutex<State>,
 }
@@ -30,47 +29,46 @@ struct State {
     open: Vec<Open>,
 }
 
-/// What outlasts the node: since when each table counts. A program that is started again does not begin
-/// anew.
+/// The persistent state, so that a restart does not reset the budget.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 struct Record {
     budget: u64,
-    /// Since when each table counts.
+    /// The point from which each table is counted.
     tables: BTreeMap<u32, Since>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 struct Since {
-    /// What came after the block at this height.
+    /// Blocks after this height are counted.
     height: u64,
-    /// The player's stakes that were on the table then.
+    /// The player's stakes on the table at that height.
     stakes: u64,
 }
 
-/// A bet on its way.
+/// A pending bet.
 struct Open {
     price: u64,
     /// Its transaction, once there is one.
     id: StdArc<OnceLock<TransactionId>>,
 }
 
-/// Chips that are set aside for a bet, until it is submitted or this is dropped.
-/// Takes no lock, so it can be used on the node's thread.
+/// Chips reserved for a bet. Dropping it without submitting the bet releases them. It takes no
+/// lock, so it can be used on the node's thread.
 pub(super) struct Reserved(StdArc<OnceLock<TransactionId>>);
 
-/// A bet for which chips are needed.
+/// A request to reserve chips for a bet.
 pub(super) struct Wanted {
     pub(super) player: PeerId,
     pub(super) table: u32,
     pub(super) price: u64,
     /// The player's stakes on the table.
     pub(super) stakes: u64,
-    /// The height of the newest final block.
+    /// The height of the latest finalized block.
     pub(super) height: u64,
 }
 
 impl Purse {
-    /// A budget, and what was spent of it before if that is recorded. Another budget begins anew.
+    /// Loads the recorded usage of `budget`. A different budget starts from zero.
     pub(super) fn open(budget: u64, file: PathBuf) -> Self {
         let text = std::fs::read(&file).unwrap_or_default();
         let record = serde_json::from_slice::<Record>(&text).ok();
@@ -80,12 +78,12 @@ impl Purse {
         Self { file, state: Mutex::new(state) }
     }
 
-    /// What is left, as of the newest bet.
+    /// Returns the remaining budget as of the last bet.
     pub(super) fn left(&self) -> u64 {
         lock(&self.state).left()
     }
 
-    /// Sets chips aside for a bet. Reads the player's history, so call it on a thread of its own.
+    /// Reserves chips for a bet. Blocks while it reads the player's history.
     pub(super) fn reserve(
         &self,
         wanted: &Wanted,
@@ -100,13 +98,13 @@ impl Purse {
             let text = serde_json::to_vec(&record).expect("plain data has a JSON form");
             files::create_whole(&self.file, &text).map_err(|error| {
                 let file = self.file.display();
-                Failure::new(Code::Failed, format!("the budget cannot be kept in {file}: {error}"))
+                Failure::new(Code::Failed, format!("cannot store the budget in {file}: {error}"))
             })?;
             state.record = record;
         }
-        // Looked up first: what is final by now is in the history that is read next.
-        let ends = state.open.iter().map(|open| open.id.get().map(|id| hub.outcome(*id)));
-        let ends: Vec<Option<Outcome>> = ends.collect();
+        // Read the outcomes first, so that the history includes every bet seen as finalized.
+        let outcomes = state.open.iter().map(|open| open.id.get().map(|id| hub.outcome(*id)));
+        let outcomes: Vec<Option<Outcome>> = outcomes.collect();
         let mut reached = u64::MAX;
         for (table, since) in state.record.tables.clone() {
             let begins = || Played::with_stakes(since.stakes);
@@ -114,11 +112,11 @@ impl Purse {
             reached = reached.min(history.follow_play(player, table, since.height, counted)?);
         }
         if reached < height {
-            let message = "the node still counts what the plugin has spent; try again in a moment";
+            let message = "the node is still computing the plugin's budget; try again in a moment";
             return Err(Failure::new(Code::Busy, message));
         }
-        let mut ends = ends.into_iter();
-        state.open.retain(|_| match ends.next().flatten() {
+        let mut outcomes = outcomes.into_iter();
+        state.open.retain(|_| match outcomes.next().flatten() {
             None | Some(Outcome::Waiting) => true,
             Some(Outcome::Final { height, .. }) => height.0 > reached,
             Some(Outcome::Failed { .. } | Outcome::Unknown) => false,
@@ -149,7 +147,7 @@ impl State {
 }
 
 impl Reserved {
-    /// The bet is on its way.
+    /// Ties the reservation to the submitted transaction.
     pub(super) fn submitted(self, id: TransactionId) {
         self.0.get_or_init(|| id);
     }

@@ -1,4 +1,4 @@
-//! Finds what proves a roll: among the newest that the node remembers, or in its blocks.
+//! Finds the data for a roll's receipt, in the node's cache of recent rolls or in its blocks.
 
 use bitcraps_api::no_receipt;
 use bitcraps_protocol::chain::{Genesis, State, TableId};
@@ -11,17 +11,17 @@ use super::elsewhere::elsewhere;
 use super::{Code, Failure, ask};
 use crate::runtime::Handle;
 
-/// What the state says of a roll that the node does not remember.
-enum Said {
+/// What the current state implies about a roll that is not cached.
+enum RollStatus {
     /// There has never been such a table.
     NoTable,
-    /// The table has not come to this roll; its next one is this.
+    /// The table has not reached this roll; this is its current round.
     NotYet(Round),
     /// It was thrown, or the table is closed.
     Maybe,
 }
 
-impl Said {
+impl RollStatus {
     fn of(state: &State, id: TableId, round: Round) -> Self {
         match state.table(id) {
             None if id == TableId(0) || id >= state.meta().next_table => Self::NoTable,
@@ -31,26 +31,27 @@ impl Said {
     }
 }
 
-/// What proves a roll: the node remembers the newest ones, and the others are found in its journal.
+/// Finds the data for a receipt: recent rolls are cached, and older ones are read from the
+/// journal.
 pub(super) async fn find_material(
     handle: &Handle,
     table: TableId,
     round: Round,
 ) -> Result<(Material, Genesis), Failure> {
     let find = move |node: &Node| {
-        let said = Said::of(node.state(), table, round);
+        let status = RollStatus::of(node.state(), table, round);
         let found = node.rolls().material(table, round);
-        (found, said, node.genesis().clone(), node.header().height.0)
+        (found, status, node.genesis().clone(), node.header().height.0)
     };
-    let (found, said, genesis, newest) = ask::query(handle, find).await?;
-    match (found, said) {
+    let (found, status, genesis, newest) = ask::query(handle, find).await?;
+    match (found, status) {
         (Ok(material), _) => return Ok((material, genesis)),
-        (Err(NoReceipt::Unknown), Said::Maybe) => {}
-        (Err(NoReceipt::Unknown), Said::NoTable) => {
+        (Err(NoReceipt::Unknown), RollStatus::Maybe) => {}
+        (Err(NoReceipt::Unknown), RollStatus::NoTable) => {
             let message = format!("there has never been a table {}", table.0);
             return Err(Failure::new(Code::NotFound, message));
         }
-        (Err(NoReceipt::Unknown), Said::NotYet(next)) => {
+        (Err(NoReceipt::Unknown), RollStatus::NotYet(next)) => {
             let (table, round, next) = (table.0, round.0, next.0);
             let message = format!(
                 "roll {round} of table {table} has not been thrown: the next one there is {next}"
@@ -63,20 +64,20 @@ pub(super) async fn find_material(
     history.catch_up(newest).await;
     elsewhere(move || match history.material(table, round)? {
         Ok(material) => Ok((material, genesis)),
-        Err(why) => Err(not_here(table, round, &why, history.facts()?, newest)),
+        Err(why) => Err(unavailable(table, round, &why, history.facts()?, newest)),
     })
     .await
 }
 
-/// Why the node's blocks do not prove a roll that was thrown, if it ever was.
-fn not_here(
+/// Returns the error that explains why the stored blocks do not prove a roll.
+fn unavailable(
     TableId(table): TableId,
     Round(round): Round,
     why: &NoBlocks,
     facts: Option<Facts>,
     newest: u64,
 ) -> Failure {
-    const ASK: &str = "ask a node that keeps all blocks (history = \"archive\")";
+    const HINT: &str = "ask a node that keeps all blocks (history = \"archive\")";
     let of = format!("roll {round} of table {table}");
     let facts = match (why, facts) {
         (NoBlocks::Unproved(none), _) => return no_receipt(*none),
@@ -91,7 +92,7 @@ fn not_here(
     };
     let message = match why {
         NoBlocks::Removed(height) => format!(
-            "{of} was thrown in block {height}, which this node has removed to save space: {ASK}"
+            "{of} was thrown in block {height}, which this node has removed to save space: {HINT}"
         ),
         NoBlocks::TooSlow => {
             let message = format!("executing the blocks before {of} took too long; try again");
@@ -111,7 +112,7 @@ fn not_here(
                 }
                 false => "this node has removed its oldest blocks to save space",
             };
-            format!("{of} was thrown before block {begins}, if ever, and {why}: {ASK}")
+            format!("{of} was thrown before block {begins}, if ever, and {why}: {HINT}")
         }
     };
     Failure::new(Code::NotFound, message)

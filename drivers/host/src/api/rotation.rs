@@ -1,4 +1,5 @@
-//! `POST /v1/rotations`: draws up the member list for a new network key, and proposes or approves one.
+//! `POST /v1/rotations`: computes the member list for a new network key, and proposes or approves
+//! a key.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -20,17 +21,17 @@ use super::invite::Inviter;
 use super::{Answer, Code, Failure, RotationRequest, RotationView, ask};
 use crate::runtime::Handle;
 
-/// The most keys in each list of a response. A player can create any number of accounts.
+/// The maximum length of each list in a response. A player can create any number of accounts.
 const MAX_SHOWN: usize = 4 * MEMBERS;
 
-/// The `make` request of `POST /v1/rotations`, with all its options.
+/// The options for proposing a new network key.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 #[non_exhaustive]
 pub struct NewKeyRequest {
-    /// Members to exclude, with those that they brought in; addresses or keys.
+    /// The members to exclude, together with those they invited, by address or public key.
     pub without: Vec<String>,
-    /// Addresses or keys to include in any case.
+    /// The addresses or public keys to always include.
     pub with: Vec<String>,
     /// Only return the member list.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
@@ -48,28 +49,28 @@ pub struct NewKeyRequest {
 #[serde(default)]
 #[non_exhaustive]
 pub struct NewKeyView {
-    /// The id with which other validators approve it; `None` after a dry run.
+    /// The proposal id, which other validators use to approve it; `None` after a dry run.
     pub id: Option<String>,
     /// A hash of the members' keys.
     pub digest: String,
-    /// The keys that receive it.
+    /// The accounts that receive the key.
     pub members: Vec<MemberView>,
-    /// The accounts that do not.
+    /// The accounts that do not receive it.
     pub left_out: Vec<MemberView>,
 }
 
-/// A key, and why it is or is not a member.
+/// An account and the reason why it is or is not a member.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct MemberView {
-    /// The key.
+    /// The account's public key.
     pub peer: String,
-    /// Its name, or the first digits of the key.
+    /// The display name, or a key prefix.
     pub called: String,
     /// `validator`, `listed`, `added` or `invited`; otherwise `excluded`, `excluded_earlier`, `linked`,
     /// `ticket` or `undecided`.
     pub reason: String,
-    /// The reason for people.
+    /// A human-readable form of the reason.
     pub explanation: String,
 }
 

@@ -1,4 +1,4 @@
-//! The paths of the API, and the limits on requests.
+//! The API's routes and request limits.
 
 use std::time::Duration;
 
@@ -11,26 +11,26 @@ use bitcraps_protocol::identity::PeerId;
 use super::answer::Answer;
 use super::{Code, Failure, Follow, HistoryQuery, Probe, peer};
 
-/// The most streams of one listener, and the most long waits; see [`Connections`](super::Connections).
+/// The maximum number of streams, and of long waits, per listener; see
+/// [`Connections`](super::Connections).
 pub const CONNECTIONS: usize = 64;
-/// How long a connection may be idle, or take to send a request's head.
+/// The timeout for an idle connection and for reading a request head.
 pub const HEAD_TIMEOUT: Duration = Duration::from_secs(10);
-/// The most bytes of a request body.
+/// The maximum size of a request body.
 pub const BODY_BYTES: usize = 16 * 1024;
-/// How long a request's body may take to arrive.
+/// The timeout for reading a request body.
 pub const BODY_TIMEOUT: Duration = Duration::from_secs(10);
-/// How long open requests may continue after the API is told to stop.
+/// The grace period for open requests at shutdown.
 pub const GRACE: Duration = Duration::from_secs(2);
-/// How long a request waits for a transaction before it is answered without an outcome.
+/// How long a request waits for a transaction before it responds without an outcome.
 pub const WAIT: Duration = Duration::from_secs(20);
-/// The pause after a connection could not be accepted, usually because there were no free file
-/// descriptors.
+/// The delay after a failed `accept`, which usually means that file descriptors ran out.
 pub const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 
 pub(super) const GET: &str = "GET";
 const POST: &str = "POST";
 
-/// A request that the API knows.
+/// A parsed API request.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Route {
     /// `GET /v1/status`
@@ -67,7 +67,7 @@ pub enum Route {
     Transaction {
         /// The transaction.
         id: TransactionId,
-        /// Whether to delay the answer until there is an outcome.
+        /// Whether to delay the response until there is an outcome.
         wait: bool,
     },
     /// `POST /v1/cancellations`
@@ -98,7 +98,7 @@ impl Route {
     /// The request with this `method` and `target` (path and query).
     pub fn of(method: &str, target: &str) -> Result<Self, Answer> {
         let (path, query) = target.split_once('?').unwrap_or((target, ""));
-        let segments: Vec<&str> = path.split('/').skip(1).take(MOST_SEGMENTS).collect();
+        let segments: Vec<&str> = path.split('/').skip(1).take(MAX_SEGMENTS).collect();
         let ["v1", segments @ ..] = &segments[..] else { return Err(no_path().into()) };
         let (allowed, route) = match *segments {
             ["status"] => (GET, Ok(Self::Status)),
@@ -138,7 +138,7 @@ impl Route {
         Err(Answer { allow: Some(allowed), ..Answer::from(failure) })
     }
 
-    /// The same request with what its headers `Accept` and `Last-Event-ID` say. Only events heed them.
+    /// Applies the `Accept` and `Last-Event-ID` headers, which only affect event streams.
     pub fn heeding(
         self,
         accept: Option<&str>,
@@ -152,7 +152,7 @@ impl Route {
         let mut kinds = accept.unwrap_or_default().split(',');
         let essence = |kind: &str| kind.split(';').next().unwrap_or_default().trim().to_owned();
         follow.server_sent = kinds.any(|kind| essence(kind).eq_ignore_ascii_case(SERVER_SENT));
-        // A browser that connects again repeats the path, and adds the event that it has seen.
+        // A reconnecting browser repeats the URL and adds its last event id, which takes priority.
         if let Some(id) = last_event_id.filter(|id| !id.is_empty()) {
             follow.after = Some(id.parse()?);
         }
@@ -199,24 +199,24 @@ impl Route {
 /// The media type of server-sent events.
 const SERVER_SENT: &str = "text/event-stream";
 
-/// The failure of a request whose body is longer than [`BODY_BYTES`].
+/// Returns the error for a body that exceeds [`BODY_BYTES`].
 pub fn body_too_long() -> Failure {
     let message = format!("the request's body is longer than {BODY_BYTES} bytes");
     Failure::new(Code::TooLarge, message)
 }
 
-/// The failure of a request whose body took longer than [`BODY_TIMEOUT`].
+/// Returns the error for a body that took longer than [`BODY_TIMEOUT`].
 pub fn body_too_slow() -> Failure {
     Failure::new(Code::TimedOut, "the request's body took too long")
 }
 
-/// The failure of a request whose connection ended within the body.
+/// Returns the error for a connection that closed in the middle of the body.
 pub fn body_broken() -> Failure {
     Failure::new(Code::BadRequest, "the connection ended within the request's body")
 }
 
 /// More segments than any known path has.
-const MOST_SEGMENTS: usize = 8;
+const MAX_SEGMENTS: usize = 8;
 
 fn no_path() -> Failure {
     Failure::new(Code::NotFound, "there is no such path")
@@ -227,7 +227,7 @@ fn bad(message: String) -> Failure {
 }
 
 fn table(id: &str) -> Result<TableId, Failure> {
-    let number = id.parse().map_err(|_| bad(format!("{id:?} is not the number of a table")));
+    let number = id.parse().map_err(|_| bad(format!("{id:?} is not a table id")));
     number.map(TableId)
 }
 
@@ -238,7 +238,7 @@ fn seat(id: &str, query: &str) -> Result<Route, Failure> {
 
 fn receipt(id: &str, round: &str, query: &str) -> Result<Route, Failure> {
     let table = table(id)?;
-    let number = round.parse().map_err(|_| bad(format!("{round:?} is not the number of a roll")));
+    let number = round.parse().map_err(|_| bad(format!("{round:?} is not a round number")));
     let player = only(query, "player")?.map(peer).transpose()?;
     Ok(Route::Receipt(table, Round(number?), player))
 }
@@ -258,7 +258,7 @@ fn events(query: &str) -> Result<Route, Failure> {
             ("snapshot", "" | "true") => follow.snapshot = true,
             ("snapshot", "false") => follow.snapshot = false,
             _ => {
-                let known = "the query may be after=EVENT_ID and snapshot";
+                let known = "the parameters are after=EVENT_ID and snapshot";
                 return Err(bad(format!("unexpected {pair:?}: {known}")));
             }
         }
@@ -270,19 +270,19 @@ fn transaction(id: &str, query: &str) -> Result<Route, Failure> {
     let wait = match only(query, "wait")? {
         None | Some("false") => false,
         Some("true") => true,
-        Some(other) => return Err(bad(format!("wait is true or false, not {other:?}"))),
+        Some(other) => return Err(bad(format!("wait must be true or false, not {other:?}"))),
     };
-    let id = id.parse().map_err(|_| bad(format!("{id:?} is not the id of a transaction")))?;
+    let id = id.parse().map_err(|_| bad(format!("{id:?} is not a transaction id")))?;
     Ok(Route::Transaction { id, wait })
 }
 
-/// The value of the only parameter that the query may contain.
+/// Returns the value of `name`, which must be the query's only parameter.
 fn only<'a>(query: &'a str, name: &str) -> Result<Option<&'a str>, Failure> {
     let mut value = None;
     for pair in query.split('&').filter(|pair| !pair.is_empty()) {
         match pair.split_once('=') {
-            Some((key, said)) if key == name && value.is_none() => value = Some(said),
-            _ => return Err(bad(format!("unexpected {pair:?}: the query may only be {name}=…"))),
+            Some((key, text)) if key == name && value.is_none() => value = Some(text),
+            _ => return Err(bad(format!("unexpected {pair:?}: the only parameter is {name}=…"))),
         }
     }
     Ok(value)
@@ -300,7 +300,7 @@ mod tests {
     }
 
     #[test]
-    fn every_path_leads_to_its_question() {
+    fn paths_map_to_their_routes() {
         let id = "1f".repeat(32);
         let hash = Hash([0x1f; 32]);
         let cases = [
@@ -350,7 +350,7 @@ mod tests {
     }
 
     #[test]
-    fn what_leads_nowhere_is_told_apart_from_what_makes_no_sense() {
+    fn unknown_paths_get_404_and_invalid_parameters_400() {
         for target in ["", "/", "*", "/v1", "/v1/", "/v2/status", "v1/status", "/v1/status/"] {
             assert_eq!(route(GET, target), Err(404), "{target}");
         }
@@ -379,7 +379,7 @@ mod tests {
     }
 
     #[test]
-    fn a_reader_of_events_says_where_it_was_and_in_which_form_it_wants_them() {
+    fn event_stream_honours_cursor_and_accept_header() {
         let follow = |target, accept, id| {
             let route = route(GET, target).unwrap().heeding(accept, id);
             route.map_err(|failure| failure.code)
@@ -402,12 +402,12 @@ mod tests {
     }
 
     #[test]
-    fn a_body_is_json_and_says_so() {
-        let code = |route: Route, said| route.takes_body(said).map_err(|failure| failure.code);
+    fn body_requires_the_json_content_type() {
+        let code = |route: Route, text| route.takes_body(text).map_err(|failure| failure.code);
         assert_eq!(code(Route::Status, None), Ok(false));
         assert_eq!(code(Route::Submit, Some("Application/JSON; charset=utf-8")), Ok(true));
-        for said in [None, Some("text/plain"), Some("application/jsonp")] {
-            assert_eq!(code(Route::Invite, said), Err(Code::UnsupportedMediaType), "{said:?}");
+        for text in [None, Some("text/plain"), Some("application/jsonp")] {
+            assert_eq!(code(Route::Invite, text), Err(Code::UnsupportedMediaType), "{text:?}");
         }
     }
 }

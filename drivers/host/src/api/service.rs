@@ -1,4 +1,4 @@
-//! Answers the requests to one running node. It waits with futures that need no particular runtime.
+//! Handles the API requests of one running node, with runtime-independent futures.
 
 mod guests;
 mod spending;
@@ -20,7 +20,7 @@ use super::answer::{Answer, Body, FailureBody, Lines, json};
 use super::elsewhere::elsewhere;
 use super::guest::Guest;
 use super::hand_file::HandFile;
-use super::hub::{Hub, Patience};
+use super::hub::{Hub, Timeout};
 use super::invite::Inviter;
 use super::odds_memory::OddsMemory;
 use super::route::{GET, Route};
@@ -49,14 +49,14 @@ pub struct Service {
     is_light: bool,
     is_relay: bool,
     page: OnceLock<String>,
-    most_games: OnceLock<usize>,
-    has_no_chat: AtomicBool,
+    max_games: OnceLock<usize>,
+    is_chat_disabled: AtomicBool,
     plugins: Mutex<Vec<(PluginView, StdArc<Guest>)>>,
 }
 
 impl Service {
-    /// The API of the node behind `handle`. Tickets contain the addresses `hints` and are recorded
-    /// in `data_dir`. Refused requests are reported to `auditor`.
+    /// Creates the API of the node behind `handle`. Tickets contain the addresses `hints` and are
+    /// recorded in `data_dir`. Refused requests are reported to `auditor`.
     pub fn new(handle: Handle, data_dir: &Path, hints: Vec<String>, auditor: Auditor) -> Self {
         let status = handle.status();
         let hub = Hub::new(status.network, status.height.0);
@@ -64,7 +64,7 @@ impl Service {
         let odds = StdArc::new(OddsMemory::new());
         let (is_light, is_relay) = (status.light, status.relay.is_some());
         let inviter = Inviter::new(data_dir, hints);
-        let (page, most_games) = (OnceLock::new(), OnceLock::new());
+        let (page, max_games) = (OnceLock::new(), OnceLock::new());
         Self {
             submitter: Submitter::start(handle.clone(), hub.clone(), data_dir),
             handle,
@@ -75,41 +75,41 @@ impl Service {
             is_light,
             is_relay,
             page,
-            most_games,
-            has_no_chat: AtomicBool::new(false),
+            max_games,
+            is_chat_disabled: AtomicBool::new(false),
             plugins: Mutex::default(),
         }
     }
 
-    /// The node also serves the page for browsers, which others find at `url`.
+    /// Sets the URL of the node's web page, for the status.
     pub fn serves_page_at(&self, url: String) {
-        // It is served at one place while the node runs.
+        // The URL does not change while the node runs.
         let _ = self.page.set(url);
     }
 
-    /// The node's player may own at most so many open tables. Requests for more are refused.
+    /// Limits the number of open tables that the node's player may own.
     pub fn limits_games(&self, most: usize) {
         // It is set once, before the first request.
-        let _ = self.most_games.set(most);
+        let _ = self.max_games.set(most);
     }
 
-    /// The node's player takes no part in the chat: it says nothing, and hears nothing.
+    /// Disables sending and receiving chat messages.
     pub fn mutes_chat(&self) {
-        self.has_no_chat.store(true, Ordering::Relaxed);
+        self.is_chat_disabled.store(true, Ordering::Relaxed);
     }
 
     fn admit_chat(&self, route: &Route) -> Result<(), Failure> {
         let is_chat = matches!(route, Route::Say | Route::Lines(_));
-        if !is_chat || !self.has_no_chat.load(Ordering::Relaxed) {
+        if !is_chat || !self.is_chat_disabled.load(Ordering::Relaxed) {
             return Ok(());
         }
         let message = "the chat is switched off here: set chat = \"on\" in bitcraps.toml";
         Err(Failure::new(Code::Refused, message))
     }
 
-    /// Refuses a new table if its owner has enough. Only a full node can count them.
+    /// Refuses a new table if its owner has reached the limit. Only a full node can count tables.
     async fn admit_game(&self, operation: &OperationRequest) -> Result<(), Failure> {
-        let Some(most) = self.most_games.get().copied() else { return Ok(()) };
+        let Some(most) = self.max_games.get().copied() else { return Ok(()) };
         if self.is_light || !matches!(operation, OperationRequest::OpenTable { .. }) {
             return Ok(());
         }
@@ -126,7 +126,7 @@ impl Service {
         Err(Failure::new(Code::Refused, message))
     }
 
-    /// The node's condition, whom it misses, and where its page is.
+    /// Returns the node's status, with unreachable peers, plugins and web URL.
     fn condition(&self) -> ConditionView {
         let mut view = super::condition(&self.handle);
         view.web = self.page.get().cloned();
@@ -141,13 +141,13 @@ impl Service {
         view
     }
 
-    /// The outcomes and events of the node.
+    /// Returns the tracker of transaction outcomes and events.
     pub fn hub(&self) -> &StdArc<Hub> {
         &self.hub
     }
 
-    /// Records in the audit log if `answer` refuses a request that would have changed something, or
-    /// whose sender had no access. Call it with every answer, also those of the driver.
+    /// Counts an error response, and writes it to the audit log if the request was a write or was
+    /// denied access. Call it for every response, including those that the driver creates.
     pub fn note(&self, method: &str, target: &str, answer: &Answer) {
         let Body::Json(json) = &answer.body else { return };
         if answer.status < 400 {
@@ -165,7 +165,7 @@ impl Service {
         self.auditor.refused(&format!("{method} {path}"), code, &error.message);
     }
 
-    /// Tells those who watch if the node's state has changed. The driver calls this every second.
+    /// Publishes the lifecycle state if it has changed. The driver calls this every second.
     pub fn look(&self) {
         self.hub.note_life(&self.handle.life());
     }
@@ -175,15 +175,15 @@ impl Service {
         self.hub.end();
     }
 
-    /// Answers a request. `body` is empty unless [`Route::takes_body`]. A request that waits for a
-    /// transaction is answered without an outcome once `patience` is over.
+    /// Handles a request. `body` is empty unless [`Route::takes_body`]. A request that waits for a
+    /// transaction responds without an outcome once `timeout` completes.
     pub async fn answer(
         &self,
         route: Route,
         body: &[u8],
-        patience: impl Future<Output = ()> + Send,
+        timeout: impl Future<Output = ()> + Send,
     ) -> Answer {
-        self.answer_with_key(route, body, None, patience).await
+        self.answer_with_key(route, body, None, timeout).await
     }
 
     /// As [`answer`](Self::answer), with the request's `Idempotency-Key`. Routes that spend nothing
@@ -193,22 +193,22 @@ impl Service {
         route: Route,
         body: &[u8],
         key: Option<&IdempotencyKey>,
-        patience: impl Future<Output = ()> + Send,
+        timeout: impl Future<Output = ()> + Send,
     ) -> Answer {
-        let patience = pin!(patience);
-        self.find(route, body, key, patience).await.unwrap_or_else(Answer::from)
+        let timeout = pin!(timeout);
+        self.dispatch(route, body, key, timeout).await.unwrap_or_else(Answer::from)
     }
 
-    async fn find(
+    async fn dispatch(
         &self,
         route: Route,
         body: &[u8],
         key: Option<&IdempotencyKey>,
-        patience: Patience<'_>,
+        timeout: Timeout<'_>,
     ) -> Result<Answer, Failure> {
         self.admit_chat(&route)?;
         if self.is_light {
-            return self.find_proved(route, body, key, patience).await;
+            return self.dispatch_light(route, body, key, timeout).await;
         }
         if self.is_relay
             && !matches!(
@@ -263,13 +263,13 @@ impl Service {
             Route::Header => Answer::of(&ask::query(handle, super::header).await?),
             Route::Blocks(from) => {
                 let records = ask::blocks(handle, from).await?;
-                // Asked after the blocks, so that their dice keys are all known.
+                // Queried after the blocks, so that their dice keys are all known.
                 let frame = ask::query(handle, super::blocks_frame).await?;
                 Answer::of(&elsewhere(move || super::blocks(frame, records)).await?)
             }
-            Route::Submit => self.submit(None, parse(body)?, key, patience).await?,
-            Route::Transaction { id, wait } => self.transaction(id, wait, patience).await?,
-            Route::Cancel => Answer::of(&self.cancel(patience).await?),
+            Route::Submit => self.submit(None, parse(body)?, key, timeout).await?,
+            Route::Transaction { id, wait } => self.transaction(id, wait, timeout).await?,
+            Route::Cancel => Answer::of(&self.cancel(timeout).await?),
             Route::Say => {
                 let (room, words) = parse::<ChatRequest>(body)?.said()?;
                 let id = ask::submit(handle, Command::Say { room, words }).await?;
@@ -278,14 +278,14 @@ impl Service {
             Route::Lines(room) => {
                 Answer::of(&ask::query(handle, move |node| super::lines(node, room)).await?)
             }
-            Route::Invite => self.invite(parse(body)?, key, patience).await?,
+            Route::Invite => self.invite(parse(body)?, key, timeout).await?,
             Route::Rotate => super::rotation::answer(handle, parse(body)?, &self.inviter).await?,
             Route::Changes => Answer::of(&ask::query(handle, super::changes).await?),
             Route::Change => {
                 let request: ChangeRequest = parse(body)?;
                 let is_upgrade = request == ChangeRequest::Upgrade {};
                 let command = move |node: &Node| {
-                    // Others may have been quicker.
+                    // Other validators may already have completed the upgrade.
                     let is_done = is_upgrade && node.state().council().is_some();
                     (!is_done).then(|| request.command(node.state())).transpose()
                 };
@@ -296,7 +296,7 @@ impl Service {
                 let id = ask::submit(handle, command).await?;
                 if is_final {
                     self.hub.expect(id, None);
-                    if let Outcome::Failed { reason } = self.outcome(id, true, patience).await {
+                    if let Outcome::Failed { reason } = self.outcome(id, true, timeout).await {
                         return Err(Failure::new(Code::Failed, reason));
                     }
                 }
@@ -313,13 +313,13 @@ impl Service {
         })
     }
 
-    /// The answer of a light node, which comes from headers and from proofs of its neighbours.
-    async fn find_proved(
+    /// Handles a request on a light node, from headers and its neighbours' proofs.
+    async fn dispatch_light(
         &self,
         route: Route,
         body: &[u8],
         key: Option<&IdempotencyKey>,
-        patience: Patience<'_>,
+        timeout: Timeout<'_>,
     ) -> Result<Answer, Failure> {
         let handle = &self.handle;
         Ok(match route {
@@ -342,9 +342,9 @@ impl Service {
             Route::Life => Answer::lines(Lines::Events(self.hub.watch_life(&handle.life()))),
             Route::Supply => return Err(light::refuses("add up all chips")),
             Route::Tables => Answer::of(&light::tables(handle).await?),
-            Route::Submit => self.submit(None, parse(body)?, key, patience).await?,
-            Route::Transaction { id, wait } => self.transaction(id, wait, patience).await?,
-            Route::Cancel => Answer::of(&self.cancel(patience).await?),
+            Route::Submit => self.submit(None, parse(body)?, key, timeout).await?,
+            Route::Transaction { id, wait } => self.transaction(id, wait, timeout).await?,
+            Route::Cancel => Answer::of(&self.cancel(timeout).await?),
             Route::Say => {
                 let (room, words) = parse::<ChatRequest>(body)?.said()?;
                 Answer::of(&light::say(handle, room, words).await?)
@@ -363,10 +363,10 @@ impl Service {
         })
     }
 
-    /// Events in the form and from the point on that a reader wants.
+    /// Opens an event stream in the requested format and at the requested position.
     async fn follow(&self, follow: Follow, hears_chat: bool) -> Result<Answer, Failure> {
         let (events, history) = (self.hub.events(), self.handle.history());
-        let hears_chat = hears_chat && !self.has_no_chat.load(Ordering::Relaxed);
+        let hears_chat = hears_chat && !self.is_chat_disabled.load(Ordering::Relaxed);
         let (mut stream, wants_snapshot) = EventStream::new(events, follow, history, hears_chat)?;
         if wants_snapshot {
             let (snapshot, at) = self.snapshot().await?;
@@ -376,7 +376,7 @@ impl Service {
         Ok(Answer::lines(form(Box::new(stream))))
     }
 
-    /// The node's state, and the last event before it.
+    /// Returns the node's state and the cursor of the last event that it reflects.
     async fn snapshot(&self) -> Result<(Snapshot, EventId), Failure> {
         let events = self.hub.events().clone();
         let snapshot = |status: &Status, tables, at: EventId| {
@@ -396,7 +396,7 @@ impl Service {
         ask::query(&self.handle, move |node| super::table(node.state(), id)).await?
     }
 
-    /// Says which odds an operation means, if only the table's bets tell.
+    /// Resolves odds without their flat bet against the table's bets.
     async fn with_odds_named(
         &self,
         operation: OperationRequest,
@@ -412,16 +412,16 @@ impl Service {
         ask::query(&self.handle, find).await?
     }
 
-    /// Takes back all own transactions that are not final yet, and waits for what comes of them. Some
-    /// may still become final, because others hold them.
-    async fn cancel(&self, mut patience: Patience<'_>) -> Result<Vec<TransactionView>, Failure> {
+    /// Cancels this node's pending transactions and waits for their outcomes. Some may still be
+    /// finalized, because other nodes hold them.
+    async fn cancel(&self, mut timeout: Timeout<'_>) -> Result<Vec<TransactionView>, Failure> {
         self.submitter.before_cancel().await?;
         let withdrawals = if self.is_light {
             ask::query_light(&self.handle, LightNode::withdrawals).await?
         } else {
             ask::query(&self.handle, Node::withdrawals).await?
         };
-        let (mut refusal, mut taken_back) = (None, Vec::new());
+        let (mut refusal, mut cancelled) = (None, Vec::new());
         for (id, nothing) in withdrawals {
             match ask::submit(&self.handle, Command::Submit(nothing)).await {
                 Ok(_) => {}
@@ -429,13 +429,13 @@ impl Service {
                 Err(failure) if failure.code == Code::Refused => refusal = Some(failure),
                 Err(failure) => return Err(failure),
             }
-            taken_back.push(id);
+            cancelled.push(id);
         }
-        let (mut views, mut is_over) = (Vec::new(), false);
-        for id in taken_back {
-            let outcome = self.outcome(id, !is_over, patience.as_mut()).await;
+        let (mut views, mut has_timed_out) = (Vec::new(), false);
+        for id in cancelled {
+            let outcome = self.outcome(id, !has_timed_out, timeout.as_mut()).await;
             if outcome == Outcome::Waiting {
-                is_over = true;
+                has_timed_out = true;
                 if let Some(failure) = refusal {
                     return Err(failure);
                 }
@@ -449,22 +449,22 @@ impl Service {
         &self,
         id: TransactionId,
         wait: bool,
-        patience: Patience<'_>,
+        timeout: Timeout<'_>,
     ) -> Result<Answer, Failure> {
-        let outcome = self.outcome(id, wait, patience).await;
+        let outcome = self.outcome(id, wait, timeout).await;
         if outcome == Outcome::Unknown {
             let message = "this node does not know the transaction";
             return Err(Failure::new(Code::NotFound, message));
         }
-        Ok(self.told(id, outcome).await)
+        Ok(self.transaction_response(id, outcome).await)
     }
 
-    async fn outcome(&self, id: TransactionId, wait: bool, patience: Patience<'_>) -> Outcome {
-        if wait { self.hub.settled(id, patience).await } else { self.hub.outcome(id) }
+    async fn outcome(&self, id: TransactionId, wait: bool, timeout: Timeout<'_>) -> Outcome {
+        if wait { self.hub.settled(id, timeout).await } else { self.hub.outcome(id) }
     }
 
-    /// Answers with status 202 while there is no outcome.
-    async fn told(&self, id: TransactionId, outcome: Outcome) -> Answer {
+    /// Builds the response for a transaction, with status 202 while it has no outcome.
+    async fn transaction_response(&self, id: TransactionId, outcome: Outcome) -> Answer {
         let status = if outcome == Outcome::Waiting { 202 } else { 200 };
         let roll = match outcome {
             Outcome::Final { .. } => self.rolled(id).await,
@@ -474,7 +474,7 @@ impl Service {
         Answer::json(status, json(&PlayedView::new(transaction, roll)))
     }
 
-    /// What the roll of a settled transaction did to this node's player.
+    /// Returns this player's result of the roll that a transaction requested.
     async fn rolled(&self, id: TransactionId) -> Option<RolledView> {
         let (table, round) = self.hub.roll(id)?;
         if self.is_light {

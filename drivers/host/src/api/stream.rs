@@ -1,5 +1,5 @@
-//! What one reader of `GET /v1/events` gets: the events that are kept, and before them what the chain
-//! tells of the time when the reader was away.
+//! One reader's stream of `GET /v1/events`: first the missed events that can be replayed from the
+//! chain, then the buffered ones.
 
 use std::collections::VecDeque;
 use std::future::poll_fn;
@@ -12,45 +12,45 @@ use serde::Serialize;
 
 use super::answer::json;
 use super::elsewhere::elsewhere;
-use super::events::{After, EventId, Events, Follow, Found, Place};
+use super::events::{After, ChainPosition, EventId, Events, Follow, Polled};
 use super::{Code, Failure, StatusView, TableSummary};
 use crate::sys::sync::StdArc;
 
-/// How many blocks are told at a time.
+/// The number of blocks replayed per batch.
 const PAGE: usize = 64;
-/// How long one page may take, so that the thread of a reader that has gone ends soon.
+/// The time limit of a batch, so that the thread of a disconnected reader ends soon.
 const PAGE_TIME: Duration = Duration::from_millis(250);
-/// How long the journal may lack a block that is final, or the node its history.
-const PATIENCE: Duration = Duration::from_secs(60);
-/// How often it is looked for.
-const LOOK_EVERY: Duration = Duration::from_millis(5);
+/// How long to wait for a finalized block to reach the journal, or for the history to open.
+const REPLAY_TIMEOUT: Duration = Duration::from_secs(60);
+/// The poll interval during that wait.
+const POLL_INTERVAL: Duration = Duration::from_millis(5);
 
 /// The events for one reader.
 pub struct EventStream {
     events: StdArc<Events>,
-    /// The number of the next one.
+    /// The number of the next event.
     next: u64,
-    place: Place,
-    /// Where to read what the reader has missed of the chain, if it wants that.
+    position: ChainPosition,
+    /// The source for replaying missed blocks, if the reader is resuming.
     history: Option<StdArc<History>>,
     past: Option<Past>,
-    /// Since when the chain lacks what is wanted.
-    lacks: Option<Instant>,
+    /// The time since which the next block has been unavailable.
+    stalled_since: Option<Instant>,
     ready: VecDeque<Bytes>,
     server_sent: bool,
     hears_chat: bool,
 }
 
-/// Where events are missing.
+/// A gap in the event stream.
 #[derive(Serialize)]
 struct Missed {
     r#type: &'static str,
-    /// How many are known to be missing.
+    /// The number of events known to be missing.
     events: u64,
-    /// Whether the node has restarted, so that nobody has counted them.
+    /// Whether the node restarted, so that the number of missing events is unknown.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     restarted: bool,
-    /// The first and last block that are missing, too.
+    /// The first and last height of the blocks whose events are missing too.
     #[serde(skip_serializing_if = "Option::is_none")]
     blocks: Option<(u64, u64)>,
 }
@@ -66,29 +66,29 @@ impl Missed {
 pub(super) struct Snapshot {
     pub(super) r#type: &'static str,
     pub(super) status: StatusView,
-    /// The open tables; `None` if the node does not know them by itself.
+    /// The open tables, or `None` on a light node or a relay.
     pub(super) tables: Option<Vec<TableSummary>>,
 }
 
 impl EventStream {
-    /// All further events.
+    /// Creates a stream that starts with the next new event.
     pub(super) fn from_now_on(events: &StdArc<Events>, hears_chat: bool) -> Self {
-        let EventId { next, place, .. } = events.newest();
+        let EventId { next, position, .. } = events.newest();
         Self {
             events: events.clone(),
             next,
-            place,
+            position,
             history: None,
             past: None,
-            lacks: None,
+            stalled_since: None,
             ready: VecDeque::new(),
             server_sent: false,
             hears_chat,
         }
     }
 
-    /// What `follow` asks for. With `history` it tells the blocks that the reader has missed. The
-    /// second value is whether a snapshot is wanted; see [`begin_with`](Self::begin_with).
+    /// Creates the stream that `follow` requests. With `history`, it replays missed blocks. Also
+    /// returns whether a snapshot is needed; see [`begin_with`](Self::begin_with).
     pub(super) fn new(
         events: &StdArc<Events>,
         follow: Follow,
@@ -101,14 +101,14 @@ impl EventStream {
         match follow.after {
             None => return Ok((stream, follow.snapshot)),
             Some(After::Block(height)) => {
-                let Place { height: newest, told } = stream.place;
-                let newest = newest - u64::from(told == 0);
+                let ChainPosition { height: newest, emitted } = stream.position;
+                let newest = newest - u64::from(emitted == 0);
                 if height > newest {
                     return refuse(format!(
                         "block {height} is not final here: the newest one is {newest}"
                     ));
                 }
-                stream.place = Place::after(height);
+                stream.position = ChainPosition::after(height);
             }
             Some(After::Event(seen)) if seen.run.network != events.run.network => {
                 return refuse("this event_id comes from another network".into());
@@ -118,138 +118,140 @@ impl EventStream {
                 if is_this_run && seen.next > stream.next {
                     return refuse("this node has not sent the event with this event_id".into());
                 }
-                stream.place = seen.place;
+                stream.position = seen.position;
                 stream.next = if is_this_run { seen.next } else { events.oldest() };
                 if !is_this_run {
                     let missed = Missed { restarted: true, ..Missed::events(0) };
-                    stream.ready.push_back(stream.written(&json(&missed), None));
+                    stream.ready.push_back(stream.format_event(&json(&missed), None));
                 }
             }
         }
         stream.history = history;
-        let goes_on = stream.ready.is_empty()
-            && events.place_before(stream.next).is_some_and(|place| stream.place >= place);
-        Ok((stream, follow.snapshot && !goes_on))
+        let is_contiguous = stream.ready.is_empty()
+            && events
+                .position_before(stream.next)
+                .is_some_and(|position| stream.position >= position);
+        Ok((stream, follow.snapshot && !is_contiguous))
     }
 
-    /// Begins with this snapshot, which was made after all events up to `at`.
+    /// Starts the stream with a snapshot that reflects all events up to `at`.
     pub(super) fn begin_with(&mut self, snapshot: &Snapshot, at: EventId) {
-        (self.next, self.place) = (at.next, at.place);
-        self.ready.push_back(self.written(&json(snapshot), Some(at)));
+        (self.next, self.position) = (at.next, at.position);
+        self.ready.push_back(self.format_event(&json(snapshot), Some(at)));
     }
 
-    /// The next event; `None` after the last one.
+    /// Returns the next event, or `None` at the end of the stream.
     pub async fn next(&mut self) -> Option<Bytes> {
         loop {
             if let Some(line) = self.ready.pop_front() {
                 return Some(line);
             }
             if let Some(history) = self.history.clone()
-                && let Some(until) = self.events.place_before(self.next)
-                && self.place < until
+                && let Some(until) = self.events.position_before(self.next)
+                && self.position < until
             {
-                self.fill_in(history, until).await;
+                self.replay_batch(history, until).await;
                 continue;
             }
             let (events, number) = (&self.events, self.next);
             match poll_fn(|context| events.poll(number, context)).await {
-                Found::End => return None,
-                Found::Lost(first) => {
+                Polled::End => return None,
+                Polled::Lost(first) => {
                     let missed = json(&Missed::events(first - self.next));
                     self.next = first;
-                    return Some(self.written(&missed, None));
+                    return Some(self.format_event(&missed, None));
                 }
-                Found::Event(event) => {
+                Polled::Event(event) => {
                     self.next += 1;
-                    // A node that was killed may finalize a block once more that it had told.
-                    if event.is_of_chain() && event.after <= self.place {
+                    // A node that was killed may finalize a block once more that it had already emitted.
+                    if event.is_of_chain() && event.after <= self.position {
                         continue;
                     }
-                    self.place = self.place.max(event.after);
+                    self.position = self.position.max(event.after);
                     if event.is_chat && !self.hears_chat {
                         continue;
                     }
-                    return Some(self.written(&event.json, Some(self.id())));
+                    return Some(self.format_event(&event.json, Some(self.id())));
                 }
             }
         }
     }
 
-    /// The id after everything that was told.
+    /// Returns the cursor after all events produced so far.
     pub fn id(&self) -> EventId {
-        EventId { run: self.events.run, next: self.next, place: self.place }
+        EventId { run: self.events.run, next: self.next, position: self.position }
     }
 
-    /// Reads some of the blocks that come before `until`.
-    async fn fill_in(&mut self, history: StdArc<History>, until: Place) {
-        let (past, from) = (self.past.take(), self.place.height);
+    /// Replays a batch of the blocks before `until`.
+    async fn replay_batch(&mut self, history: StdArc<History>, until: ChainPosition) {
+        let (past, from) = (self.past.take(), self.position.height);
         let read = elsewhere(move || {
             be_polite();
             let page = read_page(&history, past, from, until);
             if matches!(&page, Ok((_, page, true)) if page.is_empty()) || page.is_err() {
-                std::thread::sleep(LOOK_EVERY);
+                std::thread::sleep(POLL_INTERVAL);
             }
             Ok(page)
         });
-        let lacks = match read.await {
+        let is_stalled = match read.await {
             Ok(Ok((past, page, is_all))) => {
-                let lacks = is_all && page.is_empty();
+                let is_stalled = is_all && page.is_empty();
                 self.past = Some(past);
-                page.into_iter().for_each(|told| self.tell(told, until));
-                lacks
+                page.into_iter().for_each(|told| self.queue_block(told, until));
+                is_stalled
             }
             // A node that has just started opens its history a moment later.
             Ok(Err(error)) => {
-                tracing::debug!(%error, "blocks cannot be told again yet");
+                tracing::debug!(%error, "blocks cannot be replayed yet");
                 true
             }
             Err(_) => return self.give_up(until),
         };
-        if self.place >= until {
+        if self.position >= until {
             self.past = None;
         }
-        if !lacks {
-            self.lacks = None;
-        } else if self.lacks.get_or_insert_with(Instant::now).elapsed() > PATIENCE {
+        if !is_stalled {
+            self.stalled_since = None;
+        } else if self.stalled_since.get_or_insert_with(Instant::now).elapsed() > REPLAY_TIMEOUT {
             self.give_up(until);
         }
     }
 
-    /// Tells a block, as far as it comes before `until` and was not told yet.
-    fn tell(&mut self, told: Told, until: Place) {
+    /// Queues the events of a block that precede `until` and have not been emitted yet.
+    fn queue_block(&mut self, told: Told, until: ChainPosition) {
         let (height, notices) = match told {
             Told::Nothing => return,
-            Told::Missing(first, last) => return self.lack(first, last, until),
+            Told::Missing(first, last) => return self.queue_gap(first, last, until),
             Told::Block(height, notices) => (height, notices),
         };
         for (index, notice) in (0..).zip(notices) {
-            let at = Place { height, told: index };
-            if at < self.place || at >= until {
+            let at = ChainPosition { height, emitted: index };
+            if at < self.position || at >= until {
                 continue;
             }
-            self.place = Place { height, told: index + 1 };
-            self.ready.push_back(self.written(&json(&event(&notice)), Some(self.id())));
+            self.position = ChainPosition { height, emitted: index + 1 };
+            self.ready.push_back(self.format_event(&json(&event(&notice)), Some(self.id())));
         }
-        self.place = self.place.max(Place::after(height).min(until));
+        self.position = self.position.max(ChainPosition::after(height).min(until));
     }
 
-    /// The rest of the blocks before `until` cannot be told.
-    fn give_up(&mut self, until: Place) {
+    /// Reports the remaining blocks before `until` as missing.
+    fn give_up(&mut self, until: ChainPosition) {
         self.past = None;
-        self.lacks = None;
-        let first = self.place.height;
-        let last = if until.told == 0 { until.height.saturating_sub(1) } else { until.height };
-        self.lack(first, last.max(first), until);
+        self.stalled_since = None;
+        let first = self.position.height;
+        let last = if until.emitted == 0 { until.height.saturating_sub(1) } else { until.height };
+        self.queue_gap(first, last.max(first), until);
     }
 
-    fn lack(&mut self, first: u64, last: u64, until: Place) {
+    fn queue_gap(&mut self, first: u64, last: u64, until: ChainPosition) {
         let missed = Missed { blocks: Some((first, last)), ..Missed::events(0) };
-        self.ready.push_back(self.written(&json(&missed), None));
-        self.place = self.place.max(Place::after(last).min(until));
+        self.ready.push_back(self.format_event(&json(&missed), None));
+        self.position = self.position.max(ChainPosition::after(last).min(until));
     }
 
-    /// An event in the form that the reader wants, with the id after it.
-    fn written(&self, json: &[u8], id: Option<EventId>) -> Bytes {
+    /// Formats an event as NDJSON or as a server-sent event, with its cursor.
+    fn format_event(&self, json: &[u8], id: Option<EventId>) -> Bytes {
         let (mut head, mut event) = (String::new(), json.to_vec());
         if let Some(id) = id {
             event.truncate(event.len() - "}".len());
@@ -263,22 +265,22 @@ impl EventStream {
     }
 }
 
-/// Reads blocks for a while, from this height on and before `until`. Returns whether the journal has no
-/// more.
+/// Reads a batch of blocks from `from` up to `until`. Also returns whether the journal is
+/// exhausted.
 fn read_page(
     history: &History,
     past: Option<Past>,
     from: u64,
-    until: Place,
+    until: ChainPosition,
 ) -> Result<(Past, Vec<Told>, bool), HistoryError> {
     let (mut page, begun) = (Vec::new(), Instant::now());
     let mut past = past.map_or_else(|| history.past(from), Ok)?;
     while page.len() < PAGE && begun.elapsed() < PAGE_TIME {
         let Some(told) = past.next()? else { return Ok((past, page, true)) };
-        // What comes before the first block is not told.
+        // Records before the first block produce no events.
         let Some(last) = told.last() else { continue };
         page.push(told);
-        if Place::after(last) >= until {
+        if ChainPosition::after(last) >= until {
             break;
         }
     }
@@ -295,7 +297,7 @@ mod tests {
 
     use super::*;
 
-    /// What there is now: an event, or the end.
+    /// Polls the stream once.
     fn now(stream: &mut EventStream) -> Poll<Option<String>> {
         let next = pin!(stream.next()).poll(&mut Context::from_waker(Waker::noop()));
         next.map(|line| line.map(|line| String::from_utf8(line.to_vec()).expect("it is JSON")))
@@ -306,7 +308,7 @@ mod tests {
     }
 
     #[test]
-    fn a_reader_that_is_too_slow_is_told_how_much_it_missed() {
+    fn slow_reader_receives_the_number_of_missed_events() {
         let events = StdArc::new(Events::new(NetworkId::default(), 0));
         let mut stream = EventStream::from_now_on(&events, true);
         assert_eq!(now(&mut stream), Poll::Pending);
@@ -325,7 +327,7 @@ mod tests {
     }
 
     #[test]
-    fn a_reader_goes_on_after_the_event_it_has_seen() {
+    fn reader_resumes_after_its_cursor() {
         let events = StdArc::new(Events::new(NetworkId::default(), 0));
         (0..3).for_each(|number| events.add(&said(number)));
         let mut first = EventStream::from_now_on(&events, true);

@@ -1,12 +1,12 @@
-//! Finding a table by its name.
+//! Looks up a table by name.
 
 use super::TableSummary;
 
-/// How alike two names must be for one to be suggested for the other.
-const ALIKE: f64 = 0.8;
+/// The minimum Jaro-Winkler similarity for suggesting a name.
+const MIN_SIMILARITY: f64 = 0.8;
 
-/// The number of the only table among `tables` with this name, in any letter case; otherwise what to
-/// type instead.
+/// Returns the id of the only table with this name, ignoring case. The error message suggests
+/// alternatives.
 pub fn table_named(tables: &[TableSummary], name: &str) -> Result<u32, String> {
     let wanted = name.trim().to_lowercase();
     let numbers = |is_named: &dyn Fn(&str) -> bool| {
@@ -18,7 +18,7 @@ pub fn table_named(tables: &[TableSummary], name: &str) -> Result<u32, String> {
     match numbers(&|name| name == wanted)[..] {
         [number] => Ok(number),
         [] => {
-            let near = numbers(&|name| strsim::jaro_winkler(name, &wanted) > ALIKE);
+            let near = numbers(&|name| strsim::jaro_winkler(name, &wanted) > MIN_SIMILARITY);
             let near = tables.iter().filter(|table| near.contains(&table.id));
             let near = near.map(|table| format!("{:?} (table {})", table.name, table.id));
             Err(match near.collect::<Vec<_>>().join(" or ") {
@@ -39,7 +39,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_name_finds_one_table_or_says_what_to_type() {
+    fn name_lookup_finds_one_table_or_suggests_alternatives() {
         let table = |id, name: &str| TableSummary {
             id,
             name: name.into(),
@@ -52,13 +52,13 @@ mod tests {
         };
         let tables = [table(1, "Kitchen"), table(2, "bar"), table(3, "Bar")];
         assert_eq!(table_named(&tables, "kitchen"), Ok(1));
-        let told = |name: &str| table_named(&tables, name).unwrap_err();
-        assert!(told("bar").ends_with("type the number 2 or 3"), "{}", told("bar"));
+        let error = |name: &str| table_named(&tables, name).unwrap_err();
+        assert!(error("bar").ends_with("type the number 2 or 3"), "{}", error("bar"));
         assert!(
-            told("kichen").ends_with("did you mean \"Kitchen\" (table 1)?"),
+            error("kichen").ends_with("did you mean \"Kitchen\" (table 1)?"),
             "{}",
-            told("kichen")
+            error("kichen")
         );
-        assert!(told("cellar").ends_with("bitcraps table list"), "{}", told("cellar"));
+        assert!(error("cellar").ends_with("bitcraps table list"), "{}", error("cellar"));
     }
 }

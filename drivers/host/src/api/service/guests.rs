@@ -1,4 +1,4 @@
-//! Answers programs that have some rights only: see [`Guest`].
+//! Handles the requests of plugins, which have restricted rights; see [`Guest`].
 
 use std::pin::pin;
 use std::sync::atomic::Ordering;
@@ -17,7 +17,7 @@ use super::{
 use crate::sys::sync::{StdArc, lock};
 
 impl Service {
-    /// Says how a program is that the node runs beside itself.
+    /// Updates a plugin's entry in the node's status.
     pub fn note_plugin(&self, view: PluginView, guest: &StdArc<Guest>) {
         let mut plugins = lock(&self.plugins);
         match plugins.iter_mut().find(|(known, _)| known.name == view.name) {
@@ -26,15 +26,15 @@ impl Service {
         }
     }
 
-    /// Answers a request of a program that has some rights only.
+    /// Handles a plugin's request, within its rights.
     pub async fn answer_guest(
         &self,
         guest: &Guest,
         route: Route,
         body: &[u8],
-        patience: impl Future<Output = ()> + Send,
+        timeout: impl Future<Output = ()> + Send,
     ) -> Answer {
-        self.answer_guest_with_key(guest, route, body, None, patience).await
+        self.answer_guest_with_key(guest, route, body, None, timeout).await
     }
 
     /// As [`answer_guest`](Self::answer_guest), with the request's `Idempotency-Key`. Each program
@@ -45,31 +45,31 @@ impl Service {
         route: Route,
         body: &[u8],
         key: Option<&IdempotencyKey>,
-        patience: impl Future<Output = ()> + Send,
+        timeout: impl Future<Output = ()> + Send,
     ) -> Answer {
-        let patience = pin!(patience);
+        let timeout = pin!(timeout);
         let found = async {
             guest.admit(&route)?;
             match route {
                 Route::Events => self.follow(Follow::default(), guest.hears_chat()).await,
                 Route::Follow(follow) => self.follow(follow, guest.hears_chat()).await,
-                Route::Submit => self.submit(Some(guest), parse(body)?, key, patience).await,
-                other => self.find(other, body, None, patience).await,
+                Route::Submit => self.submit(Some(guest), parse(body)?, key, timeout).await,
+                other => self.dispatch(other, body, None, timeout).await,
             }
         };
         found.await.unwrap_or_else(Answer::from)
     }
 
-    /// The events for a program, from now on or after those that it was given.
+    /// Opens a plugin's event stream, which resumes after `after` if that is possible.
     pub fn events_for(&self, guest: &Guest, after: Option<EventId>) -> EventStream {
-        let hears_chat = guest.hears_chat() && !self.has_no_chat.load(Ordering::Relaxed);
+        let hears_chat = guest.hears_chat() && !self.is_chat_disabled.load(Ordering::Relaxed);
         let follow = Follow { after: after.map(After::Event), ..Follow::default() };
         let events = self.hub.events();
         let stream = EventStream::new(events, follow, None, hears_chat);
         stream.map_or_else(|_| EventStream::from_now_on(events, hears_chat), |(stream, _)| stream)
     }
 
-    /// Sets chips of a program's budget aside for a bet.
+    /// Reserves chips of a plugin's budget for a bet.
     pub(super) async fn reserve(
         &self,
         guest: &Guest,

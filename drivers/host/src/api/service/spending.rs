@@ -2,7 +2,7 @@
 
 use bitcraps_protocol::chain::Operation;
 
-use super::{Answer, Code, Failure, Guest, IdempotencyKey, Outcome, Patience, Service};
+use super::{Answer, Code, Failure, Guest, IdempotencyKey, Outcome, Service, Timeout};
 use crate::api::submitter::{Accepted, Prepared};
 use crate::api::{InvitationRequest, TransactionRequest};
 
@@ -13,7 +13,7 @@ impl Service {
         guest: Option<&Guest>,
         request: TransactionRequest,
         key: Option<&IdempotencyKey>,
-        patience: Patience<'_>,
+        timeout: Timeout<'_>,
     ) -> Result<Answer, Failure> {
         let TransactionRequest { operation, wait } = request;
         if let Some(guest) = guest {
@@ -30,20 +30,20 @@ impl Service {
             Ok(Prepared { operation, reserved, invitation: None })
         };
         let Accepted { id, .. } = self.submitter.submit(key, prepare).await?;
-        let outcome = self.outcome(id, wait, patience).await;
+        let outcome = self.outcome(id, wait, timeout).await;
         if let Outcome::Failed { reason } = outcome {
             return Err(Failure::new(Code::Failed, reason));
         }
-        Ok(self.told(id, outcome).await)
+        Ok(self.transaction_response(id, outcome).await)
     }
 
-    /// Makes a ticket and pays its chips. The ticket is valid even if `patience` ends before the
-    /// payment is final, because its reader waits for the chips.
+    /// Creates a ticket and pays its chips. The ticket is valid even if `timeout` completes before
+    /// the payment is finalized, because its recipient waits for the chips.
     pub(super) async fn invite(
         &self,
         request: InvitationRequest,
         key: Option<&IdempotencyKey>,
-        patience: Patience<'_>,
+        timeout: Timeout<'_>,
     ) -> Result<Answer, Failure> {
         if request.chips == 0 {
             return Ok(Answer::of(&self.inviter.invite(&self.handle, request).await?.0));
@@ -55,7 +55,7 @@ impl Service {
             Ok(Prepared { operation, reserved: None, invitation: Some(invitation) })
         };
         let Accepted { id, invitation } = self.submitter.submit(key, prepare).await?;
-        match self.hub.settled(id, patience).await {
+        match self.hub.settled(id, timeout).await {
             Outcome::Final { .. } | Outcome::Waiting | Outcome::Unknown => {
                 Ok(Answer::of(&invitation))
             }
