@@ -41,7 +41,7 @@ pub fn http(bytes: &[u8]) {
     let outcome = block_on(serve(&sent, read_size));
     assert_eq!(outcome, block_on(serve(&sent, usize::MAX)), "reads of {read_size} bytes");
     match outcome {
-        Outcome::Disconnected => {}
+        Outcome::Disconnected | Outcome::Static => {}
         Outcome::Refused(response) => check_refusal(&response),
         Outcome::Accepted { method, target, route: _, body } => {
             check_request(&sent, &method, &target, body.as_deref());
@@ -52,6 +52,8 @@ pub fn http(bytes: &[u8]) {
 #[derive(Debug, PartialEq)]
 enum Outcome {
     Disconnected,
+    /// The router itself responded, with the OpenAPI description.
+    Static,
     /// The response, without a `100 Continue` before it.
     Refused(String),
     Accepted {
@@ -78,6 +80,7 @@ async fn serve(sent: &[u8], read_size: usize) -> Outcome {
             let (method, target) = (request.method, request.target);
             Outcome::Accepted { method, target, route, body: takes_body.then_some(body) }
         }
+        Err(answer) if answer.status == 200 => Outcome::Static,
         Err(answer) => refused(answer).await,
     }
 }
@@ -169,6 +172,7 @@ fn seeds() -> Vec<Vec<u8>> {
     let json = "Content-Type: application/json\r\nContent-Length: 2";
     let requests = [
         "GET /v1/status HTTP/1.0\n\n".to_owned(),
+        "GET /v1/openapi.json HTTP/1.1\r\n\r\n".to_owned(),
         "GET /v1/history?table=1&last=5 HTTP/1.1\r\nHost: localhost\r\n\r\n".to_owned(),
         "GET /v1/events?snapshot HTTP/1.1\r\nAccept: text/event-stream\r\nLast-Event-ID: 1\r\n\r\n"
             .to_owned(),
@@ -178,7 +182,7 @@ fn seeds() -> Vec<Vec<u8>> {
         format!("POST /v1/chat HTTP/1.1\r\n{json}\r\nExpect: 100-continue\r\n\r\n{{}}more"),
     ];
     let mut seeds = Vec::from(requests.map(|request| [&[6, 0], request.as_bytes()].concat()));
-    seeds.push([&[6, PADDED], &seeds[1][2..]].concat());
+    seeds.push([&[6, PADDED], &seeds[2][2..]].concat());
     seeds
 }
 

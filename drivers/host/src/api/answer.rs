@@ -12,6 +12,7 @@ use super::{Code, Failure};
 
 /// The body of an error response.
 #[derive(Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct FailureBody {
     /// The error.
     pub error: Failure,

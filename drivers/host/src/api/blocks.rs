@@ -16,6 +16,7 @@ const HEADER_BYTES: usize = 1024;
 
 /// A page of finalized blocks.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct BlocksView {
     /// Consecutive blocks, starting at the requested height or at the oldest that the node stores.
     pub blocks: Vec<BlockView>,
@@ -29,6 +30,7 @@ pub struct BlocksView {
 
 /// A finalized block.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct BlockView {
     /// The block height.
     pub height: u64,
@@ -40,6 +42,7 @@ pub struct BlockView {
 
 /// A dice key of the chain.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct DiceKeyView {
     /// The key's version within its epoch.
     pub version: u32,

@@ -30,6 +30,7 @@ pub struct HistoryQuery {
 
 /// The balance history of an account.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct HistoryView {
     /// The account's public key.
     pub player: String,
@@ -52,6 +53,7 @@ pub struct HistoryView {
 /// The ledger of an account or a bank. `opening` plus the `change` of all entries equals
 /// `balance`, unless a table filter omits some of the account's entries.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct LedgerView {
     /// The balance before the first entry.
     pub opening: u64,
@@ -69,6 +71,7 @@ pub struct LedgerView {
 
 /// A ledger entry. Fields that do not apply are absent.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct EntryView {
     /// The block height.
     pub height: u64,
@@ -113,6 +116,7 @@ pub struct EntryView {
 
 /// The result of a bet.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct ResultView {
     /// The kind of bet, such as `place:6`.
     pub bet: String,
@@ -130,6 +134,7 @@ pub struct ResultView {
 
 /// A player's session at a table, from taking a seat until the seat is free.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct SessionView {
     /// The table id.
     pub table: u32,

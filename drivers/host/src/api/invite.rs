@@ -25,6 +25,7 @@ const RECORD_NAME: &str = "invitations";
 
 /// An invitation.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct InvitationView {
     /// The ticket. Anyone who has it can claim its chips.
     pub ticket: String,

@@ -25,6 +25,8 @@ mod invite;
 mod light;
 mod monitor;
 mod odds_memory;
+#[cfg(test)]
+mod openapi;
 mod purse;
 mod receipt;
 mod rotation;

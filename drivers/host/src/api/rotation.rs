@@ -26,6 +26,7 @@ const MAX_SHOWN: usize = 4 * MEMBERS;
 
 /// The options for proposing a new network key.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(default, deny_unknown_fields)]
 #[non_exhaustive]
 pub struct NewKeyRequest {
@@ -46,6 +47,7 @@ pub struct NewKeyRequest {
 
 /// A proposed network key and its member list.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(default)]
 #[non_exhaustive]
 pub struct NewKeyView {
@@ -61,6 +63,7 @@ pub struct NewKeyView {
 
 /// An account and the reason why it is or is not a member.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[non_exhaustive]
 pub struct MemberView {
     /// The account's public key.
@@ -74,10 +77,14 @@ pub struct MemberView {
     pub explanation: String,
 }
 
+/// A request to propose or approve a new key for a private network.
 #[derive(Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema), schemars(rename = "RotationRequest"))]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
 pub(super) enum Request {
+    /// Proposes a new key.
     Make(NewKeyRequest),
+    /// Approves the proposal with this id.
     Endorse(String),
 }
 

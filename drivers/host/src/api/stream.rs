@@ -43,7 +43,9 @@ pub struct EventStream {
 
 /// A gap in the event stream.
 #[derive(Serialize)]
-struct Missed {
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub(super) struct Missed {
+    #[cfg_attr(test, schemars(extend("const" = "missed")))]
     r#type: &'static str,
     /// The number of events known to be missing.
     events: u64,
@@ -63,7 +65,10 @@ impl Missed {
 
 /// The state to which all later events apply.
 #[derive(Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[cfg_attr(test, schemars(transform = super::openapi::add_event_id))]
 pub(super) struct Snapshot {
+    #[cfg_attr(test, schemars(extend("const" = "snapshot")))]
     pub(super) r#type: &'static str,
     pub(super) status: StatusView,
     /// The open tables, or `None` on a light node or a relay.
@@ -163,7 +168,7 @@ impl EventStream {
                 }
                 Polled::Event(event) => {
                     self.next += 1;
-                    // A node that was killed may finalize a block once more that it had already emitted.
+                    // After a crash, the node may finalize a block again that was already emitted.
                     if event.is_of_chain() && event.after <= self.position {
                         continue;
                     }
