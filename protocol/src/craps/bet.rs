@@ -20,6 +20,7 @@ macro_rules! bets {
         /// A bet on the layout. Its name, as `Display` writes and `FromStr` reads it, is also its
         /// serialised form, so a bet keeps its encoding when others are added.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+        #[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(with = "str"))]
         pub enum Bet {
             $($(#[doc = $doc])+ $single,)+
             $($(#[doc = $family_doc])+ $family($of),)+

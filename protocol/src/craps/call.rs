@@ -10,6 +10,7 @@ use super::{Dice, Settlement};
 /// What a roll meant for the line. `Display` writes it in a few words, such as `seven out`; for a
 /// roll that changed nothing it writes nothing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 pub enum Call {
     /// A come-out roll on which pass wins at once.

@@ -12,6 +12,7 @@ use crate::time::BlockTime;
 
 /// A number of chips. Chips are never divided.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct Chips(pub u64);
 
 impl Chips {
@@ -92,6 +93,7 @@ pub struct Player(pub [u8; 32]);
 #[derive(
     Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
 )]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct Round(pub u64);
 
 impl Round {

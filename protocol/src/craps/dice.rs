@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 ///
 /// Serialised as its two faces; anything but faces from 1 to 6 is refused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(try_from = "(u8, u8)", into = "(u8, u8)")]
 pub struct Dice {
     first: u8,
@@ -113,6 +114,7 @@ impl core::error::Error for NotDice {}
 /// A total that a bet can wait for: any but 7. At most tables only 4, 5, 6, 8, 9 and 10 can be
 /// points; at a crapless table all ten can.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(try_from = "u8", into = "u8")]
 pub enum Number {
     /// 2, thrown in one way of 36.

@@ -10,6 +10,7 @@ use super::{Bet, Chips, HardNumber, Number, Ratio, RepeaterPlus};
 
 /// One value for each pair of numbers with the same chance.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(rename = "{T}PerNumber"))]
 #[serde(deny_unknown_fields)]
 pub struct PerNumber<T> {
     /// For 2 and 12.
@@ -52,6 +53,7 @@ impl<T: Copy> PerNumber<T> {
 
 /// What the field pays on 2 and 12, and whether it has 5 or 9; its other totals pay even money.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(default, deny_unknown_fields)]
 pub struct Field {
     /// On 2.
@@ -70,6 +72,7 @@ impl Default for Field {
 
 /// What hardways pay.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(default, deny_unknown_fields)]
 pub struct Hardways {
     /// 2-2 and 5-5.
@@ -96,6 +99,7 @@ impl Default for Hardways {
 
 /// What one-roll bets on totals pay, alone and as parts of composite bets.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(default, deny_unknown_fields)]
 pub struct Props {
     /// Any seven.
@@ -133,6 +137,7 @@ impl Default for Props {
 
 /// What hop bets pay.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(default, deny_unknown_fields)]
 pub struct Hops {
     /// Two different faces.
@@ -150,6 +155,7 @@ impl Default for Hops {
 /// The commission of buy and lay bets: on the stake of a buy, on the win of a lay (`docs/craps.md`,
 /// "Whole chips").
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(default, deny_unknown_fields)]
 pub struct Vig {
     /// When it is charged.
@@ -164,6 +170,7 @@ pub struct Vig {
 
 /// When a commission is charged.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 pub enum VigWhen {
     /// When the bet goes up, and again if it stays up after a win; returned if the bet comes down
@@ -175,6 +182,7 @@ pub enum VigWhen {
 
 /// What becomes of fractions of a chip of commission.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 pub enum Rounding {
     /// There are none: stakes must be multiples for which the commission is a whole number.
@@ -215,6 +223,7 @@ impl Default for Vig {
 /// Pays by score: `{"4":"24:1","5":"249:1","6":"999:1"}`. A score between two entries pays as the
 /// lower one. Scores below the first entry lose; `0:1` returns the stake.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct Ladder(BTreeMap<u8, Ratio>);
 
 /// A ladder's key: a number, or in JSON the text of one, since keys are texts there.
@@ -296,6 +305,7 @@ impl Ladder {
 
 /// The fire bet: different points made in the hand.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(default, deny_unknown_fields)]
 pub struct Fire {
     /// What the number of points pays.
@@ -312,6 +322,7 @@ impl Default for Fire {
 
 /// How often a number must be rolled, and what that pays.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct Repeat {
     /// How often.
@@ -322,6 +333,7 @@ pub struct Repeat {
 
 /// Muggsy's Corner.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(default, deny_unknown_fields)]
 pub struct Muggsy {
     /// What a 7 on the come-out pays.
@@ -338,6 +350,7 @@ impl Default for Muggsy {
 
 /// Twice as hard: no published rule defines it, so the house chooses what wins.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(default, deny_unknown_fields)]
 pub struct TwiceAsHard {
     /// What wins.
@@ -348,6 +361,7 @@ pub struct TwiceAsHard {
 
 /// What wins a twice as hard bet. Rolling a number the soft way never loses it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 pub enum TwiceOn {
     /// Any two hardways before a 7, equal or not.
@@ -366,6 +380,7 @@ impl Default for TwiceAsHard {
 
 /// What side bets over several rolls pay (`docs/craps.md`, "Bets over several rolls").
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(default, deny_unknown_fields)]
 pub struct Sides {
     /// Different points made in the hand.

@@ -12,6 +12,7 @@ use super::{Chips, spoken};
 /// A ratio in lowest terms, written `a:b`. As a pay it is profit: 15:1 wins fifteen and keeps the
 /// stake ("15 for 1" would be 14:1).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(with = "str"))]
 pub struct Ratio {
     over: u32,
     under: u32,

@@ -10,6 +10,7 @@ use super::{Bet, Call, Chips, Dice, Number, Outcome, Player, Resolved, Round, Ru
 
 /// What a roll did to one player's bets.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[non_exhaustive]
 pub struct RollResult {
     /// The roll's round.
@@ -32,6 +33,7 @@ pub struct RollResult {
 
 /// How one bet ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[non_exhaustive]
 pub struct BetResult {
     /// The bet.
@@ -50,6 +52,7 @@ pub struct BetResult {
 
 /// A come or don't-come bet that travelled to its number.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[non_exhaustive]
 pub struct MovedBet {
     /// The bet before the roll.

@@ -12,6 +12,7 @@ use super::{Bet, Chips, Dice, Number, PerNumber, Ratio};
 /// A table's house rules (`docs/craps.md`, "House rules"). Fields that a rules file leaves out have
 /// the standard value.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(default, deny_unknown_fields)]
 pub struct Rules {
     /// Whether 2, 3, 11 and 12 are points, too. Such a table has no don't bets and no side bets
@@ -67,6 +68,7 @@ pub struct Rules {
 
 /// The craps roll on which don't bets push instead of winning.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 pub enum Bar {
     /// 1-1 pushes.
@@ -81,6 +83,7 @@ pub enum Bar {
 
 /// Which bets work on the come-out roll. Flat bets always do.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(default, deny_unknown_fields)]
 pub struct OnComeOut {
     /// Come odds; if off, they are returned when their number or a 7 is thrown.
@@ -105,6 +108,7 @@ pub struct OnComeOut {
 
 /// Which bets stay up after a win, which then pays the profit only.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(default, deny_unknown_fields)]
 pub struct Stays {
     /// Place bets, to win and to lose.
@@ -123,6 +127,7 @@ pub struct Stays {
 
 /// The smallest and largest stake of one player on one bet, and the most that it may win.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct Limit {
     /// The smallest, at least 1.
@@ -139,6 +144,7 @@ pub struct Limit {
 
 /// Limits by kind of bet. Odds are limited by their multiple of the flat bet instead.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(default, deny_unknown_fields)]
 pub struct Limits {
     /// Pass, don't pass, come, don't come and put.

@@ -28,6 +28,7 @@ pub enum Probe {
 
 /// The answer to a [`Probe`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct HealthView {
     /// Whether all checks have passed.
     pub ok: bool,
@@ -37,6 +38,7 @@ pub struct HealthView {
 
 /// One check.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct CheckView {
     /// What was checked, such as `node` or `blocks`.
     pub name: String,

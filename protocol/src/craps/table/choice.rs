@@ -12,6 +12,7 @@ use super::Table;
 
 /// A bet that a player can make, or add to, right now.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[non_exhaustive]
 pub struct BetChoice {
     /// The bet.
