@@ -10,6 +10,7 @@ use super::{Dice, Settlement};
 /// A roll's effect on the line bets. Displays as a few words, such as `seven out`, or as an empty
 /// string if the roll changed nothing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 pub enum Call {
     /// A come-out roll on which pass wins at once.

@@ -10,6 +10,7 @@ use super::{Bet, Chips, HardNumber, Number, Ratio, RepeaterPlus};
 
 /// One value for each pair of equally likely numbers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(rename = "{T}PerNumber"))]
 #[serde(deny_unknown_fields)]
 pub struct PerNumber<T> {
     /// For 2 and 12.
@@ -52,6 +53,7 @@ impl<T: Copy> PerNumber<T> {
 
 /// The field's payouts on 2 and 12, and whether it covers 5 or 9. Other totals pay even money.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(default, deny_unknown_fields)]
 pub struct Field {
     /// On 2.
@@ -70,6 +72,7 @@ impl Default for Field {
 
 /// Payouts of hardways.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(default, deny_unknown_fields)]
 pub struct Hardways {
     /// 2-2 and 5-5.
@@ -96,6 +99,7 @@ impl Default for Hardways {
 
 /// Payouts of one-roll bets on totals, alone and as parts of composite bets.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(default, deny_unknown_fields)]
 pub struct Props {
     /// Any seven.
@@ -133,6 +137,7 @@ impl Default for Props {
 
 /// Payouts of hop bets.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(default, deny_unknown_fields)]
 pub struct Hops {
     /// Two different faces.
@@ -150,6 +155,7 @@ impl Default for Hops {
 /// The vig (commission) on the stake of a buy bet and on the win of a lay bet (`docs/craps.md`,
 /// "Whole chips").
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(default, deny_unknown_fields)]
 pub struct Vig {
     /// When it is charged.
@@ -164,6 +170,7 @@ pub struct Vig {
 
 /// When the vig is charged.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 pub enum VigWhen {
     /// When the bet is made, and again if it stays up after a win; refunded if the bet comes down
@@ -175,6 +182,7 @@ pub enum VigWhen {
 
 /// The rounding mode of the vig.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 pub enum Rounding {
     /// No rounding: only stakes whose vig is a whole number are accepted.
@@ -215,6 +223,7 @@ impl Default for Vig {
 /// A pay table indexed by score: `{"4":"24:1","5":"249:1","6":"999:1"}`. A score between two
 /// entries pays as the lower one. Scores below the first entry lose; `0:1` returns the stake.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct Ladder(BTreeMap<u8, Ratio>);
 
 /// A ladder's key: a number, or a numeric string in JSON, where keys must be strings.
@@ -296,6 +305,7 @@ impl Ladder {
 
 /// The fire bet: different points made in the hand.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(default, deny_unknown_fields)]
 pub struct Fire {
     /// Payouts by number of points.
@@ -312,6 +322,7 @@ impl Default for Fire {
 
 /// The number of times a number must be rolled, and the payout.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct Repeat {
     /// The required number of rolls.
@@ -322,6 +333,7 @@ pub struct Repeat {
 
 /// Muggsy's Corner.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(default, deny_unknown_fields)]
 pub struct Muggsy {
     /// The payout for a 7 on the come-out.
@@ -338,6 +350,7 @@ impl Default for Muggsy {
 
 /// Twice as hard. No published rule defines it, so the house chooses the winning condition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(default, deny_unknown_fields)]
 pub struct TwiceAsHard {
     /// The winning condition.
@@ -348,6 +361,7 @@ pub struct TwiceAsHard {
 
 /// The winning condition of a twice as hard bet. Rolling a number the easy way never loses it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 pub enum TwiceOn {
     /// Any two hardways before a 7, equal or not.
@@ -366,6 +380,7 @@ impl Default for TwiceAsHard {
 
 /// Payouts of multi-roll side bets (`docs/craps.md`, "Bets over several rolls").
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(default, deny_unknown_fields)]
 pub struct Sides {
     /// Different points made in the hand.
