@@ -223,7 +223,7 @@ impl Forger {
         let complaint =
             spoil_share_of(&valid, author)?.open(&run, author, author, &secret).err()?;
         let complain = |dealer| {
-            let mut complaint = complaint.clone();
+            let mut complaint = complaint;
             complaint.dealer = dealer;
             let (deals, complaints) = (generation.deals_hash(network), List::new(vec![complaint]));
             Some(Statement::Attest(Attest { deals, complaints: complaints.ok()? }))

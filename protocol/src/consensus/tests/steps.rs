@@ -614,7 +614,7 @@ fn a_neighbour_who_stands_where_one_stands_is_told_so_seldom() {
 
     let mut node = ready(follower(1));
     receive(&mut node, status(1));
-    assert_eq!(told(&mut node, 1..5), []);
+    assert_eq!(told(&mut node, 1..5), [0_u64; 0]);
     let now = Time::ZERO + Duration::from_secs(5);
     node.handle(now, Input::Received { link: LINK, message: status(2) });
     drain(&mut node);
