@@ -30,7 +30,7 @@ use bitcraps_protocol::wire::Text;
 const LENGTHS: [u64; 3] = [10_000, 100_000, 1_000_000];
 const START_MS: u64 = 1_700_000_000_000;
 const ANSWERS: usize = 1_000;
-/// Records between two syncs: what a crash would cost does not matter here.
+/// Records between two syncs. Durability does not matter here.
 const BATCH: u64 = 5_000;
 
 fn main() {
@@ -57,7 +57,7 @@ fn address(keypair: &Keypair) -> Address {
     Address { peer: keypair.peer(), proof: ProofOfWork(0) }
 }
 
-/// Lets the validator make blocks until its journal has so many.
+/// Runs the validator until its journal has this many blocks.
 fn grow(
     directory: &Path,
     genesis: &Genesis,
@@ -118,7 +118,7 @@ fn perform(node: &mut Node, journal: &mut Journal, now: Time) {
     }
 }
 
-/// Starts a node there, and measures how long its answers take.
+/// Starts a node in `directory` and measures its response times.
 fn look_up(directory: &Path, genesis: &Genesis, validator: &Keypair, blocks: u64) {
     let identity = Identity { keypair: validator.clone(), proof: ProofOfWork(0) };
     let options = Options::new(directory, genesis.clone(), identity);

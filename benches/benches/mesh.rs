@@ -15,7 +15,7 @@ fn main() {
     let mut group = criterion.benchmark_group("relay");
     for others in [1, 7, 11] {
         group.bench_function(format!("to {others} others"), |it| {
-            // Frames can be received only once and in order, so all are made before.
+            // Frames can be received only once and in order, so all are created in advance.
             it.iter_custom(|count| {
                 let mut star = Star::new(others + 1);
                 let frames = star.frames(count, BYTES);

@@ -1,8 +1,8 @@
 //! How fast are whole networks? δ is the latency of a link.
 //!
-//! * `final blocks`: final blocks per second of processor time, with 4, 31 and 100 validators, with
+//! * `final blocks`: final blocks per second of CPU time, with 4, 31 and 100 validators, with
 //!   Ed25519 signatures and with keyed hashes instead, and with votes for everybody and gathered.
-//! * `scenarios`: Twins scenarios of four validators per second of processor time. Each has five
+//! * `scenarios`: Twins scenarios of four validators per second of CPU time. Each has five
 //!   views in which the twins are heard by different peers, and then three more final blocks.
 //! * `finality`: time between blocks, and time until a block is final, in δ.
 //! * `dice`: time from when a node knows that a throw is final until it knows the dice, in δ.
@@ -111,6 +111,6 @@ fn dice(nodes: u16) -> Vec<f64> {
 }
 
 fn say(line: &str) {
-    // If standard output is closed, there is nobody to tell.
+    // Write errors are ignored: standard output may be closed.
     let _ = writeln!(std::io::stdout().lock(), "{line}");
 }

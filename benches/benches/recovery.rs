@@ -4,9 +4,9 @@
 //! number of validators would change only the size of the certificates.
 //!
 //! * A new node joins by state sync, and by replay of all blocks: bytes that it receives, and
-//!   processor time at both ends.
+//!   CPU time at both ends.
 //! * A node starts from a journal with twice as many blocks (a million records), from the newest
-//!   checkpoint and from the beginning: processor time and memory.
+//!   checkpoint and from the beginning: CPU time and memory.
 //! * The time of a sync of the journal on this disk, and the size of a block in the journal with 4
 //!   validators.
 //!
@@ -71,7 +71,7 @@ impl Place {
         Self { node, journal, blocks, sent, frames: 0, bytes: 0, time: Duration::ZERO }
     }
 
-    /// Passes an event to the node, and executes all that follows.
+    /// Passes an event to the node, and executes the resulting actions.
     fn handle(&mut self, now: Time, event: Event) {
         let begun = cpu_time();
         let mut events = VecDeque::from([event]);

@@ -1,4 +1,4 @@
-//! Processor time as a measurement for criterion.
+//! CPU time as a measurement for criterion.
 
 use std::time::Duration;
 
@@ -6,17 +6,17 @@ use criterion::measurement::{Measurement, ValueFormatter, WallTime};
 use criterion::{Criterion, Throughput};
 use rustix::time::{ClockId, clock_gettime};
 
-/// Measures the processor time of this process, so that other programs do not count.
+/// Measures the CPU time of this process, so that other programs do not count.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct CpuTime;
 
-/// Returns the processor time that this process has used.
+/// Returns the CPU time that this process has used.
 pub fn cpu_time() -> Duration {
     let time = clock_gettime(ClockId::ProcessCPUTime);
     Duration::new(time.tv_sec.unsigned_abs(), time.tv_nsec.unsigned_abs() as u32)
 }
 
-/// Returns a criterion that measures processor time, for two and a half seconds per benchmark.
+/// Returns a criterion that measures CPU time, for two and a half seconds per benchmark.
 pub fn criterion() -> Criterion<CpuTime> {
     Criterion::default()
         .with_measurement(CpuTime)
@@ -53,7 +53,7 @@ impl Measurement for CpuTime {
     }
 }
 
-/// Formats processor time as criterion formats wall-clock time.
+/// Formats CPU time as criterion formats wall-clock time.
 struct Formatter;
 
 impl ValueFormatter for Formatter {

@@ -1,5 +1,5 @@
-//! Code shared by the benchmarks: the cases that are measured, and a clock that counts processor
-//! time only.
+//! Code shared by the benchmarks: the cases that are measured, and a clock that counts CPU time
+//! only.
 //!
 //! Each file in `benches/` states its questions in its opening paragraph. `README.md` has the
 //! latest answers.

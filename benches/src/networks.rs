@@ -1,5 +1,5 @@
-//! Simulated networks of honest validators: how many blocks they finalize per processor time, and
-//! how soon.
+//! Simulated networks of honest validators: how many blocks they finalize per CPU time, and how
+//! soon.
 
 use std::time::Duration;
 
@@ -29,19 +29,19 @@ pub fn network(nodes: u16, stand_in: bool, gathers: bool) -> Config {
     config
 }
 
-/// What a network did in a period of simulated time.
+/// Measurements of a network over a period of simulated time.
 #[derive(Clone, Copy, Debug)]
 pub struct Done {
     /// Number of blocks that became final.
     pub blocks: u64,
     /// Number of delivered frames.
     pub frames: u64,
-    /// Processor time.
+    /// CPU time.
     pub time: Duration,
 }
 
 impl Done {
-    /// Returns `count` per second of processor time.
+    /// Returns `count` per second of CPU time.
     pub fn per_second(&self, count: u64) -> f64 {
         count as f64 / self.time.as_secs_f64()
     }
@@ -66,14 +66,14 @@ pub fn run_until(world: &mut World, ms: u64) {
     world.run_until(Time::from_micros(ms * 1_000)).expect("nothing is violated without faults");
 }
 
-/// How soon things happen in a network, in δ.
+/// Latencies of a network, in δ.
 #[derive(Clone, Copy, Debug)]
 pub struct Delays {
     /// Mean time between blocks.
     pub block: f64,
     /// Mean time from when the first node enters a view until its block is final at the last node.
     pub finality: f64,
-    /// The same until the last node shows the dice of the view's rolls.
+    /// The same, until the last node reports the dice of the view's rolls.
     pub dice: f64,
 }
 

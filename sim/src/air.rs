@@ -1,4 +1,4 @@
-//! The air that radios share: how long a transmission takes.
+//! The shared radio medium, which determines the duration of each transmission.
 //!
 //! A radio sends or receives one frame at a time, and all radios in range share a number of
 //! channels, among which transmissions hop at random. Both are modelled as queues: every frame adds
@@ -10,7 +10,7 @@ use bitcraps_protocol::time::Time;
 
 use crate::topology::Links;
 
-/// The backlogs of all radios and of the air around them.
+/// The backlogs of all radios and of the channels around them.
 #[derive(Debug)]
 pub struct Air {
     channels: u64,
@@ -25,8 +25,7 @@ pub struct Air {
 type Nanos = u64;
 
 impl Air {
-    /// Creates free air for `places` radios, of which those with `links` are in range of each
-    /// other.
+    /// Creates an idle medium for `places` radios; those with `links` are in range of each other.
     pub fn new(places: usize, links: &Links, channels: u16) -> Self {
         let mut near: Vec<Vec<usize>> = (0..places).map(|place| vec![place]).collect();
         for (one, other) in links {
@@ -37,7 +36,7 @@ impl Air {
         Self { channels, near, radios: vec![0; places], around: vec![0; places] }
     }
 
-    /// Sends a frame that takes `airtime` microseconds. Returns when it has been sent.
+    /// Sends a frame that takes `airtime` microseconds. Returns the time at which it ends.
     pub fn say(&mut self, now: Time, from: usize, to: usize, airtime: u64) -> Time {
         let (now, airtime) = (now.as_micros() * 1_000, airtime * 1_000);
         let free = [self.radios[from], self.radios[to], self.around[from], self.around[to]];

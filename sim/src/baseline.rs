@@ -7,7 +7,7 @@ use crate::coverage;
 use crate::run::Report;
 use crate::timing::Percentiles;
 
-/// Number of drawn runs from which on a swarm is compared.
+/// Minimum number of drawn runs for the comparison.
 pub(crate) const RUNS: usize = 200;
 
 /// A quantity of a run, and the limit for its median.

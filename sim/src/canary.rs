@@ -1,6 +1,5 @@
-//! Tests of the simulator itself. Each canary is a core that is broken on purpose in one way, and
-//! run under conditions in which that matters. If no check catches it, the checks are worth
-//! nothing.
+//! Mutation tests of the simulator itself. Each canary is a core with one deliberate flaw, run
+//! under conditions that expose it. A canary that survives shows a gap in the checks.
 
 use bitcraps_protocol::simulation::Flaw;
 use serde::Serialize;
@@ -14,7 +13,7 @@ use crate::shrink;
 /// One deliberately broken core.
 #[derive(Debug)]
 pub struct Canary {
-    /// The flaw that is built in.
+    /// The injected flaw.
     pub flaw: Flaw,
     /// Name of the flaw, as in [`Config::flaws`].
     pub name: &'static str,
@@ -31,12 +30,12 @@ struct Setting {
     strategies: &'static [&'static str],
     /// Whether frames are delayed long enough for views to fail.
     late: bool,
-    /// Whether frames that a partition stops are lost for good.
+    /// Whether frames that a partition stops are lost permanently.
     datagram: bool,
     cuts: u16,
     crashes: u16,
     wipes: u16,
-    /// How often the validators change, with as many players as validators.
+    /// Number of validator changes. There are as many players as validators.
     changes: u16,
     /// Whether the votes are gathered.
     gathers: bool,
@@ -184,11 +183,11 @@ pub struct Fate {
     pub name: &'static str,
     /// Number of seeds within which it must be caught.
     pub within: u64,
-    /// How it was caught, or `None` if it was not.
+    /// The run that caught it, or `None` if it survived.
     pub caught: Option<Caught>,
 }
 
-/// How a canary was caught.
+/// The run that caught a canary.
 #[derive(Debug, Serialize)]
 pub struct Caught {
     /// Seed that caught it: the first, or a later one whose run shrinks to fewer decisions.
@@ -215,7 +214,7 @@ pub fn flaw(name: &str) -> Option<Flaw> {
 }
 
 impl Canary {
-    /// Returns the configuration that tries it with a seed.
+    /// Returns the configuration that tests it with a seed.
     pub fn config(&self, seed: u64) -> Config {
         let Setting { nodes, strategies, late, datagram, cuts, crashes, wipes, .. } = self.setting;
         let Setting { changes, gathers, dice_key, .. } = self.setting;
@@ -307,7 +306,7 @@ impl Canary {
         Fate { name: self.name, within: self.within, caught }
     }
 
-    /// Runs a seed with the flaw. A failure counts only if the sound core passes the same run.
+    /// Runs a seed with the flaw. A failure counts only if the run passes without the flaw.
     fn catch(&self, seed: u64) -> Option<Failure> {
         let config = self.config(seed);
         let outcome = run::run(&config, None, Watch::default());

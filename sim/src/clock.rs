@@ -11,7 +11,7 @@ pub const START_UNIX_MS: u64 = 1_700_000_000_000;
 pub struct Clock {
     /// Local time at simulated time zero, in microseconds.
     pub offset_micros: u64,
-    /// How much too fast it runs, in parts per million.
+    /// Drift in parts per million; positive if the clock runs fast.
     pub drift_ppm: i64,
     /// Error of the wall clock, in milliseconds.
     pub wall_error_ms: i64,

@@ -1,4 +1,4 @@
-//! Which variants of the core's rejection and fault enums honest nodes have reported. A guard that
+//! Coverage of the core's rejection and fault variants, as reported by honest nodes. A guard that
 //! no run triggers could be missing without any run failing.
 //!
 //! Nodes count the variants themselves, with exhaustive matches. Each variant is a counter of the
@@ -93,7 +93,7 @@ pub fn missed_common(counters: &BTreeMap<String, u64>) -> Vec<&'static str> {
     missed(counters).into_iter().filter(|name| !RARE.contains(name)).collect()
 }
 
-/// Returns the lines that say which rejections and faults these counters lack.
+/// Returns summary lines that list the rejections and faults missing from these counters.
 pub fn summary(counters: &BTreeMap<String, u64>) -> Vec<String> {
     let variants = counted_variants();
     let reached = variants.iter().filter(|name| counters.contains_key(**name)).count();

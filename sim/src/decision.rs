@@ -1,9 +1,9 @@
 //! The decisions made against the network in a run: faults and choices of hostile nodes, as a list
 //! that can be saved, shortened and replayed.
 //!
-//! A decision about a frame names its link and its number on that link, one about a node its time,
-//! and one of a hostile node the number of choices it had before. So a decision keeps its meaning
-//! when others are removed from the list.
+//! A decision about a frame is identified by its link and sequence number, one about a node by its
+//! time, and a hostile node's choice by the number of its earlier choices. A decision therefore
+//! keeps its meaning when others are removed from the list.
 
 use std::collections::BTreeMap;
 
@@ -25,7 +25,7 @@ pub enum Decision {
         /// The fault.
         fault: FrameFault,
     },
-    /// A fault at a certain time.
+    /// A fault at a given time.
     Timed {
         /// Simulated time, in microseconds.
         at: u64,
@@ -36,9 +36,9 @@ pub enum Decision {
     Choice {
         /// The node.
         place: u16,
-        /// Number of choices it had before.
+        /// Number of its earlier choices.
         nth: u64,
-        /// What it does, as its strategy defines. 0 is honest behaviour and never recorded.
+        /// The action, as its strategy defines it. 0 is honest behaviour and is never recorded.
         choice: u32,
     },
 }
@@ -55,7 +55,7 @@ pub enum FrameFault {
     Delayed(u64),
 }
 
-/// Faults at a certain time.
+/// Faults that happen at a given time.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum TimedFault {
@@ -78,19 +78,19 @@ pub enum TimedFault {
         /// The node.
         place: u16,
     },
-    /// A disk cannot be read. A process that tries to stops.
+    /// A disk becomes unreadable. A process that tries to read it stops.
     Unreadable {
         /// The node.
         place: u16,
     },
-    /// A durable record is damaged, which its checksum shows when it is read.
+    /// A durable record is corrupted, which its checksum reveals when it is read.
     Rot {
         /// The node.
         place: u16,
-        /// Which record: the share of older ones, in thousandths.
+        /// The record's position, as the share of older records in thousandths.
         permille: u32,
     },
-    /// A process starts again, and its disk works.
+    /// A process restarts, and its disk is repaired.
     Restart {
         /// The node.
         place: u16,
@@ -118,7 +118,7 @@ pub enum TimedFault {
     Jump {
         /// The node.
         place: u16,
-        /// Distance, in milliseconds.
+        /// Size of the jump, in milliseconds.
         by_ms: i64,
     },
 }
@@ -169,14 +169,14 @@ enum Source {
 }
 
 impl Decisions {
-    /// Draws decisions. Those at certain times have been drawn before.
+    /// Creates a source that draws decisions at random. Timed faults are drawn in advance.
     pub fn drawn(timed: &[(u64, TimedFault)]) -> Self {
         let made =
             timed.iter().map(|(at, fault)| Decision::Timed { at: *at, fault: fault.clone() });
         Self { source: Source::Drawn, chances: BTreeMap::new(), made: made.collect() }
     }
 
-    /// Makes exactly these decisions. Returns also those of them that happen at a certain time.
+    /// Creates a source that replays exactly these decisions. Also returns the timed ones.
     pub fn listed(list: &[Decision]) -> (Self, Vec<(u64, TimedFault)>) {
         let (mut frames, mut choices) = (BTreeMap::<_, Vec<FrameFault>>::new(), BTreeMap::new());
         let mut timed = Vec::new();
@@ -213,7 +213,7 @@ impl Decisions {
         }
     }
 
-    /// Decides what a hostile node does: drawn with `draw`, or as listed. It behaves honestly (0)
+    /// Returns a hostile node's choice: drawn with `draw`, or as listed. It behaves honestly (0)
     /// if the list does not contain the choice.
     pub fn choose(&mut self, place: u16, rng: &mut Rng, draw: impl FnOnce(&mut Rng) -> u32) -> u32 {
         let nth = self.chances.entry(place).or_default();

@@ -19,7 +19,7 @@ pub struct Difference {
     pub where_they_part: String,
 }
 
-/// Runs a seed with each program, each time in a new process with these further `flags`.
+/// Runs a seed with each program, each time in a new process with these additional `flags`.
 pub fn check(
     programs: &[PathBuf],
     seed: u64,

@@ -35,11 +35,11 @@ pub struct Disk {
     pub unreadable: bool,
 }
 
-/// A record cannot be read, or its checksum is wrong. The node must stop.
+/// A read error or a checksum mismatch. The node must stop.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Damaged;
 
-/// Which records a crash loses.
+/// The records that a crash loses.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Crash {
     /// Share of the records not yet durable that survive, in thousandths.
@@ -96,7 +96,7 @@ impl Disk {
         }
     }
 
-    /// Damages a durable record, if there is one. `permille` is the share of older records.
+    /// Corrupts a durable record, if there is one. `permille` is the share of older records.
     pub fn rot(&mut self, permille: u32) {
         let place = self.pruned + (self.durable - self.pruned) * permille.min(999) as usize / 1_000;
         if place < self.durable {
@@ -104,7 +104,7 @@ impl Disk {
         }
     }
 
-    /// Applies a crash. Returns how many records are lost that were not durable, and that were.
+    /// Applies a crash. Returns the numbers of unsynced and of durable records lost.
     pub fn crash(&mut self, crash: Crash) -> (usize, usize) {
         let pending = self.end() - self.durable;
         let kept = pending * crash.kept_permille.min(1_000) as usize / 1_000;
@@ -120,8 +120,8 @@ impl Disk {
         self.truncate(0);
     }
 
-    /// Returns what a restarted process reads: the records from the newest complete checkpoint on,
-    /// or all of them, and the position of the first.
+    /// Returns the journal for a restart: the records from the newest complete checkpoint on, or
+    /// all of them, and the position of the first.
     ///
     /// # Errors
     ///

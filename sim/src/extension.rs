@@ -12,21 +12,21 @@ pub use crate::adversary::Attacker;
 use crate::checks::Check;
 use crate::world::World;
 
-/// A strategy that all hostile validators follow together, before those of their configuration.
+/// A strategy that all hostile validators follow together, before their configured strategies.
 ///
 /// A run can be repeated and replayed if the strategy takes random numbers from [`Attacker::rng`] only.
 pub trait CustomStrategy {
-    /// Called for each packet that a hostile node is about to send or relay. Consensus packets are in
-    /// the form of epoch 0, whatever the epoch is.
+    /// Called for each packet that a hostile node is about to send or relay. Consensus packets are
+    /// in the form of epoch 0, regardless of the current epoch.
     fn on_send(&mut self, attacker: &mut Attacker<'_>, packet: &Packet) -> Original;
 }
 
 /// Whether the packet that a [`CustomStrategy`] was called for is sent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Original {
-    /// It is sent, unless a strategy of the configuration interferes.
+    /// Sends it, unless a configured strategy intervenes.
     Send,
-    /// It is dropped.
+    /// Drops it.
     Drop,
 }
 

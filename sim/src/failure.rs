@@ -29,7 +29,7 @@ pub struct Failure {
     pub config: Config,
     /// The failed check.
     pub check: Check,
-    /// How it failed.
+    /// The description of the failure.
     pub message: String,
     /// Digest of the run.
     pub digest: String,
@@ -37,7 +37,7 @@ pub struct Failure {
     pub decisions: Vec<Decision>,
 }
 
-/// A run that passed or failed. If it failed, its file is that of a [`Failure`].
+/// A run that passed or failed. If it failed, its file is also a valid [`Failure`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct SavedRun {
@@ -51,7 +51,7 @@ pub struct SavedRun {
     pub config: Config,
     /// The failed check; `None` if the run passed.
     pub check: Option<Check>,
-    /// How it failed; empty if it passed.
+    /// The description of the failure; empty if the run passed.
     pub message: String,
     /// Digest of the run.
     pub digest: String,
@@ -87,7 +87,7 @@ impl Failure {
         write(self, path)
     }
 
-    /// Repeats the run.
+    /// Replays the run.
     pub fn replay(&self, watch: Watch<'_>) -> (Replayed, Outcome) {
         let outcome = run::run(&self.config, Some(&self.decisions), watch);
         let check = outcome.report.violation.as_ref().map(|violation| violation.check);
@@ -101,7 +101,7 @@ impl Failure {
 }
 
 impl SavedRun {
-    /// Returns what is needed to repeat a run.
+    /// Returns the data needed to replay a run.
     pub fn of(outcome: &Outcome) -> Self {
         let violation = outcome.report.violation.as_ref();
         Self {
@@ -137,7 +137,7 @@ impl SavedRun {
         write(self, path)
     }
 
-    /// Repeats the run.
+    /// Replays the run.
     pub fn replay(&self, watch: Watch<'_>) -> Outcome {
         run::run(&self.config, Some(&self.decisions), watch)
     }

@@ -1,10 +1,10 @@
 //! Simulates whole BitCraps networks in one thread: real nodes on simulated links, disks and
 //! clocks, with simulated players and hostile validators. Everything follows from one seed.
 //!
-//! [`run::run`] does one run. For a while faults happen in the [`world`], as [`decision`]s say that
-//! are drawn from the seed or replayed from a list. Then the world is healed and must make
-//! progress. The [`checks`] watch the nodes all the time. No part of the protocol is implemented
-//! again here: the simulator is a driver of the node like any other.
+//! [`run::run`] executes one run. First, faults are injected into the [`world`] according to
+//! [`decision`]s, which are drawn from the seed or replayed from a list. Then the world is healed
+//! and must make progress. The [`checks`] observe the nodes throughout. No part of the protocol is
+//! reimplemented here: the simulator is a driver of the node like any other.
 
 pub mod adversary;
 pub mod air;

@@ -1,6 +1,6 @@
-//! The owners of the nodes. They bring the network to the rules under which validators can change,
-//! and then change them, as people do with `bitcraps network`: one proposes, the others approve.
-//! Players join the validators and leave them again.
+//! Simulated node owners. They upgrade the network to the rules that allow validator changes, and
+//! then change the validator set as people do with `bitcraps network`: one proposes, the others
+//! approve. Players join and leave the set.
 
 use std::collections::BTreeSet;
 
@@ -20,22 +20,22 @@ use crate::config::Config;
 use crate::plan::{self, shuffle};
 use crate::world::World;
 
-/// How often owners look, in microseconds.
+/// The owners' polling interval, in microseconds.
 const LOOK_EVERY_US: u64 = 50_000;
 
-/// How often a change is drawn that would have too many faulty validators, before it changes nobody.
+/// Attempts to draw a change without too many faulty validators, before it is left empty.
 const TRIES: usize = 16;
 
 /// Chips for somebody who joins without an account, and so could not approve.
 const WELCOME: Chips = Chips(1_000);
 
-/// What all owners want.
+/// The shared state of all owners.
 #[derive(Debug, Default)]
 pub struct Owners {
     rng: Option<Rng>,
     /// The number of changes to make.
     wanted: usize,
-    /// How often they may still abandon a change for another one.
+    /// Number of times that they may still abandon a change for another one.
     whims: u16,
     /// Whether the faults are over. Then only sound nodes that are running join.
     is_finishing: bool,
@@ -43,17 +43,17 @@ pub struct Owners {
     epoch: Epoch,
     /// The block that began the newest preparation in that epoch.
     since: Option<Height>,
-    /// Whether the network begins with the newest rules, as one of today's programs does. Otherwise it
-    /// goes on to them.
+    /// Whether the network starts with the newest rules, as with a current release. Otherwise it
+    /// upgrades to them.
     pub(crate) begins_newest: bool,
     wish: Option<Wish>,
     /// The processes that were asked to leave the first rules, by node and life.
     asked: BTreeSet<(usize, u32)>,
-    /// What has come about.
+    /// The completed changes.
     pub changed: Vec<Changed>,
 }
 
-/// A change that they are working on.
+/// A change in progress.
 #[derive(Clone, Debug)]
 struct Wish {
     /// The epoch that it ends.
@@ -64,14 +64,14 @@ struct Wish {
     has_begun: bool,
 }
 
-/// A change that has come about.
+/// A completed validator change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Changed {
-    /// The validators after it.
+    /// Number of validators after it.
     pub validators: u16,
     /// Blocks from its approval to the first one of the new validators.
     pub blocks: u64,
-    /// The time for that, in milliseconds.
+    /// The duration of those blocks, in milliseconds.
     pub ms: u64,
     /// The bytes of those blocks' bodies.
     pub bytes: u64,
@@ -85,12 +85,12 @@ impl Owners {
         Self { rng: Some(rng), wanted, whims, begins_newest, ..Self::default() }
     }
 
-    /// They begin nothing more.
+    /// Stops the owners from starting further changes.
     pub const fn rest(&mut self) {
         self.wanted = 0;
     }
 
-    /// The faults are over: they make the remaining changes without faulty or stopped nodes.
+    /// Ends the faults: the remaining changes exclude faulty and stopped nodes.
     pub(crate) fn finish(&mut self) {
         (self.is_finishing, self.whims) = (true, 0);
         // A validator whose attempt to upgrade has failed waits ten minutes, unless it is asked again.
@@ -126,7 +126,7 @@ impl Owners {
         }
     }
 
-    /// What the change that is under way waits for.
+    /// Describes what the change in progress is waiting for.
     pub fn missing(&self, world: &World) -> String {
         let (Some(wish), Some(chief)) = (&self.wish, chief(world)) else {
             return "the network has not left the first rules".to_owned();
@@ -152,7 +152,7 @@ impl Owners {
         }
     }
 
-    /// Lets them act. Returns the time until they look again, in microseconds.
+    /// Runs the owners once. Returns the time until the next poll, in microseconds.
     pub(crate) fn act(&mut self, world: &mut World) -> u64 {
         let Some(mut rng) = self.rng.take() else { return LOOK_EVERY_US };
         self.look(world, &mut rng);
@@ -179,7 +179,7 @@ impl Owners {
                 is_finishing && !joining.all(|it| it.is_some_and(|it| is_there(world, it)));
             wish.epoch < epoch || is_stuck
         });
-        // Now and then they change their minds.
+        // They occasionally abandon a change.
         if self.wish.is_some() && preparing.is_some() && self.whims > 0 && rng.below(8) == 0 {
             (self.wish, self.whims) = (None, self.whims - 1);
         }
@@ -196,14 +196,14 @@ impl Owners {
         let wish = wish.clone();
         let asks = asks(world, &council, &wish, chief);
         for (place, operation) in asks {
-            // They are not all at their desks.
+            // Not all owners act at every poll.
             if rng.below(2) == 0 {
                 world.submit(place, Command::Operate(operation));
             }
         }
     }
 
-    /// Asks every validator to leave the first rules, once each process.
+    /// Asks every validator to leave the first rules, once per process.
     fn upgrade(&mut self, world: &mut World) {
         for place in world.checks.validating().to_vec() {
             let life = world.places[place].life;
@@ -214,7 +214,7 @@ impl Owners {
     }
 }
 
-/// The running sound node that knows most.
+/// The running sound node that is furthest ahead.
 fn chief(world: &World) -> Option<usize> {
     let runs = |place: &usize| world.is_sound(*place) && world.node(*place).is_some();
     (0..world.places.len()).filter(runs).max_by_key(|place| world.places[*place].height)
@@ -229,7 +229,7 @@ fn is_there(world: &World, place: usize) -> bool {
     world.node(place).is_some() && !world.roles.faulty().contains(&place)
 }
 
-/// What is still to be said for a change, and by whom.
+/// Returns the commands that a change still needs, with their senders.
 fn asks(world: &World, council: &Council, wish: &Wish, chief: usize) -> Vec<(usize, Operation)> {
     let state = world.node(chief).expect("it runs").state();
     let joining = wish.change.join.iter().map(|card| card.address.peer);
@@ -249,7 +249,7 @@ fn asks(world: &World, council: &Council, wish: &Wish, chief: usize) -> Vec<(usi
             let to = world.address(place);
             return Some((chief, Operation::Transfer { to, amount: WELCOME }));
         }
-        // After a preparation in vain, whoever approves again begins it anew.
+        // After a failed preparation, another approval restarts it.
         let again = wish.has_begun && world.is_sound(place);
         (again || !proposal.approvals.contains(&peer))
             .then(|| (place, Operation::Approve { proposer, change: wish.hash }))

@@ -1,5 +1,5 @@
-//! Draws the faults that happen at certain times. This is done before the run, so that they can be
-//! recorded, replayed and removed like other decisions.
+//! Draws the timed faults. This is done before the run, so that they can be recorded, replayed and
+//! removed like other decisions.
 
 use std::collections::BTreeSet;
 
@@ -8,7 +8,7 @@ use bitcraps_protocol::rng::Rng;
 use crate::config::Config;
 use crate::decision::TimedFault;
 
-/// Which validators are hostile, and which are honest but lose records of their journal.
+/// The faulty validators: hostile ones, and honest ones that lose journal records.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Roles {
     /// Hostile validators, which follow their strategies.
@@ -29,7 +29,7 @@ impl Roles {
         let mut strangers = rng.fork("hostile players");
         let players = usize::from(config.nodes)..config.full_places();
         let is_hostile = config.changes > 0 && config.byzantine > 0;
-        // They may become validators. The owners see to it that no more than f of those are faulty.
+        // They may become validators. The owners ensure that no more than f of those are faulty.
         // The last ones stay honest, to be excluded.
         let spared = players.end.saturating_sub(usize::from(config.exclusions));
         let hostile = (players.start..spared).filter(|_| is_hostile && strangers.below(3) == 0);
@@ -172,7 +172,7 @@ pub fn draw(config: &Config, roles: &Roles, rng: &Rng) -> Vec<(u64, TimedFault)>
     plan
 }
 
-/// How often a flapping partition starts and ends.
+/// Number of times that a flapping partition starts and ends.
 const FLAPS: u16 = 4;
 
 fn draw_cut(id: u16, stable: u64, places: u16, rng: &mut Rng, plan: &mut Vec<(u64, TimedFault)>) {

@@ -1,4 +1,4 @@
-//! The process of one node, of whatever kind, behind one interface.
+//! A common interface to the processes of all node kinds.
 
 use bitcraps_protocol::event::{Action, Command, CommandId, Event, Refusal};
 use bitcraps_protocol::node::{LightNode, LightOutput, Node, Relay};
@@ -7,7 +7,7 @@ use bitcraps_protocol::time::Time;
 use crate::adversary::Hostile;
 use crate::decision::Decisions;
 
-/// A process. A restart makes a new one.
+/// A process. A restart creates a new one.
 #[derive(Debug)]
 pub enum Process {
     /// The real node.
@@ -41,7 +41,7 @@ impl Process {
         }
     }
 
-    /// Returns when the process wants to be called next, in local time.
+    /// Returns the process's next deadline, in local time.
     pub fn deadline(&self) -> Option<Time> {
         match self {
             Self::Honest(node) => node.deadline(),

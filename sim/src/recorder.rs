@@ -46,7 +46,7 @@ pub enum Kind {
     Sent,
     /// Records became durable.
     Persisted,
-    /// A node was told the wall-clock time.
+    /// A node received the wall-clock time.
     WallClock,
     /// A deadline passed.
     Tick,
@@ -154,7 +154,7 @@ pub struct Timeline {
     pub said: Vec<(u64, u16, String)>,
     /// Time span whose frames are kept, in microseconds.
     pub span: (u64, u64),
-    /// The time in which no event was dropped, in microseconds; `None` if that is the whole run.
+    /// The time range without dropped events, in microseconds; `None` if that is the whole run.
     pub complete: Option<(u64, u64)>,
     /// When the faults ended, in microseconds.
     pub healed: Option<u64>,
@@ -218,12 +218,12 @@ impl Recorder {
         Ok(())
     }
 
-    /// Keeps a timeline from now on, with the frames sent within `span` (in microseconds).
+    /// Records a timeline from now on, with the frames sent within `span` (in microseconds).
     pub fn keep_timeline(&mut self, span: (u64, u64)) {
         self.timeline = Some(Timeline { span, ..Timeline::default() });
     }
 
-    /// Returns the timeline, if one was kept.
+    /// Returns the timeline, if one was recorded.
     pub fn take_timeline(&mut self) -> Option<Timeline> {
         self.timeline.take()
     }

@@ -1,4 +1,4 @@
-//! One run: a phase with faults, then a phase in which the healed network must make progress.
+//! One run: a fault phase, then a recovery phase in which the healed network must make progress.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -20,14 +20,14 @@ use crate::recorder::Timeline;
 use crate::timing::Timing;
 use crate::world::{self, World};
 
-/// What to record of a run besides its report.
+/// The recordings to make of a run, besides its report.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Watch<'a> {
     /// File for a trace of every event.
     pub trace: Option<&'a Path>,
-    /// If set, a timeline is kept, with the frames that are sent in this span of microseconds.
+    /// If set, a timeline is recorded, with the frames that are sent in this span of microseconds.
     pub timeline: Option<(u64, u64)>,
-    /// Called from time to time to show progress.
+    /// Called periodically to show progress.
     pub told: Option<fn(&World)>,
 }
 
@@ -46,7 +46,7 @@ pub struct Report {
     pub simulated_us: u64,
     /// Real time, in microseconds. It is not part of the digest.
     pub real_us: u64,
-    /// What happened to frames.
+    /// Frame counts by outcome.
     pub traffic: Traffic,
     /// The links of honest nodes at the end, if nodes choose their links.
     #[serde(default)]
@@ -56,12 +56,12 @@ pub struct Report {
     pub gossip: bitcraps_protocol::mesh::Tally,
     /// Blocks, rolls, bets and votes of honest nodes.
     pub tally: Tally,
-    /// How often each fault and rare state occurred, by name.
+    /// Number of occurrences of each fault and rare state, by name.
     pub counters: BTreeMap<String, u64>,
-    /// How often hostile nodes followed each strategy.
+    /// Number of times that hostile nodes followed each strategy.
     #[serde(default)]
     pub followed: BTreeMap<String, u64>,
-    /// The second phase, if it was reached.
+    /// The recovery phase, if it was reached.
     pub liveness: Option<Liveness>,
     /// Changes of the validators.
     #[serde(default)]
@@ -71,7 +71,7 @@ pub struct Report {
     pub timing: Timing,
 }
 
-/// How long recovery took, and how long it was allowed to take.
+/// The duration of the recovery phase, and its deadline.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Liveness {
     /// Number of nodes that had to make progress.
@@ -97,18 +97,18 @@ impl Liveness {
     }
 }
 
-/// The report of a run, and what is needed to repeat and to draw it.
+/// The report of a run, with the data needed to replay and render it.
 #[derive(Debug)]
 pub struct Outcome {
     /// The report.
     pub report: Report,
     /// Every decision made against the network.
     pub decisions: Vec<Decision>,
-    /// The timeline, if one was asked for.
+    /// The timeline, if one was requested.
     pub timeline: Option<Timeline>,
 }
 
-/// The links of honest nodes that choose them themselves.
+/// Link statistics of honest nodes that choose their own links.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Views {
     /// Fewest links of a node.
@@ -124,8 +124,8 @@ pub struct Views {
 /// Highest median recovery time of drawn runs. It is two to three times the usual one.
 const MOST_MEDIAN_US: u64 = 2_000_000;
 
-/// Returns a complaint if many drawn runs, taken together, recover too slowly. The deadline of a single
-/// run has to allow for bad luck, but the median is stable.
+/// Returns an error message if many drawn runs, taken together, recover too slowly. The deadline
+/// of a single run has to allow for bad luck, but the median is stable.
 pub fn slow_recovery<'a>(drawn: impl Iterator<Item = &'a Report>) -> Option<String> {
     let mut times: Vec<u64> = drawn.filter_map(|it| Some(it.liveness?.needed_us)).collect();
     times.sort_unstable();
@@ -141,7 +141,7 @@ pub fn run(config: &Config, listed: Option<&[Decision]>, watch: Watch<'_>) -> Ou
     run_with(config, listed, watch, &Extensions::default())
 }
 
-/// The same with a custom strategy and custom checks.
+/// Like [`run`], with a custom strategy and custom checks.
 pub fn run_with(
     config: &Config,
     listed: Option<&[Decision]>,

@@ -54,7 +54,7 @@ impl Shrinker {
     }
 }
 
-/// Shortens the phase with faults.
+/// Shortens the fault phase.
 fn cut_time(shrinker: &mut Shrinker) {
     let halve = |failure: &mut Failure| {
         failure.config.faulty_ms /= 2;

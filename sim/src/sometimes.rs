@@ -8,11 +8,11 @@ use bitcraps_protocol::craps::Bet;
 use crate::adversary;
 use crate::run::Report;
 
-/// Number of drawn runs from which on a swarm must reach every state. Each state is frequent enough
-/// that none is missed by chance.
+/// Minimum number of drawn runs at which a swarm must reach every state. Each state is frequent
+/// enough that none is missed by chance.
 pub const RUNS: u64 = 400;
 
-/// Number of drawn runs from which on a swarm must follow every strategy.
+/// Minimum number of drawn runs at which a swarm must follow every strategy.
 pub const RUNS_FOR_STRATEGIES: u64 = 1_000;
 
 /// The states, by their names in [`Report::counters`].

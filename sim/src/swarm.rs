@@ -51,11 +51,11 @@ pub struct Summary {
     pub digest: String,
     /// Blocks, rolls, bets and votes of honest nodes.
     pub tally: Tally,
-    /// What happened to frames.
+    /// Frame counts by outcome.
     pub traffic: Traffic,
-    /// How often each fault and rare state occurred.
+    /// Number of occurrences of each fault and rare state.
     pub counters: BTreeMap<String, u64>,
-    /// How often hostile nodes followed each strategy.
+    /// Number of times that hostile nodes followed each strategy.
     pub followed: BTreeMap<String, u64>,
     /// Slowest recovery: the share of the time allowed that it took, in thousandths, and its seed.
     pub slowest: Option<(u64, u64)>,
@@ -103,8 +103,8 @@ impl Swarm {
         self.try_run(|seed| Ok(config(seed)), seen).0
     }
 
-    /// Like [`Self::run`], but stops at the first error of `config` or `seen`, and returns it
-    /// beside the reports so far.
+    /// Like [`Self::run`], but stops at the first error of `config` or `seen`, and returns it with
+    /// the reports so far.
     pub fn try_run(
         &self,
         config: impl Fn(u64) -> anyhow::Result<Config> + Sync,
@@ -168,7 +168,7 @@ impl Summary {
         Self::with(reports, &requested)
     }
 
-    /// Like [`Self::of`], for runs in which what was `requested` must have happened.
+    /// Like [`Self::of`], but also checks that the `requested` events happened.
     pub fn with(reports: &[Report], requested: &Requested) -> Self {
         let mut summary = Self::default();
         let mut digest = Digest::default();

@@ -36,7 +36,7 @@ pub struct Percentiles {
 pub struct Sample {
     /// When the wait ended, in microseconds.
     pub at: u64,
-    /// How long it took, in microseconds.
+    /// The latency, in microseconds.
     pub latency_us: u64,
 }
 
@@ -52,7 +52,7 @@ pub struct Stopwatch {
 }
 
 impl Stopwatch {
-    /// A node has accepted a command.
+    /// Records that a node has accepted a command.
     pub(crate) fn submitted(&mut self, now: Time, place: usize, id: CommandId, command: &Command) {
         let Command::Operate(operation) = command else { return };
         self.commands.insert((place, id), now);
@@ -61,7 +61,7 @@ impl Stopwatch {
         }
     }
 
-    /// A node reports a notice.
+    /// Records a notice from a node.
     pub(crate) fn notified(&mut self, now: Time, place: usize, notice: &Notice) {
         let since = |start: Time| Sample {
             at: now.as_micros(),

@@ -1,21 +1,21 @@
-//! What runs prove besides their checks: whether what was asked for really happened, and whether a
+//! Validity of a run beyond its checks: whether the requested events happened, and whether a
 //! violation is to be expected.
 
 use crate::config::{Config, Faults};
 use crate::run::Report;
 
-/// Number of drawn runs from which on each kind of drawn fault must have happened. A single drawn
-/// fault may have no effect, such as the crash of a node that is down already.
+/// Number of drawn runs at which each kind of drawn fault must have happened. A single drawn fault
+/// may have no effect, such as the crash of a node that is down already.
 const DRAWN_RUNS: usize = 50;
 
-/// Expected number of faults of frames from which on it is an error if none happened.
+/// Expected number of frame faults at or above which it is an error if none happened.
 const EXPECTED: u64 = 50;
 
-/// What the user asked for. If it does not happen, the test proves nothing.
+/// The events that the user requested. If they do not happen, the test proves nothing.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Requested {
-    /// If the configurations are drawn from seeds: the faults that were asked for besides.
-    /// Otherwise all faults of the configurations count as asked for.
+    /// If the configurations are drawn from seeds: the faults that were requested in addition.
+    /// Otherwise all faults of the configurations count as requested.
     pub among_drawn: Option<Faults>,
     /// Strategies that must be followed.
     pub strategies: Vec<String>,
@@ -31,8 +31,8 @@ pub struct Requested {
 type Measure = fn(&Report) -> u64;
 
 impl Requested {
-    /// Returns what was asked for and happened in none of the runs. Each item names a fault,
-    /// a strategy, or the first change, exclusion or roll that is missing.
+    /// Returns the requested events that happened in no run. Each item names a fault, a strategy,
+    /// or the first change, exclusion or roll that is missing.
     pub fn missing(&self, reports: &[Report]) -> Vec<String> {
         let mut missing = Vec::new();
         // A violation ends a run early.
@@ -146,7 +146,7 @@ pub fn beyond_tolerance(config: &Config) -> Option<String> {
     })
 }
 
-/// Returns what a reader of the report must know before trusting it.
+/// Returns the warnings that limit how far the report can be trusted.
 pub fn warnings(report: &Report) -> Vec<String> {
     let is_idle = report.violation.is_none() && !workload_happened(report);
     let idle = is_idle.then(|| {

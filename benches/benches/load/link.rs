@@ -26,7 +26,7 @@ use crate::wallet::{self, NO_WORK, Submission};
 /// The sustained rate of submissions that a node allows on one link.
 pub(crate) const SUBMISSIONS_PER_SECOND: u64 = 100;
 
-/// How far a link may run ahead of the sustained rate.
+/// Maximum lead of a link over the sustained rate.
 const BURST: Duration = Duration::from_millis(500);
 
 /// Submissions without a response at which a link counts as stalled. Socket buffers hold far more,
@@ -201,7 +201,7 @@ impl Link {
                     self.mesh.handle(now, Input::Sent { link });
                 }
                 Output::PeerUp { link, .. } => {
-                    // A node treats a link as a light client's once it has asked a question.
+                    // A node treats a link as a light client's once it has sent a query.
                     let question = Question { above: Height(0), subject: Subject::Headers };
                     let message = Packet::AskLight(question).encode();
                     self.mesh.handle(now, Input::Unicast { link, lane: Lane::Control, message });

@@ -27,7 +27,7 @@ pub(crate) struct Transfers {
     totals: TransferTotals,
 }
 
-/// What happened to the transfers of a phase, including its drain period.
+/// The outcomes of a phase's transfers, including its drain period.
 #[derive(Default, Serialize)]
 pub(crate) struct TransferTotals {
     /// Submissions that were refused without being accepted, by reason.

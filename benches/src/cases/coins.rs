@@ -26,7 +26,7 @@ pub struct Dice {
 }
 
 impl Dice {
-    /// Creates a key for `n` validators. n − f of them make a coin.
+    /// Creates a key for `n` validators. n − f of them determine a coin.
     pub fn new(n: u16) -> Self {
         let sealing = |index| SealingSecret::of(&keypair(index));
         let members: Vec<_> =

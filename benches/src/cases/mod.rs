@@ -1,5 +1,5 @@
-//! The cases that are measured: their processor time by the files in `benches/`, their instructions
-//! by `benches/counts.rs`.
+//! The cases that are measured: their CPU time by the files in `benches/`, their instructions by
+//! `benches/counts.rs`.
 
 pub mod blocks;
 pub mod coins;

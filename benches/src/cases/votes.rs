@@ -47,7 +47,7 @@ impl Committee {
         Notarization::forge(View(1), block, &self.votes()).expect("they are on one block")
     }
 
-    /// Verifies a certificate as a node does that has seen none of its votes.
+    /// Verifies a certificate like a node that has seen none of its votes.
     pub fn check(&self, certificate: &Notarization) {
         certificate.verify(&self.set, &self.context, |_| false).expect("its votes are good");
     }

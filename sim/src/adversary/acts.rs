@@ -1,4 +1,4 @@
-//! Carries out what a rule says about a message.
+//! Applies a rule's action to a message.
 
 use std::time::Duration;
 

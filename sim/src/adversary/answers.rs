@@ -1,5 +1,5 @@
-//! Forged answers for nodes that catch up and for light nodes. Each is consistent in itself, so
-//! that a node that skips one verification believes it.
+//! Forged responses for syncing nodes and light nodes. Each is internally consistent, so a node
+//! that skips one verification accepts it.
 
 use bitcraps_protocol::block::{Closing, Header, Height, Parent, View};
 use bitcraps_protocol::chain::{Body, PartAnswer, PartId, State, StateEntry, StateKey, TableId};
@@ -15,11 +15,11 @@ use super::fields::{mutate, mutate_where};
 use super::forge::{Forger, proposals};
 use super::{Hostile, pick};
 
-/// How far ahead a forged snapshot claims to be: more than any node catches up block by block.
+/// The claimed lead of a forged snapshot: more than any node syncs block by block.
 const FAR_AHEAD: u64 = 5_000;
 
 impl Hostile {
-    /// Returns an answer about a fork instead of the honest `answer`.
+    /// Returns a response about a fork instead of the honest `answer`.
     pub(super) fn forked(&mut self, answer: &Packet, rng: &mut Rng) -> Option<Packet> {
         if let Packet::Snapshot(real) = answer {
             let mut forged = self.forged_snapshot(rng)?;
@@ -46,7 +46,7 @@ impl Hostile {
         })
     }
 
-    /// Returns a status that makes a neighbour ask for blocks or a snapshot, and the forged answer.
+    /// Returns a status that makes a neighbour request blocks or a snapshot, and the forgery.
     pub(super) fn lure(&mut self, rng: &mut Rng) -> Option<[Packet; 2]> {
         let view = self.inner[0].current_view();
         let status = |finalized| Packet::Consensus(Message::Status(Status { view, finalized }));
@@ -92,7 +92,7 @@ impl Hostile {
         }))
     }
 
-    /// Returns the answer to a request for a part of the forged snapshot that this node offered.
+    /// Returns the response to a request for a part of the forged snapshot that this node offered.
     pub(super) fn forged_part(&self, request: &Packet) -> Option<Packet> {
         let (Packet::AskPart { block, part }, Some((offered, state))) = (request, &self.offered)
         else {
@@ -141,7 +141,7 @@ impl Forger {
         Some(blocks)
     }
 
-    /// Returns an answer for a light node with forged headers or a forged proof.
+    /// Returns a response for a light node with forged headers or a forged proof.
     pub(super) fn light_answer(
         &self,
         real: &LightAnswer,
@@ -156,7 +156,7 @@ impl Forger {
             (_, Found::Receipt(_) | Found::Absent(_)) if rng.below(3) > 0 => {
                 answer.found = mutate(&real.found, rng)?.0;
             }
-            // A light node distrusts a liar, so most lies are saved for its rarer questions.
+            // A light node distrusts a liar, so most lies are saved for its rarer queries.
             (Subject::Headers, _) if rng.below(4) > 0 => return None,
             _ => answer.trail = Some(self.false_trail(real.trail.as_ref()?, rng)?),
         }

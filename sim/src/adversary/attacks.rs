@@ -1,4 +1,4 @@
-//! Carries out [`Attack`]s: who gets a forgery, and how often.
+//! Carries out [`Attack`]s: chooses the recipients and the rate of forgeries.
 //!
 //! A neighbour closes the link for every forgery that it can prove. So these go to one neighbour at
 //! a time, with pauses, and the node stays connected well enough to lead its views.
@@ -23,7 +23,7 @@ use crate::decision::Decisions;
 /// Time between two unsolicited forgeries.
 const PAUSE: Duration = Duration::from_millis(200);
 
-/// The most forgeries and stuffed blocks of one process, which keeps long runs cheap.
+/// Maximum number of forgeries and stuffed blocks per process, which keeps long runs cheap.
 const FORGERIES: u32 = 200;
 const STUFFED_BLOCKS: u32 = 60;
 
@@ -33,18 +33,18 @@ const VOTE_BURST: u64 = 16;
 /// Costly requests in a burst.
 const REQUEST_BURST: usize = 128;
 
-/// How the next frame is damaged.
+/// The pending corruption of a frame.
 #[derive(Debug)]
 pub(super) struct Damage {
     rng: Rng,
     /// Whether it waits for a frame of a handshake.
     in_handshake: bool,
-    /// The frame before, to be replayed.
+    /// The previous frame, for replay.
     previous: Option<(LinkId, Bytes)>,
 }
 
 impl Hostile {
-    /// Proposes the block that the node has built, or a more doubtful one.
+    /// Proposes the block that the node has built, or one with borderline entries.
     pub(super) fn lead(&mut self, now: Time, block: Block, decisions: &mut Decisions) {
         let may_stuff = self.stuffed_blocks < STUFFED_BLOCKS;
         let chosen = self.chance(|on| may_stuff && on == On::Block, decisions);
@@ -106,7 +106,7 @@ impl Hostile {
         if !packets.is_empty() {
             self.note_forgery(now, attack);
         }
-        // Now and then, messages travel in the wrong way: as gossip, or not.
+        // Occasionally uses the wrong route: gossip instead of direct, or the reverse.
         let is_misrouted = rng.below(24) == 0;
         for packet in packets {
             let as_gossip = packet.is_gossip() != is_misrouted;

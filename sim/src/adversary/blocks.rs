@@ -17,7 +17,7 @@ use super::{Hostile, pick};
 const COMMITMENT_ATTEMPTS: usize = 3;
 
 impl Hostile {
-    /// Returns the most doubtful block in the position of `block` that this node itself accepts.
+    /// Returns a block to replace `block`, with all borderline entries that this node accepts.
     pub(super) fn stuffed(&mut self, block: &Block, rng: &mut Rng) -> Option<Block> {
         for _ in 0..COMMITMENT_ATTEMPTS {
             let mut wrong = block.clone();

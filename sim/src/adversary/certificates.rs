@@ -1,4 +1,4 @@
-//! Certificates that just fall short of a quorum, for statements of a hostile node's choice.
+//! Certificates that fall just short of a quorum, for statements of a hostile node's choice.
 
 use std::collections::BTreeMap;
 

@@ -22,7 +22,7 @@ use super::{Hostile, pick};
 /// Blocks after which an ordinary transaction of a cheat expires.
 const LIFETIME: u64 = 40;
 
-/// Rules that no network has. A change that asks for them never equals one that honest owners want.
+/// A rules version that no network has, so a change to it never equals an honest owner's.
 const UNKNOWN_RULES: u32 = 1_000;
 
 /// Bets with tight limits at a hostile table, and one for the beginning of a hand.
@@ -108,7 +108,7 @@ impl Cheats {
         sign_bytes(encode(transaction), &actor.keypair, self.context.network)
     }
 
-    /// Signs a transaction; now and then with a changed field, or a wrong nonce, expiry, sender or
+    /// Signs a transaction; occasionally with a changed field, or a wrong nonce, expiry, sender or
     /// signature.
     pub(super) fn distort(
         &self,

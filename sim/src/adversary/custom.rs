@@ -24,12 +24,12 @@ pub struct Attacker<'a> {
 }
 
 impl Attacker<'_> {
-    /// Returns the number of the node.
+    /// Returns the node's index.
     pub fn place(&self) -> usize {
         usize::from(self.hostile.place)
     }
 
-    /// Returns the honest node inside, whose packets the strategy sees.
+    /// Returns the wrapped honest node, whose packets the strategy sees.
     pub fn node(&self) -> &Node {
         self.hostile.node()
     }
@@ -39,7 +39,7 @@ impl Attacker<'_> {
         self.hostile.links.values().copied().collect()
     }
 
-    /// Returns a random stream that follows from the seed.
+    /// Returns a random stream derived from the seed.
     pub const fn rng(&mut self) -> &mut Rng {
         &mut self.hostile.custom_rng
     }
@@ -81,7 +81,7 @@ impl Hostile {
         self.extensions = extensions.clone();
     }
 
-    /// Shows a packet to the custom strategy, if there is one.
+    /// Passes a packet to the custom strategy, if there is one.
     pub(super) fn ask_custom(&mut self, now: Time, packet: &Packet) -> Original {
         let Some(strategy) = self.extensions.strategy.clone() else { return Original::Send };
         let original = strategy.borrow_mut().on_send(&mut Attacker { hostile: self, now }, packet);

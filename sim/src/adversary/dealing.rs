@@ -1,4 +1,4 @@
-//! Forged messages about the making of a dice key, signed with the hostile validator's own key.
+//! Forged key generation messages, signed with the hostile validator's own key.
 
 use bitcraps_protocol::beacon::generation::{
     Attest, Deal, Generation, Kind, Participant, RECORD_BYTES, Record, SignedRecord, Statement,
@@ -162,7 +162,7 @@ impl Forger {
                 Some(self.say(&record, Statement::Deal(deal)))
             }
             (Mutation::NoKey, Statement::Deal(deal)) => {
-                // The identity as one-time key: nothing that is made this way can even be decoded.
+                // The identity as one-time key: such a deal cannot even be decoded.
                 let (bytes, key) = (encode(&record), deal.one_time.to_bytes());
                 let at = bytes.windows(key.len()).position(|window| window == key)?;
                 let mut bytes = bytes;
@@ -207,8 +207,8 @@ impl Forger {
         }
     }
 
-    /// Returns properly signed records for the present run of `generation` that only its state or a
-    /// proof can refute, each with a label. `None` if this validator is no member.
+    /// Returns properly signed records for the current run of `generation` that only its state or
+    /// a proof can refute, each with a label. `None` if this validator is no member.
     pub(super) fn doubtful_records(
         &self,
         generation: &Generation,

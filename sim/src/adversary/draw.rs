@@ -8,7 +8,7 @@ use super::strategies::{Strategy, named, playable};
 use crate::config::{Config, DiceKeySource, Faults};
 use crate::decision::TimedFault;
 
-/// The longest phase with faults of a run that gets a costly attack.
+/// The longest fault phase of a run that gets a costly attack.
 const SHORT_MS: u64 = 15_000;
 
 /// Adds attacks to a drawn configuration.

@@ -1,6 +1,6 @@
-//! The body of a hostile leader's block. The leader tries many doubtful entries on its own executor
-//! and keeps all that it accepts. With a correct core the block is valid; with a missing guard it
-//! holds the illegal entry, has the matching commitments, and becomes final.
+//! The body of a hostile leader's block. The leader tries many borderline entries on its own
+//! executor and keeps all that it accepts. With a correct core the block is valid; with a missing
+//! guard it holds the illegal entry, has the matching commitments, and becomes final.
 
 use std::collections::BTreeMap;
 
@@ -20,7 +20,7 @@ use super::cheats::{Actor, Cheats, open_table, table_at};
 use super::fields::mutate;
 use super::{Hostile, pick};
 
-/// Visits to tables in one block, and doubtful transactions that are tried during each.
+/// Visits to tables in one block, and borderline transactions that are tried during each.
 const VISITS: usize = 3;
 const ATTEMPTS: usize = 40;
 
@@ -100,7 +100,7 @@ fn body(
 }
 
 impl Hostile {
-    /// Tries doubtful entries around those of `block`. `None` for a closing block.
+    /// Tries borderline entries around those of `block`. `None` for a closing block.
     pub(super) fn fill(&mut self, block: &Block, rng: &mut Rng) -> Option<Filling> {
         let (honest, cheats) = (Body::decode(&block.body).ok()?, self.cheats());
         let seen = cheats.seen.iter().filter_map(|packet| match packet {
@@ -111,7 +111,7 @@ impl Hostile {
         let mutants = (0..MUTANTS).filter_map(|_| self.forger.record(pick(&seen, rng)?, rng));
         let mutants: Vec<_> = mutants.collect();
         let replayed = pick(&seen, rng).cloned();
-        // Making deals is expensive, so only strategies that attack key generation try these.
+        // Creating deals is expensive, so only strategies that attack key generation try these.
         let generation = self.inner[0].state().generation().filter(|_| self.makes_keys.is_some());
         let doubtful = generation.and_then(|it| self.forger.doubtful_records(it, rng));
         let old_coin = self.old_coin.clone();

@@ -14,10 +14,10 @@ use super::Hostile;
 /// The number of puppets. Together they can send more than the checks allow to stay pending.
 pub(super) const PUPPETS: u64 = 48;
 
-/// How many of them send valid transactions.
+/// Number of puppets that send valid transactions.
 pub(crate) const PAYING_PUPPETS: u64 = 4;
 
-/// The most floods of one process, which keeps a run short.
+/// Maximum number of floods per process, which keeps a run short.
 const FLOODS: u64 = 2 * PUPPETS;
 
 /// Every node relays a flood over many links, so larger networks get fewer.

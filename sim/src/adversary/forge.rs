@@ -19,7 +19,7 @@ use super::rules::Mutation;
 #[derive(Debug)]
 pub(super) struct Forger {
     pub(super) keypair: Keypair,
-    /// Its index in the present epoch, if it is a validator.
+    /// Its index in the current epoch, if it is a validator.
     pub(super) member: Option<ValidatorIndex>,
     pub(super) context: Context,
     pub(super) validators: ValidatorSet,
@@ -45,12 +45,12 @@ impl Forger {
         Self { keypair, member, context, validators }
     }
 
-    /// Its index; that of somebody else if it is no validator.
+    /// Returns its index, or another node's if it is not a validator.
     pub(super) fn index(&self) -> ValidatorIndex {
         self.member.unwrap_or_default()
     }
 
-    /// Encodes a packet in the form of the present epoch.
+    /// Encodes a packet in the form of the current epoch.
     pub(super) fn encode(&self, packet: Packet) -> Bytes {
         let packet = match packet.into_agreement() {
             Ok((_, agreement)) => Packet::of_agreement(self.context.epoch, agreement),
@@ -272,7 +272,7 @@ impl Forger {
         Some(Packet::Consensus(Message::Proposal(Proposal { block, vote })))
     }
 
-    /// Returns what the gathered votes do not add up to: another block than the one voted for.
+    /// Returns a certificate that does not match the gathered votes: it names another block.
     fn gathered(&self, gathered: &Gathered, history: &[Packet], rng: &mut Rng) -> Option<Packet> {
         let (view, block) =
             (gathered.quorum.view(), some_block(history, gathered.quorum.view(), rng));

@@ -78,7 +78,7 @@ const TWINS: &str = "equivocate";
 /// Time between two messages about a dice key.
 const WORK_PAUSE: Duration = Duration::from_millis(300);
 
-/// The node and the strategies of a hostile process.
+/// The node index and the strategies of a hostile process.
 #[derive(Clone, Debug)]
 pub struct Part {
     place: u16,
@@ -139,7 +139,7 @@ pub struct Hostile {
     /// Whether it has no strategy, and sends nothing.
     is_silent: bool,
     scenario: Option<Scenario>,
-    /// Which peers hear which twin, by view.
+    /// The peers that receive each twin's messages, by view.
     rounds: BTreeMap<View, Round>,
     rng: Rng,
     links: BTreeMap<LinkId, PeerId>,
@@ -148,11 +148,11 @@ pub struct Hostile {
     /// Number of delayed messages so far.
     sequence: u64,
     attempt: Attempt,
-    /// Its key, if it takes part in making dice keys in place of the inner node.
+    /// Its key, if it takes part in key generation instead of the inner node.
     makes_keys: Option<Keypair>,
-    /// Its part in that, by epoch.
+    /// Its key generation state, by epoch.
     participants: BTreeMap<Epoch, Participant>,
-    /// Time of its next step in making the dice key.
+    /// Time of its next key generation step.
     works_at: Time,
     /// Number of transaction floods so far.
     floods: u64,
@@ -183,7 +183,7 @@ pub struct Hostile {
     extensions: Extensions,
     /// The random stream of a custom strategy. Replays do not draw from `rng`.
     custom_rng: Rng,
-    /// The strategy behind the present action.
+    /// The strategy behind the current action.
     following: &'static str,
     /// Number of hostile actions, by strategy and kind.
     followed: BTreeMap<(&'static str, &'static str), u64>,
@@ -346,7 +346,7 @@ impl Hostile {
         Some(action)
     }
 
-    /// Returns when the process wants to be called next.
+    /// Returns the process's next deadline.
     pub fn deadline(&self) -> Option<Time> {
         let inner = self.inner.iter().filter_map(Node::deadline);
         let works = self.makes_keys.is_some().then_some(self.works_at);
@@ -365,7 +365,7 @@ impl Hostile {
         outcome
     }
 
-    /// Returns the honest node inside, which has the links.
+    /// Returns the wrapped honest node, which owns the links.
     pub fn node(&self) -> &Node {
         &self.inner[0]
     }
@@ -375,7 +375,7 @@ impl Hostile {
         std::mem::take(&mut self.followed)
     }
 
-    /// Returns the next observation of the honest nodes inside.
+    /// Returns the next observation of the wrapped honest nodes.
     pub fn observation(&mut self) -> Option<Observation> {
         self.inner.iter_mut().find_map(Node::observation)
     }
@@ -450,7 +450,7 @@ impl Hostile {
         decisions: &mut Decisions,
     ) -> Option<(Rule, Rng)> {
         let rules = &self.rules;
-        // Until it is a validator, nobody would listen to the lies of most strategies.
+        // Until it is a validator, other nodes would ignore the messages of most strategies.
         let is_validator = self.forger.member.is_some();
         let matching =
             |rule: &Rule| matching(rule.on) && (is_validator || matches!(rule.act, Act::Attack(_)));

@@ -1,5 +1,5 @@
-//! The player at a hostile node. It sits down and bets like anybody, and it bets on dice that it
-//! knows, stalls as the shooter, floods, leaves, and sends what [`Cheats`] makes up.
+//! The player at a hostile node. Besides playing normally, it bets on dice that it knows, stalls
+//! as the shooter, floods, leaves, and sends the transactions that [`Cheats`] generates.
 
 use bitcraps_protocol::chain::{Nonce, Operation, SignedTransaction, TableId, Transaction};
 use bitcraps_protocol::chat::{Room, Words};
@@ -19,10 +19,10 @@ use crate::world::World;
 /// Transactions in one flood.
 const FLOOD: usize = 24;
 
-/// Doubtful transactions that are tried for one move.
+/// Borderline transactions that are tried for one move.
 const ATTEMPTS: usize = 3;
 
-/// Doubtful transactions that are tried in order to submit the illegal ones to an honest node.
+/// Borderline transactions that are tried in order to submit the illegal ones to an honest node.
 const SUBMISSIONS: usize = 10;
 
 /// Lines of chat at once: more than a node sends.
@@ -56,7 +56,7 @@ pub(crate) fn play(world: &mut World, place: usize, rng: &mut Rng) {
     }
 }
 
-/// Says too much at once, at a table or to a node.
+/// Sends a burst of chat lines, to a table or to a node.
 fn chat(world: &mut World, places: [usize; 2], rng: &mut Rng) {
     let [speaker, listener] = [(); 2].map(|()| places[rng.below(2) as usize]);
     let room = match rng.below(2) {

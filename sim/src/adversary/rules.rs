@@ -1,5 +1,5 @@
-//! The rules of which strategies consist: which messages they apply to, and what is done with them.
-//! Triggers and actions follow Malachite, small mutations of messages ByzzFuzz.
+//! The rules that make up a strategy: each pairs a trigger with an action on the message. Triggers
+//! and actions follow Malachite; small message mutations follow ByzzFuzz.
 
 use bitcraps_protocol::beacon::generation::Kind;
 use bitcraps_protocol::consensus::{Message, Statement};
@@ -18,7 +18,7 @@ pub struct Rule {
     pub act: Act,
 }
 
-/// Messages that a node wants to send, or has received.
+/// The trigger of a rule: messages that a node is about to send, or has received.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum On {
     /// Its own proposal.
@@ -41,9 +41,9 @@ pub enum On {
     Certificate,
     /// A certificate of the votes that it gathered.
     Gathered,
-    /// Its status: present view and final height.
+    /// Its status: current view and final height.
     Status,
-    /// An answer to a peer's request.
+    /// A response to a peer's request.
     Answer,
     /// A transaction of its own, or one that it repeats.
     Transaction,
@@ -68,47 +68,47 @@ pub enum On {
 /// An action applied to a message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Act {
-    /// It is dropped.
+    /// Drops the message.
     Drop,
-    /// It is sent late.
+    /// Delays the message.
     Late {
         /// Shortest delay.
         least_ms: u32,
         /// Longest delay.
         most_ms: u32,
     },
-    /// It is sent several times.
+    /// Sends the message several times.
     Repeat,
-    /// It is sent to some peers only.
+    /// Sends the message to some peers only.
     OnlyTo(Audience),
-    /// A forged version is sent instead.
+    /// Sends a forged version instead.
     Instead(Mutation),
-    /// It is sent, and so is a forged version.
+    /// Sends the message and a forged version.
     Also(Mutation),
-    /// Some peers get it, the others a forged version.
+    /// Sends the message to some peers, and a forged version to the others.
     Split(Mutation),
-    /// Every peer gets a different forged version.
+    /// Sends every peer a different forged version.
     EachItsOwn(Mutation),
-    /// It is sent, and so are some old messages.
+    /// Sends the message and replays some old ones.
     Replay {
         /// Number of old messages.
         count: u8,
     },
-    /// It is sent, and so are random bytes.
+    /// Sends the message and random bytes.
     Garbage,
-    /// It is sent, and so are two conflicting transactions, to different peers.
+    /// Sends the message, and two conflicting transactions to different peers.
     DoubleSpend,
-    /// It is sent, and so is a bet on a roll that has already been thrown.
+    /// Sends the message and a bet on a roll that has already been thrown.
     LateBet,
-    /// It is sent, and so are many transfers that their sender cannot pay.
+    /// Sends the message and many transfers that their sender cannot pay.
     UnpayableFlood,
-    /// It is sent, and so are many valid transfers from an account with one chip.
+    /// Sends the message and many valid transfers from an account with one chip.
     PaymentFlood,
-    /// A generic attack is made with it.
+    /// Applies a generic attack to the message.
     Attack(Attack),
 }
 
-/// Attacks that work on many kinds of message. Hostile players make them too.
+/// Attacks that apply to many kinds of message. Hostile players use them too.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Attack {
     /// One field is changed, and the message is hashed and signed again.
@@ -117,28 +117,28 @@ pub enum Attack {
     Replay,
     /// A certificate falls short of a quorum of valid votes.
     WeakCertificate,
-    /// An answer is about blocks or a state that never became final.
+    /// A response contains blocks or a state that never became final.
     Fork,
     /// A valid block is proposed in the view of another leader.
     Usurp,
-    /// The block gets every doubtful entry that the node's own executor accepts.
+    /// The block gets every borderline entry that the node's own executor accepts.
     Stuff,
     /// The block gets an entry that the node's own executor rejects.
     IllegalEntry,
-    /// A frame on a link is changed, cut short or replayed.
+    /// A frame on a link is corrupted, truncated or replayed.
     DamageFrame,
     /// One peer gets more proposals, votes or requests than its limits allow.
     Burst,
 }
 
-/// Peers that get a message.
+/// The recipients of a message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Audience {
     /// One peer.
     One,
     /// A random number of peers.
     Some,
-    /// So many that a quorum lacks one vote.
+    /// Enough peers to leave a quorum one vote short.
     QuorumLessOne,
     /// All but the leader of the next view.
     AllButNextLeader,
@@ -182,9 +182,9 @@ pub enum Mutation {
     NoShare,
     /// The share of a coin is wrong.
     Share,
-    /// A false status, or a changed answer.
+    /// A false status, or a modified response.
     Lie,
-    /// A deal with wrong shares for some.
+    /// A deal with invalid shares for some members.
     Shares,
     /// A deal with a polynomial of another degree.
     Degree,
@@ -198,7 +198,7 @@ pub enum Mutation {
     SecondDeal,
     /// A confirmation with complaints about good deals.
     FalseComplaint,
-    /// A confirmation of deals that nobody made.
+    /// A confirmation of deals that do not exist.
     OtherDeals,
     /// A deal for the next version of the key, which may have other members.
     EarlyDeal,

@@ -1,5 +1,5 @@
-//! An adversary that sees the states of all honest nodes and, until the network stabilises, decides
-//! which frames are late.
+//! An adversary that sees the states of all honest nodes and, until the network stabilises,
+//! chooses which frames to delay.
 
 use bitcraps_protocol::block::View;
 use bitcraps_protocol::consensus::Progress;

@@ -1,31 +1,31 @@
-//! The strategies of hostile validators, by name. Most are rules that change what an honest node in
-//! the same place would send.
+//! The strategies of hostile validators, by name. Most are rules that modify the messages of an
+//! honest node.
 
 use super::rules::{self, Act, Audience, Mutation, On, Rule};
 
 /// A strategy.
 #[derive(Debug)]
 pub struct Strategy {
-    /// Its number. Strategies of one number attack the same thing.
+    /// Its number. Strategies with the same number attack the same mechanism.
     pub number: u8,
-    /// Its name, as for `--strategy`.
+    /// Its name, as passed to `--strategy`.
     pub name: &'static str,
-    /// What a validator with this strategy does.
+    /// A description of the validator's behaviour.
     pub what: &'static str,
-    /// How it is carried out.
+    /// Its implementation.
     pub how: How,
 }
 
-/// How a strategy is carried out.
+/// The implementation of a strategy.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum How {
     /// These rules are applied to the messages of an honest node.
     Rules(&'static [Rule]),
-    /// Two honest nodes share a key, and in each view are heard by different peers.
+    /// Two honest nodes share a key, and in each view reach different peers.
     Twins,
-    /// Not by hostile nodes, but by these faults of disks.
+    /// Simulated by these disk faults, not by hostile nodes.
     Faults(&'static str),
-    /// It is not simulated, for this reason.
+    /// Not simulated, for this reason.
     Absent(&'static str),
 }
 
@@ -488,12 +488,12 @@ pub fn named(name: &str) -> Option<&'static Strategy> {
 }
 
 impl Strategy {
-    /// Whether it attacks the making of the dice key, and does nothing if the key was dealt.
+    /// Whether it attacks key generation, and so has no effect if the key came from a dealer.
     pub const fn makes_keys(&self) -> bool {
         self.number == 37
     }
 
-    /// Whether it attacks the gathering of votes, and does nothing if they are not gathered.
+    /// Whether it attacks vote gathering, and so has no effect if votes are not gathered.
     pub const fn gathers(&self) -> bool {
         self.number == 41
     }

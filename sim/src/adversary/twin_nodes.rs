@@ -1,4 +1,4 @@
-//! A hostile process with two nodes that share a key: which peers hear which of them.
+//! Routes the messages of a hostile process with two nodes that share a key.
 
 use bitcraps_protocol::block::View;
 use bitcraps_protocol::chain::Operation;
@@ -13,7 +13,7 @@ use super::{HISTORY, Hostile, Round, Scenario, TWINS, details, forge};
 use crate::decision::Decisions;
 
 impl Hostile {
-    /// Sends a message of a twin to the peers that hear this twin in this view.
+    /// Sends a twin's message to the peers that this twin reaches in this view.
     pub(super) fn say_as_twin(
         &mut self,
         now: Time,

@@ -1,6 +1,6 @@
 //! Twins: two honest nodes with the same key (Bano and others, *Twins: BFT systems made robust*,
-//! 2021). In each view a scenario says which peers hear which twin. This alone covers equivocation,
-//! double votes, amnesia and hidden certificates.
+//! 2021). In each view a scenario selects the peers that each twin reaches. This alone covers
+//! equivocation, double votes, amnesia and hidden certificates.
 
 use std::collections::BTreeSet;
 
@@ -10,38 +10,38 @@ use serde::{Deserialize, Serialize};
 
 use crate::config::{Config, root};
 
-/// Which peers hear which twin, in all views.
+/// The peers that each twin reaches, in all views.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Scenario {
     /// Drawn for each view.
     Drawn,
-    /// Listed, from view 1 on. After the last, all peers hear only the first twin.
+    /// Listed, from view 1 on. After the last, only the first twin reaches any peers.
     Listed(Vec<Round>),
 }
 
-/// Which peers hear which twin in one view: for each twin a bit per peer, in the order of their
-/// links. A peer may hear both.
+/// The peers that each twin reaches in one view: a bit per peer and twin, in link order. Both
+/// twins may reach the same peer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Round(pub [u64; 2]);
 
 impl Round {
-    /// All peers hear the first twin only.
+    /// The first twin reaches all peers, the second none.
     pub const ONE: Self = Self([u64::MAX, 0]);
 
-    /// Whether a peer hears a twin.
+    /// Whether a peer receives a twin's messages.
     pub const fn hears(self, twin: usize, neighbour: usize) -> bool {
         self.0[twin] >> (neighbour % 64) & 1 == 1
     }
 
-    /// Draws a round. In three of four cases each peer hears exactly one twin.
+    /// Draws a round. In three of four cases exactly one twin reaches each peer.
     pub fn drawn(rng: &mut Rng) -> Self {
         let first = rng.below(u64::MAX);
         if rng.below(4) < 3 { Self([first, !first]) } else { Self([first, rng.below(u64::MAX)]) }
     }
 }
 
-/// Number of possibilities for one peer in one view: it hears neither twin, the first, the second,
-/// or both.
+/// Number of possibilities for one peer in one view: it receives from neither twin, the first, the
+/// second, or both.
 const CELLS: u64 = 4;
 
 /// Returns the scenarios of `rounds` views with `neighbours` peers, or a random sample if there are
@@ -85,12 +85,12 @@ pub fn twins(nodes: u16, seed: u64, rounds: Vec<Round>) -> Config {
     }
 }
 
-/// Runs a scenario with consensus machines alone, whose votes carry keyed hashes. Returns the height at
-/// which it has ended.
+/// Runs a scenario with consensus machines alone, whose votes carry keyed hashes. Returns the
+/// final height.
 ///
 /// # Panics
 ///
-/// If honest validators disagree, break a promise, or make no further blocks final.
+/// If honest validators disagree, break a promise, or stop finalizing blocks.
 pub fn bare_twins(nodes: u16, seed: u64, rounds: &[Round]) -> u64 {
     let rounds: Vec<[u64; 2]> = rounds.iter().map(|round| round.0).collect();
     let secret = root(seed).fork("signatures").bytes32();

@@ -15,7 +15,7 @@ pub(super) struct Agreement {
     blocks: Known<Height, (View, BlockHash)>,
     /// Newest final height of each node.
     newest: Vec<Height>,
-    /// Nodes that have just restarted and reported no block yet.
+    /// Nodes that have just restarted and have not reported a block yet.
     resumed: BTreeSet<usize>,
     /// Nodes that skipped blocks, and have not yet written that they fetched the state after them.
     leaps: Known<usize, (Height, Height)>,
@@ -37,9 +37,9 @@ impl Agreement {
         }
     }
 
-    /// A node reports a final block. It must report all heights in order, except when it fetches a
-    /// state. A single validator may find while it starts that the votes in its journal make blocks
-    /// final, and may then report its newest height again.
+    /// Checks a final block that a node reports. It must report all heights in order, except when
+    /// it fetches a state. A single validator may find while it starts that the votes in its
+    /// journal make blocks final, and may then report its newest height again.
     pub(super) fn finalized(
         &mut self,
         place: usize,
@@ -58,27 +58,27 @@ impl Agreement {
         self.agree(height, view, hash)
     }
 
-    /// A node starts to write a state that it has fetched, after the block of this height.
+    /// Records that a node starts to write a fetched state, after the block of this height.
     pub(super) fn fetched(&mut self, place: usize, height: Height) {
         if self.leaps.get(&place).is_some_and(|(_, to)| *to == height) {
             self.leaps.remove(&place);
         }
     }
 
-    /// A node has finished all actions of an event.
+    /// Checks a node once it has executed all actions of an event.
     pub(super) fn came_to_rest(&mut self, place: usize) -> Verdict {
         self.resumed.remove(&place);
         self.leaps.get(&place).map_or(Ok(()), |(from, to)| Err(out_of_order(*to, *from)))
     }
 
-    /// A node restarts at this height, which may be lower than what it has reported.
+    /// Records a restart at this height, which may be lower than the node has reported.
     pub(super) fn restarted(&mut self, place: usize, height: Height) {
         self.newest[place] = height;
         self.resumed.insert(place);
         self.leaps.remove(&place);
     }
 
-    /// A node writes a final block.
+    /// Checks a final block that a node writes.
     pub(super) fn decided(&mut self, header: &Header) -> Verdict {
         self.agree(header.height, header.view, header.hash())?;
         let before = Height(header.height.0.saturating_sub(1));
@@ -97,7 +97,7 @@ impl Agreement {
         Ok(())
     }
 
-    /// A block has a finalization of its own.
+    /// Records that a block has a finalization of its own.
     pub(super) fn certified(&mut self, epoch: Epoch, view: View, block: BlockHash) -> Verdict {
         let known = *self.certified.entry((epoch, view)).or_insert(block);
         if known != block {
@@ -123,12 +123,12 @@ impl Agreement {
         }
     }
 
-    /// An end makes the block that it names final.
+    /// Records the block that an epoch's end names as final.
     pub(super) fn ended(&mut self, closing: &Closing) -> Verdict {
         self.agree(closing.height, closing.last.view, closing.last.hash)
     }
 
-    /// Some node holds this block to be final.
+    /// Checks a block that some node considers final.
     pub(super) fn agree(&mut self, height: Height, view: View, hash: BlockHash) -> Verdict {
         let known = *self.blocks.entry(height).or_insert((view, hash));
         if known != (view, hash) {

@@ -15,7 +15,7 @@ use crate::world::Place;
 /// Allows for clocks that round to milliseconds.
 const ROUNDING_MS: i64 = 5;
 
-/// How wrong the clocks have been, and when blocks were proposed.
+/// The clock errors so far, and the times at which blocks were proposed.
 #[derive(Debug)]
 pub(super) struct Clocks {
     /// The largest drift of a clock, in either direction.
@@ -32,14 +32,14 @@ impl Clocks {
         Self { drift_ppm, errors: None, stored: BTreeMap::new() }
     }
 
-    /// A node is told that it is `unix_ms`.
+    /// Records that a node's wall clock reads `unix_ms`.
     pub(super) fn read(&mut self, now: Time, unix_ms: u64) {
         let error = unix_ms as i64 - true_ms(now);
         let (lowest, highest) = self.errors.unwrap_or((error, error));
         self.errors = Some((lowest.min(error), highest.max(error)));
     }
 
-    /// A sound node stores a block, which it does before it votes for it.
+    /// Records that a sound node stores a block, which it does before it votes for it.
     pub(super) fn stored(&mut self, now: Time, header: &Header) {
         self.stored.entry((header.height, header.hash())).or_insert(now);
     }

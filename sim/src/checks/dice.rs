@@ -29,7 +29,7 @@ pub(super) struct DiceTable {
 /// The epoch and the version of a dice key.
 type KeyId = (Epoch, u32);
 
-/// A dice key, with enough of its shares to make a coin.
+/// A dice key, with enough of its shares to compute a coin.
 struct Opened {
     key: DiceKey,
     secrets: Vec<ShareSecret>,
@@ -113,8 +113,8 @@ impl DiceTable {
         Ok(())
     }
 
-    /// A node reports dice. If they are the first of this roll, returns the view that decided them,
-    /// or 0 if that is unknown.
+    /// Checks reported dice. On the first report of a roll, returns the view that decided them, or
+    /// 0 if that is unknown.
     pub(super) fn shown(
         &mut self,
         table: TableId,

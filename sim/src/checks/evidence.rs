@@ -11,7 +11,7 @@ use bitcraps_protocol::wire::Hash;
 use super::{Check, Verdict};
 use crate::oracle::contradict;
 
-/// The votes of faulty validators that sound nodes have received, and whom they accuse.
+/// The votes of faulty validators that sound nodes have received, and their accusations.
 #[derive(Debug, Default)]
 pub(super) struct Evidences {
     heard: BTreeMap<(usize, ValidatorIndex), Vec<Vote>>,
@@ -27,28 +27,28 @@ pub struct Heard {
     pub vote: Vote,
     /// Hash of the justification, if the vote came with a proposal.
     pub justification: Option<Hash>,
-    /// First and last view whose votes the node keeps.
+    /// First and last view for which the node stores votes.
     pub window: (View, View),
 }
 
 impl Evidences {
-    /// A node has restarted, and forgotten the votes it had received.
+    /// Records a restart, which clears the votes that the node had received.
     pub(super) fn restarted(&mut self, place: usize) {
         self.heard.retain(|(of, _), _| *of != place);
         self.accused.retain(|(of, _)| *of != place);
     }
 
-    /// A sound node writes a block with this justification.
+    /// Records that a sound node writes a block with this justification.
     pub(super) fn justified(&mut self, justification: Hash) {
         self.justified.insert(justification);
     }
 
-    /// A node has evidence against a validator.
+    /// Checks a node's accusation of a validator.
     pub(super) fn accused(&mut self, place: usize, validator: ValidatorIndex) {
         self.accused.insert((place, validator));
     }
 
-    /// A node has received and handled a vote of a faulty validator.
+    /// Checks a node after it has received and handled a faulty validator's vote.
     pub(super) fn heard(
         &mut self,
         place: usize,

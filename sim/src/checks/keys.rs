@@ -1,4 +1,4 @@
-//! Checks the making of dice keys: only bad dealers are excluded, a key has enough dealers, and a
+//! Checks dice key generation: only bad dealers are excluded, a key has enough dealers, and a
 //! share that an honest dealer gave to an honest member never becomes public.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -10,12 +10,12 @@ use bitcraps_protocol::identity::{Epoch, PeerId};
 
 use super::{Check, Verdict};
 
-/// The making of the dice keys of all epochs. Several sets of members may prepare one epoch in turn.
+/// The key generations of all epochs. Several sets of members may prepare one epoch in turn.
 #[derive(Debug, Default)]
 pub(super) struct AllKeys {
     hostile: BTreeSet<PeerId>,
     sets: BTreeMap<(Epoch, Vec<PeerId>), Keys>,
-    /// Who makes, or made, each version.
+    /// The members that generate each version.
     members: BTreeMap<(Epoch, u32), Vec<PeerId>>,
     /// Records of runs whose members no state has named yet.
     waiting: Vec<Record>,

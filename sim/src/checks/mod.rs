@@ -1,6 +1,6 @@
-//! The properties that must hold in every run, whatever faults happen. The checks see what sound
-//! nodes (honest, and without losing durable records) report, write and send. The first violation
-//! ends the run. What final blocks do is judged by the [`oracle`](crate::oracle).
+//! The invariants that must hold in every run, under any faults. The checks observe what sound
+//! nodes (honest, and without lost records) report, write and send. The first violation ends the
+//! run. The [`oracle`](crate::oracle) checks the effects of final blocks.
 
 mod agreement;
 mod clocks;
@@ -58,7 +58,7 @@ pub enum Check {
     Linkage,
     /// Every stored certificate is valid.
     Certificate,
-    /// No sound validator makes contradicting votes, or gives up a view without a reason.
+    /// No sound validator casts conflicting votes, or nullifies a view without a reason.
     VoteDiscipline,
     /// No vote is sent before it is durable.
     Durability,
@@ -73,7 +73,7 @@ pub enum Check {
     Dice,
     /// The dice are fair over many runs.
     FairDice,
-    /// No honest validator is accused, and a node that hears contradicting votes has evidence of
+    /// No honest validator is accused, and a node that receives conflicting votes has evidence of
     /// them.
     Accountability,
     /// No honest node is blamed for its messages.
@@ -110,11 +110,11 @@ pub enum Check {
     BlockTime,
     /// Sound validators vote only for blocks that the leader of the view proposed.
     Proposer,
-    /// What a node tells its client matches the chain.
+    /// A node's notices to its client match the chain.
     Client,
     /// The core and the oracle agree on drawn actions that continue from a final state.
     Differential,
-    /// After the grace period, an excluded member is not heard and learns nothing.
+    /// After the grace period, an excluded member is ignored and learns nothing.
     Exclusion,
     /// A [check from another crate](crate::extension::CustomCheck).
     Custom,
@@ -129,11 +129,11 @@ pub struct Violation {
     pub check: Check,
     /// The node, if it concerns one.
     pub place: Option<u16>,
-    /// What happened.
+    /// A description of the violation.
     pub message: String,
 }
 
-/// What sound nodes did in a run.
+/// Counts of the blocks, rolls, bets and votes of sound nodes in a run.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Tally {
     /// Highest final height.
@@ -154,7 +154,7 @@ pub struct Tally {
     /// Number of bets in final blocks, by name.
     #[serde(default)]
     pub bets: BTreeMap<String, u64>,
-    /// Number of different votes.
+    /// Number of distinct votes.
     pub votes: u64,
 }
 
@@ -181,9 +181,9 @@ pub struct Checks {
     overhears: bool,
     /// When each block first became final, and the bytes of its body.
     finals: Known<Height, (Time, usize)>,
-    /// How often each rare state was reached, by name.
+    /// Number of times that each rare state was reached, by name.
     pub reached: BTreeMap<&'static str, u64>,
-    /// What sound nodes did so far.
+    /// The counts for sound nodes so far.
     pub tally: Tally,
     nullified: BTreeSet<(Epoch, View)>,
     violation: Option<Violation>,
@@ -262,18 +262,18 @@ impl Checks {
         }
     }
 
-    /// The reference model, with the final headers and balances.
+    /// Returns the reference model, with the final headers and balances.
     pub const fn oracle(&self) -> &Oracle {
         &self.oracle
     }
 
-    /// A sound node has accepted a command.
+    /// Records that a sound node has accepted a command.
     pub fn submitted(&mut self, now: Time, place: usize, id: CommandId, command: &Command) {
         let verdict = self.oracle.submitted(place, id, command);
         self.judge(now, place, verdict);
     }
 
-    /// A sound node reports a notice.
+    /// Checks a notice from a sound node.
     pub fn notified(&mut self, now: Time, place: usize, notice: &Notice) {
         // Two blocks at one height are a fork rather than a false notice.
         if let Notice::Finalized { height, view, hash, .. } = *notice {
@@ -284,12 +284,12 @@ impl Checks {
         self.judge(now, place, verdict);
     }
 
-    /// A node is told the time by its wall clock.
+    /// Records a reading of a node's wall clock.
     pub fn wall_clock(&mut self, now: Time, unix_ms: u64) {
         self.clocks.read(now, unix_ms);
     }
 
-    /// A node reports a final block.
+    /// Checks a final block that a node reports.
     pub fn finalized(
         &mut self,
         now: Time,
@@ -305,13 +305,13 @@ impl Checks {
         self.finals.entry(height).or_insert((now, 0));
     }
 
-    /// The final state of a node has a roll that waits for the coin of this view.
+    /// Records that a node's final state has a roll that waits for the coin of this view.
     pub fn rolls_in_state(&mut self, place: usize, view: View) {
         self.terms.of_view(view).shares.rolls_in_state(place, view);
     }
 
-    /// A node restarts from a journal whose last block has this height. `with_state` tells whether
-    /// the journal begins with a checkpoint.
+    /// Records that a node restarts from a journal whose last block has this height. `with_state`
+    /// is true if the journal begins with a checkpoint.
     pub fn restarted(&mut self, place: usize, height: Height, with_state: bool) {
         if with_state {
             self.inherits(place);
@@ -321,12 +321,12 @@ impl Checks {
         self.evidences.restarted(place);
     }
 
-    /// The journal from which a node starts ends in this epoch.
+    /// Records the epoch in which a starting node's journal ends.
     pub fn began_in(&mut self, place: usize, epoch: Epoch) {
         self.terms.enter(place, epoch);
     }
 
-    /// A node starts to write a state that it has fetched, after the block of this height.
+    /// Records that a node starts to write a fetched state, after the block of this height.
     pub fn fetched(&mut self, place: usize, height: Height) {
         self.inherits(place);
         self.agreement.fetched(place, height);
@@ -339,13 +339,13 @@ impl Checks {
         self.terms.iter_mut().for_each(|term| term.shares.inherits(place));
     }
 
-    /// A node has finished all actions of an event.
+    /// Runs the checks that are due once a node has executed all actions of an event.
     pub fn came_to_rest(&mut self, now: Time, place: usize) {
         let verdict = self.agreement.came_to_rest(place).and(self.oracle.came_to_rest(place));
         self.judge(now, place, verdict);
     }
 
-    /// A node entered a view.
+    /// Records that a node has entered a view.
     pub fn entered(&mut self, view: View) {
         self.tally.view = self.tally.view.max(view.0);
     }
@@ -402,29 +402,29 @@ impl Checks {
         }
     }
 
-    /// How long it took from the first of these blocks to the last, and the bytes of their bodies.
+    /// Returns the time from the first of these blocks to the last, and their body bytes.
     pub fn span(&self, first: Height, last: Height) -> Option<(Duration, usize)> {
         let (begin, end) = (self.finals.get(&first)?.0, self.finals.get(&last)?.0);
         let bytes = self.finals.range(first..=last).map(|(_, (_, bytes))| bytes).sum();
         Some((end - begin, bytes))
     }
 
-    /// The node that leads a view in the epoch of this node.
+    /// Returns the node that leads a view in this node's epoch.
     pub fn leader(&mut self, place: usize, view: View) -> Option<usize> {
         self.terms.at(place).leader(view)
     }
 
-    /// The epoch in which a node is, if it is sound.
+    /// Returns the epoch of a node, if it is sound.
     pub fn epoch_at(&self, place: usize) -> Epoch {
         self.terms.epoch_at(place)
     }
 
-    /// The nodes that validate in the newest epoch.
+    /// Returns the validators of the newest epoch.
     pub fn validating(&self) -> &[usize] {
         self.terms.validating()
     }
 
-    /// The most validators that an epoch had.
+    /// Returns the size of the largest validator set so far.
     pub fn most_validators(&self) -> usize {
         self.terms.most_validators()
     }
@@ -434,7 +434,7 @@ impl Checks {
         *self.reached.entry(what).or_default() += 1;
     }
 
-    /// A sound node sends its share of a coin, with its finalize vote for a block or alone.
+    /// Checks a coin share that a sound node sends, with its finalize vote for a block or alone.
     pub fn shared(&mut self, now: Time, place: usize, view: View, with: Option<BlockHash>) {
         let verdict = self.terms.of_view(view).shares.given(place, view, with);
         self.judge(now, place, verdict);
@@ -443,7 +443,7 @@ impl Checks {
         }
     }
 
-    /// A node has evidence against a validator.
+    /// Checks a node's accusation of a validator.
     pub fn accused(&mut self, now: Time, place: usize, validator: ValidatorIndex, what: &str) {
         self.evidences.accused(place, validator);
         let accused = self.terms.at(place).place(validator);
@@ -453,7 +453,7 @@ impl Checks {
         }
     }
 
-    /// A node has received and handled a vote.
+    /// Checks a node after it has received and handled a vote.
     pub fn heard(&mut self, now: Time, place: usize, heard: Heard) {
         self.overhears = true;
         let term = self.terms.at(place);
@@ -464,7 +464,7 @@ impl Checks {
         }
     }
 
-    /// A node blames a peer for a fault.
+    /// Checks a fault for which a node blames a peer.
     pub fn blamed(&mut self, now: Time, place: usize, culprit: usize, fault: Fault) {
         if !self.byzantine.contains(&culprit) {
             let message = format!("honest node {culprit} is blamed for {fault:?}");
@@ -472,9 +472,9 @@ impl Checks {
         }
     }
 
-    /// A sound node suspects another one. As for [`accused`](Self::accused), a node that lost
-    /// durable records may contradict itself without being hostile. [`blamed`](Self::blamed) checks
-    /// faults of links.
+    /// Checks a sound node's suspicion. As for [`accused`](Self::accused), a node that lost
+    /// durable records may contradict itself without being hostile. [`blamed`](Self::blamed)
+    /// checks faults of links.
     pub fn suspected(&mut self, now: Time, place: usize, suspect: usize, suspicion: Suspicion) {
         if !self.faulty.contains(&suspect) {
             let message = format!("sound node {suspect} is suspected of {suspicion}");
@@ -482,7 +482,7 @@ impl Checks {
         }
     }
 
-    /// A node reports the dice of a final roll.
+    /// Checks the dice that a node reports for a final roll.
     pub fn rolled(&mut self, now: Time, place: usize, table: TableId, round: Round, dice: Dice) {
         match self.dice.shown(table, round, dice) {
             Ok(None) => {}
@@ -500,7 +500,7 @@ impl Checks {
         }
     }
 
-    /// A roll is settled on the chain.
+    /// Checks a roll that is settled on the chain.
     pub fn settled(&mut self, now: Time, place: usize, table: TableId, round: Round, dice: Dice) {
         self.rolled(now, place, table, round, dice);
     }
@@ -613,7 +613,7 @@ pub fn add_faces(sum: &mut Vec<u64>, more: &[u64]) {
     sum.iter_mut().zip(more).for_each(|(sum, more)| *sum += more);
 }
 
-/// What the checks know, by key.
+/// A map of the facts that the checks have observed.
 type Known<K, V> = BTreeMap<K, V>;
 
 #[cfg(test)]

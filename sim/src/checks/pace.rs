@@ -1,4 +1,4 @@
-//! Checks that accounts with hardly any chips cannot make the chain grow fast, however many they are.
+//! Checks that accounts with very few chips cannot grow the chain quickly, however many there are.
 
 use std::collections::BTreeSet;
 
@@ -20,7 +20,7 @@ const BYTES_PER_SECOND: u64 = 2_000;
 pub(super) struct Pace {
     puppets: BTreeSet<PeerId>,
     bytes: u64,
-    /// How often a node has forgotten what they used.
+    /// Number of times that a node has reset their allowances.
     restarts: u64,
 }
 
@@ -30,7 +30,7 @@ impl Pace {
         Self { puppets, bytes: 0, restarts: 0 }
     }
 
-    /// A node continues from a snapshot, which refills the allowances there.
+    /// Records that a node continues from a snapshot, which refills its allowances.
     pub(super) const fn refilled(&mut self) {
         self.restarts += 1;
     }

@@ -16,8 +16,8 @@ use super::{Check, Checks, Forgeries, Verdict};
 use crate::adversary;
 use crate::oracle::{self, Effects};
 
-/// Of the votes that sound validators sign themselves, those of every so many views are verified.
-/// All other votes are.
+/// Votes that sound validators sign themselves are verified only in one of this many views. All
+/// other votes are always verified.
 const VERIFIED_VIEWS: u64 = 8;
 
 impl Checks {
@@ -64,7 +64,7 @@ impl Checks {
         }
     }
 
-    /// A node has the end of an epoch, and goes on to the next one.
+    /// Checks the end of an epoch, after which the node enters the next one.
     fn ended(&mut self, place: usize, Ended { end, remembers }: &Ended) -> Verdict {
         let epoch = end.block.header.epoch;
         let Some((closing, finalization)) = end.as_end().zip(end.finalization.as_ref()) else {
@@ -88,7 +88,7 @@ impl Checks {
         Ok(())
     }
 
-    /// A vote of a sound node has become durable and may be sent.
+    /// Records that a sound node's vote has become durable and may be sent.
     pub fn promised(&mut self, now: Time, place: usize, vote: Vote) {
         let epoch = self.terms.epoch_of(place, &vote);
         let verdict = self.own_vote(place, epoch, &vote);

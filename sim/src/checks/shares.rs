@@ -42,21 +42,20 @@ impl Shares {
         }
     }
 
-    /// A vote of a sound validator has become durable.
+    /// Records that a sound validator's vote has become durable.
     pub(super) fn promised(&mut self, place: usize, vote: &Vote) {
         if let Statement::Finalize { view, block } = vote.statement {
             self.finalize.insert((view, place), block);
         }
     }
 
-    /// A sound node reports the block of a view as final.
+    /// Records that a sound node reports the block of a view as final.
     pub(super) fn finalized(&mut self, place: usize, view: View) {
         self.settled.insert((place, view));
         self.final_for_some.insert(view);
     }
 
-    /// A node has a state that it did not compute block by block: it fetched it, or started from
-    /// it.
+    /// Records that a node fetched its state or started from it, instead of computing it.
     pub(super) fn inherits(&mut self, place: usize) {
         self.heirs.insert(place);
     }
@@ -69,7 +68,7 @@ impl Shares {
         }
     }
 
-    /// A sound validator releases its share, `with` its finalize vote for a block or alone.
+    /// Checks a sound validator's share, sent `with` its finalize vote for a block or alone.
     pub(super) fn given(&mut self, place: usize, view: View, with: Option<BlockHash>) -> Verdict {
         let is_final = self.settled.contains(&(place, view));
         let voted = self.finalize.get(&(view, place)).copied();

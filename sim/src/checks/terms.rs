@@ -1,4 +1,4 @@
-//! The epochs of a run: who decides in each, and how it ended (`protocol/docs/epochs.md`).
+//! The epochs of a run: the validators and the end of each (`protocol/docs/epochs.md`).
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -26,13 +26,13 @@ pub(super) struct Term {
     places: Vec<usize>,
     /// The view of the block on which the first one stands.
     pub(super) base: View,
-    /// What its ends say.
+    /// The closing that its ends carry.
     closing: Option<Closing>,
     pub(super) votes: Votes,
     pub(super) shares: Shares,
 }
 
-/// All epochs, and in which each node is.
+/// All epochs, and the epoch of each node.
 #[derive(Debug)]
 pub(super) struct Terms {
     terms: Vec<Term>,
@@ -70,7 +70,7 @@ impl Term {
         peer.is_some_and(|peer| self.verifier.is_vote_of(peer, self.context.epoch, vote))
     }
 
-    /// A node has received a vote of a faulty validator, which may sign a proposal.
+    /// Records a received vote of a faulty validator, which may sign a proposal.
     pub(super) fn heard(&mut self, vote: &Vote) {
         if let Statement::Notarize { view, block, .. } = vote.statement
             && vote.voter == self.leader_index(view)
@@ -145,7 +145,7 @@ impl Terms {
         self.places.get(peer).is_none_or(|place| self.faulty.contains(place))
     }
 
-    /// Checks what an end says against the others of its epoch.
+    /// Checks that an end agrees with the others of its epoch.
     pub(super) fn end(&mut self, epoch: Epoch, closing: &Closing) -> Verdict {
         if closing.epoch.0 != epoch.0 + 1 {
             let message = format!("epoch {} is followed by epoch {}", epoch.0, closing.epoch.0);
@@ -167,7 +167,7 @@ impl Terms {
         Ok(())
     }
 
-    /// A node's journal says that it is in this epoch.
+    /// Records the epoch that a node's journal is in.
     pub(super) fn enter(&mut self, place: usize, epoch: Epoch) {
         self.present[place] = epoch;
     }
@@ -177,7 +177,7 @@ impl Terms {
         self.present[place]
     }
 
-    /// The epoch for which a node has signed a vote: the present one, or the one before.
+    /// The epoch for which a node has signed a vote: the current one, or the one before.
     pub(super) fn epoch_of(&self, place: usize, vote: &Vote) -> Epoch {
         let present = self.present[place];
         if self.terms.len() == 1 {
@@ -221,7 +221,7 @@ impl Terms {
         self.terms.last().expect("there is epoch 0")
     }
 
-    /// The most validators of an epoch.
+    /// The size of the largest validator set.
     pub(super) fn most_validators(&self) -> usize {
         self.terms.iter().map(|term| term.places.len()).max().unwrap_or_default()
     }

@@ -27,12 +27,12 @@ impl Checks {
         self.timeouts.shortest = shortest;
     }
 
-    /// A sound node has entered a view.
+    /// Records that a sound node has entered a view.
     pub(crate) fn began_view(&mut self, now: Time, view: View) {
         self.timeouts.entered(now, view);
     }
 
-    /// A sound validator votes to nullify a view.
+    /// Checks a sound validator's vote to nullify a view.
     pub(crate) fn gave_up(&mut self, now: Time, place: usize, view: View) {
         let leader = self.leader(place, view);
         let is_excused = leader.is_none_or(|it| self.faulty.contains(&it));

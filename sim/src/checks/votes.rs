@@ -29,7 +29,7 @@ impl Votes {
         self.known.get(&(vote.voter, vote.statement)) == Some(&vote.signature)
     }
 
-    /// A vote of a sound validator has become durable.
+    /// Records that a sound validator's vote has become durable.
     pub(super) fn durable(&mut self, vote: Vote) {
         self.durable.insert((vote.voter, vote.statement), ());
     }

@@ -44,7 +44,7 @@ pub(super) fn bare_twins(nodes: u16, rounds: u32, most: usize, seed: u64) -> any
     let scenarios = scenarios(nodes, rounds, most)?;
     let (total, mut failed) = (scenarios.len(), 0);
     for (nth, scenario) in scenarios.iter().enumerate() {
-        // What is violated, the panic says on standard error.
+        // The panic prints the violation to standard error.
         if std::panic::catch_unwind(|| adversary::bare_twins(nodes, seed, scenario)).is_err() {
             failed += 1;
             print_line(&format!("scenario {nth} fails: {scenario:?}"))?;

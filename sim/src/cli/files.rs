@@ -1,4 +1,4 @@
-//! Output files. Their paths are checked before a run starts, so that a mistake costs no run.
+//! Output files. Their paths are checked before a run starts, so that no run is wasted.
 
 use std::fs::{self, OpenOptions};
 use std::path::Path;

@@ -23,10 +23,10 @@ use flags::seeds;
 /// Simulates networks of real BitCraps nodes with faulty links, disks and clocks and with hostile
 /// validators. One seed always gives the same run.
 ///
-/// Exit codes: 0 all checks passed, 2 wrong usage, 10 a safety check failed, 11 no progress in
-/// time, 12 a panic, 13 runs of one seed differ, 14 the test proved nothing: a fault, strategy,
-/// change or roll that was asked for never happened, a rare state was not reached, or a canary
-/// survived.
+/// Exit codes: 0 all checks passed, 2 usage error, 10 a safety check failed, 11 no progress by the
+/// deadline, 12 a panic, 13 runs of one seed differ, 14 the test proved nothing: a fault,
+/// strategy, change or roll that was requested never happened, a rare state was not reached, or a
+/// canary survived.
 #[derive(Debug, Parser)]
 #[command(name = "bitcraps-sim", version)]
 pub(crate) struct Cli {
@@ -40,13 +40,13 @@ enum Command {
     Run(Box<run::Run>),
     /// Run many seeds; each draws its own network unless --profile, --scenario or --config is given
     Swarm(Box<swarm::Swarm>),
-    /// Vary one parameter; write time to final, time to dice and bytes as CSV and as an SVG plot
+    /// Vary one parameter; write time to finality, time to dice and traffic as CSV and SVG
     Sweep(Box<sweep::Sweep>),
-    /// Repeat a saved run
+    /// Replay a saved run
     Replay(saved::Replay),
-    /// Remove from a failed run what the failure does not need
+    /// Minimise a failed run while the same check still fails
     Shrink(saved::Shrink),
-    /// Draw a saved run as an HTML page
+    /// Render a saved run as an HTML page
     Show(saved::Show),
     /// Show the first event in which two traces differ
     Diff {
@@ -57,46 +57,45 @@ enum Command {
     },
     /// Run each seed in two processes and compare the digests
     CheckDeterminism {
-        /// Seeds to run, as FIRST..LAST, both included
+        /// Seeds to run, as FIRST..LAST (inclusive)
         #[arg(long, value_parser = seeds, default_value = "1..20")]
         seeds: (u64, u64),
-        /// Another build of this program, such as a debug build, to run each seed twice with as
-        /// well
+        /// Another build of this program, such as a debug build, that also runs each seed twice
         #[arg(long, value_name = "PROGRAM")]
         other: Option<PathBuf>,
-        /// Further options of `run`; --draw and --seed are set already
+        /// Additional options for `run`; --draw and --seed are already set
         #[arg(last = true)]
         flags: Vec<String>,
     },
-    /// Break the core on purpose, in one way at a time; the checks must catch each
+    /// Inject deliberate flaws into the core, one per run, and verify that the checks catch each
     Canary {
-        /// Try only this canary
+        /// Run only this canary
         name: Option<String>,
-        /// Also shrink the run that caught each, to at most 20 decisions, and replay it
+        /// Also shrink each run that caught a canary to at most 20 decisions, and replay it
         #[arg(long)]
         shrink: bool,
-        /// Save the runs that caught them to this directory
+        /// Save the runs that caught a canary to this directory
         #[arg(long, value_name = "DIRECTORY")]
         keep: Option<PathBuf>,
-        /// Number of canaries to try in parallel
+        /// Number of canaries to run in parallel
         #[arg(long, default_value_t = 1)]
         jobs: usize,
         /// Print JSON, one line per canary
         #[arg(long)]
         json: bool,
     },
-    /// Run one validator twice under the same key, for every pattern of who hears which of the two
+    /// Run two nodes with one validator's key, for every pattern of which peers each reaches
     Twins {
         /// Number of validators
         #[arg(long, default_value_t = 4)]
         nodes: u16,
-        /// Number of views in which the twins may be heard by different peers
+        /// Number of views in which the twins may reach different peers
         #[arg(long, default_value_t = 5)]
         rounds: u32,
         /// Maximum number of scenarios; a sample is taken if there are more
         #[arg(long, default_value_t = 1_000)]
         max: usize,
-        /// Seed of links, disks and players
+        /// Random seed for links, disks and players
         #[arg(long, default_value_t = 1)]
         seed: u64,
         /// Run the consensus machines alone, without mesh and chain: ten times as fast
@@ -114,7 +113,7 @@ enum Command {
 
 /// Prints why a command could not be run.
 pub(crate) fn print_error(error: &anyhow::Error) {
-    // If standard error is closed, there is nobody to tell.
+    // Write errors are ignored: standard error may be closed.
     let _ = writeln!(io::stderr(), "bitcraps-sim: {error:#}");
 }
 

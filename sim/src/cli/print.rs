@@ -93,7 +93,7 @@ pub(super) fn report(report: &Report, resources: Resources, kept: &Path) -> Stri
     text
 }
 
-/// Formats what should have happened and did not.
+/// Formats the expected events that never happened.
 pub(super) fn vacuous(summary: &Summary) -> String {
     let mut text = String::new();
     for missing in &summary.vacuous {

@@ -15,7 +15,7 @@ thread_local! {
     static RUN: RefCell<Progress> = RefCell::new(Progress::new(0));
 }
 
-/// Shows the progress of the run on this thread, from time to time.
+/// Periodically shows the progress of the run on this thread.
 pub(super) fn show(world: &World) {
     RUN.with(|run| run.borrow_mut().runs(world));
 }

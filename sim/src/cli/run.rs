@@ -18,13 +18,13 @@ pub(super) struct Run {
     /// Scenario file; the same as --scenario
     #[arg(value_name = "SCENARIO", conflicts_with_all = ["scenario", "config", "draw"])]
     file: Option<PathBuf>,
-    /// Seed of everything random [default: that of the file, or 1]
+    /// Random seed [default: the file's seed, or 1]
     #[arg(long)]
     seed: Option<u64>,
     /// Write a trace of every event to this file, for `diff`
     #[arg(long, value_name = "FILE")]
     trace: Option<PathBuf>,
-    /// File to save the run to if it fails, for `replay` [default: fail.sim, or that of --save]
+    /// File to save the run to if it fails, for `replay` [default: fail.sim, or the --save file]
     #[arg(long, value_name = "FILE")]
     out: Option<PathBuf>,
     /// Save the run, passed or failed, to this file, for `replay`
@@ -40,7 +40,7 @@ pub(super) struct Run {
     flags: RunFlags,
 }
 
-/// A report in JSON, with what follows from it.
+/// A JSON report, with derived fields.
 #[derive(Serialize)]
 pub(super) struct Json<'a> {
     #[serde(flatten)]
@@ -100,7 +100,7 @@ impl Run {
     }
 }
 
-/// Returns what to record for these outputs. Long runs show their progress.
+/// Returns the recording options for these outputs. Long runs show their progress.
 pub(super) fn watch<'a>(trace: Option<&'a Path>, html: Option<&Path>) -> Watch<'a> {
     Watch { trace, timeline: html.map(|_| (0, u64::MAX)), told: Some(progress::show) }
 }

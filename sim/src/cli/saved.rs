@@ -17,7 +17,7 @@ use super::{files, print, print_line};
 
 #[derive(Debug, Args)]
 pub(super) struct Replay {
-    /// Saved run, as `run` and `swarm` write it
+    /// Saved run, as written by `run` or `swarm`
     file: PathBuf,
     /// Write a trace of every event to this file, for `diff`
     #[arg(long, value_name = "FILE")]
@@ -46,10 +46,10 @@ pub(super) struct Show {
     /// File to write the page to
     #[arg(long, value_name = "FILE", default_value = "run.html")]
     html: PathBuf,
-    /// View to draw enlarged, with its votes and messages [default: the whole run]
+    /// View to zoom in on, with its votes and messages [default: the whole run]
     #[arg(long)]
     view: Option<u64>,
-    /// Time to draw enlarged, as FIRST..LAST in milliseconds [default: that of the view]
+    /// Time range to zoom in on, as FIRST..LAST in milliseconds [default: the view's range]
     #[arg(long, value_parser = seeds)]
     messages: Option<(u64, u64)>,
 }

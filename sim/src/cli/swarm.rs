@@ -21,7 +21,7 @@ const CHECKED_SEEDS: usize = 100;
 
 #[derive(Debug, Args)]
 pub(super) struct Swarm {
-    /// Seeds to run, as FIRST..LAST, both included
+    /// Seeds to run, as FIRST..LAST (inclusive)
     #[arg(long, value_parser = seeds, default_value = "1..100")]
     seeds: (u64, u64),
     /// Run only the seeds whose remainder modulo M is I
@@ -36,7 +36,7 @@ pub(super) struct Swarm {
     /// Write the reports to this file as JSON, one per line, as soon as each run ends
     #[arg(long, value_name = "FILE")]
     json: Option<PathBuf>,
-    /// Directory to save failed runs to [default: the current one]
+    /// Directory to save failed runs to [default: the current directory]
     #[arg(long, value_name = "DIRECTORY")]
     keep: Option<PathBuf>,
     #[command(flatten)]
@@ -45,7 +45,7 @@ pub(super) struct Swarm {
 
 #[derive(Debug, Args)]
 pub(super) struct Merge {
-    /// Files that `swarm --json` wrote
+    /// Files written by `swarm --json`
     #[arg(required = true)]
     files: Vec<PathBuf>,
     /// Print the summary as JSON

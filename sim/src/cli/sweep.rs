@@ -21,9 +21,9 @@ pub(super) struct Sweep {
     /// The parameter to vary
     #[arg(value_enum, ignore_case = true)]
     parameter: Parameter,
-    /// Its values, separated by commas, such as 4,7,10 or 0%,10%,33% or 5ms,50ms
+    /// Comma-separated values, such as 4,7,10 or 0%,10%,33% or 5ms,50ms
     values: Option<String>,
-    /// Seeds to run with each value, as FIRST..LAST, both included
+    /// Seeds to run with each value, as FIRST..LAST (inclusive)
     #[arg(long, value_parser = seeds, default_value = "1..5")]
     seeds: (u64, u64),
     /// Number of parallel runs
@@ -35,7 +35,7 @@ pub(super) struct Sweep {
     /// File to write the plot to
     #[arg(long, value_name = "FILE", default_value = "sweep.svg")]
     svg: PathBuf,
-    /// Directory to save failed runs to [default: the current one]
+    /// Directory to save failed runs to [default: the current directory]
     #[arg(long, value_name = "DIRECTORY")]
     keep: Option<PathBuf>,
     /// Print the result as JSON

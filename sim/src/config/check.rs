@@ -11,7 +11,7 @@ use crate::{adversary, canary};
 /// Longest latency of a link or a disk, in microseconds: an hour.
 const LONGEST_LATENCY_US: u64 = 3_600_000_000;
 
-/// Most random partitions. Their ids must stay below those of scripted ones.
+/// Maximum number of random partitions. Their ids must stay below those of scripted ones.
 const MOST_CUTS: u16 = 10_000;
 
 impl Config {

@@ -1,4 +1,4 @@
-//! Configurations in JSON that name only what differs from the defaults.
+//! Partial JSON configurations, which list only the differences from the defaults.
 
 use anyhow::{Context as _, ensure};
 use serde::Deserialize as _;
@@ -13,13 +13,13 @@ const SECTIONS: [&str; 3] = ["link", "faults", "workload"];
 /// A configuration from a file, and which fields the file sets.
 #[derive(Clone, Debug)]
 pub struct Partial {
-    /// The configuration, with defaults for whatever the file leaves out.
+    /// The configuration, with defaults for the fields that the file omits.
     pub config: Config,
     given: Value,
 }
 
 impl Partial {
-    /// Parses a configuration, or a report or saved run that contains one. It is not checked.
+    /// Parses a configuration, or a report or saved run that contains one. Does not validate it.
     pub fn from_json(text: &str) -> anyhow::Result<Self> {
         let text = text.trim_start_matches('\u{feff}');
         let mut given: Value = serde_json::from_str(text).context("this is not JSON")?;

@@ -1,4 +1,4 @@
-//! One table of the core beside the oracle's model of it.
+//! Compares one table of the core with the oracle's model of it.
 
 use bitcraps_protocol::fuzzing::Choices;
 
@@ -7,7 +7,7 @@ use crate::checks::differential::{Draws, TablePair};
 /// More steps make inputs slower and find nothing that fewer do not.
 const STEPS: usize = 256;
 
-/// The bytes are house rules, a bank, what players do, and the dice. The core and the oracle must
+/// The input selects house rules, a bank, player actions and dice. The core and the oracle must
 /// accept the same rules and actions, and agree on every price, payout and field of the table.
 pub fn craps(bytes: &[u8]) {
     if let Err(difference) = play(&mut Choices::new(bytes)) {

@@ -1,5 +1,4 @@
-//! A driver for one node that checks after every event that the node keeps the rules of its
-//! interface.
+//! A driver for one node that checks after every event that the node obeys its interface contract.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::LazyLock;
@@ -67,7 +66,7 @@ pub(super) struct Driver {
     /// All records, of which the first `durable` are durable.
     journal: Vec<Record>,
     durable: usize,
-    /// Own votes in the journal, by their place.
+    /// Own votes in the journal, by position.
     votes: Vec<(usize, Vote)>,
     /// Requests for records that have not been answered.
     pub(super) loads: VecDeque<RecordKey>,
@@ -82,7 +81,7 @@ struct Link {
     unsent: VecDeque<usize>,
 }
 
-/// What a step of the node has led to.
+/// The outputs of one step of the node.
 #[derive(Debug, Default)]
 pub(super) struct Seen {
     /// Sent frames, in order.
@@ -149,7 +148,7 @@ impl Driver {
             holds_outgoing: !checked,
             ..Simulation::default()
         };
-        // Every few blocks, so that journals have places in their middle where a start begins.
+        // Every few blocks, so that journals have checkpoints in the middle to start from.
         let snapshots = SnapshotConfig { interval: 8, threshold: 16, ..SnapshotConfig::default() };
         let config = Config { snapshots, ..Config::default() };
         let mut beginnings = Beginnings::default();
@@ -376,7 +375,7 @@ impl Driver {
 }
 
 impl Seen {
-    /// Adds what a later step has led to.
+    /// Appends the outputs of a later step.
     pub(super) fn add(&mut self, mut later: Self) {
         self.frames.append(&mut later.frames);
         self.closed.append(&mut later.closed);

@@ -106,7 +106,7 @@ impl Net {
         }
     }
 
-    /// Returns a request that peers seldom make.
+    /// Returns a rarely used request.
     pub(super) fn question(&self, choices: &mut Choices<'_>) -> Packet {
         let status = self.victim().node().status();
         let table = TABLE;

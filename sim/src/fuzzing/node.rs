@@ -69,7 +69,7 @@ pub(super) struct Net {
     pub(super) founded: &'static Founded,
     now: Time,
     places: Vec<Driver>,
-    /// The present link to each peer.
+    /// The current link to each peer.
     links: Vec<LinkId>,
     next_link: u64,
     /// Frames in flight to and from the node under test, by peer.
@@ -78,9 +78,9 @@ pub(super) struct Net {
     pub(super) said: VecDeque<Bytes>,
     /// All chat lines: author, room, text.
     lines: Vec<(PeerId, Room, Words)>,
-    /// How often each node has received each line.
+    /// Number of times that each node has received each line.
     heard: BTreeMap<(usize, usize), usize>,
-    /// How often the node under test was started.
+    /// Number of times that the node under test was started.
     lives: usize,
 }
 
@@ -199,7 +199,7 @@ impl Net {
         }
     }
 
-    /// Lets everything work as it should for a number of rounds.
+    /// Runs a number of rounds without faults.
     pub(super) fn ordinary(&mut self, rounds: usize) {
         for _ in 0..rounds {
             for index in 0..self.places.len() {
@@ -241,7 +241,7 @@ impl Net {
         }
     }
 
-    /// Lets time pass, and calls the nodes whose deadline has come.
+    /// Advances the time, and calls the nodes whose deadline has passed.
     pub(super) fn pass(&mut self, span: Duration) {
         self.now = self.now + span;
         for index in 0..self.places.len() {

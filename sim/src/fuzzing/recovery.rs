@@ -43,8 +43,8 @@ fn written(founded: &'static Founded) -> Vec<Record> {
 ///
 /// The input chooses how a genuine journal is changed: records are removed, repeated, swapped, cut
 /// off, changed, taken from another node, or forged with a valid signature. The node must start or
-/// say why it cannot. If it starts, it must keep the rules of its interface, and be able to start
-/// again on what it writes.
+/// return an error. If it starts, it must obey its interface contract, and be able to start again
+/// on what it writes.
 pub fn recovery(bytes: &[u8]) {
     let mut choices = Choices::new(bytes);
     let which = choices.index(2);

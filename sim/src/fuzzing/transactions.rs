@@ -1,4 +1,4 @@
-//! A chain of the core beside the oracle's model, whose players send any transactions.
+//! Compares a chain of the core with the oracle's model, under arbitrary transactions.
 
 use bitcraps_protocol::beacon::{SealingSecret, ShareSecret};
 use bitcraps_protocol::block::{BlockHash, ValidatorIndex};

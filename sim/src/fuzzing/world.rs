@@ -11,7 +11,7 @@ use crate::run::{Watch, run};
 
 /// Maximum number of decisions. More make inputs slower without finding more.
 const DECISIONS: usize = 160;
-/// Duration of the phase with faults, in simulated milliseconds.
+/// Duration of the fault phase, in simulated milliseconds.
 const FAULTY_MS: u64 = 1_500;
 /// Seed of everything but the decisions, such as which validator is hostile.
 const SEED: u64 = 1;

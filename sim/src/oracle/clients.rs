@@ -1,5 +1,5 @@
-//! Checks what nodes tell their clients against the chain. A notice about a height that the oracle
-//! has not reached waits until it has.
+//! Checks the notices that nodes send their clients against the chain. A notice about a height
+//! that the oracle has not reached waits until it has.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -16,7 +16,7 @@ use super::{Final, same};
 /// A false or missing notice: the node, and what is wrong.
 pub(super) type Complaint = (usize, String);
 
-/// What the chain did, and what each node has said about it.
+/// The chain's results, and each node's notices about them.
 #[derive(Debug, Default)]
 pub(super) struct Clients {
     nodes: BTreeMap<usize, Client>,
@@ -34,12 +34,12 @@ struct Client {
     is_full: bool,
     /// The newest height that it has reported.
     height: Height,
-    /// Whether it came to that height without executing the blocks below.
+    /// Whether it reached that height without executing the blocks below.
     has_skipped: bool,
     /// Accepted commands without a result, each with the hash of its operation.
     open: BTreeMap<CommandId, Option<Hash>>,
     ended: BTreeSet<CommandId>,
-    /// Blocks with transactions that it has reported during the present event.
+    /// Blocks with transactions that it has reported during the current event.
     executed: Vec<Height>,
 }
 
@@ -86,7 +86,7 @@ impl Clients {
         Ok(())
     }
 
-    /// A new process starts with a state of this height.
+    /// Records that a new process starts with a state of this height.
     pub(super) fn restarted(&mut self, place: usize, height: Height) {
         let client = self.nodes.entry(place).or_default();
         *client = Client { is_full: client.is_full, height, ..Client::default() };
@@ -177,7 +177,7 @@ impl Clients {
         self.verify(blocks, place, notice)
     }
 
-    /// A node has handled an event: it must have reported its commands in the blocks it executed.
+    /// Checks that a node, after an event, has reported its commands in the blocks it executed.
     pub(super) fn came_to_rest(&mut self, place: usize) -> Result<(), String> {
         let Some(client) = self.nodes.get_mut(&place) else { return Ok(()) };
         for height in std::mem::take(&mut client.executed) {

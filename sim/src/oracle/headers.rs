@@ -1,4 +1,4 @@
-//! What a header must say, given its parent and its certificates, and who leads which view
+//! Checks a header against its parent and its certificates, and computes the leader of each view
 //! (`protocol/docs/consensus.md`, S4 and "Block time").
 
 use bitcraps_protocol::block::{Header, Parent, ValidatorIndex};
@@ -12,7 +12,7 @@ use super::crypto::hash;
 use super::{Finding, same};
 use crate::checks::Check;
 
-/// Checks a final block against its parent. `is_first` tells whether it is the first of its epoch.
+/// Checks a final block against its parent. `is_first` is true for an epoch's first block.
 pub(super) fn check(
     block: &Block,
     parent: Parent,

@@ -5,9 +5,9 @@
 //! encoding, never the code that it judges.
 //!
 //! `model` executes a block, with `ledger` for transactions, `craps` for tables, `keygen` for dice
-//! keys and `council` for validators; `rules` says what differs between rule versions. `headers`
-//! checks the linkage and time of blocks, `state` compares states and roots, and `clients` checks
-//! notices. `crypto` has hashes, signatures and coins.
+//! keys and `council` for validators; `rules` lists the differences between rule versions.
+//! `headers` checks the linkage and time of blocks, `state` compares states and roots, and
+//! `clients` checks notices. `crypto` has hashes, signatures and coins.
 
 mod clients;
 mod council;
@@ -44,7 +44,7 @@ pub(crate) use headers::{highest, leaders, stated_times};
 pub(crate) use model::{Effects, Model, describe};
 pub(crate) use state::Comparison;
 
-/// How far a node may be ahead of the oracle, which cannot go on without every block.
+/// Maximum lead of a node over the oracle, which needs every block to continue.
 const MOST_LAG: u64 = 64;
 
 /// A failed check, and what happened.
@@ -82,26 +82,26 @@ struct Final {
     transactions: u32,
 }
 
-/// What the chain says.
+/// Queries about the final chain.
 impl Oracle {
-    /// The height of the newest final block that the oracle has executed.
+    /// Returns the height of the newest final block that the oracle has executed.
     pub const fn height(&self) -> Height {
         Height(self.blocks.len() as u64)
     }
 
-    /// The header of a final block; `None` for genesis and above [`height`](Self::height).
+    /// Returns the header of a final block; `None` for genesis and above [`height`](Self::height).
     pub fn header(&self, height: Height) -> Option<&Header> {
         Some(&self.block(height)?.header)
     }
 
-    /// The hash of a final block; for height 0, the network's id.
+    /// Returns the hash of a final block; for height 0, the network's id.
     pub fn hash(&self, height: Height) -> Option<BlockHash> {
         let genesis = (height == Height(0)).then_some(self.model.verifier.network);
         genesis.or_else(|| Some(self.block(height)?.hash))
     }
 
-    /// An account after the block of this height; `None` if it did not exist then, and above
-    /// [`height`](Self::height).
+    /// Returns an account after the block of this height; `None` if it did not exist then, and
+    /// above [`height`](Self::height).
     pub fn account(&self, peer: &PeerId, height: Height) -> Option<Account> {
         let mut versions = self.history.range((*peer, Height(0))..=(*peer, height));
         versions.next_back().map(|(_, account)| *account).filter(|_| height <= self.height())
@@ -112,12 +112,12 @@ impl Oracle {
         self.clients.is_included(id)
     }
 
-    /// The balance of an [`account`](Self::account).
+    /// Returns the balance of an [`account`](Self::account).
     pub fn balance(&self, peer: &PeerId, height: Height) -> Option<Chips> {
         self.account(peer, height).map(|account| account.balance)
     }
 
-    /// The validators of the newest final block, in the order of their indexes.
+    /// Returns the validators of the newest final block, in index order.
     pub fn validators(&self) -> Vec<PeerId> {
         self.model.validators()
     }
@@ -127,7 +127,7 @@ impl Oracle {
     }
 }
 
-/// What the checks tell it.
+/// Inputs from the checks.
 impl Oracle {
     /// `stand_in` is the secret of a run whose signatures are keyed hashes.
     pub(crate) fn new(genesis: &Genesis, stand_in: Option<[u8; 32]>) -> Self {
@@ -152,7 +152,7 @@ impl Oracle {
         &self.comparison
     }
 
-    /// Keeps a block that may become final. It fills the gap if all sound nodes skip that block.
+    /// Stores a block that may become final. It fills the gap if all sound nodes skip that block.
     pub(crate) fn candidate(&mut self, block: &Block) {
         if block.header.height > self.height() {
             let id = (block.header.height, crypto::hash("block header", &block.header));

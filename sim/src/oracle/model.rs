@@ -64,7 +64,7 @@ pub(crate) struct OpenTable {
     pub(crate) game: Arc<Table>,
 }
 
-/// What one block did.
+/// The effects of one block.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Effects {
     pub(crate) executed: Vec<Executed>,

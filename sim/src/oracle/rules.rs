@@ -1,7 +1,7 @@
-//! What differs between the numbered rules of a network. The model asks [`Features`], never the
-//! number, so new rules are one row here and one `if` where they apply.
+//! The differences between rules versions. The model consults [`Features`], never the version
+//! number, so a new version is one row here and one `if` where it applies.
 
-/// What the rules of an epoch allow.
+/// The features that an epoch's rules enable.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Features {
     /// Whether validators can be changed and accused.

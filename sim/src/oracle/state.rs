@@ -26,7 +26,7 @@ pub(crate) struct Comparison {
     leaves: BTreeMap<usize, BTreeMap<StateKey, Hash>>,
     /// The tree over the buckets; the children of node i are 2i and 2i + 1.
     nodes: Vec<Hash>,
-    /// The keys that the present comparison has found, and the buckets that it has changed.
+    /// The keys that the current comparison has found, and the buckets that it has changed.
     found: Vec<StateKey>,
     changed: BTreeSet<usize>,
 }

@@ -116,7 +116,7 @@ impl Network {
         assert_eq!(compared, Ok(true));
     }
 
-    /// Tells only the oracle that a block is final.
+    /// Reports a block as final to the oracle only.
     pub(crate) fn show(&mut self, block: &Block) -> Result<(), Finding> {
         self.oracle.candidate(block);
         self.oracle.finalized(&block.header);

@@ -24,7 +24,7 @@ fn bet(round: Round, bet: Bet, amount: u64) -> Operation {
     Operation::Bet { table: TABLE, round, bet, amount: Chips(amount) }
 }
 
-/// What the oracle says about a final block with this body and otherwise honest commitments.
+/// Returns the oracle's verdict on a final block with this body and honest commitments otherwise.
 fn verdict_on(mut network: Network, edit: impl FnOnce(&Network, &mut Body)) -> Finding {
     let mut block = network.build(network.oracle.model.epoch);
     let mut body = Body::decode(&block.body).unwrap();

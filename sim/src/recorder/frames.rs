@@ -1,5 +1,5 @@
-//! The frames of a timeline, each with its bytes and what became of it. The log is bounded: of a
-//! whole run it keeps the last frames, and of a window the first.
+//! The frames of a timeline, each with its bytes and its outcome. The log is bounded: of a whole
+//! run it keeps the last frames, and of a window the first.
 
 use std::collections::{BTreeSet, VecDeque};
 
@@ -23,7 +23,7 @@ pub struct Channel {
     pub generation: u32,
 }
 
-/// What became of a frame. Times are in microseconds.
+/// The outcome of a frame. Times are in microseconds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Delivery {
     /// It arrived at this time.

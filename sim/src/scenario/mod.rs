@@ -1,5 +1,5 @@
 //! Scenario files: a short description of a run in TOML. The keys are the [`Options`] of the
-//! command line, and whatever a file leaves out has its default.
+//! command line, and omitted keys have their defaults.
 //!
 //! ```toml
 //! nodes = 4

@@ -67,59 +67,59 @@ pub struct Options {
     /// Number of players: nodes that are not validators
     #[arg(long)]
     pub players: Option<u16>,
-    /// How many of the players are light nodes
+    /// Number of players that run light nodes
     #[arg(long, value_name = "PLAYERS")]
     pub light: Option<u16>,
     /// Number of relays, which only forward messages
     #[arg(long)]
     pub relays: Option<u16>,
-    /// How many of the players are hostile; they run full nodes
+    /// Number of hostile players; they run full nodes
     #[arg(long, value_name = "PLAYERS")]
     pub hostile_players: Option<u16>,
     /// Number of hostile validators, or their share, such as 33%
     #[arg(long, value_parser = units::amount)]
     pub byzantine: Option<Amount>,
-    /// Strategy of the hostile validators; see `strategies`. The network gets what the strategy
-    /// needs, such as a hostile validator. Repeat it for several [default: drawn from the seed]
+    /// Strategy of the hostile validators; see `strategies`. Adds whatever the strategy requires,
+    /// such as a hostile validator. Can be repeated [default: drawn from the seed]
     #[arg(long = "strategy", value_name = "NAME")]
     pub strategies: Vec<String>,
-    /// Break the core of every node in this way; see `canary`
+    /// Inject this flaw into the core of every node; see `canary`
     #[arg(long = "flaw", value_name = "NAME")]
     pub flaws: Vec<String>,
     /// Which nodes can have links: full, star, ring, `small-world[:NEIGHBOURS]`, `radio[:RADIUS]` or
     /// `islands[:COUNT]`
     #[arg(long, value_parser = parse_topology)]
     pub topology: Option<Topology>,
-    /// Let nodes choose their links themselves, at most this many each
+    /// Let nodes choose their own links, at most this many each
     #[arg(long, value_name = "LINKS")]
     pub views: Option<u16>,
     /// Latency of all links: constant (5ms), uniform (20ms..80ms) or log-normal with a median
     /// (~40ms). A plain number is in milliseconds
     #[arg(long, value_name = "TIME", value_parser = units::latency)]
     pub latency: Option<Latency>,
-    /// Use datagram links, which may lose, repeat and reorder frames
+    /// Use datagram links, which may lose, duplicate and reorder frames
     #[arg(long)]
     pub datagram: bool,
     /// Do not encrypt links, to save CPU time
     #[arg(long)]
     pub clear: bool,
-    /// Encrypt links even among more than 64 nodes
+    /// Encrypt links even with more than 64 nodes
     #[arg(long, conflicts_with = "clear")]
     pub sealed: bool,
     /// Use keyed hashes instead of signatures for votes and transactions, to save CPU time
     #[arg(long)]
     pub stand_in: bool,
-    /// Make the network private: messages are encrypted with a network key, which validators change
-    /// now and then
+    /// Make the network private: messages are encrypted with a network key, which validators
+    /// rotate occasionally
     #[arg(long)]
     pub private: bool,
     /// Number of players that are excluded from the network; implies --private
     #[arg(long)]
     pub exclusions: Option<u16>,
-    /// How often the validators change; players join and leave them
+    /// Number of validator changes; players join and leave the validator set
     #[arg(long)]
     pub changes: Option<u16>,
-    /// Let the next leader gather the votes from this many validators on [default: 64]
+    /// Minimum number of validators at which the next leader gathers the votes [default: 64]
     #[arg(long, value_name = "VALIDATORS")]
     pub gathers_from: Option<u16>,
     /// Simulated time during which faults happen, such as 60s, 5m or 2h [default: 5s; less with
@@ -141,26 +141,26 @@ pub struct Options {
     /// Number of partitions
     #[arg(long)]
     pub cuts: Option<u16>,
-    /// Share of frames that are lost, such as 2%
+    /// Frame loss rate, such as 2%
     #[arg(long, value_name = "RATE", value_parser = units::rate, conflicts_with = "loss_ppm")]
     pub loss: Option<u32>,
-    /// Frames lost, per million
+    /// Frame loss rate, in parts per million
     #[arg(long)]
     pub loss_ppm: Option<u32>,
-    /// Number of validators whose journal is damaged on disk
+    /// Number of validators whose journal is corrupted on disk
     #[arg(long)]
     pub rotten: Option<u16>,
     /// Scripted faults, such as "at 2s partition 0,1 from 2,3; at 5s heal"
     #[arg(long, value_name = "EVENTS", value_parser = timeline)]
     pub timeline: Option<Timeline>,
-    /// Who makes the dice key
+    /// Source of the dice key
     #[arg(long, value_enum)]
     pub dice_key: Option<DiceKeySource>,
     /// Number of craps tables
     #[arg(long)]
     pub tables: Option<u16>,
     /// Mean time between two player actions. A plain number is in milliseconds [default: 60ms;
-    /// 500ms among radios]
+    /// 500ms on radio links]
     #[arg(long, value_name = "TIME", value_parser = units::milliseconds)]
     pub every: Option<Duration>,
 }
@@ -189,7 +189,7 @@ impl Options {
         Ok(config)
     }
 
-    /// Returns what must happen in a run of these options, as opposed to what its seed draws.
+    /// Returns the events that these options request, as opposed to those that the seed draws.
     pub fn requested(&self) -> Requested {
         let base = self.base.as_ref().map(|base| &base.config);
         let is_copy = base.is_some_and(|base| *base == Config::drawn(base.seed));

@@ -43,7 +43,7 @@ pub(super) struct Data<'a> {
     /// Time, node, kind, view and block.
     votes: Vec<(u64, u16, &'static str, u64, String)>,
     notes: &'a [(u64, u16, String)],
-    /// The time in which no event was left out, unless that is the whole run.
+    /// The time in which no event was omitted, unless that is the whole run.
     complete: Option<(u64, u64)>,
     pub(super) messages: Messages,
 }
@@ -82,11 +82,11 @@ type Row = (u64, u16, u16, usize, u8, u64, u8, usize, usize);
 
 #[derive(Serialize)]
 pub(super) struct Messages {
-    /// The time in which no frame was left out.
+    /// The time in which no frame was omitted.
     span: (u64, u64),
     /// Frames of the whole run.
     total: u64,
-    /// Number of contents whose fields were left out.
+    /// Number of contents whose fields were omitted.
     abridged: usize,
     pub(super) rows: Vec<Row>,
     pub(super) contents: Vec<Content>,

@@ -37,7 +37,7 @@ pub(super) struct Header {
     repeat: Repeat,
 }
 
-/// How to repeat a run.
+/// The instructions to reproduce a run.
 #[derive(Debug, PartialEq, Eq, Serialize)]
 struct Repeat {
     command: String,

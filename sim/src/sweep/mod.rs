@@ -162,7 +162,7 @@ pub struct Spread {
 }
 
 impl Sweep {
-    /// Returns a table in CSV, one row per value. What could not be measured is empty.
+    /// Returns a CSV table with one row per value. Missing measurements are empty.
     pub fn csv(&self) -> anyhow::Result<Vec<u8>> {
         let mut writer = csv::Writer::from_writer(Vec::new());
         let counts = [self.parameter.column(), "runs", "failed", "without_workload"];

@@ -23,8 +23,8 @@ pub(super) struct Crowd {
 }
 
 impl Crowd {
-    /// Lets the player at a place pay for as many new accounts as a block may create, unless it
-    /// waits for commands.
+    /// Lets a node's player pay for as many new accounts as a block may create, unless it waits
+    /// for commands.
     pub(super) fn grow(&mut self, world: &mut World, place: usize, size: u32) {
         if world.node(place).is_none() || world.is_waiting(place) {
             return;

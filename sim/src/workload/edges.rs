@@ -10,7 +10,7 @@ use bitcraps_protocol::wire::Text;
 use super::{pick, regulars};
 use crate::world::World;
 
-/// Chooses operations for the player at a place, without regard to whether they are allowed.
+/// Chooses operations for a node's player, without regard to whether they are allowed.
 pub(super) fn operations(world: &World, place: usize, rng: &mut Rng) -> Option<Vec<Operation>> {
     let state = world.state_seen_by(place)?;
     let me = world.address(place);

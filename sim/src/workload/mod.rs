@@ -39,8 +39,8 @@ const POLL_INTERVAL: Duration = Duration::from_millis(10);
 /// Largest number of full nodes among which regulars start at once.
 const SMALL_PLACES: usize = 64;
 
-/// How long they wait otherwise. Until nodes have announced their neighbours, everybody relays every
-/// vote, which makes n³ frames.
+/// Their delay in larger networks. Until nodes have announced their neighbours, every node relays
+/// every vote, which takes n³ frames.
 const WARM_UP_US: u64 = 1_000_000;
 
 /// The players of all nodes.
@@ -333,7 +333,7 @@ fn at_table(
     rng: &mut Rng,
 ) -> Operation {
     let round = table.round();
-    // Now and then, the previous round.
+    // Occasionally, the previous round.
     let round = if rng.below(20) == 0 { Round(round.0.wrapping_sub(1)) } else { round };
     match kind {
         _ if !seated => Operation::Sit { table: id },

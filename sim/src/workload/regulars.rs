@@ -31,7 +31,7 @@ impl Regulars {
         Self { places: (0..players).filter(honest).collect(), acted: BTreeMap::new() }
     }
 
-    /// Lets every player act who is not waiting for a command.
+    /// Lets every player act that is not waiting for a command.
     pub(super) fn play(&mut self, world: &mut World, bets: &Bets, workload: &Workload, rng: &Rng) {
         let mut rng = rng.fork("regulars");
         for nth in 0..self.places.len() {

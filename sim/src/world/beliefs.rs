@@ -1,8 +1,8 @@
-//! Checks that every header, balance, table and dice result that a light node believes is that of the
-//! final chain, as sound full nodes report it.
+//! Checks that every header, balance, table and dice result that a light node accepts is that of
+//! the final chain, as sound full nodes report it.
 //!
-//! A light node may hear of a block from a hostile node before any sound node has it. Such a belief
-//! is checked when a sound node reaches its height.
+//! A light node may learn of a block from a hostile node before any sound node has it. Such a
+//! belief is checked when a sound node reaches its height.
 
 use std::collections::BTreeMap;
 
@@ -26,7 +26,7 @@ pub(super) enum Belief {
     Entry(StateKey, Option<Box<StateEntry>>),
     /// A roll had this result.
     Dice(TableId, Round, Dice),
-    /// It told its player this.
+    /// It reported this notice to its player.
     Notice(Notice),
 }
 

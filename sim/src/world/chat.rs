@@ -18,7 +18,7 @@ impl World {
         }
     }
 
-    /// Checks a line that the node at a place shows.
+    /// Checks a line that a node shows.
     pub(super) fn check_chat(&mut self, place: usize, line: &Line) {
         self.count("line of chat");
         let is_written =

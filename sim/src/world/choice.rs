@@ -1,5 +1,5 @@
-//! Networks in which nodes choose their links themselves: they are told which nodes they can reach,
-//! and their dials are carried out.
+//! Networks in which nodes choose their own links: the world advertises reachable nodes to them,
+//! and executes their dials.
 
 use std::collections::BTreeSet;
 
@@ -16,7 +16,7 @@ use crate::topology::{self, Links, Topology};
 /// peers.
 const BOOTSTRAP: usize = 4;
 
-/// How long a dial takes.
+/// The duration of a dial.
 const DIAL_MICROS: u64 = 50_000;
 
 /// Returns the endpoint of a node.
@@ -44,13 +44,13 @@ pub(super) const fn what_closes(reason: CloseReason) -> &'static str {
 }
 
 impl World {
-    /// Whether nodes choose their links themselves.
+    /// Whether nodes choose their own links.
     pub(super) const fn nodes_choose(&self) -> bool {
         self.config.views.is_some()
     }
 
-    /// Tells a node that has just started its own address and which nodes it can reach: radios all
-    /// in range, others a few.
+    /// Advertises to a newly started node its own address and the nodes that it can reach: all in
+    /// range for radios, otherwise a few.
     pub(super) fn advertise(&mut self, place: usize) {
         self.give(place, Event::Reachable { endpoint: endpoint(place) });
         let pairs = self.network.pairs_of(place);
@@ -68,7 +68,7 @@ impl World {
         }
     }
 
-    /// Returns the links of the running honest nodes, if nodes choose their links.
+    /// Returns the links of the running honest nodes, if nodes choose their own links.
     pub fn views(&self) -> Option<Views> {
         self.config.views?;
         let up = (0..self.network.pairs()).map(|pair| self.network.pair(pair)).filter(|it| it.up);

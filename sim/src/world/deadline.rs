@@ -16,7 +16,7 @@ use super::{World, layout};
 use crate::checks::{Check, Violation};
 use crate::topology;
 
-/// Time between two looks at the progress.
+/// The interval between two polls of the progress.
 pub(super) const LOOK_EVERY_US: u64 = 50_000;
 
 /// Views that may time out whoever leads them: the one in which the faults end, and the next.
@@ -50,7 +50,7 @@ pub(super) struct Deadline {
     most_extension_us: u64,
     view: Option<(Epoch, View)>,
     views: u32,
-    /// What is left of the extensions for the present view.
+    /// The remaining extensions for the current view.
     idle_us: u64,
     timeout_us: u64,
 }
@@ -92,7 +92,7 @@ impl Deadline {
         (world.now - self.start).as_micros() as u64
     }
 
-    /// Runs the world until the next look. Returns whether the deadline has passed.
+    /// Runs the world until the next poll. Returns whether the deadline has passed.
     pub(super) fn advance(
         &mut self,
         world: &mut World,
@@ -163,7 +163,7 @@ impl World {
         self.run_until(Time::from_micros(self.now.as_micros() + micros))
     }
 
-    /// Returns a violation at the present time.
+    /// Returns a violation at the current time.
     pub(super) fn failure(&self, check: Check, place: Option<usize>, message: String) -> Violation {
         Violation { at: self.now.as_micros(), check, place: place.map(|it| it as u16), message }
     }

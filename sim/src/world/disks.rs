@@ -40,7 +40,7 @@ impl World {
                         is_milestone = true;
                         self.trials.note(place, Milestone::EpochEnd);
                     }
-                    // What says in which epoch the node is, is read each time, too.
+                    // Records that determine the node's epoch are also read each time.
                     if !matches!(entry, Entry::Ended(_) | Entry::BaseInEpoch { .. }) {
                         self.written.insert(record.bytes.clone());
                     }
@@ -79,7 +79,7 @@ impl World {
         it.synced_at = at;
         let (life, count) = (it.life, count as u32);
         if is_milestone && self.config.faults.restarts_at_milestones {
-            // A few milliseconds later, so that the others have got what they need for the same step.
+            // A few milliseconds later, so that the others have what they need for this step.
             let at = Time::from_micros(at.as_micros() + self.config.link.latency.typical());
             self.queue.push(at, Step::Restart { place: place as u32, life });
         }
@@ -148,8 +148,8 @@ impl World {
         lost
     }
 
-    /// Gives new invitations to members of a private network that lack its newest key, since its
-    /// validators have changed, too. Their nodes start again with them.
+    /// Issues new invitations to members of a private network that lack its newest key because its
+    /// validators have changed too. Their nodes restart with the invitations.
     pub fn invite_again(&mut self, members: &BTreeSet<usize>) {
         let newest = |place: &usize| self.places[*place].keys.keys.first().cloned();
         let newest = members.iter().filter_map(newest).max_by_key(NetworkKey::version);

@@ -164,7 +164,7 @@ fn key_version(world: &World, place: usize) -> u32 {
     world.places[place].keys.keys.first().map_or(0, NetworkKey::version)
 }
 
-/// Requires that nothing of the excluded member is accepted, and that it learns no new block.
+/// Requires that nothing from the excluded member is accepted, and that it learns no new block.
 fn require_shut_out(
     world: &mut World,
     members: &BTreeSet<usize>,

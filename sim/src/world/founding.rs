@@ -15,7 +15,7 @@ use crate::canary;
 use crate::clock::START_UNIX_MS;
 use crate::config::{Config, DiceKeySource};
 
-/// Leading zero bits of the proofs of work. The lowest number will do, since they are not tested
+/// Leading zero bits of the proofs of work. The lowest number suffices, since they are not tested
 /// here.
 const PROOF_OF_WORK_BITS: u8 = 1;
 
@@ -25,7 +25,7 @@ const CHIPS: u64 = 100_000;
 /// A genesis and the identities in it.
 pub(super) type Founded = (Genesis, Vec<(Keypair, ProofOfWork)>);
 
-/// Everything on which the genesis depends.
+/// The inputs that determine the genesis.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Cause {
     seed: u64,
@@ -38,8 +38,8 @@ struct Cause {
 }
 
 thread_local! {
-    /// The last genesis made on this thread. Shrinking a failure and trying scenarios need the same
-    /// one thousands of times, and making it takes longer than a run.
+    /// The last genesis created on this thread. Shrinking a failure and trying scenarios need the
+    /// same one thousands of times, and creating it takes longer than a run.
     static LAST: RefCell<Option<(Cause, Rc<Founded>)>> = const { RefCell::new(None) };
 }
 

@@ -1,7 +1,7 @@
-//! The kind of node at each place, and the links of light nodes and relays.
+//! The kind of each node, and the links of light nodes and relays.
 //!
-//! Places are numbered in this order: validators, players with full nodes, players with light nodes,
-//! relays.
+//! A *place* is a node's index. The order is: validators, players with full nodes, players with
+//! light nodes, relays.
 
 use std::collections::BTreeSet;
 
@@ -14,7 +14,7 @@ use crate::topology::{self, Links};
 /// Number of full nodes that a light node is linked to.
 pub(super) const LIGHT_LINKS: usize = 3;
 
-/// The kind of node at a place.
+/// The kind of a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum NodeKind {
     /// A validator or a player that executes every block.
@@ -26,17 +26,17 @@ pub enum NodeKind {
 }
 
 impl Config {
-    /// Returns the number of full nodes. They have the first places.
+    /// Returns the number of full nodes. They have the lowest indexes.
     pub fn full_places(&self) -> usize {
         usize::from(self.nodes) + usize::from(self.players.saturating_sub(self.light))
     }
 
-    /// Returns the number of validators and players. Only relays have higher places.
+    /// Returns the number of validators and players. Only relays have higher indexes.
     pub fn member_places(&self) -> usize {
         usize::from(self.nodes) + usize::from(self.players)
     }
 
-    /// Returns the kind of node at a place.
+    /// Returns the kind of the node with this index.
     pub fn node_kind(&self, place: usize) -> NodeKind {
         if place < self.full_places() {
             NodeKind::Full

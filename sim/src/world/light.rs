@@ -1,5 +1,5 @@
-//! Drives light nodes: submits their players' commands, asks for proofs as a client does, and passes
-//! everything that they believe to [`Beliefs`](super::beliefs::Beliefs).
+//! Drives light nodes: submits their players' commands, requests proofs as a client does, and
+//! passes everything that they accept to [`Beliefs`](super::beliefs::Beliefs).
 
 use std::collections::BTreeMap;
 
@@ -18,7 +18,7 @@ use super::beliefs::Belief;
 use crate::process::Process;
 use crate::recorder::Kind;
 
-/// Largest number of light nodes that ask a question with every command. With more, they take turns.
+/// Largest number of light nodes that send a query with every command. With more, they take turns.
 const CURIOUS: u64 = 8;
 
 /// The driver's state for one light node.
@@ -26,19 +26,19 @@ const CURIOUS: u64 = 8;
 pub(super) struct Client {
     /// The newest header that the node has saved.
     pub(super) kept: Option<Bytes>,
-    /// Commands of the present process that are neither accepted nor refused yet.
+    /// Commands of the current process that are neither accepted nor refused yet.
     pub(super) submissions: BTreeMap<SubmissionId, Command>,
-    /// Unanswered questions of the present process.
+    /// Unanswered queries of the current process.
     pub(super) questions: BTreeMap<QuestionId, Subject>,
 }
 
 impl World {
-    /// Returns the running light node of a place.
+    /// Returns the running light node with this index.
     pub fn light_node(&self, place: usize) -> Option<&LightNode> {
         self.places[place].process.as_ref().and_then(Process::light)
     }
 
-    /// Whether the player at a place waits for the result of a command.
+    /// Whether a node's player is waiting for the result of a command.
     pub(crate) fn is_waiting(&self, place: usize) -> bool {
         let it = &self.places[place];
         !(it.commands.is_empty() && it.client.submissions.is_empty())

@@ -23,8 +23,8 @@ const TRANSFERS: u32 = 32;
 /// Lowest balance of a probing account, so that its allowance does not delay it.
 const PROBING_CHIPS: u64 = 10_000;
 
-/// Messages in a row until a transaction is final: the transaction, the rest of the present view, the
-/// proposal, and two rounds of votes. Each but the first waits for a disk.
+/// Messages in a row until a transaction is final: the transaction, the rest of the current view,
+/// the proposal, and two rounds of votes. Each but the first waits for a disk.
 const MESSAGES: u64 = 6;
 
 /// Delay of one hop if a message is announced and has to be requested.

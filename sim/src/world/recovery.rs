@@ -28,13 +28,13 @@ const MOST_PENDING: u32 = 2048;
 /// member.
 const KEY_PATIENCE_BLOCKS: u64 = 32;
 
-/// Longest period, in looks, with which the states of honest nodes are recognised as repeating.
+/// Longest period, in polls, at which the states of honest nodes are recognised as repeating.
 const LASSO_LOOKS: usize = 64;
 
 /// Longest pause of a light node between two requests for headers. It asks its neighbours in turn.
 const LIGHT_POLL_US: u64 = 16_000_000;
 
-/// How far ahead a throw by the house may be for the run to wait for it.
+/// Maximum time until a throw by the house for the run to wait for it.
 const DUE_SOON_MS: u64 = 6_000;
 
 /// Ends all faults and checks that the network recovers.
@@ -55,8 +55,8 @@ fn require_rest(world: &mut World, mut core: BTreeSet<usize>) -> Result<(), Viol
     exclusion::run(world, &mut core)
 }
 
-/// Ends all faults, restarts the core, and stops the other honest validators for good. Hostile nodes
-/// go on.
+/// Ends all faults, restarts the core, and stops the other honest validators permanently. Hostile
+/// nodes go on.
 fn heal(world: &mut World) -> BTreeSet<usize> {
     let core = choose_core(&world.config, &world.roles, &world.links);
     for place in 0..world.places.len() {
@@ -94,7 +94,7 @@ fn choose_core(config: &Config, roles: &Roles, links: &Links) -> BTreeSet<usize>
         core.extend((0..config.places()).filter(|it| !roles.byzantine.contains(it)));
     }
     if config.changes > 0 {
-        // Everybody may be needed in some epoch.
+        // Any node may be needed in some epoch.
         return core;
     }
     let absentee = plan::absentee(config, roles);
@@ -149,8 +149,8 @@ fn require_progress(
     (liveness, result)
 }
 
-/// Requires that the remaining changes of the validators are made, each within as many blocks as two
-/// preparations may take: the one that was under way may have been in vain.
+/// Requires that the remaining changes of the validators are made, each within as many blocks as
+/// two preparations may take: the one that was under way may have failed.
 fn require_changes(world: &mut World, core: &BTreeSet<usize>) -> Result<(), Violation> {
     let (mut start, mut made) = (world.checks.tally.height, world.owners.changed.len());
     while world.owners.waits(world) {
@@ -372,7 +372,7 @@ fn condition(world: &World, core: &BTreeSet<usize>) -> u64 {
     digest.value()
 }
 
-/// Tells a livelock, in which the last states repeat, from slow progress.
+/// Distinguishes a livelock, in which the last states repeat, from slow progress.
 fn lasso(seen: &[u64]) -> String {
     let tail = &seen[seen.len().saturating_sub(4 * LASSO_LOOKS)..];
     let period = (1..=LASSO_LOOKS).find(|period| {

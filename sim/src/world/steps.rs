@@ -1,4 +1,4 @@
-//! The events in the queue, and what happens when their time comes.
+//! The events in the queue, and their handlers.
 
 use bitcraps_protocol::event::{Endpoint, Event};
 use bitcraps_protocol::time::Time;
@@ -126,8 +126,8 @@ impl World {
         wait
     }
 
-    /// Lets the owners of the nodes change the validators. Returns the time until they look again, in
-    /// microseconds.
+    /// Lets the owners of the nodes change the validators. Returns the time until the next poll,
+    /// in microseconds.
     fn govern(&mut self) -> u64 {
         let mut owners = std::mem::take(&mut self.owners);
         let wait = owners.act(self);

@@ -31,7 +31,7 @@ fn unknown_links() -> impl Iterator<Item = Event> {
     })
 }
 
-/// What no node wrote.
+/// A record that no node wrote.
 fn unreadable() -> Record {
     Record { label: Label::Plain, bytes: Bytes::from_static(b"not a record") }
 }

@@ -1,5 +1,5 @@
-//! How many blocks do validators finalize per processor time, and how soon? Compares BitCraps with
-//! the Simplex of commonware: honest validators, a full mesh with links of 10 ms, and Ed25519
+//! How many blocks do validators finalize per CPU time, and how soon? Compares BitCraps with the
+//! Simplex of commonware: honest validators, a full mesh with links of 10 ms, and Ed25519
 //! signatures.
 //!
 //! The rival runs with the application of its own tests: blocks of a few bytes, which are
@@ -79,7 +79,7 @@ fn main() {
             Delays { block: theirs.each, finality: theirs.finality, dice: f64::NAN },
         );
     }
-    // If standard output is closed, there is nobody to tell.
+    // Write errors are ignored: standard output may be closed.
     let _ = std::io::stdout().write_all(table.as_bytes());
 }
 
@@ -142,8 +142,7 @@ struct Measured {
 
 /// Runs until this many views after the warm-up are final at all validators.
 fn simplex(nodes: u16, views: u64) -> Measured {
-    // Its clock moves in steps. Steps below a hundredth of the latency change only the processor
-    // time.
+    // Its clock moves in steps. Steps below a hundredth of the latency change only the CPU time.
     let config = deterministic::Config::new().with_cycle(Duration::from_micros(100));
     deterministic::Runner::new(config).start(async move |mut context: deterministic::Context| {
         let Fixture { participants, schemes, .. } =

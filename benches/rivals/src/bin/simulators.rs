@@ -1,5 +1,5 @@
-//! How many messages do simulators deliver per second of processor time? Each of a hundred hosts
-//! sends 200 bytes to every other one every 100 ms, over links of 10 ms.
+//! How many messages do simulators deliver per second of CPU time? Each of a hundred hosts sends
+//! 200 bytes to every other one every 100 ms, over links of 10 ms.
 
 use std::cell::Cell;
 use std::fmt::Write as _;

@@ -1,4 +1,4 @@
-//! Draws what a player does at a table: mostly legal actions, and many at the edge of a rule.
+//! Draws a player's actions at a table: mostly legal actions, and many at the edge of a rule.
 
 use std::sync::LazyLock;
 
@@ -9,7 +9,7 @@ use super::Draws;
 use crate::oracle::Table;
 
 static BETS: LazyLock<Vec<Bet>> = LazyLock::new(|| Bet::all().collect());
-/// The side bets without a number, which are open only now and then.
+/// The side bets without a number, which are open only at certain times.
 static SIDE_BETS: LazyLock<Vec<Bet>> = LazyLock::new(|| {
     Bet::all().filter(|bet| (Bet::Fire..=Bet::TwiceAsHard).contains(bet)).collect()
 });

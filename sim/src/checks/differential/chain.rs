@@ -1,5 +1,5 @@
-//! A chain of the core beside the model, without consensus: both judge drawn transactions and
-//! bodies, and the model follows the blocks that the core builds.
+//! Runs a chain of the core against the model, without consensus: both validate drawn transactions
+//! and bodies, and the model follows the blocks that the core builds.
 
 use std::collections::BTreeMap;
 

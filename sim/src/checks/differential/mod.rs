@@ -2,8 +2,8 @@
 //! are legal and on what they do.
 //!
 //! Final blocks never show a legal transaction that the core refuses, and seldom a long hand or a
-//! stake at a limit. So a few times in a run, copies of the final state play on in this way, apart
-//! from the network. The fuzz targets `craps` and `transactions` do the same from their input.
+//! stake at a limit. So a few times in a run, copies of the final state continue in this way,
+//! outside the network. The fuzz targets `craps` and `transactions` do the same from their input.
 
 mod actions;
 mod chain;

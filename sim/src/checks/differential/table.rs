@@ -1,4 +1,4 @@
-//! A table of the core beside its model, under drawn house rules and with drawn dice.
+//! Runs a table of the core against its model, with drawn house rules and dice.
 
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::chain::{Operation, TableId};
@@ -22,7 +22,7 @@ pub(crate) struct TablePair {
 }
 
 impl TablePair {
-    /// Tries a few doubtful house rules, and opens a table with valid ones.
+    /// Tries a few borderline house rules, and opens a table with valid ones.
     pub(crate) fn open(draws: &mut Draws<'_>) -> Result<Self, String> {
         let now = Moment { height: Height(1), time: BlockTime(1) };
         let open = |rules: craps::Rules, bank| {

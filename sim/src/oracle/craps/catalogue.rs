@@ -27,7 +27,7 @@ pub(super) struct Entry {
     pub(super) rounds: bool,
 }
 
-/// What decides a bet.
+/// The rule that decides a bet.
 #[derive(Clone, Debug)]
 pub(super) enum Kind {
     /// Pass or don't pass.
@@ -379,7 +379,7 @@ pub(super) const fn total(dice: Dice) -> u8 {
     dice.faces().0 + dice.faces().1
 }
 
-/// How many of the 36 outcomes have this total.
+/// Returns how many of the 36 outcomes have this total.
 pub(super) const fn ways(total: u8) -> u128 {
     (if total <= 7 { total - 1 } else { 13 - total }) as u128
 }

@@ -18,7 +18,7 @@ pub(super) struct Throw {
     pub(super) point: Option<u8>,
 }
 
-/// How a bet over several rolls is decided.
+/// The rule that decides a multi-roll bet.
 #[derive(Clone, Debug)]
 pub(super) enum SideBet {
     /// By its score at the next 7 or the seven-out, or as soon as the score is `complete`.
@@ -29,7 +29,7 @@ pub(super) enum SideBet {
     Sequence(Vec<(&'static [Step], Pay)>),
 }
 
-/// What a bet counts.
+/// The quantity that a bet counts.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Score {
     DifferentTotals(&'static [u8]),
@@ -151,7 +151,7 @@ pub(super) fn ladder(pays: &craps::Ladder) -> Ladder {
     rungs.into_iter().map(|(score, pay)| (score.into(), pay.into())).collect()
 }
 
-/// What a score pays; `None` if it loses.
+/// Returns the payout of a score; `None` if it loses.
 pub(super) fn pay_at(pays: &Ladder, score: usize) -> Option<Pay> {
     pays.range(..=score).next_back().map(|(_, pay)| *pay)
 }

@@ -34,7 +34,7 @@ struct StoredWager {
     stake: u128,
     prepaid: u128,
     called: Option<bool>,
-    /// What a side bet has seen. Only its payout shows whether that is right.
+    /// A side bet's progress. Only its payout shows whether it is correct.
     memory: u32,
 }
 

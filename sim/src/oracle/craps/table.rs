@@ -40,7 +40,7 @@ pub(crate) struct Table {
     pub(super) asked: u128,
 }
 
-/// How far the hand has come.
+/// The stage of the hand.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) enum Hand {
     New,
@@ -76,7 +76,7 @@ impl Table {
         })
     }
 
-    /// What closing the table would return to its owner.
+    /// Returns the chips that closing the table would return to its owner.
     pub(crate) fn close(&self, by: Player) -> Result<Chips, Illegal> {
         require(by == self.owner, "it is somebody else's table")?;
         self.opened()?;
@@ -105,7 +105,7 @@ impl Table {
         Ok(amount)
     }
 
-    /// What the owner may draw.
+    /// Returns the amount that the owner may withdraw.
     pub(crate) fn free(&self) -> u128 {
         self.bank.saturating_sub(self.reserve().max(1))
     }

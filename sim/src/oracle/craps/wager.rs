@@ -6,7 +6,7 @@ use bitcraps_protocol::craps::{Bar, Bet, Dice, Number, Rounding, Rules, VigWhen}
 use super::catalogue::{Entry, Kind, Pay, Side, Win, gcd, per, total, true_odds};
 use super::side_bets::{Standing, Throw};
 
-/// What a player has on one bet.
+/// A player's stake and state on one bet.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Wager {
     pub(super) stake: u128,
@@ -17,7 +17,7 @@ pub(super) struct Wager {
     pub(super) seen: Vec<Throw>,
 }
 
-/// A bet under the rules of a table and its present point.
+/// A bet under the rules of a table and its current point.
 #[derive(Clone, Copy)]
 pub(super) struct Terms<'a> {
     pub(super) rules: &'a Rules,
@@ -25,7 +25,7 @@ pub(super) struct Terms<'a> {
     pub(super) point: Option<u8>,
 }
 
-/// What a roll does to a bet.
+/// The effect of a roll on a bet.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Fate {
     /// It wins this profit, after any commission on the win.
@@ -114,7 +114,7 @@ impl Terms<'_> {
         Some((flat, (*per(multiples, number)).into()))
     }
 
-    /// What the commission is charged on: the stake of a buy, the win of a lay.
+    /// The base of the commission: the stake of a buy, the win of a lay.
     fn commission_base(&self, stake: u128) -> Option<u128> {
         let Kind::Number { side, pay, commission: true, .. } = self.entry.kind else { return None };
         Some(if side == Side::Number { stake } else { pay.of(stake) })
@@ -218,7 +218,7 @@ impl Terms<'_> {
         }
     }
 
-    /// How many stakes the first roll of a line or come bet returns; `None` if it sets a number.
+    /// The stakes that the first roll of a line or come bet returns; `None` if it sets a number.
     fn first_roll(&self, side: Side, rolled: u8) -> Option<u128> {
         let barred = match self.rules.bar {
             Bar::Two => Some(2),
@@ -236,7 +236,7 @@ impl Terms<'_> {
     }
 }
 
-/// What a one-roll bet returns if this part of it wins: those shares and their profit.
+/// The return of a one-roll bet if this part of it wins: those shares and their profit.
 pub(super) const fn returned(shares: u128, win: &Win, stake: u128) -> u128 {
     let part = stake / shares * win.shares;
     part + win.pay.of(part)
