@@ -1,9 +1,8 @@
 //! Strategies and checks that are defined in another crate. [`run_with`](crate::run::run_with) runs
 //! them; `examples/custom.rs` has one of each.
 
-use std::cell::RefCell;
 use std::fmt;
-use std::rc::Rc;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use bitcraps_protocol::event::Notice;
 use bitcraps_protocol::simulation::Packet;
@@ -15,7 +14,7 @@ use crate::world::World;
 /// A strategy that all hostile validators follow together, before their configured strategies.
 ///
 /// A run can be repeated and replayed if the strategy takes random numbers from [`Attacker::rng`] only.
-pub trait CustomStrategy {
+pub trait CustomStrategy: Send {
     /// Called for each packet that a hostile node is about to send or relay. Consensus packets are
     /// in the form of epoch 0, regardless of the current epoch.
     fn on_send(&mut self, attacker: &mut Attacker<'_>, packet: &Packet) -> Original;
@@ -31,7 +30,7 @@ pub enum Original {
 }
 
 /// A property that must hold throughout a run.
-pub trait CustomCheck {
+pub trait CustomCheck: Send {
     /// Called for each notice of a sound node.
     ///
     /// # Errors
@@ -43,22 +42,22 @@ pub trait CustomCheck {
 /// The custom strategy and checks of a run; by default none.
 #[derive(Clone, Default)]
 pub struct Extensions {
-    pub(crate) strategy: Option<Rc<RefCell<dyn CustomStrategy>>>,
-    checks: Vec<Rc<RefCell<dyn CustomCheck>>>,
+    pub(crate) strategy: Option<Arc<Mutex<dyn CustomStrategy>>>,
+    checks: Vec<Arc<Mutex<dyn CustomCheck>>>,
 }
 
 impl Extensions {
     /// Sets the strategy.
     #[must_use]
     pub fn strategy(mut self, strategy: impl CustomStrategy + 'static) -> Self {
-        self.strategy = Some(Rc::new(RefCell::new(strategy)));
+        self.strategy = Some(Arc::new(Mutex::new(strategy)));
         self
     }
 
     /// Adds a check.
     #[must_use]
     pub fn check(mut self, check: impl CustomCheck + 'static) -> Self {
-        self.checks.push(Rc::new(RefCell::new(check)));
+        self.checks.push(Arc::new(Mutex::new(check)));
         self
     }
 }
@@ -66,11 +65,22 @@ impl Extensions {
 /// Passes the notice of a sound node to the custom checks.
 pub(crate) fn notified(world: &mut World, place: usize, notice: &Notice) {
     let mut checks = world.extensions.checks.iter();
-    let failure = checks.find_map(|check| check.borrow_mut().on_notice(world, place, notice).err());
+    let failure = checks.find_map(|check| lock(check).on_notice(world, place, notice).err());
     if let Some(message) = failure {
         world.violate(Check::Custom, place, message);
     }
 }
+
+/// Locks an extension. A panic in it fails only the run in which it happened.
+pub(crate) fn lock<T: ?Sized>(extension: &Mutex<T>) -> MutexGuard<'_, T> {
+    extension.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+// Programs may move a world between threads.
+const _: fn() = || {
+    const fn is_send_and_sync<T: Send + Sync>() {}
+    is_send_and_sync::<World>();
+};
 
 impl fmt::Debug for Extensions {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {

@@ -11,7 +11,7 @@ use bitcraps_protocol::simulation::{Outgoing, Packet, To};
 use bitcraps_protocol::time::Time;
 
 use super::Hostile;
-use crate::extension::{Extensions, Original};
+use crate::extension::{Extensions, Original, lock};
 
 /// The name under which reports count the actions of a custom strategy.
 const NAME: &str = "custom";
@@ -84,7 +84,7 @@ impl Hostile {
     /// Passes a packet to the custom strategy, if there is one.
     pub(super) fn ask_custom(&mut self, now: Time, packet: &Packet) -> Original {
         let Some(strategy) = self.extensions.strategy.clone() else { return Original::Send };
-        let original = strategy.borrow_mut().on_send(&mut Attacker { hostile: self, now }, packet);
+        let original = lock(&strategy).on_send(&mut Attacker { hostile: self, now }, packet);
         if original == Original::Drop {
             self.following = NAME;
             self.followed("kept silent");
