@@ -6,11 +6,11 @@
 //! host's credit), unsent frames ([`OUTGOING_FRAMES`]), and the duration of a write. The node
 //! itself authenticates the peer and enforces the handshake timeout.
 
+mod addresses;
+mod connection_limit;
 pub mod frame;
-mod pace;
-mod places;
 mod race;
-mod seats;
+mod rate_limit;
 
 use std::io;
 use std::net::{SocketAddr, TcpListener};
@@ -23,11 +23,11 @@ use bitcraps_protocol::mesh;
 use bytes::Bytes;
 use socket2::{Domain, Protocol, SockRef, Socket, Type};
 
+pub use self::addresses::{Addresses, public_address};
+pub use self::connection_limit::{ConnectionLimiter, ConnectionPermit};
 pub use self::frame::FRAME_BYTES;
-pub use self::pace::RateLimiter;
-pub use self::places::{Addresses, public_address};
 pub use self::race::{HEAD_START, race};
-pub use self::seats::{ConnectionLimiter, ConnectionPermit};
+pub use self::rate_limit::RateLimiter;
 use crate::config::{Config, mesh_policy};
 use crate::runtime::LinkSink;
 pub use crate::runtime::endpoint::{TRANSPORT, endpoint_of, peer_of};

@@ -4,8 +4,8 @@
 //! The node's thread updates the [`Counters`]. Each scrape refreshes the [`Gauges`] from the
 //! status.
 
-mod counted;
-mod shown;
+mod counters;
+mod gauges;
 
 use std::fmt;
 use std::sync::atomic::AtomicU64;
@@ -19,8 +19,8 @@ use prometheus_client::metrics::histogram::Histogram;
 use prometheus_client::registry::{Metric, Registry, Unit};
 
 use crate::runtime::Handle;
-pub(crate) use counted::Counters;
-use shown::Gauges;
+pub(crate) use counters::Counters;
+use gauges::Gauges;
 
 /// The prefix of all metric names.
 const PREFIX: &str = "bitcraps";
