@@ -22,7 +22,7 @@ use bitcraps_protocol::chain::{Genesis, Operation, ValidatorCard};
 use bitcraps_protocol::craps::Chips;
 use bitcraps_protocol::event::{Action, Command, Event};
 use bitcraps_protocol::identity::{Address, Keypair, ProofOfWork};
-use bitcraps_protocol::keyring::Kept;
+use bitcraps_protocol::keyring::StoredKeys;
 use bitcraps_protocol::node::{Config, Node, Past, Setup};
 use bitcraps_protocol::time::{BlockTime, Time};
 use bitcraps_protocol::wire::Text;
@@ -76,7 +76,7 @@ fn grow(
         config: Config::default(),
         past: Past::Known,
         begins: recovery.begins(),
-        keys: Kept::nothing(),
+        keys: StoredKeys::nothing(),
     };
     let mut node = Node::new(setup, now, recovery.by_ref()).expect("it is sound");
     let mut journal = recovery.finish().expect("it is sound");

@@ -27,7 +27,7 @@ use bitcraps_protocol::event::{
     RecordKey,
 };
 use bitcraps_protocol::identity::{Address, Keypair, ProofOfWork};
-use bitcraps_protocol::keyring::Kept;
+use bitcraps_protocol::keyring::StoredKeys;
 use bitcraps_protocol::node::{Config, Node, Past, Setup, SnapshotConfig};
 use bitcraps_protocol::time::{BlockTime, Time};
 use bitcraps_protocol::wire::{Hash, Text};
@@ -144,7 +144,7 @@ impl Network {
             config: Config { snapshots, ..Config::default() },
             past: Past::Known,
             begins,
-            keys: Kept::nothing(),
+            keys: StoredKeys::nothing(),
         }
     }
 

@@ -113,6 +113,11 @@ pub(crate) mod hand {
     pub type Standing = PlayerState;
 }
 
+pub(crate) mod keyring {
+    /// The former name of [`StoredKeys`](crate::keyring::StoredKeys).
+    pub type Kept = crate::keyring::StoredKeys;
+}
+
 pub(crate) mod light {
     use crate::light::LightAnswer;
 

@@ -9,7 +9,7 @@ use bitcraps_protocol::event::{
     Action, Direction, Endpoint, Event, Label, LinkId, LinkKind, Notice, Position, RecordKey,
 };
 use bitcraps_protocol::identity::Keypair;
-use bitcraps_protocol::keyring::Kept;
+use bitcraps_protocol::keyring::StoredKeys;
 use bitcraps_protocol::node::{Config, Node, Past, Setup};
 use bitcraps_protocol::rng::Rng;
 use bitcraps_protocol::time::{BlockTime, Time};
@@ -49,7 +49,7 @@ impl Network {
                 config: Config::default(),
                 past: Past::Known,
                 begins: Position(0),
-                keys: Kept::nothing(),
+                keys: StoredKeys::nothing(),
             };
             Node::new(setup, now, []).expect("an empty journal is no obstacle")
         };

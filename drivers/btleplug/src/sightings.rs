@@ -19,10 +19,10 @@ const TELL_EVERY: Duration = Duration::from_secs(10);
 const PAUSE: Duration = Duration::from_secs(1);
 const LONGEST_PAUSE: Duration = Duration::from_secs(60);
 /// Time allowed for the first attempt to connect. It doubles with each failure, up to
-/// [`MOST_PATIENCE`], so that slow devices are not cut off every time. The node does not wait
+/// [`MAX_CONNECT_TIMEOUT`], so that slow devices are not cut off every time. The node does not wait
 /// longer for a dial.
-const PATIENCE: Duration = Duration::from_secs(8);
-const MOST_PATIENCE: Duration = Duration::from_secs(20);
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(8);
+const MAX_CONNECT_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// A device discovered by an adapter.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -91,9 +91,9 @@ impl Sightings {
     }
 
     /// Returns the time allowed for connecting.
-    pub(crate) fn patience(&self, port: &Port) -> Duration {
+    pub(crate) fn connect_timeout(&self, port: &Port) -> Duration {
         let failures = self.seen.get(port).map_or(0, |it| it.failures);
-        PATIENCE.saturating_mul(1 << failures.min(16)).min(MOST_PATIENCE)
+        CONNECT_TIMEOUT.saturating_mul(1 << failures.min(16)).min(MAX_CONNECT_TIMEOUT)
     }
 
     pub(crate) fn failed(&mut self, now: Time, port: &Port) {
@@ -146,8 +146,8 @@ mod tests {
             ways.into_iter().map(|port| port.adapter.to_string()).collect::<Vec<_>>()
         };
         assert_eq!(ways(&sightings, 0), ["hci1", "hci0"]);
-        for (failed, pause, patience) in [(10, 1, 8), (20, 2, 16), (30, 4, 20)] {
-            assert_eq!(sightings.patience(&port("hci1", 1)), Duration::from_secs(patience));
+        for (failed, pause, timeout) in [(10, 1, 8), (20, 2, 16), (30, 4, 20)] {
+            assert_eq!(sightings.connect_timeout(&port("hci1", 1)), Duration::from_secs(timeout));
             sightings.failed(at(failed), &port("hci1", 1));
             assert_eq!(ways(&sightings, failed + pause - 1), ["hci0"]);
             assert_eq!(ways(&sightings, failed + pause), ["hci1", "hci0"]);

@@ -9,7 +9,7 @@ use bitcraps_api::ticket::{HINTS, Invitation, Ticket};
 use bitcraps_protocol::block::Milestone;
 use bitcraps_protocol::chain::{Genesis, GenesisRefusal};
 use bitcraps_protocol::identity::{Epoch, NetworkId, PeerId};
-use bitcraps_protocol::keyring::{Kept, NetworkKey};
+use bitcraps_protocol::keyring::{NetworkKey, StoredKeys};
 use bitcraps_protocol::wire::{BadText, Malformed, limits};
 
 use crate::files;
@@ -253,13 +253,13 @@ impl DataDir {
     }
 
     /// Reads the keys of a private network. The result is empty for a public network.
-    pub fn keys(&self) -> Result<Kept, DataDirError> {
+    pub fn keys(&self) -> Result<StoredKeys, DataDirError> {
         let path = self.path.join(KEYS);
         match std::fs::read(&path) {
             Ok(bytes) => {
-                Kept::decode(&bytes).map_err(|reason| DataDirError::NotKeys { path, reason })
+                StoredKeys::decode(&bytes).map_err(|reason| DataDirError::NotKeys { path, reason })
             }
-            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(Kept::nothing()),
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(StoredKeys::nothing()),
             Err(source) => Err(DataDirError::Io { path, source }),
         }
     }

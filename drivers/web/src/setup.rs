@@ -10,7 +10,7 @@ use bitcraps_api::{Code, Failure, unhex};
 use bitcraps_protocol::block::Milestone;
 use bitcraps_protocol::chain::Genesis;
 use bitcraps_protocol::identity::{Address, Keypair, NetworkId, ProofOfWork};
-use bitcraps_protocol::keyring::Kept;
+use bitcraps_protocol::keyring::StoredKeys;
 use serde::Deserialize;
 
 /// The startup parameters from the page's script. Bytes are hex-encoded.
@@ -71,7 +71,7 @@ pub(crate) struct Start {
     pub(crate) work_bits: u8,
     pub(crate) genesis: Option<Genesis>,
     pub(crate) trail: Option<Vec<u8>>,
-    pub(crate) keys: Kept,
+    pub(crate) keys: StoredKeys,
     pub(crate) endpoint: String,
 }
 
@@ -107,7 +107,9 @@ impl Setup {
         let genesis = genesis.and_then(|bytes| Genesis::decode(&bytes).ok());
         let genesis = genesis.filter(|it| it.network() == network && it.check().is_ok());
         let keys = stored(self.keys);
-        let keys = keys.and_then(|bytes| Kept::decode(&bytes).ok()).unwrap_or_else(Kept::nothing);
+        let keys = keys
+            .and_then(|bytes| StoredKeys::decode(&bytes).ok())
+            .unwrap_or_else(StoredKeys::nothing);
         let keys = match ticket.as_ref().and_then(|it| it.key.clone()) {
             Some(key) => keys.with(key),
             None => keys,

@@ -21,7 +21,7 @@ const WORK_BITS: u8 = 8;
 const START: BlockTime = BlockTime(1_800_000_000_000);
 const CHIPS: u64 = 100;
 /// The number of events after which a test times out: a few minutes of simulated time.
-const PATIENCE: usize = 200_000;
+const MAX_EVENTS: usize = 200_000;
 
 enum To {
     Node(Event),
@@ -117,7 +117,7 @@ impl World {
 
     /// Processes pending events and advances to the next deadline until `is_done`.
     fn run_until(&mut self, is_done: impl Fn(&Self) -> bool) {
-        for _ in 0..PATIENCE {
+        for _ in 0..MAX_EVENTS {
             self.execute();
             if is_done(self) {
                 return;

@@ -33,7 +33,7 @@ const PERIOD_MS: u64 = 5000;
 pub(super) struct Blocks {
     state: State,
     tip: BlockHash,
-    finalized: Place,
+    finalized: BlockInfo,
     executed: BTreeMap<BlockHash, Executed>,
     /// The wake-up times of tables that were asleep. Their shooter's deadline passed long before,
     /// so this node, as leader, grants the same time again. This is local policy, not a rule.
@@ -42,7 +42,7 @@ pub(super) struct Blocks {
 
 /// An executed block's slot and outlook.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Place {
+pub(super) struct BlockInfo {
     pub(super) slot: Slot,
     pub(super) outlook: Outlook,
     /// If it closes its epoch, the last ordinary block before it.
@@ -71,7 +71,7 @@ pub(super) struct Outlook {
 #[derive(Clone, Debug)]
 struct Executed {
     parent: BlockHash,
-    place: Place,
+    info: BlockInfo,
     delta: Delta,
     effects: Effects,
     bill: Bill,
@@ -80,8 +80,10 @@ struct Executed {
 impl Blocks {
     pub(super) fn new(state: State, tip: BlockHash, slot: Slot) -> Self {
         let outlook = Outlook::of(&Overlay { base: &state, deltas: Vec::new() }, slot);
-        let (finalized, executed) =
-            (Place { slot, outlook, last: None, unbilled: 0, opens_period: true }, BTreeMap::new());
+        let (finalized, executed) = (
+            BlockInfo { slot, outlook, last: None, unbilled: 0, opens_period: true },
+            BTreeMap::new(),
+        );
         Self { state, tip, finalized, executed, woken: BTreeMap::new() }
     }
 
@@ -99,7 +101,7 @@ impl Blocks {
         self.tip
     }
 
-    pub(super) const fn finalized(&self) -> &Place {
+    pub(super) const fn finalized(&self) -> &BlockInfo {
         &self.finalized
     }
 
@@ -110,11 +112,11 @@ impl Blocks {
     }
 
     /// The slot and outlook of the finalized block or of one executed above it.
-    pub(super) fn place(&self, block: &BlockHash) -> Option<&Place> {
+    pub(super) fn info(&self, block: &BlockHash) -> Option<&BlockInfo> {
         if *block == self.tip {
             return Some(&self.finalized);
         }
-        self.executed.get(block).map(|executed| &executed.place)
+        self.executed.get(block).map(|executed| &executed.info)
     }
 
     /// The state after a block.
@@ -147,7 +149,7 @@ impl Blocks {
         bill: Bill,
     ) {
         let Outcome { delta, effects, usages, .. } = outcome;
-        let before = *self.place(&parent).expect("a block is executed on its parent");
+        let before = *self.info(&parent).expect("a block is executed on its parent");
         let Outlook { window_payer, betting_ends, .. } = before.outlook;
         let moves = delta.touches_tables_or_dice()
             || window_payer.is_some()
@@ -155,20 +157,20 @@ impl Blocks {
         let is_free = window_payer.is_some() || slot.time >= before.slot.time.plus_millis(IDLE_MS);
         let unbilled = if usages.is_empty() { before.unbilled + u64::from(!is_free) } else { 0 };
         let opens_period = slot.time.0 / PERIOD_MS > before.slot.time.0 / PERIOD_MS;
-        let place = Place { slot, outlook: before.outlook, last: None, unbilled, opens_period };
-        self.executed.insert(hash, Executed { parent, place, delta, effects, bill });
+        let info = BlockInfo { slot, outlook: before.outlook, last: None, unbilled, opens_period };
+        self.executed.insert(hash, Executed { parent, info, delta, effects, bill });
         if moves {
             let overlay = self.overlay(&hash).expect("just inserted on a known parent");
             let outlook = Outlook::of(&overlay, slot);
-            self.executed.entry(hash).and_modify(|executed| executed.place.outlook = outlook);
+            self.executed.entry(hash).and_modify(|executed| executed.info.outlook = outlook);
         }
         self.make_room(&hash);
     }
 
     /// Stores a closing block, which does not change the state.
-    pub(super) fn insert_closing(&mut self, hash: BlockHash, parent: BlockHash, place: Place) {
+    pub(super) fn insert_closing(&mut self, hash: BlockHash, parent: BlockHash, info: BlockInfo) {
         let (delta, effects, bill) = Default::default();
-        self.executed.insert(hash, Executed { parent, place, delta, effects, bill });
+        self.executed.insert(hash, Executed { parent, info, delta, effects, bill });
         self.make_room(&hash);
     }
 
@@ -185,11 +187,11 @@ impl Blocks {
         self.note_woken(&block);
         allowances.pay(&block.bill, &self.state, &block.delta);
         self.state.apply(block.delta, hooks);
-        allowances.trim(&self.state, block.place.slot.time);
+        allowances.trim(&self.state, block.info.slot.time);
         self.tip = *hash;
-        self.finalized = block.place;
+        self.finalized = block.info;
         let mut order: Vec<(Height, BlockHash)> =
-            self.executed.iter().map(|(hash, block)| (block.place.slot.height, *hash)).collect();
+            self.executed.iter().map(|(hash, block)| (block.info.slot.height, *hash)).collect();
         order.sort_unstable();
         for (_, hash) in order {
             let parent = self.executed[&hash].parent;
@@ -207,7 +209,7 @@ impl Blocks {
             match entry {
                 Some(StateEntry::Table(after)) if after.table.deadline().is_some() => {
                     if before.is_some_and(|before| before.table.is_asleep()) {
-                        self.woken.insert(*id, block.place.slot.time);
+                        self.woken.insert(*id, block.info.slot.time);
                     }
                 }
                 // It rolls, sleeps or is closed.
@@ -217,7 +219,7 @@ impl Blocks {
     }
 
     /// The end of the grace period before a house roll at a table that has just woken up.
-    pub(super) fn spared_until(&self, id: TableId) -> Option<BlockTime> {
+    pub(super) fn grace_until(&self, id: TableId) -> Option<BlockTime> {
         let table = &self.state.table(id)?.table;
         if table.is_asleep() {
             return Some(BlockTime(u64::MAX));
@@ -235,7 +237,7 @@ impl Blocks {
             .executed
             .iter()
             .filter(|(hash, _)| *hash != newest && !parents.contains(*hash))
-            .min_by_key(|(_, block)| block.place.slot.view)
+            .min_by_key(|(_, block)| block.info.slot.view)
             .map(|(hash, _)| *hash);
         if let Some(victim) = victim {
             self.executed.remove(&victim);

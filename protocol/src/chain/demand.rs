@@ -81,7 +81,7 @@ impl Chain {
     /// nonce, because the gap is skipped after a few blocks. False if `parent` is unknown.
     pub fn has_content(&mut self, parent: &BlockHash, time: BlockTime) -> bool {
         self.clock = time;
-        let Some(outlook) = self.blocks.place(parent).map(|place| place.outlook) else {
+        let Some(outlook) = self.blocks.info(parent).map(|info| info.outlook) else {
             return false;
         };
         if self.search.parent != *parent {
@@ -111,22 +111,22 @@ impl Chain {
     /// Whether blocks on `parent` are needed soon even without content: a roll awaits its coin, a
     /// betting window needs blocks, or a DKG is running.
     pub fn is_brisk(&self, parent: &BlockHash) -> bool {
-        self.blocks.place(parent).is_some_and(|place| {
+        self.blocks.info(parent).is_some_and(|info| {
             // By the parent's time, because a view that turned brisk late would time out at once.
-            let can_pay = |payer| self.budget(parent, place.slot.time).affords(&payer, 0);
-            let Outlook { pending, generating, window_payer, .. } = place.outlook;
+            let can_pay = |payer| self.budget(parent, info.slot.time).affords(&payer, 0);
+            let Outlook { pending, generating, window_payer, .. } = info.outlook;
             pending || generating || window_payer.is_some_and(can_pay)
         })
     }
 
     /// The earliest deadline for a house roll in the state after `parent`.
     pub fn next_deadline(&self, parent: &BlockHash) -> Option<BlockTime> {
-        self.blocks.place(parent)?.outlook.deadline
+        self.blocks.info(parent)?.outlook.deadline
     }
 
     /// Whether the block on `parent` takes one urgent transaction of each validator that cannot pay.
     pub(super) fn takes_urgent(&self, parent: &BlockHash) -> bool {
-        self.blocks.place(parent).is_some_and(|place| place.opens_period)
+        self.blocks.info(parent).is_some_and(|info| info.opens_period)
     }
 
     /// The tables at which the house rolls in this block on `parent`.
@@ -134,8 +134,8 @@ impl Chain {
         let time = block.slot().time;
         let budget = self.budget(parent, time.max(self.clock));
         let can_pay = |id| block.below.table_payer(id).is_none_or(|it| budget.affords(&it, 0));
-        let is_spared = |id| self.blocks.spared_until(id).is_some_and(|until| time < until);
-        block.due().into_iter().filter(|id| !is_spared(*id) && can_pay(*id)).collect()
+        let is_in_grace = |id| self.blocks.grace_until(id).is_some_and(|until| time < until);
+        block.due().into_iter().filter(|id| !is_in_grace(*id) && can_pay(*id)).collect()
     }
 
     /// Notes that a sender has a new transaction. Unless it `was_ready`, it is checked at once, because
@@ -221,7 +221,7 @@ impl Chain {
                         return (deadline > time).then_some(deadline);
                     }
                     let paid = block.below.table_payer(id).map_or(time, paid_at);
-                    Some(self.blocks.spared_until(id).map_or(paid, |until| until.max(paid)))
+                    Some(self.blocks.grace_until(id).map_or(paid, |until| until.max(paid)))
                 });
                 tables.min()
             }

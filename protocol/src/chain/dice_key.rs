@@ -35,8 +35,8 @@ impl Execution<'_> {
         if self.records >= BODY_RECORDS {
             return Err(BadRecord::NoRoom);
         }
-        let place = self.generation_of(record).ok_or(BadRecord::NoGeneration)?;
-        let found = self.writes.entry(&place).and_then(StateEntry::generation);
+        let state_key = self.generation_of(record).ok_or(BadRecord::NoGeneration)?;
+        let found = self.writes.entry(&state_key).and_then(StateEntry::generation);
         let mut generation = found.ok_or(BadRecord::NoGeneration)?.clone();
         let epoch = generation.epoch;
         let deals = |version, dealer| self.writes.deal(epoch, version, dealer);
@@ -49,7 +49,7 @@ impl Execution<'_> {
             let dealer = generation.member(*dealer).expect("only members deal");
             self.mark(dealer.peer, Offence::WrongShare);
         }
-        if place == StateKey::Generation {
+        if state_key == StateKey::Generation {
             self.effects.excluded.extend(guilty);
         }
         let statement = &record.record().statement;
@@ -57,7 +57,7 @@ impl Execution<'_> {
             let key = StateKey::Deal(generation.epoch, generation.version, record.record().author);
             self.writes.set(key, StateEntry::Deal(deal.clone()));
         }
-        self.writes.set(place, StateEntry::Generation(Box::new(generation)));
+        self.writes.set(state_key, StateEntry::Generation(Box::new(generation)));
         Ok(())
     }
 
@@ -73,8 +73,8 @@ impl Execution<'_> {
 
     /// Checks whether a record could be in this block, without the expensive checks.
     pub(super) fn expects(&self, record: &VerifiedRecord) -> Result<(), BadRecord> {
-        let place = self.generation_of(record).ok_or(BadRecord::NoGeneration)?;
-        let found = self.writes.entry(&place).and_then(StateEntry::generation);
+        let state_key = self.generation_of(record).ok_or(BadRecord::NoGeneration)?;
+        let found = self.writes.entry(&state_key).and_then(StateEntry::generation);
         let generation = found.ok_or(BadRecord::NoGeneration)?;
         generation.expects(self.terms.network, record)
     }
@@ -86,12 +86,12 @@ impl Execution<'_> {
         self.advance_generation(StateKey::NextGeneration, memo);
     }
 
-    fn advance_generation(&mut self, place: StateKey, memo: &mut Memo) {
-        let Some(before) = self.writes.entry(&place).and_then(StateEntry::generation) else {
+    fn advance_generation(&mut self, state_key: StateKey, memo: &mut Memo) {
+        let Some(before) = self.writes.entry(&state_key).and_then(StateEntry::generation) else {
             return;
         };
         let mut generation = before.clone();
-        let (epoch, in_force) = (generation.epoch, place == StateKey::Generation);
+        let (epoch, in_force) = (generation.epoch, state_key == StateKey::Generation);
         let deals = |version, dealer| self.writes.deal(epoch, version, dealer);
         let (version, dealers) = (generation.version, generation.deals.clone());
         match generation.advance(self.slot.height, |closing| memo.sum(closing, &deals)) {
@@ -124,8 +124,8 @@ impl Execution<'_> {
         for (version, dealers) in forgotten {
             self.forget_deals(&generation, version, dealers);
         }
-        if self.writes.entry(&place).and_then(StateEntry::generation) != Some(&generation) {
-            self.writes.set(place, StateEntry::Generation(Box::new(generation)));
+        if self.writes.entry(&state_key).and_then(StateEntry::generation) != Some(&generation) {
+            self.writes.set(state_key, StateEntry::Generation(Box::new(generation)));
         }
     }
 

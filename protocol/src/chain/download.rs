@@ -47,7 +47,7 @@ pub enum PartAnswer {
 /// A running download.
 #[derive(Debug)]
 pub(crate) struct Download {
-    patience: Duration,
+    timeout: Duration,
     /// The neighbours with a state. Bounded by the number of links.
     sources: BTreeMap<LinkId, Offer>,
     /// The neighbours that sent a bad part. Bounded by the number of links.
@@ -92,10 +92,10 @@ pub(crate) enum Output {
 }
 
 impl Download {
-    /// Creates a download in which requests time out after `patience`.
-    pub(crate) fn new(patience: Duration) -> Self {
+    /// Creates a download in which requests time out after `timeout`.
+    pub(crate) fn new(timeout: Duration) -> Self {
         Self {
-            patience,
+            timeout,
             sources: BTreeMap::new(),
             bad_sources: BTreeSet::new(),
             target: None,
@@ -218,7 +218,7 @@ impl Download {
                     if self.slicing.contains(link) { assembly.remainder(part) } else { part };
                 asking.insert(
                     part.whole(),
-                    Request { link: *link, part, expires: now + self.patience },
+                    Request { link: *link, part, expires: now + self.timeout },
                 );
                 let (link, block) = (*link, target.block);
                 self.outputs.push_back(Output::Ask { link, block, part });
@@ -245,7 +245,7 @@ mod tests {
     use super::*;
     use crate::chain::tests::{crowd, wide_state};
 
-    const PATIENCE: Duration = Duration::from_secs(1);
+    const TIMEOUT: Duration = Duration::from_secs(1);
     const BLOCK: BlockHash = Hash([8; 32]);
 
     fn offer(state: &State) -> Offer {
@@ -299,7 +299,7 @@ mod tests {
     #[test]
     fn several_neighbours_are_asked_at_once_and_a_liar_is_replaced() {
         let state = wide_state(500);
-        let mut download = Download::new(PATIENCE);
+        let mut download = Download::new(TIMEOUT);
         for link in 1..=3 {
             let input = Input::Offered { link: LinkId(link), offer: offer(&state) };
             download.handle(Time::ZERO, input);
@@ -314,25 +314,25 @@ mod tests {
     #[test]
     fn who_does_not_answer_or_is_gone_is_replaced() {
         let state = wide_state(50);
-        let mut download = Download::new(PATIENCE);
+        let mut download = Download::new(TIMEOUT);
         let input = Input::Offered { link: LinkId(1), offer: offer(&state) };
         download.handle(Time::ZERO, input);
         assert_eq!(drain(&mut download).len(), ASKED_AT_ONCE);
-        download.handle(Time::ZERO + PATIENCE, Input::Tick);
+        download.handle(Time::ZERO + TIMEOUT, Input::Tick);
         assert!(!download.has_sources());
         assert!(drain(&mut download).is_empty() && download.deadline().is_none());
         for link in [2, 3] {
             let input = Input::Offered { link: LinkId(link), offer: offer(&state) };
-            download.handle(Time::ZERO + PATIENCE, input);
+            download.handle(Time::ZERO + TIMEOUT, input);
         }
-        download.handle(Time::ZERO + PATIENCE, Input::LinkDown { link: LinkId(2) });
+        download.handle(Time::ZERO + TIMEOUT, Input::LinkDown { link: LinkId(2) });
         let asked_2 = |output: &Output| matches!(output, Output::Ask { link: LinkId(2), .. });
         let outputs = drain(&mut download);
         assert!(outputs.iter().any(asked_2));
         for output in outputs {
             if let Output::Ask { link: link @ LinkId(3), block, part } = output {
                 let answer = PartAnswer::Part(state.part(part, 1 << 20).unwrap());
-                download.handle(Time::ZERO + PATIENCE, Input::Answered { link, block, answer });
+                download.handle(Time::ZERO + TIMEOUT, Input::Answered { link, block, answer });
             }
         }
         let outcome = run(&mut download, &state, &[3], 1 << 20);
@@ -343,7 +343,7 @@ mod tests {
     #[test]
     fn what_was_not_asked_changes_nothing() {
         let state = wide_state(5);
-        let mut download = Download::new(PATIENCE);
+        let mut download = Download::new(TIMEOUT);
         let link = LinkId(1);
         let part = state.part(PartId::all(DEPTH).next().unwrap(), 1 << 20).unwrap();
         let answer =
@@ -360,14 +360,14 @@ mod tests {
     #[test]
     fn a_state_that_nobody_has_any_more_is_given_up_for_the_newest() {
         let (old, new) = (wide_state(5), wide_state(6));
-        let mut download = Download::new(PATIENCE);
+        let mut download = Download::new(TIMEOUT);
         download.handle(Time::ZERO, Input::Offered { link: LinkId(1), offer: offer(&old) });
         let newer = Offer { block: Hash([9; 32]), height: Height(10), root: new.root() };
         download.handle(Time::ZERO, Input::Offered { link: LinkId(2), offer: newer });
         let gone = Input::Answered { link: LinkId(1), block: BLOCK, answer: PartAnswer::Gone };
         download.handle(Time::ZERO, gone);
         drop(drain(&mut download).drain(..ASKED_AT_ONCE));
-        let mut again = Download::new(PATIENCE);
+        let mut again = Download::new(TIMEOUT);
         again.handle(Time::ZERO, Input::Offered { link: LinkId(2), offer: newer });
         let outcome = run(&mut again, &new, &[2], 1 << 20);
         assert_eq!(outcome.root, Some(new.root()));
@@ -378,9 +378,9 @@ mod tests {
     fn a_bucket_is_completed_by_another_source_when_one_repeats_its_first_slice() {
         let state = crowd(&wide_state(0), 5_000);
         for is_released in [false, true] {
-            let mut download = Download::new(PATIENCE);
+            let mut download = Download::new(TIMEOUT);
             let mut root = None;
-            for (link, now) in [(LinkId(1), Time::ZERO), (LinkId(2), Time::ZERO + PATIENCE)] {
+            for (link, now) in [(LinkId(1), Time::ZERO), (LinkId(2), Time::ZERO + TIMEOUT)] {
                 assert_eq!(root, None);
                 download.handle(now, Input::Offered { link, offer: offer(&state) });
                 while let Some(output) = download.poll() {

@@ -10,7 +10,7 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 
-use super::blocks::Place;
+use super::blocks::BlockInfo;
 use super::council::Council;
 use super::execute::{Execution, Slot};
 use super::overlay::{Overlay, Writes};
@@ -81,8 +81,8 @@ impl Chain {
 
     /// The contents of a closing block on `parent`; `None` if the epoch cannot end there.
     pub(super) fn closing_on(&self, parent: &BlockHash) -> Option<Closing> {
-        let (place, overlay) = (self.blocks.place(parent)?, self.blocks.overlay(parent)?);
-        let last = last_of(parent, place);
+        let (info, overlay) = (self.blocks.info(parent)?, self.blocks.overlay(parent)?);
+        let last = last_of(parent, info);
         let meta = overlay.meta();
         if !meta.pending.is_empty() {
             return None;
@@ -108,12 +108,12 @@ impl Chain {
 
     /// Whether only a closing block is valid on `parent`.
     pub(super) fn must_close(&self, parent: &BlockHash) -> bool {
-        let Some(place) = self.blocks.place(parent) else { return false };
-        if place.last.is_some() && self.terms.hooks.has(Flaw::PlayAfterClosing) {
+        let Some(info) = self.blocks.info(parent) else { return false };
+        if info.last.is_some() && self.terms.hooks.has(Flaw::PlayAfterClosing) {
             return false;
         }
         let has_council = self.blocks.overlay(parent).is_some_and(|it| it.council().is_some());
-        place.last.is_some() || has_council && self.closing_on(parent).is_some()
+        info.last.is_some() || has_council && self.closing_on(parent).is_some()
     }
 
     /// Whether the next block on this parent opens an epoch.
@@ -147,23 +147,23 @@ impl Chain {
         let closing = Closing::of_body(body).ok_or(Invalid::WrongBody)?;
         // Some closing blocks between the last ordinary block and a finalized one may be missing
         // locally. Nobody votes for such a block.
-        let parent = match self.blocks.place(&header.parent.hash) {
+        let parent = match self.blocks.info(&header.parent.hash) {
             Some(_) => header.parent.hash,
             None => closing.last.hash,
         };
-        let place = *self.blocks.place(&parent).ok_or(Invalid::UnknownParent)?;
+        let info = *self.blocks.info(&parent).ok_or(Invalid::UnknownParent)?;
         if self.closing_on(&parent) != Some(closing) {
             return Err(Invalid::NotOver);
         }
         if parent == header.parent.hash {
-            super::check_place(header, &place)?;
+            super::check_position(header, &info)?;
         }
         if header.commitments != self.commitments_after(&parent) {
             return Err(Invalid::WrongCommitments);
         }
         let slot = Slot { view: header.view, height: header.height, time: header.time };
-        let last = Some(last_of(&parent, &place));
-        self.blocks.insert_closing(header.hash(), parent, Place { slot, last, ..place });
+        let last = Some(last_of(&parent, &info));
+        self.blocks.insert_closing(header.hash(), parent, BlockInfo { slot, last, ..info });
         Ok(())
     }
 
@@ -220,9 +220,9 @@ pub(crate) fn is_closing_header(header: &Header, previous: Option<&Decided>) -> 
         && !previous.is_some_and(opens_after)
 }
 
-fn last_of(parent: &BlockHash, place: &Place) -> Last {
-    let Slot { view, height, .. } = place.slot;
-    place.last.unwrap_or(Last { block: Parent { view, hash: *parent }, height })
+fn last_of(parent: &BlockHash, info: &BlockInfo) -> Last {
+    let Slot { view, height, .. } = info.slot;
+    info.last.unwrap_or(Last { block: Parent { view, hash: *parent }, height })
 }
 
 impl Execution<'_> {

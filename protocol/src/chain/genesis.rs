@@ -222,8 +222,8 @@ impl Genesis {
         writes.set(StateKey::Meta, StateEntry::Meta(meta));
         match key {
             Some(key) => {
-                let place = StateKey::DiceKey(Epoch(0), key.version);
-                writes.set(place, StateEntry::DiceKey(key.clone()));
+                let state_key = StateKey::DiceKey(Epoch(0), key.version);
+                writes.set(state_key, StateEntry::DiceKey(key.clone()));
             }
             None => writes
                 .set(StateKey::Generation, StateEntry::Generation(Box::new(self.generation()))),

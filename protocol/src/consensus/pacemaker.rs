@@ -182,7 +182,7 @@ mod tests {
     }
 
     #[test]
-    fn patience_with_neighbours_grows_with_the_views_within_bounds() {
+    fn the_timeout_for_neighbours_grows_with_the_views_within_bounds() {
         let config = Config::default();
         let mut pacemaker = Pacemaker::new(config, Time::ZERO);
         assert_eq!(pacemaker.reply_timeout(), config.answer_timeout);

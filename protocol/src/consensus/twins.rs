@@ -13,7 +13,7 @@ const HOP: Duration = Duration::from_millis(10);
 /// The validator that runs twice.
 const TWIN: usize = 0;
 /// The limit, in hops, for finalizing a few more blocks once only one twin is active.
-const PATIENCE: u32 = 100_000;
+const MAX_HOPS: u32 = 100_000;
 
 /// Runs `nodes` validators, the first of which is a pair of twins. For each view and twin, `rounds`
 /// has a bit mask of the validators that receive its messages; after the last round, all receive
@@ -46,11 +46,11 @@ pub fn twins(nodes: usize, rounds: &[[u64; 2]], seed: u64, signatures: Signature
         world.run(HOP);
     }
     let goal = world.greatest_height() + 3;
-    let mut patience = PATIENCE;
+    let mut hops_left = MAX_HOPS;
     while world.least_height(&[TWIN]) < goal {
         world.run(HOP);
-        patience -= 1;
-        assert!(patience > 0, "no further blocks were finalized");
+        hops_left -= 1;
+        assert!(hops_left > 0, "no further blocks were finalized");
     }
     world.assert_agreement(&[TWIN]);
     goal

@@ -18,7 +18,7 @@ const STEPS: usize = 48;
 const TWIN: usize = 0;
 const HOP: Duration = Duration::from_millis(10);
 /// After a storm, how long the others may take to decide on two more blocks.
-const PATIENCE: Duration = Duration::from_secs(240);
+const RECOVERY_TIMEOUT: Duration = Duration::from_secs(240);
 
 /// The bytes say how many validators there are, whether one of them runs twice and forges votes,
 /// when nodes crash or lose their journals, and of every message whether it arrives and when.
@@ -46,7 +46,7 @@ pub fn consensus(bytes: &[u8]) {
     }
     world.network = Box::new(|_, _, _, _| Some(HOP));
     let height = world.greatest_height();
-    let goes_on = world.run_until(PATIENCE, |world| world.least_height(twins) > height + 1);
+    let goes_on = world.run_until(RECOVERY_TIMEOUT, |world| world.least_height(twins) > height + 1);
     world.assert_agreement(twins);
     let accused: Vec<_> = world.accused.iter().collect();
     assert!(accused.iter().all(|peer| has_twin && **peer == key(TWIN).peer()), "{accused:?}");

@@ -14,7 +14,7 @@ const STEPS: usize = 200;
 /// Bytes of all frames, in pieces: so many per byte of the MTU.
 const PIECES: usize = 600;
 /// Events within which everything arrives once the air is clear.
-const PATIENCE: usize = 20_000;
+const MAX_EVENTS: usize = 20_000;
 
 /// The bytes say how large datagrams are, which frames both sides have for one another, which
 /// datagrams are lost, repeated, late or overtaken, when drivers say that one has left, and what
@@ -31,7 +31,7 @@ pub fn fragments(bytes: &[u8]) {
         }
         step(&mut air, &mut choices, mtu, &mut room);
     }
-    for _ in 0..PATIENCE {
+    for _ in 0..MAX_EVENTS {
         if air.is_done() || air.is_disturbed {
             break;
         }

@@ -11,7 +11,7 @@ use crate::wire::{decode, encode};
 /// More steps make inputs slower and find nothing that fewer do not.
 const STEPS: usize = 40;
 /// Blocks within which honest validators that are all awake have a key, whatever was before.
-const PATIENCE: usize = 200;
+const TIMEOUT_BLOCKS: usize = 200;
 
 /// The bytes say how many members there are, which f of them deal badly to whom, who is awake in
 /// which block, and how somebody changes records on their way. A changed record is refused, or is
@@ -44,7 +44,7 @@ pub fn keygen(bytes: &[u8]) {
         }
     }
     ceremony.asleep.clear();
-    for _ in 0..PATIENCE {
+    for _ in 0..TIMEOUT_BLOCKS {
         let before = (ceremony.generation.clone(), ceremony.shares.len());
         ceremony.work();
         let is_quiet = ceremony.waiting.is_empty();

@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 use crate::block::ValidatorIndex;
 use crate::choices::{Choices, Decisions};
 use crate::identity::{Context, Epoch, Keypair, PeerId};
-use crate::keyring::{Endorsed, Heard, Kept, Keyring, NetworkKey, NoRotation, Opened};
+use crate::keyring::{Endorsed, Heard, Keyring, NetworkKey, NoRotation, Opened, StoredKeys};
 use crate::rng::Rng;
 use crate::time::Time;
 use crate::wire::{Hash, decode, encode};
@@ -45,7 +45,7 @@ pub fn keyring(bytes: &[u8]) {
     let validators: Vec<PeerId> = (0..VALIDATORS).map(|index| keypair(index).peer()).collect();
     let first = NetworkKey::first(&mut Rng::new([9; 32]));
     let ring = |index| {
-        Keyring::new(Kept::of(first.clone()), keypair(index), CONTEXT, validators.clone(), 1)
+        Keyring::new(StoredKeys::of(first.clone()), keypair(index), CONTEXT, validators.clone(), 1)
     };
     let mut world = World {
         now: Time::ZERO,
@@ -78,7 +78,7 @@ impl World {
             5 if !self.said.is_empty() => self.forge(who, choices),
             6 => self.whisper(who, choices),
             7 => {
-                let kept = Kept::decode(&self.rings[who].kept().encode()).expect("its own");
+                let kept = StoredKeys::decode(&self.rings[who].kept().encode()).expect("its own");
                 let validators = validators.to_vec();
                 self.rings[who] = Keyring::new(kept, keypair(who), CONTEXT, validators, 1);
             }

@@ -28,6 +28,8 @@ pub use rotation::{Endorsed, MEMBERS, NoKey};
 use rotation::{NotEndorsed, Rotation};
 
 use crate::block::{Height, ValidatorIndex};
+#[doc(hidden)]
+pub use crate::compat::keyring::Kept;
 use crate::identity::{Context, Epoch, Keypair, PeerId};
 use crate::link::Fault;
 use crate::rng::Rng;
@@ -47,19 +49,19 @@ const PROPOSAL_BURST: u32 = 8;
 const PROPOSAL_INTERVAL: Duration = Duration::from_secs(10);
 /// The number of earlier epochs whose validators are retained.
 const FORMER: usize = 8;
-/// Maximum size of an encoded [`Kept`]: the keys, and a rotation with its signatures.
-const KEPT_BYTES: usize = 256 * 1024;
+/// Maximum size of an encoded [`StoredKeys`]: the keys, and a rotation with its signatures.
+const STORED_BYTES: usize = 256 * 1024;
 
 /// The keyring state that a member persists across restarts. It contains secret keys.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Kept {
+pub struct StoredKeys {
     /// The keys, newest first; empty if the network is not private.
     pub keys: List<NetworkKey, KEYS>,
     /// The rotation that introduced the newest key, for members that were offline.
     pub rotation: Option<Endorsed>,
 }
 
-impl Kept {
+impl StoredKeys {
     /// The empty state, for a network that is not private.
     pub fn nothing() -> Self {
         Self { keys: List::new(Vec::new()).expect("an empty list fits"), rotation: None }
@@ -97,7 +99,7 @@ impl Kept {
     ///
     /// If the bytes are not a valid encoding.
     pub fn decode(bytes: &[u8]) -> Result<Self, Malformed> {
-        decode(bytes, KEPT_BYTES)
+        decode(bytes, STORED_BYTES)
     }
 }
 
@@ -223,13 +225,13 @@ impl Council {
 impl Keyring {
     /// Creates a keyring from its persisted state.
     pub(crate) fn new(
-        kept: Kept,
+        kept: StoredKeys,
         own: Keypair,
         context: Context,
         validators: Vec<PeerId>,
         faults: usize,
     ) -> Self {
-        let Kept { keys, rotation } = kept;
+        let StoredKeys { keys, rotation } = kept;
         let hold = |(position, key): (usize, NetworkKey)| Held {
             sealer: Sealer::new(&key, context.network),
             key,
@@ -317,10 +319,10 @@ impl Keyring {
     }
 
     /// The state to persist.
-    pub(crate) fn kept(&self) -> Kept {
+    pub(crate) fn kept(&self) -> StoredKeys {
         let keys = self.held.iter().map(|held| held.key.clone()).collect();
         let keys = List::new(keys).expect("at most KEYS are held");
-        Kept { keys, rotation: self.newest.clone() }
+        StoredKeys { keys, rotation: self.newest.clone() }
     }
 
     /// The newest key; `None` if the network is not private.

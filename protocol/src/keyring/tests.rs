@@ -20,7 +20,7 @@ fn first_key() -> NetworkKey {
 /// Four validators are the first of them; all have the first key.
 fn ring(index: usize) -> Keyring {
     let validators = (0..4).map(|index| keypair(index).peer()).collect();
-    Keyring::new(Kept::of(first_key()), keypair(index), CONTEXT, validators, 1)
+    Keyring::new(StoredKeys::of(first_key()), keypair(index), CONTEXT, validators, 1)
 }
 
 fn members(count: usize) -> BTreeSet<PeerId> {
@@ -57,7 +57,7 @@ fn two_of_four_bring_a_key_into_use_for_all_who_are_named() {
         versions.push(ring.key().unwrap().version());
         let again = Keyring::new(ring.kept(), keypair(index), CONTEXT, vec![], 1);
         assert_eq!(again.kept(), ring.kept());
-        assert_eq!(Kept::decode(&ring.kept().encode()), Ok(ring.kept()));
+        assert_eq!(StoredKeys::decode(&ring.kept().encode()), Ok(ring.kept()));
     }
     assert_eq!(versions, [1, 1, 1, 1, 1, 1, 0, 0]);
 }

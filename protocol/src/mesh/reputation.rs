@@ -130,9 +130,9 @@ impl Reputation {
         let (of_peer, of_host) = weight(fault);
         let peer = peer.filter(|peer| !self.access.allows_peer(*peer));
         let banned = peer.and_then(|peer| count(&mut self.peers, now, &peer, of_peer, true));
-        let spares = self.access.allows_host(host);
+        let is_allowed = self.access.allows_host(host);
         let host_banned =
-            if spares { None } else { count(&mut self.hosts, now, host, of_host, !is_shared) };
+            if is_allowed { None } else { count(&mut self.hosts, now, host, of_host, !is_shared) };
         match (host_banned, banned) {
             (Some(time), _) => Response::AddressBanned(time),
             (None, Some(time)) => Response::Banned(time),

@@ -21,7 +21,7 @@ use crate::event::{
 };
 use crate::identity::{Address, Keypair, ProofOfWork};
 use crate::journal::Beginnings;
-use crate::keyring::Kept;
+use crate::keyring::StoredKeys;
 use crate::light::Proven;
 use crate::rng::Rng;
 use crate::time::{BlockTime, Time};
@@ -57,7 +57,7 @@ struct Host {
     submitted: BTreeMap<SubmissionId, Result<CommandId, NotTaken>>,
     /// The results of a light node's queries.
     answers: BTreeMap<QuestionId, Result<Proven, NoProof>>,
-    keys: Kept,
+    keys: StoredKeys,
     journal: Vec<Record>,
     durable: usize,
     past: Past,
@@ -185,7 +185,7 @@ impl World {
             light: None,
             submitted: BTreeMap::new(),
             answers: BTreeMap::new(),
-            keys: Kept::nothing(),
+            keys: StoredKeys::nothing(),
             journal: Vec::new(),
             durable: 0,
             past: Past::Known,
@@ -336,7 +336,9 @@ impl World {
                     assert_eq!(expected, Some((index, reason)), "{index} closes {link}");
                     self.cut(index, link);
                 }
-                Action::KeepKeys(keys) => self.hosts[index].keys = Kept::decode(&keys).unwrap(),
+                Action::KeepKeys(keys) => {
+                    self.hosts[index].keys = StoredKeys::decode(&keys).unwrap()
+                }
                 Action::Dial { endpoint } => panic!("{index} dials {endpoint:?}"),
                 Action::Notify(notice) => self.hosts[index].notices.push(notice),
             }

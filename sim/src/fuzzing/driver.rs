@@ -14,7 +14,7 @@ use bitcraps_protocol::event::{
 };
 use bitcraps_protocol::identity::{Address, Keypair, ProofOfWork};
 use bitcraps_protocol::journal::{Beginnings, Entry};
-use bitcraps_protocol::keyring::{Kept, NetworkKey};
+use bitcraps_protocol::keyring::{NetworkKey, StoredKeys};
 use bitcraps_protocol::mesh;
 use bitcraps_protocol::node::{CannotStart, Config, Node, Past, Setup, SnapshotConfig};
 use bitcraps_protocol::rng::Rng;
@@ -72,7 +72,7 @@ pub(super) struct Driver {
     /// Requests for records that have not been answered.
     pub(super) loads: VecDeque<RecordKey>,
     /// Keys that it has saved.
-    kept: Kept,
+    kept: StoredKeys,
     halted: bool,
 }
 
@@ -128,7 +128,7 @@ impl Driver {
     ) -> Result<Self, CannotStart> {
         let is_validator = index < founded.genesis.validators.len();
         let key = founded.key.clone().filter(|_| is_validator);
-        let kept = key.map_or_else(Kept::nothing, Kept::of);
+        let kept = key.map_or_else(StoredKeys::nothing, StoredKeys::of);
         Self::start_with(founded, index, checked, now, journal, kept)
     }
 
@@ -138,7 +138,7 @@ impl Driver {
         checked: bool,
         now: Time,
         journal: Vec<Record>,
-        kept: Kept,
+        kept: StoredKeys,
     ) -> Result<Self, CannotStart> {
         let (keypair, proof) = &founded.identities[index];
         let simulation = Simulation {
@@ -368,7 +368,7 @@ impl Driver {
             Action::Notify(Notice::Halted { .. }) => self.halted = true,
             Action::Notify(Notice::Said { room, line }) => seen.heard.push((room, line)),
             Action::KeepKeys(bytes) => {
-                self.kept = Kept::decode(&bytes).expect("what it keeps can be read");
+                self.kept = StoredKeys::decode(&bytes).expect("what it keeps can be read");
             }
             Action::Notify(_) => {}
         }

@@ -4,7 +4,7 @@ use bitcraps_protocol::chain::{Nonce, PendingRoll};
 use bitcraps_protocol::consensus::Statement;
 use bitcraps_protocol::event::{Action, CommandId, Event, Notice};
 use bitcraps_protocol::identity::PeerId;
-use bitcraps_protocol::keyring::Kept;
+use bitcraps_protocol::keyring::StoredKeys;
 use bitcraps_protocol::simulation::Observation;
 
 use super::restarts::Milestone;
@@ -161,7 +161,7 @@ impl World {
                 }
             }
             Action::KeepKeys(keys) => {
-                if let Ok(keys) = Kept::decode(&keys) {
+                if let Ok(keys) = StoredKeys::decode(&keys) {
                     self.places[place].keys = keys;
                 }
             }

@@ -21,7 +21,7 @@ const YIELD: Duration = Duration::from_secs(10);
 /// Pause between two attempts.
 const PAUSE: Duration = Duration::from_millis(500);
 /// Time for which a dial waits for an adapter. The node gives up after 30 s.
-const PATIENCE: Duration = Duration::from_secs(15);
+const ADAPTER_TIMEOUT: Duration = Duration::from_secs(15);
 /// Time for the other side to answer a hello, and time between two hellos.
 const GREET: Duration = Duration::from_secs(4);
 const HELLO_EVERY: Duration = Duration::from_secs(1);
@@ -74,7 +74,7 @@ impl Dials {
         }
         let jitter = Duration::from_millis(rng.below(JITTER.as_millis() as u64));
         let from = now + jitter + if yields { YIELD } else { Duration::ZERO };
-        self.waiting.push_back(Waiting { endpoint, from, until: now + PATIENCE });
+        self.waiting.push_back(Waiting { endpoint, from, until: now + ADAPTER_TIMEOUT });
         Ok(())
     }
 
@@ -101,10 +101,10 @@ impl Dials {
         self.waiting.push_back(Waiting { from: now + PAUSE, ..dial });
     }
 
-    /// Starts an attempt. Connecting may take as long as `patience`.
-    pub(super) fn begin(&mut self, now: Time, endpoint: Endpoint, port: Port, patience: Duration) {
+    /// Starts an attempt. Connecting may take as long as `timeout`.
+    pub(super) fn begin(&mut self, now: Time, endpoint: Endpoint, port: Port, timeout: Duration) {
         self.next = now + PAUSE;
-        let until = now + patience;
+        let until = now + timeout;
         let adapter = port.adapter.clone();
         let attempt = Attempt { endpoint, port, phase: Phase::Connecting, until };
         let before = self.attempts.insert(adapter, attempt);

@@ -39,7 +39,7 @@ const ADAPTERS: usize = 16;
 /// Time for which a link to a node keeps its other addresses from being dialled. A node has several
 /// if it has several adapters or changes its address. The time is limited because nobody has proven
 /// that the addresses belong to the same node.
-const SPARED: Duration = Duration::from_secs(300);
+const REDIAL_SUPPRESSION: Duration = Duration::from_secs(300);
 
 /// Token of frames whose completion is ignored.
 const NOBODY: Token = Token(0);
@@ -577,8 +577,8 @@ impl Transport {
         let card = self.sightings.card(device);
         self.links.values().any(|link| {
             let there = &link.port.device;
-            let spares = now < link.since + SPARED;
-            there == device || (spares && card.is_some() && self.sightings.card(there) == card)
+            let is_recent = now < link.since + REDIAL_SUPPRESSION;
+            there == device || (is_recent && card.is_some() && self.sightings.card(there) == card)
         })
     }
 
@@ -630,8 +630,8 @@ impl Transport {
         };
         match free.min_by_key(links) {
             Some(port) => {
-                let patience = self.sightings.patience(&port);
-                self.dials.begin(now, dial.endpoint, port.clone(), patience);
+                let timeout = self.sightings.connect_timeout(&port);
+                self.dials.begin(now, dial.endpoint, port.clone(), timeout);
                 self.outputs.push_back(Output::Radio(Command::Connect { port }));
             }
             None => self.dials.postpone(now, dial),

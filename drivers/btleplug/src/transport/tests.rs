@@ -258,7 +258,7 @@ fn a_node_that_is_linked_is_not_dialled_at_its_other_adapters_for_minutes() {
     assert_eq!(rig.see(&other, FRIEND, -50), []);
     rig.give(Input::Dial { endpoint: place("BB") });
     assert_eq!(rig.wait(1000), [Output::DialFailed { endpoint: place("BB") }]);
-    rig.now = rig.now + SPARED;
+    rig.now = rig.now + REDIAL_SUPPRESSION;
     rig.give(Input::Tick);
     assert_eq!(rig.see(&other, FRIEND, -50), [Output::Discovered { endpoint: place("BB") }]);
 }

@@ -13,7 +13,7 @@ use bitcraps_protocol::event::{
     Action, Command, CommandId, Event, Label, LinkId, LinkKind, Notice, Position, Record, RecordKey,
 };
 use bitcraps_protocol::identity::{Address, Keypair, ProofOfWork};
-use bitcraps_protocol::keyring::Kept;
+use bitcraps_protocol::keyring::StoredKeys;
 use bitcraps_protocol::node::{Config, Node, Past, Setup};
 use bitcraps_protocol::rng::Rng;
 use bitcraps_protocol::time::{BlockTime, Time};
@@ -92,7 +92,7 @@ impl World {
                 config: Config::default(),
                 past: Past::Known,
                 begins: Position(0),
-                keys: Kept::nothing(),
+                keys: StoredKeys::nothing(),
             };
             Station {
                 node: Node::new(setup, Time::ZERO, Vec::new()).expect("a new node"),

@@ -2,7 +2,7 @@
 
 use bitcraps_protocol::craps::{BetResult, Outcome};
 use bitcraps_protocol::identity::PeerId;
-use bitcraps_store::history::{self, Owner, Page, Scope, What};
+use bitcraps_store::history::{self, EntryKind, Owner, Page, Scope};
 use serde::{Deserialize, Serialize};
 
 use super::elsewhere::elsewhere;
@@ -286,31 +286,31 @@ impl EntryView {
         };
         let with = |event: &str, peer: PeerId| Self { peer: Some(peer.to_string()), ..view(event) };
         match what {
-            What::Carried { missing } => {
+            EntryKind::Carried { missing } => {
                 let missing = missing.map(|(first, last)| [first, last]);
                 Self { missing, ..view("carried") }
             }
-            What::Sat => view("sit"),
-            What::Left => view("stand"),
-            What::Bet { round, bet, amount } => Self {
+            EntryKind::Sat => view("sit"),
+            EntryKind::Left => view("stand"),
+            EntryKind::Bet { round, bet, amount } => Self {
                 round: Some(round),
                 bet: Some(bet.to_string()),
                 amount: Some(amount.0),
                 ..view("bet")
             },
-            What::TookDown { round, bet } => {
+            EntryKind::TookDown { round, bet } => {
                 Self { round: Some(round), bet: Some(bet.to_string()), ..view("down") }
             }
-            What::Rolled { round, dice, bets } => {
+            EntryKind::Rolled { round, dice, bets } => {
                 let bets = bets.iter().map(ResultView::of).collect();
                 Self { round: Some(round), dice: Some(dice), bets, ..view("roll") }
             }
-            What::Sent { to } => with("sent", to),
-            What::Received { from } => with("received", from),
-            What::Opened => view("opened"),
-            What::Closed => view("closed"),
-            What::Funded { by } => with("funded", by),
-            What::Drew => view("drew"),
+            EntryKind::Sent { to } => with("sent", to),
+            EntryKind::Received { from } => with("received", from),
+            EntryKind::Opened => view("opened"),
+            EntryKind::Closed => view("closed"),
+            EntryKind::Funded { by } => with("funded", by),
+            EntryKind::Drew => view("drew"),
         }
     }
 }

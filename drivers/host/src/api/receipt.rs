@@ -5,7 +5,7 @@ use bitcraps_protocol::chain::{Genesis, State, TableId};
 use bitcraps_protocol::craps::Round;
 use bitcraps_protocol::node::Node;
 use bitcraps_protocol::receipt::{Material, NoReceipt};
-use bitcraps_store::history::{Facts, NoBlocks};
+use bitcraps_store::history::{Coverage, NoBlocks};
 
 use super::elsewhere::elsewhere;
 use super::{Code, Failure, ask};
@@ -74,7 +74,7 @@ fn unavailable(
     TableId(table): TableId,
     Round(round): Round,
     why: &NoBlocks,
-    facts: Option<Facts>,
+    facts: Option<Coverage>,
     newest: u64,
 ) -> Failure {
     const HINT: &str = "ask a node that keeps all blocks (history = \"archive\")";

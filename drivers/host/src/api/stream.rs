@@ -6,7 +6,7 @@ use std::future::poll_fn;
 use std::time::{Duration, Instant};
 
 use bitcraps_api::event;
-use bitcraps_store::history::{History, HistoryError, Past, Told, be_polite};
+use bitcraps_store::history::{History, HistoryError, Past, PastItem, lower_thread_priority};
 use bytes::Bytes;
 use serde::Serialize;
 
@@ -191,7 +191,7 @@ impl EventStream {
     async fn replay_batch(&mut self, history: StdArc<History>, until: ChainPosition) {
         let (past, from) = (self.past.take(), self.position.height);
         let read = elsewhere(move || {
-            be_polite();
+            lower_thread_priority();
             let page = read_page(&history, past, from, until);
             if matches!(&page, Ok((_, page, true)) if page.is_empty()) || page.is_err() {
                 std::thread::sleep(POLL_INTERVAL);
@@ -223,11 +223,11 @@ impl EventStream {
     }
 
     /// Queues the events of a block that precede `until` and have not been emitted yet.
-    fn queue_block(&mut self, told: Told, until: ChainPosition) {
+    fn queue_block(&mut self, told: PastItem, until: ChainPosition) {
         let (height, notices) = match told {
-            Told::Nothing => return,
-            Told::Missing(first, last) => return self.queue_gap(first, last, until),
-            Told::Block(height, notices) => (height, notices),
+            PastItem::Nothing => return,
+            PastItem::Missing(first, last) => return self.queue_gap(first, last, until),
+            PastItem::Block(height, notices) => (height, notices),
         };
         for (index, notice) in (0..).zip(notices) {
             let at = ChainPosition { height, emitted: index };
@@ -277,7 +277,7 @@ fn read_page(
     past: Option<Past>,
     from: u64,
     until: ChainPosition,
-) -> Result<(Past, Vec<Told>, bool), HistoryError> {
+) -> Result<(Past, Vec<PastItem>, bool), HistoryError> {
     let (mut page, begun) = (Vec::new(), Instant::now());
     let mut past = past.map_or_else(|| history.past(from), Ok)?;
     while page.len() < PAGE && begun.elapsed() < PAGE_TIME {

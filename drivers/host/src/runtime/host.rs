@@ -10,7 +10,7 @@ use bitcraps_protocol::node::{
     CannotStart, LightNode, LightSetup, Node, Past, Relay, RelaySetup, Setup,
 };
 use bitcraps_store::data_dir::{DataDir, DataDirError};
-use bitcraps_store::history::Keeper;
+use bitcraps_store::history::Indexer;
 use bitcraps_store::journal::{self, Journal, JournalError, Opened, Origin, Recovery};
 use bitcraps_store::lock::{Lock, LockError};
 
@@ -130,7 +130,7 @@ impl Host {
         })?;
         node.begin_with_newest_rules();
         let machine = Machine::Full(Box::new(node));
-        let history = Keeper::start(data_dir.directory(), chain).map_err(StartError::Thread)?;
+        let history = Indexer::start(data_dir.directory(), chain).map_err(StartError::Thread)?;
         let kept = Some((journal, history));
         Self::run(machine, validators, kept, opened, clock, data_dir, lock)
     }
@@ -172,7 +172,7 @@ impl Host {
     fn run(
         mut machine: Machine,
         validators: Vec<PeerId>,
-        kept: Option<(Journal, Keeper)>,
+        kept: Option<(Journal, Indexer)>,
         opened: Opened,
         clock: Clock,
         data_dir: DataDir,

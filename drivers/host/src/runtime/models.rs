@@ -14,7 +14,7 @@ use std::time::{Duration, Instant};
 use bitcraps_protocol::chain::{Genesis, ValidatorCard};
 use bitcraps_protocol::event::{CloseReason, Direction, Endpoint, Event, LinkKind, Position};
 use bitcraps_protocol::identity::{Keypair, ProofOfWork};
-use bitcraps_protocol::keyring::Kept;
+use bitcraps_protocol::keyring::StoredKeys;
 use bitcraps_protocol::node::{Config, Node, Past, Setup, Standing, Status};
 use bitcraps_protocol::time::{BlockTime, Time};
 use bitcraps_protocol::wire::Text;
@@ -192,7 +192,7 @@ fn status() -> Status {
         config: Config::default(),
         past: Past::Known,
         begins: Position(0),
-        keys: Kept::nothing(),
+        keys: StoredKeys::nothing(),
     };
     Node::new(setup, Time::ZERO, []).unwrap().status()
 }

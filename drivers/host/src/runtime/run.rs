@@ -19,7 +19,7 @@ use bitcraps_protocol::light::Subject;
 use bitcraps_protocol::node::{LightOutput, NotTaken, QuestionId, SubmissionId};
 use bitcraps_protocol::time::Time;
 use bitcraps_store::data_dir::DataDir;
-use bitcraps_store::history::Keeper;
+use bitcraps_store::history::Indexer;
 use bitcraps_store::journal::{self, Background, Journal};
 use bitcraps_store::lock::Lock;
 use bytes::Bytes;
@@ -99,14 +99,14 @@ pub(crate) struct Loop {
     /// The link of the frame that is being handled, and when the frame arrived.
     arrived: Option<(LinkId, Instant)>,
     /// Reads the journal on a thread of its own, which ends before the lock is released.
-    _history: Option<Keeper>,
+    _history: Option<Indexer>,
     _lock: Lock,
 }
 
 impl Loop {
     pub(crate) fn new(
         (machine, faults): (Machine, Faults),
-        storage: Option<(Journal, Keeper)>,
+        storage: Option<(Journal, Indexer)>,
         clock: Clock,
         inbox: Inbox,
         (status, metrics): (Arc<StatusCell>, StdArc<Metrics>),

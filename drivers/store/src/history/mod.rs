@@ -40,8 +40,6 @@ pub use proofs::NoBlocks;
 use replay::{Next, Replay};
 pub use store::Coverage;
 use store::{CHECKPOINTS, Store};
-pub use {Coverage as Facts, EntryKind as What, Indexer as Keeper};
-pub use {PastItem as Told, lower_thread_priority as be_polite};
 
 /// The poll interval for new blocks while no request is waiting.
 const IDLE_POLL: Duration = Duration::from_secs(2);

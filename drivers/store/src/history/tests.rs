@@ -8,7 +8,7 @@ use bitcraps_protocol::chain::{Operation, TableId, Transaction, ValidatorCard};
 use bitcraps_protocol::craps::{Bet, Chips, Phase, Round, Rules};
 use bitcraps_protocol::event::{Action, Command, Event, Notice};
 use bitcraps_protocol::identity::{Address, Keypair, PeerId, ProofOfWork};
-use bitcraps_protocol::keyring::Kept;
+use bitcraps_protocol::keyring::StoredKeys;
 use bitcraps_protocol::ledger::Nonce;
 use bitcraps_protocol::node::{Config, Node, Past, Setup, SnapshotConfig};
 use bitcraps_protocol::receipt::{Asked, Trust};
@@ -232,7 +232,7 @@ fn open(
         config: Config { snapshots, ..Config::default() },
         past: Past::Known,
         begins: recovery.begins(),
-        keys: Kept::nothing(),
+        keys: StoredKeys::nothing(),
     };
     let node = Node::new(setup, now, recovery.by_ref()).unwrap();
     (node, recovery.finish().unwrap())

@@ -50,7 +50,7 @@ pub use self::{
 pub const MEMBERS: usize = 128;
 
 /// The timeout of the dealing and attesting stages, in blocks, plus one block per member.
-const PATIENCE_BLOCKS: u64 = 32;
+const STAGE_TIMEOUT_BLOCKS: u64 = 32;
 
 /// The state of the DKG for an epoch's dice key.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -402,7 +402,7 @@ impl Generation {
     }
 
     fn deadline(&self, height: Height) -> Height {
-        let blocks = PATIENCE_BLOCKS + self.members.len() as u64;
+        let blocks = STAGE_TIMEOUT_BLOCKS + self.members.len() as u64;
         Height(height.0.saturating_add(blocks))
     }
 }

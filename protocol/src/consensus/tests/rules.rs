@@ -255,14 +255,14 @@ fn of_those_who_say_they_are_further_one_after_the_other_is_asked_why() {
     assert_eq!(at(&mut node, 0, says(LINK, 1)), vec![]);
     assert_eq!(at(&mut node, 0, says(LINK, u64::MAX)), vec![asked(LINK)]);
     assert_eq!(at(&mut node, 0, says(OTHER, 3)), vec![]);
-    let patience = Config::default().answer_timeout.as_millis() as u64 / 4;
-    assert_eq!(at(&mut node, patience, Input::Tick), vec![asked(OTHER)]);
+    let timeout = Config::default().answer_timeout.as_millis() as u64 / 4;
+    assert_eq!(at(&mut node, timeout, Input::Tick), vec![asked(OTHER)]);
     let why = |view| Input::Received { link: OTHER, message: nullified(view, me) };
-    assert!(!at(&mut node, patience, why(1)).contains(&asked(LINK)), "it showed nothing");
-    at(&mut node, patience, why(2));
+    assert!(!at(&mut node, timeout, why(1)).contains(&asked(LINK)), "it showed nothing");
+    at(&mut node, timeout, why(2));
     assert_eq!(node.view(), View(3));
-    assert_eq!(at(&mut node, 2 * patience, Input::Tick), vec![]);
-    let again = at(&mut node, 2 * patience, says(LINK, 4));
+    assert_eq!(at(&mut node, 2 * timeout, Input::Tick), vec![]);
+    let again = at(&mut node, 2 * timeout, says(LINK, 4));
     let message = Message::Request(Request::Certificate { above: View(3) });
     assert_eq!(again, vec![Output::Send { link: LINK, message }]);
 }

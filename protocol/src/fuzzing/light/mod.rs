@@ -31,7 +31,7 @@ const STEPS: usize = 64;
 /// Neighbours at one time.
 const NEIGHBOURS: usize = 4;
 /// How long a question may take.
-const PATIENCE: Duration = Duration::from_secs(20);
+const QUERY_TIMEOUT: Duration = Duration::from_secs(20);
 /// Bytes that a light node holds because of what its neighbours said, but for headers.
 const HELD: usize = 4 << 20;
 /// Of four validators, two sign anything: more than may, and still no quorum.
@@ -192,7 +192,7 @@ impl Play {
             }
             0..=2 => {
                 let subject = subject(choices);
-                let (until, height) = (self.world.now + PATIENCE, self.height);
+                let (until, height) = (self.world.now + QUERY_TIMEOUT, self.height);
                 if let Ok(id) = self.world.ask(subject) {
                     self.waiting.insert(id, (subject, height, until));
                 }
@@ -356,7 +356,7 @@ impl Play {
         for link in self.world.neighbours.keys().copied().collect::<Vec<_>>() {
             self.world.unlink(link);
         }
-        self.pass(PATIENCE);
+        self.pass(QUERY_TIMEOUT);
         assert!(self.waiting.is_empty(), "nobody is left who could answer {:?}", self.waiting);
         self.newest = Self::moments().len() - 1;
         let newest = &Self::moments()[self.newest];
@@ -368,7 +368,7 @@ impl Play {
         let receipt = Subject::Receipt { table: TABLE, round, player: None };
         for subject in [Subject::Entry(key), receipt] {
             let id = self.world.ask(subject).expect("there is room");
-            self.waiting.insert(id, (subject, self.height, self.world.now + PATIENCE));
+            self.waiting.insert(id, (subject, self.height, self.world.now + QUERY_TIMEOUT));
             while let Some((_, question)) = self.world.asked.pop_front() {
                 self.world.tell(link, Packet::Light(newest.answer(question)).encode());
             }

@@ -11,7 +11,7 @@ use bytes::Bytes;
 use crate::chain::{Genesis, PartId, State};
 use crate::event::{Action, Event};
 use crate::identity::{Keypair, ProofOfWork};
-use crate::keyring::Kept;
+use crate::keyring::StoredKeys;
 use crate::light::{Found, LightAnswer, Question, Recent, Subject, TRAIL};
 use crate::link::{Direction, Endpoint, LinkId, LinkKind};
 use crate::mesh::{self, Lane, Mesh};
@@ -214,6 +214,6 @@ fn light_node(genesis: Genesis, kept: Option<Bytes>, now: Time) -> LightNode {
     let keypair = Keypair::from_seed([9; 32]);
     let proof = ProofOfWork::mine(keypair.peer(), BITS);
     let mesh = mesh::Config::default();
-    let (seed, keys) = ([1; 32], Kept::nothing());
+    let (seed, keys) = ([1; 32], StoredKeys::nothing());
     LightNode::new(LightSetup { genesis, keypair, proof, seed, mesh, kept, keys }, now)
 }

@@ -15,7 +15,7 @@ const MESSAGE_COST_BYTES: usize = 128;
 
 /// A cached message.
 #[derive(Clone, Debug)]
-pub(super) struct Kept {
+pub(super) struct Cached {
     /// The encoded packet.
     pub(super) packet: Bytes,
     pub(super) lane: Lane,
@@ -31,7 +31,7 @@ pub(super) struct Cache {
     most_bytes: usize,
     bytes: usize,
     /// Each message with its insertion sequence number ("turn").
-    messages: BTreeMap<MessageId, (u64, Kept)>,
+    messages: BTreeMap<MessageId, (u64, Cached)>,
     turns: BTreeMap<u64, MessageId>,
     next_turn: u64,
     /// The series, number and turn of each message that can become obsolete.
@@ -50,16 +50,16 @@ impl Cache {
         }
     }
 
-    pub(super) fn insert(&mut self, id: MessageId, kept: Kept) {
+    pub(super) fn insert(&mut self, id: MessageId, cached: Cached) {
         self.forget(id);
         let turn = self.next_turn;
         self.next_turn += 1;
-        self.bytes += kept.packet.len() + MESSAGE_COST_BYTES;
-        if let Some(Serial { series, number }) = kept.serial {
+        self.bytes += cached.packet.len() + MESSAGE_COST_BYTES;
+        if let Some(Serial { series, number }) = cached.serial {
             self.serials.insert((series, number, turn));
         }
         self.turns.insert(turn, id);
-        self.messages.insert(id, (turn, kept));
+        self.messages.insert(id, (turn, cached));
         while self.bytes > self.most_bytes && self.messages.len() > 1 {
             let Some(oldest) = self.turns.first_key_value().map(|(_, id)| *id) else { break };
             self.forget(oldest);
@@ -71,12 +71,12 @@ impl Cache {
         self.bytes
     }
 
-    pub(super) fn get(&self, id: MessageId) -> Option<&Kept> {
-        self.messages.get(&id).map(|(_, kept)| kept)
+    pub(super) fn get(&self, id: MessageId) -> Option<&Cached> {
+        self.messages.get(&id).map(|(_, cached)| cached)
     }
 
     /// All messages, the newest first.
-    pub(super) fn newest(&self) -> impl Iterator<Item = (MessageId, &Kept)> {
+    pub(super) fn newest(&self) -> impl Iterator<Item = (MessageId, &Cached)> {
         self.turns.values().rev().filter_map(|id| Some((*id, self.get(*id)?)))
     }
 
@@ -88,10 +88,10 @@ impl Cache {
     }
 
     fn forget(&mut self, id: MessageId) {
-        let Some((turn, kept)) = self.messages.remove(&id) else { return };
-        self.bytes -= kept.packet.len() + MESSAGE_COST_BYTES;
+        let Some((turn, cached)) = self.messages.remove(&id) else { return };
+        self.bytes -= cached.packet.len() + MESSAGE_COST_BYTES;
         self.turns.remove(&turn);
-        if let Some(Serial { series, number }) = kept.serial {
+        if let Some(Serial { series, number }) = cached.serial {
             self.serials.remove(&(series, number, turn));
         }
     }
@@ -109,8 +109,8 @@ mod tests {
         MessageId::of(Attempt(0), &number.to_le_bytes())
     }
 
-    fn kept(number: u64, bytes: usize) -> Kept {
-        Kept {
+    fn cached(number: u64, bytes: usize) -> Cached {
+        Cached {
             packet: Bytes::from(vec![0; bytes]),
             lane: Lane::Votes,
             tree: Tree::of(None),
@@ -127,18 +127,18 @@ mod tests {
     #[test]
     fn the_oldest_go_when_it_is_full_and_one_always_stays() {
         let mut cache = Cache::new(1000);
-        (0..20).for_each(|number| cache.insert(id(number), kept(number, 122)));
+        (0..20).for_each(|number| cache.insert(id(number), cached(number, 122)));
         assert_eq!(held(&cache), [id(19), id(18), id(17), id(16)]);
-        cache.insert(id(20), kept(20, 5000));
+        cache.insert(id(20), cached(20, 5000));
         assert_eq!(held(&cache), [id(20)]);
-        cache.insert(id(20), kept(20, 10));
+        cache.insert(id(20), cached(20, 10));
         assert_eq!(cache.bytes, 138);
     }
 
     #[test]
     fn what_is_past_goes() {
         let mut cache = Cache::new(10_000);
-        (0..8).for_each(|number| cache.insert(id(number), kept(number, 10)));
+        (0..8).for_each(|number| cache.insert(id(number), cached(number, 10)));
         cache.pass(1, 6);
         assert_eq!(held(&cache), [7, 6, 4, 2, 0].map(id));
         assert_eq!(cache.bytes, 5 * 138);

@@ -16,7 +16,7 @@ use core::time::Duration;
 
 use bytes::Bytes;
 
-use super::cache::{Cache, Kept};
+use super::cache::{Cache, Cached};
 use super::message::{Broadcast, Hops, MessageId, Tree, Trees};
 use super::missing::{Arrival, Missing};
 use super::seen::{Novelty, Seen};
@@ -294,12 +294,13 @@ impl Plumtree {
         if is_eager {
             edge.lazy = pruned;
         }
-        let recent = |kept: &Kept| now.since(kept.at) <= RECENT && kept.author != Some(edge.peer);
+        let recent =
+            |cached: &Cached| now.since(cached.at) <= RECENT && cached.author != Some(edge.peer);
         let digests: BTreeSet<MessageId> = self
             .cache
             .newest()
             .take(RECENT_MESSAGES)
-            .filter(|(_, kept)| recent(kept))
+            .filter(|(_, cached)| recent(cached))
             .map(|(id, _)| id)
             .collect();
         if !digests.is_empty() {
@@ -398,11 +399,11 @@ impl Plumtree {
     fn grafted(&mut self, now: Time, link: LinkId, ids: Vec<MessageId>) {
         let Some(edge) = self.edges.get_mut(&link) else { return };
         for id in ids {
-            let Some(kept) = self.cache.get(id) else { continue };
-            edge.lazy.remove(kept.tree);
-            let bytes = u64::try_from(kept.packet.len()).unwrap_or(u64::MAX);
+            let Some(cached) = self.cache.get(id) else { continue };
+            edge.lazy.remove(cached.tree);
+            let bytes = u64::try_from(cached.packet.len()).unwrap_or(u64::MAX);
             if edge.pulls.take(now, bytes) {
-                self.outputs.push_back(push(link, id, kept));
+                self.outputs.push_back(push(link, id, cached));
             }
         }
     }
@@ -442,19 +443,19 @@ impl Plumtree {
             return;
         }
         let packet = Packet::Gossip { attempt, hops, tree, body }.encode();
-        let kept = Kept { packet, lane, tree, author, serial, at: now };
+        let cached = Cached { packet, lane, tree, author, serial, at: now };
         for link in receivers {
             let Some(edge) = self.edges.get(&link) else { continue };
             if from.is_some() && holders.contains(&link) {
                 continue;
             }
             if from.is_none() || (!edge.lazy.contains(tree) && hops < Hops::MOST) {
-                self.outputs.push_back(push(link, id, &kept));
+                self.outputs.push_back(push(link, id, &cached));
                 continue;
             }
             self.announce_soon(now, link, id);
         }
-        self.cache.insert(id, kept);
+        self.cache.insert(id, cached);
     }
 
     /// Announces an earlier message again.
@@ -466,7 +467,7 @@ impl Plumtree {
         }
         let (hops, tree) = (self.seen.hops(id).unwrap_or(Hops(0)).next(), Tree::of(author));
         let packet = Packet::Gossip { attempt, hops, tree, body }.encode();
-        self.cache.insert(id, Kept { packet, lane, tree, author, serial, at: now });
+        self.cache.insert(id, Cached { packet, lane, tree, author, serial, at: now });
         let hear_of_it = self.edges.iter().filter(|(_, edge)| Some(edge.peer) != author);
         let links: Vec<LinkId> = hear_of_it.map(|(link, _)| *link).collect();
         links.into_iter().for_each(|link| self.announce_soon(now, link, id));
@@ -509,7 +510,7 @@ impl Plumtree {
     }
 }
 
-fn push(link: LinkId, id: MessageId, kept: &Kept) -> Output {
-    let Kept { packet, lane, serial, .. } = kept;
+fn push(link: LinkId, id: MessageId, cached: &Cached) -> Output {
+    let Cached { packet, lane, serial, .. } = cached;
     Output::Push { link, id, lane: *lane, serial: *serial, packet: packet.clone() }
 }

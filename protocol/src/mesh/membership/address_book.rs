@@ -12,10 +12,10 @@ use crate::time::Time;
 /// Maximum number of endpoints.
 const PLACES: usize = 256;
 /// The size of one entry in bytes, without the address itself.
-const PLACE_BYTES: usize = size_of::<(Endpoint, Place)>();
+const ENTRY_BYTES: usize = size_of::<(Endpoint, Entry)>();
 /// The size of a full address book, in bytes.
 pub(in crate::mesh) const ADDRESS_BOOK_BYTES: usize =
-    PLACES * (super::ENDPOINT_BYTES + PLACE_BYTES);
+    PLACES * (super::ENDPOINT_BYTES + ENTRY_BYTES);
 
 /// Maximum endpoints per peer.
 const PLACES_OF_ONE: usize = 4;
@@ -55,7 +55,7 @@ pub(in crate::mesh) enum Ending {
 /// first.
 #[derive(Debug)]
 pub(super) struct AddressBook {
-    places: BTreeMap<Endpoint, Place>,
+    entries: BTreeMap<Endpoint, Entry>,
     /// Peers with the short backoff; see [`LONGEST_OF_VALIDATORS`].
     urgent: BTreeSet<PeerId>,
     /// Transports on which dials are expensive.
@@ -63,7 +63,7 @@ pub(super) struct AddressBook {
 }
 
 #[derive(Debug)]
-pub(super) struct Place {
+pub(super) struct Entry {
     /// The peer there: proven by the last handshake, or else reported by others.
     pub(super) peer: Option<PeerId>,
     /// Whether this node's driver discovered it.
@@ -90,7 +90,7 @@ enum State {
 
 impl AddressBook {
     pub(super) const fn new() -> Self {
-        Self { places: BTreeMap::new(), urgent: BTreeSet::new(), radios: BTreeSet::new() }
+        Self { entries: BTreeMap::new(), urgent: BTreeSet::new(), radios: BTreeSet::new() }
     }
 
     /// Uses the short backoff for these peers, none of which refuses this node for lack of room.
@@ -99,60 +99,60 @@ impl AddressBook {
     }
 
     /// Notes that dials on this transport are expensive.
-    pub(super) fn spare(&mut self, transport: u8) {
+    pub(super) fn mark_expensive(&mut self, transport: u8) {
         self.radios.insert(transport);
     }
 
     /// Whether dials on this transport are expensive.
-    pub(super) fn spares(&self, transport: u8) -> bool {
+    pub(super) fn is_expensive(&self, transport: u8) -> bool {
         self.radios.contains(&transport)
     }
 
     /// Notes the end of a link or of a dial.
     fn end(&mut self, now: Time, endpoint: &Endpoint, ending: Ending, rng: &mut Rng) {
-        let may_hurry = !self.spares(endpoint.transport);
-        let Some(place) = self.places.get_mut(endpoint) else { return };
-        let is_urgent = may_hurry && place.peer.is_some_and(|peer| self.urgent.contains(&peer));
-        place.end(now, ending, is_urgent, rng);
+        let may_hurry = !self.is_expensive(endpoint.transport);
+        let Some(entry) = self.entries.get_mut(endpoint) else { return };
+        let is_urgent = may_hurry && entry.peer.is_some_and(|peer| self.urgent.contains(&peer));
+        entry.end(now, ending, is_urgent, rng);
     }
 
     /// The endpoints whose entries satisfy `predicate`.
-    fn endpoints_where(&self, predicate: impl Fn(&Place) -> bool) -> Vec<Endpoint> {
-        let matching = self.places.iter().filter(|(_, place)| predicate(place));
+    fn endpoints_where(&self, predicate: impl Fn(&Entry) -> bool) -> Vec<Endpoint> {
+        let matching = self.entries.iter().filter(|(_, entry)| predicate(entry));
         matching.map(|(endpoint, _)| endpoint.clone()).collect()
     }
 
     #[cfg(any(test, feature = "fuzzing"))]
     pub(super) fn held(&self) -> usize {
-        self.places.keys().map(|endpoint| endpoint.bytes.len() + PLACE_BYTES).sum()
+        self.entries.keys().map(|endpoint| endpoint.bytes.len() + ENTRY_BYTES).sum()
     }
 
     /// Whether an endpoint is in the address book.
     pub(super) fn knows(&self, endpoint: &Endpoint) -> bool {
-        self.places.contains_key(endpoint)
+        self.entries.contains_key(endpoint)
     }
 
     /// The endpoints that this node's driver discovered, with the peer that is there.
     pub(super) fn discovered(&self) -> impl Iterator<Item = (&Endpoint, PeerId)> {
-        let own = self.places.iter().filter(|(_, place)| place.is_own);
-        own.filter_map(|(endpoint, place)| Some((endpoint, place.peer?)))
+        let own = self.entries.iter().filter(|(_, entry)| entry.is_own);
+        own.filter_map(|(endpoint, entry)| Some((endpoint, entry.peer?)))
     }
 
     /// Adds an endpoint that this node's driver discovered.
     pub(super) fn found(&mut self, now: Time, endpoint: Endpoint, rng: &mut Rng) {
-        match self.places.get_mut(&endpoint) {
-            Some(place) => place.is_own = true,
+        match self.entries.get_mut(&endpoint) {
+            Some(entry) => entry.is_own = true,
             None => self.add(now, endpoint, None, true, rng),
         }
     }
 
     /// Adds an endpoint that others report for `peer`.
     pub(super) fn heard(&mut self, now: Time, endpoint: Endpoint, peer: PeerId, rng: &mut Rng) {
-        match self.places.get_mut(&endpoint) {
-            Some(place) if place.peer.is_none() => place.peer = Some(peer),
+        match self.entries.get_mut(&endpoint) {
+            Some(entry) if entry.peer.is_none() => entry.peer = Some(peer),
             Some(_) => {}
             None => {
-                let of_peer = self.places.values().filter(|place| place.peer == Some(peer));
+                let of_peer = self.entries.values().filter(|entry| entry.peer == Some(peer));
                 if of_peer.count() < PLACES_OF_ONE {
                     self.add(now, endpoint, Some(peer), false, rng);
                 }
@@ -173,9 +173,9 @@ impl AddressBook {
             if !self.knows(endpoint)
                 && self.endpoints_where(|it| it.peer == Some(peer)).len() >= PLACES_OF_ONE
             {
-                self.places.retain(|other, place| {
-                    let is_in_use = place.is_own || !matches!(place.state, State::Idle { .. });
-                    place.peer != Some(peer) || is_in_use || endpoints.contains(other)
+                self.entries.retain(|other, entry| {
+                    let is_in_use = entry.is_own || !matches!(entry.state, State::Idle { .. });
+                    entry.peer != Some(peer) || is_in_use || endpoints.contains(other)
                 });
             }
             self.heard(now, endpoint.clone(), peer, rng);
@@ -190,11 +190,11 @@ impl AddressBook {
         is_own: bool,
         rng: &mut Rng,
     ) {
-        if self.places.len() >= PLACES && !self.make_room(is_own, rng) {
+        if self.entries.len() >= PLACES && !self.make_room(is_own, rng) {
             return;
         }
         let state = State::Idle { until: now };
-        let place = Place {
+        let entry = Entry {
             peer,
             is_own,
             is_proven: false,
@@ -204,63 +204,63 @@ impl AddressBook {
             refusals: 0,
             rests_until: now,
         };
-        self.places.insert(endpoint, place);
+        self.entries.insert(endpoint, entry);
     }
 
     /// Evicts the least useful endpoint. Second-hand reports never displace discovered ones.
     fn make_room(&mut self, for_own: bool, rng: &mut Rng) -> bool {
-        let worth = |place: &Place| {
-            let linked = matches!(place.state, State::Linked { .. } | State::Dialled { .. });
-            (linked, place.is_own, place.is_proven, place.failures == 0)
+        let worth = |entry: &Entry| {
+            let linked = matches!(entry.state, State::Linked { .. } | State::Dialled { .. });
+            (linked, entry.is_own, entry.is_proven, entry.failures == 0)
         };
-        let Some(least) = self.places.values().map(worth).min() else { return true };
+        let Some(least) = self.entries.values().map(worth).min() else { return true };
         if least.0 || (least.1 && !for_own) {
             return false;
         }
         let worst: Vec<Endpoint> = self
-            .places
+            .entries
             .iter()
-            .filter(|(_, place)| worth(place) == least)
+            .filter(|(_, entry)| worth(entry) == least)
             .map(|(endpoint, _)| endpoint.clone())
             .collect();
         let victim = &worst[rng.below(worst.len() as u64) as usize];
-        self.places.remove(victim);
+        self.entries.remove(victim);
         true
     }
 
     /// The peer at an endpoint, if known.
     pub(super) fn peer_at(&self, endpoint: &Endpoint) -> Option<PeerId> {
-        self.places.get(endpoint)?.peer
+        self.entries.get(endpoint)?.peer
     }
 
     /// Notes that a dial started.
     pub(super) fn dialled(&mut self, now: Time, endpoint: &Endpoint) {
-        if let Some(place) = self.places.get_mut(endpoint) {
-            place.state = State::Dialled { until: now + DIAL };
+        if let Some(entry) = self.entries.get_mut(endpoint) {
+            entry.state = State::Dialled { until: now + DIAL };
         }
     }
 
     /// Notes that a dial succeeded.
     pub(super) fn linked(&mut self, now: Time, endpoint: &Endpoint, link: LinkId) {
-        if let Some(place) = self.places.get_mut(endpoint) {
-            place.state = State::Linked { link, since: now };
-            place.was_met = false;
+        if let Some(entry) = self.entries.get_mut(endpoint) {
+            entry.state = State::Linked { link, since: now };
+            entry.was_met = false;
         }
     }
 
     /// Notes the peer that a handshake proved.
     pub(super) fn met(&mut self, link: LinkId, peer: PeerId) {
-        let linked = |place: &&mut Place| matches!(place.state, State::Linked { link: it, .. } if it == link);
-        if let Some(place) = self.places.values_mut().find(linked) {
-            place.peer = Some(peer);
-            (place.is_proven, place.was_met) = (true, true);
+        let linked = |entry: &&mut Entry| matches!(entry.state, State::Linked { link: it, .. } if it == link);
+        if let Some(entry) = self.entries.values_mut().find(linked) {
+            entry.peer = Some(peer);
+            (entry.is_proven, entry.was_met) = (true, true);
         }
     }
 
     /// Notes that a link went down.
     pub(super) fn unlinked(&mut self, now: Time, link: LinkId, ending: Ending, rng: &mut Rng) {
         let linked =
-            |place: &Place| matches!(place.state, State::Linked { link: it, .. } if it == link);
+            |entry: &Entry| matches!(entry.state, State::Linked { link: it, .. } if it == link);
         for endpoint in self.endpoints_where(linked) {
             self.end(now, &endpoint, ending, rng);
         }
@@ -274,7 +274,7 @@ impl AddressBook {
     /// Counts dials without a result as failed.
     pub(super) fn give_up(&mut self, now: Time, rng: &mut Rng) {
         let is_late =
-            |place: &Place| matches!(place.state, State::Dialled { until } if until <= now);
+            |entry: &Entry| matches!(entry.state, State::Dialled { until } if until <= now);
         for endpoint in self.endpoints_where(is_late) {
             self.end(now, &endpoint, Ending::Unreachable, rng);
         }
@@ -282,20 +282,20 @@ impl AddressBook {
 
     /// The number of dials in progress.
     pub(super) fn dials(&self) -> usize {
-        self.places.values().filter(|it| matches!(it.state, State::Dialled { .. })).count()
+        self.entries.values().filter(|it| matches!(it.state, State::Dialled { .. })).count()
     }
 
     /// Endpoints that are neither linked nor being dialled, with the time from which they may be.
-    pub(super) fn idle(&self) -> impl Iterator<Item = (&Endpoint, &Place, Time)> {
-        self.places.iter().filter_map(|(endpoint, place)| match place.state {
-            State::Idle { until } => Some((endpoint, place, until)),
+    pub(super) fn idle(&self) -> impl Iterator<Item = (&Endpoint, &Entry, Time)> {
+        self.entries.iter().filter_map(|(endpoint, entry)| match entry.state {
+            State::Idle { until } => Some((endpoint, entry, until)),
             State::Dialled { .. } | State::Linked { .. } | State::Oneself => None,
         })
     }
 
     /// When the next dial times out.
     pub(super) fn gives_up_at(&self) -> Option<Time> {
-        let dialled = self.places.values().filter_map(|place| match place.state {
+        let dialled = self.entries.values().filter_map(|entry| match entry.state {
             State::Dialled { until } => Some(until),
             State::Idle { .. } | State::Linked { .. } | State::Oneself => None,
         });
@@ -304,12 +304,12 @@ impl AddressBook {
 
     /// The contacts worth sharing with peers: those without recent failures.
     pub(super) fn known(&self) -> impl Iterator<Item = (PeerId, &Endpoint)> {
-        let worth_telling = self.places.iter().filter(|(_, place)| place.failures == 0);
-        worth_telling.filter_map(|(endpoint, place)| Some((place.peer?, endpoint)))
+        let worth_telling = self.entries.iter().filter(|(_, entry)| entry.failures == 0);
+        worth_telling.filter_map(|(endpoint, entry)| Some((entry.peer?, endpoint)))
     }
 }
 
-impl Place {
+impl Entry {
     fn end(&mut self, now: Time, ending: Ending, is_urgent: bool, rng: &mut Rng) {
         let lived = match self.state {
             State::Linked { since, .. } => now.since(since),
@@ -407,22 +407,22 @@ mod tests {
         let (now, peer) = (Time::ZERO, PeerId([1; 32]));
         book.hurry(BTreeSet::from([peer]));
         let mut after = |transport: u8, radio: bool| {
-            let place = Endpoint { transport, ..endpoint(0) };
+            let entry = Endpoint { transport, ..endpoint(0) };
             if radio {
-                book.spare(transport);
+                book.mark_expensive(transport);
             }
-            book.heard(now, place.clone(), peer, &mut rng);
+            book.heard(now, entry.clone(), peer, &mut rng);
             for _ in 0..20 {
-                book.dialled(now, &place);
-                book.failed(now, &place, &mut rng);
+                book.dialled(now, &entry);
+                book.failed(now, &entry, &mut rng);
             }
-            let idle = book.idle().find(|(endpoint, ..)| **endpoint == place);
+            let idle = book.idle().find(|(endpoint, ..)| **endpoint == entry);
             let unreachable = idle.map(|(.., until)| until.since(now).as_millis());
-            book.linked(now, &place, LinkId(1));
+            book.linked(now, &entry, LinkId(1));
             book.met(LinkId(1), peer);
             let later = now + Duration::from_secs(3);
             book.unlinked(later, LinkId(1), Ending::Lost, &mut rng);
-            let idle = book.idle().find(|(endpoint, ..)| **endpoint == place);
+            let idle = book.idle().find(|(endpoint, ..)| **endpoint == entry);
             (unreachable, idle.map(|(.., until)| until.since(later).as_millis()))
         };
         let (unreachable, lost) = after(0, false);
@@ -460,8 +460,8 @@ mod tests {
             now = now + Duration::from_secs(lived);
             book.unlinked(now, LinkId(link), Ending::Lost, &mut rng);
             assert!(waits(book, now).is_some_and(|wait| wait <= 15_000));
-            let (_, place, _) = book.idle().next().unwrap();
-            place.rests_until.since(now).as_millis()
+            let (_, entry, _) = book.idle().next().unwrap();
+            entry.rests_until.since(now).as_millis()
         };
         for (link, most) in [15_000, 30_000, 60_000, 120_000, 240_000, 240_000].iter().enumerate() {
             assert_within(Some(refused(&mut book, 1, link as u64)), *most);
@@ -483,17 +483,17 @@ mod tests {
         for number in 1000..2000 {
             book.heard(now, endpoint(number), peer(number), &mut rng);
         }
-        assert_eq!(book.places.len(), PLACES);
-        assert!((0..100).chain([999]).all(|it| book.places.contains_key(&endpoint(it))));
+        assert_eq!(book.entries.len(), PLACES);
+        assert!((0..100).chain([999]).all(|it| book.entries.contains_key(&endpoint(it))));
         (2000..3000).for_each(|number| book.found(now, endpoint(number), &mut rng));
-        assert_eq!(book.places.len(), PLACES);
+        assert_eq!(book.entries.len(), PLACES);
     }
 
     #[test]
     fn one_peer_has_a_few_places_only() {
         let (mut book, mut rng) = (AddressBook::new(), Rng::new([1; 32]));
         (0..50).for_each(|it| book.heard(Time::ZERO, endpoint(it), PeerId([1; 32]), &mut rng));
-        assert_eq!(book.places.len(), PLACES_OF_ONE);
+        assert_eq!(book.entries.len(), PLACES_OF_ONE);
     }
 
     #[test]

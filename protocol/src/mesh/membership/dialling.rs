@@ -3,7 +3,7 @@
 use alloc::vec::Vec;
 use core::time::Duration;
 
-use super::address_book::Place;
+use super::address_book::Entry;
 use super::{Membership, Output};
 use crate::link::Endpoint;
 use crate::time::Time;
@@ -23,11 +23,11 @@ impl Membership {
         let candidates: Vec<(bool, Endpoint, Time)> = self
             .book
             .idle()
-            .filter_map(|(endpoint, place, from)| {
-                let preferred = self.prefers(now, place, peers + dials, validators + dials)?;
-                let is_missed = place.peer.is_some_and(|peer| self.absentees.is_missed(now, peer));
+            .filter_map(|(endpoint, entry, from)| {
+                let preferred = self.prefers(now, entry, peers + dials, validators + dials)?;
+                let is_missed = entry.peer.is_some_and(|peer| self.absentees.is_missed(now, peer));
                 let rests = !needs_links && !is_missed;
-                let from = if rests { from.max(place.rests_until) } else { from };
+                let from = if rests { from.max(entry.rests_until) } else { from };
                 Some((preferred, endpoint.clone(), from))
             })
             .collect();
@@ -61,8 +61,8 @@ impl Membership {
 
     /// Whether to dial an endpoint: `Some(true)` with priority, `None` not at all. `busy` counts
     /// peers and dials, `kept` only validators and dials.
-    fn prefers(&self, now: Time, place: &Place, busy: usize, kept: usize) -> Option<bool> {
-        match place.peer {
+    fn prefers(&self, now: Time, entry: &Entry, busy: usize, kept: usize) -> Option<bool> {
+        match entry.peer {
             Some(peer) if peer == self.own || self.is_linked(peer) => None,
             Some(peer) if self.absentees.is_missed(now, peer) => Some(true),
             Some(peer) if self.is_validator() && self.absentees.is_validator(peer) => {
@@ -70,7 +70,7 @@ impl Membership {
                 (kept < self.most_sought()).then_some(true)
             }
             // The identity there is not known yet.
-            None if place.is_own => (busy < self.most_sought()).then_some(true),
+            None if entry.is_own => (busy < self.most_sought()).then_some(true),
             Some(_) | None => (busy < self.wanted.min(self.links_most)).then_some(false),
         }
     }

@@ -191,7 +191,7 @@ impl Membership {
                     Direction::Inbound => {}
                 }
                 match kind {
-                    LinkKind::Datagram => self.book.spare(endpoint.transport),
+                    LinkKind::Datagram => self.book.mark_expensive(endpoint.transport),
                     LinkKind::Stream => {}
                 }
             }
@@ -496,7 +496,7 @@ impl Membership {
     /// Whether an endpoint is worth sharing. Radio endpoints are not: they only work within range,
     /// where radios discover each other anyway.
     fn is_to_be_told(&self, endpoint: &Endpoint) -> bool {
-        endpoint.bytes.len() <= ENDPOINT_BYTES && !self.book.spares(endpoint.transport)
+        endpoint.bytes.len() <= ENDPOINT_BYTES && !self.book.is_expensive(endpoint.transport)
     }
 
     /// A random sample of contacts for `link`, up to half of it validators.

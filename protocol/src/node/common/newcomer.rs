@@ -4,7 +4,7 @@ use bytes::Bytes;
 
 use crate::chain::Genesis;
 use crate::identity::{Context, Epoch, Keypair, NetworkId, PeerId};
-use crate::keyring::{Kept, Keyring, NetworkKey};
+use crate::keyring::{Keyring, NetworkKey, StoredKeys};
 use crate::mesh::Lane;
 use crate::node::common::packet::Packet;
 use crate::node::common::sealing::{Scope, Unsealed, seal, unseal};
@@ -27,7 +27,7 @@ pub struct Introduction {
 impl Introduction {
     /// Creates one side of an exchange with `peer`. A private network requires `key`.
     pub fn new(network: NetworkId, key: Option<NetworkKey>, own: &Keypair, peer: PeerId) -> Self {
-        let kept = key.map_or_else(Kept::nothing, Kept::of);
+        let kept = key.map_or_else(StoredKeys::nothing, StoredKeys::of);
         let context = Context { network, epoch: Epoch(0) };
         let keyring = Keyring::new(kept, own.clone(), context, alloc::vec::Vec::new(), 0);
         Self { keyring, own: own.peer(), peer }

@@ -9,7 +9,7 @@ use crate::chain::{Chain, Genesis};
 use crate::consensus::{self, Past};
 use crate::event::Position;
 use crate::identity::{Epoch, Keypair, ProofOfWork};
-use crate::keyring::Kept;
+use crate::keyring::StoredKeys;
 use crate::wire::Hash;
 use crate::{beacon, mesh};
 
@@ -31,8 +31,8 @@ pub struct Setup {
     /// The journal position of the first record passed to the node: 0, or that of a checkpoint.
     pub begins: Position,
     /// The keys of a private network: those of the ticket, or the bytes of the last
-    /// [`Action::KeepKeys`](crate::event::Action::KeepKeys). [`Kept::nothing`] in an open network.
-    pub keys: Kept,
+    /// [`Action::KeepKeys`](crate::event::Action::KeepKeys). [`StoredKeys::nothing`] in an open network.
+    pub keys: StoredKeys,
 }
 
 /// Local policy. The defaults suit a node on the internet.
@@ -61,7 +61,7 @@ impl Setup {
     /// policy.
     pub fn new(genesis: Genesis, keypair: Keypair, proof: ProofOfWork, seed: [u8; 32]) -> Self {
         let (config, past, begins) = (Config::default(), Past::default(), Position(0));
-        Self { genesis, keypair, proof, seed, config, past, begins, keys: Kept::nothing() }
+        Self { genesis, keypair, proof, seed, config, past, begins, keys: StoredKeys::nothing() }
     }
 }
 

@@ -27,7 +27,7 @@ use crate::chain::{Genesis, Nonce, Operation, Rejection, SignedTransaction, Tran
 use crate::event::{Action, Command, Endpoint, Event, Fault, LinkId, Notice, Refusal};
 use crate::hooks::Hooks;
 use crate::identity::{Context, Epoch, Keypair, PeerId, ProofOfWork};
-use crate::keyring::{Kept, Keyring, NoRotation};
+use crate::keyring::{Keyring, NoRotation, StoredKeys};
 use crate::light::{Follower, Lie, Subject};
 use crate::mesh::{self, Mesh, direct};
 use crate::rng::Rng;
@@ -53,14 +53,14 @@ pub struct LightSetup {
     /// The bytes of the last [`LightOutput::Keep`]. They are verified like a peer's response.
     pub kept: Option<Bytes>,
     /// As in [`Setup::keys`](super::Setup::keys).
-    pub keys: Kept,
+    pub keys: StoredKeys,
 }
 
 impl LightSetup {
     /// Creates the setup for a light node in an open network, with no stored headers and the
     /// default policy.
     pub fn new(genesis: Genesis, keypair: Keypair, proof: ProofOfWork, seed: [u8; 32]) -> Self {
-        let (mesh, keys) = (mesh::Config::default(), Kept::nothing());
+        let (mesh, keys) = (mesh::Config::default(), StoredKeys::nothing());
         Self { genesis, keypair, proof, seed, mesh, kept: None, keys }
     }
 }

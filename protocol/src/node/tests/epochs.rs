@@ -181,7 +181,7 @@ fn a_node_offline_for_epochs_fetches_their_ends_and_a_state_and_restarts_from_it
 fn a_node_offline_during_validator_and_key_changes_learns_both() {
     let mut world = World::stopped(4, 3, |_, _| true, true);
     for host in &mut world.hosts {
-        host.keys = Kept::of(NetworkKey::first(&mut Rng::new([5; 32])));
+        host.keys = StoredKeys::of(NetworkKey::first(&mut Rng::new([5; 32])));
     }
     (0..7).for_each(|index| world.start(index));
     for player in [4, 5, 6] {

@@ -115,8 +115,8 @@ fn the_largest_records_are_read_back_also_by_earlier_releases() {
         assert!(bytes.len() <= MESSAGE_BYTES, "record {} has {} bytes", bytes[0], bytes.len());
         assert!(Entry::from_bytes(&bytes) == Ok(entry));
     }
-    let kept: Kept = cast((vec![(u32::MAX, HASH); keyring::KEYS], Some(rotation())));
-    assert!(Kept::decode(&kept.encode()) == Ok(kept));
+    let kept: StoredKeys = cast((vec![(u32::MAX, HASH); keyring::KEYS], Some(rotation())));
+    assert!(StoredKeys::decode(&kept.encode()) == Ok(kept));
 }
 
 #[test]

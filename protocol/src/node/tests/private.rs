@@ -15,8 +15,8 @@ use crate::wire::{decode, encode};
 const SECOND: Duration = Duration::from_secs(1);
 const MINUTE: Duration = Duration::from_secs(60);
 
-fn key() -> Kept {
-    Kept::of(NetworkKey::first(&mut Rng::new([5; 32])))
+fn key() -> StoredKeys {
+    StoredKeys::of(NetworkKey::first(&mut Rng::new([5; 32])))
 }
 
 impl World {

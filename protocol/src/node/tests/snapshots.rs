@@ -172,7 +172,7 @@ fn a_node_does_not_start_from_an_incomplete_snapshot() {
         config: world.config,
         past: Past::Known,
         begins: Position(0),
-        keys: Kept::nothing(),
+        keys: StoredKeys::nothing(),
     };
     let refused = Node::new(setup, world.now, host.journal.clone()).unwrap_err();
     assert!(refused.to_string().contains("snapshot"), "{refused}");
@@ -266,7 +266,7 @@ fn a_node_does_not_start_from_a_checkpoint_without_its_snapshot() {
         config: world.config,
         past: Past::Known,
         begins: Position(base as u64),
-        keys: Kept::nothing(),
+        keys: StoredKeys::nothing(),
     };
     let refused = Node::new(setup, world.now, host.journal[base..whole].to_vec()).unwrap_err();
     assert!(refused.to_string().contains("lacks the snapshot"), "{refused}");

@@ -43,7 +43,7 @@ impl World {
     }
 
     fn invite_newcomer(&mut self) {
-        self.hosts[NEWCOMER].keys = Kept::of(self.node(0).network_key().unwrap().clone());
+        self.hosts[NEWCOMER].keys = StoredKeys::of(self.node(0).network_key().unwrap().clone());
         self.start(NEWCOMER);
         self.fund(HONEST, NEWCOMER, 5);
     }
@@ -112,7 +112,7 @@ fn without_history_an_exclusion_is_refused_until_the_accounts_are_traced() {
 fn a_validator_with_only_the_key_fetches_the_member_list() {
     let mut world = World::club();
     assert_eq!(world.holders_after(&[CHEAT], &[]), [HONEST]);
-    world.hosts[0].keys = Kept::of(world.node(0).network_key().unwrap().clone());
+    world.hosts[0].keys = StoredKeys::of(world.node(0).network_key().unwrap().clone());
     world.restart_validator();
     assert_eq!(world.holders_after(&[], &[]), [HONEST]);
 }
