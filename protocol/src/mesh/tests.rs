@@ -23,6 +23,15 @@ fn closed_for(link: LinkId, peer: Option<PeerId>, fault: Fault) -> Vec<Output> {
     outputs
 }
 
+/// Two nodes, and node 0's end of their link, on which sends do not complete.
+fn stuck_link() -> (World, End) {
+    let mut world = World::new(2);
+    let (near, _) = world.join(0, 1);
+    world.forget();
+    world.stuck.insert(near, 0);
+    (world, near)
+}
+
 #[test]
 fn a_handshake_brings_both_peers_up() {
     let mut world = World::new(2);
@@ -274,10 +283,7 @@ fn a_flooding_link_is_closed() {
 
 #[test]
 fn no_more_leaves_than_the_window_admits_and_urgent_messages_go_first() {
-    let mut world = World::new(2);
-    let (near, _) = world.join(0, 1);
-    world.forget();
-    world.stuck.insert(near, 0);
+    let (mut world, near) = stuck_link();
     let send = |world: &mut World, lane, number: u8, bytes: usize| {
         world.tell(near, lane, Bytes::from(vec![number; bytes]));
     };
@@ -295,20 +301,14 @@ fn no_more_leaves_than_the_window_admits_and_urgent_messages_go_first() {
     let numbers: Vec<u8> = world.read(1).iter().map(|message| message[0]).collect();
     assert_eq!(numbers, (0..16).chain([100, 101]).collect::<Vec<u8>>());
 
-    let mut world = World::new(2);
-    let (near, _) = world.join(0, 1);
-    world.forget();
-    world.stuck.insert(near, 0);
+    let (mut world, _) = stuck_link();
     (0..5).for_each(|number| send(&mut world, Lane::Sync, number, 20_000));
     assert_eq!(world.frames.len(), 3, "64 KiB, not 16 frames");
 }
 
 #[test]
 fn a_message_larger_than_the_window_leaves_alone() {
-    let mut world = World::new(2);
-    let (near, _) = world.join(0, 1);
-    world.forget();
-    world.stuck.insert(near, 0);
+    let (mut world, near) = stuck_link();
     world.tell(near, Lane::Sync, Bytes::from(vec![0; PAYLOAD_BYTES]));
     world.tell(near, Lane::Votes, Bytes::from("vote"));
     let frames = world.frames.len();
@@ -321,10 +321,7 @@ fn a_message_larger_than_the_window_leaves_alone() {
 
 #[test]
 fn a_slow_link_carries_the_newest_votes_and_holds_no_more_than_its_lane() {
-    let mut world = World::new(2);
-    let (near, _) = world.join(0, 1);
-    world.forget();
-    world.stuck.insert(near, 0);
+    let (mut world, near) = stuck_link();
     let vote = |number: u32| {
         let mut bytes = number.to_le_bytes().to_vec();
         bytes.resize(10_000, 0);
@@ -344,10 +341,7 @@ fn a_slow_link_carries_the_newest_votes_and_holds_no_more_than_its_lane() {
 
 #[test]
 fn a_full_control_lane_closes_the_link() {
-    let mut world = World::new(2);
-    let (near, _) = world.join(0, 1);
-    world.forget();
-    world.stuck.insert(near, 0);
+    let (mut world, near) = stuck_link();
     (0..200).for_each(|_| world.tell(near, Lane::Control, Bytes::from(vec![0; 10_000])));
     let (link, reason) = (near.1, CloseReason::TimedOut);
     let expected = [Output::PeerDown { link, peer: peer(1) }, Output::Close { link, reason }];

@@ -21,6 +21,7 @@ use crate::event::{
 };
 use crate::identity::{Address, Keypair, ProofOfWork};
 use crate::journal::Beginnings;
+use crate::journal::Entry;
 use crate::keyring::StoredKeys;
 use crate::light::Proven;
 use crate::rng::Rng;
@@ -477,6 +478,13 @@ impl World {
         self.execute(0, operation);
     }
 
+    /// Opens the table, seats node 1 and places its pass line bet.
+    fn open_table_with_pass_bet(&mut self, amount: u64) {
+        self.open_table();
+        self.execute(1, Operation::Sit { table: TABLE });
+        self.bet(1, "pass", amount);
+    }
+
     fn bet(&mut self, index: usize, bet: &str, amount: u64) {
         let (round, amount) = (self.round(), Chips(amount));
         let bet = bet.parse().unwrap();
@@ -509,6 +517,10 @@ impl World {
         }
         assert!(self.running().all(|node| node.state().conserved()));
     }
+}
+
+fn entries(world: &World, index: usize) -> impl Iterator<Item = Entry> {
+    world.hosts[index].journal.iter().map(|record| Entry::from_bytes(&record.bytes).unwrap())
 }
 
 #[test]
@@ -566,9 +578,7 @@ fn gossip_reaches_all_nodes_in_a_line_topology() {
 #[test]
 fn the_network_survives_a_killed_validator_which_later_catches_up() {
     let mut world = World::new(4, 0);
-    world.open_table();
-    world.execute(1, Operation::Sit { table: TABLE });
-    world.bet(1, "pass", 10);
+    world.open_table_with_pass_bet(10);
     world.kill(3);
     for _ in 0..10 {
         if world.node(0).state().table(TABLE).unwrap().table.bets().count() == 0 {
@@ -604,9 +614,7 @@ fn finality_stops_without_a_quorum_and_resumes_after_a_restart() {
 fn a_roll_settles_after_all_nodes_crash_during_it() {
     for moment in 0..12 {
         let mut world = World::new(4, 0);
-        world.open_table();
-        world.execute(1, Operation::Sit { table: TABLE });
-        world.bet(1, "pass", 10);
+        world.open_table_with_pass_bet(10);
         let round = world.round();
         world.submit(1, Operation::Roll { table: TABLE, round }).unwrap();
         world.run_until(Duration::from_millis(4 * moment), |_| false);
@@ -660,9 +668,7 @@ fn invalid_commands_are_refused_and_change_no_state() {
 /// A digest of all actions of four nodes during a short game.
 fn digest_of_a_game() -> Hash {
     let mut world = World::new(4, 0);
-    world.open_table();
-    world.execute(1, Operation::Sit { table: TABLE });
-    world.bet(1, "pass", 100);
+    world.open_table_with_pass_bet(100);
     world.kill(3);
     world.roll(1);
     world.start(3);
@@ -727,9 +733,7 @@ mod simulated {
         let mut world = World::stopped(4, 0, |_, _| true, true);
         world.simulation = simulation;
         (0..4).for_each(|index| world.start(index));
-        world.open_table();
-        world.execute(1, Operation::Sit { table: TABLE });
-        world.bet(1, "pass", 100);
+        world.open_table_with_pass_bet(100);
         world.roll(1);
         world.assert_equal_states();
         world

@@ -12,10 +12,9 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
 use bitcraps_protocol::chain::{Genesis, ValidatorCard};
-use bitcraps_protocol::event::{CloseReason, Direction, Endpoint, Event, LinkKind, Position};
+use bitcraps_protocol::event::{CloseReason, Direction, Endpoint, Event, LinkKind};
 use bitcraps_protocol::identity::{Keypair, ProofOfWork};
-use bitcraps_protocol::keyring::StoredKeys;
-use bitcraps_protocol::node::{Config, Node, Past, Setup, Standing, Status};
+use bitcraps_protocol::node::{Node, Setup, Standing, Status};
 use bitcraps_protocol::time::{BlockTime, Time};
 use bitcraps_protocol::wire::Text;
 use bytes::Bytes;
@@ -184,16 +183,7 @@ fn status() -> Status {
     let card = ValidatorCard::new(&keypair, ProofOfWork(0));
     let name = Text::new("model").unwrap();
     let genesis = Genesis::new(name, vec![card], vec![], BlockTime(0), 0).unwrap();
-    let setup = Setup {
-        genesis,
-        keypair,
-        proof: ProofOfWork(0),
-        seed: [2; 32],
-        config: Config::default(),
-        past: Past::Known,
-        begins: Position(0),
-        keys: StoredKeys::nothing(),
-    };
+    let setup = Setup::new(genesis, keypair, ProofOfWork(0), [2; 32]);
     Node::new(setup, Time::ZERO, []).unwrap().status()
 }
 

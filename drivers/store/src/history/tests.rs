@@ -8,9 +8,8 @@ use bitcraps_protocol::chain::{Operation, TableId, Transaction, ValidatorCard};
 use bitcraps_protocol::craps::{Bet, Chips, Phase, Round, Rules};
 use bitcraps_protocol::event::{Action, Command, Event, Notice};
 use bitcraps_protocol::identity::{Address, Keypair, PeerId, ProofOfWork};
-use bitcraps_protocol::keyring::StoredKeys;
 use bitcraps_protocol::ledger::Nonce;
-use bitcraps_protocol::node::{Config, Node, Past, Setup, SnapshotConfig};
+use bitcraps_protocol::node::{Config, Node, Setup, SnapshotConfig};
 use bitcraps_protocol::receipt::{Asked, Trust};
 use bitcraps_protocol::rng::Rng;
 use bitcraps_protocol::time::{BlockTime, Time};
@@ -225,14 +224,9 @@ fn open(
     let mut recovery = recovery.with_segment_bytes(200_000).keeping(keep);
     let snapshots = SnapshotConfig { interval: INTERVAL, ..SnapshotConfig::default() };
     let setup = Setup {
-        genesis: genesis.clone(),
-        keypair: keypair.clone(),
-        proof: ProofOfWork(0),
-        seed: [3; 32],
         config: Config { snapshots, ..Config::default() },
-        past: Past::Known,
         begins: recovery.begins(),
-        keys: StoredKeys::nothing(),
+        ..Setup::new(genesis.clone(), keypair.clone(), ProofOfWork(0), [3; 32])
     };
     let node = Node::new(setup, now, recovery.by_ref()).unwrap();
     (node, recovery.finish().unwrap())

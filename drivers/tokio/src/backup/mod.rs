@@ -17,10 +17,8 @@ use bitcraps_host::backup::{self, Listing, Records};
 pub use bitcraps_host::backup::{Backup, BackupError, Target};
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::chain::Genesis;
-use bitcraps_protocol::event::Position;
 use bitcraps_protocol::identity::{Keypair, ProofOfWork};
-use bitcraps_protocol::keyring::StoredKeys;
-use bitcraps_protocol::node::{CannotStart, Config, Node, Past, Setup};
+use bitcraps_protocol::node::{CannotStart, Node, Setup};
 use bitcraps_protocol::time::Time;
 use bitcraps_protocol::wire::Hash;
 
@@ -201,16 +199,7 @@ pub fn verify(
     // A non-validator identity, so that the replay signs and sends nothing.
     let Hash(observer) = Hash::of_bytes("bitcraps 2026 observer", &*keypair.seed());
     let observer = Keypair::from_seed(observer);
-    let setup = Setup {
-        genesis: genesis.clone(),
-        keypair: observer,
-        proof: ProofOfWork(0),
-        seed: [0; 32],
-        config: Config::default(),
-        past: Past::Known,
-        begins: Position(0),
-        keys: StoredKeys::nothing(),
-    };
+    let setup = Setup::new(genesis.clone(), observer, ProofOfWork(0), [0; 32]);
     let node = Node::new(setup, Time::ZERO, records.by_ref());
     let newest = records.finish()?;
     let node = node.map_err(|CannotStart(reason)| refused(reason))?;

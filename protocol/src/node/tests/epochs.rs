@@ -18,9 +18,7 @@ const MINUTE: Duration = Duration::from_secs(60);
 /// Four validators and `players`, with a table at which the second validator plays.
 fn playing(players: usize) -> World {
     let mut world = World::new(4, players);
-    world.open_table();
-    world.execute(1, Operation::Sit { table: TABLE });
-    world.bet(1, "pass", 100);
+    world.open_table_with_pass_bet(100);
     world
 }
 
@@ -254,9 +252,7 @@ fn nodes_begin_at_checkpoints_and_fetch_states_in_later_epochs() {
     world.config.snapshots =
         SnapshotConfig { interval: 8, threshold: 16, ..SnapshotConfig::default() };
     (0..5).for_each(|index| world.start(index));
-    world.open_table();
-    world.execute(1, Operation::Sit { table: TABLE });
-    world.bet(1, "pass", 100);
+    world.open_table_with_pass_bet(100);
     upgrade(&mut world);
     world.kill(4);
     let height = world.node(0).status().height.0 + 160;

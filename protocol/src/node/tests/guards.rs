@@ -13,7 +13,6 @@ use crate::consensus::{
 };
 use crate::event::Fault;
 use crate::identity::{Context, Epoch};
-use crate::journal::Entry;
 use crate::light::{Follower, Found, Judged, Lack, Lie, LightAnswer, Subject, Trail};
 use crate::mesh::{Attempt, Rate};
 use crate::node::SnapshotConfig;
@@ -45,10 +44,6 @@ pub(super) fn send_from(world: &mut World, index: usize, packet: &Packet) {
 /// Delivers a packet to every running node.
 fn send_to_all(world: &mut World, packet: &Packet) {
     (0..world.hosts.len()).for_each(|index| send_from(world, index, packet));
-}
-
-fn entries(world: &World, index: usize) -> impl Iterator<Item = Entry> {
-    world.hosts[index].journal.iter().map(|record| Entry::from_bytes(&record.bytes).unwrap())
 }
 
 /// The faults for which a node has penalised its peers.

@@ -87,9 +87,7 @@ fn a_new_network_generates_its_dice_key_and_rolls() {
 #[test]
 fn a_late_dealer_delays_only_the_dice() {
     let mut world = World::generating_key(4, 0..3);
-    world.open_table();
-    world.execute(1, Operation::Sit { table: TABLE });
-    world.bet(1, "pass", 100);
+    world.open_table_with_pass_bet(100);
     let to = world.address(2);
     world.execute(0, Operation::Transfer { to, amount: Chips(1) });
     assert_eq!(world.dice_state(0), "generating: 3 of 4 validators have dealt shares");
@@ -127,9 +125,7 @@ fn key_generation_survives_a_crash_of_all_nodes_at_any_point() {
         (0..4).for_each(|index| world.kill(index));
         (0..4).for_each(|index| world.start(index));
         world.await_key(0, 4);
-        world.open_table();
-        world.execute(1, Operation::Sit { table: TABLE });
-        world.bet(1, "pass", 10);
+        world.open_table_with_pass_bet(10);
         world.roll(1);
         world.assert_equal_states();
         for index in 0..4 {
@@ -143,9 +139,7 @@ fn a_restarted_node_recovers_its_share() {
     let mut world = World::generating_key(4, 0..4);
     world.await_key(0, 4);
     world.kill(3);
-    world.open_table();
-    world.execute(1, Operation::Sit { table: TABLE });
-    world.bet(1, "pass", 10);
+    world.open_table_with_pass_bet(10);
     world.start(3);
     world.run_until(Duration::from_secs(3), |_| false);
     // A coin needs three shares, so the restarted node's is required.
@@ -171,9 +165,7 @@ fn a_late_complaint_triggers_a_new_key() {
         assert_eq!(world.tell(index, signed.clone()), Ok(()));
     }
     world.await_key(0, 5);
-    world.open_table();
-    world.execute(1, Operation::Sit { table: TABLE });
-    world.bet(1, "pass", 10);
+    world.open_table_with_pass_bet(10);
     world.roll(1);
     let key = world.node(0).state().dice_key(Epoch(0), 0).unwrap().clone();
 

@@ -6,7 +6,6 @@ use super::*;
 use crate::block::View;
 use crate::chain::{PartAnswer, PartId};
 use crate::consensus::Statement;
-use crate::journal::Entry;
 use crate::node::SnapshotConfig;
 use crate::node::common::packet::Packet;
 
@@ -22,9 +21,7 @@ fn world_with(interval: u64, players: usize, height: u64) -> World {
     for index in 0..4 {
         world.start(index);
     }
-    world.open_table();
-    world.execute(1, Operation::Sit { table: TABLE });
-    world.bet(1, "pass", 100);
+    world.open_table_with_pass_bet(100);
     while world.node(0).status().height < Height(height) {
         play(&mut world);
     }
@@ -42,10 +39,6 @@ fn keep_betting(world: &mut World) {
     if world.node(1).state().table(TABLE).unwrap().table.bets().count() == 0 {
         world.bet(1, "pass", 100);
     }
-}
-
-fn entries(world: &World, index: usize) -> impl Iterator<Item = Entry> + '_ {
-    world.hosts[index].journal.iter().map(|record| Entry::from_bytes(&record.bytes).unwrap())
 }
 
 /// The heights of the blocks in a journal.
@@ -164,16 +157,8 @@ fn a_node_does_not_start_from_an_incomplete_snapshot() {
         .rposition(|record| matches!(Entry::from_bytes(&record.bytes), Ok(Entry::Part { .. })));
     let host = &mut world.hosts[0];
     host.journal.remove(part.unwrap());
-    let setup = Setup {
-        genesis: world.genesis.clone(),
-        keypair: host.keypair.clone(),
-        proof: host.proof,
-        seed: [0; 32],
-        config: world.config,
-        past: Past::Known,
-        begins: Position(0),
-        keys: StoredKeys::nothing(),
-    };
+    let setup = Setup::new(world.genesis.clone(), host.keypair.clone(), host.proof, [0; 32]);
+    let setup = Setup { config: world.config, ..setup };
     let refused = Node::new(setup, world.now, host.journal.clone()).unwrap_err();
     assert!(refused.to_string().contains("snapshot"), "{refused}");
 }
@@ -258,16 +243,8 @@ fn a_node_does_not_start_from_a_checkpoint_without_its_snapshot() {
     let base = entries(&world, 0).position(|it| matches!(it, Entry::Base { .. })).unwrap();
     let whole = entries(&world, 0).position(|it| matches!(it, Entry::Snapshot(_))).unwrap();
     let host = &world.hosts[0];
-    let setup = Setup {
-        genesis: world.genesis.clone(),
-        keypair: host.keypair.clone(),
-        proof: host.proof,
-        seed: [0; 32],
-        config: world.config,
-        past: Past::Known,
-        begins: Position(base as u64),
-        keys: StoredKeys::nothing(),
-    };
+    let setup = Setup::new(world.genesis.clone(), host.keypair.clone(), host.proof, [0; 32]);
+    let setup = Setup { config: world.config, begins: Position(base as u64), ..setup };
     let refused = Node::new(setup, world.now, host.journal[base..whole].to_vec()).unwrap_err();
     assert!(refused.to_string().contains("lacks the snapshot"), "{refused}");
 }
