@@ -194,8 +194,8 @@ fn what_an_epoch_has_endorsed_holds_in_the_next_one() {
 fn a_repeated_endorsement_does_not_count_twice() {
     let single = propose(&mut ring(0), 1, 4);
     let (rotation, signatures): (Rotation, Vec<(ValidatorIndex, crate::identity::Signature)>) =
-        decode(&encode(&single), KEPT_BYTES).unwrap();
-    let doubled = decode(&encode(&(rotation, signatures.repeat(2))), KEPT_BYTES).unwrap();
+        decode(&encode(&single), STORED_BYTES).unwrap();
+    let doubled = decode(&encode(&(rotation, signatures.repeat(2))), STORED_BYTES).unwrap();
     let mut ring = ring(2);
     ring.enter_epoch(Epoch(1), members(4).into_iter().collect(), 1);
     assert_eq!(ring.hear(NOW, &doubled), Err(Fault::Malformed));

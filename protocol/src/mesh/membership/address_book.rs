@@ -250,7 +250,8 @@ impl AddressBook {
 
     /// Notes the peer that a handshake proved.
     pub(super) fn met(&mut self, link: LinkId, peer: PeerId) {
-        let linked = |entry: &&mut Entry| matches!(entry.state, State::Linked { link: it, .. } if it == link);
+        let linked =
+            |it: &&mut Entry| matches!(it.state, State::Linked { link: id, .. } if id == link);
         if let Some(entry) = self.entries.values_mut().find(linked) {
             entry.peer = Some(peer);
             (entry.is_proven, entry.was_met) = (true, true);
