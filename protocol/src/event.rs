@@ -6,7 +6,6 @@
 
 use alloc::string::String;
 use alloc::vec::Vec;
-use core::fmt;
 
 use bytes::Bytes;
 
@@ -182,27 +181,37 @@ pub enum Command {
 pub type CommandId = TransactionId;
 
 /// The reason a command was refused. A refused command has no effect.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Refusal {
     /// The transaction is invalid when applied after its sender's pending transactions.
+    #[error(transparent)]
     Rejected(Rejection),
     /// Too many transactions are pending.
+    #[error("too many transactions are pending: try again after the next block")]
     MempoolFull,
     /// This identity exceeded the rate limit for opening tables.
+    #[error("too many tables opened in a short time: try again in a few seconds")]
     TooManyTables,
     /// Only a table's seated players and its owner may chat there.
+    #[error("only seated players and the table's owner can chat: sit down first")]
     NotAtTable,
     /// The chat rate limit was exceeded.
+    #[error("too many chat messages: try again in a few seconds")]
     TooMuchTalk,
     /// Too many direct messages are awaiting delivery.
+    #[error("too many of your messages are still undelivered: try again in 30 seconds")]
     TooManyLetters,
     /// A direct message was addressed to this node itself.
+    #[error("cannot send a message to yourself: use another peer's address")]
     ToOneself,
     /// The network key cannot be proposed or approved.
+    #[error(transparent)]
     NoRotation(NoRotation),
     /// The submitted bytes are not a transaction signed for this network.
+    #[error("not a transaction signed for this network: check the network id and signing key")]
     NotAuthentic,
     /// The node has halted; the reason was reported in [`Notice::Halted`].
+    #[error("the node has stopped: check its status or log for the cause")]
     Halted,
 }
 
@@ -362,35 +371,3 @@ impl From<Rejection> for Refusal {
         Self::Rejected(rejection)
     }
 }
-
-impl fmt::Display for Refusal {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Rejected(rejection) => rejection.fmt(formatter),
-            Self::MempoolFull => formatter
-                .write_str("too many transactions are pending: try again after the next block"),
-            Self::TooManyTables => formatter
-                .write_str("too many tables opened in a short time: try again in a few seconds"),
-            Self::NotAtTable => formatter
-                .write_str("only seated players and the table's owner can chat: sit down first"),
-            Self::TooMuchTalk => {
-                formatter.write_str("too many chat messages: try again in a few seconds")
-            }
-            Self::TooManyLetters => formatter.write_str(
-                "too many of your messages are still undelivered: try again in 30 seconds",
-            ),
-            Self::ToOneself => {
-                formatter.write_str("cannot send a message to yourself: use another peer's address")
-            }
-            Self::NoRotation(reason) => reason.fmt(formatter),
-            Self::NotAuthentic => formatter.write_str(
-                "not a transaction signed for this network: check the network id and signing key",
-            ),
-            Self::Halted => {
-                formatter.write_str("the node has stopped: check its status or log for the cause")
-            }
-        }
-    }
-}
-
-impl core::error::Error for Refusal {}

@@ -1,8 +1,6 @@
 //! Accounts and transfers. Chips are never created or destroyed: every debit is credited elsewhere
 //! in the same step, and the chain asserts the total after every block.
 
-use core::fmt;
-
 use serde::{Deserialize, Serialize};
 
 use crate::craps::Chips;
@@ -28,7 +26,8 @@ pub struct Account {
 }
 
 /// The error returned when a balance does not cover an amount.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("this needs {} chips, but the account has {}", .need.0, .have.0)]
 pub struct Insufficient {
     /// The available balance.
     pub have: Chips,
@@ -75,14 +74,6 @@ pub fn transfer(from: &mut Account, to: &mut Account, amount: Chips) -> Result<(
 pub fn total(amounts: impl IntoIterator<Item = Chips>) -> Option<Chips> {
     amounts.into_iter().try_fold(0u64, |sum, amount| sum.checked_add(amount.0)).map(Chips)
 }
-
-impl fmt::Display for Insufficient {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(formatter, "this needs {} chips, but the account has {}", self.need.0, self.have.0)
-    }
-}
-
-impl core::error::Error for Insufficient {}
 
 #[cfg(test)]
 mod tests {

@@ -28,7 +28,8 @@ use crate::wire::{Digest, Hash, Hasher, encode};
 pub struct SealingKey([u8; 32]);
 
 /// The error returned for an invalid sealing key: the identity, or a non-canonical encoding.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("not a sealing key")]
 pub struct BadSealingKey;
 
 /// The secret half of a [`SealingKey`], zeroized on drop.
@@ -289,14 +290,6 @@ impl fmt::Debug for SealingSecret {
         write!(formatter, "SealingSecret({:?})", self.public())
     }
 }
-
-impl fmt::Display for BadSealingKey {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.write_str("not a sealing key")
-    }
-}
-
-impl core::error::Error for BadSealingKey {}
 
 #[cfg(test)]
 mod tests {

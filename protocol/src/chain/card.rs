@@ -29,13 +29,16 @@ pub struct ValidatorCard {
 }
 
 /// The reason why a card is invalid.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
 pub enum BadCard {
     /// Its proof of work has too few zero bits.
+    #[error("its address has too little proof of work")]
     TooLittleWork,
     /// It does not prove knowledge of the sealing key's secret.
+    #[error("its proof of possession of the sealing key is invalid")]
     Possession,
     /// Its identity did not sign it.
+    #[error("its signature is invalid")]
     Signature,
 }
 
@@ -84,18 +87,6 @@ impl FromStr for ValidatorCard {
         read_armored(PREFIX, text, CARD_BYTES)
     }
 }
-
-impl fmt::Display for BadCard {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.write_str(match self {
-            Self::TooLittleWork => "its address has too little proof of work",
-            Self::Possession => "its proof of possession of the sealing key is invalid",
-            Self::Signature => "its signature is invalid",
-        })
-    }
-}
-
-impl core::error::Error for BadCard {}
 
 #[cfg(test)]
 mod tests {

@@ -4,7 +4,6 @@
 use alloc::boxed::Box;
 use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
-use core::fmt;
 
 use serde::{Deserialize, Serialize};
 
@@ -54,28 +53,47 @@ pub enum DiceSetup {
 }
 
 /// The reason why a genesis is invalid.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum GenesisRefusal {
     /// It has no validators.
+    #[error("a network needs at least one validator")]
     NoValidators,
     /// More validators than [`limits::VALIDATORS`], or accounts than
     /// [`limits::GENESIS_ALLOCATIONS`], or bytes than [`limits::GENESIS_BYTES`].
+    #[error(
+        "a network starts with at most {} validators, {} accounts and {} bytes",
+        limits::VALIDATORS,
+        limits::GENESIS_ALLOCATIONS,
+        limits::GENESIS_BYTES
+    )]
     TooLarge,
     /// Two validators are the same identity.
+    #[error("validator {0} is the same identity as an earlier one")]
     SameValidator(ValidatorIndex),
     /// A validator's card is invalid.
+    #[error("the card of validator {0}: {1}")]
     Card(ValidatorIndex, BadCard),
     /// Two allocations are for the same identity.
+    #[error("two allocations are for the account {}", .0.short())]
     SameAccount(PeerId),
     /// An account's address has too little proof of work.
+    #[error("the address of the account {} has too little proof of work", .0.short())]
     TooLittleWork(PeerId),
     /// The total supply overflows 64 bits.
+    #[error("the total supply overflows 64 bits")]
     TooManyChips,
     /// There are more than [`generation::MEMBERS`] validators, too many for a DKG.
+    #[error(
+        "more than {} validators cannot generate a dice key together: use fewer, or an insecure \
+         dealer",
+        generation::MEMBERS
+    )]
     TooManyForKeyGeneration,
     /// The dice key does not match the number of validators or their threshold.
+    #[error("the dice key does not match the validators")]
     DiceKeySize,
     /// The dice key is invalid.
+    #[error(transparent)]
     DiceKey(BadDiceKey),
 }
 
@@ -292,41 +310,3 @@ impl Genesis {
             .ok_or(GenesisRefusal::TooManyChips)
     }
 }
-
-impl fmt::Display for GenesisRefusal {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::NoValidators => formatter.write_str("a network needs at least one validator"),
-            Self::TooLarge => write!(
-                formatter,
-                "a network starts with at most {} validators, {} accounts and {} bytes",
-                limits::VALIDATORS,
-                limits::GENESIS_ALLOCATIONS,
-                limits::GENESIS_BYTES
-            ),
-            Self::SameValidator(index) => {
-                write!(formatter, "validator {index} is the same identity as an earlier one")
-            }
-            Self::Card(index, bad) => write!(formatter, "the card of validator {index}: {bad}"),
-            Self::SameAccount(peer) => {
-                write!(formatter, "two allocations are for the account {}", peer.short())
-            }
-            Self::TooLittleWork(peer) => write!(
-                formatter,
-                "the address of the account {} has too little proof of work",
-                peer.short()
-            ),
-            Self::TooManyChips => formatter.write_str("the total supply overflows 64 bits"),
-            Self::TooManyForKeyGeneration => write!(
-                formatter,
-                "more than {} validators cannot generate a dice key together: use fewer, or an \
-                 insecure dealer",
-                generation::MEMBERS
-            ),
-            Self::DiceKeySize => formatter.write_str("the dice key does not match the validators"),
-            Self::DiceKey(bad) => bad.fmt(formatter),
-        }
-    }
-}
-
-impl core::error::Error for GenesisRefusal {}

@@ -7,7 +7,6 @@
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 use core::cmp::Reverse;
-use core::fmt;
 use core::ops::Bound;
 
 use super::{
@@ -46,13 +45,16 @@ pub(crate) const CONGESTED: usize = 640;
 const GAP_BLOCKS: u64 = 4;
 
 /// The reason why a transaction was not added to the mempool, which is left unchanged.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum SubmitRefusal {
     /// It is already pending.
+    #[error("it is already pending")]
     Known,
     /// It conflicts with the finalized state or with a pending transaction.
+    #[error(transparent)]
     Rejected(Rejection),
     /// Too many transactions are pending, in total or from this sender.
+    #[error("too many transactions are pending")]
     Full,
 }
 
@@ -453,15 +455,3 @@ impl Sender {
         !self.is_reserved() && self.pending.values().next_back().is_some_and(|last| !last.is_pinned)
     }
 }
-
-impl fmt::Display for SubmitRefusal {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Known => formatter.write_str("it is already pending"),
-            Self::Rejected(rejection) => rejection.fmt(formatter),
-            Self::Full => formatter.write_str("too many transactions are pending"),
-        }
-    }
-}
-
-impl core::error::Error for SubmitRefusal {}

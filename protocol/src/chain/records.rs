@@ -4,7 +4,6 @@
 use alloc::collections::BTreeMap;
 use alloc::vec;
 use alloc::vec::Vec;
-use core::fmt;
 
 use serde::{Deserialize, Serialize};
 
@@ -18,17 +17,22 @@ use crate::identity::NetworkId;
 use crate::wire::Hash;
 
 /// The reason why a record was not added. Nothing has changed.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum RecordRefusal {
     /// It is already pending.
+    #[error("it is already pending")]
     Known,
     /// It is invalid regardless of the state.
+    #[error(transparent)]
     Untrue(Untrue),
     /// The finalized state does not allow it.
+    #[error(transparent)]
     Bad(BadRecord),
     /// Another record of its author is pending.
+    #[error("its author already has a pending record")]
     Occupied,
     /// It shows that its author broke the rules.
+    #[error("validator {} {}", .0.author, .0.offence.what())]
     Evidence(Evidence),
 }
 
@@ -180,19 +184,3 @@ fn contradiction(earlier: &VerifiedRecord, later: &VerifiedRecord) -> Option<Evi
         records: vec![earlier.signed().clone(), later.signed().clone()],
     })
 }
-
-impl fmt::Display for RecordRefusal {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Known => formatter.write_str("it is already pending"),
-            Self::Untrue(untrue) => untrue.fmt(formatter),
-            Self::Bad(bad) => bad.fmt(formatter),
-            Self::Occupied => formatter.write_str("its author already has a pending record"),
-            Self::Evidence(evidence) => {
-                write!(formatter, "validator {} {}", evidence.author, evidence.offence.what())
-            }
-        }
-    }
-}
-
-impl core::error::Error for RecordRefusal {}

@@ -14,31 +14,46 @@ use crate::wire::limits;
 
 /// The reason why a transaction cannot be in the next block. It is sent to light nodes by index:
 /// append new variants.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
 pub enum Rejection {
     /// The sender has no account, because nobody has paid it yet.
+    #[error("the sender has no account yet: it gets one when somebody pays its address")]
     NoAccount,
     /// This nonce or a later one is already used. A node that has skipped blocks, or a light node
     /// that gets no proof, cannot tell whether the transaction itself used it.
+    #[error(
+        "this nonce is already used, perhaps by this transaction: check your balance before you \
+         send it again with nonce {}",
+        .next.0
+    )]
     NonceUsed {
         /// The next free nonce.
         next: Nonce,
     },
     /// The nonce is more than [`limits::NONCE_GAP`] above the last one used.
+    #[error(
+        "the nonce is more than {} above the last one used: use the next free one",
+        limits::NONCE_GAP
+    )]
     NonceTooFar,
     /// The last height at which it could be included has passed.
+    #[error("it expired at height {expires} without being included: send it again")]
     Expired {
         /// That height.
         expires: Height,
     },
     /// It expires more than [`limits::EXPIRY_BLOCKS`] blocks ahead.
+    #[error("it may expire at most {} blocks from now", limits::EXPIRY_BLOCKS)]
     ExpiryTooFar,
     /// The block is full, for everybody or for this sender, or the chain has too many unsettled
     /// rolls.
+    #[error("the next block is full: try again after it")]
     NoRoom,
     /// A transfer of zero chips.
+    #[error("a transfer needs at least one chip")]
     NothingToTransfer,
     /// The sender's balance is too small.
+    #[error("{}", Insufficient { have: *have, need: *need })]
     InsufficientFunds {
         /// The balance.
         have: Chips,
@@ -46,43 +61,61 @@ pub enum Rejection {
         need: Chips,
     },
     /// The payee has no account yet, and its address has too little proof of work for one.
+    #[error(
+        "the payee has no account yet, and its address has less than the {bits} bits of proof of \
+         work that a new one needs"
+    )]
     TooLittleWork {
         /// The zero bits that the network requires.
         bits: u8,
     },
     /// No table with this number is open.
+    #[error("no table {} is open", .table.0)]
     NoSuchTable {
         /// The number.
         table: TableId,
     },
     /// Only the account that opened a table may close it.
+    #[error("only the table's owner may close it")]
     NotOwner,
     /// The sender has too many open tables, or the chain has.
+    #[error("too many tables are open: close one first")]
     TooManyTables,
     /// There is no dice key yet: the validators are generating one.
+    #[error("the validators are still generating the dice key: roll again shortly")]
     NoDiceKey,
     /// Its sender replaced it with a no-op transaction.
+    #[error("it was withdrawn by its sender")]
     Withdrawn,
     /// The table rejects it.
+    #[error(transparent)]
     Table(craps::Refusal),
     /// The network's rules version does not support this operation.
+    #[error("this network still uses rules 1: its validators must upgrade it first")]
     OldRules,
     /// Only validators may do this.
+    #[error("only validators of the network may do this")]
     NotAValidator,
     /// The proposal does not exist or has expired.
+    #[error("there is no such proposal: it was replaced, or it is older than 14 days")]
     NoSuchProposal,
     /// The proposed change is invalid.
+    #[error(transparent)]
     BadChange(BadChange),
     /// Rolls are paused while the validator set changes.
+    #[error("validators are changing: roll again shortly")]
     DiceRest,
     /// The sender changed its name less than a day ago.
+    #[error("a name can be changed once a day: try again tomorrow")]
     NameKept {
         /// The earliest time of the next change.
         until: BlockTime,
     },
     /// The accused is not a validator, or is already marked.
+    #[error("the accused is not a validator, or is already marked")]
     NothingToProve,
     /// The accusation does not prove that the validator broke the rules in this epoch or the last one.
+    #[error("this does not prove that the validator broke the rules in this epoch or the last one")]
     NotProved,
 }
 
@@ -175,74 +208,6 @@ impl From<craps::Refusal> for Rejection {
         Self::Table(refusal)
     }
 }
-
-impl fmt::Display for Rejection {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::NoAccount => formatter.write_str(
-                "the sender has no account yet: it gets one when somebody pays its address",
-            ),
-            Self::NonceUsed { next } => write!(
-                formatter,
-                "this nonce is already used, perhaps by this transaction: check your balance before \
-                 you send it again with nonce {}",
-                next.0
-            ),
-            Self::NonceTooFar => write!(
-                formatter,
-                "the nonce is more than {} above the last one used: use the next free one",
-                limits::NONCE_GAP
-            ),
-            Self::Expired { expires } => {
-                write!(
-                    formatter,
-                    "it expired at height {expires} without being included: send it again"
-                )
-            }
-            Self::ExpiryTooFar => {
-                write!(formatter, "it may expire at most {} blocks from now", limits::EXPIRY_BLOCKS)
-            }
-            Self::NoRoom => formatter.write_str("the next block is full: try again after it"),
-            Self::NothingToTransfer => formatter.write_str("a transfer needs at least one chip"),
-            Self::InsufficientFunds { have, need } => {
-                Insufficient { have: *have, need: *need }.fmt(formatter)
-            }
-            Self::TooLittleWork { bits } => write!(
-                formatter,
-                "the payee has no account yet, and its address has less than the {bits} bits of \
-                 proof of work that a new one needs"
-            ),
-            Self::NoSuchTable { table } => write!(formatter, "no table {} is open", table.0),
-            Self::NotOwner => formatter.write_str("only the table's owner may close it"),
-            Self::TooManyTables => formatter.write_str("too many tables are open: close one first"),
-            Self::NoDiceKey => formatter
-                .write_str("the validators are still generating the dice key: roll again shortly"),
-            Self::Withdrawn => formatter.write_str("it was withdrawn by its sender"),
-            Self::Table(refusal) => refusal.fmt(formatter),
-            Self::OldRules => formatter.write_str(
-                "this network still uses rules 1: its validators must upgrade it first",
-            ),
-            Self::NotAValidator => {
-                formatter.write_str("only validators of the network may do this")
-            }
-            Self::NoSuchProposal => formatter.write_str(
-                "there is no such proposal: it was replaced, or it is older than 14 days",
-            ),
-            Self::BadChange(bad) => bad.fmt(formatter),
-            Self::DiceRest => formatter.write_str("validators are changing: roll again shortly"),
-            Self::NameKept { .. } => {
-                formatter.write_str("a name can be changed once a day: try again tomorrow")
-            }
-            Self::NothingToProve => formatter
-                .write_str("the accused is not a validator, or is already marked"),
-            Self::NotProved => formatter.write_str(
-                "this does not prove that the validator broke the rules in this epoch or the last one",
-            ),
-        }
-    }
-}
-
-impl core::error::Error for Rejection {}
 
 impl fmt::Display for Invalid {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {

@@ -5,7 +5,6 @@
 use alloc::boxed::Box;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
-use core::fmt;
 
 use super::amnesia::{Memory, Past};
 use super::pacemaker::Pacemaker;
@@ -19,13 +18,16 @@ use crate::record::Journal;
 use crate::time::Time;
 
 /// The error returned when a journal record is inconsistent with the preceding ones.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Misplaced {
     /// The record is another validator's vote.
+    #[error("is a vote of another validator")]
     Vote,
     /// The finalized block at this height does not extend the previous finalized block.
+    #[error("is a block at height {0} that does not extend the previous block")]
     Block(Height),
     /// The record ends an epoch whose last block is not the previous finalized block.
+    #[error("ends an epoch that is not over")]
     End,
 }
 
@@ -194,20 +196,3 @@ impl Consensus {
         }
     }
 }
-
-impl fmt::Display for Misplaced {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Vote => formatter.write_str("is a vote of another validator"),
-            Self::End => formatter.write_str("ends an epoch that is not over"),
-            Self::Block(height) => {
-                write!(
-                    formatter,
-                    "is a block at height {height} that does not extend the previous block"
-                )
-            }
-        }
-    }
-}
-
-impl core::error::Error for Misplaced {}

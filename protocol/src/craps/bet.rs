@@ -230,16 +230,9 @@ impl Bet {
 }
 
 /// An error from parsing a bet name.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("not a bet: bets are written like pass, odds:come:6, place:8 or any7")]
 pub struct UnknownBet;
-
-impl fmt::Display for UnknownBet {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.write_str("not a bet: bets are written like pass, odds:come:6, place:8 or any7")
-    }
-}
-
-impl core::error::Error for UnknownBet {}
 
 impl Serialize for Bet {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {

@@ -17,7 +17,8 @@ pub struct Dice {
 }
 
 /// An error for a face outside 1 to 6.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("not two dice: a face is a number from 1 to 6")]
 pub struct NotDice;
 
 impl Dice {
@@ -103,14 +104,6 @@ impl From<Dice> for (u8, u8) {
     }
 }
 
-impl fmt::Display for NotDice {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.write_str("not two dice: a face is a number from 1 to 6")
-    }
-}
-
-impl core::error::Error for NotDice {}
-
 /// Any total except 7. At most tables only 4, 5, 6, 8, 9 and 10 can be points; at a crapless table
 /// all ten can.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -140,7 +133,8 @@ pub enum Number {
 }
 
 /// An error for a number that is invalid for this kind of bet.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("not a valid number for this bet")]
 pub struct NotNumber;
 
 impl Number {
@@ -238,14 +232,6 @@ impl From<Number> for u8 {
         number.total()
     }
 }
-
-impl fmt::Display for NotNumber {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.write_str("not a valid number for this bet")
-    }
-}
-
-impl core::error::Error for NotNumber {}
 
 /// A hardway number: one that can be rolled both as a double and the easy way, unlike 2 and 12.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]

@@ -19,7 +19,8 @@ pub struct Ratio {
 }
 
 /// An error from parsing a ratio.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("not a ratio in lowest terms: write it like 7:6, with numbers up to {}", Ratio::MAX_TERM)]
 pub struct NotRatio;
 
 impl Ratio {
@@ -117,18 +118,6 @@ impl<'de> Deserialize<'de> for Ratio {
         read.ok_or_else(|| D::Error::custom(NotRatio))
     }
 }
-
-impl fmt::Display for NotRatio {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(
-            formatter,
-            "not a ratio in lowest terms: write it like 7:6, with numbers up to {}",
-            Ratio::MAX_TERM
-        )
-    }
-}
-
-impl core::error::Error for NotRatio {}
 
 #[cfg(test)]
 mod tests {

@@ -1,8 +1,6 @@
 //! House rules: fixed when a table opens, and checked so that no bet favours the player by
 //! accident.
 
-use core::fmt;
-
 use serde::{Deserialize, Serialize};
 
 use super::pays::{Field, Hardways, Hops, Ladder, Props, Sides, Vig};
@@ -164,38 +162,61 @@ pub struct Limits {
 }
 
 /// The reason house rules are invalid.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
 pub enum RulesRefusal {
     /// The bet favours the player, or one of its payouts exceeds every published table with a
     /// known house edge.
+    #[error(
+        "{bet} would favour the player, or pays more than any published table: lower its payout, \
+         or set allow_player_edge to true"
+    )]
     PlayerEdge {
         /// The bet.
         bet: Bet,
     },
     /// No stake satisfies the bet's limits.
+    #[error(
+        "the limits of {bet} are invalid: the minimum must be at least 1 and must not exceed the \
+         maximum"
+    )]
     Limit {
         /// The bet.
         bet: Bet,
     },
     /// The bet's pay table is empty, too long, or has scores that cannot be reached.
+    #[error(
+        "the pay table of {bet} needs 1 to {} entries, all with reachable scores",
+        Ladder::MAX_RUNGS
+    )]
     Table {
         /// The bet.
         bet: Bet,
     },
     /// The vig is above 100 %.
+    #[error("the vig is above 100 %: write 5 % as 1:20")]
     Vig,
     /// Odds of more than [`Rules::MAX_ODDS`] times the flat bet.
+    #[error("odds can be at most {} times the flat bet", Rules::MAX_ODDS)]
     Odds,
     /// A betting window of fewer than 2 blocks, or more than [`Rules::MAX_WINDOW_BLOCKS`].
+    #[error("window_blocks must be {} to {}", Rules::MIN_WINDOW_BLOCKS, Rules::MAX_WINDOW_BLOCKS)]
     WindowBlocks,
     /// A betting window longer than [`Rules::MAX_MILLIS`].
+    #[error("window_ms must be at most {}", Rules::MAX_MILLIS)]
     WindowMillis,
     /// A shooter timeout below [`Rules::MIN_SHOOTER_MILLIS`] or the betting window, or above
     /// [`Rules::MAX_MILLIS`].
+    #[error(
+        "shooter_ms must be {} to {} and not below window_ms",
+        Rules::MIN_SHOOTER_MILLIS,
+        Rules::MAX_MILLIS
+    )]
     ShooterMillis,
     /// No seats, or more than [`Rules::MAX_SEATS`].
+    #[error("max_seats must be 1 to {}", Rules::MAX_SEATS)]
     Seats,
     /// No bets, or more than [`Rules::MAX_BETS`].
+    #[error("max_bets must be 1 to {}", Rules::MAX_BETS)]
     Bets,
 }
 
@@ -389,51 +410,6 @@ impl Default for Limits {
         }
     }
 }
-
-impl fmt::Display for RulesRefusal {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::PlayerEdge { bet } => write!(
-                formatter,
-                "{bet} would favour the player, or pays more than any published table: lower its \
-                 payout, or set allow_player_edge to true"
-            ),
-            Self::Table { bet } => write!(
-                formatter,
-                "the pay table of {bet} needs 1 to {} entries, all with reachable scores",
-                Ladder::MAX_RUNGS
-            ),
-            Self::Vig => formatter.write_str("the vig is above 100 %: write 5 % as 1:20"),
-            Self::Limit { bet } => write!(
-                formatter,
-                "the limits of {bet} are invalid: the minimum must be at least 1 and must not \
-                 exceed the maximum"
-            ),
-            Self::Odds => {
-                write!(formatter, "odds can be at most {} times the flat bet", Rules::MAX_ODDS)
-            }
-            Self::WindowBlocks => write!(
-                formatter,
-                "window_blocks must be {} to {}",
-                Rules::MIN_WINDOW_BLOCKS,
-                Rules::MAX_WINDOW_BLOCKS
-            ),
-            Self::WindowMillis => {
-                write!(formatter, "window_ms must be at most {}", Rules::MAX_MILLIS)
-            }
-            Self::ShooterMillis => write!(
-                formatter,
-                "shooter_ms must be {} to {} and not below window_ms",
-                Rules::MIN_SHOOTER_MILLIS,
-                Rules::MAX_MILLIS
-            ),
-            Self::Seats => write!(formatter, "max_seats must be 1 to {}", Rules::MAX_SEATS),
-            Self::Bets => write!(formatter, "max_bets must be 1 to {}", Rules::MAX_BETS),
-        }
-    }
-}
-
-impl core::error::Error for RulesRefusal {}
 
 #[cfg(test)]
 mod tests {

@@ -15,7 +15,6 @@ mod tests;
 
 use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
 use alloc::vec::Vec;
-use core::fmt;
 use core::time::Duration;
 
 use bytes::Bytes;
@@ -130,24 +129,36 @@ pub(crate) enum Heard {
 }
 
 /// The reason why a rotation cannot be proposed or endorsed.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum NoRotation {
     /// The network is not private.
+    #[error("this network is not private: it has no key")]
     NotPrivate,
     /// Only validators can propose and endorse new keys.
+    #[error("only validators can propose and approve new keys")]
     NotAValidator,
     /// It lists more than [`MEMBERS`] members.
+    #[error("more than {MEMBERS} members: exclude some of them")]
     TooManyMembers,
     /// It excludes a validator, which is not allowed.
+    #[error("a validator cannot be excluded")]
     LeavesOutValidator,
     /// The key cannot be encrypted to this member.
+    #[error("{0} is not a valid public key")]
     NoKey(PeerId),
     /// No pending rotation has this id.
+    #[error("no pending key has that id")]
     Unknown,
     /// A member could be left without the key: the proposal does not give this node a valid copy,
     /// or this node lacks the history to decide on every account.
+    #[error(
+        "a member could be left without the new key. When proposing: this node lacks the old \
+         blocks that show who is a member, so include or exclude each undecided account by name. \
+         When approving: this node's copy of the key is missing or invalid"
+    )]
     Unsound,
     /// Too many rotations are already pending.
+    #[error("too many new keys are already pending")]
     Full,
 }
 
@@ -537,28 +548,5 @@ impl Keyring {
         self.held.insert(0, Held { key, sealer, until: None });
         self.held.truncate(KEYS);
         Heard::Changed
-    }
-}
-
-impl fmt::Display for NoRotation {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::NotPrivate => formatter.write_str("this network is not private: it has no key"),
-            Self::NotAValidator => {
-                formatter.write_str("only validators can propose and approve new keys")
-            }
-            Self::TooManyMembers => {
-                write!(formatter, "more than {MEMBERS} members: exclude some of them")
-            }
-            Self::LeavesOutValidator => formatter.write_str("a validator cannot be excluded"),
-            Self::NoKey(peer) => write!(formatter, "{peer} is not a valid public key"),
-            Self::Unknown => formatter.write_str("no pending key has that id"),
-            Self::Unsound => formatter.write_str(
-                "a member could be left without the new key. When proposing: this node lacks the \
-                 old blocks that show who is a member, so include or exclude each undecided \
-                 account by name. When approving: this node's copy of the key is missing or invalid",
-            ),
-            Self::Full => formatter.write_str("too many new keys are already pending"),
-        }
     }
 }

@@ -26,7 +26,8 @@ enum Of {
 }
 
 /// An error from parsing a [`Pattern`].
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("is neither peer:HEX nor address:HOST, with * for any text")]
 pub struct NotAPattern;
 
 /// The operator's allow and deny lists. Addresses are checked when a link comes up, identities
@@ -96,14 +97,6 @@ impl fmt::Display for Pattern {
         write!(formatter, "{kind}:{}", self.text)
     }
 }
-
-impl fmt::Display for NotAPattern {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.write_str("is neither peer:HEX nor address:HOST, with * for any text")
-    }
-}
-
-impl core::error::Error for NotAPattern {}
 
 /// Whether `text` matches `pattern`. Takes at most the product of their lengths, since only the
 /// last star is ever retried.

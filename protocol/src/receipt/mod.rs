@@ -25,7 +25,6 @@ mod tests;
 mod verify;
 
 use alloc::vec::Vec;
-use core::fmt;
 
 use serde::{Deserialize, Serialize};
 
@@ -147,24 +146,15 @@ impl Receipt {
 }
 
 /// An error from decoding a receipt.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum NotAReceipt {
     /// The bytes do not begin with [`MAGIC`] or [`MAGIC_2`].
+    #[error("it is not a version 1 or 2 receipt")]
     Magic,
     /// The fields are not canonically encoded.
+    #[error("its fields are {0}")]
     Malformed(Malformed),
 }
-
-impl fmt::Display for NotAReceipt {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Magic => formatter.write_str("it is not a version 1 or 2 receipt"),
-            Self::Malformed(malformed) => write!(formatter, "its fields are {malformed}"),
-        }
-    }
-}
-
-impl core::error::Error for NotAReceipt {}
 
 /// Settles a table's roll in progress with these dice.
 fn settle(table: &TableEntry, dice: Dice) -> Settlement {

@@ -4,7 +4,6 @@
 use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
 use alloc::sync::Arc;
 use alloc::vec::Vec;
-use core::fmt;
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
@@ -89,17 +88,22 @@ pub struct Thrown {
 }
 
 /// The reason a receipt is unavailable.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum NoReceipt {
     /// The roll is not among the last [`ROLLS`] that this node knows.
+    #[error("no such roll among this node's last {ROLLS}")]
     Unknown,
     /// The roll is not settled on the chain yet.
+    #[error("the dice of this roll are not settled yet")]
     Unsettled,
     /// Neither its block nor any of the next [`TRAIL`] blocks has a finalization.
+    #[error("this node has no finalization certificate at or shortly after this roll")]
     Unsigned,
     /// This player had no bet on it.
+    #[error("this player had no bet on this roll")]
     NoBet,
     /// The shares on the chain do not prove the coin. This indicates a bug.
+    #[error("the recorded coin proof is invalid: {0}")]
     BadCoin(BadCoinProof),
 }
 
@@ -370,19 +374,3 @@ impl Thrown {
         (settle(&entry, dice), entry.table.rules().clone())
     }
 }
-
-impl fmt::Display for NoReceipt {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Unknown => write!(formatter, "no such roll among this node's last {ROLLS}"),
-            Self::Unsettled => formatter.write_str("the dice of this roll are not settled yet"),
-            Self::Unsigned => formatter.write_str(
-                "this node has no finalization certificate at or shortly after this roll",
-            ),
-            Self::NoBet => formatter.write_str("this player had no bet on this roll"),
-            Self::BadCoin(bad) => write!(formatter, "the recorded coin proof is invalid: {bad}"),
-        }
-    }
-}
-
-impl core::error::Error for NoReceipt {}

@@ -80,7 +80,8 @@ pub struct Passed {
 }
 
 /// A verification step that failed. Later steps were not run.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("{step}: {why}")]
 pub struct Failed {
     /// The step.
     pub step: Step,
@@ -571,11 +572,3 @@ impl fmt::Display for Why {
         }
     }
 }
-
-impl fmt::Display for Failed {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(formatter, "{}: {}", self.step, self.why)
-    }
-}
-
-impl core::error::Error for Failed {}

@@ -3,7 +3,6 @@
 
 use alloc::string::String;
 use alloc::vec::Vec;
-use core::fmt;
 
 use data_encoding::BASE32_NOPAD;
 
@@ -19,43 +18,27 @@ const MOST_DIGITS: usize = 16 * 1024;
 const MOST_BREAKS: usize = 64;
 
 /// An error from decoding an armored string.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum BadText {
     /// The string lacks this prefix, so it is of a different type.
+    #[error("does not begin with \"{0}\"")]
     Prefix(&'static str),
     /// The string has a character or a length that is invalid in base32.
+    #[error("contains invalid characters")]
     Characters,
     /// The checksum does not match: the string was mistyped or truncated.
+    #[error("was mistyped or cut off (wrong checksum): copy it again")]
     Checksum,
     /// The checksum matches, but the content is invalid.
+    #[error("was copied correctly, but its content is invalid")]
     Content,
     /// The string is truncated.
+    #[error("is incomplete: only its first {characters} characters are there. Copy all of it")]
     Incomplete {
         /// The number of characters present.
         characters: usize,
     },
 }
-
-impl fmt::Display for BadText {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Prefix(prefix) => write!(formatter, "does not begin with \"{prefix}\""),
-            Self::Characters => formatter.write_str("contains invalid characters"),
-            Self::Checksum => {
-                formatter.write_str("was mistyped or cut off (wrong checksum): copy it again")
-            }
-            Self::Content => {
-                formatter.write_str("was copied correctly, but its content is invalid")
-            }
-            Self::Incomplete { characters } => write!(
-                formatter,
-                "is incomplete: only its first {characters} characters are there. Copy all of it"
-            ),
-        }
-    }
-}
-
-impl core::error::Error for BadText {}
 
 /// Encodes `bytes` as a lower-case string that begins with `prefix`.
 pub fn armor(prefix: &'static str, bytes: &[u8]) -> String {

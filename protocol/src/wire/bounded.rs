@@ -9,19 +9,12 @@ use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize};
 
 /// A list or string exceeds its maximum length.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("longer than the limit of {limit}")]
 pub struct TooLong {
     /// The maximum length, in elements or bytes.
     pub limit: usize,
 }
-
-impl fmt::Display for TooLong {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(formatter, "longer than the limit of {}", self.limit)
-    }
-}
-
-impl core::error::Error for TooLong {}
 
 /// A list of at most `MAX` elements.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize)]

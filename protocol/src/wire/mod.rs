@@ -12,7 +12,6 @@ mod hash;
 pub mod limits;
 
 use alloc::vec::Vec;
-use core::fmt;
 
 use bytes::Bytes;
 use postcard::ser_flavors::Flavor;
@@ -29,27 +28,18 @@ pub use hash::{Digest, Hash, Hasher};
 pub const VERSION: u16 = 1;
 
 /// An error from decoding a value.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Malformed {
     /// Longer than the type's limit; nothing was decoded.
+    #[error("longer than allowed")]
     TooLarge,
     /// Not a value of this type: truncated, an unknown variant, or beyond a field's limit.
+    #[error("not a value of the expected type")]
     Undecodable,
     /// Not the canonical encoding of the value: trailing bytes or an overlong integer.
+    #[error("not in canonical form")]
     NotCanonical,
 }
-
-impl fmt::Display for Malformed {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.write_str(match self {
-            Self::TooLarge => "longer than allowed",
-            Self::Undecodable => "not a value of the expected type",
-            Self::NotCanonical => "not in canonical form",
-        })
-    }
-}
-
-impl core::error::Error for Malformed {}
 
 /// Initial capacity, enough for most messages.
 const TYPICAL_BYTES: usize = 256;

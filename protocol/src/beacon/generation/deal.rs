@@ -5,7 +5,6 @@
 //! (Pedersen 1991, "joint Feldman"), which nobody knows as long as one dealer is honest.
 
 use alloc::vec::Vec;
-use core::fmt;
 
 use curve25519_dalek::ristretto::RistrettoPoint;
 use curve25519_dalek::scalar::Scalar;
@@ -52,15 +51,19 @@ pub struct Deal {
 }
 
 /// The reason why a deal fails the public checks.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum BadDeal {
     /// The number of commitments is not the threshold, or that of shares not the member count.
+    #[error("the deal's size does not match the threshold and member count")]
     Size,
     /// A commitment is the identity or is not a canonical encoding of an element.
+    #[error("a commitment of the deal is not a valid group element")]
     Commitment,
     /// The proof of possession of the one-time key is invalid.
+    #[error("the proof of possession of the one-time key is invalid")]
     OneTimeKey,
     /// The proof of knowledge of the polynomial's value at 0 is invalid.
+    #[error("the proof of knowledge of the dealt secret is invalid")]
     Secret,
 }
 
@@ -259,16 +262,3 @@ pub(super) fn secrets(run: &RunId, keypair: &Keypair) -> impl FnMut(&mut [u8]) +
     let mut stream = hasher.finalize_xof();
     move |bytes| stream.fill(bytes)
 }
-
-impl fmt::Display for BadDeal {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.write_str(match self {
-            Self::Size => "the deal's size does not match the threshold and member count",
-            Self::Commitment => "a commitment of the deal is not a valid group element",
-            Self::OneTimeKey => "the proof of possession of the one-time key is invalid",
-            Self::Secret => "the proof of knowledge of the dealt secret is invalid",
-        })
-    }
-}
-
-impl core::error::Error for BadDeal {}

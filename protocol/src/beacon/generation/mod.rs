@@ -23,7 +23,6 @@ mod tests;
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
-use core::fmt;
 
 use serde::{Deserialize, Serialize};
 
@@ -121,25 +120,34 @@ pub enum Advance {
 }
 
 /// The reason why a record cannot be in the next block.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum BadRecord {
     /// There is no DKG for it.
+    #[error("this network's dice key came from a dealer")]
     NoGeneration,
     /// Its run or stage has not started.
+    #[error("it is for a run or a stage that has not begun")]
     Early,
     /// Its run or stage is over.
+    #[error("it is for a run or a stage that is over")]
     Late,
     /// Its author is excluded from dealing for an earlier bad deal.
+    #[error("its author is excluded for a bad deal")]
     Excluded,
     /// Its author has already submitted a record of this kind.
+    #[error("its author has already submitted one")]
     Repeated,
     /// It attests to a different set of deals than the run's.
+    #[error("it attests to a different set of deals")]
     OtherDeals,
     /// It complains about a member that has not dealt.
+    #[error("it complains about validator {0}, which has not dealt")]
     NoSuchDeal(ValidatorIndex),
     /// Its complaint about this dealer is invalid.
+    #[error("its complaint about validator {0} is invalid")]
     FalseComplaint(ValidatorIndex),
     /// The block already has the maximum number of records.
+    #[error("the block has no room for more records")]
     NoRoom,
 }
 
@@ -424,25 +432,3 @@ impl BadRecord {
         }
     }
 }
-
-impl fmt::Display for BadRecord {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::NoGeneration => formatter.write_str("this network's dice key came from a dealer"),
-            Self::Early => formatter.write_str("it is for a run or a stage that has not begun"),
-            Self::Late => formatter.write_str("it is for a run or a stage that is over"),
-            Self::Excluded => formatter.write_str("its author is excluded for a bad deal"),
-            Self::Repeated => formatter.write_str("its author has already submitted one"),
-            Self::OtherDeals => formatter.write_str("it attests to a different set of deals"),
-            Self::NoSuchDeal(dealer) => {
-                write!(formatter, "it complains about validator {dealer}, which has not dealt")
-            }
-            Self::FalseComplaint(dealer) => {
-                write!(formatter, "its complaint about validator {dealer} is invalid")
-            }
-            Self::NoRoom => formatter.write_str("the block has no room for more records"),
-        }
-    }
-}
-
-impl core::error::Error for BadRecord {}

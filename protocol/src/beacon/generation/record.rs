@@ -1,7 +1,6 @@
 //! The DKG records that validators submit to the chain, and their signed envelope.
 
 use alloc::boxed::Box;
-use core::fmt;
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
@@ -72,17 +71,22 @@ pub struct VerifiedRecord {
 }
 
 /// The reason why a record fails verification.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Untrue {
     /// The signed bytes are not a record.
+    #[error(transparent)]
     Malformed(Malformed),
     /// It is for another epoch, or possibly for another member set that prepares the same one.
+    #[error("it is for another epoch")]
     Epoch,
     /// Its author is not a member.
+    #[error("its author is not a validator")]
     NotAMember,
     /// Its signature is invalid.
+    #[error("its signature is invalid")]
     BadSignature,
     /// It is correctly signed, but its deal is invalid.
+    #[error("validator {0}: {1}")]
     BadDeal(ValidatorIndex, BadDeal),
 }
 
@@ -212,17 +216,3 @@ impl VerifiedRecord {
         &self.signed
     }
 }
-
-impl fmt::Display for Untrue {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Malformed(malformed) => malformed.fmt(formatter),
-            Self::Epoch => formatter.write_str("it is for another epoch"),
-            Self::NotAMember => formatter.write_str("its author is not a validator"),
-            Self::BadSignature => formatter.write_str("its signature is invalid"),
-            Self::BadDeal(dealer, bad) => write!(formatter, "validator {dealer}: {bad}"),
-        }
-    }
-}
-
-impl core::error::Error for Untrue {}

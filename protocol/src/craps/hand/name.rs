@@ -17,7 +17,11 @@ use super::{HOUSE, UNNAMED};
 pub struct Name(Player);
 
 /// An error from parsing a player's name.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[error(
+    "not a player's name: up to {} letters, digits, - _ or ., or 64 hexadecimal digits",
+    Name::TEXT_BYTES
+)]
 pub struct NotName;
 
 impl Name {
@@ -90,18 +94,6 @@ impl<'de> Deserialize<'de> for Name {
         String::deserialize(deserializer)?.parse().map_err(D::Error::custom)
     }
 }
-
-impl fmt::Display for NotName {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(
-            formatter,
-            "not a player's name: up to {} letters, digits, - _ or ., or 64 hexadecimal digits",
-            Name::TEXT_BYTES
-        )
-    }
-}
-
-impl core::error::Error for NotName {}
 
 #[cfg(test)]
 mod tests {

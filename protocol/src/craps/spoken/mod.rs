@@ -29,7 +29,8 @@ pub enum Typed {
 }
 
 /// A parse error, with a hint on what to type instead.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("{0}")]
 pub struct Misread(String);
 
 /// The maximum input length.
@@ -124,14 +125,6 @@ impl fmt::Display for Typed {
         }
     }
 }
-
-impl fmt::Display for Misread {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.write_str(&self.0)
-    }
-}
-
-impl core::error::Error for Misread {}
 
 #[cfg(test)]
 mod tests;

@@ -1,7 +1,5 @@
 //! The outputs of light nodes and relays.
 
-use core::fmt;
-
 use bytes::Bytes;
 
 use crate::event::{Action, CommandId, Refusal};
@@ -42,65 +40,44 @@ pub struct SubmissionId(pub u64);
 
 /// The reason why a light node's transaction was not accepted. Refusals are claims by peers and
 /// cannot be verified.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum NotTaken {
     /// Refused for a reason that a full node would give its own player.
+    #[error(transparent)]
     Refused(Refusal),
     /// No proof of the sender's account could be obtained.
+    #[error(transparent)]
     Unproven(NoProof),
     /// Refused for a reason that this version does not recognise.
+    #[error("the peers refused it for a reason unknown to this release: install a newer one")]
     Unnamed,
     /// The peers, all running version 0.1.0, produced blocks without it and gave no reason.
+    #[error(
+        "it was not included in a block, and the peers' release is too old to report why: check \
+         the bet, the round and your balance"
+    )]
     Silence,
 }
 
 /// The reason why a query returned no proof.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum NoProof {
     /// No full node is connected.
+    #[error("no full node is linked to query")]
     NoNeighbour,
     /// None of the queried peers had an answer. Holds the last peer's reason.
+    #[error("{0}")]
     Lack(Lack),
     /// The query timed out.
+    #[error("no peer answered in time")]
     TooSlow,
     /// The queried peers returned invalid proofs, and no other peer is connected.
+    #[error("the queried peers sent invalid proofs, and no other peer is connected")]
     Lied,
     /// Too many queries are already pending.
+    #[error("too many queries are pending; try again later")]
     Full,
     /// The node has halted.
+    #[error("the node has halted")]
     Halted,
 }
-
-impl fmt::Display for NoProof {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::NoNeighbour => formatter.write_str("no full node is linked to query"),
-            Self::Lack(lack) => lack.fmt(formatter),
-            Self::TooSlow => formatter.write_str("no peer answered in time"),
-            Self::Lied => formatter
-                .write_str("the queried peers sent invalid proofs, and no other peer is connected"),
-            Self::Full => formatter.write_str("too many queries are pending; try again later"),
-            Self::Halted => formatter.write_str("the node has halted"),
-        }
-    }
-}
-
-impl core::error::Error for NoProof {}
-
-impl fmt::Display for NotTaken {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Refused(refusal) => refusal.fmt(formatter),
-            Self::Unproven(reason) => reason.fmt(formatter),
-            Self::Silence => formatter.write_str(
-                "it was not included in a block, and the peers' release is too old to report why: \
-                 check the bet, the round and your balance",
-            ),
-            Self::Unnamed => formatter.write_str(
-                "the peers refused it for a reason unknown to this release: install a newer one",
-            ),
-        }
-    }
-}
-
-impl core::error::Error for NotTaken {}

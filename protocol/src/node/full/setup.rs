@@ -1,7 +1,6 @@
 //! The parameters for starting a full node.
 
 use alloc::string::String;
-use core::fmt;
 
 use super::sync::SnapshotConfig;
 use crate::block::{Commitments, Header, Height, Parent, View};
@@ -31,7 +30,8 @@ pub struct Setup {
     /// The journal position of the first record passed to the node: 0, or that of a checkpoint.
     pub begins: Position,
     /// The keys of a private network: those of the ticket, or the bytes of the last
-    /// [`Action::KeepKeys`](crate::event::Action::KeepKeys). [`StoredKeys::nothing`] in an open network.
+    /// [`Action::KeepKeys`](crate::event::Action::KeepKeys). [`StoredKeys::nothing`] in an open
+    /// network.
     pub keys: StoredKeys,
 }
 
@@ -53,7 +53,8 @@ pub struct Config {
 }
 
 /// The reason why a node cannot start from its journal.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("{0}")]
 pub struct CannotStart(pub String);
 
 impl Setup {
@@ -81,14 +82,6 @@ impl Default for Config {
         }
     }
 }
-
-impl fmt::Display for CannotStart {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.write_str(&self.0)
-    }
-}
-
-impl core::error::Error for CannotStart {}
 
 /// The parent of block 1.
 pub(super) fn genesis_header(genesis: &Genesis, chain: &Chain) -> Header {
