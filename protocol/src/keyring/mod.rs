@@ -15,7 +15,6 @@ mod tests;
 
 use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
 use alloc::vec::Vec;
-use core::fmt;
 use core::time::Duration;
 
 use bytes::Bytes;
@@ -28,6 +27,8 @@ pub use rotation::{Endorsed, MEMBERS, NoKey};
 use rotation::{NotEndorsed, Rotation};
 
 use crate::block::{Height, ValidatorIndex};
+#[doc(hidden)]
+pub use crate::compat::keyring::Kept;
 use crate::identity::{Context, Epoch, Keypair, PeerId};
 use crate::link::Fault;
 use crate::rng::Rng;
@@ -47,19 +48,19 @@ const PROPOSAL_BURST: u32 = 8;
 const PROPOSAL_INTERVAL: Duration = Duration::from_secs(10);
 /// The number of earlier epochs whose validators are retained.
 const FORMER: usize = 8;
-/// Maximum size of an encoded [`Kept`]: the keys, and a rotation with its signatures.
-const KEPT_BYTES: usize = 256 * 1024;
+/// Maximum size of an encoded [`StoredKeys`]: the keys, and a rotation with its signatures.
+const STORED_BYTES: usize = 256 * 1024;
 
 /// The keyring state that a member persists across restarts. It contains secret keys.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Kept {
+pub struct StoredKeys {
     /// The keys, newest first; empty if the network is not private.
     pub keys: List<NetworkKey, KEYS>,
     /// The rotation that introduced the newest key, for members that were offline.
     pub rotation: Option<Endorsed>,
 }
 
-impl Kept {
+impl StoredKeys {
     /// The empty state, for a network that is not private.
     pub fn nothing() -> Self {
         Self { keys: List::new(Vec::new()).expect("an empty list fits"), rotation: None }
@@ -97,7 +98,7 @@ impl Kept {
     ///
     /// If the bytes are not a valid encoding.
     pub fn decode(bytes: &[u8]) -> Result<Self, Malformed> {
-        decode(bytes, KEPT_BYTES)
+        decode(bytes, STORED_BYTES)
     }
 }
 
@@ -128,24 +129,36 @@ pub(crate) enum Heard {
 }
 
 /// The reason why a rotation cannot be proposed or endorsed.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum NoRotation {
     /// The network is not private.
+    #[error("this network is not private: it has no key")]
     NotPrivate,
     /// Only validators can propose and endorse new keys.
+    #[error("only validators can propose and approve new keys")]
     NotAValidator,
     /// It lists more than [`MEMBERS`] members.
+    #[error("more than {MEMBERS} members: exclude some of them")]
     TooManyMembers,
     /// It excludes a validator, which is not allowed.
+    #[error("a validator cannot be excluded")]
     LeavesOutValidator,
     /// The key cannot be encrypted to this member.
+    #[error("{0} is not a valid public key")]
     NoKey(PeerId),
     /// No pending rotation has this id.
+    #[error("no pending key has that id")]
     Unknown,
     /// A member could be left without the key: the proposal does not give this node a valid copy,
     /// or this node lacks the history to decide on every account.
+    #[error(
+        "a member could be left without the new key. When proposing: this node lacks the old \
+         blocks that show who is a member, so include or exclude each undecided account by name. \
+         When approving: this node's copy of the key is missing or invalid"
+    )]
     Unsound,
     /// Too many rotations are already pending.
+    #[error("too many new keys are already pending")]
     Full,
 }
 
@@ -223,13 +236,13 @@ impl Council {
 impl Keyring {
     /// Creates a keyring from its persisted state.
     pub(crate) fn new(
-        kept: Kept,
+        kept: StoredKeys,
         own: Keypair,
         context: Context,
         validators: Vec<PeerId>,
         faults: usize,
     ) -> Self {
-        let Kept { keys, rotation } = kept;
+        let StoredKeys { keys, rotation } = kept;
         let hold = |(position, key): (usize, NetworkKey)| Held {
             sealer: Sealer::new(&key, context.network),
             key,
@@ -317,10 +330,10 @@ impl Keyring {
     }
 
     /// The state to persist.
-    pub(crate) fn kept(&self) -> Kept {
+    pub(crate) fn kept(&self) -> StoredKeys {
         let keys = self.held.iter().map(|held| held.key.clone()).collect();
         let keys = List::new(keys).expect("at most KEYS are held");
-        Kept { keys, rotation: self.newest.clone() }
+        StoredKeys { keys, rotation: self.newest.clone() }
     }
 
     /// The newest key; `None` if the network is not private.
@@ -535,28 +548,5 @@ impl Keyring {
         self.held.insert(0, Held { key, sealer, until: None });
         self.held.truncate(KEYS);
         Heard::Changed
-    }
-}
-
-impl fmt::Display for NoRotation {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::NotPrivate => formatter.write_str("this network is not private: it has no key"),
-            Self::NotAValidator => {
-                formatter.write_str("only validators can propose and approve new keys")
-            }
-            Self::TooManyMembers => {
-                write!(formatter, "more than {MEMBERS} members: exclude some of them")
-            }
-            Self::LeavesOutValidator => formatter.write_str("a validator cannot be excluded"),
-            Self::NoKey(peer) => write!(formatter, "{peer} is not a valid public key"),
-            Self::Unknown => formatter.write_str("no pending key has that id"),
-            Self::Unsound => formatter.write_str(
-                "a member could be left without the new key. When proposing: this node lacks the \
-                 old blocks that show who is a member, so include or exclude each undecided \
-                 account by name. When approving: this node's copy of the key is missing or invalid",
-            ),
-            Self::Full => formatter.write_str("too many new keys are already pending"),
-        }
     }
 }

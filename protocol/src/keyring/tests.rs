@@ -20,7 +20,7 @@ fn first_key() -> NetworkKey {
 /// Four validators are the first of them; all have the first key.
 fn ring(index: usize) -> Keyring {
     let validators = (0..4).map(|index| keypair(index).peer()).collect();
-    Keyring::new(Kept::of(first_key()), keypair(index), CONTEXT, validators, 1)
+    Keyring::new(StoredKeys::of(first_key()), keypair(index), CONTEXT, validators, 1)
 }
 
 fn members(count: usize) -> BTreeSet<PeerId> {
@@ -57,7 +57,7 @@ fn two_of_four_bring_a_key_into_use_for_all_who_are_named() {
         versions.push(ring.key().unwrap().version());
         let again = Keyring::new(ring.kept(), keypair(index), CONTEXT, vec![], 1);
         assert_eq!(again.kept(), ring.kept());
-        assert_eq!(Kept::decode(&ring.kept().encode()), Ok(ring.kept()));
+        assert_eq!(StoredKeys::decode(&ring.kept().encode()), Ok(ring.kept()));
     }
     assert_eq!(versions, [1, 1, 1, 1, 1, 1, 0, 0]);
 }
@@ -194,8 +194,8 @@ fn what_an_epoch_has_endorsed_holds_in_the_next_one() {
 fn a_repeated_endorsement_does_not_count_twice() {
     let single = propose(&mut ring(0), 1, 4);
     let (rotation, signatures): (Rotation, Vec<(ValidatorIndex, crate::identity::Signature)>) =
-        decode(&encode(&single), KEPT_BYTES).unwrap();
-    let doubled = decode(&encode(&(rotation, signatures.repeat(2))), KEPT_BYTES).unwrap();
+        decode(&encode(&single), STORED_BYTES).unwrap();
+    let doubled = decode(&encode(&(rotation, signatures.repeat(2))), STORED_BYTES).unwrap();
     let mut ring = ring(2);
     ring.enter_epoch(Epoch(1), members(4).into_iter().collect(), 1);
     assert_eq!(ring.hear(NOW, &doubled), Err(Fault::Malformed));

@@ -1,7 +1,6 @@
 //! The parameters for starting a full node.
 
 use alloc::string::String;
-use core::fmt;
 
 use super::sync::SnapshotConfig;
 use crate::block::{Commitments, Header, Height, Parent, View};
@@ -9,7 +8,7 @@ use crate::chain::{Chain, Genesis};
 use crate::consensus::{self, Past};
 use crate::event::Position;
 use crate::identity::{Epoch, Keypair, ProofOfWork};
-use crate::keyring::Kept;
+use crate::keyring::StoredKeys;
 use crate::wire::Hash;
 use crate::{beacon, mesh};
 
@@ -31,8 +30,9 @@ pub struct Setup {
     /// The journal position of the first record passed to the node: 0, or that of a checkpoint.
     pub begins: Position,
     /// The keys of a private network: those of the ticket, or the bytes of the last
-    /// [`Action::KeepKeys`](crate::event::Action::KeepKeys). [`Kept::nothing`] in an open network.
-    pub keys: Kept,
+    /// [`Action::KeepKeys`](crate::event::Action::KeepKeys). [`StoredKeys::nothing`] in an open
+    /// network.
+    pub keys: StoredKeys,
 }
 
 /// Local policy. The defaults suit a node on the internet.
@@ -53,7 +53,8 @@ pub struct Config {
 }
 
 /// The reason why a node cannot start from its journal.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("{0}")]
 pub struct CannotStart(pub String);
 
 impl Setup {
@@ -61,7 +62,7 @@ impl Setup {
     /// policy.
     pub fn new(genesis: Genesis, keypair: Keypair, proof: ProofOfWork, seed: [u8; 32]) -> Self {
         let (config, past, begins) = (Config::default(), Past::default(), Position(0));
-        Self { genesis, keypair, proof, seed, config, past, begins, keys: Kept::nothing() }
+        Self { genesis, keypair, proof, seed, config, past, begins, keys: StoredKeys::nothing() }
     }
 }
 
@@ -81,14 +82,6 @@ impl Default for Config {
         }
     }
 }
-
-impl fmt::Display for CannotStart {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.write_str(&self.0)
-    }
-}
-
-impl core::error::Error for CannotStart {}
 
 /// The parent of block 1.
 pub(super) fn genesis_header(genesis: &Genesis, chain: &Chain) -> Header {
