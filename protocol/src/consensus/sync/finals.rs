@@ -25,6 +25,10 @@ pub(super) struct Serving {
 /// session record, so that datagram links can carry it.
 const REPLY_BYTES: usize = 48 * 1024;
 
+/// Maximum number of doublings of a neighbour's request timeout. Without them a node never catches up
+/// over a slow link; with more, a neighbour that does not answer would delay it for longer.
+const MAX_BACKOFF: u32 = 2;
+
 impl Consensus {
     /// Requests finalized blocks from a neighbour that is ahead.
     pub(super) fn catch_up(&mut self) {
@@ -37,9 +41,8 @@ impl Consensus {
         }
         let has_more = |link: &Link| link.has_reached(from) && !link.has_declined;
         let ahead = self.sync.links.iter().filter(|(_, link)| has_more(link));
-        let Some((link, _)) = ahead.min_by_key(|(_, link)| link.rank) else { return };
-        let link = *link;
-        let expires = self.now + self.pacemaker.reply_timeout() * 4;
+        let Some((&link, known)) = ahead.min_by_key(|(_, link)| link.rank) else { return };
+        let expires = self.now + self.pacemaker.reply_timeout() * (4 << known.backoff);
         self.sync.fetch = Some(Fetch { link, from, expires });
         let message = Message::Request(Request::Decided { from });
         self.outputs.push_back(Output::Send { link, message });
@@ -56,6 +59,9 @@ impl Consensus {
     pub(super) fn abandon_fetch(&mut self) {
         let fetch = self.sync.fetch.take();
         let Some(Fetch { link, .. }) = fetch else { return };
+        if let Some(known) = self.sync.links.get_mut(&link) {
+            known.backoff = (known.backoff + 1).min(MAX_BACKOFF);
+        }
         self.sync.set_status(link, None);
         self.sync.demote(link);
     }

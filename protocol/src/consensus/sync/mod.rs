@@ -75,6 +75,8 @@ struct Link {
     /// Its priority for requests, lowest first. A neighbour moves to the back when it connects and
     /// when a request to it fails, so none can starve the others.
     rank: u64,
+    /// How often the timeout of block requests to it has been doubled.
+    backoff: u32,
     /// The earliest times at which it may be sent another catch-up status, certificate or request.
     /// These limit the traffic that one neighbour can cause or receive.
     next_status: Time,
@@ -200,6 +202,7 @@ impl Sync {
     pub(super) fn renewed(self, now: Time) -> Self {
         let renew = |link: Link| Link {
             rank: link.rank,
+            backoff: link.backoff,
             throttle: link.throttle,
             ..Link::new(link.peer, now)
         };
@@ -272,6 +275,7 @@ impl Link {
     const fn new(peer: PeerId, now: Time) -> Self {
         Self {
             peer,
+            backoff: 0,
             status: None,
             view: View(0),
             lacks: None,
