@@ -11,7 +11,7 @@ use super::elsewhere::elsewhere;
 use super::{Code, Failure, ask};
 use crate::runtime::Handle;
 
-/// What the current state implies about a roll that is not cached.
+/// The status of a roll that is not cached, as inferred from the current state.
 enum RollStatus {
     /// There has never been such a table.
     NoTable,
