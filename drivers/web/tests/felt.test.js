@@ -140,10 +140,8 @@ test('a place says what it pays and its edge before the bet, and Enter makes it'
 
 test('a bet is made although the place changes while the button is down', async () => {
   await open('comeout', { viewport: WIDE }, async (page) => {
-    const writing = await page.locator('[data-bet="field"] text').first().boundingBox();
-    assert.ok(writing);
     const outline = await page.locator('[data-bet="field"] .outline').elementHandle();
-    await page.mouse.move(writing.x + writing.width / 2, writing.y + writing.height / 2);
+    await page.mouse.move(...(await centre(page, '[data-bet="field"] text')));
     await page.mouse.down();
     await page.evaluate(() => {
       const { node } = /** @type {any} */ (window);
@@ -162,11 +160,26 @@ test('a bet is made although the place changes while the button is down', async 
 const sentBets = (page) =>
   page.evaluate(() => /** @type {any} */ (window).node.sent.map((/** @type {any} */ sent) => `${sent.type} ${sent.bet}`));
 
+/**
+ * Scrolls an element into view and returns its centre. It is found and measured in one step, because the
+ * page replaces the labels on the felt whenever their data arrives.
+ *
+ * @param {Page} page
+ * @param {string} selector
+ */
+async function centre(page, selector) {
+  const found = await page.waitForFunction((selector) => {
+    const element = document.querySelector(selector);
+    element?.scrollIntoView({ block: 'nearest' });
+    const box = element?.getBoundingClientRect();
+    return box?.width && [box.x + box.width / 2, box.y + box.height / 2];
+  }, selector);
+  return /** @type {[number, number]} */ (await found.jsonValue());
+}
+
 /** Moves the mouse to an element in a straight line. @param {Page} page @param {string} selector */
 async function glide(page, selector) {
-  const box = await page.locator(selector).first().boundingBox();
-  assert.ok(box);
-  await page.mouse.move(box.x + box.width / 2, box.y + box.height / 2, { steps: 25 });
+  await page.mouse.move(...(await centre(page, selector)), { steps: 25 });
 }
 
 test('the selection survives the mouse crossing and resting on other places', async () => {
@@ -206,9 +219,10 @@ test('the selection survives tabbing through another board, and a held key bets 
 
 test('the first tap only makes a selection, even under a resting mouse', async () => {
   await open('comeout', { viewport: PHONE }, async (page) => {
-    const writing = page.locator('[data-bet="dont_pass"] text').first();
-    await writing.hover({ force: true });
-    await writing.tap({ force: true });
+    const label = '[data-bet="dont_pass"] text';
+    await page.mouse.move(...(await centre(page, label)));
+    await page.locator('#bet-name', { hasText: /Don.t pass/i }).waitFor();
+    await page.touchscreen.tap(...(await centre(page, label)));
     await page.locator('.chosen[data-bet="dont_pass"]').waitFor();
     assert.deepEqual(await sentBets(page), []);
   });
