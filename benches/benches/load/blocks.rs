@@ -21,7 +21,6 @@ const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// Pages that the thread reads ahead of the generator.
 const QUEUED_PAGES: usize = 16;
 
-/// A final block.
 pub(crate) struct Block {
     pub(crate) height: Height,
     pub(crate) transactions: Vec<TransactionId>,

@@ -43,7 +43,6 @@ pub(crate) enum Pacing {
     Rate(f64),
 }
 
-/// The clients of one network.
 pub(crate) struct Generator<'a> {
     interrupt: &'a Interrupt,
     started: Instant,

@@ -40,7 +40,6 @@ const READ_BYTES: usize = 64 * 1024;
 /// Each link has its own mesh.
 const LINK: LinkId = LinkId(0);
 
-/// A connection to one validator.
 pub(crate) struct Link {
     mesh: Mesh,
     stream: TcpStream,
@@ -61,7 +60,6 @@ enum State {
     Closed(String),
 }
 
-/// A validator's response to a submission.
 pub(crate) enum Response {
     Accepted,
     Final(Height),

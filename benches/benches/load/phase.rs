@@ -24,7 +24,6 @@ const BACKLOG: usize = 64 * SENDERS;
 /// The share of a rate from which it counts as reached.
 const REACHED_SHARE: f64 = 0.95;
 
-/// The load of a phase.
 #[derive(Clone, Copy)]
 pub(crate) enum Load {
     /// A closed loop that saturates the network.

@@ -20,7 +20,6 @@ const BET_INTERVAL: Duration = Duration::from_millis(500);
 const RETRY_DELAY: Duration = Duration::from_secs(1);
 const TABLE: TableId = TableId(1);
 
-/// The player's state and measurements.
 pub(crate) struct Player {
     network: NetworkId,
     wallet: Wallet,
@@ -95,7 +94,6 @@ impl Player {
         }
     }
 
-    /// Returns the submission that is due, if any.
     pub(crate) fn poll(&mut self, now: Time) -> Option<&Submission> {
         let pending = self.pending.as_mut()?;
         pending.send_at.take_if(|at| *at <= now).map(|_| &pending.submission)

@@ -45,7 +45,6 @@ pub(crate) struct PhaseReport {
     pub(crate) warnings: Vec<String>,
 }
 
-/// Counts of events by reason.
 #[derive(Default, Serialize)]
 pub(crate) struct Counts(BTreeMap<String, u64>);
 

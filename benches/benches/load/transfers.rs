@@ -17,7 +17,6 @@ use crate::link::Response;
 use crate::report::Counts;
 use crate::wallet::{SENDERS, Submission, Wallet};
 
-/// The transfers of all accounts.
 pub(crate) struct Transfers {
     network: NetworkId,
     accounts: Vec<Account>,

@@ -17,7 +17,6 @@ pub(crate) const NO_WORK: ProofOfWork = ProofOfWork(0);
 const RICH: Chips = Chips(1 << 40);
 const ORDINARY: Chips = Chips(1000);
 
-/// An account's key.
 pub(crate) struct Wallet(Keypair);
 
 /// A signed transaction, encoded for a link. Retries send the same bytes.
@@ -61,7 +60,6 @@ impl Wallet {
     }
 }
 
-/// Returns the balances at genesis.
 pub(crate) fn allocations() -> Vec<(Address, Chips)> {
     let rich = (0..SENDERS).map(Wallet::sender).chain([Wallet::house()]);
     let wallets = rich.map(|wallet| (wallet, RICH)).chain([(Wallet::player(), ORDINARY)]);

@@ -172,7 +172,6 @@ impl TableView {
     }
 }
 
-/// Returns the faces of two dice.
 pub(crate) fn pips(dice: Dice) -> [u8; 2] {
     let (first, second) = dice.faces();
     [first, second]

@@ -26,7 +26,6 @@ pub const HINT_BYTES: usize = 64;
 
 const PREFIX: &str = "ticket1";
 const TICKET_BYTES: usize = 1024;
-/// The prefix of tickets that include a milestone.
 const MILESTONE_PREFIX: &str = "ticket2";
 /// The maximum size of a ticket plus an epoch number and a hash.
 const MILESTONE_TICKET_BYTES: usize = TICKET_BYTES + 10 + 32;

@@ -55,9 +55,7 @@ pub(crate) enum Packet {
     Hello { nonce: Nonce, most_bytes: u16 },
     /// The answer to a hello. The link is refused if there is no channel.
     Welcome { nonce: Nonce, channel: Option<Channel>, most_bytes: u16 },
-    /// A frame of the node.
     Frame { channel: Channel, frame: Bytes },
-    /// The link is closed.
     Bye { channel: Channel },
 }
 

@@ -87,7 +87,6 @@ pub struct Near {
     pub rssi: Option<i16>,
 }
 
-/// Requests of the node's thread.
 enum Request {
     Send { link: Key, frame: Bytes },
     Close { link: Key },

@@ -37,7 +37,6 @@ pub struct Sighting {
     try_from: Time,
 }
 
-/// All devices.
 #[derive(Debug, Default)]
 pub(crate) struct Sightings {
     seen: BTreeMap<Port, Sighting>,
@@ -90,7 +89,6 @@ impl Sightings {
         known.map(|(_, it)| it.beacon.card)
     }
 
-    /// Returns the time allowed for connecting.
     pub(crate) fn connect_timeout(&self, port: &Port) -> Duration {
         let failures = self.seen.get(port).map_or(0, |it| it.failures);
         CONNECT_TIMEOUT.saturating_mul(1 << failures.min(16)).min(MAX_CONNECT_TIMEOUT)

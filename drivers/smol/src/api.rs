@@ -69,7 +69,6 @@ impl Api {
         self.service.hub()
     }
 
-    /// Disables the chat for this node.
     pub(crate) fn mutes_chat(&self) {
         self.service.mutes_chat();
     }
@@ -145,7 +144,6 @@ async fn serve_connection(
     request.answer(&mut stream, answer).await
 }
 
-/// Routes a request and reads its body.
 pub(crate) async fn route_request(
     request: &mut Request,
     stream: &mut (impl AsyncRead + AsyncWrite + Unpin),

@@ -65,13 +65,10 @@ Exit codes: 0 success, 1 other errors, 2 invalid arguments or settings,
 
 /// The action that the command line selects.
 pub(crate) enum Invocation {
-    /// Run a node.
     Node(Box<Arguments>),
-    /// Print this text and exit.
     Text(String),
 }
 
-/// The arguments of the `node` command.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(crate) struct Arguments {
     pub(crate) flags: Flags,

@@ -97,7 +97,6 @@ impl Request {
         Ok(body)
     }
 
-    /// Sends the response.
     pub(crate) async fn answer(
         &self,
         stream: &mut (impl AsyncWrite + Unpin),

@@ -35,7 +35,6 @@ pub struct Running {
     voted_without_journal: bool,
 }
 
-/// The transports and the API of a node.
 struct Transports {
     tcp: Tcp,
     lan: Option<Lan>,

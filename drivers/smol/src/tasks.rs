@@ -68,7 +68,6 @@ impl Group {
         or(work, self.stopped()).await;
     }
 
-    /// Waits until the group is stopped.
     pub(crate) async fn stopped(&self) {
         // Nothing is ever sent: this ends when the channel is closed.
         let _ = self.stopped.recv().await;
@@ -96,7 +95,6 @@ pub(crate) async fn timeout<T>(duration: Duration, work: impl Future<Output = T>
     or(async { Ok(work.await) }, late).await
 }
 
-/// Waits for `duration`.
 pub(crate) async fn sleep(duration: Duration) {
     Timer::after(duration).await;
 }

@@ -21,7 +21,6 @@ use tokio::time::timeout;
 
 use crate::tcp::{FRAME_BYTES, Limits, connect, endpoint_of};
 
-/// The timeout for fetching from one node.
 const FETCH_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// The id of the only link.

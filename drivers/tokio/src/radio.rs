@@ -81,7 +81,6 @@ mod built {
     use crate::config::Profile;
     use crate::task::blocking;
 
-    /// The interval for updating the advertised table count.
     const TABLE_COUNT_INTERVAL: Duration = Duration::from_secs(5);
 
     /// The Bluetooth links of a node.
@@ -92,7 +91,6 @@ mod built {
     }
 
     impl Radio {
-        /// Starts Bluetooth if it is enabled.
         pub(crate) fn start(config: &Config, handle: &Handle) -> Result<Option<Self>, RadioError> {
             if !config.bluetooth.value {
                 return Ok(None);

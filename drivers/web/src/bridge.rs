@@ -31,7 +31,6 @@ const CACHED_RECEIPTS: usize = 8;
 /// A one-shot cell for the response to a request.
 pub(crate) type Slot<T> = Rc<Cell<Option<T>>>;
 
-/// A task's request to the node.
 pub(crate) enum Request {
     Proof(Subject, Slot<Result<Proven, NoProof>>),
     Command(Box<Command>, Slot<Result<CommandId, Failure>>),
@@ -150,7 +149,6 @@ impl Bridge {
         shared.outcomes.note(notice);
     }
 
-    /// Queues an event for the page.
     pub(crate) fn emit(&self, event: EventView) {
         self.0.borrow_mut().events.push_back(event);
     }

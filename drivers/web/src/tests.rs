@@ -33,7 +33,6 @@ struct World {
     now: Time,
     node: Node,
     page: Page,
-    /// The pending events.
     events: VecDeque<To>,
     link: Option<LinkId>,
     links: u64,

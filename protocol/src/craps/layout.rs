@@ -24,12 +24,10 @@ impl Layout {
         self.0.get(&player).into_iter().flatten().map(|(bet, wager)| (*bet, *wager))
     }
 
-    /// The wager that `player` has on `bet`.
     pub(super) fn wager(&self, player: Player, bet: Bet) -> Option<Wager> {
         self.0.get(&player)?.get(&bet).copied()
     }
 
-    /// Whether `player` has any bet.
     pub(super) fn has_bets_of(&self, player: Player) -> bool {
         self.0.contains_key(&player)
     }
@@ -43,7 +41,6 @@ impl Layout {
         self.0.entry(player).or_default().insert(bet, wager)
     }
 
-    /// Removes a bet and returns its wager.
     pub(super) fn remove(&mut self, player: Player, bet: Bet) -> Option<Wager> {
         let bets = self.0.get_mut(&player)?;
         let wager = bets.remove(&bet)?;
@@ -53,7 +50,6 @@ impl Layout {
         Some(wager)
     }
 
-    /// All chips on the layout.
     pub(super) fn chips(&self) -> u128 {
         self.bets().map(|(.., wager)| wager.chips()).sum()
     }

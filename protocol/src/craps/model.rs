@@ -23,7 +23,6 @@ pub(super) fn moment(height: u64, millis: u64) -> Moment {
     Moment { height: Height(height), time: BlockTime(millis) }
 }
 
-/// An action at a table.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Ask {
     Sit(u8),
@@ -50,7 +49,6 @@ pub(crate) enum Ask {
     Close(u8),
 }
 
-/// Arbitrary house rules.
 pub(crate) fn any_house(choices: &mut Choices<'_>) -> Rules {
     let bar = choices.pick(&[Bar::Twelve, Bar::Two, Bar::Three]);
     let mut rules = Rules { bar, window_ms: 1000, ..Rules::default() };

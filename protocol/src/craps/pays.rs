@@ -196,7 +196,6 @@ pub enum Rounding {
 }
 
 impl Vig {
-    /// The vig on `chips`.
     pub(super) fn on(&self, chips: u128) -> u128 {
         let (over, under) = self.rate.terms();
         let (share, under) = (chips.saturating_mul(u128::from(over)), u128::from(under));

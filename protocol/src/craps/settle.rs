@@ -97,7 +97,6 @@ pub(super) struct Settled {
 pub(super) enum After {
     /// It is decided.
     Decided {
-        /// The outcome.
         result: Outcome,
         /// The amount to credit the player.
         credited: u128,

@@ -53,7 +53,6 @@ impl Memory {
 /// One roll, with the puck before and after it.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Roll {
-    /// The dice.
     pub(super) dice: Dice,
     /// The point before the roll.
     pub(super) point: Option<Number>,
@@ -98,14 +97,12 @@ pub(super) enum SideBet<'r> {
         of: Rolls,
         /// The required count.
         times: u8,
-        /// The payout.
         pays: Ratio,
     },
     /// Waits until a double repeats, until a 7.
     Twice {
         /// Which doubles count.
         of: Rolls,
-        /// The payout.
         pays: Ratio,
     },
     /// Collects points made, until the seven-out.
@@ -253,7 +250,6 @@ impl SideBet<'_> {
         }
     }
 
-    /// All its possible payouts.
     pub(super) fn pays(&self) -> alloc::vec::Vec<Ratio> {
         match *self {
             Self::Totals { pays: Payout::AllOnly(pays), .. }

@@ -18,7 +18,6 @@ pub(super) struct Terms<'r> {
     /// Whether it must stay up until it is decided. Side bets must after their first roll, whatever
     /// this says.
     pub(super) contract: bool,
-    /// Its stake limits.
     pub(super) limit: Limit,
     /// Its winning and losing conditions, and its payouts.
     pub(super) decided: Decided<'r>,
@@ -53,9 +52,7 @@ pub(super) enum Opens {
     Travels,
     /// While its flat bet is up, up to a multiple of it.
     Behind {
-        /// The flat bet.
         flat: Bet,
-        /// The multiple.
         cap: Ratio,
     },
     /// Never: this table does not offer it.
@@ -92,7 +89,6 @@ pub(super) enum WhenOff {
 /// The amount that a vig is charged on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum VigOn {
-    /// The stake.
     Stake,
     /// The potential win.
     Win,
@@ -134,7 +130,6 @@ pub(super) enum Side {
     serde::Deserialize,
 )]
 pub(super) struct Wager {
-    /// The stake.
     pub(super) stake: Chips,
     /// The vig paid up front.
     pub(super) vig: Chips,
@@ -157,7 +152,6 @@ pub(super) enum Fate {
     Moves(Bet),
     /// It stays undecided, with this new state.
     GoesOn(Memory),
-    /// Nothing changes.
     Unchanged,
 }
 
@@ -201,7 +195,6 @@ impl Terms<'_> {
         self.contract || wager.memory.has_started()
     }
 
-    /// Applies a roll to a bet.
     pub(super) fn fate(&self, wager: &Wager, roll: Roll) -> Fate {
         let fate = match self.decided {
             Decided::ByHistory(side_bet) => match side_bet.step(wager.memory, roll) {
@@ -441,11 +434,8 @@ pub(super) struct Pays {
 /// Shares of a stake that win together while the others lose.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Part {
-    /// The winning rolls.
     pub(super) rolls: Rolls,
-    /// The payout.
     pub(super) ratio: Ratio,
-    /// The number of shares.
     shares: u8,
 }
 
@@ -496,7 +486,6 @@ impl Pays {
         u128::from(share.0) + part.ratio.of(share)
     }
 
-    /// All winning rolls.
     pub(super) fn won(&self) -> Rolls {
         self.parts().fold(Rolls::NONE, |all, part| all.or(part.rolls))
     }

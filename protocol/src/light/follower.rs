@@ -108,7 +108,6 @@ impl Follower {
         }
     }
 
-    /// Installs a simulation's hooks.
     pub(crate) fn with_hooks(self, hooks: Hooks) -> Self {
         Self { validators: self.validators.with_hooks(hooks), ..self }
     }

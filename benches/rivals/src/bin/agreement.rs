@@ -92,7 +92,6 @@ struct Happened {
     last: Option<SystemTime>,
 }
 
-/// The progress of all views.
 #[derive(Default)]
 struct Views {
     happened: BTreeMap<u64, Happened>,

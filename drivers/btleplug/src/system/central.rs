@@ -23,7 +23,6 @@ const CONNECT: Duration = Duration::from_secs(60);
 /// Pause before a device is asked for the service again.
 const AGAIN: Duration = Duration::from_millis(300);
 
-/// Messages to the task of a connection.
 pub(super) enum Message {
     Send(OutgoingFrame),
     /// This connection, or an earlier one with the same device, has ended.

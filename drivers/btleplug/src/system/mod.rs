@@ -54,7 +54,6 @@ pub struct System {
     pub adapters: Vec<String>,
 }
 
-/// An event of an adapter.
 enum AdapterEvent {
     Seen { device: Device, id: PeripheralId, rssi: Option<i16>, data: Option<Bytes> },
     Disconnected { device: Device },
@@ -73,7 +72,6 @@ struct Running {
     tasks: JoinSet<()>,
 }
 
-/// An adapter.
 struct AdapterState {
     central: Central,
     is_on: bool,

@@ -27,7 +27,6 @@ const ATT_HEADER_BYTES: u16 = 5;
 /// Time for the Bluetooth service to remove an advertisement. Some adapters have room for one only.
 const WITHDRAWN: Duration = Duration::from_millis(100);
 
-/// Access to the peripheral role.
 pub(super) struct Peripherals {
     session: bluer::Session,
 }

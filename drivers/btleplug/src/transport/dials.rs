@@ -26,7 +26,6 @@ const ADAPTER_TIMEOUT: Duration = Duration::from_secs(15);
 const GREET: Duration = Duration::from_secs(4);
 const HELLO_EVERY: Duration = Duration::from_secs(1);
 
-/// The dials of the node.
 #[derive(Debug, Default)]
 pub(super) struct Dials {
     waiting: VecDeque<Waiting>,
@@ -35,7 +34,6 @@ pub(super) struct Dials {
     next: Time,
 }
 
-/// A waiting dial.
 #[derive(Debug)]
 pub(super) struct Waiting {
     pub(super) endpoint: Endpoint,
@@ -52,7 +50,6 @@ pub(super) struct Attempt {
     until: Time,
 }
 
-/// The phases of an attempt.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Phase {
     Connecting,
@@ -142,7 +139,6 @@ impl Dials {
         }
     }
 
-    /// Ends the attempt for a device.
     pub(super) fn take(&mut self, port: &Port) -> Option<Attempt> {
         self.attempt_mut(port)?;
         self.attempts.remove(&port.adapter)

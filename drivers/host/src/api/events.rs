@@ -84,7 +84,6 @@ impl FromStr for EventId {
     }
 }
 
-/// The recent events of one run of a node.
 pub(super) struct Events {
     pub(super) run: Run,
     buffer: Mutex<Buffer>,
@@ -109,16 +108,13 @@ pub(super) struct Event {
     pub(super) json: Bytes,
     before: ChainPosition,
     pub(super) after: ChainPosition,
-    /// Whether it is a chat event.
     pub(super) is_chat: bool,
 }
 
-/// The result of polling for an event.
 pub(super) enum Polled {
     Event(Event),
     /// The requested event was evicted; this is the number of the oldest buffered one.
     Lost(u64),
-    /// The node has stopped.
     End,
 }
 
@@ -130,7 +126,6 @@ impl Event {
 }
 
 impl Events {
-    /// Creates an empty buffer for a node at `height`.
     pub(super) fn new(network: NetworkId, height: u64) -> Self {
         let [first, second, ..] = network.0;
         let mut number = [0; 4];

@@ -44,7 +44,6 @@ impl HandFile {
         })
     }
 
-    /// Returns the next line.
     pub(super) async fn next(&mut self) -> Option<Bytes> {
         while self.lines.is_empty() {
             if let Err(error) = self.advance().await? {

@@ -45,7 +45,6 @@ struct Tracked {
 }
 
 impl Hub {
-    /// Creates the hub of a node at `height`.
     pub(super) fn new(network: NetworkId, height: u64) -> StdArc<Self> {
         let events = StdArc::new(Events::new(network, height));
         StdArc::new(Self { outcomes: Mutex::default(), events, lives: Mutex::default() })
@@ -97,7 +96,6 @@ impl Hub {
         lock(&self.outcomes).outcomes.roll(id)
     }
 
-    /// Returns the current outcome of a transaction.
     pub(crate) fn outcome(&self, id: TransactionId) -> Outcome {
         lock(&self.outcomes).outcomes.get(id)
     }

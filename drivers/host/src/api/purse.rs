@@ -45,7 +45,6 @@ struct Since {
     stakes: u64,
 }
 
-/// A pending bet.
 struct Open {
     price: u64,
     /// Its transaction, once there is one.

@@ -88,7 +88,6 @@ pub(super) enum Request {
     Endorse(String),
 }
 
-/// Handles a request.
 pub(super) async fn answer(
     handle: &Handle,
     request: Request,

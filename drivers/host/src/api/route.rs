@@ -202,7 +202,6 @@ impl Route {
     }
 }
 
-/// The media type of server-sent events.
 const SERVER_SENT: &str = "text/event-stream";
 
 /// Returns the error for a body that exceeds [`BODY_BYTES`].

@@ -302,7 +302,6 @@ mod tests {
 
     use super::*;
 
-    /// Polls the stream once.
     fn now(stream: &mut EventStream) -> Poll<Option<String>> {
         let next = pin!(stream.next()).poll(&mut Context::from_waker(Waker::noop()));
         next.map(|line| line.map(|line| String::from_utf8(line.to_vec()).expect("it is JSON")))

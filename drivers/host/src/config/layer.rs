@@ -17,7 +17,6 @@ pub struct Flags {
     pub layer: Layer,
 }
 
-/// One setting of a [`Layer`].
 pub(super) struct Setting {
     /// The key in the configuration file. The environment variable uses it in upper case.
     pub(super) name: &'static str,

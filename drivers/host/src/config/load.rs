@@ -224,7 +224,6 @@ fn expand_backup(
     }
 }
 
-/// Settings from environment variables.
 #[derive(Default)]
 struct Environment {
     data_dir: Option<PathBuf>,

@@ -6,7 +6,6 @@ use std::fmt;
 use super::layer::{Setting, Value};
 use super::load::{similar, value_of};
 
-/// The maximum number of plugins.
 const MAX_PLUGINS: usize = 32;
 /// The maximum length of a plugin's name, which is used as a directory name.
 const MAX_NAME_BYTES: usize = 32;

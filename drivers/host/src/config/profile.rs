@@ -4,7 +4,6 @@ use super::Layer;
 use super::layer::Setting;
 use super::load::value_of;
 
-/// The settings of each profile.
 const PROFILES: &str = include_str!("profiles.toml");
 
 /// The kind of machine on which a node runs.
@@ -16,7 +15,6 @@ pub enum Profile {
     Mobile,
 }
 
-/// A set of defaults.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Defaults {
     Desktop,
@@ -41,7 +39,6 @@ impl Defaults {
         Self::ALL.into_iter().find(|profile| profile.name() == name)
     }
 
-    /// Returns the name used in settings.
     pub(super) const fn name(self) -> &'static str {
         match self {
             Self::Desktop => "desktop",
@@ -64,7 +61,6 @@ impl Defaults {
         }
     }
 
-    /// Returns the profile's settings as a layer.
     pub(super) fn layer(self) -> Layer {
         let mut layer = Layer::default();
         for (name, value) in self.settings() {

@@ -72,7 +72,6 @@ impl Security {
         unmet.map(|(_, what)| what).collect()
     }
 
-    /// Returns whether this level requires an audit log.
     pub(crate) fn requires_audit(self) -> bool {
         self >= Self::Staging
     }

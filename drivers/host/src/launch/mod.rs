@@ -142,7 +142,6 @@ impl Launched {
     }
 }
 
-/// Creates the error for an unmet security requirement.
 fn security_error(security: &Sourced<Security>, what: &str) -> LaunchError {
     let Sourced { value, source } = security;
     StartError::Refused(format!("security: {:?} requires {what} ({source})", value.name())).into()

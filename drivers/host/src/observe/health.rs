@@ -99,7 +99,6 @@ impl CheckView {
     }
 }
 
-/// Checks that the node's thread is running.
 fn node(handle: &Handle) -> CheckView {
     let since_heartbeat = handle.since_heartbeat();
     let since =

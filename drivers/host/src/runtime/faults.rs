@@ -38,7 +38,6 @@ impl Faults {
         Self { file, has_changed: false }
     }
 
-    /// Marks the penalties as changed.
     pub(crate) fn mark_changed(&mut self) {
         self.has_changed = true;
     }

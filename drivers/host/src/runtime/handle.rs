@@ -136,7 +136,6 @@ impl Handle {
         self.inbox.contacts.away(&self.status())
     }
 
-    /// Returns the node's metrics registry.
     pub(crate) fn registry(&self) -> &StdArc<Metrics> {
         &self.metrics
     }

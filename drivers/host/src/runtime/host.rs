@@ -311,7 +311,6 @@ mod tests {
         assert!(handle.has_stopped());
     }
 
-    /// A sink that discards all frames.
     struct NullSink;
 
     impl LinkSink for NullSink {

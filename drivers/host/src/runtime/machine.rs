@@ -103,7 +103,6 @@ impl Machine {
         }
     }
 
-    /// The light node, if it is one.
     pub(crate) fn light(&mut self) -> Option<&mut LightNode> {
         match self {
             Self::Light(node) => Some(node),

@@ -177,7 +177,6 @@ fn requests_to_a_dropped_inbox_do_not_hang() {
     });
 }
 
-/// Returns the status of a new node.
 fn status() -> Status {
     let keypair = Keypair::from_seed([1; 32]);
     let card = ValidatorCard::new(&keypair, ProofOfWork(0));

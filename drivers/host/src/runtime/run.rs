@@ -229,7 +229,6 @@ impl Loop {
         Ok(())
     }
 
-    /// Returns the timeout for the next input.
     fn timeout(&self) -> Duration {
         if !self.completions.is_empty() {
             return Duration::ZERO;
@@ -422,7 +421,6 @@ impl Loop {
         self.perform()
     }
 
-    /// Performs all pending actions of the node.
     fn perform(&mut self) -> Result<(), Exit> {
         let mut relayed = None;
         while let Some(output) = self.machine.poll() {

@@ -17,7 +17,6 @@ pub(crate) struct StatusCell {
 
 type Published = (Arc<Status>, Arc<Standing>);
 
-/// The heartbeat of the event loop.
 #[derive(Debug)]
 pub(crate) struct Heartbeat {
     origin: Instant,
@@ -30,7 +29,6 @@ impl Heartbeat {
         Self { origin: Instant::now(), last: AtomicU64::new(0) }
     }
 
-    /// Records a beat.
     pub(crate) fn beat(&self) {
         let after = u64::try_from(self.origin.elapsed().as_millis()).unwrap_or(u64::MAX);
         self.last.store(after, Ordering::Relaxed);

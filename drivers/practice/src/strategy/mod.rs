@@ -43,7 +43,6 @@ struct Part {
 enum Phase {
     /// Whenever the table accepts it.
     Open,
-    /// On the come-out.
     ComeOut,
     /// While there is a point.
     Point,
@@ -94,7 +93,6 @@ pub struct Stakes {
     pub maximum: Chips,
 }
 
-/// The built-in strategies, by name.
 const BUILT_IN: [(&str, &str); 3] = [
     ("pass line with odds", include_str!("../../strategies/pass line with odds")),
     ("iron cross", include_str!("../../strategies/iron cross")),

@@ -27,7 +27,6 @@ pub struct Tcp {
     local_addr: Option<SocketAddr>,
 }
 
-/// State shared by all tasks.
 struct Shared {
     executor: Arc<Executor>,
     links: Links,

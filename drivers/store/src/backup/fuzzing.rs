@@ -69,7 +69,6 @@ pub fn backup(bytes: &[u8]) {
     }
 }
 
-/// The contents of a backup.
 #[derive(Default)]
 struct Written {
     items: Vec<(u8, Vec<u8>)>,
@@ -199,7 +198,6 @@ fn genuine_records() -> Vec<Record> {
     records
 }
 
-/// An in-memory target.
 #[derive(Debug, Default)]
 struct Memory(Mutex<BTreeMap<String, Vec<u8>>>);
 

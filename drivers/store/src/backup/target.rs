@@ -67,7 +67,6 @@ impl Directory {
         Self(path.to_owned())
     }
 
-    /// Returns the file names that end in `suffix`.
     fn names(&self, suffix: &str) -> Result<Vec<String>, BackupError> {
         let reading = || BackupError::at(&self.0, "read");
         let entries = match fs::read_dir(&self.0) {

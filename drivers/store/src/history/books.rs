@@ -17,7 +17,6 @@ use super::store::{
     AT_TABLES, BOOKS, CHECKPOINTS, Coverage, ENTRIES, ROLLS, SEATS, SESSIONS, stored,
 };
 
-/// Writes one batch.
 pub(super) struct BatchWriter<'t> {
     books: Table<'t, &'static [u8], &'static [u8]>,
     entries: Table<'t, (u32, u64), &'static [u8]>,

@@ -29,7 +29,6 @@ pub(super) struct Replay {
     began: bool,
 }
 
-/// An item of a replay.
 pub(super) enum Next {
     /// The replay continues from the state after this block, or from genesis.
     State {
@@ -38,7 +37,6 @@ pub(super) enum Next {
         /// Whether the state was downloaded, so that this node never had the earlier blocks.
         fetched: bool,
     },
-    /// A block was executed.
     Block(Box<Executed>),
     /// A replay can start at this position, with the state at this height.
     Checkpoint(Height, Position),

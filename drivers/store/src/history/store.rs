@@ -128,7 +128,6 @@ impl Store {
         })
     }
 
-    /// Runs `read` in a read transaction.
     pub(super) fn read<T>(
         &self,
         read: impl FnOnce(&ReadTransaction) -> Result<T, HistoryError>,
@@ -165,7 +164,6 @@ impl Store {
     }
 }
 
-/// Decodes a stored value.
 pub(super) fn stored<T: Serialize + DeserializeOwned>(bytes: &[u8]) -> Result<T, HistoryError> {
     decode(bytes, bytes.len()).map_err(|_| HistoryError::Damaged("a value cannot be decoded"))
 }

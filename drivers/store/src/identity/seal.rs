@@ -63,7 +63,6 @@ pub(super) struct Sealed {
     pub(super) sealed: [u8; BOX_BYTES],
 }
 
-/// An error decrypting a seed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum DecryptError {
     /// It was encrypted with another passphrase.

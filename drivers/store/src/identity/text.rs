@@ -12,14 +12,12 @@ const HEADER_1: &str = "bitcraps identity 1";
 const HEADER: &str = "bitcraps identity 2";
 const SUM_BYTES: usize = 16;
 
-/// The content of the file.
 pub(super) struct Stored {
     pub(super) peer: PeerId,
     pub(super) proof: ProofOfWork,
     pub(super) secret: Secret,
 }
 
-/// The stored form of the secret.
 pub(super) enum Secret {
     /// Unencrypted.
     Open(Zeroizing<[u8; 32]>),

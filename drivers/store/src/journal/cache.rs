@@ -20,7 +20,6 @@ thread_local! {
     static CACHE: RefCell<Cache> = RefCell::default();
 }
 
-/// Makes the next sync on this thread fail.
 pub(super) fn fail_next_sync() {
     CACHE.with_borrow_mut(|cache| cache.fails_next = true);
 }

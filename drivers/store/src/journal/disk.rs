@@ -22,7 +22,6 @@ impl SegmentFile {
         Ok(Self { path: path.to_owned(), file: Arc::new(file) })
     }
 
-    /// Truncates the file to `length`.
     pub(super) fn truncate(&self, length: u64) -> io::Result<()> {
         self.file.set_len(length)
     }

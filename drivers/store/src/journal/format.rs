@@ -54,17 +54,14 @@ pub struct Origin {
     pub peer: PeerId,
 }
 
-/// The header of a segment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Header {
-    /// The segment's format version.
     pub(super) version: u32,
     pub(super) origin: Origin,
     /// Whether this journal replaces a lost one.
     pub(super) after_loss: bool,
     /// The position of the segment's first record.
     pub(super) first: Position,
-    /// Random.
     pub(super) salt: [u8; 16],
 }
 
@@ -72,10 +69,8 @@ pub(super) struct Header {
 #[derive(Clone, Copy, Debug)]
 pub(super) struct SegmentKey([u8; 32]);
 
-/// An entry of a segment.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Entry {
-    /// A record.
     Record { position: Position, record: Record },
     /// All records before `position` were durable when this was written.
     Mark { position: Position },
@@ -119,7 +114,6 @@ impl Header {
         bytes.try_into().expect("the fields above are as long as the header")
     }
 
-    /// Decodes the header of the segment at `path`.
     pub(super) fn decode(path: &Path, bytes: &[u8; HEADER_BYTES]) -> Result<Self, JournalError> {
         let damaged = || JournalError::BadHeader { path: path.to_owned() };
         let mut fields = Fields(bytes);
@@ -276,7 +270,6 @@ pub(super) struct Reader {
 /// The result of [`Reader::next`].
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Found {
-    /// An intact entry.
     Entry(Entry),
     /// The end of the file, after a complete entry.
     End,
@@ -298,7 +291,6 @@ impl Reader {
         Ok(Self { path, header, key, file, offset: HEADER_BYTES as u64, stored: Bytes::new() })
     }
 
-    /// Moves to the entry at `offset`.
     pub(super) fn seek(&mut self, offset: u64) -> Result<(), JournalError> {
         self.file.seek(SeekFrom::Start(offset)).map_err(self.io())?;
         self.offset = offset;

@@ -93,7 +93,6 @@ struct Batch {
     newest: Position,
 }
 
-/// The location of an entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Location {
     /// The first position of its segment, after which the file is named.

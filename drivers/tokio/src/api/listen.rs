@@ -24,7 +24,6 @@ use crate::tcp::RebindingListener;
 /// The maximum size of a connection's buffers, and so of a request head.
 const BUFFER_BYTES: usize = 64 * 1024;
 
-/// The request handler of a listener.
 pub(crate) type Handler = Arc<
     dyn Fn(
             Request<Incoming>,
@@ -37,7 +36,6 @@ pub(crate) type Handler = Arc<
 /// A callback that receives the result of every `accept`.
 pub(crate) type AcceptObserver = Arc<dyn Fn(&io::Result<()>) + Send + Sync>;
 
-/// The listeners of one API.
 pub(crate) struct Listeners {
     on_accept: AcceptObserver,
     stop: watch::Receiver<bool>,

@@ -136,7 +136,6 @@ impl Api {
         self.service.hub()
     }
 
-    /// Returns the request handler.
     pub(crate) fn service(&self) -> &Arc<Service> {
         &self.service
     }

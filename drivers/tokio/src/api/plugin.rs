@@ -13,7 +13,6 @@ pub(super) const PAUSE_FACTOR: u32 = 4;
 const MIN_PAUSE: Duration = Duration::from_millis(5);
 const MAX_PAUSE: Duration = Duration::from_secs(2);
 
-/// A plugin and its throttling state.
 pub(super) struct ThrottledPlugin {
     guest: Arc<Guest>,
     /// The earliest time for its next request.

@@ -45,7 +45,6 @@ pub(super) struct Server {
 }
 
 impl Server {
-    /// Converts the server to a listener's handler.
     pub(super) fn into_handler(self) -> Handler {
         Arc::new(move |request, connection| self.clone().answer(request, connection).boxed())
     }

@@ -36,7 +36,6 @@ const PART_BYTES: usize = 8 * 1024 * 1024;
 /// The suffix of folders that contain parts.
 const PARTS: &str = ".parts";
 const INDEX_BYTES: usize = HEADER_BYTES + 4 + 8;
-/// The number of indexes read concurrently.
 const CONCURRENT_READS: usize = 16;
 /// The maximum number of retries after a transient error.
 const RETRIES: usize = 5;
@@ -46,7 +45,6 @@ const RETRY_TIMEOUT: Duration = Duration::from_secs(60);
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(4 * 60);
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// A folder in a bucket.
 #[derive(Clone, Debug)]
 pub(super) struct Bucket {
     place: String,
@@ -137,7 +135,6 @@ impl Bucket {
         Ok(Found { name, header, bytes })
     }
 
-    /// Removes everything in a folder of parts.
     fn remove_parts(&self, folder: &str) -> Result<(), BackupError> {
         let folder_key = self.key(folder);
         let listed = wait(self.store.list_with_delimiter(Some(&folder_key)));

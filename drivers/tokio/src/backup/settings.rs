@@ -28,7 +28,6 @@ pub(super) struct Settings {
     pub(super) session_token: Option<String>,
 }
 
-/// Returns the path of `s3.toml`.
 pub(super) fn path(data_dir: &Path) -> PathBuf {
     data_dir.join(FILE_NAME)
 }

@@ -5,7 +5,6 @@ use std::path::{Path, PathBuf};
 use bitcraps_host::backup::Directory;
 pub use bitcraps_host::backup::Target;
 
-/// The scheme of S3 locations.
 pub(super) const S3_SCHEME: &str = "s3://";
 
 /// An error from [`open`].

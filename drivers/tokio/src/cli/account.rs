@@ -6,7 +6,6 @@ use super::args::Change;
 use super::output::grouped;
 use super::session::Session;
 
-/// `bitcraps balance`.
 pub(crate) async fn balance(session: &Session, address: Option<String>) -> anyhow::Result<()> {
     let id = match address {
         Some(address) => address,
@@ -20,7 +19,6 @@ pub(crate) async fn balance(session: &Session, address: Option<String>) -> anyho
     Ok(())
 }
 
-/// `bitcraps transfer`.
 pub(crate) async fn transfer(
     session: &Session,
     address: String,

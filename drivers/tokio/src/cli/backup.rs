@@ -45,7 +45,6 @@ struct VerifiedView {
     restored: bool,
 }
 
-/// `bitcraps backup …`
 pub(crate) fn run(config: &Config, command: Command, output: Output) -> anyhow::Result<()> {
     let data_dir = DataDir::new(&config.data_dir.value);
     match command {

@@ -31,7 +31,6 @@ struct ArchiveEntry {
     about: &'static str,
 }
 
-/// `bitcraps bugreport`
 pub(crate) async fn run(flags: Flags, out: Option<PathBuf>, output: Output) -> anyhow::Result<()> {
     let Diagnosis { health, mut settings, config } = diagnose(flags).await;
     // A plugin's command line may contain a password.
@@ -95,7 +94,6 @@ fn pretty(value: &impl Serialize) -> String {
     serde_json::to_string_pretty(value).unwrap_or_default()
 }
 
-/// Describes the program and the machine.
 fn machine() -> serde_json::Value {
     let line = |path: &str| fs::read_to_string(path).ok().map(|text| text.trim().to_owned());
     let memory = line("/proc/meminfo").and_then(|text| text.lines().next().map(str::to_owned));
@@ -122,7 +120,6 @@ fn files(data_dir: &DataDir) -> serde_json::Value {
     json!({ "": list(directory.to_owned()), "journal": list(directory.join("journal")) })
 }
 
-/// Redacts every ticket in `text`.
 fn redact_tickets(text: &str) -> String {
     let mut pieces = text.split(TICKET);
     let mut clean = pieces.next().unwrap_or_default().to_owned();

@@ -21,7 +21,6 @@ struct ValidView {
     ok: bool,
 }
 
-/// `bitcraps config …`
 pub(crate) fn run(command: Settings, flags: Flags, output: Output) -> anyhow::Result<()> {
     match command {
         Settings::Show => show(flags, output),

@@ -16,13 +16,11 @@ use super::output::words::{dice_text, short};
 use super::output::{aside, grouped, signed};
 use super::session::Session;
 
-/// The CSV columns.
 const COLUMNS: [&str; 14] = [
     "ledger", "time", "event", "change", "balance", "table", "name", "round", "bet", "amount",
     "dice", "results", "peer", "block",
 ];
 
-/// `bitcraps history`.
 pub(crate) async fn run(session: &Session, arguments: args::History) -> anyhow::Result<()> {
     let args::History { table, last, since, player, csv } = arguments;
     let since = since.map(|input| parse_time(&input, &ZonedDateTime::now())).transpose()?;
@@ -133,7 +131,6 @@ fn table_label(table: Option<u32>, name: Option<&str>) -> String {
     }
 }
 
-/// Describes an entry in a few words.
 fn describe(entry: &EntryView) -> String {
     let table_label = table_label(entry.table, entry.name.as_deref());
     let peer = entry.peer.as_deref().map(short).unwrap_or_default();

@@ -42,7 +42,6 @@ pub(crate) async fn run(session: &Session, invite: Invite) -> anyhow::Result<()>
     Ok(())
 }
 
-/// Returns the URL of the node's web page.
 async fn page(session: &Session) -> anyhow::Result<String> {
     let web = session.client.condition().await?.web;
     let missing = "this node does not serve the web page; start it with --web, or set `web` in \

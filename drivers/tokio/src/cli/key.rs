@@ -39,7 +39,6 @@ struct CardView {
     address: String,
 }
 
-/// `bitcraps key …`
 pub(crate) fn run(data_dir: &DataDir, command: Key, output: Output) -> anyhow::Result<()> {
     let directory = data_dir.directory();
     match command {

@@ -56,7 +56,6 @@ use self::session::Session;
 /// The default log level of `dev`, which reports on its nodes itself.
 const DEV_LOG: &str = "warn";
 
-/// Runs the command and returns its exit code.
 pub(crate) fn main() -> ExitCode {
     let names = TableNames::default();
     let cli = Cli::read(&names);

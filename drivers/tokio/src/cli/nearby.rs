@@ -53,7 +53,6 @@ struct NodeView {
     rssi: Option<i16>,
 }
 
-/// `bitcraps nearby`.
 pub(crate) async fn run(seconds: u64, output: Output) -> anyhow::Result<()> {
     output.words(&format!("searching for {seconds} s …"))?;
     let span = Duration::from_secs(seconds);

@@ -20,7 +20,6 @@ use super::output::{Output, aside, words};
 use super::rotate;
 use super::session::Session;
 
-/// `bitcraps network …`
 pub(crate) async fn run(
     data_dir: &DataDir,
     session: &Session,

@@ -48,7 +48,6 @@ struct Ready {
     data_dir: String,
 }
 
-/// `bitcraps node`.
 pub(crate) async fn run(config: Config, arguments: NodeArgs, output: Output) -> anyhow::Result<()> {
     let data_dir = DataDir::new(&config.data_dir.value);
     if let Some(path) = &arguments.genesis {
@@ -60,7 +59,6 @@ pub(crate) async fn run(config: Config, arguments: NodeArgs, output: Output) -> 
     serve(config, arguments.accept_lost_journal, output).await
 }
 
-/// `bitcraps join`.
 pub(crate) async fn join(config: Config, arguments: Join, output: Output) -> anyhow::Result<()> {
     let invitation = read(&arguments)?;
     let ticket = &invitation.ticket;
@@ -88,7 +86,6 @@ fn read(arguments: &Join) -> Result<Invitation, Usage> {
     arguments.ticket.parse().map_err(|error| Usage(format!("the ticket {error}")))
 }
 
-/// `bitcraps relay`.
 pub(crate) async fn relay(
     mut config: Config,
     arguments: Join,

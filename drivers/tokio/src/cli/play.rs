@@ -41,7 +41,6 @@ pub(crate) async fn run(session: &Session, command: Play) -> anyhow::Result<()> 
     session.play(table, operation, change, &done).await
 }
 
-/// Turns a bet on or off.
 async fn turn(session: &Session, call: Call, on: bool) -> anyhow::Result<()> {
     let Call { table, bet: BetName(bet), round, change } = call;
     let round = session.round(table, round).await?;

@@ -26,7 +26,6 @@ const FILE_BYTES: usize = 4 * (RECEIPT_BYTES + ENDS_BYTES);
 /// The maximum size of an encoded header, in bytes.
 const HEADER_BYTES: usize = 1024;
 
-/// `bitcraps receipt`.
 pub(crate) async fn write(session: &Session, arguments: args::Receipt) -> anyhow::Result<()> {
     let Session { client, output } = session;
     let args::Receipt { roll: Roll { table, round }, player, anybody, out } = arguments;
@@ -55,7 +54,6 @@ pub(crate) fn file_name(table: u32, round: u64) -> String {
     format!("table-{table}-roll-{round}.receipt")
 }
 
-/// Writes the receipt's bytes.
 pub(crate) fn save(view: &ReceiptView, path: &Path) -> anyhow::Result<()> {
     let bytes = view.bytes().context("the node sent a malformed receipt")?;
     Ok(write_whole(path, &bytes)?)
@@ -67,7 +65,6 @@ enum Trusted {
     Header(Box<Header>),
 }
 
-/// `bitcraps verify`.
 pub(crate) fn verify(
     data_dir: &DataDir,
     arguments: args::Verify,

@@ -59,12 +59,10 @@ fn quoted(path: &Path) -> String {
     shlex::try_quote(&text).map_or_else(|_| text.to_string(), Cow::into_owned)
 }
 
-/// `bitcraps completions`.
 pub(super) fn completions(shell: Shell) {
     clap_complete::generate(shell, &mut Cli::command(), NAME, &mut std::io::stdout());
 }
 
-/// `bitcraps man`.
 pub(super) fn manual(directory: Option<PathBuf>, output: Output) -> anyhow::Result<()> {
     let Some(directory) = directory else {
         return Ok(clap_mangen::Man::new(Cli::command()).render(&mut std::io::stdout())?);

@@ -52,7 +52,6 @@ struct Contents {
     unreadable: Option<u64>,
 }
 
-/// `bitcraps store …`
 pub(crate) async fn run(
     data_dir: &DataDir,
     session: &Session,

@@ -31,7 +31,6 @@ const MAX_LINE_BYTES: u64 = 1000;
 /// The output rate limit: a burst, then one line per interval. Excess output waits in the pipe.
 const BURST_LINES: u32 = 100;
 const LINE_INTERVAL: Duration = Duration::from_millis(100);
-/// The plugin's `nice` value.
 const NICE: i32 = 10;
 /// The environment variables that a plugin inherits; others may hold secrets.
 const INHERITED_VARIABLES: [&str; 16] = [
@@ -53,7 +52,6 @@ const INHERITED_VARIABLES: [&str; 16] = [
     "XDG_RUNTIME_DIR",
 ];
 
-/// The outcome of one run.
 pub(super) enum Ended {
     /// The node is shutting down.
     Stopped,

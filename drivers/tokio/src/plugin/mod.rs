@@ -33,14 +33,12 @@ const DEFAULT_PATH: &str = "/usr/local/bin:/usr/bin:/bin";
 const FAILURE_HINT: &str =
     "see `bitcraps status` for the reason, and the node's log for its output";
 
-/// A node's running plugins.
 pub(crate) struct Plugins {
     stop: watch::Sender<bool>,
     tasks: JoinSet<()>,
 }
 
 impl Plugins {
-    /// Starts all enabled plugins.
     pub(crate) fn start(config: &Config, api: &mut Api, handle: &Handle) -> Result<Self, ApiError> {
         let (stop, stopped) = watch::channel(false);
         let (mut tasks, failing) = (JoinSet::new(), Arc::default());
@@ -108,7 +106,6 @@ impl StatusReporter {
     }
 }
 
-/// The supervisor of one plugin.
 struct Supervisor {
     plugin: Plugin,
     /// The plugin's working directory, which contains its socket.

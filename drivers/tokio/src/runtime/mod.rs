@@ -71,7 +71,6 @@ pub struct Running {
     _backups: JoinSet<()>,
 }
 
-/// The web server and its public URL.
 struct WebServer {
     web: Web,
     url: String,
@@ -431,7 +430,6 @@ impl NodeThread {
         self.ended().await
     }
 
-    /// Waits until the node has exited.
     async fn ended(&self) -> Exit {
         let mut exit = self.exit.clone();
         let ended = exit.wait_for(Option::is_some).await.expect("joining a thread does not panic");

@@ -30,7 +30,6 @@ pub struct Tcp {
     local_addr: Option<SocketAddr>,
 }
 
-/// State shared by all tasks.
 struct Shared {
     links: Links,
     limits: Limits,

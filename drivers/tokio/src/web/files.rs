@@ -10,7 +10,6 @@ use flate2::Compression;
 use flate2::write::GzEncoder;
 use sha2::{Digest as _, Sha256};
 
-/// A file as it is sent.
 pub(super) struct File {
     pub(super) name: &'static str,
     pub(super) content_type: &'static str,

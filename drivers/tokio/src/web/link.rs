@@ -21,7 +21,6 @@ use crate::tcp::{deliver, throttle};
 
 type Socket = WebSocketStream<TokioIo<Upgraded>>;
 
-/// The timeout for the WebSocket upgrade.
 const UPGRADE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The maximum number of unsent bytes, including pongs. Frames are subject to backpressure long

@@ -25,7 +25,6 @@ use super::{Client, link};
 
 /// The path of the WebSocket.
 const LINK: &str = "/link";
-/// The path of the network's description.
 const NETWORK: &str = "/network.json";
 
 type HttpResponse = Response<Full<Bytes>>;

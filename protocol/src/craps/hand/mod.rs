@@ -88,7 +88,6 @@ pub struct BadAction {
     pub reason: &'static str,
 }
 
-/// A valid action.
 #[derive(Clone, Copy, Debug)]
 enum ValidAction {
     Bet { bet: Bet, amount: Chips, working: Option<bool> },

@@ -46,7 +46,6 @@ pub fn chips(text: &str) -> Result<Chips, Misread> {
     value.map(Chips).ok_or_else(|| Misread("the amount is too large".into()))
 }
 
-/// The digits of a whole number.
 struct Whole {
     text: String,
     /// Both possible values, if its `.` could be a decimal point or a thousands separator.

@@ -133,7 +133,6 @@ impl Table {
             && height < self.window_end(opened).height
     }
 
-    /// The players with bets up.
     pub(crate) fn bettors(&self) -> impl Iterator<Item = Player> {
         self.seats.iter().map(|seat| seat.player).filter(|player| self.layout.has_bets_of(*player))
     }

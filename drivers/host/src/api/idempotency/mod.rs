@@ -42,7 +42,6 @@ pub(super) struct Deduplicator {
     watched: BTreeMap<ScopedKey, TransactionId>,
 }
 
-/// The state of a key.
 enum Lookup {
     /// No transaction of this key has executed or will execute.
     Free,

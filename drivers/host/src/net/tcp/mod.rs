@@ -44,7 +44,6 @@ pub const OUTGOING_FRAMES: usize = 64;
 /// The size of a connection's read buffer.
 pub const READ_BYTES: usize = 16 * 1024;
 
-/// The listen backlog.
 const BACKLOG: i32 = 256;
 
 /// The size of the operating system's send buffer. With a larger one, old frames could delay the

@@ -27,7 +27,6 @@ pub use verify::verify;
 
 use crate::runtime::Handle;
 
-/// The maximum line length in bytes.
 const LINE_BYTES: u64 = 64 * 1024;
 /// The capacity of the event queue. Further events are dropped and counted.
 const QUEUE_CAPACITY: usize = 4096;
@@ -77,7 +76,6 @@ pub(crate) fn last_port(data_dir: &Path) -> Option<u16> {
     paths.iter().rev().find_map(|path| fs::read_to_string(path).ok()?.lines().rev().find_map(port))
 }
 
-/// The advice for a failed audit log.
 pub(crate) const AUDIT_ADVICE: &str = "check the disk and the permissions of `audit/` in the data \
     directory, and restart the node";
 

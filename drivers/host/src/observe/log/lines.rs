@@ -57,7 +57,6 @@ where
     }
 }
 
-/// The fields of an event, in order.
 struct Fields(Vec<(String, Value)>);
 
 impl Fields {

@@ -155,7 +155,6 @@ impl Counters {
         }
     }
 
-    /// Counts a received frame.
     pub(crate) fn received(&self, bytes: usize) {
         self.messages.inc();
         self.received.inc_by(bytes as u64);
@@ -166,7 +165,6 @@ impl Counters {
         self.inbound.inc();
     }
 
-    /// Counts a sent frame.
     pub(crate) fn sent(&self, bytes: usize) {
         self.sent.inc_by(bytes as u64);
     }
@@ -181,7 +179,6 @@ impl Counters {
         self.syncs.observe(within.as_secs_f64());
     }
 
-    /// Counts a refused command.
     pub(crate) fn refused(&self, refusal: &Refusal) {
         let reason = match refusal {
             Refusal::Rejected(_) => "rejected",
@@ -198,12 +195,10 @@ impl Counters {
         self.refusals.get_or_create(&[("reason", reason.to_owned())]).inc();
     }
 
-    /// Counts a refused API request.
     pub(crate) fn api_refused(&self, code: &str) {
         self.api_refusals.get_or_create(&[("code", code.to_owned())]).inc();
     }
 
-    /// Updates the metrics for a notice.
     pub(crate) fn note(&self, notice: &Notice) {
         match notice {
             Notice::Misbehaved { fault, .. } => {
@@ -252,7 +247,6 @@ impl Counters {
         }
     }
 
-    /// Counts the games of a full node.
     pub(crate) fn count_games(&self, node: &Node) {
         let games = node.state().tables().filter(|(_, it)| !it.table.seats().is_empty()).count();
         self.games.set(games as f64);

@@ -22,7 +22,6 @@ use crate::runtime::Handle;
 pub(crate) use counters::Counters;
 use gauges::Gauges;
 
-/// The prefix of all metric names.
 const PREFIX: &str = "bitcraps";
 
 /// A gauge that is omitted until it has a value.
@@ -44,7 +43,6 @@ type Label = [(&'static str, String); 1];
 type IntGauge = Gauge<u64, AtomicU64>;
 type FloatGauge = Gauge<f64, AtomicU64>;
 
-/// The registry of one node.
 pub(crate) struct Metrics {
     registry: Registry,
     pub(crate) counted: Counters,
@@ -64,7 +62,6 @@ impl Metrics {
         Self { registry: reg.0, counted, gauges, startup }
     }
 
-    /// Records the startup duration.
     pub(crate) fn has_started(&self, within: Duration) {
         self.startup.set(within.as_secs_f64());
     }

@@ -25,7 +25,6 @@ pub(super) struct Bot {
     pub(super) table: u32,
     pub(super) rng: Rng,
     pub(super) humans: Humans,
-    /// The delay before rolling.
     pub(super) roll_delay: Duration,
     pub(super) measurements: Shared,
 }

@@ -36,7 +36,6 @@ use crate::cli::exit::sentence;
 use crate::cli::network::entropy;
 use crate::cli::output::{Output, aside};
 
-/// The maximum delay before a fault.
 const MAX_FAULT_DELAY: Duration = Duration::from_millis(400);
 /// The maximum duration of a fault, on top of the time taken by the progress checks.
 const MAX_FAULT_DURATION: Duration = Duration::from_millis(1500);

@@ -37,7 +37,6 @@ const NEAR: usize = 50;
 /// The file descriptors that a node and its clients need, excluding links.
 const FILES_PER_NODE: u64 = 16;
 
-/// A network on this machine.
 pub(super) struct Cluster {
     directory: PathBuf,
     is_temporary: bool,
@@ -209,7 +208,6 @@ impl Cluster {
         self.web.clone().filter(|_| index == 0)
     }
 
-    /// Starts all nodes.
     pub(super) async fn start(&mut self, measurements: &Shared) -> anyhow::Result<()> {
         let mut starting = JoinSet::new();
         for (index, node) in self.nodes.iter().enumerate() {

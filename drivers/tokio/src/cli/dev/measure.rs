@@ -9,7 +9,6 @@ use serde::Serialize;
 /// The maximum number of samples per kind; the oldest is evicted first.
 const MAX_SAMPLES: usize = 65_536;
 
-/// All measurements of a run.
 #[derive(Debug, Default)]
 pub(super) struct Measurements {
     /// From submitting a bet until it is final.
@@ -34,7 +33,6 @@ pub(super) struct Measurements {
     pub(super) acknowledged: Option<Vec<String>>,
 }
 
-/// Measurements shared between tasks.
 #[derive(Clone, Debug)]
 pub(super) struct Shared(Arc<Mutex<Measurements>>);
 
@@ -87,7 +85,6 @@ pub(super) fn resident_bytes(process: u32) -> Option<u64> {
     Some(kilobytes * 1024)
 }
 
-/// Returns the size of this executable in bytes.
 pub(super) fn binary_bytes() -> Option<u64> {
     let path = std::env::current_exe().ok()?;
     Some(std::fs::metadata(path).ok()?.len())

@@ -17,7 +17,6 @@ use tokio::time::timeout;
 use super::measure::resident_bytes;
 use crate::cli::exit::Stopped;
 
-/// The startup timeout.
 const START_TIMEOUT: Duration = Duration::from_secs(120);
 /// The time between SIGTERM and SIGKILL.
 const STOP_TIMEOUT: Duration = Duration::from_secs(10);
@@ -27,7 +26,6 @@ const LOG_NAME: &str = "log";
 /// Disables peer exchange and LAN discovery, which would let nodes bypass the proxies.
 const OFF: &str = "off";
 
-/// A running node.
 pub(super) struct Member {
     pub(super) name: String,
     pub(super) client: Client,
@@ -80,7 +78,6 @@ impl Member {
         }
     }
 
-    /// Sends a signal to the process.
     pub(super) fn signal(&self, signal: Signal) -> anyhow::Result<()> {
         let process = self.process().and_then(|id| Pid::from_raw(id.cast_signed()));
         let process = process.with_context(|| format!("{} is not a running process", self.name))?;

@@ -30,7 +30,6 @@ use crate::cli::output::Output;
 /// The delay after the first signal before a second one forces an exit.
 const FORCE_EXIT_DELAY: Duration = Duration::from_secs(1);
 
-/// `bitcraps dev`.
 pub(crate) async fn run(arguments: Dev, output: Output) -> anyhow::Result<()> {
     let stop = stop_signal()?;
     if !arguments.chaos.is_empty() {

@@ -34,7 +34,6 @@ use crate::cli::shell::start;
 
 /// Chips in the bank of the bots' table.
 const BANK: u64 = 500_000;
-/// The name of the bots' table.
 const TABLE_NAME: &str = "bots";
 /// The chips given to the user, and attached to each printed ticket.
 const PLAY_CHIPS: u64 = 1_000;
@@ -55,7 +54,6 @@ const RECEIPT_ATTEMPTS: usize = 20;
 /// The number of block hashes stored for comparison; the lowest height is evicted first.
 const MAX_HEIGHTS: usize = 4096;
 
-/// The state of one run.
 pub(super) struct Game<'a> {
     arguments: &'a Dev,
     cluster: &'a Cluster,
@@ -504,7 +502,6 @@ impl Agreement {
     }
 }
 
-/// Opens a link in this machine's browser.
 fn open(link: &str) {
     let program = if cfg!(target_os = "macos") { "open" } else { "xdg-open" };
     let mut command = tokio::process::Command::new(program);

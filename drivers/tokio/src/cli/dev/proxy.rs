@@ -30,7 +30,6 @@ struct Partition {
     separation: Option<Separation>,
 }
 
-/// All proxies of one network.
 pub(super) struct Proxies {
     state: Arc<watch::Sender<Partition>>,
     relays: JoinSet<()>,
@@ -63,7 +62,6 @@ impl Proxies {
         self.state.send_replace(Partition { isolated, separation: Some(separation) });
     }
 
-    /// Removes the partition.
     pub(super) fn heal(&self) {
         self.state.send_replace(Partition::default());
     }

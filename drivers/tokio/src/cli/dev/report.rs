@@ -9,7 +9,6 @@ use super::volume::BytesPerBlock;
 use crate::cli::output::grouped;
 use crate::cli::output::words::{INSECURE, short};
 
-/// The summary of a run.
 #[derive(Clone, Debug, Serialize)]
 pub(super) struct Report {
     pub(super) validators: u16,
@@ -37,7 +36,6 @@ pub(super) struct Report {
     pub(super) problems: Vec<String>,
 }
 
-/// The measurements of a run.
 #[derive(Clone, Debug, Serialize)]
 pub(super) struct Figures {
     pub(super) bet_to_final: Option<Figure>,

@@ -15,7 +15,6 @@ pub(super) struct Verdict {
     pub(super) seed: u64,
     pub(super) validators: u16,
     pub(super) bots: u16,
-    /// The number of completed rounds.
     pub(super) rounds: u64,
     #[serde(skip)]
     wanted: u64,

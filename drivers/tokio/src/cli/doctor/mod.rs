@@ -20,7 +20,6 @@ pub(super) struct Diagnosis {
     pub(super) config: Config,
 }
 
-/// `bitcraps doctor`
 pub(crate) async fn run(flags: Flags, output: Output) -> anyhow::Result<()> {
     let Diagnosis { health, .. } = diagnose(flags).await;
     output.answer(&health, || words(&health))?;
@@ -31,7 +30,6 @@ pub(crate) async fn run(flags: Flags, output: Output) -> anyhow::Result<()> {
     }
 }
 
-/// Runs all checks.
 pub(super) async fn diagnose(flags: Flags) -> Diagnosis {
     let (loaded, settings) = config::explain(flags, variables());
     let mut checks = Vec::new();
@@ -71,7 +69,6 @@ fn words(health: &HealthView) -> String {
 /// The state if a check passed; otherwise the problem and a suggested fix.
 type Finding = Result<String, (String, &'static str)>;
 
-/// Converts a finding to a named check.
 fn check(name: &str, finding: Finding) -> CheckView {
     match finding {
         Ok(state) => CheckView::passed(name, &state),

@@ -18,7 +18,6 @@ use super::{Finding, check};
 
 /// The largest journal that is checked here; reading it takes a few seconds.
 const MAX_JOURNAL_BYTES: u64 = 512 * 1024 * 1024;
-/// The timeout for connecting to a peer.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 
 pub(super) async fn checks(

@@ -7,7 +7,6 @@ use bitcraps_tokio::strategy::simulation::Report;
 
 use crate::cli::output::{grouped, signed};
 
-/// The maximum number of bars.
 const MAX_BARS: i64 = 20;
 /// The width of the longest bar in a terminal.
 const COLUMNS: f64 = 50.0;

@@ -16,7 +16,6 @@ use super::args::{Hand, HandPlay};
 use super::exit::Usage;
 use super::session::Session;
 
-/// `bitcraps hand …`
 pub(crate) async fn run(session: &Session, command: Hand) -> anyhow::Result<()> {
     match command {
         Hand::Play(arguments) => play(&arguments),

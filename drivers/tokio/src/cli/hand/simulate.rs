@@ -17,7 +17,6 @@ use crate::cli::args::HandSimulate;
 use crate::cli::exit::Usage;
 use crate::cli::output::{Output, grouped, has_unicode, signed};
 
-/// The interval between progress updates.
 const PROGRESS_INTERVAL: Duration = Duration::from_millis(200);
 /// The read limit for a strategy; the parser rejects longer ones anyway.
 const MAX_STRATEGY_BYTES: u64 = 1 << 20;

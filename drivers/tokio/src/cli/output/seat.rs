@@ -10,7 +10,6 @@ use super::{grouped, plain};
 const COLUMNS: usize = 80;
 /// The height of a standard terminal, less one line for the prompt.
 const LINES: usize = 23;
-/// The width of the label column.
 const LABEL: usize = 10;
 /// The maximum number of lines for seats; further seats are only counted.
 const SEATS: usize = 5;
@@ -210,7 +209,6 @@ fn choices(view: &PlayerView, room: usize) -> Vec<String> {
     lines
 }
 
-/// Returns whether this is a common bet.
 const fn is_common(bet: Bet) -> bool {
     matches!(
         bet,

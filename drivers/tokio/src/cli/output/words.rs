@@ -16,7 +16,6 @@ const ROLLS: usize = 12;
 pub(crate) const INSECURE: &str =
     "INSECURE: the network's creator could predict every roll; play money only";
 
-/// Formats a plugin's status.
 pub(crate) fn plugin(view: &PluginView) -> String {
     let mut text = format!("plugin {}: {}", view.name, view.state);
     if view.state == "waiting" {
@@ -192,7 +191,6 @@ pub(crate) fn table(view: &TableView, own: &str, waiting_for: &str) -> String {
     text
 }
 
-/// Formats a transaction's outcome.
 pub(crate) fn transaction(view: &TransactionView) -> String {
     match &view.state {
         TransactionState::Final { height, table, dice } => {

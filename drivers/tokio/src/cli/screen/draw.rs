@@ -16,12 +16,9 @@ use crate::cli::output::{grouped, plain, seat, words};
 
 /// The minimum terminal size: 80×24, less one line for tmux's status bar.
 pub(super) const MIN_SIZE: (u16, u16) = (80, 23);
-/// The minimum height for large dice.
 const LARGE_DICE_HEIGHT: u16 = 32;
-/// The width of the countdown bar.
 const BAR_WIDTH: u16 = 20;
 
-/// Draws the whole screen.
 pub(super) fn draw(screen: &Screen, theme: Theme, buffer: &mut Buffer) {
     let area = buffer.area;
     let (width, height) = MIN_SIZE;
@@ -260,7 +257,6 @@ fn tail(text: &str, width: usize) -> String {
     text.chars().skip(letters.saturating_sub(width)).collect()
 }
 
-/// Draws the table picker.
 fn tables(screen: &Screen, chosen: usize, theme: Theme, buffer: &mut Buffer, area: Rect) {
     buffer.set_string(area.x, area.y, " Tables", Style::new());
     buffer.set_style(Rect { height: 1, ..area }, REVERSED);
@@ -280,7 +276,6 @@ fn tables(screen: &Screen, chosen: usize, theme: Theme, buffer: &mut Buffer, are
     write(buffer, foot, 1, &hints(theme, &all));
 }
 
-/// Formats two dice faces.
 pub(super) fn faces(dice: [u8; 2]) -> String {
     Dice::try_from((dice[0], dice[1])).map_or_else(|_| "?".into(), |dice| dice.to_string())
 }

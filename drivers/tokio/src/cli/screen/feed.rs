@@ -25,12 +25,10 @@ const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 /// The time without a new block after which the network is reported as stalled.
 const STALL_THRESHOLD: Duration = Duration::from_secs(5);
 
-/// An update from the node.
 #[derive(Debug)]
 pub(super) enum Update {
     Table(Box<Game>),
     Tables(Vec<TableSummary>),
-    /// The table has closed.
     Closed,
     /// A request failed; the feed retries.
     Error(String),
@@ -159,7 +157,6 @@ async fn read(client: &Client, table: u32) -> Result<Game, ClientError> {
     Ok(Game { table: view, seat, condition, chat, thrown: None, stall: String::new(), age_ms: 0 })
 }
 
-/// The outcome of a request.
 #[derive(Debug)]
 pub(super) struct Completion {
     pub(super) id: u64,
@@ -173,7 +170,6 @@ pub(super) struct Submitter {
     done: UnboundedReceiver<Completion>,
 }
 
-/// A player's action.
 pub(super) struct Action {
     pub(super) id: u64,
     pub(super) label: String,

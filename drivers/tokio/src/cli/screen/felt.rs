@@ -12,7 +12,6 @@ use super::theme::{BOLD, FAINT, REVERSED, Theme, write_both};
 /// The height of a number's box: its name, its payout and three bets.
 const BOX_HEIGHT: usize = 5;
 
-/// The height of the felt.
 pub(super) const HEIGHT: u16 = 17;
 
 /// A row of cells of equal height.
@@ -21,7 +20,6 @@ struct Band(Vec<Cell>);
 /// A cell's lines, each with a left-aligned and a right-aligned part.
 type Cell = Vec<(Line<'static>, Line<'static>)>;
 
-/// Draws the felt.
 pub(super) fn draw(screen: &Screen, game: &Game, theme: Theme, buffer: &mut Buffer, area: Rect) {
     let felt = Felt { screen, game, theme };
     let numbers: Vec<Number> =

@@ -11,7 +11,6 @@ use super::felt::brief;
 use super::model::{Game, KEYS, title};
 use super::theme::{BOLD, FAINT, REVERSED, Theme, wrap, write};
 
-/// The width of the key column.
 const KEY: u16 = 8;
 /// The widths of the bet name and payout columns.
 const NAME: u16 = 13;

@@ -36,10 +36,8 @@ use super::session::Session;
 
 /// The redraw interval of the countdown.
 const TICK: Duration = Duration::from_millis(250);
-/// The initial chip value.
 const INITIAL_CHIP: u64 = 10;
 
-/// `bitcraps play …`
 pub(crate) async fn run(session: Session, arguments: args::Screen) -> anyhow::Result<()> {
     let tables = session.client.tables().await?;
     let table = match (arguments.table, &tables[..]) {
@@ -79,7 +77,6 @@ struct App {
     read_at: Instant,
 }
 
-/// The signals that terminate the program.
 struct ExitSignals([Signal; 3]);
 
 impl ExitSignals {

@@ -9,15 +9,12 @@ use crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
 use super::pick::{Item, Task};
 use crate::cli::output::{grouped, seat};
 
-/// The selectable chip values.
 const CHIPS: [u64; 8] = [1, 5, 10, 25, 100, 500, 1000, 5000];
 /// The maximum length of typed text, in bytes.
 const MAX_TEXT_BYTES: usize = 512;
 
-/// The whole state of the screen.
 #[derive(Clone, Debug)]
 pub(super) struct Screen {
-    /// The open tables, for the table picker.
     pub(super) tables: Vec<TableSummary>,
     /// The table being shown.
     pub(super) game: Option<Game>,
@@ -26,13 +23,11 @@ pub(super) struct Screen {
     pub(super) chip: u64,
     /// The outcome of the player's last request.
     pub(super) notice: Notice,
-    /// Requests in flight.
     pub(super) pending: Vec<PendingRequest>,
     /// The reason the node is unreachable, if it is.
     pub(super) connection_error: Option<String>,
     /// The bets placed in this round, oldest first, for undo.
     placed: Vec<PlacedBet>,
-    /// The id of the last request.
     last_id: u64,
 }
 
@@ -51,18 +46,14 @@ pub(super) struct Game {
     pub(super) age_ms: u64,
 }
 
-/// The input mode.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Mode {
     /// Keys bet, roll and switch to the other modes.
     Table,
-    /// The table picker.
     Tables { chosen: usize },
     /// The bet search.
     Pick { task: Task, text: String, chosen: usize },
-    /// Typing a chat message.
     Chat { text: String },
-    /// The help pages.
     Help { page: usize },
 }
 
@@ -76,14 +67,12 @@ pub(super) struct Notice {
 /// The player's next action.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Step {
-    /// The key hint.
     pub(super) hint: &'static str,
     /// The label in the status line.
     name: &'static str,
     operation: OperationRequest,
 }
 
-/// A request in flight.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct PendingRequest {
     id: u64,
@@ -113,9 +102,7 @@ pub(super) enum Request {
     },
     /// Switch to a table, or to the table picker.
     Visit(Option<u32>),
-    /// Redraw the whole screen.
     Redraw,
-    /// Suspend to the shell.
     Suspend,
     Quit,
 }
@@ -171,7 +158,6 @@ impl Screen {
         ))
     }
 
-    /// Records the outcome of a request.
     pub(super) fn done(&mut self, id: u64, label: &str, outcome: Result<(), String>) {
         let pending = self
             .pending
@@ -199,7 +185,6 @@ impl Screen {
         self.notice = Notice { text: seat::capital(text), is_error: true };
     }
 
-    /// Handles a key press.
     pub(super) fn press(&mut self, key: KeyEvent) -> Option<Request> {
         if key.modifiers.contains(KeyModifiers::CONTROL) {
             return match key.code {
@@ -233,7 +218,6 @@ impl Screen {
         }
     }
 
-    /// Handles pasted text.
     pub(super) fn paste(&mut self, pasted: &str) {
         let line = pasted.lines().map(str::trim).collect::<Vec<_>>().join(" ");
         self.edit(|text| text.extend(line.chars().filter(|symbol| !symbol.is_control())));

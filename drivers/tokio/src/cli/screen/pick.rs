@@ -18,7 +18,6 @@ pub(super) enum Task {
     Toggle,
 }
 
-/// A search result.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Item {
     pub(super) bet: String,
@@ -50,7 +49,6 @@ impl Task {
         }
     }
 
-    /// Returns the message for an empty result.
     pub(super) const fn empty_message(self) -> &'static str {
         match self {
             Self::Bet => "no matching bet at this table",
@@ -58,7 +56,6 @@ impl Task {
         }
     }
 
-    /// Returns the bets that match `text`.
     pub(super) fn items(self, seat: &PlayerView, text: &str) -> Vec<Item> {
         let all = match self {
             Self::Bet => open(seat).chain(closed(seat)).collect::<Vec<_>>(),
@@ -130,7 +127,6 @@ fn matches(name: &str, typed: &[String]) -> bool {
     typed.iter().all(|typed| name.iter().any(|word| word.starts_with(typed.as_str())))
 }
 
-/// Returns a bet's description.
 pub(super) fn help(bet: &str) -> &'static str {
     bet.parse::<Bet>().map_or("", Bet::help)
 }

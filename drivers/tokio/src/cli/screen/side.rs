@@ -27,7 +27,6 @@ const MAX_VALIDATORS: u16 = 20;
 /// The width of a bet in the list below the felt.
 const BET_WIDTH: u16 = 24;
 
-/// Draws the side panel.
 pub(super) fn draw(game: &Game, theme: Theme, buffer: &mut Buffer, area: Rect) {
     let mut row = players(game, theme, buffer, area);
     row += rolls(game, buffer, below(area, row));

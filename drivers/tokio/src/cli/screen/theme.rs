@@ -18,17 +18,14 @@ impl Theme {
         if self.has_colour { Style::new().fg(colour) } else { Style::new() }
     }
 
-    /// The style of a key hint.
     pub(super) fn key(self) -> Style {
         self.ink(Color::Yellow).add_modifier(Modifier::BOLD)
     }
 
-    /// The style of the player's chips.
     pub(super) fn chips(self) -> Style {
         self.ink(Color::Cyan).add_modifier(Modifier::BOLD)
     }
 
-    /// The style of the felt's borders.
     pub(super) fn felt(self) -> Style {
         self.ink(Color::Green)
     }
@@ -94,7 +91,6 @@ pub(super) fn wrap(
     u16::try_from(shown).unwrap_or(max_lines)
 }
 
-/// Word-wraps `text` to `width` columns.
 pub(super) fn wrap_lines(text: &str, width: usize) -> Vec<String> {
     let mut lines = vec![String::new()];
     let columns = |text: &str| Span::raw(text.to_owned()).width();

@@ -14,7 +14,6 @@ use super::odds;
 use super::output::{seat, words};
 use super::session::Session;
 
-/// `bitcraps table …`
 pub(crate) async fn run(session: &Session, command: Table) -> anyhow::Result<()> {
     match command {
         Table::Open(arguments) => open::run(session, arguments).await,

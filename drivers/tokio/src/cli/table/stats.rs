@@ -24,7 +24,6 @@ const MIN_EXPECTED: f64 = 5.0;
 /// Gaps of this length or more share one counter.
 const LONGEST_GAP: usize = 64;
 
-/// Counts of a table's rolls.
 #[derive(Debug)]
 struct Counts {
     faces: [u64; 36],
@@ -51,7 +50,6 @@ struct Stats {
     tests: Vec<Test>,
 }
 
-/// One statistical test.
 #[derive(Debug, PartialEq, Serialize)]
 struct Test {
     name: &'static str,
@@ -69,7 +67,6 @@ struct Outcome {
     passed: bool,
 }
 
-/// `bitcraps table stats`.
 pub(crate) async fn run(client: &Client, table: u32, output: Output) -> anyhow::Result<()> {
     let (mut counts, mut from, mut first, mut last) = (Counts::new(), 1, None, 0);
     let mut history = None;

@@ -12,12 +12,10 @@ use crate::cli::exit::Stopped;
 use crate::cli::output::{plain, seat};
 use crate::cli::session::Session;
 
-/// The number of chat lines shown.
 const CHAT_LINES: usize = 4;
 /// The redraw interval of the countdown.
 const TICK: Duration = Duration::from_millis(250);
 
-/// The state of the display.
 struct Watch<'s> {
     session: &'s Session,
     id: u32,
