@@ -7,10 +7,7 @@
 
 use std::io::Write as _;
 use std::path::Path;
-use std::pin::pin;
-use std::sync::Arc;
-use std::task::{Context, Poll, Wake, Waker};
-use std::thread::{self, Thread};
+use std::thread;
 use std::time::{Duration, Instant};
 
 use bitcraps_host::api::{Body, HistoryView, Route, Service};
@@ -22,8 +19,7 @@ use bitcraps_protocol::chain::{Genesis, Operation, ValidatorCard};
 use bitcraps_protocol::craps::Chips;
 use bitcraps_protocol::event::{Action, Command, Event};
 use bitcraps_protocol::identity::{Address, Keypair, ProofOfWork};
-use bitcraps_protocol::keyring::StoredKeys;
-use bitcraps_protocol::node::{Config, Node, Past, Setup};
+use bitcraps_protocol::node::{Node, Setup};
 use bitcraps_protocol::time::{BlockTime, Time};
 use bitcraps_protocol::wire::Text;
 
@@ -68,16 +64,8 @@ fn grow(
     let origin = Origin { network: genesis.network(), peer: validator.peer() };
     let recovery = Recovery::open(&journal::directory(directory), origin);
     let mut recovery = recovery.expect("it is sound");
-    let setup = Setup {
-        genesis: genesis.clone(),
-        keypair: validator.clone(),
-        proof: ProofOfWork(0),
-        seed: [7; 32],
-        config: Config::default(),
-        past: Past::Known,
-        begins: recovery.begins(),
-        keys: StoredKeys::nothing(),
-    };
+    let setup = Setup::new(genesis.clone(), validator.clone(), ProofOfWork(0), [7; 32]);
+    let setup = Setup { begins: recovery.begins(), ..setup };
     let mut node = Node::new(setup, now, recovery.by_ref()).expect("it is sound");
     let mut journal = recovery.finish().expect("it is sound");
     let to = address(&Keypair::from_seed([2; 32]));
@@ -157,28 +145,9 @@ fn look_up(directory: &Path, genesis: &Genesis, validator: &Keypair, blocks: u64
 
 fn ask(service: &Service, query: &str) -> Option<HistoryView> {
     let route = Route::of("GET", &format!("/v1/history?{query}")).ok()?;
-    let answer = wait_for(service.answer(route, &[], std::future::pending()));
+    let answer = smol::block_on(service.answer(route, &[], std::future::pending()));
     match answer.body {
         Body::Json(json) => serde_json::from_slice(&json).ok(),
         Body::Metrics(_) | Body::Lines(_) => None,
-    }
-}
-
-struct Unpark(Thread);
-
-impl Wake for Unpark {
-    fn wake(self: Arc<Self>) {
-        self.0.unpark();
-    }
-}
-
-fn wait_for<T>(future: impl Future<Output = T>) -> T {
-    let mut future = pin!(future);
-    let waker = Waker::from(Arc::new(Unpark(thread::current())));
-    loop {
-        match future.as_mut().poll(&mut Context::from_waker(&waker)) {
-            Poll::Ready(done) => return done,
-            Poll::Pending => thread::park(),
-        }
     }
 }

@@ -27,8 +27,7 @@ use bitcraps_protocol::event::{
     RecordKey,
 };
 use bitcraps_protocol::identity::{Address, Keypair, ProofOfWork};
-use bitcraps_protocol::keyring::StoredKeys;
-use bitcraps_protocol::node::{Config, Node, Past, Setup, SnapshotConfig};
+use bitcraps_protocol::node::{Config, Node, Setup, SnapshotConfig};
 use bitcraps_protocol::time::{BlockTime, Time};
 use bitcraps_protocol::wire::{Hash, Text};
 use bitcraps_sim::latency::Latency;
@@ -55,7 +54,7 @@ fn main() {
 }
 
 /// A node with its journal in memory.
-struct Place {
+struct Replica {
     node: Node,
     journal: Vec<Record>,
     blocks: BTreeMap<Height, usize>,
@@ -65,7 +64,7 @@ struct Place {
     time: Duration,
 }
 
-impl Place {
+impl Replica {
     fn new(node: Node) -> Self {
         let (journal, blocks, sent) = (Vec::new(), BTreeMap::new(), VecDeque::new());
         Self { node, journal, blocks, sent, frames: 0, bytes: 0, time: Duration::ZERO }
@@ -100,8 +99,8 @@ impl Place {
                 }
                 Action::Load { key } => {
                     let RecordKey::Block(height) = key;
-                    let place = self.blocks.get(&height);
-                    let bytes = place.map(|place| self.journal[*place].bytes.clone());
+                    let bytes =
+                        self.blocks.get(&height).map(|index| self.journal[*index].bytes.clone());
                     events.push_back(Event::Loaded { key, bytes });
                 }
                 Action::Close { reason, .. } => panic!("a link is closed: {reason:?}"),
@@ -136,16 +135,8 @@ impl Network {
     }
 
     fn setup(&self, keypair: &Keypair, snapshots: SnapshotConfig, begins: Position) -> Setup {
-        Setup {
-            genesis: self.genesis.clone(),
-            keypair: keypair.clone(),
-            proof: ProofOfWork(0),
-            seed: [7; 32],
-            config: Config { snapshots, ..Config::default() },
-            past: Past::Known,
-            begins,
-            keys: StoredKeys::nothing(),
-        }
+        let setup = Setup::new(self.genesis.clone(), keypair.clone(), ProofOfWork(0), [7; 32]);
+        Setup { config: Config { snapshots, ..Config::default() }, begins, ..setup }
     }
 
     fn wall_clock(&self) -> Event {
@@ -157,66 +148,68 @@ impl Network {
     }
 
     /// Returns the validator.
-    fn old_node(&self) -> Place {
+    fn old_node(&self) -> Replica {
         let setup = self.setup(&self.validator, SnapshotConfig::default(), Position(0));
-        Place::new(Node::new(setup, self.now, []).expect("a new node"))
+        Replica::new(Node::new(setup, self.now, []).expect("a new node"))
     }
 
     /// Runs the validator until this many blocks are final.
-    fn grow(&mut self, place: &mut Place, blocks: u64) {
+    fn grow(&mut self, replica: &mut Replica, blocks: u64) {
         let begun = cpu_time();
         let mut paid = 0;
-        while place.node.status().height < Height(blocks) {
+        while replica.node.status().height < Height(blocks) {
             self.wait(Duration::from_millis(100));
-            place.handle(self.now, self.wall_clock());
+            replica.handle(self.now, self.wall_clock());
             let to = Keypair::from_seed(seed(paid % ACCOUNTS)).peer();
             let to = Address { peer: to, proof: ProofOfWork(0) };
             let transfer = Operation::Transfer { to, amount: Chips(1) };
-            place.node.submit(self.now, Command::Operate(transfer)).expect("it has chips");
+            replica.node.submit(self.now, Command::Operate(transfer)).expect("it has chips");
             paid += 1;
-            let height = place.node.status().height;
-            while place.node.status().height == height {
-                place.handle(self.now, Event::Tick);
+            let height = replica.node.status().height;
+            while replica.node.status().height == height {
+                replica.handle(self.now, Event::Tick);
                 self.wait(Duration::from_millis(1));
             }
         }
         let time = cpu_time().saturating_sub(begun);
-        let (height, records) = (place.node.status().height.0, place.journal.len());
-        let accounts = place.node.state().accounts().count();
+        let (height, records) = (replica.node.status().height.0, replica.journal.len());
+        let accounts = replica.node.state().accounts().count();
         say(&format!(
             "{height} blocks, {records} records, {accounts} accounts; made in {time:.1?}"
         ));
     }
 
     /// Links a new node with the validator until it has all blocks.
-    fn join(&mut self, how: &str, snapshots: SnapshotConfig, old: Place) -> Place {
+    fn join(&mut self, how: &str, snapshots: SnapshotConfig, old: Replica) -> Replica {
         let setup = self.setup(&Keypair::from_seed([2; 32]), snapshots, Position(0));
-        let newcomer = Place::new(Node::new(setup, self.now, []).expect("a new node"));
-        let mut places = [old, newcomer];
-        let goal = places[0].node.status().height;
-        for place in &mut places {
-            (place.frames, place.bytes, place.time) = (0, 0, Duration::ZERO);
-            place.handle(self.now, self.wall_clock());
+        let newcomer = Replica::new(Node::new(setup, self.now, []).expect("a new node"));
+        let mut replicas = [old, newcomer];
+        let goal = replicas[0].node.status().height;
+        for replica in &mut replicas {
+            (replica.frames, replica.bytes, replica.time) = (0, 0, Duration::ZERO);
+            replica.handle(self.now, self.wall_clock());
         }
-        for (place, direction) in places.iter_mut().zip([Direction::Inbound, Direction::Outbound]) {
+        for (replica, direction) in
+            replicas.iter_mut().zip([Direction::Inbound, Direction::Outbound])
+        {
             let endpoint = Endpoint { transport: 0, bytes: Bytes::from_static(b"other") };
             let (kind, mtu) = (LinkKind::Stream, 65_535);
             let up = Event::LinkUp { link: LINK, kind, mtu, direction, endpoint };
-            place.handle(self.now, up);
+            replica.handle(self.now, up);
         }
         let begun = self.now;
-        while places[1].node.status().height < goal {
+        while replicas[1].node.status().height < goal {
             for (from, to) in [(0, 1), (1, 0)] {
-                for frame in std::mem::take(&mut places[from].sent) {
-                    places[to].handle(self.now, Event::Received { link: LINK, frame });
+                for frame in std::mem::take(&mut replicas[from].sent) {
+                    replicas[to].handle(self.now, Event::Received { link: LINK, frame });
                 }
             }
             // Slow enough for the rate limit of a link.
             self.wait(Duration::from_millis(5));
-            places.iter_mut().for_each(|place| place.tick(self.now));
+            replicas.iter_mut().for_each(|replica| replica.tick(self.now));
             assert!(self.now.since(begun) < Duration::from_secs(36_000), "it gets nowhere");
         }
-        let [mut old, newcomer] = places;
+        let [mut old, newcomer] = replicas;
         say(&format!(
             "{how}: {} bytes in {} frames to the new node, {} back; CPU time {:.2?}, of the other \
              {:.2?}",
@@ -290,9 +283,9 @@ fn journal_bytes() {
     };
     let mut world = World::new(config, Some(NOTHING));
     world.run_until(Time::from_micros(30_000_000)).expect("nothing goes wrong");
-    let place = &world.places[0];
-    let bytes: usize = place.disk.records().iter().map(|record| record.bytes.len()).sum();
-    let (height, records) = (place.height.0, place.disk.records().len() as u64);
+    let replica = &world.places[0];
+    let bytes: usize = replica.disk.records().iter().map(|record| record.bytes.len()).sum();
+    let (height, records) = (replica.height.0, replica.disk.records().len() as u64);
     say(&format!(
         "a block in the journal, 4 validators at play: {} bytes in {:.1} records",
         bytes as u64 / height.max(1),

@@ -60,7 +60,6 @@ pub(crate) struct Generator<'a> {
     final_height: Height,
 }
 
-/// The load that was offered in a phase.
 pub(crate) struct Offered {
     pub(crate) elapsed: Duration,
     /// Submissions, including retries.

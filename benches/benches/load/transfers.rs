@@ -56,7 +56,6 @@ struct Account {
     wallet: Wallet,
     /// The transfer at position `n` has the nonce `n + 1`.
     transfers: Vec<Transfer>,
-    /// The highest nonce that was submitted.
     submitted: usize,
     /// The highest nonce that is known to be final, from a response or a block.
     finalized: usize,

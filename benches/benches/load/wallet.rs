@@ -8,7 +8,6 @@ use bitcraps_protocol::simulation::Packet;
 use bitcraps_protocol::wire::{Hash, limits};
 use bytes::Bytes;
 
-/// Accounts that send transfers.
 pub(crate) const SENDERS: usize = 1000;
 
 /// The genesis requires no proof of work, so any value is valid.

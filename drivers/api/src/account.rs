@@ -19,7 +19,15 @@ pub fn account(state: &State, id: &str) -> Result<AccountView, Failure> {
 
 /// `GET /v1/supply`: returns the distribution of the chip supply.
 pub fn supply(node: &Node) -> SupplyView {
-    SupplyView::of(node)
+    let (state, status) = (node.state(), node.status());
+    SupplyView {
+        height: status.height.0,
+        state_root: status.state_root.to_string(),
+        supply: state.supply().0,
+        accounts: state.accounts().map(|(_, account)| account.balance.0).sum(),
+        tables: state.tables().map(|(_, entry)| entry.table.held().0).sum(),
+        conserved: state.conserved(),
+    }
 }
 
 /// An account's balance and nonce.
@@ -65,22 +73,6 @@ impl AccountView {
             exists: account.is_some(),
             balance: account.map_or(0, |account| account.balance.0),
             nonce: account.map_or(0, |account| account.nonce.0),
-        }
-    }
-}
-
-impl SupplyView {
-    pub(crate) fn of(node: &Node) -> Self {
-        let (state, status) = (node.state(), node.status());
-        let accounts = state.accounts().map(|(_, account)| account.balance.0).sum();
-        let tables = state.tables().map(|(_, entry)| entry.table.held().0).sum();
-        Self {
-            height: status.height.0,
-            state_root: status.state_root.to_string(),
-            supply: state.supply().0,
-            accounts,
-            tables,
-            conserved: state.conserved(),
         }
     }
 }

@@ -2,7 +2,6 @@
 
 use alloc::string::{String, ToString as _};
 
-use core::fmt;
 use core::time::Duration;
 
 use bitcraps_protocol::chain::Rejection;
@@ -19,7 +18,8 @@ const NETWORK_BUSY: &str = "the network is busy and nothing was spent: retry in 
 const RETRY_AFTER_MS: u64 = 1000;
 
 /// An API error. The request had no effect, unless the code is `failed`.
-#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize, thiserror::Error)]
+#[error("{message}")]
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[cfg_attr(feature = "schema", schemars(transform = crate::schema::add_retry_after))]
 pub struct Failure {
@@ -136,11 +136,3 @@ impl From<NotTaken> for Failure {
         }
     }
 }
-
-impl fmt::Display for Failure {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.write_str(&self.message)
-    }
-}
-
-impl core::error::Error for Failure {}

@@ -37,7 +37,6 @@ pub struct BadField {
     pub reason: String,
 }
 
-/// The maximum size of a rules file.
 #[cfg(feature = "std")]
 const FILE_BYTES: usize = 1 << 20;
 

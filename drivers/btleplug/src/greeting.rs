@@ -48,14 +48,15 @@ pub(crate) struct Channel(pub(crate) u8);
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Nonce(pub(crate) u32);
 
-/// A packet between two drivers.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Packet {
     /// A central asks for a link with frames of at most `most_bytes`.
     Hello { nonce: Nonce, most_bytes: u16 },
     /// The answer to a hello. The link is refused if there is no channel.
     Welcome { nonce: Nonce, channel: Option<Channel>, most_bytes: u16 },
+    /// A frame of the node.
     Frame { channel: Channel, frame: Bytes },
+    /// The link is closed.
     Bye { channel: Channel },
 }
 

@@ -24,7 +24,6 @@ use crate::transport::{Input, Key, Output, TRANSPORT, Transport};
 
 /// Capacity of the channel for commands to the radio. Further frames are lost, as on the air.
 const COMMANDS: usize = 1024;
-/// Capacity of the channel for events of the radio.
 const EVENTS: usize = 1024;
 /// Capacity of the channel for dials. Larger than the node's limit of concurrent dials.
 const DIALS: usize = 64;

@@ -10,7 +10,7 @@ use std::time::Duration;
 use bitcraps_host::Handle;
 use bitcraps_host::api::route::{ACCEPT_PAUSE, CONNECTIONS, GRACE};
 use bitcraps_host::api::{
-    ActiveRequest, Answer, Body, Connection, Connections, Hub, Route, SOCKET_NAME, Service,
+    ActiveRequest, Answer, Body, Connection, Connections, Route, SOCKET_NAME, Service,
 };
 use bitcraps_host::audit::Auditor;
 use smol::Async;
@@ -26,7 +26,7 @@ const LIFE_POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The API of one running node.
 pub struct Api {
-    service: Arc<Service>,
+    pub(crate) service: Arc<Service>,
     accepting: Stop,
     answering: Stop,
 }
@@ -62,15 +62,6 @@ impl Api {
         };
         executor.spawn(accepting.group().during(poll)).detach();
         Ok(Self { service, accepting, answering })
-    }
-
-    /// Returns the tracker of transaction outcomes and events.
-    pub(crate) fn hub(&self) -> &Hub {
-        self.service.hub()
-    }
-
-    pub(crate) fn mutes_chat(&self) {
-        self.service.mutes_chat();
     }
 
     /// Closes the socket, ends all event streams, and gives open requests a grace period.

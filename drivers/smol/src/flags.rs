@@ -157,6 +157,22 @@ mod tests {
     }
 
     #[test]
+    fn help_lists_exactly_the_settings_that_have_flags() {
+        let flags = Flags { without_data_dir: true, ..Flags::default() };
+        for setting in bitcraps_host::config::explain(flags, []).1 {
+            let flag = format!("--{}", setting.name.replace('_', "-"));
+            let value = if setting.name == "light" { "" } else { "on" };
+            let parsed = arguments(&format!("node {flag} {value}"));
+            assert_eq!(parsed.is_ok(), HELP.split([' ', ',']).any(|word| word == flag), "{flag}");
+            if let Ok(Invocation::Node(read)) = parsed {
+                let mut expected = Layer::default();
+                expected.set(&setting.name, "on".into());
+                assert_eq!(read.flags.layer, expected, "{flag}");
+            }
+        }
+    }
+
+    #[test]
     fn rejects_unknown_arguments_and_prints_help() {
         for line in ["", "join", "node node", "node --lisen x", "node --listen", "node -x"] {
             assert!(arguments(line).is_err(), "{line}");

@@ -11,9 +11,7 @@ use smol::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
 
 use crate::tasks::timeout;
 
-/// The maximum size of a request head.
 pub(crate) const HEAD_BYTES: usize = 16 * 1024;
-/// The maximum number of request headers.
 const HEADERS: usize = 64;
 
 /// A request's head, and the part of its body that was received with it.

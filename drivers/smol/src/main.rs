@@ -9,14 +9,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_signal::{Signal, Signals};
-use bitcraps_host::Identity;
 use bitcraps_host::config::{self, Config, Loaded};
 use bitcraps_host::data_dir::{DataDir, read_genesis};
 use bitcraps_host::exit::{self, Stopped, USAGE};
 use bitcraps_host::identity::{Passphrase, given_passphrase};
 use bitcraps_host::launch::choose_port;
-use bitcraps_host::log;
 use bitcraps_host::redeem::Claim;
+use bitcraps_host::{Identity, log};
 use bitcraps_smol::runtime::{Executor, RunError, Running};
 use smol::Timer;
 use smol::future::or;
@@ -207,7 +206,6 @@ fn code_of(error: &(dyn std::error::Error + 'static)) -> Option<u8> {
     }
 }
 
-/// Prints a message to standard error.
 fn print_stderr(text: &str) {
     // If even standard error is closed, nothing can be reported.
     let _ = writeln!(io::stderr().lock(), "{text}");

@@ -12,8 +12,8 @@ use bitcraps_host::data_dir::{DataDir, DataDirError};
 use bitcraps_host::identity::Passphrase;
 use bitcraps_host::lan::Lan;
 use bitcraps_host::launch::{LaunchError, Launched};
+use bitcraps_host::net::tcp::{Addresses, Limits, TcpConfig};
 use bitcraps_host::redeem::{Chips, Claim, TakeError, claim, take_chips};
-use bitcraps_host::tcp::{Limits, Places, TcpConfig};
 use bitcraps_host::{Exit, Handle, Host};
 use bitcraps_protocol::identity::Address;
 use smol::channel::{Receiver, bounded};
@@ -114,14 +114,21 @@ impl Running {
     /// Claims the chips of the accepted invitation, as soon as the chain shows them. May be
     /// cancelled and called again.
     pub async fn take_chips(&self) -> Result<Chips, TakeError> {
-        take_chips(&self.data_dir, &self.handle, self.transports.api.hub(), self.address, sleep)
-            .await
+        take_chips(
+            &self.data_dir,
+            &self.handle,
+            self.transports.api.service.hub(),
+            self.address,
+            sleep,
+        )
+        .await
     }
 
     /// Like [`take_chips`](Self::take_chips), but distinguishes chips that this node claimed
     /// earlier from chips that someone else claimed.
     pub async fn claim_chips(&self) -> Result<Claim, TakeError> {
-        claim(&self.data_dir, &self.handle, self.transports.api.hub(), self.address, sleep).await
+        claim(&self.data_dir, &self.handle, self.transports.api.service.hub(), self.address, sleep)
+            .await
     }
 
     /// Waits until the node exits, which it does on its own only after a failure.
@@ -149,26 +156,26 @@ impl Transports {
         handle: &Handle,
     ) -> Result<Self, RunError> {
         let data_dir = &launched.home;
-        let places = Places::of(config, data_dir)?;
+        let addresses = Addresses::of(config, data_dir)?;
         let at = config.listen.value;
         let tcp = Tcp::start(
             executor,
             handle.links(),
-            TcpConfig { limits: Limits::of(config), ..places.tcp(at) },
+            TcpConfig { limits: Limits::of(config), ..addresses.tcp(at) },
         );
         let unspecified = SocketAddr::from((Ipv4Addr::UNSPECIFIED, 0));
         let tcp =
             tcp.map_err(|source| RunError::Listen { at: at.unwrap_or(unspecified), source })?;
         let listens_on = tcp.local_addr();
-        places.tell(&handle.links(), listens_on);
-        let (directory, hints) = (data_dir.directory(), places.lasting_hints(listens_on));
+        addresses.tell(&handle.links(), listens_on);
+        let (directory, hints) = (data_dir.directory(), addresses.lasting_hints(listens_on));
         let api = Api::start(executor, handle.clone(), directory, hints, launched.auditor.clone());
         let api = api.map_err(|source| {
             let at = directory.join(SOCKET_NAME).display().to_string();
             RunError::Api { at, source }
         })?;
         if !config.chat.value {
-            api.mutes_chat();
+            api.service.mutes_chat();
         }
         let lan = listens_on.and_then(|address| Lan::join(config, handle, address));
         Ok(Self { tcp, lan, listens_on, api })

@@ -341,12 +341,8 @@ impl DataDir {
     /// Removes the stored ticket once its chips are claimed.
     pub fn ticket_is_used(&self) -> Result<(), DataDirError> {
         let path = self.path.join(TICKET);
-        match std::fs::remove_file(&path) {
-            Err(source) if source.kind() != io::ErrorKind::NotFound => {
-                Err(DataDirError::Io { path, source })
-            }
-            Ok(()) | Err(_) => Ok(()),
-        }
+        files::ignore_missing(std::fs::remove_file(&path))
+            .map_err(|source| DataDirError::Io { path, source })
     }
 
     /// Returns the chips received from the invitation with the one-time key `from`, if recorded.

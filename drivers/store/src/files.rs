@@ -61,15 +61,28 @@ pub fn private() -> OpenOptions {
 /// Durably creates or replaces the file at `path`. A crash leaves the old or the new content.
 pub fn create_whole(path: &Path, bytes: &[u8]) -> io::Result<()> {
     let unfinished = unfinished(path);
-    match fs::remove_file(&unfinished) {
-        Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
-        _ => {}
-    }
+    ignore_missing(fs::remove_file(&unfinished))?;
     let mut file = private().write(true).create_new(true).open(&unfinished)?;
     file.write_all(bytes)?;
     sync(&file)?;
     fs::rename(&unfinished, path)?;
     sync_directory(path.parent().unwrap_or(Path::new(".")))
+}
+
+/// Treats the removal of something that does not exist as a success.
+pub fn ignore_missing(removed: io::Result<()>) -> io::Result<()> {
+    match removed {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
+        removed => removed,
+    }
+}
+
+/// Returns the paths in `directory`, or none if it does not exist.
+pub fn entries(directory: &Path) -> io::Result<Vec<PathBuf>> {
+    match fs::read_dir(directory) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(Vec::new()),
+        entries => entries?.map(|entry| Ok(entry?.path())).collect(),
+    }
 }
 
 /// Makes created, renamed and removed files in `directory` durable.
@@ -86,7 +99,6 @@ pub(crate) fn sync_directory(directory: &Path) -> io::Result<()> {
     }
 }
 
-/// Makes the content of a file durable.
 pub(crate) fn sync(file: &File) -> io::Result<()> {
     or_fallback(file.sync_all(), || plain_sync(file))
 }

@@ -26,7 +26,6 @@ use serde::de::DeserializeOwned;
 use tokio::net::UnixStream;
 use tokio::time::{sleep, timeout};
 
-/// The maximum size of a response body.
 const MAX_RESPONSE_BYTES: usize = 16 * 1024 * 1024;
 /// The maximum size of a line in a streamed response.
 const MAX_LINE_BYTES: usize = 256 * 1024;

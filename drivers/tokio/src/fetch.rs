@@ -5,7 +5,7 @@ use std::io;
 use std::time::Duration;
 
 use bitcraps_host::clock::Clock;
-use bitcraps_host::tcp::frame;
+use bitcraps_host::net::tcp::frame;
 use bitcraps_protocol::chain::{Genesis, GenesisRefusal};
 use bitcraps_protocol::event::{CloseReason, Direction, Fault, LinkId, LinkKind};
 use bitcraps_protocol::identity::{Keypair, NetworkId, ProofOfWork};
@@ -37,7 +37,6 @@ pub enum FetchError {
     NobodyAnswered(Vec<String>),
 }
 
-/// The reason that one endpoint failed.
 #[derive(Debug, thiserror::Error)]
 enum Failure {
     #[error("cannot be reached ({0})")]

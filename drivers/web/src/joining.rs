@@ -28,7 +28,6 @@ pub(crate) struct Joining {
     pub(crate) failed: Option<&'static str>,
 }
 
-/// An output of [`Joining::poll`].
 #[derive(Debug)]
 pub(crate) enum Next {
     Do(Output),

@@ -38,7 +38,6 @@ use crate::question::{Question, RequestContext};
 use crate::setup::{Setup, Start, bad};
 use crate::watch::watch;
 
-/// The maximum frame size of a link.
 pub(crate) const FRAME_BYTES: u32 = 65_535;
 /// The number of proof-of-work attempts per tick: a few milliseconds of work.
 const MINING_BATCH: u64 = 8192;
@@ -436,10 +435,7 @@ impl Page {
                 }
             }
             Stage::Following(node) => {
-                let mut outputs = Vec::new();
-                while let Some(output) = node.poll_output() {
-                    outputs.push(output);
-                }
+                let outputs: Vec<_> = core::iter::from_fn(|| node.poll_output()).collect();
                 for output in outputs {
                     may_progress |= self.on_node(output);
                 }

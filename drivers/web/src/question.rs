@@ -79,7 +79,6 @@ pub enum Question {
     Claim,
 }
 
-/// A receipt and the result of verifying it locally.
 #[derive(Serialize)]
 struct CheckedReceipt {
     verdict: VerdictView,
@@ -87,7 +86,6 @@ struct CheckedReceipt {
     receipt: String,
 }
 
-/// The state that a request's task needs.
 #[derive(Clone)]
 pub(crate) struct RequestContext {
     pub(crate) bridge: Bridge,

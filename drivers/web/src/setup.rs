@@ -22,25 +22,18 @@ pub struct Setup {
     /// 32 random bytes, new for each start.
     pub entropy: String,
     /// The key's proof of work, if it was found before.
-    #[serde(default)]
     pub proof: Option<u64>,
     /// The ticket that the page was opened with.
-    #[serde(default)]
     pub ticket: Option<String>,
     /// The network of the server, for a page without a ticket.
-    #[serde(default)]
     pub server: Option<Server>,
     /// The network to which the following stored values belong.
-    #[serde(default)]
     pub kept_for: Option<String>,
     /// The stored genesis, if any.
-    #[serde(default)]
     pub genesis: Option<String>,
     /// The stored recent headers, if any.
-    #[serde(default)]
     pub trail: Option<String>,
     /// The stored keys of a private network, if any.
-    #[serde(default)]
     pub keys: Option<String>,
     /// The WebSocket's server, as `HOST:PORT`.
     pub endpoint: String,

@@ -126,7 +126,6 @@ impl World {
         panic!("it takes too long: {:?}", self.page.condition());
     }
 
-    /// Processes the next event.
     fn step(&mut self) {
         match self.events.pop_front() {
             Some(To::Node(event)) => self.node.handle(self.now, event),

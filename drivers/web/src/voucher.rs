@@ -14,7 +14,6 @@ use crate::bridge::Bridge;
 /// The interval at which the chain is polled.
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
-/// The result of claiming a ticket's chips.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(tag = "state", rename_all = "snake_case")]
 pub(crate) enum Claim {

@@ -62,7 +62,6 @@ pub(crate) async fn watch(bridge: Bridge, id: TableId, player: PeerId) {
     }
 }
 
-/// Emits an event for each settled roll from round `next` on.
 fn emit_rolls(bridge: &Bridge, id: TableId, next: Round, entry: &TableEntry) {
     let table = &entry.table;
     let rolled = table.round().0.saturating_sub(next.0);

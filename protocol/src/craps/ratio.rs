@@ -63,7 +63,6 @@ impl Ratio {
         Self::to(over / common, under / common)
     }
 
-    /// Whether it is not larger than `other`.
     pub(super) const fn is_at_most(self, other: Self) -> bool {
         self.over as u64 * other.under as u64 <= other.over as u64 * self.under as u64
     }

@@ -46,7 +46,6 @@ impl BothSides {
 }
 
 impl<'a> Exposure<'a> {
-    /// The exposure of `bets` with the puck on `point`.
     pub(super) fn of(
         bets: impl Iterator<Item = (Bet, Wager)>,
         rules: &'a Rules,

@@ -4,6 +4,8 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
+use serde::{Deserialize, Serialize};
+
 use super::dice::Rolls;
 use super::pays::{Rounding, Vig, VigWhen};
 use super::ratio::greatest_common_divisor;
@@ -11,7 +13,6 @@ use super::rules::Limit;
 use super::side_bets::{Memory, Roll, SideBet, Step};
 use super::{Bet, Chips, Dice, Number, Ratio};
 
-/// A bet's entry in the catalogue.
 pub(super) struct Terms<'r> {
     /// When it may be made or added to.
     pub(super) opens: Opens,
@@ -51,10 +52,7 @@ pub(super) enum Opens {
     /// Never: a come or don't-come bet travels here.
     Travels,
     /// While its flat bet is up, up to a multiple of it.
-    Behind {
-        flat: Bet,
-        cap: Ratio,
-    },
+    Behind { flat: Bet, cap: Ratio },
     /// Never: this table does not offer it.
     NotOffered,
 }
@@ -117,21 +115,9 @@ pub(super) enum Side {
 }
 
 /// A player's chips and state on one bet.
-#[derive(
-    Clone,
-    Copy,
-    Debug,
-    Default,
-    PartialEq,
-    Eq,
-    PartialOrd,
-    Ord,
-    serde::Serialize,
-    serde::Deserialize,
-)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(super) struct Wager {
     pub(super) stake: Chips,
-    /// The vig paid up front.
     pub(super) vig: Chips,
     /// Whether its player called it on or off, if they did.
     pub(super) called: Option<bool>,
@@ -180,7 +166,6 @@ impl Terms<'_> {
         text
     }
 
-    /// Whether a bet is on for the next roll.
     pub(super) fn works(&self, wager: &Wager) -> bool {
         self.when_off.is_none() || wager.called.unwrap_or(self.works)
     }
@@ -372,7 +357,6 @@ impl Terms<'_> {
         }
     }
 
-    /// The minimum stake that a table accepts.
     pub(super) fn minimum(&self) -> Chips {
         let (unit, least) = (self.unit(), self.limit.min.0.max(self.smallest()));
         Chips(least.checked_next_multiple_of(unit).unwrap_or(least))

@@ -11,7 +11,6 @@ use crate::block::Height;
 use crate::chain::{Item, Leaves, Proof, Rejection, SignedTransaction};
 use crate::wire::{List, decode, encode};
 
-/// Maximum size of an encoded reason, in bytes.
 const REASON_BYTES: usize = 256;
 
 /// The number of recent blocks whose transactions a full node can prove final.

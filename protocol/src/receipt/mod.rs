@@ -156,7 +156,6 @@ pub enum NotAReceipt {
     Malformed(Malformed),
 }
 
-/// Settles a table's roll in progress with these dice.
 fn settle(table: &TableEntry, dice: Dice) -> Settlement {
     // The time of settlement only affects when the next round opens.
     table.table.clone().settle(dice, Moment::default())

@@ -31,7 +31,6 @@ pub(crate) struct Net {
     /// Every block but the first, with its signatures.
     pub(crate) headers: Vec<(Header, Option<Finalization>)>,
     pub(crate) tip: (Hash, Slot),
-    /// The next nonce of each player.
     pub(crate) nonces: Vec<u64>,
     /// Whether the next block bears signatures.
     pub(crate) is_signed: bool,

@@ -118,6 +118,11 @@ impl From<Failure> for Answer {
     }
 }
 
+/// Serializes `value` as one line of NDJSON.
+pub(super) fn json_line(value: &impl Serialize) -> Bytes {
+    [&json(value)[..], b"\n"].concat().into()
+}
+
 pub(super) fn json(value: &impl Serialize) -> Bytes {
     serde_json::to_vec(value).expect("plain data has a JSON form").into()
 }

@@ -15,12 +15,9 @@ pub(crate) async fn query<T: Send + 'static>(
     handle: &Handle,
     query: impl FnOnce(&Node) -> T + Send + 'static,
 ) -> Result<T, Failure> {
-    let (sender, receiver) = oneshot::channel();
-    handle.query(move |node| {
-        // Fails only if the request was cancelled.
-        let _ = sender.send(query(node));
-    });
-    receiver.await.map_err(|_| Failure::halted())
+    let (reply, result) = callback();
+    handle.query(move |node| reply(query(node)));
+    result.await
 }
 
 /// Calls `query` with the light node and returns the result.
@@ -28,23 +25,16 @@ pub(super) async fn query_light<T: Send + 'static>(
     handle: &Handle,
     query: impl FnOnce(&LightNode) -> T + Send + 'static,
 ) -> Result<T, Failure> {
-    let (sender, receiver) = oneshot::channel();
-    handle.query_light(move |node| {
-        // Fails only if the request was cancelled.
-        let _ = sender.send(query(node));
-    });
-    receiver.await.map_err(|_| Failure::halted())
+    let (reply, result) = callback();
+    handle.query_light(move |node| reply(query(node)));
+    result.await
 }
 
 /// Reads records of final blocks from the height `from` on.
 pub(crate) async fn blocks(handle: &Handle, from: Height) -> Result<Vec<(Height, Bytes)>, Failure> {
-    let (sender, receiver) = oneshot::channel();
-    handle.blocks(from, move |records| {
-        // Fails only if the request was cancelled.
-        let _ = sender.send(records);
-    });
-    let records = receiver.await.map_err(|_| Failure::halted())?;
-    records.map_err(|reason| Failure::new(Code::Failed, reason))
+    let (reply, result) = callback();
+    handle.blocks(from, reply);
+    result.await?.map_err(|reason| Failure::new(Code::Failed, reason))
 }
 
 /// Requests a proof from a light node's neighbours.
@@ -52,13 +42,10 @@ pub(crate) fn prove(
     handle: &Handle,
     subject: Subject,
 ) -> impl Future<Output = Result<Proven, Failure>> + use<> {
-    let (sender, receiver) = oneshot::channel();
+    let (reply, result) = callback();
     // Sent before the future is polled, so that several requests can be in flight.
-    handle.prove(subject, move |answer| {
-        // Fails only if the request was cancelled.
-        let _ = sender.send(answer);
-    });
-    async { receiver.await.map_err(|_| Failure::halted())?.map_err(Failure::from) }
+    handle.prove(subject, reply);
+    async { result.await?.map_err(Failure::from) }
 }
 
 /// Submits a command. A light node responds once a neighbour has accepted it.
@@ -68,13 +55,18 @@ pub(crate) async fn submit(handle: &Handle, command: Command) -> Result<CommandI
 
 /// Like [`submit`], but returns the exact reason for a refusal.
 pub(super) async fn try_submit(handle: &Handle, command: Command) -> Result<CommandId, NotTaken> {
-    let (sender, receiver) = oneshot::channel();
-    // Fails only if the request was cancelled.
-    let reply = move |answer| drop(sender.send(answer));
+    let (reply, result) = callback();
     if handle.status().light {
         handle.submit_light(command, reply);
     } else {
         handle.submit(command, |answer| reply(answer.map_err(NotTaken::Refused)));
     }
-    receiver.await.unwrap_or(Err(NotTaken::Refused(Refusal::Halted)))
+    result.await.unwrap_or(Err(NotTaken::Refused(Refusal::Halted)))
+}
+
+/// Returns a callback and a future of its argument, which fails if the callback is dropped.
+fn callback<T>() -> (impl FnOnce(T), impl Future<Output = Result<T, Failure>>) {
+    let (sender, receiver) = oneshot::channel();
+    // Sending fails only if the request was cancelled.
+    (move |value| drop(sender.send(value)), async { receiver.await.map_err(|_| Failure::halted()) })
 }

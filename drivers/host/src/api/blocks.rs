@@ -11,7 +11,6 @@ use serde::{Deserialize, Serialize};
 
 use super::{Code, Failure, PAGE_BYTES, hex, unhex};
 
-/// The maximum size of an encoded header.
 const HEADER_BYTES: usize = 1024;
 
 /// A page of finalized blocks.

@@ -37,6 +37,20 @@ impl ChainPosition {
     pub(crate) const fn after(height: u64) -> Self {
         Self { height: height + 1, emitted: 0 }
     }
+
+    /// Returns the positions before and after an event.
+    fn around(self, notice: &Notice) -> (Self, Self) {
+        match notice {
+            Notice::Finalized { height, .. } => {
+                // There is a gap if a block was finalized before the subscription started.
+                let follows = self.height + u64::from(self.emitted > 0) == height.0;
+                let before = if follows { self } else { Self { height: height.0, emitted: 0 } };
+                (before, Self { height: height.0, emitted: 1 })
+            }
+            Notice::Settled { .. } => (self, Self { emitted: self.emitted + 1, ..self }),
+            _ => (self, self),
+        }
+    }
 }
 
 /// A cursor in the event stream, written like `79985c01f2a9-1042-18-2`.
@@ -91,12 +105,10 @@ pub(super) struct Events {
 
 struct Buffer {
     events: VecDeque<Event>,
-    /// The number of evicted events.
     dropped: u64,
     bytes: usize,
     /// The position after all buffered events.
     position: ChainPosition,
-    /// The readers that are waiting for the next event.
     waiting: Vec<Waker>,
     is_closed: bool,
 }
@@ -175,7 +187,6 @@ impl Events {
         waiting.into_iter().for_each(Waker::wake);
     }
 
-    /// Returns the cursor after the latest event.
     pub(super) fn newest(&self) -> EventId {
         let buffer = lock(&self.buffer);
         let next = buffer.dropped + buffer.events.len() as u64;
@@ -216,22 +227,6 @@ impl Events {
             buffer.waiting.push(context.waker().clone());
         }
         Poll::Pending
-    }
-}
-
-impl ChainPosition {
-    /// Returns the positions before and after an event.
-    fn around(self, notice: &Notice) -> (Self, Self) {
-        match notice {
-            Notice::Finalized { height, .. } => {
-                // There is a gap if a block was finalized before the subscription started.
-                let follows = self.height + u64::from(self.emitted > 0) == height.0;
-                let before = if follows { self } else { Self { height: height.0, emitted: 0 } };
-                (before, Self { height: height.0, emitted: 1 })
-            }
-            Notice::Settled { .. } => (self, Self { emitted: self.emitted + 1, ..self }),
-            _ => (self, self),
-        }
     }
 }
 

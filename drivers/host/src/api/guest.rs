@@ -15,7 +15,6 @@ pub struct Guest {
     purse: Option<StdArc<Purse>>,
 }
 
-/// The right that a request requires.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Permission {
     Read,
@@ -36,7 +35,6 @@ impl Guest {
         &self.name
     }
 
-    /// Whether the plugin receives chat events.
     pub(super) fn hears_chat(&self) -> bool {
         self.rights.chat
     }

@@ -9,7 +9,7 @@ use bitcraps_protocol::chain::TableId;
 use bitcraps_protocol::identity::Epoch;
 use bytes::Bytes;
 
-use super::answer::FailureBody;
+use super::answer::{FailureBody, json_line};
 use super::{Code, Failure, HandLine, Hands, ask};
 use crate::runtime::Handle;
 
@@ -45,52 +45,39 @@ impl HandFile {
     }
 
     pub(super) async fn next(&mut self) -> Option<Bytes> {
-        while self.lines.is_empty() {
-            if let Err(error) = self.advance().await? {
+        while self.lines.is_empty() && self.hands.is_some() {
+            if let Err(error) = self.advance().await {
                 self.hands = None;
-                let mut text = super::answer::json(&FailureBody { error }).to_vec();
-                text.push(b'\n');
-                return Some(text.into());
+                return Some(json_line(&FailureBody { error }));
             }
         }
         self.lines.pop_front()
     }
 
-    /// Processes the next batch of blocks. Returns `None` if the export is complete.
-    async fn advance(&mut self) -> Option<Result<(), Failure>> {
-        if self.height >= self.end {
-            let played = self.hands.take()?.finish();
-            self.lines.extend(played.into_iter().map(format_line));
-            return Some(Ok(()));
+    /// Processes the next batch of blocks, or finishes the export.
+    async fn advance(&mut self) -> Result<(), Failure> {
+        if let Some(hands) = self.hands.take_if(|_| self.height >= self.end) {
+            self.lines.extend(hands.finish().into_iter().map(format_line));
         }
-        let hands = self.hands.as_mut()?;
+        let Some(hands) = &mut self.hands else { return Ok(()) };
         let next = self.height.next();
-        let blocks = match ask::blocks(&self.handle, next).await {
-            Ok(blocks) => blocks,
-            Err(failure) => return Some(Err(failure)),
-        };
+        let blocks = ask::blocks(&self.handle, next).await?;
         if blocks.first().is_none_or(|(first, _)| *first != next) {
             let message = format!("this node does not keep block {next}: ask another one");
-            return Some(Err(Failure::new(Code::NotFound, message)));
+            return Err(Failure::new(Code::NotFound, message));
         }
         let keys = ask::query(&self.handle, |node| {
             node.state().dice_keys().map(|(epoch, key)| (epoch, key.clone())).collect()
         });
-        let keys: Vec<(Epoch, DiceKey)> = match keys.await {
-            Ok(keys) => keys,
-            Err(failure) => return Some(Err(failure)),
-        };
+        let keys: Vec<(Epoch, DiceKey)> = keys.await?;
         for (at, block) in blocks {
             if at != self.height.next() || self.height >= self.end {
                 break;
             }
             self.height = at;
-            match hands.block(&block, &keys) {
-                Ok(played) => self.lines.extend(played.into_iter().map(format_line)),
-                Err(failure) => return Some(Err(failure)),
-            }
+            self.lines.extend(hands.block(&block, &keys)?.into_iter().map(format_line));
         }
-        Some(Ok(()))
+        Ok(())
     }
 }
 

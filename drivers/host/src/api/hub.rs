@@ -11,8 +11,8 @@ use bitcraps_protocol::event::Notice;
 use bitcraps_protocol::identity::NetworkId;
 use bytes::Bytes;
 use futures_channel::{mpsc, oneshot};
-use serde::Serialize;
 
+use super::answer::json_line;
 use super::events::Events;
 use super::{LifeView, Outcome, Outcomes};
 use crate::sys::sync::{Mutex, StdArc, lock};
@@ -145,7 +145,7 @@ impl Hub {
 
     /// Publishes the lifecycle state if it has changed.
     pub(super) fn note_life(&self, now: &LifeView) {
-        let line = line(now);
+        let line = json_line(now);
         let mut lives = lock(&self.lives);
         if lives.last != line {
             lives.last = line.clone();
@@ -159,10 +159,4 @@ impl Hub {
         lock(&self.lives).watching.clear();
         self.events.end();
     }
-}
-
-fn line(value: &impl Serialize) -> Bytes {
-    let mut line = serde_json::to_vec(value).expect("plain data has a JSON form");
-    line.push(b'\n');
-    line.into()
 }

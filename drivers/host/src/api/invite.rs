@@ -129,8 +129,7 @@ fn make_voucher(bits: u8, chips: u64) -> io::Result<Voucher> {
 }
 
 fn record(path: &Path, invitation: &Invitation) -> io::Result<()> {
-    use std::os::unix::fs::OpenOptionsExt as _;
-    let mut file = std::fs::OpenOptions::new().append(true).create(true).mode(0o600).open(path)?;
+    let mut file = files::private().append(true).create(true).open(path)?;
     writeln!(file, "{invitation}")?;
     files::sync_data(&file)
 }

@@ -9,6 +9,7 @@ use bitcraps_protocol::craps::{Player, Round};
 use bitcraps_protocol::event::Command;
 use bitcraps_protocol::identity::PeerId;
 use bitcraps_protocol::ledger::Account;
+use bitcraps_protocol::node::Node;
 
 use super::elsewhere::elsewhere;
 use super::{
@@ -17,16 +18,20 @@ use super::{
 };
 use crate::runtime::Handle;
 
-/// Fetches the proved balance of an account.
 pub(super) async fn account(handle: &Handle, id: &str) -> Result<AccountView, Failure> {
     proved::account(|subject| ask::prove(handle, subject), id).await
 }
 
-/// Fetches an account, if it exists, and the height at which it was proved.
-pub(crate) async fn proved_account(
+/// Returns the latest height, and the account of `peer` at that height if it exists. A light node
+/// fetches a proof of it.
+pub(crate) async fn latest_account(
     handle: &Handle,
     peer: PeerId,
 ) -> Result<(Height, Option<Account>), Failure> {
+    if !handle.status().light {
+        let find = move |node: &Node| (node.header().height, node.state().account(&peer));
+        return ask::query(handle, find).await;
+    }
     let (header, account) = proved::balance(|subject| ask::prove(handle, subject), peer).await?;
     Ok((header.height, account))
 }
@@ -84,7 +89,6 @@ pub(super) async fn seat(
     elsewhere(move || Ok(sight.view(last))).await
 }
 
-/// Fetches the verified receipt of a roll.
 pub(super) async fn receipt(
     handle: &Handle,
     table: TableId,
@@ -96,7 +100,6 @@ pub(super) async fn receipt(
     Ok(ReceiptView::of(&receipt, &proven))
 }
 
-/// Fetches the latest block header.
 pub(super) async fn header(handle: &Handle) -> Result<HeaderView, Failure> {
     proved::header(|subject| ask::prove(handle, subject)).await
 }

@@ -62,7 +62,7 @@ pub use history::{
 pub use hub::Hub;
 pub use idempotency::IdempotencyKey;
 pub use invite::InvitationView;
-pub(crate) use light::proved_account;
+pub(crate) use light::latest_account;
 pub use monitor::monitor;
 pub use rotation::{MemberView, NewKeyRequest, NewKeyView};
 pub use route::Route;

@@ -13,15 +13,12 @@ use crate::sys::sync::{Mutex, lock};
 const CAPACITY: usize = 16;
 
 /// A cache of serialized responses.
+#[derive(Default)]
 pub(super) struct OddsMemory {
     entries: Mutex<VecDeque<(Rules, Bytes)>>,
 }
 
 impl OddsMemory {
-    pub(super) fn new() -> Self {
-        Self { entries: Mutex::new(VecDeque::new()) }
-    }
-
     /// Returns the odds under `rules`. Computing them is slow; other callers block meanwhile, so
     /// that nothing is computed twice.
     pub(super) fn of(&self, rules: Rules) -> Bytes {
@@ -44,7 +41,7 @@ mod tests {
 
     #[test]
     fn equal_rules_are_computed_once() {
-        let cache = OddsMemory::new();
+        let cache = OddsMemory::default();
         let one = cache.of(Rules::default());
         let again = cache.of(Rules::default());
         assert_eq!(one.as_ptr(), again.as_ptr());

@@ -61,21 +61,17 @@ impl Service {
         let status = handle.status();
         let hub = Hub::new(status.network, status.height.0);
         handle.subscribe(Hub::listener(&hub));
-        let odds = StdArc::new(OddsMemory::new());
-        let (is_light, is_relay) = (status.light, status.relay.is_some());
-        let inviter = Inviter::new(data_dir, hints);
-        let (page, max_games) = (OnceLock::new(), OnceLock::new());
         Self {
             submitter: Submitter::start(handle.clone(), hub.clone(), data_dir),
             handle,
             hub,
-            inviter,
+            inviter: Inviter::new(data_dir, hints),
             auditor,
-            odds,
-            is_light,
-            is_relay,
-            page,
-            max_games,
+            odds: StdArc::default(),
+            is_light: status.light,
+            is_relay: status.relay.is_some(),
+            page: OnceLock::new(),
+            max_games: OnceLock::new(),
             is_chat_disabled: AtomicBool::new(false),
             plugins: Mutex::default(),
         }
@@ -131,13 +127,10 @@ impl Service {
         let mut view = super::condition(&self.handle);
         view.web = self.page.get().cloned();
         let plugins = lock(&self.plugins).clone();
-        let plugins = plugins.into_iter();
-        view.plugins = plugins
-            .map(|(mut plugin, guest)| {
-                plugin.left = guest.left();
-                plugin
-            })
-            .collect();
+        for (mut plugin, guest) in plugins {
+            plugin.left = guest.left();
+            view.plugins.push(plugin);
+        }
         view
     }
 

@@ -48,7 +48,6 @@ pub(super) struct Prepared {
     pub(super) invitation: Option<InvitationView>,
 }
 
-/// A transaction that the [`Hub`] tracks.
 pub(super) struct Accepted {
     pub(super) id: TransactionId,
     pub(super) invitation: Option<InvitationView>,

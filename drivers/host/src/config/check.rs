@@ -46,7 +46,6 @@ pub(super) struct Checker {
 type Field<T> = fn(&Layer) -> &Option<T>;
 
 impl Checker {
-    /// A single value with a default.
     pub(super) fn text<T>(
         &mut self,
         name: &'static str,

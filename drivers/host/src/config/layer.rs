@@ -59,7 +59,7 @@ pub(super) fn list(slot: &mut Option<Vec<String>>, value: Value) -> Result<(), &
 }
 
 /// Splits a comma-separated list.
-fn items(text: &str) -> Vec<String> {
+pub(super) fn items(text: &str) -> Vec<String> {
     let items = text.split(',').map(str::trim).filter(|item| !item.is_empty());
     items.map(Into::into).collect()
 }

@@ -458,6 +458,14 @@ mod tests {
         directory
     }
 
+    fn flags_in(directory: &tempfile::TempDir) -> Flags {
+        Flags { data_dir: Some(directory.path().into()), ..Flags::default() }
+    }
+
+    fn load_text(text: &str) -> Result<Loaded, Problems> {
+        load(flags_in(&directory_with(Some(text))), [])
+    }
+
     #[test]
     fn precedence_is_flag_variable_file_default() {
         let file = "listen = '127.0.0.1:3'";
@@ -476,12 +484,8 @@ mod tests {
                 Source::File(directory.path().join(FILE_NAME)),
                 Source::Default,
             ];
-            let flags = Flags {
-                data_dir: Some(directory.path().into()),
-                config: None,
-                without_data_dir: false,
-                layer: Layer { listen: flag.map(Into::into), ..Layer::default() },
-            };
+            let layer = Layer { listen: flag.map(Into::into), ..Layer::default() };
+            let flags = Flags { layer, ..flags_in(&directory) };
             let environment = variable.map(|value| ("BITCRAPS_LISTEN".into(), value.into()));
             let loaded = load(flags, environment).unwrap();
             let value = Some(expected.parse().unwrap());
@@ -492,11 +496,6 @@ mod tests {
 
     #[test]
     fn patterns_are_parsed_and_invalid_ones_are_reported() {
-        let load_text = |text: &str| {
-            let directory = directory_with(Some(text));
-            let data_dir = Some(directory.path().into());
-            load(Flags { data_dir, ..Flags::default() }, [])
-        };
         let config = load_text("allow = ['peer:1f*']\ndeny = ['address:10.*', 'peer:*']").unwrap();
         let texts = |list: &Sourced<Vec<Pattern>>| {
             list.value.iter().map(ToString::to_string).collect::<Vec<_>>()
@@ -517,12 +516,8 @@ mod tests {
             directory_with(Some("lisen = 'x'\npeers = true\nadvertise = ['b', 'c:1']\nlog = {}"));
         let path = directory.path().join(FILE_NAME);
         let path = path.display();
-        let flags = Flags {
-            data_dir: Some(directory.path().into()),
-            config: None,
-            without_data_dir: false,
-            layer: Layer { api: Some("192.0.2.1:80".into()), ..Layer::default() },
-        };
+        let layer = Layer { api: Some("192.0.2.1:80".into()), ..Layer::default() };
+        let flags = Flags { layer, ..flags_in(&directory) };
         let environment =
             variables(&[("BITCRAPS_LISTEN", "nowhere"), ("BITCRAPS_LISTN", "nowhere")]);
         let Problems { problems, warnings } = load(flags, environment).unwrap_err();
@@ -542,18 +537,14 @@ mod tests {
 
     #[test]
     fn numbers_switches_and_single_items_need_no_quotes_or_brackets() {
-        let load = |text: &str| {
-            let directory = directory_with(Some(text));
-            load(Flags { data_dir: Some(directory.path().into()), ..Flags::default() }, [])
-        };
         let text = "links = 12\nframe = 100\nlan = false\nexchange = true\nlisten = false\n\
                     backup = false\napi = false\npeers = 'a:1, b:2'";
-        let config = load(text).unwrap().config;
+        let config = load_text(text).unwrap().config;
         assert_eq!((config.links.value, config.frame.value), (12, 100));
         assert_eq!((config.lan.value, config.exchange.value), (false, true));
         assert_eq!((config.listen.value, config.api.value), (None, None));
         assert_eq!((config.backup.value, config.peers.value.len()), (None, 2));
-        let problems = load("links = 0.5\nbackup = true").unwrap_err().problems;
+        let problems = load_text("links = 0.5\nbackup = true").unwrap_err().problems;
         assert!(problems[0].starts_with("backup: "), "{problems:?}");
         assert!(problems[1].starts_with("links: \"0.5\" is not a number from"), "{problems:?}");
     }
@@ -650,12 +641,7 @@ mod tests {
     fn explicit_config_file_must_exist() {
         let directory = directory_with(None);
         let missing = directory.path().join("other.toml");
-        let flags = Flags {
-            data_dir: Some(directory.path().into()),
-            config: Some(missing.clone()),
-            without_data_dir: false,
-            layer: Layer::default(),
-        };
+        let flags = Flags { config: Some(missing.clone()), ..flags_in(&directory) };
         let problems = load(flags, []).unwrap_err().problems;
         assert_eq!(problems.len(), 1, "{problems:?}");
         let start = format!("config: cannot read {}: ", missing.display());

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use super::layer::{Setting, Value};
+use super::layer::{Setting, Value, items};
 use super::load::{similar, value_of};
 
 const MAX_PLUGINS: usize = 32;
@@ -176,10 +176,7 @@ fn text(value: toml::Value) -> Result<String, String> {
 fn list(value: toml::Value) -> Result<Vec<String>, String> {
     match value_of(value) {
         Ok(Value::List(texts)) => Ok(texts),
-        Ok(Value::Text(text)) => {
-            let items = text.split(',').map(str::trim).filter(|item| !item.is_empty());
-            Ok(items.map(Into::into).collect())
-        }
+        Ok(Value::Text(text)) => Ok(items(&text)),
         _ => Err("must be a list of strings".into()),
     }
 }

@@ -34,7 +34,6 @@ impl Defaults {
         }
     }
 
-    /// Looks up a profile by name.
     pub(super) fn named(name: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|profile| profile.name() == name)
     }

@@ -19,7 +19,6 @@ pub enum Security {
 impl Security {
     const ALL: [Self; 4] = [Self::Development, Self::Staging, Self::Production, Self::High];
 
-    /// Looks up a level by name.
     pub(super) fn named(name: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|level| level.name() == name)
     }
@@ -77,5 +76,4 @@ impl Security {
     }
 }
 
-/// The pattern that matches every peer.
 const ALL_PEERS: &str = "peer:*";

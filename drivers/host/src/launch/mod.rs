@@ -15,9 +15,8 @@ use bitcraps_store::Identity;
 use bitcraps_store::data_dir::{DataDir, DataDirError};
 use bitcraps_store::identity::{IdentityError, Passphrase};
 
-use crate::config::Options;
 pub use crate::config::mesh_policy;
-use crate::config::{Config, Security, Source, Sourced};
+use crate::config::{Config, Options, Security, Source, Sourced};
 use crate::observe::audit;
 use crate::observe::audit::{Auditor, Waiting};
 use crate::runtime::{Handle, Host, StartError};

@@ -10,7 +10,6 @@ use bitcraps_protocol::chain::{Body, Operation, Transaction};
 use bitcraps_protocol::event::Command;
 use bitcraps_protocol::identity::{Address, PeerId};
 use bitcraps_protocol::journal::Entry;
-use bitcraps_protocol::ledger::Account;
 use bitcraps_store::data_dir::{DataDir, DataDirError};
 
 use crate::api::{self, Code, Failure, Hub, Outcome, ask};
@@ -109,7 +108,7 @@ async fn redeem<S: Future<Output = ()> + Send>(
 ) -> Result<Claim, Failure> {
     let from = voucher.address();
     loop {
-        let (height, account) = match latest_account(handle, from.peer).await {
+        let (height, account) = match api::latest_account(handle, from.peer).await {
             Ok((height, Some(account))) => (height, account),
             // A light node has no peer to request proofs from yet.
             Err(failure) if failure.code != Code::Busy => return Err(failure),
@@ -142,17 +141,6 @@ async fn redeem<S: Future<Output = ()> + Send>(
             return Ok(Claim::Received(account.balance.0));
         }
     }
-}
-
-/// Returns the node's latest height and the account of `peer` at that height.
-async fn latest_account(
-    handle: &Handle,
-    peer: PeerId,
-) -> Result<(Height, Option<Account>), Failure> {
-    if handle.status().light {
-        return api::proved_account(handle, peer).await;
-    }
-    ask::query(handle, move |node| (node.status().height, node.state().account(&peer))).await
 }
 
 /// Returns the payee and amount of the transfer from the one-time key `from`, or `None` if this

@@ -84,7 +84,6 @@ pub struct Found {
 #[error("cannot search the local network: {0}")]
 pub struct LanError(#[from] mdns_sd::Error);
 
-/// The advice for a failure of local discovery.
 const LAN_ADVICE: &str = "peers can still connect with `--peers` and tickets; restart the node \
     once the network is up, or set `lan = false`";
 

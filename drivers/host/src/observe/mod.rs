@@ -5,3 +5,4 @@ pub mod health;
 mod life;
 pub mod log;
 mod metrics;
+mod token_bucket;

@@ -64,7 +64,6 @@ pub struct Away {
 }
 
 impl Contacts {
-    /// Starts tracking these validators.
     pub(crate) fn watch(&self, validators: Vec<PeerId>) {
         let mut known = lock(&self.0);
         known.validators = validators;
@@ -115,7 +114,6 @@ impl Contacts {
         known.seen.extend(present(status).map(|index| (index, now)));
     }
 
-    /// The endpoints that cannot be reached.
     pub(crate) fn unreachable(&self) -> Vec<Unreachable> {
         let known = lock(&self.0);
         let troubles =
@@ -144,7 +142,7 @@ impl Contacts {
 }
 
 /// Returns the validators connected directly or through a relay.
-fn present(status: &Status) -> impl Iterator<Item = u16> {
+pub(super) fn present(status: &Status) -> impl Iterator<Item = u16> {
     let linked = status.peers.iter().filter_map(|peer| peer.validator);
     linked.chain(status.relayed.iter().map(|peer| peer.validator))
 }

@@ -20,7 +20,6 @@ impl Phase {
         lock(&self.0).clone()
     }
 
-    /// Records a shutdown request.
     pub(crate) fn set_stopping(&self) {
         let mut step = lock(&self.0);
         if *step == Step::Running {
@@ -28,7 +27,6 @@ impl Phase {
         }
     }
 
-    /// Records the exit, with the `failure` if there was one.
     pub(crate) fn set_exited(&self, failure: Option<String>) {
         *lock(&self.0) = failure.map_or(Step::Stopped, Step::Failed);
     }

@@ -50,7 +50,7 @@ impl Links {
     ) -> LinkInbound {
         let up = |link| LinkUp { link, kind, mtu, direction, endpoint, sink };
         let link = self.inbox.open_link(StdArc::new(on_credit), up);
-        LinkInbound { link, inbox: self.inbox.clone() }
+        LinkInbound(LinkOutbound { link, inbox: self.inbox.clone() })
     }
 
     /// Registers how to dial endpoints of `transport`. `dial` is called on the node's thread, must
@@ -97,16 +97,13 @@ impl Links {
 
 /// The incoming half of a link, owned by the transport. Dropping it tells the node that the link is
 /// down.
-pub struct LinkInbound {
-    /// `None` if the host did not accept the link.
-    link: Option<LinkId>,
-    inbox: Arc<Shared>,
-}
+pub struct LinkInbound(LinkOutbound);
 
 /// Reports sent frames of a link, for a transport with separate send and receive tasks. Cheap to
 /// clone. Unlike [`LinkInbound`], it does not keep the link up, and dropping it has no effect.
 #[derive(Clone)]
 pub struct LinkOutbound {
+    /// `None` if the host did not accept the link.
     link: Option<LinkId>,
     inbox: Arc<Shared>,
 }
@@ -116,20 +113,17 @@ impl LinkInbound {
     /// link has no credit: stop reading and retry after `on_credit`. Frames on a link that is down
     /// are discarded.
     pub fn try_receive(&self, frame: Bytes) -> Result<(), Bytes> {
-        match self.link {
-            Some(link) => self.inbox.receive(link, frame),
-            None => Ok(()),
-        }
+        self.0.link.map_or(Ok(()), |link| self.0.inbox.receive(link, frame))
     }
 
     /// The handle with which the sending side of the transport calls [`LinkOutbound::sent`].
     pub fn outbound(&self) -> LinkOutbound {
-        LinkOutbound { link: self.link, inbox: self.inbox.clone() }
+        self.0.clone()
     }
 
     /// Same as [`LinkOutbound::sent`], for a transport that sends and receives in one place.
     pub fn sent(&self) {
-        report_sent(self.link, &self.inbox);
+        self.0.sent();
     }
 }
 
@@ -137,20 +131,16 @@ impl LinkOutbound {
     /// Reports that one more frame was sent. Frames are counted in the order in which
     /// [`LinkSink::send`] got them.
     pub fn sent(&self) {
-        report_sent(self.link, &self.inbox);
-    }
-}
-
-fn report_sent(link: Option<LinkId>, inbox: &Shared) {
-    if let Some(link) = link {
-        inbox.sent(link);
+        if let Some(link) = self.link {
+            self.inbox.sent(link);
+        }
     }
 }
 
 impl Drop for LinkInbound {
     fn drop(&mut self) {
-        if let Some(link) = self.link {
-            self.inbox.link_down(link);
+        if let Some(link) = self.0.link {
+            self.0.inbox.link_down(link);
         }
     }
 }

@@ -80,7 +80,6 @@ impl Machine {
         }
     }
 
-    /// Returns the encoded peer penalties.
     pub(crate) fn faults(&self) -> Vec<u8> {
         match self {
             Self::Full(node) => node.faults(),

@@ -7,7 +7,6 @@
 use std::collections::BTreeMap;
 use std::convert::Infallible;
 use std::io;
-use std::ops::ControlFlow;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
@@ -89,7 +88,6 @@ pub(crate) struct Loop {
     held: HeldFrames,
     dialers: BTreeMap<u8, Dialer>,
     observers: Vec<Observer>,
-    /// Callbacks of pending proof requests.
     proof_replies: BTreeMap<QuestionId, ProofReply>,
     /// Callbacks of light node commands that no peer has accepted yet.
     submit_replies: BTreeMap<SubmissionId, LightReply>,
@@ -149,7 +147,6 @@ impl Loop {
         })
     }
 
-    /// Runs until shutdown or failure.
     pub(crate) fn run(mut self) -> Exit {
         let Err(exit) = self.turn_until_exit();
         self.shared.phase.set_exited(match &exit {
@@ -530,31 +527,9 @@ impl Loop {
             self.faults.mark_changed();
         }
         self.metrics.counted.note(&notice);
-        self.observers.retain_mut(|observer| match observer(&notice) {
-            ControlFlow::Continue(()) => true,
-            ControlFlow::Break(()) => false,
-        });
-        match notice {
-            Notice::Halted { reason } => Err(Exit::Failed { reason, kind: FailureKind::Halted }),
-            Notice::PeerUp { .. }
-            | Notice::PeerDown { .. }
-            | Notice::Misbehaved { .. }
-            | Notice::Suspicious { .. }
-            | Notice::Evidence { .. }
-            | Notice::Entered { .. }
-            | Notice::Finalized { .. }
-            | Notice::Done { .. }
-            | Notice::Failed { .. }
-            | Notice::Rolled { .. }
-            | Notice::Settled { .. }
-            | Notice::RotationProposed { .. }
-            | Notice::KeyChanged { .. }
-            | Notice::LeftOut
-            | Notice::Abstains { .. }
-            | Notice::Said { .. }
-            | Notice::Delivered { .. }
-            | Notice::Undelivered { .. } => Ok(()),
-        }
+        self.observers.retain_mut(|observer| observer(&notice).is_continue());
+        let Notice::Halted { reason } = notice else { return Ok(()) };
+        Err(Exit::Failed { reason, kind: FailureKind::Halted })
     }
 
     /// Publishes the status, or schedules that if it was published a moment ago.
@@ -577,19 +552,8 @@ impl Loop {
 
 /// The link on which a frame arrived, if the input is a frame.
 fn link_of_frame(input: &Input) -> Option<LinkId> {
-    match input {
-        Input::Event(Event::Received { link, .. }) => Some(*link),
-        Input::Event(_)
-        | Input::LinkUp(_)
-        | Input::Submit(..)
-        | Input::SubmitLight(..)
-        | Input::Query(_)
-        | Input::QueryLight(_)
-        | Input::Blocks(..)
-        | Input::Prove(..)
-        | Input::Subscribe(_)
-        | Input::Dialer(..) => None,
-    }
+    let Input::Event(Event::Received { link, .. }) = input else { return None };
+    Some(*link)
 }
 
 /// Reads a page of final block records. The node itself does not need them, so a read error goes

@@ -34,7 +34,6 @@ pub struct Trouble {
     pub since_ms: u64,
 }
 
-/// The advice for a listener that cannot accept connections.
 const ACCEPT_ADVICE: &str = "the usual cause is too many open files: raise the limit (`ulimit \
     -n`, or `LimitNOFILE=` in the systemd unit)";
 

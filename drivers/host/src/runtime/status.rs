@@ -34,7 +34,6 @@ impl Heartbeat {
         self.last.store(after, Ordering::Relaxed);
     }
 
-    /// Returns the time since the last beat.
     pub(crate) fn since_heartbeat(&self) -> Duration {
         let last = Duration::from_millis(self.last.load(Ordering::Relaxed));
         self.origin.elapsed().saturating_sub(last)

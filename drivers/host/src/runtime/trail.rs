@@ -9,7 +9,6 @@ use bitcraps_protocol::time::Time;
 use bitcraps_store::files::create_whole;
 use bytes::Bytes;
 
-/// The minimum interval between two writes.
 const WRITE_INTERVAL: Duration = Duration::from_secs(60);
 
 /// A file with rate-limited writes.
@@ -48,12 +47,10 @@ impl StateFile {
         }
     }
 
-    /// Replaces the pending content.
     pub(crate) fn set(&mut self, bytes: Bytes) {
         self.unwritten = Some(bytes);
     }
 
-    /// Returns whether the write interval has elapsed.
     pub(crate) fn is_due(&self, now: Time) -> bool {
         now >= self.write_at
     }

@@ -5,7 +5,6 @@
 use std::fs;
 use std::path::Path;
 
-/// The file layout of a cgroup version.
 struct Layout {
     directory: &'static str,
     limits: &'static [&'static str],

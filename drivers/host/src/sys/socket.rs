@@ -8,6 +8,8 @@ use std::os::unix::fs::{PermissionsExt as _, symlink};
 use std::os::unix::net::UnixListener;
 use std::path::{Path, PathBuf};
 
+use bitcraps_store::files::ignore_missing;
+
 /// The maximum socket path length on all systems: 103 bytes on macOS, 107 on Linux.
 const PATH_BYTES: usize = 103;
 
@@ -60,10 +62,7 @@ impl Drop for ShortPath {
 pub fn listen(path: &Path) -> io::Result<UnixListener> {
     // Created under another name, so that nobody can connect before the permissions are set.
     let fresh = path.with_extension("new");
-    match std::fs::remove_file(&fresh) {
-        Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
-        Ok(()) | Err(_) => {}
-    }
+    ignore_missing(std::fs::remove_file(&fresh))?;
     let listener = UnixListener::bind(ShortPath::to(&fresh)?)?;
     listener.set_nonblocking(true)?;
     std::fs::set_permissions(&fresh, std::fs::Permissions::from_mode(0o600))?;

@@ -18,7 +18,6 @@ pub(crate) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// Waits while `is_idle`, for at most `timeout`.
 #[cfg(not(feature = "loom"))]
 pub(crate) fn wait_while<'a, T>(
     condvar: &Condvar,

@@ -25,11 +25,8 @@ pub(super) struct TypedAction {
     op: Op,
     #[serde(default, deserialize_with = "bet")]
     bet: Option<Typed>,
-    #[serde(default)]
     amount: Option<Chips>,
-    #[serde(default)]
     working: Option<bool>,
-    #[serde(default)]
     player: Option<Name>,
 }
 

@@ -44,9 +44,7 @@ type Kind = (Bet, Chips, Option<Number>);
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 struct Tally {
     rolls: u64,
-    /// The number of hands by net result.
     nets: BTreeMap<i64, u64>,
-    /// The number of hands by length in rolls.
     lengths: BTreeMap<u64, u64>,
     /// The number of times that each bet was placed.
     made: BTreeMap<Kind, u64>,
@@ -105,7 +103,6 @@ pub fn run(
     }
 }
 
-/// A player who follows a strategy.
 struct Player<'a> {
     strategy: &'a Strategy,
     plan: &'a Plan,

@@ -4,8 +4,8 @@ use std::io;
 use std::net::Shutdown;
 use std::time::Instant;
 
-use bitcraps_host::tcp::{
-    Batch, FRAME_BYTES, Limits, OUTGOING_FRAMES, Pace, READ_BYTES, Sink, frame, prepare,
+use bitcraps_host::net::tcp::{
+    Batch, FRAME_BYTES, Limits, OUTGOING_FRAMES, READ_BYTES, RateLimiter, Sink, frame, prepare,
 };
 use bitcraps_host::{LinkInbound, LinkOutbound, Links};
 use bitcraps_protocol::event::{Direction, Endpoint, LinkKind};
@@ -58,7 +58,7 @@ async fn receive(
     mut stream: TcpStream,
     inbound: &LinkInbound,
     credits: &Receiver<()>,
-    pace: &Pace,
+    limiter: &RateLimiter,
 ) -> io::Result<()> {
     let mut received = BytesMut::new();
     let mut read = [0; READ_BYTES];
@@ -71,13 +71,13 @@ async fn receive(
             return Ok(());
         }
         received.extend_from_slice(&read[..count]);
-        throttle(pace, count).await;
+        throttle(limiter, count).await;
     }
 }
 
 /// Counts `bytes` against the bandwidth limit and waits until more may pass.
-async fn throttle(pace: &Pace, bytes: usize) {
-    let wait = pace.pass(bytes);
+async fn throttle(limiter: &RateLimiter, bytes: usize) {
+    let wait = limiter.pass(bytes);
     if !wait.is_zero() {
         sleep(wait).await;
     }

@@ -1,5 +1,5 @@
 //! TCP links on smol: accepts connections, dials peers for the node, and suggests the configured
-//! peers to it. Framing and limits are those of [`bitcraps_host::tcp`].
+//! peers to it. Framing and limits are those of [`bitcraps_host::net::tcp`].
 
 mod connection;
 #[cfg(test)]
@@ -10,9 +10,9 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use bitcraps_host::Links;
-use bitcraps_host::tcp::{
-    ACCEPT_PAUSE, HEAD_START, Limits, REMIND, Seats, TRANSPORT, TcpConfig, endpoint_of, peer_of,
-    race, unreachable,
+use bitcraps_host::net::tcp::{
+    ACCEPT_PAUSE, ConnectionLimiter, HEAD_START, Limits, REMIND, TRANSPORT, TcpConfig, endpoint_of,
+    peer_of, race, unreachable,
 };
 use bitcraps_protocol::event::{Direction, Endpoint};
 use smol::Async;
@@ -31,7 +31,7 @@ struct Shared {
     executor: Arc<Executor>,
     links: Links,
     limits: Limits,
-    seats: Seats,
+    limiter: ConnectionLimiter,
     dials: Arc<Semaphore>,
 }
 
@@ -40,13 +40,13 @@ impl Tcp {
     /// if it cannot listen.
     pub fn start(executor: &Arc<Executor>, links: Links, config: TcpConfig) -> io::Result<Self> {
         let TcpConfig { listen, peers, limits } = config;
-        let listener = listen.map(bitcraps_host::tcp::listen).transpose()?;
+        let listener = listen.map(bitcraps_host::net::tcp::listen).transpose()?;
         let listener = listener.map(Async::new_nonblocking).transpose()?.map(TcpListener::from);
         let local_addr = listener.as_ref().map(TcpListener::local_addr).transpose()?;
         let shared = Arc::new(Shared {
             executor: executor.clone(),
             links,
-            seats: Seats::new(limits.inbound, limits.inbound_per_source),
+            limiter: ConnectionLimiter::new(limits.inbound, limits.inbound_per_source),
             dials: Arc::new(Semaphore::new(limits.dials)),
             limits,
         });
@@ -96,15 +96,22 @@ async fn accept(listener: TcpListener, shared: Arc<Shared>, group: Group) {
             sleep(ACCEPT_PAUSE).await;
             continue;
         };
-        let Some(seat) = shared.seats.take(source.ip()) else {
+        let Some(permit) = shared.limiter.take(source.ip()) else {
             tracing::debug!(%source, "too many connections");
             continue;
         };
         let serving = shared.clone();
         let work = async move {
             let endpoint = endpoint_of(&source.to_string());
-            serving.serve(stream, Direction::Inbound, endpoint).await;
-            drop(seat);
+            connection::serve(
+                stream,
+                Direction::Inbound,
+                endpoint,
+                &serving.links,
+                &serving.limits,
+            )
+            .await;
+            drop(permit);
         };
         shared.executor.spawn(group.clone().during(work)).detach();
     }
@@ -122,7 +129,8 @@ async fn dial_once(endpoint: Endpoint, shared: &Shared) {
     let peer = peer_of(&endpoint);
     match connect(&peer, &shared.limits).await {
         Ok(stream) => {
-            shared.serve(stream, Direction::Outbound, endpoint.clone()).await;
+            connection::serve(stream, Direction::Outbound, endpoint, &shared.links, &shared.limits)
+                .await;
         }
         Err(error) => {
             tracing::debug!(%peer, %error, "cannot reach a peer");
@@ -136,10 +144,4 @@ async fn connect(peer: &str, limits: &Limits) -> io::Result<TcpStream> {
     let connecting =
         async { race(resolve(peer).await?, TcpStream::connect, || sleep(HEAD_START)).await };
     timeout(limits.connect_timeout, connecting).await?
-}
-
-impl Shared {
-    async fn serve(&self, stream: TcpStream, direction: Direction, endpoint: Endpoint) {
-        connection::serve(stream, direction, endpoint, &self.links, &self.limits).await;
-    }
 }

@@ -100,7 +100,6 @@ fn nonce(number: u64, is_last: bool) -> [u8; 12] {
     nonce
 }
 
-/// Writes a backup sequentially.
 pub(super) struct Writer<'a> {
     file: Box<dyn Unfinished + 'a>,
     header: [u8; HEADER_BYTES],
@@ -166,7 +165,6 @@ impl<'a> Writer<'a> {
     }
 }
 
-/// Reads a backup sequentially.
 pub(super) struct Reader<'a> {
     pub(super) backup: Backup,
     file: Box<dyn Read + 'a>,
@@ -244,13 +242,8 @@ impl<'a> Reader<'a> {
             let payload = Payload { msg: &sealed, aad: &self.header };
             self.cipher.decrypt(&nonce(self.number, is_last).into(), payload)
         };
-        let (items, was_last) = match open(false) {
-            Ok(items) => (items, false),
-            Err(_) => match open(true) {
-                Ok(items) => (items, true),
-                Err(_) => return Err(self.damaged("its content was modified")),
-            },
-        };
+        let opened = [false, true].into_iter().find_map(|last| Some((open(last).ok()?, last)));
+        let (items, was_last) = opened.ok_or_else(|| self.damaged("its content was modified"))?;
         (self.items, self.at, self.was_last) = (items, 0, was_last);
         self.number += 1;
         Ok(())

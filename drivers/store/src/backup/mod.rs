@@ -131,9 +131,8 @@ pub fn create(
     after: Height,
     created: u64,
 ) -> Result<Backup, BackupError> {
-    let after =
-        if reaches_back_to(data_dir, (keypair, network), after)? { after } else { Height(0) };
     let origin = Origin { network, peer: keypair.peer() };
+    let after = if reaches_back_to(data_dir, origin, after)? { after } else { Height(0) };
     let mut salt = [0; 16];
     getrandom::fill(&mut salt)
         .map_err(|error| BackupError::io("entropy", "read")(io::Error::other(error)))?;
@@ -162,12 +161,7 @@ pub fn create(
 }
 
 /// Returns whether the journal still has the block above `after`.
-fn reaches_back_to(
-    data_dir: &Path,
-    (keypair, network): (&Keypair, Hash),
-    after: Height,
-) -> Result<bool, BackupError> {
-    let origin = Origin { network, peer: keypair.peer() };
+fn reaches_back_to(data_dir: &Path, origin: Origin, after: Height) -> Result<bool, BackupError> {
     let mut recovery = Recovery::open_whole(&journal::directory(data_dir), origin)?;
     let first = recovery.find_map(|record| match record.label {
         Label::Block(height) => Some(height),
@@ -280,18 +274,14 @@ pub struct Records<'a> {
 impl<'a> Records<'a> {
     /// Opens a chain of backups in `target`.
     pub fn open(target: &'a dyn Target, chain: &[Backup], keypair: &Keypair) -> Self {
-        let mut waiting = chain.to_vec();
-        waiting.reverse();
-        let keypair = keypair.clone();
-        let (reader, genesis, newest) = (None, None, Height(0));
         Self {
             target,
-            waiting,
-            keypair,
-            reader,
+            waiting: chain.iter().rev().cloned().collect(),
+            keypair: keypair.clone(),
+            reader: None,
             snapshots: journal::SnapshotFilter::default(),
-            genesis,
-            newest,
+            genesis: None,
+            newest: Height(0),
             failure: None,
         }
     }
@@ -323,10 +313,7 @@ impl<'a> Records<'a> {
                 Some((GENESIS, bytes)) => {
                     let is_first = self.genesis.is_none();
                     if self.genesis.get_or_insert_with(|| bytes.clone()) != &bytes {
-                        let reader = self.reader.as_ref().expect("it is being read");
-                        let name = reader.backup.name.clone();
-                        let what = "it belongs to another network";
-                        return Err(BackupError::Damaged { name, what });
+                        return Err(damaged("it belongs to another network"));
                     }
                     if is_first {
                         return Ok(None);
@@ -393,11 +380,7 @@ pub fn restore(
         return Err(BackupError::Exists { path: directory });
     };
     let fresh = directory.with_extension("restored");
-    let removing = |error: io::Error| match error.kind() {
-        io::ErrorKind::NotFound => Ok(()),
-        _ => Err(BackupError::at(&fresh, "remove")(error)),
-    };
-    fs::remove_dir_all(&fresh).or_else(removing)?;
+    files::ignore_missing(fs::remove_dir_all(&fresh)).map_err(BackupError::at(&fresh, "remove"))?;
     let mut journal = journal::begin_after_loss(&fresh, last.origin)?;
     let mut records = Records::open(target, chain, keypair);
     for (count, record) in records.by_ref().enumerate() {
@@ -409,12 +392,8 @@ pub fn restore(
     journal.sync()?;
     let newest = records.finish()?;
     drop(journal);
-    match fs::remove_dir_all(&directory) {
-        Err(error) if error.kind() != io::ErrorKind::NotFound => {
-            return Err(BackupError::at(&directory, "replace")(error));
-        }
-        _ => {}
-    }
+    files::ignore_missing(fs::remove_dir_all(&directory))
+        .map_err(BackupError::at(&directory, "replace"))?;
     fs::rename(&fresh, &directory).map_err(BackupError::at(&directory, "create"))?;
     files::sync_directory(data_dir).map_err(BackupError::at(data_dir, "sync"))?;
     Ok(newest)
@@ -433,7 +412,6 @@ mod tests {
         Keypair::from_seed([3; 32])
     }
 
-    /// Creates a data directory whose journal has `records` records.
     fn data_dir(records: u64) -> tempfile::TempDir {
         let directory = tempfile::tempdir().unwrap();
         let journal_dir = journal::directory(directory.path());

@@ -68,17 +68,9 @@ impl Directory {
     }
 
     fn names(&self, suffix: &str) -> Result<Vec<String>, BackupError> {
-        let reading = || BackupError::at(&self.0, "read");
-        let entries = match fs::read_dir(&self.0) {
-            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
-            entries => entries.map_err(reading())?,
-        };
-        let mut names = Vec::new();
-        for entry in entries {
-            let name = entry.map_err(reading())?.file_name();
-            names.extend(name.to_str().filter(|name| name.ends_with(suffix)).map(str::to_owned));
-        }
-        Ok(names)
+        let paths = files::entries(&self.0).map_err(BackupError::at(&self.0, "read"))?;
+        let names = paths.iter().filter_map(|path| path.file_name()?.to_str());
+        Ok(names.filter(|name| name.ends_with(suffix)).map(str::to_owned).collect())
     }
 }
 

@@ -45,7 +45,6 @@ use store::{CHECKPOINTS, Store};
 const IDLE_POLL: Duration = Duration::from_secs(2);
 /// The poll interval while a request waits for a block.
 const FAST_POLL: Duration = Duration::from_millis(5);
-/// The maximum time spent collecting one batch.
 const BATCH_TIME: Duration = Duration::from_millis(250);
 /// The interval between durable commits. After a crash, later batches are derived again.
 const SYNC_INTERVAL: Duration = Duration::from_secs(10);

@@ -1,7 +1,6 @@
 //! The history database: its schema and lifecycle.
 
 use std::fs;
-use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::{PoisonError, RwLock};
 
@@ -17,7 +16,6 @@ use serde::{Deserialize, Serialize};
 use super::HistoryError;
 use super::books::BatchWriter;
 
-/// The file's name in the data directory.
 pub(super) const FILE: &str = "history.redb";
 
 /// The schema version, which also covers [`BetResult`](bitcraps_protocol::craps::BetResult). A
@@ -93,10 +91,8 @@ impl Store {
     pub(super) fn replace(&self, why: &HistoryError) -> Result<(), HistoryError> {
         tracing::warn!(%why, "rebuilding the history from the blocks; no action is needed");
         self.close();
-        match fs::remove_file(&self.path) {
-            Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error.into()),
-            Ok(()) | Err(_) => self.try_open(),
-        }
+        crate::files::ignore_missing(fs::remove_file(&self.path))?;
+        self.try_open()
     }
 
     fn try_open(&self) -> Result<(), HistoryError> {

@@ -42,7 +42,6 @@ use seal::{DecryptError, NONCE_BYTES, SALT_BYTES, Sealed};
 use text::{Secret, Stored};
 
 const FILE: &str = "identity";
-/// The maximum size of an identity file.
 const FILE_BYTES: u64 = 4096;
 
 /// A secret key and its proof of work.

@@ -65,7 +65,6 @@ pub(super) struct Sealed {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum DecryptError {
-    /// It was encrypted with another passphrase.
     WrongPassphrase,
     /// The passphrase is correct, but the file was modified.
     Tampered,

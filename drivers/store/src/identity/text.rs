@@ -21,7 +21,6 @@ pub(super) struct Stored {
 pub(super) enum Secret {
     /// Unencrypted.
     Open(Zeroizing<[u8; 32]>),
-    /// Encrypted under a passphrase.
     Sealed(Sealed),
 }
 

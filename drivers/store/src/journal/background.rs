@@ -22,7 +22,6 @@ pub struct Background {
 /// The state of the batch in flight. There is at most one.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Stage {
-    /// No batch is in flight.
     Idle,
     /// The thread is syncing it.
     Syncing,

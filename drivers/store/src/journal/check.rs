@@ -5,7 +5,6 @@
 //! report the latest view it may have voted in. The damaged files are moved aside.
 
 use std::fs;
-use std::io;
 use std::path::{Path, PathBuf};
 
 use bitcraps_protocol::block::Height;
@@ -206,12 +205,8 @@ fn free_name(directory: &Path) -> Result<PathBuf, JournalError> {
 }
 
 fn remove(directory: &Path) -> Result<(), JournalError> {
-    match fs::remove_dir_all(directory) {
-        Err(error) if error.kind() != io::ErrorKind::NotFound => {
-            Err(JournalError::io(directory, "remove")(error))
-        }
-        _ => Ok(()),
-    }
+    files::ignore_missing(fs::remove_dir_all(directory))
+        .map_err(JournalError::io(directory, "remove"))
 }
 
 impl Findings {

@@ -62,6 +62,7 @@ pub(super) struct Header {
     pub(super) after_loss: bool,
     /// The position of the segment's first record.
     pub(super) first: Position,
+    /// Random.
     pub(super) salt: [u8; 16],
 }
 
@@ -71,6 +72,7 @@ pub(super) struct SegmentKey([u8; 32]);
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Entry {
+    /// A record.
     Record { position: Position, record: Record },
     /// All records before `position` were durable when this was written.
     Mark { position: Position },
@@ -254,7 +256,6 @@ impl Fields<'_> {
     }
 }
 
-/// Reads a segment sequentially.
 #[derive(Debug)]
 pub(super) struct Reader {
     pub(super) path: PathBuf,
@@ -267,7 +268,6 @@ pub(super) struct Reader {
     pub(super) stored: Bytes,
 }
 
-/// The result of [`Reader::next`].
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Found {
     Entry(Entry),
@@ -369,10 +369,6 @@ impl Reader {
                 && prefix.position > position
                 && self.key.checksum(&bytes[..ENTRY_BYTES - CHECKSUM_BYTES], &[]) == prefix.checksum
         })
-    }
-
-    pub(super) fn key(&self) -> SegmentKey {
-        self.key
     }
 
     fn io(&self) -> impl FnOnce(io::Error) -> JournalError + use<> {

@@ -283,16 +283,9 @@ pub fn is_unused(directory: &Path) -> io::Result<bool> {
 
 /// Returns the first position of each segment at `directory`, in order.
 fn segments(directory: &Path) -> io::Result<Vec<Position>> {
-    let entries = match fs::read_dir(directory) {
-        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
-        entries => entries?,
-    };
-    let mut firsts = Vec::new();
-    for entry in entries {
-        let name = entry?.file_name();
-        let digits = name.to_str().and_then(|name| name.strip_suffix(".journal"));
-        firsts.extend(digits.and_then(|digits| digits.parse().ok()).map(Position));
-    }
+    let first = |path: &PathBuf| path.file_name()?.to_str()?.strip_suffix(".journal")?.parse().ok();
+    let mut firsts: Vec<_> =
+        files::entries(directory)?.iter().filter_map(first).map(Position).collect();
     firsts.sort_unstable();
     Ok(firsts)
 }

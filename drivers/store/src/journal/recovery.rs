@@ -156,25 +156,11 @@ impl Recovery {
         disk.truncate(last.offset).map_err(JournalError::io(&last.path, "truncate"))?;
         rewrite(&mut last, self.mark, &mut disk)?;
         disk.sync().map_err(JournalError::io(&last.path, "sync"))?;
-        let mut journal = Journal {
-            watermark: open_watermark(&self.directory, self.origin)?,
-            directory: self.directory,
-            header: last.header,
-            disk,
-            key: last.key(),
-            segment_bytes: self.segment_bytes,
-            length: last.offset,
-            buffer: Vec::new(),
-            dedup: Dedup::default(),
-            next: self.next,
-            durable: self.next,
-            keep: self.keep,
-            whole: None,
-            blocks: self.blocks,
-        };
+        let (oldest, is_marked) = (self.oldest, self.is_marked);
+        let mut journal = self.into_journal(last.header, disk, last.offset)?;
         journal.write_watermark()?;
-        journal.clean_up(self.oldest)?;
-        if !self.is_marked {
+        journal.clean_up(oldest)?;
+        if !is_marked {
             journal.mark()?;
         }
         if last.header.version < VERSION {
@@ -197,24 +183,35 @@ impl Recovery {
         let disk = create_segment(&self.directory, &header)?;
         files::sync_directory(self.directory.parent().unwrap_or(Path::new(".")))
             .map_err(creating())?;
-        let journal = Journal {
-            watermark: open_watermark(&self.directory, self.origin)?,
+        let oldest = self.oldest;
+        let journal = self.into_journal(header, disk, HEADER_BYTES as u64)?;
+        journal.clean_up(oldest)?;
+        Ok(journal)
+    }
+
+    fn into_journal(
+        self,
+        header: Header,
+        disk: SegmentFile,
+        length: u64,
+    ) -> Result<Journal, JournalError> {
+        let watermark = Watermark::open(&self.directory, self.origin);
+        Ok(Journal {
+            watermark: watermark.map_err(JournalError::io(&self.directory, "write to"))?,
             directory: self.directory,
             header,
             disk,
             key: header.key(),
             segment_bytes: self.segment_bytes,
-            length: HEADER_BYTES as u64,
+            length,
             buffer: Vec::new(),
             dedup: Dedup::default(),
-            next: Position(0),
-            durable: Position(0),
+            next: self.next,
+            durable: self.next,
             keep: self.keep,
             whole: None,
             blocks: self.blocks,
-        };
-        journal.clean_up(self.oldest)?;
-        Ok(journal)
+        })
     }
 
     fn advance(&mut self) -> Result<Option<Record>, JournalError> {
@@ -278,10 +275,6 @@ impl Recovery {
     }
 }
 
-fn open_watermark(directory: &Path, origin: Origin) -> Result<Watermark, JournalError> {
-    Watermark::open(directory, origin).map_err(JournalError::io(directory, "write to"))
-}
-
 /// Rewrites the entries from `begin` to the current offset of `segment`. A failed sync may have
 /// left them in the page cache only, where another sync would not write them.
 fn rewrite(segment: &mut Reader, begin: u64, disk: &mut SegmentFile) -> Result<(), JournalError> {
@@ -324,10 +317,7 @@ impl Journal {
     /// Removes leftovers of interrupted starts and removals.
     fn clean_up(&self, oldest: Position) -> Result<(), JournalError> {
         let removing = || JournalError::io(&self.directory, "clean up");
-        match fs::remove_file(self.directory.join(UNUSED)) {
-            Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(removing()(error)),
-            _ => {}
-        }
+        files::ignore_missing(fs::remove_file(self.directory.join(UNUSED))).map_err(removing())?;
         for entry in fs::read_dir(&self.directory).map_err(removing())? {
             let path = entry.map_err(removing())?.path();
             if files::is_unfinished(&path) {

@@ -31,6 +31,18 @@ fn recover(directory: &Path) -> Result<(Vec<Record>, Journal), JournalError> {
     Ok((records, recovery.finish()?))
 }
 
+/// Creates a journal in a new directory and writes `batches` to it.
+fn journal_with(batches: &[Vec<Record>]) -> (TempDir, Journal) {
+    let directory = prepared();
+    let (_, mut journal) = recover(directory.path()).unwrap();
+    write(&mut journal, batches);
+    (directory, journal)
+}
+
+fn load(journal: &mut Journal, height: u64) -> Result<Option<Bytes>, JournalError> {
+    journal.load(RecordKey::Block(Height(height)))
+}
+
 /// Appends `batches`, one sync each.
 fn write(journal: &mut Journal, batches: &[Vec<Record>]) {
     for batch in batches {
@@ -44,11 +56,9 @@ fn write(journal: &mut Journal, batches: &[Vec<Record>]) {
 /// Returns the files of a small journal without a watermark, as older versions wrote it: three
 /// batches, the last with two records.
 fn small() -> (Vec<Record>, Vec<(String, Vec<u8>)>) {
-    let directory = prepared();
     let batches =
         [vec![plain(b"promise"), block(1, b"one")], vec![], vec![block(2, b"two"), plain(b"")]];
-    let (_, mut journal) = recover(directory.path()).unwrap();
-    write(&mut journal, &batches);
+    let (directory, _journal) = journal_with(&batches);
     (batches.concat(), segments_in(directory.path()))
 }
 
@@ -94,21 +104,17 @@ fn records_are_recovered_in_order_across_segments() {
     let (records, mut journal) = recover(directory.path()).unwrap();
     assert_eq!(records, batches.concat());
     for n in 0..20u8 {
-        let loaded = journal.load(RecordKey::Block(Height(u64::from(n)))).unwrap();
+        let loaded = load(&mut journal, u64::from(n)).unwrap();
         assert_eq!(loaded, Some(Bytes::copy_from_slice(&[n; 40])));
     }
-    assert_eq!(journal.load(RecordKey::Block(Height(20))).unwrap(), None);
+    assert_eq!(load(&mut journal, 20).unwrap(), None);
 }
 
 #[test]
 fn a_block_can_be_loaded_before_it_is_durable() {
-    let directory = prepared();
-    let (_, mut journal) = recover(directory.path()).unwrap();
+    let (_directory, mut journal) = journal_with(&[]);
     journal.append(Position(0), &block(7, b"seven")).unwrap();
-    assert_eq!(
-        journal.load(RecordKey::Block(Height(7))).unwrap(),
-        Some(Bytes::from_static(b"seven"))
-    );
+    assert_eq!(load(&mut journal, 7).unwrap(), Some(Bytes::from_static(b"seven")));
     assert!(journal.has_unsynced());
     assert_eq!(journal.sync().unwrap(), Some(Position(0)));
     assert_eq!(journal.sync().unwrap(), None);
@@ -172,11 +178,8 @@ fn every_changed_byte_is_refused_or_harmless() {
 
 #[test]
 fn truncation_of_synced_records_is_detected() {
-    let directory = prepared();
-    let (_, mut journal) = recover(directory.path()).unwrap();
     let batches: Vec<Vec<Record>> = (0..13u8).map(|n| vec![plain(&[n; 90])]).collect();
-    write(&mut journal, &batches);
-    drop(journal);
+    let (directory, _) = journal_with(&batches);
     let files = read_all(directory.path());
     let last = files.iter().rposition(|(name, _)| name.ends_with(".journal")).unwrap();
     let length = files[last].1.len();
@@ -202,10 +205,7 @@ fn truncation_of_synced_records_is_detected() {
 
 #[test]
 fn new_journal_ignores_a_stale_watermark() {
-    let directory = prepared();
-    let (_, mut journal) = recover(directory.path()).unwrap();
-    write(&mut journal, &[vec![plain(b"one")], vec![plain(b"two")]]);
-    drop(journal);
+    let (directory, _) = journal_with(&[vec![plain(b"one")], vec![plain(b"two")]]);
     for (name, _) in segments_in(directory.path()) {
         fs::remove_file(directory.path().join(name)).unwrap();
     }
@@ -216,9 +216,7 @@ fn new_journal_ignores_a_stale_watermark() {
 
 #[test]
 fn recovery_rewrites_data_from_a_failed_sync() {
-    let directory = prepared();
-    let (_, mut journal) = recover(directory.path()).unwrap();
-    write(&mut journal, &[vec![plain(b"durable")]]);
+    let (directory, mut journal) = journal_with(&[vec![plain(b"durable")]]);
     for letter in [b"a", b"b"] {
         journal.append(journal.next(), &plain(letter)).unwrap();
     }
@@ -254,24 +252,19 @@ fn damage_error_names_file_byte_and_record() {
 
 #[test]
 fn block_corrupted_at_runtime_is_detected_on_load() {
-    let directory = prepared();
-    let (_, mut journal) = recover(directory.path()).unwrap();
-    write(&mut journal, &[vec![block(1, b"one")]]);
+    let (directory, mut journal) = journal_with(&[vec![block(1, b"one")]]);
     let path = segment_path(directory.path(), Position(0));
     let mut bytes = fs::read(&path).unwrap();
     bytes[format::HEADER_BYTES + format::ENTRY_BYTES] ^= 1;
     fs::write(&path, bytes).unwrap();
-    let refused = journal.load(RecordKey::Block(Height(1))).unwrap_err();
+    let refused = load(&mut journal, 1).unwrap_err();
     assert!(matches!(refused, JournalError::DamagedBlock { height: Height(1), .. }), "{refused}");
 }
 
 #[test]
 fn a_missing_or_shortened_segment_is_refused() {
-    let directory = prepared();
-    let (_, mut journal) = recover(directory.path()).unwrap();
     let batches: Vec<Vec<Record>> = (0..12u8).map(|n| vec![plain(&[n; 90])]).collect();
-    write(&mut journal, &batches);
-    drop(journal);
+    let (directory, _) = journal_with(&batches);
     let files = segments_in(directory.path());
     assert!(files.len() > 2);
     for missing in 0..files.len() - 1 {
@@ -357,9 +350,7 @@ fn hex_lines(bytes: &[u8]) -> String {
 
 #[test]
 fn power_cut_right_after_a_sync_loses_nothing() {
-    let directory = prepared();
-    let (_, mut journal) = recover(directory.path()).unwrap();
-    write(&mut journal, &[vec![plain(b"one")]]);
+    let (directory, mut journal) = journal_with(&[vec![plain(b"one")]]);
     journal.append(journal.next(), &plain(b"two")).unwrap();
     journal.write().unwrap();
     // The process dies before its second step, writing the mark.
@@ -380,10 +371,8 @@ proptest! {
         written in 0_u8..5,
         chances in prop::collection::vec(any::<u64>(), 1..16),
     ) {
-        let directory = prepared();
-        let (_, mut journal) = recover(directory.path()).unwrap();
         let batches: Vec<_> = (0..synced).map(|n| vec![plain(&[n; 30])]).collect();
-        write(&mut journal, &batches);
+        let (directory, mut journal) = journal_with(&batches);
         // Buffered records are lost anyway, so simulate one more sync that never completed.
         let late: Vec<_> = (0..written).map(|n| plain(&[n; 30])).collect();
         late.iter().for_each(|record| journal.append(journal.next(), record).unwrap());
@@ -414,10 +403,7 @@ proptest! {
             }).collect())
             .collect();
         let records = batches.concat();
-        let directory = prepared();
-        let (_, mut journal) = recover(directory.path()).unwrap();
-        write(&mut journal, &batches);
-        drop(journal);
+        let (directory, _) = journal_with(&batches);
 
         let mut files = segments_in(directory.path());
         let last = &mut files.last_mut().unwrap().1;
@@ -459,9 +445,7 @@ fn first_read(directory: &Path) -> Record {
 
 #[test]
 fn recovery_starts_at_the_newest_complete_snapshot() {
-    let directory = prepared();
-    let (_, mut journal) = recover(directory.path()).unwrap();
-    write(&mut journal, &with_checkpoints(62));
+    let (directory, journal) = journal_with(&with_checkpoints(62));
     let next = journal.next();
     drop(journal);
     assert_eq!(first_read(directory.path()), checkpoint(50, true));
@@ -474,7 +458,7 @@ fn recovery_starts_at_the_newest_complete_snapshot() {
     // Blocks that recovery skipped can still be loaded.
     assert_eq!(journal.heights(Height(1), 100).len(), 62);
     for height in 1..=62_u64 {
-        let loaded = journal.load(RecordKey::Block(Height(height))).unwrap();
+        let loaded = load(&mut journal, height).unwrap();
         assert_eq!(loaded, Some(Bytes::copy_from_slice(&height.to_le_bytes())), "{height}");
     }
     write(&mut journal, &[vec![whole(60)]]);
@@ -486,10 +470,7 @@ fn recovery_starts_at_the_newest_complete_snapshot() {
 
 #[test]
 fn every_changed_byte_of_a_store_with_snapshots_is_found_or_harmless() {
-    let directory = prepared();
-    let (_, mut journal) = recover(directory.path()).unwrap();
-    write(&mut journal, &with_checkpoints(13));
-    drop(journal);
+    let (directory, _) = journal_with(&with_checkpoints(13));
     let all = with_checkpoints(13).concat();
     let begins = all.iter().position(|record| *record == checkpoint(10, true)).unwrap();
     let files = read_all(directory.path());
@@ -516,7 +497,7 @@ fn every_changed_byte_of_a_store_with_snapshots_is_found_or_harmless() {
             assert_eq!(records, all[begins..], "{name} byte {position}");
             let mut found = is_sound;
             for height in 1..=13_u64 {
-                match journal.load(RecordKey::Block(Height(height))) {
+                match load(&mut journal, height) {
                     Ok(block) => assert_eq!(block.as_deref(), Some(&height.to_le_bytes()[..])),
                     Err(_) => found = true,
                 }
@@ -530,9 +511,7 @@ fn every_changed_byte_of_a_store_with_snapshots_is_found_or_harmless() {
 
 #[test]
 fn a_fetched_state_leaves_a_gap_that_is_known_without_reading() {
-    let directory = prepared();
-    let (_, mut journal) = recover(directory.path()).unwrap();
-    write(&mut journal, &[vec![block(1, b"1"), block(2, b"2")]]);
+    let (directory, mut journal) = journal_with(&[vec![block(1, b"1"), block(2, b"2")]]);
     write(&mut journal, &[vec![checkpoint(40, false), whole(40)], vec![block(41, b"41")]]);
     write(&mut journal, &[vec![block(42, b"42"), checkpoint(42, true)], vec![whole(42)]]);
     drop(journal);
@@ -541,11 +520,8 @@ fn a_fetched_state_leaves_a_gap_that_is_known_without_reading() {
     let heights = |from, journal: &Journal| journal.heights(Height(from), 100);
     assert_eq!(heights(1, &journal), [1, 2].map(Height));
     assert_eq!(heights(3, &journal), [41, 42].map(Height));
-    assert_eq!(
-        journal.load(RecordKey::Block(Height(41))).unwrap(),
-        Some(Bytes::from_static(b"41"))
-    );
-    assert_eq!(journal.load(RecordKey::Block(Height(30))).unwrap(), None);
+    assert_eq!(load(&mut journal, 41).unwrap(), Some(Bytes::from_static(b"41")));
+    assert_eq!(load(&mut journal, 30).unwrap(), None);
 }
 
 #[test]
@@ -567,8 +543,8 @@ fn old_segments_are_pruned_once_a_snapshot_covers_them() {
     let (records, mut journal) = recover(directory.path()).unwrap();
     assert_eq!(records[0], checkpoint(90, true));
     assert_eq!(journal.heights(Height(1), 1)[0], Height(61));
-    assert_eq!(journal.load(RecordKey::Block(Height(60))).unwrap(), None);
-    assert!(journal.load(RecordKey::Block(Height(61))).unwrap().is_some());
+    assert_eq!(load(&mut journal, 60).unwrap(), None);
+    assert!(load(&mut journal, 61).unwrap().is_some());
     drop(journal);
 
     // A removal that a crash interrupted leaves a part of the oldest segments.
@@ -682,11 +658,11 @@ fn unindexed_blocks_are_found_by_scanning() {
     }
     journal.blocks = sparse;
     for height in 1..=10_u8 {
-        let loaded = journal.load(RecordKey::Block(Height(u64::from(height)))).unwrap();
+        let loaded = load(&mut journal, u64::from(height)).unwrap();
         assert_eq!(loaded, Some(Bytes::copy_from_slice(&[height; 40])));
     }
-    assert_eq!(journal.load(RecordKey::Block(Height(0))).unwrap(), None);
-    assert_eq!(journal.load(RecordKey::Block(Height(11))).unwrap(), None);
+    assert_eq!(load(&mut journal, 0).unwrap(), None);
+    assert_eq!(load(&mut journal, 11).unwrap(), None);
 }
 
 proptest! {
@@ -701,8 +677,7 @@ proptest! {
         fate in prop::collection::vec(0_u8..3, 256),
     ) {
         const SECTOR: usize = 16;
-        let directory = prepared();
-        let (_, mut journal) = recover(directory.path()).unwrap();
+        let (directory, mut journal) = journal_with(&[]);
         let batches: Vec<Vec<Record>> = sizes
             .iter()
             .map(|sizes| sizes.iter().map(|size| plain(&vec![0xab; *size])).collect())
@@ -739,8 +714,7 @@ proptest! {
 
 #[test]
 fn follower_tails_the_journal_and_skips_removed_segments() {
-    let directory = prepared();
-    let (_, mut journal) = recover(directory.path()).unwrap();
+    let (directory, mut journal) = journal_with(&[]);
     let mut follower = Follower::new(directory.path(), Position(0));
     let rest = |follower: &mut Follower| -> Vec<Position> {
         std::iter::from_fn(|| follower.next().unwrap()).map(|(position, _)| position).collect()
@@ -827,7 +801,7 @@ fn certificates_and_blocks_are_written_once_after_the_first_epoch() {
     for (kind, copies) in [(0, 8), (10, 4)] {
         let (directory, mut journal) = after(kind, &records);
         assert_eq!(bytes(directory.path()) / 4000, copies);
-        let loaded = journal.load(RecordKey::Block(Height(1))).unwrap();
+        let loaded = load(&mut journal, 1).unwrap();
         assert_eq!(loaded.as_ref(), Some(&records[4].bytes));
         drop(journal);
         assert_eq!(recover(directory.path()).unwrap().0[2..], records);
@@ -844,7 +818,7 @@ fn damage_to_deduplicated_blocks_is_detected() {
         let mut damaged = intact.clone();
         damaged[at] ^= 0x80 >> (at % 8);
         fs::write(&path, damaged).unwrap();
-        match journal.load(RecordKey::Block(Height(1))) {
+        match load(&mut journal, 1) {
             Ok(loaded) => assert_eq!(loaded.as_ref(), Some(&records[4].bytes), "byte {at}"),
             Err(error) => assert!(matches!(error, JournalError::DamagedBlock { .. }), "{error}"),
         }

@@ -55,10 +55,7 @@ pub(super) fn read(directory: &Path, origin: Origin) -> io::Result<Position> {
 
 /// Removes the watermark of an earlier journal in `directory`.
 pub(super) fn forget(directory: &Path) -> io::Result<()> {
-    match fs::remove_file(directory.join(NAME)) {
-        Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),
-        _ => Ok(()),
-    }
+    files::ignore_missing(fs::remove_file(directory.join(NAME)))
 }
 
 fn encode(origin: Origin, position: Position) -> [u8; BYTES] {

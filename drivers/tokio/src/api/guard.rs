@@ -110,11 +110,9 @@ mod tests {
     use super::*;
 
     fn code(pairs: &[(HeaderName, &'static str)]) -> Option<Code> {
-        let mut headers = HeaderMap::new();
-        for (name, value) in pairs {
-            headers.append(name, HeaderValue::from_static(value));
-        }
-        admit(&headers, "secret").err().map(|failure| failure.code)
+        let pairs =
+            pairs.iter().map(|(name, value)| (name.clone(), HeaderValue::from_static(value)));
+        admit(&pairs.collect(), "secret").err().map(|failure| failure.code)
     }
 
     #[test]

@@ -33,7 +33,6 @@ pub(crate) type Handler = Arc<
         + Sync,
 >;
 
-/// A callback that receives the result of every `accept`.
 pub(crate) type AcceptObserver = Arc<dyn Fn(&io::Result<()>) + Send + Sync>;
 
 pub(crate) struct Listeners {
@@ -55,13 +54,8 @@ impl Listeners {
         max_streams: usize,
     ) {
         let accept = async move || listener.accept().await.map(|(stream, _)| stream);
-        self.tasks.spawn(serve(
-            accept,
-            handler,
-            self.on_accept.clone(),
-            self.stop.clone(),
-            max_streams,
-        ));
+        let (on_accept, stop) = (self.on_accept.clone(), self.stop.clone());
+        self.tasks.spawn(serve(accept, handler, on_accept, stop, max_streams));
     }
 
     pub(crate) fn serve_tcp(&mut self, mut listener: RebindingListener, handler: Handler) {

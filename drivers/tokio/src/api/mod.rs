@@ -30,7 +30,7 @@ pub use bitcraps_host::api::{
     StatusView, SupplyView, TableSummary, TableView, TransactionRequest, TransactionState,
     TransactionView, UnreachableView,
 };
-use bitcraps_host::api::{Guest, Hub, SOCKET_NAME, Service};
+use bitcraps_host::api::{Guest, SOCKET_NAME, Service};
 use bitcraps_host::audit::Auditor;
 use tokio::net::UnixListener;
 use tokio::sync::watch;
@@ -111,10 +111,10 @@ impl Api {
             }
             let at = |source| ApiError::Io { at: address.to_string(), source };
             let token = guard::token(&data_dir.join(TOKEN_NAME)).map_err(at)?;
-            let door = RebindingListener::open(address).map_err(at)?;
-            tcp = Some(door.local_addr());
+            let listener = RebindingListener::open(address).map_err(at)?;
+            tcp = Some(listener.local_addr());
             let token = Some(Arc::from(token));
-            listeners.serve_tcp(door, Server { token, ..server }.into_handler());
+            listeners.serve_tcp(listener, Server { token, ..server }.into_handler());
         }
         let polled = Arc::clone(&service);
         listeners.spawn(async move {
@@ -129,11 +129,6 @@ impl Api {
     /// Returns the TCP address of the API, if any.
     pub fn tcp_addr(&self) -> Option<SocketAddr> {
         self.tcp
-    }
-
-    /// Returns the tracker of transaction outcomes and events.
-    pub(crate) fn hub(&self) -> &Hub {
-        self.service.hub()
     }
 
     pub(crate) fn service(&self) -> &Arc<Service> {
@@ -155,16 +150,6 @@ impl Api {
         let server = Server { service, token: None, plugin: Some(plugin) };
         self.listeners.serve_unix(socket.map_err(at)?, server.into_handler(), GUEST_CONNECTIONS);
         Ok(())
-    }
-
-    /// Limits the number of open tables that the node's player may own.
-    pub(crate) fn limits_games(&self, most: usize) {
-        self.service.limits_games(most);
-    }
-
-    /// Sets the URL of the web page, for the status.
-    pub(crate) fn serves_page_at(&self, url: String) {
-        self.service.serves_page_at(url);
     }
 
     /// Ends all streams, gives open requests a grace period, and closes the sockets.

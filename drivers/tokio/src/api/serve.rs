@@ -34,7 +34,6 @@ const BUFFERED_LINES: usize = 16;
 
 pub(crate) type HttpResponse = Response<Either<Full<Bytes>, Streamed>>;
 
-/// Handles the requests of one listener.
 #[derive(Clone)]
 pub(super) struct Server {
     pub(super) service: Arc<Service>,

@@ -114,7 +114,7 @@ impl Bucket {
 
     fn failed(&self, name: &str, doing: &'static str) -> impl FnOnce(Error) -> BackupError + use<> {
         let failed = BackupError::io(&self.at(name), doing);
-        move |error| failed(io_error(error))
+        move |error| failed(io::Error::other(error))
     }
 
     fn index(&self, name: &str) -> Result<Index, BackupError> {
@@ -316,7 +316,7 @@ impl Upload<'_> {
         let key = part(&self.bucket.key(&self.folder), self.index.parts);
         // Count the part before uploading it, so that it is cleaned up even after an error.
         self.index.parts += 1;
-        wait(self.bucket.store.put(&key, bytes.into())).map_err(io_error)?;
+        wait(self.bucket.store.put(&key, bytes.into())).map_err(io::Error::other)?;
         self.index.bytes += length;
         Ok(())
     }
@@ -353,7 +353,7 @@ impl Unfinished for Upload<'_> {
             // The index may exist despite the error; keep the parts unless deleting it succeeds.
             Err(_) => ignore_missing(wait(self.bucket.store.delete(&key))).is_err(),
         };
-        put.map(|_| ()).map_err(io_error)
+        put.map(|_| ()).map_err(io::Error::other)
     }
 }
 
@@ -386,7 +386,7 @@ impl Read for Download<'_> {
             let key = part(&self.folder, self.next);
             self.part = match wait(read(&*self.bucket.store, &key)) {
                 Err(Error::NotFound { .. }) => Err(io::ErrorKind::InvalidData.into()),
-                read => read.map_err(io_error),
+                read => read.map_err(io::Error::other),
             }?;
             self.next += 1;
             self.bytes += self.part.len() as u64;
@@ -413,10 +413,6 @@ fn ignore_missing(removed: object_store::Result<()>) -> object_store::Result<()>
         Err(Error::NotFound { .. }) => Ok(()),
         removed => removed,
     }
-}
-
-fn io_error(error: Error) -> io::Error {
-    io::Error::other(error)
 }
 
 /// Blocks on `future`, even on a runtime worker thread.

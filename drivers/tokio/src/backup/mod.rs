@@ -10,7 +10,7 @@ pub mod target;
 use std::error::Error;
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::time::Duration;
 
 use bitcraps_host::Handle;
 use bitcraps_host::backup::{self, Listing, Records};
@@ -30,10 +30,8 @@ pub const FULL_EVERY: Duration = Duration::from_secs(24 * 60 * 60);
 pub const KEPT_DAYS: u64 = 30;
 /// The age in hours at which an incomplete backup counts as abandoned.
 pub const UNFINISHED_HOURS: u64 = 24;
-/// The retry delay after a failed backup.
 const RETRY_DELAY: Duration = Duration::from_secs(5 * 60);
 
-/// The suggested fix for failing backups.
 const FAILURE_HINT: &str = "check the `backup` setting, and the target's free space and \
                            permissions; `bitcraps backup create` retries immediately";
 
@@ -212,7 +210,7 @@ pub fn verify(
 
 /// Returns the current time in seconds since the Unix epoch.
 pub fn unix_seconds() -> u64 {
-    SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| since.as_secs())
+    bitcraps_host::clock::unix_ms() / 1000
 }
 
 /// Returns the time `hours` ago, in seconds since the Unix epoch.

@@ -15,8 +15,7 @@ pub(crate) async fn balance(session: &Session, address: Option<String>) -> anyho
     session.output.answer(&account, || {
         let proved = account.proved_at.map(|height| format!(", proved at block {height}"));
         format!("{} chips{}", grouped(account.balance), proved.unwrap_or_default())
-    })?;
-    Ok(())
+    })
 }
 
 pub(crate) async fn transfer(

@@ -49,8 +49,8 @@ pub(crate) fn run(data_dir: &DataDir, command: Audit, output: Output) -> anyhow:
     (view.entries, view.first) = checked?;
     match command {
         Audit::Export => Ok(()),
-        Audit::Verify => Ok(output.answer(&view, || view.verdict())?),
-        Audit::Report => Ok(output.answer(&view, || view.words())?),
+        Audit::Verify => output.answer(&view, || view.verdict()),
+        Audit::Report => output.answer(&view, || view.words()),
     }
 }
 

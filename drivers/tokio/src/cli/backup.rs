@@ -4,8 +4,7 @@ use bitcraps_host::backup::{self, Backup, BackupError, Listing, Target};
 use bitcraps_host::lock::Lock;
 use bitcraps_host::{Identity, exit};
 use bitcraps_protocol::block::Height;
-use bitcraps_tokio::backup::target;
-use bitcraps_tokio::backup::{Source, Verified, hours_ago, unix_seconds, verify};
+use bitcraps_tokio::backup::{Source, Verified, hours_ago, target, unix_seconds, verify};
 use bitcraps_tokio::config::Config;
 use bitcraps_tokio::data_dir::DataDir;
 use serde::Serialize;
@@ -41,7 +40,6 @@ struct VerifiedView {
     files: usize,
     height: u64,
     state_root: String,
-    /// Whether anything was written.
     restored: bool,
 }
 
@@ -60,8 +58,7 @@ pub(crate) fn run(config: &Config, command: Command, output: Output) -> anyhow::
                 return Ok(output.words(&format!("would back up {what} to {to}"))?);
             }
             let created = source.create(&*target, full)?;
-            output.answer(&View::of(&created), || View::of(&created).words())?;
-            Ok(())
+            output.answer(&View::of(&created), || View::of(&created).words())
         }
         Command::List { target } => {
             let Listing { backups, unreadable } = backup::list(&*target_of(config, &target)?)?;
@@ -112,7 +109,7 @@ pub(crate) fn run(config: &Config, command: Command, output: Output) -> anyhow::
                 let all = backups.len();
                 format!("{verb} {removed} of {all} backups and {unfinished} incomplete ones")
             };
-            Ok(output.answer(&view, words)?)
+            output.answer(&view, words)
         }
     }
 }
@@ -200,8 +197,7 @@ fn print_verified(
                  far it had voted"
             ),
         }
-    })?;
-    Ok(())
+    })
 }
 
 impl View {

@@ -86,8 +86,7 @@ pub(crate) async fn run(flags: Flags, out: Option<PathBuf>, output: Output) -> a
              or tickets. Please also attach the end of the node's log.",
             view.file
         )
-    })?;
-    Ok(())
+    })
 }
 
 fn pretty(value: &impl Serialize) -> String {

@@ -13,8 +13,7 @@ pub(crate) async fn run(session: &Session) -> anyhow::Result<()> {
             return "nothing to cancel: this node has no pending transactions".into();
         }
         views.iter().map(outcome).collect::<Vec<_>>().join("\n")
-    })?;
-    Ok(())
+    })
 }
 
 fn outcome(view: &TransactionView) -> String {

@@ -7,8 +7,7 @@ use tokio::signal::ctrl_c;
 
 use super::args::Chat;
 use super::exit::Stopped;
-use super::output::words;
-use super::output::{Output, aside};
+use super::output::{Output, aside, words};
 
 /// A conversation: at a table or with one peer.
 enum Room {
@@ -69,8 +68,7 @@ impl Room {
 
 fn show(line: &LineView, own: &str, output: Output) -> anyhow::Result<()> {
     let from = if line.from == own { "you" } else { words::short(&line.from) };
-    output.answer(line, || format!("{from}: {}", line.text))?;
-    Ok(())
+    output.answer(line, || format!("{from}: {}", line.text))
 }
 
 /// Waits until a message to a peer is delivered or times out.
@@ -79,8 +77,7 @@ async fn delivered(events: &mut Events, of: &str, output: Output) -> anyhow::Res
         if let EventView::Delivered { id, .. } = &event
             && id == of
         {
-            output.answer(&event, || "delivered".into())?;
-            return Ok(());
+            return output.answer(&event, || "delivered".into());
         }
         if let EventView::Undelivered { id, .. } = &event
             && id == of

@@ -4,6 +4,7 @@ use bitcraps_tokio::config::{self, Choice, Flags, Loaded, Problems};
 use bitcraps_tokio::plugin;
 use clap::{Command, CommandFactory as _};
 use serde::Serialize;
+use serde_json::json;
 
 use super::args::{Cli, Settings};
 use super::output::{Output, aside};
@@ -14,11 +15,6 @@ struct SettingsView {
     settings: Vec<Choice>,
     problems: Vec<String>,
     warnings: Vec<String>,
-}
-
-#[derive(Serialize)]
-struct ValidView {
-    ok: bool,
 }
 
 pub(crate) fn run(command: Settings, flags: Flags, output: Output) -> anyhow::Result<()> {
@@ -33,11 +29,11 @@ pub(crate) fn run(command: Settings, flags: Flags, output: Output) -> anyhow::Re
             if !problems.is_empty() {
                 return Err(Problems { problems, warnings: Vec::new() }.into());
             }
-            Ok(output.answer(&ValidView { ok: true }, || "the configuration is valid".into())?)
+            output.answer(&json!({ "ok": true }), || "the configuration is valid".into())
         }
         Settings::Template => {
             let text = template();
-            Ok(output.answer(&text, || text.trim_end().to_owned())?)
+            output.answer(&text, || text.trim_end().to_owned())
         }
     }
 }

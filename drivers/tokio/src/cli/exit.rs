@@ -2,7 +2,7 @@
 
 use std::process::ExitCode;
 
-use bitcraps_host::api::{Code, Failure};
+use bitcraps_host::api::{Code, Failure, FailureBody};
 use bitcraps_host::exit::{self, INTERRUPTED, NO, UNREACHABLE, UNSAFE, USAGE};
 pub(crate) use bitcraps_host::exit::{Stopped, Usage};
 use bitcraps_tokio::backup::Unusable;
@@ -10,7 +10,6 @@ use bitcraps_tokio::backup::target::TargetError;
 use bitcraps_tokio::client::ClientError;
 use bitcraps_tokio::fetch::FetchError;
 use bitcraps_tokio::runtime::RunError;
-use serde::Serialize;
 
 use super::output::{Output, aside};
 
@@ -40,7 +39,7 @@ pub(crate) fn report(error: &anyhow::Error, output: Output) -> ExitCode {
     if error.is::<Interrupted>() {
         return ExitCode::from(INTERRUPTED);
     }
-    let (code, text) = (code(error), sentence(error));
+    let (code, text) = (exit::code(error.chain(), code_of), sentence(error));
     aside(&format!("error: {text}"));
     if output.json && !error.is::<No>() {
         let failure = match error.downcast_ref::<ClientError>() {
@@ -48,17 +47,11 @@ pub(crate) fn report(error: &anyhow::Error, output: Output) -> ExitCode {
             _ => Failure::new(api_code(code), text),
         };
         // If printing fails, the exit code still reports the error.
-        let _ = output.answer(&Body { error: failure }, String::new);
+        let _ = output.answer(&FailureBody { error: failure }, String::new);
     }
     ExitCode::from(code)
 }
 
-#[derive(Serialize)]
-struct Body {
-    error: Failure,
-}
-
-/// Formats an error and its causes on one line.
 pub(crate) fn sentence(error: &anyhow::Error) -> String {
     exit::sentence(error.chain())
 }
@@ -69,10 +62,6 @@ fn api_code(code: u8) -> Code {
         UNREACHABLE => Code::Unreachable,
         _ => Code::Failed,
     }
-}
-
-fn code(error: &anyhow::Error) -> u8 {
-    exit::code(error.chain(), code_of)
 }
 
 fn code_of(error: &(dyn std::error::Error + 'static)) -> Option<u8> {

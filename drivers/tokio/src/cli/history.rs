@@ -43,8 +43,7 @@ pub(crate) async fn run(session: &Session, arguments: args::History) -> anyhow::
         out.write_all(&to_csv(&view)?)?;
         return Ok(out.flush()?);
     }
-    session.output.answer(&view, || words(&view, &TimeZone::system()))?;
-    Ok(())
+    session.output.answer(&view, || words(&view, &TimeZone::system()))
 }
 
 /// Parses a date, a date and time, or a duration before `now` into Unix milliseconds.

@@ -8,7 +8,6 @@ use super::exit::Usage;
 use super::output::{aside, grouped, qr};
 use super::session::Session;
 
-/// An invitation with its optional browser link.
 #[derive(Serialize)]
 struct Invited {
     #[serde(flatten)]
@@ -38,8 +37,7 @@ pub(crate) async fn run(session: &Session, invite: Invite) -> anyhow::Result<()>
     let invited = Invited { invitation, link };
     session.output.answer(&invited, || {
         invited.link.clone().unwrap_or_else(|| invited.invitation.ticket.clone())
-    })?;
-    Ok(())
+    })
 }
 
 async fn page(session: &Session) -> anyhow::Result<String> {

@@ -3,7 +3,7 @@
 use std::io::{self, IsTerminal as _, Read as _};
 use std::path::Path;
 
-use anyhow::Context as _;
+use anyhow::{Context as _, bail};
 use bitcraps_host::Identity;
 use bitcraps_host::identity::{Cost, IdentityError, Passphrase, given_passphrase, read_passphrase};
 use bitcraps_host::lock::Lock;
@@ -18,7 +18,6 @@ use super::args::{Key, NewPassphrase};
 use super::exit::Usage;
 use super::output::{Output, aside};
 
-/// The maximum length of a recovery phrase, in bytes.
 const PHRASE_BYTES: u64 = 1024;
 
 #[derive(Serialize)]
@@ -85,7 +84,7 @@ pub(crate) fn run(data_dir: &DataDir, command: Key, output: Output) -> anyhow::R
             );
             let phrase = identity.phrase();
             let view = PhraseView { address: identity.address().to_string(), phrase: &phrase };
-            Ok(output.answer(&view, || phrase.to_string())?)
+            output.answer(&view, || phrase.to_string())
         }
         Key::Import { new } => import(directory, &new, output),
     }
@@ -98,15 +97,13 @@ fn card(data_dir: &DataDir, output: Output) -> anyhow::Result<()> {
     }
     let card = ValidatorCard::new(&identity.keypair, identity.proof).to_string();
     let view = CardView { card, address: identity.address().to_string() };
-    Ok(output.answer(&view, || view.card.clone())?)
+    output.answer(&view, || view.card.clone())
 }
 
 fn import(directory: &Path, new: &NewPassphrase, output: Output) -> anyhow::Result<()> {
-    if io::stdin().is_terminal() {
-        aside("type the 24 words, then press Enter:");
-    }
     let mut phrase = Zeroizing::new(String::with_capacity(PHRASE_BYTES as usize));
     if io::stdin().is_terminal() {
+        aside("type the 24 words, then press Enter:");
         // The words may span several lines; an empty line ends the input.
         while phrase.split(char::is_whitespace).filter(|word| has_letters(word)).count() < 24 {
             let read = io::stdin().read_line(&mut phrase)?;
@@ -158,12 +155,11 @@ fn new_passphrase(new: &NewPassphrase, environment: bool) -> anyhow::Result<Pass
         return Ok(given);
     }
     if !io::stdin().is_terminal() {
-        return Err(Usage(
+        bail!(Usage(
             "cannot prompt for the new passphrase without a terminal; use \
              --new-passphrase-file"
                 .into(),
-        )
-        .into());
+        ));
     }
     let first = read("New passphrase: ")?;
     let second = read("Repeat passphrase: ")?;
@@ -195,8 +191,7 @@ fn outside(data_dir: &DataDir) -> anyhow::Result<bitcraps_host::identity::Outsid
 }
 
 fn load(data_dir: &DataDir, passphrase: Option<&Passphrase>) -> anyhow::Result<Identity> {
-    let loaded: Result<_, IdentityError> = Identity::load(data_dir.directory(), passphrase);
-    loaded?.ok_or_else(|| no_identity(data_dir).into())
+    Identity::load(data_dir.directory(), passphrase)?.ok_or_else(|| no_identity(data_dir).into())
 }
 
 fn no_identity(data_dir: &DataDir) -> Usage {
@@ -217,6 +212,5 @@ fn store(
 fn print_identity(identity: &Identity, sealed: bool, output: Output) -> anyhow::Result<()> {
     let view = View { address: identity.address().to_string(), sealed };
     let how = if sealed { "encrypted with a passphrase" } else { "no passphrase" };
-    output.answer(&view, || format!("{}: {how}", view.address))?;
-    Ok(())
+    output.answer(&view, || format!("{}: {how}", view.address))
 }

@@ -106,7 +106,6 @@ fn start_runtime() -> std::io::Result<tokio::runtime::Runtime> {
     tokio::runtime::Builder::new_multi_thread().enable_all().build()
 }
 
-/// Resolves the names of open tables to their numbers.
 async fn table_numbers(client: &Client, names: &[String]) -> anyhow::Result<BTreeMap<String, u32>> {
     let tables = client.tables().await?;
     let mut table_numbers = BTreeMap::new();

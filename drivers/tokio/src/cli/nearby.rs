@@ -63,8 +63,7 @@ pub(crate) async fn run(seconds: u64, output: Output) -> anyhow::Result<()> {
         Ok(heard) => add_bluetooth(&mut view, heard),
         Err(reason) => view.no_bluetooth = Some(reason),
     }
-    output.answer(&view, || words(&view))?;
-    Ok(())
+    output.answer(&view, || words(&view))
 }
 
 impl TablesView {

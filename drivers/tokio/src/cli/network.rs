@@ -29,7 +29,7 @@ pub(crate) async fn run(
         Network::New(network) => new(data_dir, network, session.output),
         Network::Header => {
             let view = session.client.header().await?;
-            Ok(session.output.answer(&view, || view.header.clone())?)
+            session.output.answer(&view, || view.header.clone())
         }
         Network::Rotate { without, with, dry_run, without_undecided, yes } => {
             let mut request = NewKeyRequest::default();
@@ -40,7 +40,7 @@ pub(crate) async fn run(
         Network::Endorse { rotation } => rotate::endorse(session, rotation).await,
         Network::Changes => {
             let view = session.client.changes().await?;
-            Ok(session.output.answer(&view, || describe(&view))?)
+            session.output.answer(&view, || describe(&view))
         }
         Network::Change { add, remove, rules } => {
             change(session, ChangeRequest::Propose { add, remove, rules }).await
@@ -58,8 +58,7 @@ pub(crate) async fn run(
                     view.approvals_needed,
                     view.validators.len()
                 )
-            })?;
-            Ok(())
+            })
         }
     }
 }
@@ -67,7 +66,7 @@ pub(crate) async fn run(
 /// Proposes or approves a change, and prints the resulting state.
 async fn change(session: &Session, request: ChangeRequest) -> anyhow::Result<()> {
     let view = session.client.change(&request).await?;
-    Ok(session.output.answer(&view, || describe(&view))?)
+    session.output.answer(&view, || describe(&view))
 }
 
 fn describe(view: &ChangesView) -> String {
@@ -194,15 +193,13 @@ fn new(data_dir: &DataDir, network: NewNetwork, output: Output) -> anyhow::Resul
             view.name,
             words::short(&view.network),
         )
-    })?;
-    Ok(())
+    })
 }
 
 /// Returns the wall-clock time, for the genesis.
 pub(crate) fn now() -> BlockTime {
-    let since = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH);
     // A clock before 1970 is wrong anyway; consensus will correct it.
-    BlockTime(since.map_or(0, |since| since.as_millis() as u64))
+    BlockTime(bitcraps_host::clock::unix_ms())
 }
 
 /// Returns a random number generator seeded by the operating system.

@@ -16,10 +16,9 @@ use tokio::time::timeout;
 
 use super::args::{Join, NodeArgs};
 use super::exit::{Stopped, Usage};
-use super::key;
 use super::output::words::short;
 use super::output::{Output, aside, grouped};
-use super::supervisor;
+use super::{key, supervisor};
 
 /// How long startup waits for the ticket's chips before reporting ready.
 const REDEEM_TIMEOUT: Duration = Duration::from_secs(30);
@@ -33,7 +32,6 @@ struct Ready {
     address: String,
     network: String,
     name: String,
-    /// The TCP listen address for peers, if any.
     listen: Option<String>,
     bluetooth: bool,
     api: Option<String>,
@@ -174,11 +172,10 @@ async fn serve(
 async fn stop(running: Running) -> anyhow::Result<()> {
     let Ok(exit) = timeout(SHUTDOWN_TIMEOUT, running.stop()).await else {
         let seconds = SHUTDOWN_TIMEOUT.as_secs();
-        let text = format!(
+        anyhow::bail!(
             "the node did not stop within {seconds} seconds and was aborted; all confirmed data is \
              stored. Check the disk: the node is probably blocked on a write"
         );
-        return Err(anyhow::anyhow!(text));
     };
     Ok(Stopped::check(exit)?)
 }
@@ -259,8 +256,7 @@ fn print_ready(running: &Running, output: Output) -> anyhow::Result<()> {
             short(&ready.network),
             ready.data_dir
         )
-    })?;
-    Ok(())
+    })
 }
 
 /// Receives SIGINT and SIGTERM from the moment it is created.

@@ -3,25 +3,22 @@
 use bitcraps_host::api::{OddsView, Share};
 use bitcraps_protocol::craps::spoken::whole_bet;
 
-use super::args;
 use super::exit::Usage;
-use super::hand;
 use super::output::Output;
+use super::{args, hand};
 
 /// Prints the odds of one bet, or of every bet that the rules allow.
 pub(crate) fn run(arguments: &args::Odds, output: Output) -> anyhow::Result<()> {
     let rules = hand::rules(arguments.rules.as_deref())?;
     if arguments.bet.is_empty() {
         let views = OddsView::all(&rules);
-        output.answer(&views, || sheet(&views))?;
-        return Ok(());
+        return output.answer(&views, || sheet(&views));
     }
     let typed = arguments.bet.join(" ");
     let bet = whole_bet(&typed).map_err(|error| Usage(format!("{typed:?}: {error}")))?;
     let not_offered = || Usage(format!("these rules do not allow {bet}"));
     let view = OddsView::of(bet, &rules).ok_or_else(not_offered)?;
-    output.answer(&view, || in_words(&view))?;
-    Ok(())
+    output.answer(&view, || in_words(&view))
 }
 
 /// Formats one line per bet, with the house edge in percent.

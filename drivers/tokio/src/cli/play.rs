@@ -2,16 +2,17 @@
 
 use bitcraps_host::api::OperationRequest;
 
-use super::args::{BetName, Call, PartialStake, Play, Stake};
+use super::args::{BetName, Call, PartialStake, Play, RoundAction, Seating, Stake};
 use super::output::{grouped, seat};
 use super::session::Session;
 
-/// Submits the player's action.
 pub(crate) async fn run(session: &Session, command: Play) -> anyhow::Result<()> {
     let mut done = String::new();
     let (table, operation, change) = match command {
-        Play::Sit { table, change } => (table, OperationRequest::Sit { table }, change),
-        Play::Stand { table, change } => (table, OperationRequest::Stand { table }, change),
+        Play::Sit(Seating { table, change }) => (table, OperationRequest::Sit { table }, change),
+        Play::Stand(Seating { table, change }) => {
+            (table, OperationRequest::Stand { table }, change)
+        }
         Play::Bet { table, stake: Stake { bet, amount }, round, change } => {
             let round = session.round(table, round).await?;
             let name = bet.parse().map_or_else(|_| bet.clone(), seat::name);
@@ -24,16 +25,16 @@ pub(crate) async fn run(session: &Session, command: Play) -> anyhow::Result<()> 
         }
         Play::On(call) => return turn(session, call, true).await,
         Play::Off(call) => return turn(session, call, false).await,
-        Play::Ready { table, round, change } => {
+        Play::Ready(RoundAction { table, round, change }) => {
             let round = session.round(table, round).await?;
             done = format!("ready for roll {round}, ");
             (table, OperationRequest::Ready { table, round }, change)
         }
-        Play::Roll { table, round, change } => {
+        Play::Roll(RoundAction { table, round, change }) => {
             let round = session.round(table, round).await?;
             (table, OperationRequest::Roll { table, round }, change)
         }
-        Play::PassDice { table, round, change } => {
+        Play::PassDice(RoundAction { table, round, change }) => {
             let round = session.round(table, round).await?;
             (table, OperationRequest::PassDice { table, round }, change)
         }

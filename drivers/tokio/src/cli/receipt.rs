@@ -8,7 +8,7 @@ use anyhow::Context as _;
 use bitcraps_host::api::{self, FailedView, ReceiptView, VerdictView, check};
 use bitcraps_host::saved_text::decoded;
 use bitcraps_protocol::block::Header;
-use bitcraps_protocol::chain::{Genesis, TableId};
+use bitcraps_protocol::chain::TableId;
 use bitcraps_protocol::craps::Round;
 use bitcraps_protocol::receipt::{Asked, ENDS_BYTES, Passed, RECEIPT_BYTES, Trust};
 use bitcraps_protocol::wire::{decode, is_cut_short};
@@ -23,7 +23,6 @@ use super::session::Session;
 /// The size limit for input files. The JSON form has two hexadecimal digits for each byte of the
 /// longest receipt; as much again is allowed for its other fields.
 const FILE_BYTES: usize = 4 * (RECEIPT_BYTES + ENDS_BYTES);
-/// The maximum size of an encoded header, in bytes.
 const HEADER_BYTES: usize = 1024;
 
 pub(crate) async fn write(session: &Session, arguments: args::Receipt) -> anyhow::Result<()> {
@@ -45,11 +44,9 @@ pub(crate) async fn write(session: &Session, arguments: args::Receipt) -> anyhow
     output.answer(&view, || {
         let path = out.map(|out| out.display().to_string()).unwrap_or_default();
         format!("{}written to {path}; verify it with: bitcraps verify {path}", words(&view))
-    })?;
-    Ok(())
+    })
 }
 
-/// Returns the default file name of a roll's receipt.
 pub(crate) fn file_name(table: u32, round: u64) -> String {
     format!("table-{table}-roll-{round}.receipt")
 }
@@ -59,22 +56,19 @@ pub(crate) fn save(view: &ReceiptView, path: &Path) -> anyhow::Result<()> {
     Ok(write_whole(path, &bytes)?)
 }
 
-/// An owned trust anchor.
-enum Trusted {
-    Genesis(Box<Genesis>),
-    Header(Box<Header>),
-}
-
 pub(crate) fn verify(
     data_dir: &DataDir,
     arguments: args::Verify,
     output: Output,
 ) -> anyhow::Result<()> {
     let args::Verify { file, genesis, header, roll, player } = arguments;
-    let trusted = match (&genesis, &header) {
-        (Some(path), _) => Trusted::Genesis(Box::new(read_genesis(path)?)),
-        (None, Some(header)) => Trusted::Header(Box::new(read_header(header)?)),
-        (None, None) => Trusted::Genesis(Box::new(data_dir.genesis()?)),
+    let (trusted_genesis, trusted_header);
+    let trust = if let (None, Some(header)) = (&genesis, &header) {
+        trusted_header = read_header(header)?;
+        Trust::Header(&trusted_header)
+    } else {
+        trusted_genesis = genesis.map_or_else(|| data_dir.genesis(), |path| read_genesis(&path))?;
+        Trust::Genesis(&trusted_genesis)
     };
     let player = player.map(|player| api::peer(&player)).transpose();
     let player = player.map_err(|failure| Usage(failure.message))?;
@@ -84,10 +78,6 @@ pub(crate) fn verify(
         player,
     };
     let bytes = read(&file)?;
-    let trust = match &trusted {
-        Trusted::Genesis(genesis) => Trust::Genesis(genesis),
-        Trusted::Header(header) => Trust::Header(header),
-    };
     let verdict = check(&bytes, trust, &asked);
     output.answer(&verdict, || verdict_words(&verdict))?;
     match verdict.failed {
@@ -157,7 +147,6 @@ fn verdict_words(verdict: &VerdictView) -> String {
     format!("{text}{shows}")
 }
 
-/// Summarizes a receipt in a few lines.
 fn words(view: &ReceiptView) -> String {
     let mut text = format!(
         "roll {} of table {} \"{}\": {}\n",

@@ -31,14 +31,14 @@ pub(crate) async fn propose(
         None => "dry run: no key was proposed".to_owned(),
     };
     let list = if needs_confirmation { String::new() } else { member_list(&view) };
-    Ok(session.output.answer(&view, || format!("{list}{outcome}"))?)
+    session.output.answer(&view, || format!("{list}{outcome}"))
 }
 
 /// Approves a key that another validator proposed.
 pub(crate) async fn endorse(session: &Session, id: String) -> anyhow::Result<()> {
     let rotation = session.client.rotate(&RotationRequest::Endorse(id)).await?;
     let outcome = approvals(session, &rotation.id).await?;
-    Ok(session.output.answer(&rotation, || outcome)?)
+    session.output.answer(&rotation, || outcome)
 }
 
 /// Formats the member list for `status`, and how each proposed key would change it.

@@ -43,7 +43,6 @@ struct View {
     changed: bool,
 }
 
-/// Counts of the journal's records.
 #[derive(Debug, Default)]
 struct Contents {
     votes: u64,
@@ -88,8 +87,7 @@ fn repair(data_dir: &DataDir, dry_run: bool, output: Output) -> anyhow::Result<(
     let directory = journal::directory(data_dir.directory());
     let Some(repaired) = journal::repair_start(data_dir, dry_run)? else {
         let view = View::of(&journal::check(&directory, |_| {})?);
-        output.answer(&view, || "no damage found; nothing was changed".into())?;
-        return Ok(());
+        return output.answer(&view, || "no damage found; nothing was changed".into());
     };
     let mut view = View::of(&repaired.findings);
     view.aside = Some(repaired.aside.display().to_string());
@@ -108,8 +106,7 @@ fn repair(data_dir: &DataDir, dry_run: bool, output: Output) -> anyhow::Result<(
                  does not vote until its peers have reported how far it had voted"
             )
         }
-    })?;
-    Ok(())
+    })
 }
 
 /// Requests a snapshot and waits until the node has written it.
@@ -123,7 +120,7 @@ async fn snapshot(session: &Session) -> anyhow::Result<()> {
             let height = status.snapshot.unwrap_or_default();
             let view = json!({ "height": height });
             let words = || format!("saved a snapshot of height {}", grouped(height));
-            return Ok(session.output.answer(&view, words)?);
+            return session.output.answer(&view, words);
         }
         if !reported && started.elapsed() > PROGRESS_DELAY {
             aside("waiting for the next block; Ctrl-C does not cancel the snapshot");

@@ -27,7 +27,6 @@ const MIN_BACKOFF: Duration = Duration::from_secs(1);
 const MAX_BACKOFF: Duration = Duration::from_secs(60);
 /// The uptime after which a plugin counts as healthy and its backoff is reset.
 const STABLE_AFTER: Duration = Duration::from_secs(60);
-/// The search path if `PATH` is unset or empty.
 const DEFAULT_PATH: &str = "/usr/local/bin:/usr/bin:/bin";
 /// The suggested fix for a failing plugin.
 const FAILURE_HINT: &str =
@@ -75,7 +74,6 @@ impl Plugins {
     }
 }
 
-/// Publishes a plugin's state for `status`.
 struct StatusReporter {
     view: Mutex<PluginView>,
     guest: Arc<Guest>,
@@ -113,7 +111,6 @@ struct Supervisor {
     guest: Arc<Guest>,
     service: Arc<Service>,
     handle: Handle,
-    /// The names of all plugins that are currently failing.
     failing: Arc<Mutex<BTreeSet<String>>>,
     status: Arc<StatusReporter>,
 }

@@ -89,7 +89,7 @@ async fn gather(founders: &[String]) -> Genesis {
         for place in founders {
             match timeout(REQUEST_TIMEOUT, fetch_offer(place)).await {
                 Ok(Ok(offer)) => offers.push(offer),
-                Ok(Err(error)) => tracing::debug!(place, error, "no card yet"),
+                Ok(Err(error)) => tracing::debug!(place, error = error.to_string(), "no card yet"),
                 Err(_) => tracing::debug!(place, "request timed out"),
             }
         }
@@ -129,19 +129,14 @@ fn agreed(offers: &[Offer], founders: usize) -> Option<Genesis> {
     Genesis::new(name, cards, chips, BlockTime(0), ProofOfWork::DEFAULT_BITS).ok()
 }
 
-async fn fetch_offer(place: &str) -> Result<Offer, String> {
-    let failed = |error: &dyn std::fmt::Display| error.to_string();
-    let stream = connect(place, &Limits::default()).await.map_err(|error| failed(&error))?;
-    let handshake = http1::handshake(TokioIo::new(stream)).await;
-    let (mut sender, connection) = handshake.map_err(|error| failed(&error))?;
+async fn fetch_offer(founder: &str) -> Result<Offer, Box<dyn std::error::Error + Send + Sync>> {
+    let stream = connect(founder, &Limits::default()).await?;
+    let (mut sender, connection) = http1::handshake(TokioIo::new(stream)).await?;
     // Drives the connection; its errors surface through the response.
     tokio::spawn(connection);
-    let request = Request::get(PATH).header(HOST, place).body(Empty::<Bytes>::new());
-    let answer = sender.send_request(request.map_err(|error| failed(&error))?).await;
-    let body =
-        Limited::new(answer.map_err(|error| failed(&error))?.into_body(), MAX_RESPONSE_BYTES);
-    let body = body.collect().await.map_err(|error| failed(&error))?.to_bytes();
-    serde_json::from_slice(&body).map_err(|error| failed(&error))
+    let request = Request::get(PATH).header(HOST, founder).body(Empty::<Bytes>::new())?;
+    let body = Limited::new(sender.send_request(request).await?.into_body(), MAX_RESPONSE_BYTES);
+    Ok(serde_json::from_slice(&body.collect().await?.to_bytes())?)
 }
 
 /// Returns the current offer.

@@ -11,16 +11,15 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::thread;
 use std::time::{Duration, Instant};
 
-use bitcraps_host::Host;
-use bitcraps_host::RelayOptions;
 use bitcraps_host::audit::Auditor;
 pub use bitcraps_host::identity::Passphrase;
 pub use bitcraps_host::launch::LaunchError;
 use bitcraps_host::launch::{Launched, mesh_policy};
+use bitcraps_host::net::tcp::{Addresses, Limits, TcpConfig};
 pub use bitcraps_host::redeem::{Chips, Claim, TakeError};
 use bitcraps_host::redeem::{claim, take_chips};
-use bitcraps_host::tcp::{Limits, Places, TcpConfig};
 pub use bitcraps_host::{Exit, FailureKind, Handle, Identity};
+use bitcraps_host::{Host, RelayOptions};
 use bitcraps_protocol::chain::Genesis;
 use bitcraps_protocol::identity::Address;
 use tokio::sync::watch;
@@ -55,14 +54,10 @@ const RELEASE_POLL_INTERVAL: Duration = Duration::from_millis(1);
 /// writing to a slow disk unlocks the directory when it finishes. Dropping the future of
 /// [`start`](Self::start) or [`relay`](Self::relay) stops the node too.
 pub struct Running {
-    home: DataDir,
+    data_dir: DataDir,
     address: Address,
     node: NodeThread,
-    tcp: Tcp,
-    lan: Option<Lan>,
-    radio: Option<Radio>,
-    listens_on: Option<SocketAddr>,
-    api: Api,
+    services: Services,
     web: Option<WebServer>,
     plugins: Option<Plugins>,
     monitor: Option<Monitor>,
@@ -133,13 +128,13 @@ impl Running {
         let began = Instant::now();
         let monitor = start_monitor(config)?;
         if let Some(monitor) = monitor.as_ref().filter(|_| !config.found.value.is_empty()) {
-            found(config, passphrase.as_ref(), monitor.founding()).await?;
+            found(config, passphrase.as_ref(), &monitor.founding).await?;
         }
         let target = config.backup.value.as_ref();
         let target = target.map(|place| target::open(place, &config.data_dir.value)).transpose()?;
         let launch = {
             let config = config.clone();
-            let flag = monitor.as_ref().map(Monitor::has_keys);
+            let flag = monitor.as_ref().map(|monitor| monitor.has_keys.clone());
             let has_keys = move || {
                 if let Some(flag) = flag {
                     flag.store(true, Relaxed);
@@ -153,33 +148,34 @@ impl Running {
         let mut launched = blocking(launch).await?;
         let handle = launched.host.handle();
 
-        let (home, auditor) = (&launched.home, launched.auditor.clone());
-        let services = Self::start_services(config, home, &handle, auditor).await;
-        let Services { tcp, lan, radio, listens_on, mut api, limits } = match services {
+        let (data_dir, auditor) = (&launched.home, launched.auditor.clone());
+        let services = Self::start_services(config, data_dir, &handle, auditor).await;
+        let mut services = match services {
             Ok(services) => services,
             Err(error) => return abort_start(launched.host, error).await,
         };
-        let web = match WebServer::start(config, home, &handle, &launched.genesis, limits) {
+        let limits = services.limits.clone();
+        let web = match WebServer::start(config, data_dir, &handle, &launched.genesis, limits) {
             Ok(web) => web,
             Err(error) => return abort_start(launched.host, error).await,
         };
         if let Some(page) = &web {
-            api.serves_page_at(page.url.clone());
+            services.api.service().serves_page_at(page.url.clone());
         }
-        let plugins = match Plugins::start(config, &mut api, &handle) {
+        let plugins = match Plugins::start(config, &mut services.api, &handle) {
             Ok(plugins) => plugins,
             Err(error) => return abort_start(launched.host, error).await,
         };
-        if let Err(error) = launched.start_audit(&handle, config, listens_on) {
+        if let Err(error) = launched.start_audit(&handle, config, services.listens_on) {
             return abort_start(launched.host, error).await;
         }
-        let Launched { host, home, genesis, keypair, address, voted_without_journal, .. } =
-            launched;
+        let Launched {
+            host, home: data_dir, genesis, keypair, address, voted_without_journal, ..
+        } = launched;
         let node = NodeThread::watch(host);
         let mut backups = JoinSet::new();
         if let Some(target) = target {
-            let data_dir = home.directory().to_owned();
-            let source = Source { data_dir, genesis, keypair };
+            let source = Source { data_dir: data_dir.directory().to_owned(), genesis, keypair };
             backups.spawn(run_schedule(Some(handle.clone()), source, target));
         }
         handle.note_start(began.elapsed());
@@ -187,14 +183,10 @@ impl Running {
             monitor.has_started(&handle);
         }
         Ok(Self {
-            home,
+            data_dir,
             address,
             node,
-            tcp,
-            lan,
-            radio,
-            listens_on,
-            api,
+            services,
             web,
             plugins: Some(plugins),
             monitor,
@@ -211,7 +203,7 @@ impl Running {
     ) -> Result<Self, RunError> {
         let began = Instant::now();
         let monitor = start_monitor(config)?;
-        let home = DataDir::new(&config.data_dir.value);
+        let data_dir = DataDir::new(&config.data_dir.value);
         let address = identity.address();
         let options = RelayOptions {
             network: ticket.network,
@@ -220,12 +212,12 @@ impl Running {
             proof: identity.proof,
             mesh: mesh_policy(config),
         };
-        let host = Host::start_relay(home.directory(), options).map_err(LaunchError::from)?;
+        let host = Host::start_relay(data_dir.directory(), options).map_err(LaunchError::from)?;
         let handle = host.handle();
         // A relay writes no audit log.
         let (auditor, _) = Auditor::new();
-        let services = Self::start_services(config, &home, &handle, auditor).await;
-        let Services { tcp, lan, radio, listens_on, api, .. } = match services {
+        let services = Self::start_services(config, &data_dir, &handle, auditor).await;
+        let services = match services {
             Ok(services) => services,
             Err(error) => return abort_start(host, error).await,
         };
@@ -234,14 +226,10 @@ impl Running {
             monitor.has_started(&handle);
         }
         Ok(Self {
-            home,
+            data_dir,
             address,
             node: NodeThread::watch(host),
-            tcp,
-            lan,
-            radio,
-            listens_on,
-            api,
+            services,
             web: None,
             plugins: None,
             monitor,
@@ -252,29 +240,29 @@ impl Running {
 
     async fn start_services(
         config: &Config,
-        home: &DataDir,
+        data_dir: &DataDir,
         handle: &Handle,
         auditor: Auditor,
     ) -> Result<Services, RunError> {
-        let places = Places::of(config, home)?;
+        let addresses = Addresses::of(config, data_dir)?;
         let at = config.listen.value;
         let limits = Limits::of(config);
-        let tcp = TcpConfig { limits: limits.clone(), ..places.tcp(at) };
+        let tcp = TcpConfig { limits: limits.clone(), ..addresses.tcp(at) };
         let tcp = Tcp::start(handle.links(), tcp);
         let unspecified = SocketAddr::from((Ipv4Addr::UNSPECIFIED, 0));
         let tcp =
             tcp.map_err(|source| RunError::Listen { at: at.unwrap_or(unspecified), source })?;
         let listens_on = tcp.local_addr();
-        places.tell(&handle.links(), listens_on);
+        addresses.tell(&handle.links(), listens_on);
         let options = ApiOptions {
-            data_dir: home.directory().to_owned(),
+            data_dir: data_dir.directory().to_owned(),
             tcp: config.api.value,
-            hints: places.lasting_hints(listens_on),
+            hints: addresses.lasting_hints(listens_on),
             auditor,
         };
         let api = Api::start(handle.clone(), options).await?;
         if let Some(most) = config.max_games.value {
-            api.limits_games(most);
+            api.service().limits_games(most);
         }
         if !config.chat.value {
             api.service().mutes_chat();
@@ -296,22 +284,22 @@ impl Running {
 
     /// Returns the data directory.
     pub fn data_dir(&self) -> &Path {
-        self.home.directory()
+        self.data_dir.directory()
     }
 
     /// Returns the TCP listen address for peers, if any.
     pub fn listens_on(&self) -> Option<SocketAddr> {
-        self.listens_on
+        self.services.listens_on
     }
 
     /// Returns whether Bluetooth is enabled.
     pub fn is_on_bluetooth(&self) -> bool {
-        self.radio.is_some()
+        self.services.radio.is_some()
     }
 
     /// Returns the API's TCP address, if any.
     pub fn api_tcp_addr(&self) -> Option<SocketAddr> {
-        self.api.tcp_addr()
+        self.services.api.tcp_addr()
     }
 
     /// Returns the web server's listen address, if any.
@@ -326,7 +314,7 @@ impl Running {
 
     /// Returns the address of the unauthenticated health and metrics listener, if any.
     pub fn monitor_addr(&self) -> Option<SocketAddr> {
-        self.monitor.as_ref().map(Monitor::local_addr)
+        self.monitor.as_ref().map(|monitor| monitor.at)
     }
 
     /// Returns a handle for communicating with the node from other threads.
@@ -336,13 +324,15 @@ impl Running {
 
     /// Redeems the chips of the ticket this node joined with, once they are on chain. Cancel-safe.
     pub async fn take_chips(&self) -> Result<Chips, TakeError> {
-        take_chips(&self.home, self.handle(), self.api.hub(), self.address, sleep).await
+        let hub = self.services.api.service().hub();
+        take_chips(&self.data_dir, self.handle(), hub, self.address, sleep).await
     }
 
     /// Like [`take_chips`](Self::take_chips), but distinguishes chips that this node redeemed
     /// earlier from chips that someone else redeemed.
     pub async fn claim_chips(&self) -> Result<Claim, TakeError> {
-        claim(&self.home, self.handle(), self.api.hub(), self.address, sleep).await
+        let hub = self.services.api.service().hub();
+        claim(&self.data_dir, self.handle(), hub, self.address, sleep).await
     }
 
     /// Waits until the node exits, and returns its exit status.
@@ -358,9 +348,9 @@ impl Running {
             }
         };
         let (exit, ()) = tokio::join!(self.node.stop(), plugins);
-        drop(self.lan);
+        drop(self.services.lan);
         let radio = async {
-            if let Some(radio) = self.radio {
+            if let Some(radio) = self.services.radio {
                 radio.stop().await;
             }
         };
@@ -369,7 +359,7 @@ impl Running {
                 page.web.shut_down().await;
             }
         };
-        tokio::join!(radio, self.api.stop(), page, self.tcp.shut_down());
+        tokio::join!(radio, self.services.api.stop(), page, self.services.tcp.shut_down());
         exit
     }
 }
@@ -390,16 +380,16 @@ fn start_monitor(config: &Config) -> Result<Option<Monitor>, RunError> {
 impl WebServer {
     fn start(
         config: &Config,
-        home: &DataDir,
+        data_dir: &DataDir,
         handle: &Handle,
         genesis: &Genesis,
         limits: Limits,
     ) -> Result<Option<Self>, RunError> {
         let Some(at) = config.web.value else { return Ok(None) };
-        let places = Places::of(config, home)?;
+        let addresses = Addresses::of(config, data_dir)?;
         let own = config.web_url.value.clone();
         let is_proxied = own.is_some();
-        let url = |at| own.clone().unwrap_or_else(|| places.page(at));
+        let url = |at| own.clone().unwrap_or_else(|| addresses.page(at));
         let options = WebConfig { at, url: url(at), is_proxied, limits };
         let web = Web::start(handle, genesis, options);
         let web = web.map_err(|source| RunError::Listen { at, source })?;

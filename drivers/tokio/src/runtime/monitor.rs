@@ -20,11 +20,12 @@ use crate::tcp::RebindingListener;
 
 /// The monitor listener, which closes on drop.
 pub(crate) struct Monitor {
-    at: SocketAddr,
+    pub(super) at: SocketAddr,
     node: Arc<OnceLock<Handle>>,
     /// Whether the node has loaded its keys and is replaying its journal.
-    has_keys: Arc<AtomicBool>,
-    founding: found::SharedOffer,
+    pub(super) has_keys: Arc<AtomicBool>,
+    /// The offer published to the other founders.
+    pub(super) founding: found::SharedOffer,
     _stop: watch::Sender<bool>,
     _listeners: Listeners,
 }
@@ -63,23 +64,9 @@ impl Monitor {
         Ok(Self { at, node, has_keys, founding, _stop: stop, _listeners: listeners })
     }
 
-    /// Returns the offer published to the other founders.
-    pub(crate) fn founding(&self) -> &found::SharedOffer {
-        &self.founding
-    }
-
-    /// Returns the flag to set once the node has loaded its keys.
-    pub(crate) fn has_keys(&self) -> Arc<AtomicBool> {
-        self.has_keys.clone()
-    }
-
     /// Attaches the node once it has started.
     pub(crate) fn has_started(&self, node: &Handle) {
         // Called only once.
         let _ = self.node.set(node.clone());
-    }
-
-    pub(crate) fn local_addr(&self) -> SocketAddr {
-        self.at
     }
 }

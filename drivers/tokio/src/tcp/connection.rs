@@ -4,8 +4,8 @@ use std::io;
 use std::sync::Arc;
 use std::time::Instant;
 
-use bitcraps_host::tcp::{
-    Batch, FRAME_BYTES, Limits, OUTGOING_FRAMES, Pace, READ_BYTES, Sink, frame, prepare,
+use bitcraps_host::net::tcp::{
+    Batch, FRAME_BYTES, Limits, OUTGOING_FRAMES, READ_BYTES, RateLimiter, Sink, frame, prepare,
 };
 use bitcraps_host::{LinkInbound, Links};
 use bitcraps_protocol::event::{Direction, Endpoint, LinkKind};
@@ -53,7 +53,7 @@ async fn receive(
     mut reader: ReadHalf<'_>,
     inbound: &LinkInbound,
     credit: &Notify,
-    pace: &Pace,
+    limiter: &RateLimiter,
 ) -> io::Result<()> {
     let mut received = BytesMut::new();
     loop {
@@ -65,13 +65,13 @@ async fn receive(
         if count == 0 {
             return Ok(());
         }
-        throttle(pace, count).await;
+        throttle(limiter, count).await;
     }
 }
 
 /// Charges `bytes` to the bandwidth limit, and waits until more may be transferred.
-pub(crate) async fn throttle(pace: &Pace, bytes: usize) {
-    let wait = pace.pass(bytes);
+pub(crate) async fn throttle(limiter: &RateLimiter, bytes: usize) {
+    let wait = limiter.pass(bytes);
     if !wait.is_zero() {
         sleep(wait).await;
     }

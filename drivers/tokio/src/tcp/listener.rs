@@ -42,7 +42,7 @@ impl RebindingListener {
 }
 
 fn listen(at: SocketAddr) -> io::Result<TcpListener> {
-    TcpListener::from_std(bitcraps_host::tcp::listen(at)?)
+    TcpListener::from_std(bitcraps_host::net::tcp::listen(at)?)
 }
 
 /// Returns whether the listening socket itself failed, not one connection or the file limit.

@@ -1,5 +1,5 @@
 //! The TCP transport on tokio: accepts peers, reports the configured ones to the node, and dials on
-//! its request. Limits and framing come from [`bitcraps_host::tcp`].
+//! its request. Limits and framing come from [`bitcraps_host::net::tcp`].
 
 mod connection;
 mod listener;
@@ -14,8 +14,10 @@ use std::sync::Arc;
 pub(crate) use self::connection::{deliver, throttle};
 pub(crate) use self::listener::RebindingListener;
 pub use bitcraps_host::Links;
-use bitcraps_host::tcp::{ACCEPT_PAUSE, HEAD_START, REMIND, Seats, peer_of, race, unreachable};
-pub use bitcraps_host::tcp::{FRAME_BYTES, Limits, TRANSPORT, TcpConfig, endpoint_of};
+use bitcraps_host::net::tcp::{
+    ACCEPT_PAUSE, ConnectionLimiter, HEAD_START, REMIND, peer_of, race, unreachable,
+};
+pub use bitcraps_host::net::tcp::{FRAME_BYTES, Limits, TRANSPORT, TcpConfig, endpoint_of};
 use bitcraps_protocol::event::{Direction, Endpoint};
 use tokio::net::{TcpStream, lookup_host};
 use tokio::runtime::Handle as Runtime;
@@ -33,7 +35,7 @@ pub struct Tcp {
 struct Shared {
     links: Links,
     limits: Limits,
-    seats: Seats,
+    limiter: ConnectionLimiter,
     dials: Arc<Semaphore>,
 }
 
@@ -46,7 +48,7 @@ impl Tcp {
         let local_addr = listener.as_ref().map(RebindingListener::local_addr);
         let shared = Arc::new(Shared {
             links,
-            seats: Seats::new(limits.inbound, limits.inbound_per_source),
+            limiter: ConnectionLimiter::new(limits.inbound, limits.inbound_per_source),
             dials: Arc::new(Semaphore::new(limits.dials)),
             limits,
         });
@@ -94,7 +96,8 @@ impl Tcp {
     }
 }
 
-async fn until(mut stop: watch::Receiver<()>, work: impl Future<Output = ()>) {
+/// Runs `work` until the stop signal.
+pub(crate) async fn until(mut stop: watch::Receiver<()>, work: impl Future<Output = ()>) {
     tokio::select! {
         _ = stop.changed() => {}
         () = work => {}
@@ -109,14 +112,15 @@ async fn accept(mut listener: RebindingListener, shared: Arc<Shared>, stop: watc
             sleep(ACCEPT_PAUSE).await;
             continue;
         };
-        let Some(permit) = shared.seats.take(source.ip()) else {
+        let Some(permit) = shared.limiter.take(source.ip()) else {
             tracing::debug!(%source, "too many connections");
             continue;
         };
         let shared = shared.clone();
         tokio::spawn(until(stop.clone(), async move {
             let endpoint = endpoint_of(&source.to_string());
-            shared.serve(stream, Direction::Inbound, endpoint).await;
+            connection::serve(stream, Direction::Inbound, endpoint, &shared.links, &shared.limits)
+                .await;
             drop(permit);
         }));
     }
@@ -134,7 +138,8 @@ async fn dial_once(endpoint: Endpoint, shared: &Shared) {
     let peer = peer_of(&endpoint);
     match connect(&peer, &shared.limits).await {
         Ok(stream) => {
-            shared.serve(stream, Direction::Outbound, endpoint.clone()).await;
+            connection::serve(stream, Direction::Outbound, endpoint, &shared.links, &shared.limits)
+                .await;
         }
         Err(error) => {
             tracing::debug!(%peer, %error, "cannot reach a peer");
@@ -143,16 +148,9 @@ async fn dial_once(endpoint: Endpoint, shared: &Shared) {
     }
 }
 
-/// Connects to the first address of `peer` that accepts.
 pub(crate) async fn connect(peer: &str, limits: &Limits) -> io::Result<TcpStream> {
     timeout(limits.connect_timeout, async {
         race(lookup_host(peer).await?, TcpStream::connect, || sleep(HEAD_START)).await
     })
     .await?
-}
-
-impl Shared {
-    async fn serve(&self, stream: TcpStream, direction: Direction, endpoint: Endpoint) {
-        connection::serve(stream, direction, endpoint, &self.links, &self.limits).await;
-    }
 }

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use bitcraps_host::tcp::{FRAME_BYTES, Limits, OUTGOING_FRAMES, READ_BYTES, Sink};
+use bitcraps_host::net::tcp::{FRAME_BYTES, Limits, OUTGOING_FRAMES, READ_BYTES, Sink};
 use bitcraps_host::{LinkInbound, Links};
 use bitcraps_protocol::event::{Direction, Endpoint, LinkKind};
 use bytes::Bytes;
@@ -32,7 +32,6 @@ const WRITE_BUFFER_BYTES: usize = 2 * FRAME_BYTES;
 const CONTROL_FRAMES: u32 = 64;
 const CONTROL_WINDOW: Duration = Duration::from_secs(10);
 
-/// The error that ended a WebSocket.
 #[derive(Debug, thiserror::Error)]
 enum LinkError {
     #[error(transparent)]

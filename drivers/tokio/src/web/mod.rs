@@ -16,7 +16,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bitcraps_host::api::route::HEAD_TIMEOUT;
-use bitcraps_host::tcp::{ACCEPT_PAUSE, Limits, Seats};
+use bitcraps_host::net::tcp::{ACCEPT_PAUSE, ConnectionLimiter, Limits};
 use bitcraps_host::{Handle, Links};
 use bitcraps_protocol::chain::Genesis;
 use hyper::server::conn::http1;
@@ -29,7 +29,7 @@ use tokio::time::{sleep, timeout};
 pub use self::files::fingerprint;
 use self::guard::AllowedHosts;
 use self::respond::Site;
-use crate::tcp::RebindingListener;
+use crate::tcp::{RebindingListener, until};
 
 /// The maximum lifetime of a connection other than a WebSocket: long enough to load the page over
 /// a poor mobile link.
@@ -71,26 +71,21 @@ impl Web {
     /// a link in `links`.
     pub fn serve(links: Links, genesis: &Genesis, config: WebConfig) -> io::Result<Self> {
         let WebConfig { at, url, is_proxied, limits } = config;
-        let door = RebindingListener::open(at)?;
-        let at = door.local_addr();
+        let listener = RebindingListener::open(at)?;
+        let at = listener.local_addr();
         tokio::task::spawn_blocking(files::prepare);
         let stop = watch::Sender::new(());
         // Behind a proxy, all connections come from one address.
         let per_source = if is_proxied { limits.inbound } else { limits.inbound_per_source };
-        let seats = Seats::new(
+        let limiter = ConnectionLimiter::new(
             limits.inbound * CONNECTIONS_PER_BROWSER,
             per_source * CONNECTIONS_PER_BROWSER,
         );
         links.services().works("web");
         let services = links.clone();
         let site = Site::new(links, genesis, AllowedHosts::of(&url), is_proxied, limits);
-        let (mut stopped, stops) = (stop.subscribe(), stop.subscribe());
-        tokio::spawn(async move {
-            tokio::select! {
-                _ = stopped.changed() => {}
-                () = accept(door, services, seats, Arc::new(site), stops) => {}
-            }
-        });
+        let accepting = accept(listener, services, limiter, Arc::new(site), stop.subscribe());
+        tokio::spawn(until(stop.subscribe(), accepting));
         Ok(Self { at, stop })
     }
 
@@ -107,20 +102,20 @@ impl Web {
 }
 
 async fn accept(
-    mut door: RebindingListener,
+    mut listener: RebindingListener,
     services: Links,
-    seats: Seats,
+    limiter: ConnectionLimiter,
     site: Arc<Site>,
     stop: watch::Receiver<()>,
 ) {
     loop {
-        let accepted = door.accept().await;
+        let accepted = listener.accept().await;
         services.services().accepts("web", &accepted);
         let Ok((stream, source)) = accepted else {
             sleep(ACCEPT_PAUSE).await;
             continue;
         };
-        let Some(seat) = seats.take(source.ip()) else {
+        let Some(permit) = limiter.take(source.ip()) else {
             tracing::debug!(%source, "too many connections to the page");
             continue;
         };
@@ -128,7 +123,7 @@ async fn accept(
         let site = site.clone();
         tokio::spawn(async move {
             serve(stream, site, client).await;
-            drop(seat);
+            drop(permit);
         });
     }
 }
@@ -141,7 +136,7 @@ struct Client {
 }
 
 async fn serve(stream: TcpStream, site: Arc<Site>, client: Client) {
-    if let Err(error) = bitcraps_host::tcp::prepare(&stream) {
+    if let Err(error) = bitcraps_host::net::tcp::prepare(&stream) {
         tracing::debug!(%error, "a connection to the page ended");
         return;
     }

@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use bitcraps_host::Links;
-use bitcraps_host::tcp::{Limits, Seats, endpoint_of};
+use bitcraps_host::net::tcp::{ConnectionLimiter, Limits, endpoint_of};
 use bitcraps_protocol::chain::Genesis;
 use bytes::Bytes;
 use http_body_util::Full;
@@ -22,21 +22,20 @@ use tokio_tungstenite::tungstenite::handshake::derive_accept_key;
 use super::files::{self, File};
 use super::guard::{AllowedHosts, is_same_origin, single_header};
 use super::{Client, link};
+use crate::tcp::until;
 
-/// The path of the WebSocket.
 const LINK: &str = "/link";
 const NETWORK: &str = "/network.json";
 
 type HttpResponse = Response<Full<Bytes>>;
 
-/// The request handler for one node's page.
 pub(super) struct Site {
     links: Links,
     hosts: AllowedHosts,
     is_proxied: bool,
     limits: Arc<Limits>,
     /// Limits WebSockets by client address.
-    seats: Seats,
+    limiter: ConnectionLimiter,
     network: Bytes,
 }
 
@@ -62,8 +61,8 @@ impl Site {
             work_bits: genesis.proof_of_work_bits,
         });
         let network = network.expect("names are plain data").into();
-        let seats = Seats::new(limits.inbound, limits.inbound_per_source);
-        Self { links, hosts, is_proxied, limits: Arc::new(limits), seats, network }
+        let limiter = ConnectionLimiter::new(limits.inbound, limits.inbound_per_source);
+        Self { links, hosts, is_proxied, limits: Arc::new(limits), limiter, network }
     }
 
     pub(super) fn answer(&self, request: Request<Incoming>, client: Client) -> HttpResponse {
@@ -123,7 +122,7 @@ impl Site {
         let accept = derive_accept_key(key.as_bytes());
         let accept = HeaderValue::from_str(&accept).expect("a hash in base64 is ASCII");
         let source = self.source(headers, &client);
-        let Some(seat) = self.seats.take(source.ip()) else {
+        let Some(permit) = self.limiter.take(source.ip()) else {
             tracing::debug!(%source, "too many pages");
             return error_response(
                 StatusCode::SERVICE_UNAVAILABLE,
@@ -133,14 +132,10 @@ impl Site {
         let source = source.to_string();
         let upgrade = hyper::upgrade::on(&mut request);
         let (links, limits) = (self.links.clone(), self.limits.clone());
-        tokio::spawn(async move {
-            let Client { mut stop, .. } = client;
-            tokio::select! {
-                () = link::serve(upgrade, endpoint_of(&source), &links, &limits) => {}
-                _ = stop.changed() => {}
-            }
-            drop(seat);
-        });
+        tokio::spawn(until(client.stop, async move {
+            link::serve(upgrade, endpoint_of(&source), &links, &limits).await;
+            drop(permit);
+        }));
         let mut answer = Response::new(Full::default());
         *answer.status_mut() = StatusCode::SWITCHING_PROTOCOLS;
         let headers = answer.headers_mut();

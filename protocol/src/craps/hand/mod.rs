@@ -260,12 +260,9 @@ impl Action {
                 Ok(ValidAction::Call { bet: bet?, on: self.op == Op::On })
             }
             Op::Stand => {
-                expect(self.bet.is_none(), "bet", "stand takes all bets down: omit this field")?;
-                expect(
-                    self.amount.is_none(),
-                    "amount",
-                    "stand takes all bets down: omit this field",
-                )?;
+                let reason = "stand takes all bets down: omit this field";
+                expect(self.bet.is_none(), "bet", reason)?;
+                expect(self.amount.is_none(), "amount", reason)?;
                 Ok(ValidAction::Stand)
             }
             Op::Fund | Op::Draw => {

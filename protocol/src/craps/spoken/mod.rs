@@ -33,7 +33,6 @@ pub enum Typed {
 #[error("{0}")]
 pub struct Misread(String);
 
-/// The maximum input length.
 const MOST_BYTES: usize = 100;
 
 /// Parses a bet, such as `pass`, `Place 6`, `6`, `hard8` or `odds`.

@@ -312,10 +312,7 @@ impl Table {
         let worst = Exposure::of(bets, &self.rules, self.point).worst();
         Chips(u64::try_from(worst).expect("no bet is accepted beyond the bank"))
     }
-}
 
-/// Helpers.
-impl Table {
     fn opened(&self) -> Result<Moment, Refusal> {
         match self.phase {
             Phase::Betting { opened } => Ok(opened),

@@ -201,7 +201,6 @@ impl Table {
         if at.time < until { Err(Refusal::ShooterHasTime { until }) } else { Ok(()) }
     }
 
-    /// Whether all other seated players with bets up are ready.
     fn others_are_ready(&self, shooter: Player) -> bool {
         self.seats.iter().all(|seat| {
             seat.ready

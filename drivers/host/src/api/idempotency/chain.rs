@@ -10,7 +10,7 @@ use bitcraps_protocol::node::Node;
 use bitcraps_protocol::wire::limits;
 
 use crate::api::submitter::roll_of;
-use crate::api::{Failure, Hub, ask, proved_account};
+use crate::api::{Failure, Hub, ask, latest_account};
 use crate::runtime::Handle;
 use crate::sys::sync::StdArc;
 
@@ -49,12 +49,7 @@ pub(super) async fn sign(
 
 /// The last nonce that this node's account has used, as of the returned final block.
 pub(super) async fn used_nonce(handle: &Handle) -> Result<(Nonce, Height), Failure> {
-    let peer = handle.status().peer;
-    let (height, account) = if handle.status().light {
-        proved_account(handle, peer).await?
-    } else {
-        ask::query(handle, move |node| (node.header().height, node.state().account(&peer))).await?
-    };
+    let (height, account) = latest_account(handle, handle.status().peer).await?;
     Ok((account.ok_or(Refusal::Rejected(Rejection::NoAccount))?.nonce, height))
 }
 

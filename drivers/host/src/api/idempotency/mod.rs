@@ -27,7 +27,6 @@ use crate::runtime::Handle;
 use crate::sys::clock::unix_ms;
 use crate::sys::sync::StdArc;
 
-/// The name of the store in the data directory.
 const FILE_NAME: &str = "idempotency-keys";
 
 /// Executes keyed requests, one at a time. Blocks on the disk.

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 
-use crate::sys::sync::{Arc, Mutex, MutexGuard, lock};
+use crate::sys::sync::{Arc, Mutex, lock};
 
 /// Limits inbound connections, in total and per source.
 #[derive(Clone)]
@@ -32,7 +32,7 @@ impl ConnectionLimiter {
     /// Acquires a permit for a connection from `address`, or returns `None` if a limit is reached.
     pub fn take(&self, address: IpAddr) -> Option<ConnectionPermit> {
         let source = Source::of(address);
-        let mut taken = self.lock();
+        let mut taken = lock(&self.taken);
         let from_source = taken.get(&source).copied().unwrap_or(0);
         if taken.values().sum::<usize>() >= self.max || from_source >= self.max_per_source {
             return None;
@@ -41,15 +41,11 @@ impl ConnectionLimiter {
         drop(taken);
         Some(ConnectionPermit { limiter: self.clone(), source })
     }
-
-    fn lock(&self) -> MutexGuard<'_, BTreeMap<Source, usize>> {
-        lock(&self.taken)
-    }
 }
 
 impl Drop for ConnectionPermit {
     fn drop(&mut self) {
-        let mut taken = self.limiter.lock();
+        let mut taken = lock(&self.limiter.taken);
         let left = taken.get(&self.source).map_or(0, |count| count - 1);
         if left == 0 {
             taken.remove(&self.source);
@@ -90,6 +86,6 @@ mod tests {
         let fourth = limiter.take(address("2001:db8::ffff"));
         assert!(fourth.is_some());
         drop((second, third, fourth));
-        assert!(limiter.lock().is_empty());
+        assert!(lock(&limiter.taken).is_empty());
     }
 }

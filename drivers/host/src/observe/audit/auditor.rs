@@ -5,9 +5,9 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Instant;
 
 use super::{Event, QUEUE_CAPACITY};
+use crate::observe::token_bucket::TokenBucket;
 
-/// The maximum burst of logged refusals.
-const BURST: u32 = 32;
+const BURST: u64 = 32;
 /// The interval in seconds at which one more refusal may be logged.
 const REFILL_SECONDS: u64 = 2;
 /// The maximum number of logged characters of a request.
@@ -16,32 +16,21 @@ const REQUEST_BYTES: usize = 128;
 /// Sends events to the audit log. Cheap to clone; never blocks.
 #[derive(Clone, Debug)]
 pub struct Auditor {
-    sender: SyncSender<Event>,
-    budget: Arc<Mutex<Budget>>,
+    pub(super) sender: SyncSender<Event>,
+    /// Rate-limits logged refusals, so that repeated requests cannot fill the disk.
+    budget: Arc<Mutex<TokenBucket>>,
 }
 
 /// Events queued until [`start`](super::start) is called.
 #[derive(Debug)]
 pub struct Waiting(pub(super) Receiver<Event>);
 
-/// Rate-limits logged refusals, so that repeated requests cannot fill the disk.
-#[derive(Debug)]
-struct Budget {
-    left: u32,
-    since: Instant,
-    missed: u64,
-}
-
 impl Auditor {
     /// Creates an auditor and the queue to pass to [`start`](super::start).
     pub fn new() -> (Self, Waiting) {
         let (sender, receiver) = sync_channel(QUEUE_CAPACITY);
-        let budget = Budget { left: BURST, since: Instant::now(), missed: 0 };
+        let budget = TokenBucket::new(BURST, REFILL_SECONDS, Instant::now());
         (Self { sender, budget: Arc::new(Mutex::new(budget)) }, Waiting(receiver))
-    }
-
-    pub(super) fn sender(&self) -> SyncSender<Event> {
-        self.sender.clone()
     }
 
     /// Logs that the API refused `request`, a method and a path. After a burst of 32, logs one
@@ -50,11 +39,10 @@ impl Auditor {
         let cut = |text: &str| text.chars().take(REQUEST_BYTES).collect();
         let (request, code, reason) = (cut(request), code.to_owned(), cut(reason));
         let mut budget = self.budget.lock().unwrap_or_else(PoisonError::into_inner);
-        if !budget.take(Instant::now()) {
-            budget.missed += 1;
+        if !budget.admits(Instant::now()) {
             return;
         }
-        let missed = std::mem::take(&mut budget.missed);
+        let missed = std::mem::take(&mut budget.suppressed);
         drop(budget);
         if missed > 0 {
             self.send(Event::Missed { events: missed });
@@ -64,22 +52,8 @@ impl Auditor {
 
     fn send(&self, event: Event) {
         if let Err(TrySendError::Full(_)) = self.sender.try_send(event) {
-            self.budget.lock().unwrap_or_else(PoisonError::into_inner).missed += 1;
+            self.budget.lock().unwrap_or_else(PoisonError::into_inner).suppressed += 1;
         }
-    }
-}
-
-impl Budget {
-    fn take(&mut self, now: Instant) -> bool {
-        let earned = now.saturating_duration_since(self.since).as_secs() / REFILL_SECONDS;
-        if earned > 0 {
-            let earned = u32::try_from(earned).unwrap_or(BURST);
-            self.left = self.left.saturating_add(earned).min(BURST);
-            self.since = now;
-        }
-        let is_left = self.left > 0;
-        self.left = self.left.saturating_sub(1);
-        is_left
     }
 }
 
@@ -92,10 +66,10 @@ mod tests {
     #[test]
     fn refusals_are_rate_limited() {
         let begun = Instant::now();
-        let mut budget = Budget { left: BURST, since: begun, missed: 0 };
+        let mut budget = TokenBucket::new(BURST, REFILL_SECONDS, begun);
         let mut within = |seconds: u64| {
             let now = begun + Duration::from_secs(seconds);
-            (0..100).filter(|_| budget.take(now)).count()
+            (0..100).filter(|_| budget.admits(now)).count()
         };
         let counts = [0, 1, 2, 3, 8, 1_000_000].map(&mut within);
         assert_eq!(counts, [32, 0, 1, 0, 3, 32]);
@@ -112,6 +86,6 @@ mod tests {
         let request = "x".repeat(REQUEST_BYTES);
         let (code, reason) = ("refused".to_owned(), "no".to_owned());
         assert_eq!(events[0], Event::Refused { request, code, reason });
-        assert_eq!(auditor.budget.lock().unwrap().missed, 8);
+        assert_eq!(auditor.budget.lock().unwrap().suppressed, 8);
     }
 }

@@ -16,7 +16,6 @@ use crate::sys::clock::unix_ms;
 /// The file size at which the log is rotated.
 const FILE_BYTES: u64 = 8 * 1024 * 1024;
 
-/// An audit log, open for appending.
 pub(super) struct Log {
     directory: PathBuf,
     keypair: Keypair,

@@ -91,7 +91,7 @@ pub fn start(
 ) -> Result<(), AuditError> {
     let mut log = Log::open(data_dir, keypair, network)?;
     log.append(first)?;
-    let sender = auditor.sender();
+    let sender = auditor.sender.clone();
     let mut missed = 0;
     handle.subscribe(move |notice| {
         if missed > 0 && sender.try_send(Event::Missed { events: missed }).is_ok() {
@@ -130,17 +130,8 @@ fn write_all(log: &mut Log, events: &Receiver<Event>) -> Result<(), AuditError> 
 
 /// The files of the log, oldest first.
 fn log_files(directory: &Path) -> Result<Vec<PathBuf>, AuditError> {
-    let entries = match fs::read_dir(directory) {
-        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
-        entries => entries.map_err(failed(directory))?,
-    };
-    let mut files = Vec::new();
-    for entry in entries {
-        let path = entry.map_err(failed(directory))?.path();
-        if path.extension().is_some_and(|extension| extension == "log") {
-            files.push(path);
-        }
-    }
+    let mut files = bitcraps_store::files::entries(directory).map_err(failed(directory))?;
+    files.retain(|path| path.extension().is_some_and(|extension| extension == "log"));
     files.sort();
     Ok(files)
 }

@@ -39,7 +39,6 @@ pub fn verify(
     Ok((count, first.unwrap_or(0)))
 }
 
-/// Reads and checks one file.
 pub(super) struct Reader {
     path: PathBuf,
     lines: BufReader<File>,

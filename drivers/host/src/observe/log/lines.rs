@@ -15,7 +15,6 @@ use tracing_subscriber::registry::LookupSpan;
 use super::Format;
 use super::repeats::Repeats;
 
-/// Writes events in one of the formats.
 pub(super) struct Lines {
     format: Format,
     text: format::Format<Full>,
@@ -133,21 +132,18 @@ mod tests {
     use tracing_subscriber::layer::SubscriberExt as _;
     use tracing_subscriber::{fmt, registry};
 
-    use super::super::tests::Written;
     use super::*;
 
     /// Formats an event whose fields need escaping.
     fn written(format: Format) -> String {
-        let written = Written::default();
-        let writer = written.clone();
+        let file = tempfile::NamedTempFile::new().unwrap();
         let layer = fmt::layer().event_format(Lines::new(format, Arc::default()));
-        let layer = layer.with_writer(move || writer.clone()).with_ansi(false);
+        let layer = layer.with_writer(file.reopen().unwrap()).with_ansi(false);
         tracing::subscriber::with_default(registry().with(layer), || {
             let height = format_args!("7");
             tracing::warn!(%height, table = 3, peer = "a\nb=\"c\"", reason = "", "it is odd");
         });
-        let bytes = written.0.lock().unwrap().clone();
-        String::from_utf8(bytes).unwrap()
+        std::fs::read_to_string(file).unwrap()
     }
 
     #[test]

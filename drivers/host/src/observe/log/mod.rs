@@ -52,30 +52,13 @@ fn is_colourful() -> bool {
 
 #[cfg(test)]
 mod tests {
-    use std::io;
-    use std::sync::Mutex;
 
     use super::*;
 
-    #[derive(Clone, Default)]
-    pub(super) struct Written(pub(super) Arc<Mutex<Vec<u8>>>);
-
-    impl io::Write for Written {
-        fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-            self.0.lock().unwrap().extend(bytes);
-            Ok(bytes.len())
-        }
-
-        fn flush(&mut self) -> io::Result<()> {
-            Ok(())
-        }
-    }
-
     #[test]
     fn only_warnings_are_rate_limited() {
-        let written = Written::default();
-        let writer = written.clone();
-        let log = subscriber(EnvFilter::new("info"), Format::Text, move || writer.clone(), false);
+        let file = tempfile::NamedTempFile::new().unwrap();
+        let log = subscriber(EnvFilter::new("info"), Format::Text, file.reopen().unwrap(), false);
         tracing::subscriber::with_default(log, || {
             for number in 0..50 {
                 tracing::warn!(number, "again");
@@ -83,7 +66,7 @@ mod tests {
                 tracing::debug!(number, "nobody asked for it");
             }
         });
-        let text = String::from_utf8(written.0.lock().unwrap().clone()).unwrap();
+        let text = std::fs::read_to_string(file).unwrap();
         let counts = ["again", "something else", "nobody"].map(|it| text.matches(it).count());
         assert_eq!(counts, [10, 50, 0], "{text}");
     }

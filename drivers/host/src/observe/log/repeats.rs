@@ -2,33 +2,31 @@
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, PoisonError};
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use tracing::callsite::Identifier;
 use tracing::{Event, Level, Subscriber};
 use tracing_subscriber::layer::{Context, Layer};
 
+use crate::observe::token_bucket::TokenBucket;
+
 /// The maximum burst per call site.
 const BURST: u64 = 10;
 /// The interval at which one more event is allowed after a burst.
-const REFILL_INTERVAL: Duration = Duration::from_secs(10);
+const REFILL_SECONDS: u64 = 10;
 
 /// A token bucket for each call site that logs a warning or error.
 #[derive(Default)]
-pub(super) struct Repeats(Mutex<HashMap<Identifier, Bucket>>);
-
-struct Bucket {
-    /// The remaining burst allowance.
-    left: u64,
-    renewed: Instant,
-    suppressed: u64,
-}
+pub(super) struct Repeats(Mutex<HashMap<Identifier, TokenBucket>>);
 
 impl Repeats {
     fn admits(&self, event: &Event<'_>) -> bool {
         let (bucket, now) = (event.metadata().callsite(), Instant::now());
         let mut buckets = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        buckets.entry(bucket).or_insert_with(|| Bucket::new(now)).admits(now)
+        buckets
+            .entry(bucket)
+            .or_insert_with(|| TokenBucket::new(BURST, REFILL_SECONDS, now))
+            .admits(now)
     }
 
     /// Returns and resets the number of suppressed events from the call site of `event`.
@@ -36,28 +34,6 @@ impl Repeats {
         let mut buckets = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let bucket = buckets.get_mut(&event.metadata().callsite());
         bucket.map_or(0, |bucket| std::mem::take(&mut bucket.suppressed))
-    }
-}
-
-impl Bucket {
-    fn new(now: Instant) -> Self {
-        Self { left: BURST, renewed: now, suppressed: 0 }
-    }
-
-    /// Whether one more may be written at `now`.
-    fn admits(&mut self, now: Instant) -> bool {
-        let earned = now.duration_since(self.renewed).as_secs() / REFILL_INTERVAL.as_secs();
-        if earned > 0 {
-            self.left = BURST.min(self.left + earned);
-            self.renewed = now;
-        }
-        let admits = self.left > 0;
-        if admits {
-            self.left -= 1;
-        } else {
-            self.suppressed += 1;
-        }
-        admits
     }
 }
 
@@ -72,12 +48,14 @@ impl<S: Subscriber> Layer<S> for RateLimit {
 
 #[cfg(test)]
 mod tests {
+    use std::time::Duration;
+
     use super::*;
 
     #[test]
     fn burst_of_ten_then_one_every_ten_seconds() {
         let begin = Instant::now();
-        let mut bucket = Bucket::new(begin);
+        let mut bucket = TokenBucket::new(BURST, REFILL_SECONDS, begin);
         let mut admitted = |seconds| {
             let now = begin + Duration::from_secs(seconds);
             (0..100).filter(|_| bucket.admits(now)).count()

@@ -133,6 +133,7 @@ pub struct Inbox {
 }
 
 /// The sending end, for all other threads.
+#[derive(Default)]
 pub(crate) struct Shared {
     state: Mutex<State>,
     arrived: Condvar,
@@ -175,15 +176,8 @@ impl Inbox {
     /// Creates an empty inbox.
     #[expect(clippy::new_without_default, reason = "an inbox is half of a pair")]
     pub fn new() -> Self {
-        let shared = Shared {
-            state: Mutex::default(),
-            arrived: Condvar::new(),
-            contacts: Contacts::default(),
-            services: Services::default(),
-            phase: Phase::default(),
-        };
         Self {
-            shared: Arc::new(shared),
+            shared: Arc::default(),
             lent: BTreeMap::new(),
             gone: Vec::new(),
             arrivals: Vec::new(),
@@ -387,7 +381,6 @@ impl Shared {
         Ok(())
     }
 
-    /// Reports that a frame of the link was sent.
     pub(crate) fn sent(&self, id: LinkId) {
         let state = lock(&self.state);
         if state.links.get(&id).is_some_and(|link| !link.is_closed) {

@@ -28,7 +28,6 @@ const SYNC_SECONDS: [f64; 12] =
 /// Buckets for dice latency, from loopback to a congested network.
 const DICE_SECONDS: [f64; 10] = [0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 5.0, 10.0];
 
-/// Every kind of peer fault.
 const FAULTS: [Fault; 17] = [
     Fault::Malformed,
     Fault::Handshake,
@@ -97,8 +96,9 @@ struct Views {
 
 impl Counters {
     pub(super) fn new(reg: &mut Registrar) -> Self {
-        let faults = reg.counter_family("faults", "Protocol violations by peers");
-        let suspicions = reg.counter_family("suspicions", "Suspicious peer behaviour, by kind");
+        let faults: Family<Label, Counter> = reg.add("faults", "Protocol violations by peers");
+        let suspicions: Family<Label, Counter> =
+            reg.add("suspicions", "Suspicious peer behaviour, by kind");
         // Start every series at 0, so that the first fault shows as an increase.
         FAULTS.iter().for_each(|fault| drop(faults.get_or_create(&[("fault", snake_case(fault))])));
         SUSPICIONS.iter().for_each(|it| {
@@ -106,9 +106,9 @@ impl Counters {
         });
         let relayed = "Time from receiving a frame to passing the resulting frames to other links";
         Self {
-            messages: reg.counter("messages_processed", "Frames from peers that were processed"),
-            received: reg.counter("received_bytes", "Frame bytes received from peers"),
-            sent: reg.counter("sent_bytes", "Frame bytes passed to links for sending"),
+            messages: reg.add("messages_processed", "Frames from peers that were processed"),
+            received: reg.add("received_bytes", "Frame bytes received from peers"),
+            sent: reg.add("sent_bytes", "Frame bytes passed to links for sending"),
             relays: reg.histogram("relay", relayed, &RELAY_SECONDS),
             syncs: reg.histogram("journal_sync", "Journal sync latency", &SYNC_SECONDS),
             dice: reg.histogram(
@@ -116,13 +116,13 @@ impl Counters {
                 "Time from entering a view with a roll until its dice are known",
                 &DICE_SECONDS,
             ),
-            failures: reg.counter("consensus_failures", "Views that ended without a final block"),
-            equivocations: reg.counter("equivocations", "Equivocation proofs against validators"),
-            inbound: reg.counter("inbound_peers", "Authenticated inbound connections"),
+            failures: reg.add("consensus_failures", "Views that ended without a final block"),
+            equivocations: reg.add("equivocations", "Equivocation proofs against validators"),
+            inbound: reg.add("inbound_peers", "Authenticated inbound connections"),
             faults,
             suspicions,
-            refusals: reg.counter_family("refusals", "Commands that the node refused, by reason"),
-            api_refusals: reg.counter_family("api_refusals", "Refused API requests, by error code"),
+            refusals: reg.add("refusals", "Commands that the node refused, by reason"),
+            api_refusals: reg.add("api_refusals", "Refused API requests, by error code"),
             clock_offset: reg.optional(
                 "clock_offset",
                 "Offset of the local clock from the validators' clocks; positive if ahead",
@@ -174,7 +174,6 @@ impl Counters {
         self.relays.observe(stayed.as_secs_f64());
     }
 
-    /// Records the latency of a journal sync.
     pub(crate) fn synced(&self, within: Duration) {
         self.syncs.observe(within.as_secs_f64());
     }

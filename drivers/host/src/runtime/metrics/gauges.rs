@@ -1,5 +1,6 @@
 //! Metrics derived from the node's status, refreshed on each scrape.
 
+use std::collections::BTreeSet;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use bitcraps_protocol::node::Status;
@@ -10,6 +11,7 @@ use prometheus_client::registry::Unit;
 
 use super::{FloatGauge, IntGauge, Label, OptionalGauge, Registrar};
 use crate::runtime::Handle;
+use crate::runtime::contacts::present;
 use crate::sys::{memory, process};
 
 /// Gauges that follow the node's status.
@@ -46,49 +48,45 @@ impl Gauges {
     pub(super) fn new(reg: &mut Registrar) -> Self {
         let version = Info::new([("version", env!("CARGO_PKG_VERSION"))]);
         reg.0.register("build", "Build information", version);
+        let round_trip = "Round-trip time to a validator, by index";
         Self {
-            height: reg.gauge("height", "Height of the newest final block"),
-            view: reg.gauge("view", "Current consensus view"),
-            epoch: reg.gauge("epoch", "Current validator set epoch"),
-            peers: reg.gauge("peers", "Connected peers"),
+            height: reg.add("height", "Height of the newest final block"),
+            view: reg.add("view", "Current consensus view"),
+            epoch: reg.add("epoch", "Current validator set epoch"),
+            peers: reg.add("peers", "Connected peers"),
             links: reg.add("links", "Connected peers by transport"),
             final_block: reg.optional(
                 "final_block_timestamp",
                 "Agreed Unix time of the newest final block",
                 Some(Unit::Seconds),
             ),
-            validators: reg.gauge("validators", "Size of the validator set"),
-            quorum: reg.gauge("quorum", "Votes required for a quorum"),
-            connected: reg.gauge(
+            validators: reg.add("validators", "Size of the validator set"),
+            quorum: reg.add("quorum", "Votes required for a quorum"),
+            connected: reg.add(
                 "validators_connected",
                 "Validators reachable directly or through a relay, including this node",
             ),
             is_quorum_available: reg
-                .gauge("quorum_available", "Whether a quorum of validators is available, 1 or 0"),
+                .add("quorum_available", "Whether a quorum of validators is available, 1 or 0"),
             is_quorum_healthy: reg
-                .gauge("quorum_healthy", "Whether all validators are reachable, 1 or 0"),
+                .add("quorum_healthy", "Whether all validators are reachable, 1 or 0"),
             votes: reg.optional("votes", "Whether this validator votes, 1 or 0", None),
-            build_failures: reg
-                .counter("block_build_failures", "Own blocks that failed validation"),
-            is_congested: reg.gauge(
+            build_failures: reg.add("block_build_failures", "Own blocks that failed validation"),
+            is_congested: reg.add(
                 "mempool_congested",
                 "Whether transactions are refused because of load, 1 or 0",
             ),
-            evictions: reg.counter("mempool_evictions", "Pending transactions that were evicted"),
-            has_dice: reg.gauge("dice_available", "Whether dice can be rolled, 1 or 0"),
-            round_trips: {
-                let family = Family::default();
-                let help = "Round-trip time to a validator, by index";
-                reg.with_unit("round_trip", help, Unit::Seconds, family)
-            },
+            evictions: reg.add("mempool_evictions", "Pending transactions that were evicted"),
+            has_dice: reg.add("dice_available", "Whether dice can be rolled, 1 or 0"),
+            round_trips: reg.with_unit("round_trip", round_trip, Unit::Seconds),
             unreachable: reg
-                .gauge("peers_unreachable", "Unreachable peers from settings and tickets"),
-            bans: reg.gauge("bans", "Active bans"),
-            waiting: reg.gauge("waiting_transactions", "Pending transactions"),
-            relayed: reg.counter_family("relay_messages", "Messages handled by a relay, by result"),
+                .add("peers_unreachable", "Unreachable peers from settings and tickets"),
+            bans: reg.add("bans", "Active bans"),
+            waiting: reg.add("waiting_transactions", "Pending transactions"),
+            relayed: reg.add("relay_messages", "Messages handled by a relay, by result"),
             services: reg.add("service_health", "Whether a service is healthy, 1 or 0"),
-            memory: reg.bytes("resident_memory", "Resident memory of the process"),
-            files: reg.gauge("open_files", "Open file descriptors of the process"),
+            memory: reg.with_unit("resident_memory", "Resident memory of the process", Unit::Bytes),
+            files: reg.add("open_files", "Open file descriptors of the process"),
             scrape: Mutex::new(()),
         }
     }
@@ -168,9 +166,5 @@ impl Gauges {
 
 /// How many validators the node reaches, itself included.
 fn reached(status: &Status) -> u64 {
-    let linked = status.peers.iter().filter_map(|peer| peer.validator);
-    let relayed = status.relayed.iter().map(|peer| peer.validator);
-    let all: std::collections::BTreeSet<u16> =
-        linked.chain(relayed).chain(status.validator).collect();
-    all.len() as u64
+    present(status).chain(status.validator).collect::<BTreeSet<u16>>().len() as u64
 }

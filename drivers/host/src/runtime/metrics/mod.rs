@@ -7,12 +7,10 @@
 mod counters;
 mod gauges;
 
-use std::fmt;
 use std::sync::atomic::AtomicU64;
 use std::time::Duration;
 
 use prometheus_client::encoding::text::encode;
-use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::metrics::histogram::Histogram;
@@ -25,7 +23,6 @@ use gauges::Gauges;
 const PREFIX: &str = "bitcraps";
 
 /// A gauge that is omitted until it has a value.
-#[derive(Clone, Default)]
 struct OptionalGauge(Family<[(&'static str, &'static str); 0], FloatGauge>);
 
 impl OptionalGauge {
@@ -75,12 +72,6 @@ impl Metrics {
     }
 }
 
-impl fmt::Debug for Metrics {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.debug_struct("Metrics").finish_non_exhaustive()
-    }
-}
-
 /// Creates and registers metrics. Help texts have no full stop, because the registry adds it.
 struct Registrar(Registry);
 
@@ -91,40 +82,24 @@ impl Registrar {
         metric
     }
 
-    fn with_unit<M: Metric + Clone>(&mut self, name: &str, help: &str, unit: Unit, metric: M) -> M {
+    fn with_unit<M: Metric + Clone + Default>(&mut self, name: &str, help: &str, unit: Unit) -> M {
+        let metric = M::default();
         self.0.register_with_unit(name, help, unit, metric.clone());
         metric
     }
 
-    fn counter(&mut self, name: &str, help: &str) -> Counter {
-        self.add(name, help)
-    }
-
-    fn counter_family(&mut self, name: &str, help: &str) -> Family<Label, Counter> {
-        self.add(name, help)
-    }
-
-    fn gauge(&mut self, name: &str, help: &str) -> IntGauge {
-        self.add(name, help)
-    }
-
     /// Registers a gauge that is omitted until it has a value.
     fn optional(&mut self, name: &str, help: &str, unit: Option<Unit>) -> OptionalGauge {
-        let gauge = OptionalGauge::default();
-        match unit {
-            Some(unit) => self.0.register_with_unit(name, help, unit, gauge.0.clone()),
-            None => self.0.register(name, help, gauge.0.clone()),
-        }
-        gauge
-    }
-
-    fn bytes(&mut self, name: &str, help: &str) -> IntGauge {
-        self.with_unit(name, help, Unit::Bytes, IntGauge::default())
+        OptionalGauge(match unit {
+            Some(unit) => self.with_unit(name, help, unit),
+            None => self.add(name, help),
+        })
     }
 
     /// A histogram of durations, with these upper bounds in seconds.
     fn histogram(&mut self, name: &str, help: &str, bounds: &[f64]) -> Histogram {
         let histogram = Histogram::new(bounds.iter().copied());
-        self.with_unit(name, help, Unit::Seconds, histogram)
+        self.0.register_with_unit(name, help, Unit::Seconds, histogram.clone());
+        histogram
     }
 }

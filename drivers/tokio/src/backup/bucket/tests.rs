@@ -120,7 +120,6 @@ async fn truncated_or_corrupt_index_is_rejected() {
     }
 }
 
-/// A request received by the mock store.
 struct Received {
     line: String,
     headers: Vec<(String, String)>,

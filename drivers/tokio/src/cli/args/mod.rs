@@ -25,7 +25,7 @@ pub(crate) use network::{Invite, Network, NewNetwork};
 pub(crate) use node::{
     Audit, Backup, BackupTarget, Join, Key, NewPassphrase, NodeArgs, Settings, Store,
 };
-pub(crate) use play::{Call, Play, Screen};
+pub(crate) use play::{Call, Play, RoundAction, Screen, Seating};
 pub(crate) use table::{
     Hand, HandPlay, HandSimulate, Odds, OpenTable, Receipt, Roll, Table, Verify,
 };
@@ -286,6 +286,21 @@ mod tests {
     #[test]
     fn definitions_pass_clap_assertions() {
         Cli::command().debug_assert();
+    }
+
+    #[test]
+    fn every_setting_has_a_flag_that_sets_it() {
+        let flags = Flags { without_data_dir: true, ..Flags::default() };
+        for setting in bitcraps_tokio::config::explain(flags, []).1 {
+            let mut expected = Layer::default();
+            // The data directory and the configuration file are not part of a layer.
+            if expected.set(&setting.name, "on".into()) {
+                let value = if setting.name == "light" { "" } else { "=on" };
+                let flag = format!("--{}{value}", setting.name.replace('_', "-"));
+                let cli = Cli::try_parse_from(["bitcraps", "node", &flag]).unwrap();
+                assert_eq!(cli.flags().layer, expected, "{flag}");
+            }
+        }
     }
 
     #[test]

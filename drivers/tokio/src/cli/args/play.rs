@@ -8,19 +8,9 @@ use super::{BetName, Change, PartialStake, Round, Stake};
 #[derive(Debug, Subcommand)]
 pub(crate) enum Play {
     /// Take a seat at a table
-    Sit {
-        /// The table's number or name
-        table: u32,
-        #[command(flatten)]
-        change: Change,
-    },
+    Sit(Seating),
     /// Leave a table: your bets come down, except contract bets, which play out
-    Stand {
-        /// The table's number or name
-        table: u32,
-        #[command(flatten)]
-        change: Change,
-    },
+    Stand(Seating),
     /// Place a bet, or add to one
     #[command(after_help = bets(), override_usage = "bitcraps bet [OPTIONS] <TABLE> <BET> <AMOUNT>")]
     Bet {
@@ -50,32 +40,29 @@ pub(crate) enum Play {
     /// Turn a bet off: it neither wins nor loses until you turn it on again
     Off(Call),
     /// Finish betting; once all players are ready, the dice can be rolled early
-    Ready {
-        /// The table's number or name
-        table: u32,
-        #[command(flatten)]
-        round: Round,
-        #[command(flatten)]
-        change: Change,
-    },
+    Ready(RoundAction),
     /// Roll the dice and show the result (shooter only)
-    Roll {
-        /// The table's number or name
-        table: u32,
-        #[command(flatten)]
-        round: Round,
-        #[command(flatten)]
-        change: Change,
-    },
+    Roll(RoundAction),
     /// Pass the dice to the next player (shooter only)
-    PassDice {
-        /// The table's number or name
-        table: u32,
-        #[command(flatten)]
-        round: Round,
-        #[command(flatten)]
-        change: Change,
-    },
+    PassDice(RoundAction),
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct Seating {
+    /// The table's number or name
+    pub(crate) table: u32,
+    #[command(flatten)]
+    pub(crate) change: Change,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct RoundAction {
+    /// The table's number or name
+    pub(crate) table: u32,
+    #[command(flatten)]
+    pub(crate) round: Round,
+    #[command(flatten)]
+    pub(crate) change: Change,
 }
 
 /// Arguments of `play`.

@@ -5,6 +5,7 @@ use std::pin::pin;
 use std::time::{Duration, Instant};
 
 use bitcraps_host::api::{Code, EventView, OperationRequest, TableView, TransactionState};
+use bitcraps_host::clock::unix_ms;
 use bitcraps_protocol::rng::Rng;
 use bitcraps_tokio::client::{Client, ClientError, Events};
 use tokio::sync::watch;
@@ -98,9 +99,10 @@ impl Bot {
             let has_bets = view.bets.iter().any(|bet| bet.player == seat.player);
             seat.player != turn.own && !seat.ready && !seat.leaving && has_bets
         });
-        // After the betting window, the table no longer waits for players who are not ready.
-        let is_open = view.window_ends_ms.is_some_and(|end| end > now_ms());
-        let humans_betting = self.humans.are_betting(&view, now_ms());
+        // The table waits for players who are not ready only until the betting window ends, in
+        // agreed time, which tracks the wall clock.
+        let is_open = view.window_ends_ms.is_some_and(|end| end > unix_ms());
+        let humans_betting = self.humans.are_betting(&view, unix_ms());
         if view.round != round || view.rolling || (waits && is_open) || humans_betting {
             return Ok(());
         }
@@ -159,11 +161,6 @@ pub(super) async fn find_table(
         Err(ClientError::Refused(failure)) if failure.code == Code::NotFound => Ok(None),
         Err(error) => Err(error),
     }
-}
-
-/// Returns the wall-clock time, which the agreed time tracks.
-fn now_ms() -> u64 {
-    crate::cli::network::now().as_millis()
 }
 
 /// Waits for an event that may change the table, or for the polling interval.

@@ -25,7 +25,7 @@ use tokio::time::{sleep, timeout};
 use super::bot::Bot;
 use super::cluster::Cluster;
 use super::humans::Humans;
-use super::measure::{Measurements, Shared};
+use super::measure::Shared;
 use super::play::{
     Agreement, CONVERGE_TIMEOUT, POLL_INTERVAL, STALL_TIMEOUT, conserves, converge, open_table,
 };
@@ -48,7 +48,6 @@ const QUORUM_LOSS_ONE_IN: u64 = 10;
 /// The timeout for a status request; a paused node does not respond.
 const STATUS_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// `bitcraps dev --chaos …`
 pub(super) async fn run(
     arguments: Dev,
     output: Output,
@@ -58,7 +57,7 @@ pub(super) async fn run(
         Some(seed) => seed,
         None => u64::from_le_bytes(entropy()?.bytes32()[..8].try_into().expect("eight bytes")),
     };
-    let measurements = Measurements::shared();
+    let measurements = Shared::default();
     measurements.lock().acknowledged = Some(Vec::new());
     let mut cluster = Cluster::prepare(&arguments, &measurements).await?;
     output.words(&format!(
@@ -92,7 +91,7 @@ pub(super) async fn run(
 
 /// Puts a proxy between every node and each peer that it dials.
 async fn relay_all(cluster: &mut Cluster) -> anyhow::Result<Proxies> {
-    let mut proxies = Proxies::new();
+    let mut proxies = Proxies::default();
     let configured = cluster.configured()?;
     for (from, (_, peers)) in configured.iter().enumerate() {
         let mut dials = Vec::new();
@@ -119,7 +118,6 @@ struct Chaos {
     verdict: Verdict,
 }
 
-/// Tracks the network's progress during faults.
 #[derive(Clone, Default)]
 struct ProgressTracker(Arc<Mutex<Progress>>);
 
@@ -306,18 +304,24 @@ impl Chaos {
         victims: &[usize],
         separation: Separation,
     ) -> anyhow::Result<()> {
+        let counts = &mut self.verdict.faults;
         match fault {
             Fault::Kill => {
                 for victim in victims {
                     self.cluster.kill(*victim).await?;
                 }
+                counts.kill += 1;
             }
             Fault::Pause => {
                 for victim in victims {
                     self.cluster.members()[*victim].signal(Signal::STOP)?;
                 }
+                counts.pause += 1;
             }
-            Fault::Partition => self.proxies.separate(victims, separation),
+            Fault::Partition => {
+                self.proxies.separate(victims, separation);
+                counts.partition += 1;
+            }
             Fault::Power => {
                 for victim in victims {
                     self.cluster.kill(*victim).await?;
@@ -325,14 +329,8 @@ impl Chaos {
                     let lost = journal::cut_power(&directory, |most| self.rng.below(most))?;
                     self.verdict.lost_bytes += lost;
                 }
+                counts.power += 1;
             }
-        }
-        let counts = &mut self.verdict.faults;
-        match fault {
-            Fault::Kill => counts.kill += 1,
-            Fault::Pause => counts.pause += 1,
-            Fault::Partition => counts.partition += 1,
-            Fault::Power => counts.power += 1,
         }
         Ok(())
     }
@@ -355,7 +353,6 @@ impl Chaos {
         Ok(())
     }
 
-    /// Picks `count` distinct validators at random.
     fn choose(&mut self, count: usize, validators: usize) -> Vec<usize> {
         let mut candidates: Vec<usize> = (0..validators).collect();
         let mut chosen = Vec::new();
@@ -441,12 +438,9 @@ impl Chaos {
         let measured = self.measurements.lock().acknowledged.take().unwrap_or_default();
         let acknowledged: BTreeSet<String> = measured.into_iter().collect();
         let directories = self.cluster.data_dirs().to_vec();
-        let searched = {
-            let acknowledged = acknowledged.clone();
-            tokio::task::spawn_blocking(move || missing(&directories, &acknowledged)).await?
-        };
-        let missing = searched?;
         self.verdict.acknowledged = acknowledged.len() as u64;
+        let search = move || missing(&directories, &acknowledged);
+        let missing = tokio::task::spawn_blocking(search).await??;
         self.verdict.missing = missing.len() as u64;
         self.verdict.longest_pause_ms = self.tracker.lock().longest.as_secs_f64() * 1000.0;
         self.verdict.restart = self.measurements.lock().start.figure();

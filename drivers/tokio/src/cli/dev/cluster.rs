@@ -112,12 +112,11 @@ impl Cluster {
         let missing = self.nodes.iter().find(|node| !node.exists());
         if genesis.validators.len() != validators || missing.is_some() {
             let directory = self.directory.display();
-            return Err(Usage(format!(
+            bail!(Usage(format!(
                 "{directory} holds a network with {} validators, or with fewer bots; use the same \
                  --nodes and --bots again, or another --state",
                 genesis.validators.len()
-            ))
-            .into());
+            )));
         }
         Ok(())
     }
@@ -197,23 +196,23 @@ impl Cluster {
 
     /// Restarts a killed node and returns its startup time.
     pub(super) async fn restart(&mut self, index: usize) -> anyhow::Result<Duration> {
-        let (directory, peers) = (self.nodes[index].clone(), self.dials[index].clone());
-        let web = self.web_of(index);
-        let (member, took) = Member::start(directory, self.as_processes, peers, web).await?;
+        let (member, took) = self.start_member(index).await?;
         self.members[index] = member;
         Ok(took)
     }
 
-    fn web_of(&self, index: usize) -> Option<String> {
-        self.web.clone().filter(|_| index == 0)
+    fn start_member(
+        &self,
+        index: usize,
+    ) -> impl Future<Output = anyhow::Result<(Member, Duration)>> + use<> {
+        let web = self.web.clone().filter(|_| index == 0);
+        Member::start(self.nodes[index].clone(), self.as_processes, self.dials[index].clone(), web)
     }
 
     pub(super) async fn start(&mut self, measurements: &Shared) -> anyhow::Result<()> {
         let mut starting = JoinSet::new();
-        for (index, node) in self.nodes.iter().enumerate() {
-            let peers = self.dials[index].clone();
-            let web = self.web_of(index);
-            let start = Member::start(node.clone(), self.as_processes, peers, web);
+        for index in 0..self.nodes.len() {
+            let start = self.start_member(index);
             starting.spawn(async move { (index, start.await) });
         }
         let mut started = Vec::new();
@@ -385,14 +384,13 @@ fn free_addresses(count: usize) -> io::Result<Vec<SocketAddr>> {
 mod tests {
     use bitcraps_tokio::tcp::Limits;
 
-    use super::super::measure::Measurements;
     use super::*;
 
     #[test]
     fn a_hundred_validators_form_a_full_mesh_within_their_limits() {
         let directory = tempfile::tempdir().unwrap();
         let node = directory.path().join("node");
-        make_network(std::slice::from_ref(&node), 1, false, &Measurements::shared()).unwrap();
+        make_network(std::slice::from_ref(&node), 1, false, &Shared::default()).unwrap();
         let flags = Flags { data_dir: Some(node), ..Flags::default() };
         let config = config::load(flags, []).unwrap().config;
         let limits = Limits::of(&config);

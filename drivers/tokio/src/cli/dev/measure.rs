@@ -33,7 +33,7 @@ pub(super) struct Measurements {
     pub(super) acknowledged: Option<Vec<String>>,
 }
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Shared(Arc<Mutex<Measurements>>);
 
 /// The newest samples of one kind.
@@ -46,12 +46,6 @@ pub(super) struct Figure {
     pub(super) median_ms: f64,
     pub(super) p95_ms: f64,
     pub(super) samples: usize,
-}
-
-impl Measurements {
-    pub(super) fn shared() -> Shared {
-        Shared(Arc::default())
-    }
 }
 
 impl Shared {

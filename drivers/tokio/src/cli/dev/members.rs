@@ -14,7 +14,6 @@ use tokio::io::{AsyncBufReadExt as _, BufReader};
 use tokio::process::{Child, Command};
 use tokio::time::timeout;
 
-use super::measure::resident_bytes;
 use crate::cli::exit::Stopped;
 
 const START_TIMEOUT: Duration = Duration::from_secs(120);
@@ -63,11 +62,6 @@ impl Member {
             Instance::Embedded(_) => None,
             Instance::Process(child) => child.id(),
         }
-    }
-
-    /// Returns a child process's resident memory in bytes.
-    pub(super) fn resident_bytes(&self) -> Option<u64> {
-        resident_bytes(self.process()?)
     }
 
     /// Kills the process with SIGKILL.
@@ -148,8 +142,7 @@ async fn process(
 }
 
 async fn stop_process(mut child: Child) -> anyhow::Result<()> {
-    let process = child.id().and_then(|id| Pid::from_raw(id.cast_signed()));
-    if let Some(process) = process {
+    if let Some(process) = child.id().and_then(|id| Pid::from_raw(id.cast_signed())) {
         kill_process(process, Signal::TERM)?;
     }
     let Ok(status) = timeout(STOP_TIMEOUT, child.wait()).await else {

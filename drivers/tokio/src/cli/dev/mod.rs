@@ -21,7 +21,7 @@ use tokio::sync::watch;
 use tokio::time::sleep;
 
 use self::cluster::Cluster;
-use self::measure::Measurements;
+use self::measure::Shared;
 use self::play::Game;
 use crate::cli::args::Dev;
 use crate::cli::node::Signals;
@@ -35,7 +35,7 @@ pub(crate) async fn run(arguments: Dev, output: Output) -> anyhow::Result<()> {
     if !arguments.chaos.is_empty() {
         return chaos::run(arguments, output, stop).await;
     }
-    let measurements = Measurements::shared();
+    let measurements = Shared::default();
     let mut cluster = Cluster::prepare(&arguments, &measurements).await?;
     output.words(&format!(
         "validators: {}, bots: {}, data: {}",

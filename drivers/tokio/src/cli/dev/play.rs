@@ -27,12 +27,10 @@ use crate::cli::args::Dev;
 use crate::cli::events::non_table_event;
 use crate::cli::exit::sentence;
 use crate::cli::network::entropy;
-use crate::cli::output::words;
-use crate::cli::output::{Output, aside, grouped};
+use crate::cli::output::{Output, aside, grouped, words};
 use crate::cli::receipt::{file_name, save};
 use crate::cli::shell::start;
 
-/// Chips in the bank of the bots' table.
 const BANK: u64 = 500_000;
 const TABLE_NAME: &str = "bots";
 /// The chips given to the user, and attached to each printed ticket.
@@ -395,7 +393,7 @@ impl<'a> Game<'a> {
     fn resident_bytes_per_node(&self) -> Option<u64> {
         let members = self.cluster.members();
         if self.arguments.processes {
-            return members.iter().filter_map(|member| member.resident_bytes()).max();
+            return members.iter().filter_map(|member| resident_bytes(member.process()?)).max();
         }
         Some(resident_bytes(std::process::id())? / members.len() as u64)
     }
@@ -473,7 +471,6 @@ impl Agreement {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Records that the node `name` finalized block `hash` at `height`.
     pub(super) fn note(&self, name: &str, height: u64, hash: String) {
         let mut blocks = self.lock();
         match blocks.by_height.get(&height) {

@@ -4,14 +4,12 @@
 use std::collections::BTreeSet;
 use std::io;
 use std::net::SocketAddr;
-use std::sync::Arc;
 
 use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 
-/// The size of the forwarding buffer.
 const CHUNK_BYTES: usize = 16 * 1024;
 
 /// The kind of partition.
@@ -30,17 +28,13 @@ struct Partition {
     separation: Option<Separation>,
 }
 
+#[derive(Default)]
 pub(super) struct Proxies {
-    state: Arc<watch::Sender<Partition>>,
+    state: watch::Sender<Partition>,
     relays: JoinSet<()>,
 }
 
 impl Proxies {
-    pub(super) fn new() -> Self {
-        let (state, _) = watch::channel(Partition::default());
-        Self { state: Arc::new(state), relays: JoinSet::new() }
-    }
-
     /// Starts a proxy from node `from` to node `to`, which listens at `address`, and returns the
     /// address that `from` must dial.
     pub(super) async fn relay(
@@ -163,7 +157,7 @@ mod tests {
     #[tokio::test]
     async fn a_partition_is_silent_or_cut_and_heals() {
         let far = TcpListener::bind("127.0.0.1:0").await.unwrap();
-        let mut proxies = Proxies::new();
+        let mut proxies = Proxies::default();
         let dial = proxies.relay(0, 1, far.local_addr().unwrap()).await.unwrap();
         let mut near = TcpStream::connect(dial).await.unwrap();
         let (mut far_end, _) = far.accept().await.unwrap();

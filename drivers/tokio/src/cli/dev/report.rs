@@ -1,7 +1,5 @@
 //! The summary of a run of `dev`.
 
-use std::fmt::Write as _;
-
 use serde::Serialize;
 
 use super::measure::Figure;
@@ -56,13 +54,6 @@ pub(super) struct Figures {
 
 impl Report {
     pub(super) fn words(&self) -> String {
-        let mut text = String::new();
-        let yes = |holds| if holds { "yes" } else { "NO" };
-        let figure = |figure: &Option<Figure>| {
-            figure.map_or("-".into(), |figure| {
-                format!("median {:.1} ms, p95 {:.1} ms", figure.median_ms, figure.p95_ms)
-            })
-        };
         let bytes = |bytes: Option<u64>| {
             bytes.map_or("-".into(), |bytes| format!("{:.1} MB", bytes as f64 / 1e6))
         };
@@ -73,16 +64,7 @@ impl Report {
             ("rolls settled", format!("{} in {:.1} s", grouped(self.rolls), self.seconds)),
             ("bets", format!("{} final, {} refused", grouped(self.bets), grouped(self.refusals))),
             ("views", grouped(self.view)),
-            (
-                "equal states",
-                format!(
-                    "{}: {} at height {}, {} blocks compared",
-                    yes(self.roots_equal),
-                    short(&self.state_root),
-                    grouped(self.height),
-                    grouped(self.blocks_compared)
-                ),
-            ),
+            equal_states(self.roots_equal, &self.state_root, self.height, self.blocks_compared),
             ("chips conserved", format!("{}: {}", yes(self.chips_conserved), grouped(self.chips))),
             ("bet to final", figure(&self.figures.bet_to_final)),
             ("roll to dice", figure(&self.figures.roll_to_dice)),
@@ -94,15 +76,31 @@ impl Report {
             ("memory per node", bytes(self.figures.resident_bytes_per_node)),
             ("binary size", bytes(self.figures.binary_bytes)),
         ];
-        for (label, value) in lines {
-            writeln!(text, "{label:<16} {value}").expect("writing to a string cannot fail");
-        }
-        if self.insecure_dealer {
-            writeln!(text, "dice             {INSECURE}").expect("writing to a string cannot fail");
-        }
-        for problem in &self.problems {
-            writeln!(text, "PROBLEM          {problem}").expect("writing to a string cannot fail");
-        }
-        text
+        let dice = self.insecure_dealer.then(|| ("dice", INSECURE.to_owned()));
+        table(lines.into_iter().chain(dice), &self.problems)
     }
+}
+
+/// A label and its value.
+type Row = (&'static str, String);
+
+pub(super) fn table(rows: impl IntoIterator<Item = Row>, problems: &[String]) -> String {
+    let problems = problems.iter().map(|problem| ("PROBLEM", problem.clone()));
+    let rows = rows.into_iter().chain(problems);
+    rows.map(|(label, value)| format!("{label:<16} {value}\n")).collect()
+}
+
+pub(super) fn equal_states(are_equal: bool, root: &str, height: u64, compared: u64) -> Row {
+    let (equal, root) = (yes(are_equal), short(root));
+    let (height, compared) = (grouped(height), grouped(compared));
+    ("equal states", format!("{equal}: {root} at height {height}, {compared} blocks compared"))
+}
+
+pub(super) fn figure(figure: &Option<Figure>) -> String {
+    figure
+        .map_or("-".into(), |it| format!("median {:.1} ms, p95 {:.1} ms", it.median_ms, it.p95_ms))
+}
+
+pub(super) const fn yes(holds: bool) -> &'static str {
+    if holds { "yes" } else { "NO" }
 }

@@ -1,16 +1,13 @@
 //! The summary of a run of `dev --chaos`.
 
-use std::fmt::Write as _;
-
 use serde::Serialize;
 
 use super::measure::Figure;
+use super::report::{equal_states, figure, table, yes};
 use crate::cli::args::Dev;
 use crate::cli::output::grouped;
-use crate::cli::output::words::short;
 
-/// The summary of a run with faults.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug, Default, Serialize)]
 pub(super) struct Verdict {
     pub(super) seed: u64,
     pub(super) validators: u16,
@@ -52,27 +49,8 @@ pub(super) struct Counts {
 impl Verdict {
     /// Creates an empty summary.
     pub(super) fn new(seed: u64, arguments: &Dev) -> Self {
-        Self {
-            seed,
-            validators: arguments.nodes,
-            bots: arguments.bots,
-            rounds: 0,
-            wanted: arguments.rounds,
-            faults: Counts::default(),
-            lost_bytes: 0,
-            seconds: 0.0,
-            rolls: 0,
-            longest_pause_ms: 0.0,
-            restart: None,
-            height: 0,
-            state_root: String::new(),
-            roots_equal: false,
-            blocks_compared: 0,
-            acknowledged: 0,
-            missing: 0,
-            chips_conserved: false,
-            problems: Vec::new(),
-        }
+        let Dev { nodes: validators, bots, rounds: wanted, .. } = *arguments;
+        Self { seed, validators, bots, wanted, ..Self::default() }
     }
 
     /// Stores `problems` and adds any that follow from the figures.
@@ -94,11 +72,7 @@ impl Verdict {
     }
 
     pub(super) fn words(&self) -> String {
-        let yes = |holds| if holds { "yes" } else { "NO" };
         let Counts { kill, pause, partition, power } = self.faults;
-        let restart = self.restart.map_or("-".into(), |figure| {
-            format!("median {:.1} ms, p95 {:.1} ms", figure.median_ms, figure.p95_ms)
-        });
         let lines = [
             (
                 "rounds",
@@ -113,17 +87,8 @@ impl Verdict {
             ),
             ("rolls settled", grouped(self.rolls)),
             ("longest pause", format!("{:.1} ms without a final block", self.longest_pause_ms)),
-            ("start to ready", restart),
-            (
-                "equal states",
-                format!(
-                    "{}: {} at height {}, {} blocks compared",
-                    yes(self.roots_equal),
-                    short(&self.state_root),
-                    grouped(self.height),
-                    grouped(self.blocks_compared)
-                ),
-            ),
+            ("start to ready", figure(&self.restart)),
+            equal_states(self.roots_equal, &self.state_root, self.height, self.blocks_compared),
             (
                 "confirmed",
                 format!(
@@ -135,13 +100,6 @@ impl Verdict {
             ("chips conserved", yes(self.chips_conserved).into()),
             ("seed", self.seed.to_string()),
         ];
-        let mut text = String::new();
-        for (label, value) in lines {
-            writeln!(text, "{label:<16} {value}").expect("writing to a string cannot fail");
-        }
-        for problem in &self.problems {
-            writeln!(text, "PROBLEM          {problem}").expect("writing to a string cannot fail");
-        }
-        text
+        table(lines, &self.problems)
     }
 }

@@ -7,12 +7,12 @@ use bitcraps_host::api::CheckView;
 use bitcraps_host::backup::{self, Listing};
 use bitcraps_host::identity::{IdentityError, given_passphrase};
 use bitcraps_host::{Identity, exit, journal};
-use bitcraps_tokio::backup::target;
-use bitcraps_tokio::backup::{EVERY, unix_seconds};
+use bitcraps_tokio::backup::{EVERY, target, unix_seconds};
 use bitcraps_tokio::config::Config;
 use bitcraps_tokio::data_dir::{DataDir, DataDirError};
 
 use super::{Finding, check};
+use crate::cli::exit::sentence;
 
 /// The minimum free disk space; a month of play can use this much.
 const MIN_FREE_BYTES: u64 = 2_000_000_000;
@@ -109,14 +109,9 @@ fn clock(data_dir: &DataDir) -> Finding {
 fn backups(config: &Config, data_dir: &DataDir) -> Finding {
     let place = config.backup.value.as_deref().unwrap_or_default();
     let broken = "fix the `backup` setting, or the target's permissions";
-    let target = match target::open(place, data_dir.directory()) {
-        Ok(target) => target,
-        Err(error) => return Err((exit::sentence(anyhow::Chain::new(&error)), broken)),
-    };
-    let Listing { backups, unreadable } = match backup::list(&*target) {
-        Ok(listing) => listing,
-        Err(error) => return Err((exit::sentence(anyhow::Chain::new(&error)), broken)),
-    };
+    let failed = |error: anyhow::Error| (sentence(&error), broken);
+    let target = target::open(place, data_dir.directory()).map_err(|it| failed(it.into()))?;
+    let Listing { backups, unreadable } = backup::list(&*target).map_err(|it| failed(it.into()))?;
     if let Some(error) = unreadable.first() {
         let next = "remove it; old backups are not pruned until then";
         return Err((exit::sentence(anyhow::Chain::new(error)), next));

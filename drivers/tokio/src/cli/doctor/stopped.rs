@@ -7,7 +7,7 @@ use bitcraps_host::api::CheckView;
 use bitcraps_host::journal;
 use bitcraps_host::launch::choose_port;
 use bitcraps_host::lock::{Lock, LockError};
-use bitcraps_host::tcp::{Places, listen, unreachable};
+use bitcraps_host::net::tcp::{Addresses, listen, unreachable};
 use bitcraps_tokio::client::ClientError;
 use bitcraps_tokio::config::Config;
 use bitcraps_tokio::data_dir::DataDir;
@@ -44,8 +44,8 @@ pub(super) async fn checks(
         check("ports", ports(config, data_dir)),
     ];
     drop(lock);
-    if let Ok(places) = Places::of(config, data_dir) {
-        let peers = places.tcp(None).peers;
+    if let Ok(addresses) = Addresses::of(config, data_dir) {
+        let peers = addresses.tcp(None).peers;
         if !peers.is_empty() {
             checks.push(check("peers", reach(&peers).await));
         }

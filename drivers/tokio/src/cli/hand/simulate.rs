@@ -59,8 +59,7 @@ pub(super) fn run(arguments: &HandSimulate, output: Output) -> anyhow::Result<()
     output.answer(&SimulationView { strategy: &name, report: &report }, || {
         let about = if strategy.about().is_empty() { &name } else { strategy.about() };
         format!("{about}\n\n{}\n\n{}", words(&report), chart.text(has_unicode()))
-    })?;
-    Ok(())
+    })
 }
 
 /// Reads a strategy from a file or standard input, or looks up a built-in one.
@@ -136,7 +135,6 @@ fn between(Interval { value, low, high }: &Interval, decimals: usize) -> String 
     format!("{value:.decimals$} ({low:.decimals$} to {high:.decimals$})")
 }
 
-/// A progress indicator on standard error.
 struct Progress {
     hands: u64,
     started: Instant,

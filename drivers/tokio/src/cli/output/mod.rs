@@ -25,11 +25,11 @@ impl Output {
         self,
         value: &impl Serialize,
         words: impl FnOnce() -> String,
-    ) -> io::Result<()> {
+    ) -> anyhow::Result<()> {
         if self.json {
-            return print(&serde_json::to_string(value)?);
+            return Ok(print(&serde_json::to_string(value).map_err(io::Error::from)?)?);
         }
-        print(pasteable(words().trim_end()).as_ref())
+        Ok(print(&pasteable(words().trim_end()))?)
     }
 
     /// Prints a line of text, unless the output is JSON.
@@ -67,7 +67,6 @@ fn print(text: &str) -> io::Result<()> {
     out.flush()
 }
 
-/// Formats `number` with thousands separators.
 pub(crate) fn grouped(number: u64) -> String {
     let digits = number.to_string();
     let mut text = String::new();

@@ -1,9 +1,9 @@
 //! Text for players: roll results, their position, and a one-screen view of the table.
 
-use bitcraps_host::api::{PlayerView, RolledView, TableView};
+use bitcraps_host::api::{PlayerView, RolledView, SeatView, TableView};
 use bitcraps_protocol::craps::{Bet, BetChoice, BetResult, Call, Chips, Dice, Outcome, RollResult};
 
-use super::words::{INSECURE, short};
+use super::words::{INSECURE, ROLLS, seat_line, short};
 use super::{grouped, plain};
 
 /// The width of a standard terminal.
@@ -13,8 +13,6 @@ const LINES: usize = 23;
 const LABEL: usize = 10;
 /// The maximum number of lines for seats; further seats are only counted.
 const SEATS: usize = 5;
-/// The number of recent rolls shown.
-const ROLLS: usize = 12;
 
 /// Formats a roll's result: `5-2 = 7, seven out. You lose 54 (pass 10, odds 20, place 6 24).`
 pub(crate) fn rolled(result: &RollResult) -> String {
@@ -163,18 +161,8 @@ pub(crate) fn screen(
 
 /// Returns each seat's player key and a line with their bets.
 pub(crate) fn seats(table: &TableView, view: &PlayerView) -> Vec<(String, String)> {
-    let seats = table.seats.iter().map(|seat| {
-        let whose = who(view, &seat.player);
-        let ready = if seat.ready { ", ready" } else { "" };
-        let leaving = if seat.leaving { ", leaving" } else { "" };
-        let bets = table.bets.iter().filter(|bet| bet.player == seat.player).map(|bet| {
-            let off = if bet.working { "" } else { " (off)" };
-            format!("{} {}{off}", bet.bet, grouped(bet.amount))
-        });
-        let bets = bets.collect::<Vec<_>>().join(", ");
-        (seat.player.clone(), format!("{whose}{ready}{leaving}: {bets}"))
-    });
-    seats.collect()
+    let line = |seat: &SeatView| seat_line(table, seat, &who(view, &seat.player));
+    table.seats.iter().map(|seat| (seat.player.clone(), line(seat))).collect()
 }
 
 /// Lists the common bets available to the player, grouped by equal terms, and counts the rest.

@@ -3,14 +3,13 @@
 use std::fmt::Write as _;
 
 use bitcraps_host::api::{
-    MarkView, Path, PeerView, PluginView, StatusView, TableSummary, TableView, TransactionState,
-    TransactionView,
+    MarkView, Path, PeerView, PluginView, SeatView, StatusView, TableSummary, TableView,
+    TransactionState, TransactionView,
 };
 
 use super::grouped;
 
-/// The number of recent rolls shown.
-const ROLLS: usize = 12;
+pub(super) const ROLLS: usize = 12;
 
 /// The warning shown wherever the dice key came from a trusted dealer.
 pub(crate) const INSECURE: &str =
@@ -170,15 +169,7 @@ pub(crate) fn table(view: &TableView, own: &str, waiting_for: &str) -> String {
     line(&mut text, "shooter", &shooter);
     for (index, seat) in view.seats.iter().enumerate() {
         let label = if index == 0 { "seats" } else { "" };
-        let ready = if seat.ready { ", ready" } else { "" };
-        let leaving = if seat.leaving { ", leaving" } else { "" };
-        let bets = view.bets.iter().filter(|bet| bet.player == seat.player);
-        let bets = bets.map(|bet| {
-            let off = if bet.working { "" } else { " (off)" };
-            format!("{} {}{off}", bet.bet, grouped(bet.amount))
-        });
-        let bets = bets.collect::<Vec<_>>().join(", ");
-        line(&mut text, label, &format!("{}{ready}{leaving}: {bets}", name(&seat.player)));
+        line(&mut text, label, &seat_line(view, seat, &name(&seat.player)));
     }
     let newest = view.history.len().saturating_sub(ROLLS);
     let rolls = view.history[newest..].iter().map(|dice| dice_text(*dice)).collect::<Vec<_>>();
@@ -208,11 +199,21 @@ pub(crate) fn transaction(view: &TransactionView) -> String {
     }
 }
 
+/// Formats a seat with its bets; `name` is the player's display name.
+pub(super) fn seat_line(table: &TableView, seat: &SeatView, name: &str) -> String {
+    let ready = if seat.ready { ", ready" } else { "" };
+    let leaving = if seat.leaving { ", leaving" } else { "" };
+    let bets = table.bets.iter().filter(|bet| bet.player == seat.player).map(|bet| {
+        let off = if bet.working { "" } else { " (off)" };
+        format!("{} {}{off}", bet.bet, grouped(bet.amount))
+    });
+    format!("{name}{ready}{leaving}: {}", bets.collect::<Vec<_>>().join(", "))
+}
+
 pub(crate) fn dice_text([first, second]: [u8; 2]) -> String {
     format!("{first}-{second} = {}", first + second)
 }
 
-/// Formats a marked validator and its offence.
 pub(crate) fn mark(marked: &MarkView) -> String {
     format!("marked: {} {}", marked.validator.called, marked.what)
 }

@@ -93,7 +93,7 @@ fn news(game: &Game, theme: Theme, buffer: &mut Buffer, area: Rect) {
     let last = seat.last_roll.as_ref();
     let faces = game.thrown.or_else(|| last.map(|roll| roll.dice.faces().into()));
     let (call, style) = match (game.thrown, last) {
-        (Some([first, second]), _) => (format!("{first}-{second} = {}", first + second), BOLD),
+        (Some([first, second]), _) => (words::dice_text([first, second]), BOLD),
         (None, _) if seat.rolling => ("No more bets.".to_owned(), BOLD),
         (None, Some(roll)) => {
             let style = match roll.net {

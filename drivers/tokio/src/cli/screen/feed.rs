@@ -8,7 +8,7 @@ use bitcraps_tokio::client::{Client, ClientError, Events};
 use tokio::sync::mpsc::{
     Receiver, Sender, UnboundedReceiver, UnboundedSender, channel, unbounded_channel,
 };
-use tokio::task::JoinHandle;
+use tokio::task::JoinSet;
 use tokio::time::{sleep, sleep_until, timeout};
 
 use super::model::Game;
@@ -36,14 +36,15 @@ pub(super) enum Update {
 
 /// Follows one table, or the table list, until it is dropped.
 pub(super) struct Feed {
-    task: JoinHandle<()>,
+    _task: JoinSet<()>,
     update: Receiver<Update>,
 }
 
 impl Feed {
     pub(super) fn start(client: Client, table: Option<u32>) -> Self {
         let (sender, update) = channel(1);
-        let task = tokio::spawn(async move {
+        let mut task = JoinSet::new();
+        task.spawn(async move {
             loop {
                 let ended = match table {
                     Some(table) => follow(&client, table, &sender).await,
@@ -65,18 +66,12 @@ impl Feed {
                 sleep(RETRY_INTERVAL).await;
             }
         });
-        Self { task, update }
+        Self { _task: task, update }
     }
 
     /// Returns the next update. Cancel-safe.
     pub(super) async fn next(&mut self) -> Option<Update> {
         self.update.recv().await
-    }
-}
-
-impl Drop for Feed {
-    fn drop(&mut self) {
-        self.task.abort();
     }
 }
 

@@ -34,7 +34,6 @@ use super::exit::Interrupted;
 use super::output::{Output, aside, has_unicode, words};
 use super::session::Session;
 
-/// The redraw interval of the countdown.
 const TICK: Duration = Duration::from_millis(250);
 const INITIAL_CHIP: u64 = 10;
 
@@ -65,7 +64,6 @@ pub(crate) async fn run(session: Session, arguments: args::Screen) -> anyhow::Re
     Ok(())
 }
 
-/// The state of the event loop.
 struct App {
     session: Session,
     screen: Screen,

@@ -10,13 +10,11 @@ use super::pick::{Item, Task};
 use crate::cli::output::{grouped, seat};
 
 const CHIPS: [u64; 8] = [1, 5, 10, 25, 100, 500, 1000, 5000];
-/// The maximum length of typed text, in bytes.
 const MAX_TEXT_BYTES: usize = 512;
 
 #[derive(Clone, Debug)]
 pub(super) struct Screen {
     pub(super) tables: Vec<TableSummary>,
-    /// The table being shown.
     pub(super) game: Option<Game>,
     pub(super) mode: Mode,
     /// The stake that a key bets, before rounding to the table's unit and limits.
@@ -50,10 +48,13 @@ pub(super) struct Game {
 pub(super) enum Mode {
     /// Keys bet, roll and switch to the other modes.
     Table,
+    /// The table picker.
     Tables { chosen: usize },
     /// The bet search.
     Pick { task: Task, text: String, chosen: usize },
+    /// Typing a chat message.
     Chat { text: String },
+    /// The help pages.
     Help { page: usize },
 }
 
@@ -122,7 +123,6 @@ impl Screen {
         }
     }
 
-    /// Updates the table state.
     pub(super) fn show(&mut self, game: Game) {
         if matches!(self.mode, Mode::Tables { .. }) {
             self.mode = Mode::Table;

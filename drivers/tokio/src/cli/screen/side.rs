@@ -24,7 +24,6 @@ const ROLL_WIDTH: usize = 4;
 const MAX_ROLL_LINES: usize = 2;
 /// The maximum number of validators whose votes are shown individually.
 const MAX_VALIDATORS: u16 = 20;
-/// The width of a bet in the list below the felt.
 const BET_WIDTH: u16 = 24;
 
 pub(super) fn draw(game: &Game, theme: Theme, buffer: &mut Buffer, area: Rect) {
@@ -71,13 +70,7 @@ fn players(game: &Game, theme: Theme, buffer: &mut Buffer, area: Rect) -> u16 {
             Span::styled(state, FAINT),
         ];
         let right = if chips > 0 { format!("●{}", short(chips)) } else { String::new() };
-        write_both(
-            buffer,
-            area,
-            row,
-            Line::from(left),
-            &Line::from(Span::styled(right, theme.chips())),
-        );
+        write_both(buffer, area, row, left.into(), &Span::styled(right, theme.chips()).into());
         row += 1;
         if area.height >= DETAIL_HEIGHT && chips > 0 && player.player != seat.player {
             let bets = table.bets.iter().filter(|bet| bet.player == player.player);
@@ -198,7 +191,6 @@ pub(super) fn open_bets(game: &Game, theme: Theme, buffer: &mut Buffer, area: Re
     }
 }
 
-/// Draws the bet search.
 pub(super) fn pick(
     screen: &Screen,
     task: Task,
@@ -208,13 +200,9 @@ pub(super) fn pick(
     buffer: &mut Buffer,
     area: Rect,
 ) {
+    let blank = " ".repeat(usize::from(area.width));
     for row in 0..area.height {
-        buffer.set_string(
-            area.x,
-            area.y + row,
-            " ".repeat(usize::from(area.width)),
-            Style::reset(),
-        );
+        buffer.set_string(area.x, area.y + row, &blank, Style::reset());
     }
     let items = screen.items(task, text);
     heading(task.prompt().trim_end_matches([' ', ':']), buffer, area);

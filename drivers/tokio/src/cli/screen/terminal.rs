@@ -18,7 +18,6 @@ use super::draw::draw;
 use super::model::Screen;
 use super::theme::Theme;
 
-/// The exit code of a program that panicked.
 const PANICKED: i32 = 101;
 
 /// A guard that owns the terminal and restores it when dropped.
@@ -117,18 +116,7 @@ mod tests {
         );
         std::fs::write(at("script"), script).unwrap();
         let mut tmux = Command::new("tmux");
-        tmux.args([
-            "-S",
-            &at("tmux"),
-            "-f",
-            "/dev/null",
-            "new-session",
-            "-d",
-            "-x",
-            "80",
-            "-y",
-            "24",
-        ]);
+        tmux.args(["-S", &at("tmux")]).args("-f /dev/null new-session -d -x 80 -y 24".split(' '));
         assert!(tmux.arg(format!("sh {}", at("script"))).status().unwrap().success());
         let started = Instant::now();
         let told = loop {

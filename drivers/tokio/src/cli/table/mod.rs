@@ -4,6 +4,7 @@ mod open;
 mod stats;
 pub(super) mod watch;
 
+use anyhow::bail;
 use bitcraps_host::api::{OddsView, OperationRequest, PlayerView, TableView};
 use serde::Serialize;
 use tokio::signal::ctrl_c;
@@ -21,7 +22,7 @@ pub(crate) async fn run(session: &Session, command: Table) -> anyhow::Result<()>
         Table::Show { table } => show(session, table).await,
         Table::Odds { table } => {
             let odds = session.client.odds(table).await?;
-            Ok(session.output.answer(&odds, || odds::edges(&odds))?)
+            session.output.answer(&odds, || odds::edges(&odds))
         }
         Table::Watch { table } => tokio::select! {
             watched = watch::run(session, table) => watched,
@@ -50,11 +51,10 @@ async fn expect_own(session: &Session, table: u32) -> anyhow::Result<()> {
         return Ok(());
     }
     let owner = words::short(&owner);
-    Err(Usage(format!(
+    bail!(Usage(format!(
         "the bank of table {table} belongs to {owner}, who would keep the chips; to give them \
          away, add --gift"
-    ))
-    .into())
+    )))
 }
 
 async fn list(session: &Session) -> anyhow::Result<()> {
@@ -67,7 +67,6 @@ async fn list(session: &Session) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// The JSON output of `table show`.
 #[derive(Serialize)]
 struct ShowView {
     #[serde(flatten)]
@@ -81,7 +80,7 @@ async fn show(session: &Session, table: u32) -> anyhow::Result<()> {
     let (view, seat) = (client.table(table).await?, client.seat(table, None).await?);
     if output.json {
         let odds = client.odds(table).await?;
-        return Ok(output.answer(&ShowView { table: view, seat, odds }, String::new)?);
+        return output.answer(&ShowView { table: view, seat, odds }, String::new);
     }
     let waiting_for = client.status().await?.waiting_for;
     Ok(output.words(&seat::screen(&view, &seat, &waiting_for, 0))?)

@@ -15,7 +15,6 @@ use crate::cli::output::{Output, grouped};
 const ALPHA: f64 = 0.001;
 /// The minimum number of rolls for the faces test: five expected per outcome.
 const MIN_ROLLS_FACES: u64 = 180;
-/// The minimum number of rolls for the sevens test.
 const MIN_ROLLS_SEVENS: u64 = 36;
 /// The minimum number of gaps between sevens for the gaps test.
 const MIN_GAPS: u64 = 60;
@@ -34,7 +33,6 @@ struct Counts {
     since_seven: Option<usize>,
 }
 
-/// The counts and test results.
 #[derive(Debug, PartialEq, Serialize)]
 struct Stats {
     table: u32,

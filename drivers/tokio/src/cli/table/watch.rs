@@ -13,7 +13,6 @@ use crate::cli::output::{plain, seat};
 use crate::cli::session::Session;
 
 const CHAT_LINES: usize = 4;
-/// The redraw interval of the countdown.
 const TICK: Duration = Duration::from_millis(250);
 
 struct Watch<'s> {
