@@ -37,7 +37,7 @@ const CHIPS: Chips = Chips(500);
 /// Link `BETWEEN + N` of each validator leads to validator N. Those below lead to pages.
 const BETWEEN: u64 = 1 << 32;
 /// The longest wait, after which the input is looked at again.
-const PATIENCE: Duration = Duration::from_millis(100);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 struct World {
     clock: Clock,
@@ -61,8 +61,8 @@ impl World {
             }
             let deadlines = self.nodes.iter().filter_map(Node::deadline);
             let now = self.clock.now();
-            let next = deadlines.min().map_or(PATIENCE, |next| next.since(now));
-            if let Taken::Inputs(inputs) = self.inbox.take(next.min(PATIENCE)) {
+            let next = deadlines.min().map_or(POLL_INTERVAL, |next| next.since(now));
+            if let Taken::Inputs(inputs) = self.inbox.take(next.min(POLL_INTERVAL)) {
                 inputs.into_iter().for_each(|input| self.take(input));
             }
             let now = self.clock.now();
