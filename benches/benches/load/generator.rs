@@ -43,7 +43,6 @@ pub(crate) enum Pacing {
     Rate(f64),
 }
 
-/// The clients of one network.
 pub(crate) struct Generator<'a> {
     interrupt: &'a Interrupt,
     started: Instant,
@@ -61,7 +60,6 @@ pub(crate) struct Generator<'a> {
     final_height: Height,
 }
 
-/// The load that was offered in a phase.
 pub(crate) struct Offered {
     pub(crate) elapsed: Duration,
     /// Submissions, including retries.

@@ -8,7 +8,6 @@ use bitcraps_protocol::simulation::Packet;
 use bitcraps_protocol::wire::{Hash, limits};
 use bytes::Bytes;
 
-/// Accounts that send transfers.
 pub(crate) const SENDERS: usize = 1000;
 
 /// The genesis requires no proof of work, so any value is valid.
@@ -17,7 +16,6 @@ pub(crate) const NO_WORK: ProofOfWork = ProofOfWork(0);
 const RICH: Chips = Chips(1 << 40);
 const ORDINARY: Chips = Chips(1000);
 
-/// An account's key.
 pub(crate) struct Wallet(Keypair);
 
 /// A signed transaction, encoded for a link. Retries send the same bytes.
@@ -61,7 +59,6 @@ impl Wallet {
     }
 }
 
-/// Returns the balances at genesis.
 pub(crate) fn allocations() -> Vec<(Address, Chips)> {
     let rich = (0..SENDERS).map(Wallet::sender).chain([Wallet::house()]);
     let wallets = rich.map(|wallet| (wallet, RICH)).chain([(Wallet::player(), ORDINARY)]);

@@ -48,7 +48,6 @@ pub(crate) struct Channel(pub(crate) u8);
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Nonce(pub(crate) u32);
 
-/// A packet between two drivers.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Packet {
     /// A central asks for a link with frames of at most `most_bytes`.

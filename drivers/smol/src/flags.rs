@@ -65,13 +65,10 @@ Exit codes: 0 success, 1 other errors, 2 invalid arguments or settings,
 
 /// The action that the command line selects.
 pub(crate) enum Invocation {
-    /// Run a node.
     Node(Box<Arguments>),
-    /// Print this text and exit.
     Text(String),
 }
 
-/// The arguments of the `node` command.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(crate) struct Arguments {
     pub(crate) flags: Flags,
@@ -157,6 +154,22 @@ mod tests {
         let (genesis, network_key) = (Some("g".into()), Some("k".into()));
         let expected = Arguments { flags, genesis, network_key, accept_lost_journal: true };
         assert_eq!(*read, expected);
+    }
+
+    #[test]
+    fn help_lists_exactly_the_settings_that_have_flags() {
+        let flags = Flags { without_data_dir: true, ..Flags::default() };
+        for setting in bitcraps_host::config::explain(flags, []).1 {
+            let flag = format!("--{}", setting.name.replace('_', "-"));
+            let value = if setting.name == "light" { "" } else { "on" };
+            let parsed = arguments(&format!("node {flag} {value}"));
+            assert_eq!(parsed.is_ok(), HELP.split([' ', ',']).any(|word| word == flag), "{flag}");
+            if let Ok(Invocation::Node(read)) = parsed {
+                let mut expected = Layer::default();
+                expected.set(&setting.name, "on".into());
+                assert_eq!(read.flags.layer, expected, "{flag}");
+            }
+        }
     }
 
     #[test]

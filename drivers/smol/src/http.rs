@@ -11,9 +11,7 @@ use smol::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
 
 use crate::tasks::timeout;
 
-/// The maximum size of a request head.
 pub(crate) const HEAD_BYTES: usize = 16 * 1024;
-/// The maximum number of request headers.
 const HEADERS: usize = 64;
 
 /// A request's head, and the part of its body that was received with it.
@@ -97,7 +95,6 @@ impl Request {
         Ok(body)
     }
 
-    /// Sends the response.
     pub(crate) async fn answer(
         &self,
         stream: &mut (impl AsyncWrite + Unpin),

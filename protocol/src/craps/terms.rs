@@ -4,6 +4,8 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
+use serde::{Deserialize, Serialize};
+
 use super::dice::Rolls;
 use super::pays::{Rounding, Vig, VigWhen};
 use super::ratio::greatest_common_divisor;
@@ -11,14 +13,12 @@ use super::rules::Limit;
 use super::side_bets::{Memory, Roll, SideBet, Step};
 use super::{Bet, Chips, Dice, Number, Ratio};
 
-/// A bet's entry in the catalogue.
 pub(super) struct Terms<'r> {
     /// When it may be made or added to.
     pub(super) opens: Opens,
     /// Whether it must stay up until it is decided. Side bets must after their first roll, whatever
     /// this says.
     pub(super) contract: bool,
-    /// Its stake limits.
     pub(super) limit: Limit,
     /// Its winning and losing conditions, and its payouts.
     pub(super) decided: Decided<'r>,
@@ -52,12 +52,7 @@ pub(super) enum Opens {
     /// Never: a come or don't-come bet travels here.
     Travels,
     /// While its flat bet is up, up to a multiple of it.
-    Behind {
-        /// The flat bet.
-        flat: Bet,
-        /// The multiple.
-        cap: Ratio,
-    },
+    Behind { flat: Bet, cap: Ratio },
     /// Never: this table does not offer it.
     NotOffered,
 }
@@ -92,7 +87,6 @@ pub(super) enum WhenOff {
 /// The amount that a vig is charged on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum VigOn {
-    /// The stake.
     Stake,
     /// The potential win.
     Win,
@@ -121,22 +115,9 @@ pub(super) enum Side {
 }
 
 /// A player's chips and state on one bet.
-#[derive(
-    Clone,
-    Copy,
-    Debug,
-    Default,
-    PartialEq,
-    Eq,
-    PartialOrd,
-    Ord,
-    serde::Serialize,
-    serde::Deserialize,
-)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(super) struct Wager {
-    /// The stake.
     pub(super) stake: Chips,
-    /// The vig paid up front.
     pub(super) vig: Chips,
     /// Whether its player called it on or off, if they did.
     pub(super) called: Option<bool>,
@@ -157,7 +138,6 @@ pub(super) enum Fate {
     Moves(Bet),
     /// It stays undecided, with this new state.
     GoesOn(Memory),
-    /// Nothing changes.
     Unchanged,
 }
 
@@ -186,7 +166,6 @@ impl Terms<'_> {
         text
     }
 
-    /// Whether a bet is on for the next roll.
     pub(super) fn works(&self, wager: &Wager) -> bool {
         self.when_off.is_none() || wager.called.unwrap_or(self.works)
     }
@@ -201,7 +180,6 @@ impl Terms<'_> {
         self.contract || wager.memory.has_started()
     }
 
-    /// Applies a roll to a bet.
     pub(super) fn fate(&self, wager: &Wager, roll: Roll) -> Fate {
         let fate = match self.decided {
             Decided::ByHistory(side_bet) => match side_bet.step(wager.memory, roll) {
@@ -379,7 +357,6 @@ impl Terms<'_> {
         }
     }
 
-    /// The minimum stake that a table accepts.
     pub(super) fn minimum(&self) -> Chips {
         let (unit, least) = (self.unit(), self.limit.min.0.max(self.smallest()));
         Chips(least.checked_next_multiple_of(unit).unwrap_or(least))
@@ -441,11 +418,8 @@ pub(super) struct Pays {
 /// Shares of a stake that win together while the others lose.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Part {
-    /// The winning rolls.
     pub(super) rolls: Rolls,
-    /// The payout.
     pub(super) ratio: Ratio,
-    /// The number of shares.
     shares: u8,
 }
 
@@ -496,7 +470,6 @@ impl Pays {
         u128::from(share.0) + part.ratio.of(share)
     }
 
-    /// All winning rolls.
     pub(super) fn won(&self) -> Rolls {
         self.parts().fold(Rolls::NONE, |all, part| all.or(part.rolls))
     }

@@ -17,7 +17,6 @@ pub struct Flags {
     pub layer: Layer,
 }
 
-/// One setting of a [`Layer`].
 pub(super) struct Setting {
     /// The key in the configuration file. The environment variable uses it in upper case.
     pub(super) name: &'static str,
@@ -60,7 +59,7 @@ pub(super) fn list(slot: &mut Option<Vec<String>>, value: Value) -> Result<(), &
 }
 
 /// Splits a comma-separated list.
-fn items(text: &str) -> Vec<String> {
+pub(super) fn items(text: &str) -> Vec<String> {
     let items = text.split(',').map(str::trim).filter(|item| !item.is_empty());
     items.map(Into::into).collect()
 }

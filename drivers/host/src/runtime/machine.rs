@@ -80,7 +80,6 @@ impl Machine {
         }
     }
 
-    /// Returns the encoded peer penalties.
     pub(crate) fn faults(&self) -> Vec<u8> {
         match self {
             Self::Full(node) => node.faults(),
@@ -103,7 +102,6 @@ impl Machine {
         }
     }
 
-    /// The light node, if it is one.
     pub(crate) fn light(&mut self) -> Option<&mut LightNode> {
         match self {
             Self::Light(node) => Some(node),

@@ -54,10 +54,8 @@ pub struct Origin {
     pub peer: PeerId,
 }
 
-/// The header of a segment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Header {
-    /// The segment's format version.
     pub(super) version: u32,
     pub(super) origin: Origin,
     /// Whether this journal replaces a lost one.
@@ -72,7 +70,6 @@ pub(super) struct Header {
 #[derive(Clone, Copy, Debug)]
 pub(super) struct SegmentKey([u8; 32]);
 
-/// An entry of a segment.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Entry {
     /// A record.
@@ -119,7 +116,6 @@ impl Header {
         bytes.try_into().expect("the fields above are as long as the header")
     }
 
-    /// Decodes the header of the segment at `path`.
     pub(super) fn decode(path: &Path, bytes: &[u8; HEADER_BYTES]) -> Result<Self, JournalError> {
         let damaged = || JournalError::BadHeader { path: path.to_owned() };
         let mut fields = Fields(bytes);
@@ -260,7 +256,6 @@ impl Fields<'_> {
     }
 }
 
-/// Reads a segment sequentially.
 #[derive(Debug)]
 pub(super) struct Reader {
     pub(super) path: PathBuf,
@@ -273,10 +268,8 @@ pub(super) struct Reader {
     pub(super) stored: Bytes,
 }
 
-/// The result of [`Reader::next`].
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Found {
-    /// An intact entry.
     Entry(Entry),
     /// The end of the file, after a complete entry.
     End,
@@ -298,7 +291,6 @@ impl Reader {
         Ok(Self { path, header, key, file, offset: HEADER_BYTES as u64, stored: Bytes::new() })
     }
 
-    /// Moves to the entry at `offset`.
     pub(super) fn seek(&mut self, offset: u64) -> Result<(), JournalError> {
         self.file.seek(SeekFrom::Start(offset)).map_err(self.io())?;
         self.offset = offset;
@@ -377,10 +369,6 @@ impl Reader {
                 && prefix.position > position
                 && self.key.checksum(&bytes[..ENTRY_BYTES - CHECKSUM_BYTES], &[]) == prefix.checksum
         })
-    }
-
-    pub(super) fn key(&self) -> SegmentKey {
-        self.key
     }
 
     fn io(&self) -> impl FnOnce(io::Error) -> JournalError + use<> {

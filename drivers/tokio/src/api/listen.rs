@@ -24,7 +24,6 @@ use crate::tcp::RebindingListener;
 /// The maximum size of a connection's buffers, and so of a request head.
 const BUFFER_BYTES: usize = 64 * 1024;
 
-/// The request handler of a listener.
 pub(crate) type Handler = Arc<
     dyn Fn(
             Request<Incoming>,
@@ -34,10 +33,8 @@ pub(crate) type Handler = Arc<
         + Sync,
 >;
 
-/// A callback that receives the result of every `accept`.
 pub(crate) type AcceptObserver = Arc<dyn Fn(&io::Result<()>) + Send + Sync>;
 
-/// The listeners of one API.
 pub(crate) struct Listeners {
     on_accept: AcceptObserver,
     stop: watch::Receiver<bool>,
@@ -57,13 +54,8 @@ impl Listeners {
         max_streams: usize,
     ) {
         let accept = async move || listener.accept().await.map(|(stream, _)| stream);
-        self.tasks.spawn(serve(
-            accept,
-            handler,
-            self.on_accept.clone(),
-            self.stop.clone(),
-            max_streams,
-        ));
+        let (on_accept, stop) = (self.on_accept.clone(), self.stop.clone());
+        self.tasks.spawn(serve(accept, handler, on_accept, stop, max_streams));
     }
 
     pub(crate) fn serve_tcp(&mut self, mut listener: RebindingListener, handler: Handler) {

@@ -30,7 +30,7 @@ pub use bitcraps_host::api::{
     StatusView, SupplyView, TableSummary, TableView, TransactionRequest, TransactionState,
     TransactionView, UnreachableView,
 };
-use bitcraps_host::api::{Guest, Hub, SOCKET_NAME, Service};
+use bitcraps_host::api::{Guest, SOCKET_NAME, Service};
 use bitcraps_host::audit::Auditor;
 use tokio::net::UnixListener;
 use tokio::sync::watch;
@@ -111,10 +111,10 @@ impl Api {
             }
             let at = |source| ApiError::Io { at: address.to_string(), source };
             let token = guard::token(&data_dir.join(TOKEN_NAME)).map_err(at)?;
-            let door = RebindingListener::open(address).map_err(at)?;
-            tcp = Some(door.local_addr());
+            let listener = RebindingListener::open(address).map_err(at)?;
+            tcp = Some(listener.local_addr());
             let token = Some(Arc::from(token));
-            listeners.serve_tcp(door, Server { token, ..server }.into_handler());
+            listeners.serve_tcp(listener, Server { token, ..server }.into_handler());
         }
         let polled = Arc::clone(&service);
         listeners.spawn(async move {
@@ -131,12 +131,6 @@ impl Api {
         self.tcp
     }
 
-    /// Returns the tracker of transaction outcomes and events.
-    pub(crate) fn hub(&self) -> &Hub {
-        self.service.hub()
-    }
-
-    /// Returns the request handler.
     pub(crate) fn service(&self) -> &Arc<Service> {
         &self.service
     }
@@ -156,16 +150,6 @@ impl Api {
         let server = Server { service, token: None, plugin: Some(plugin) };
         self.listeners.serve_unix(socket.map_err(at)?, server.into_handler(), GUEST_CONNECTIONS);
         Ok(())
-    }
-
-    /// Limits the number of open tables that the node's player may own.
-    pub(crate) fn limits_games(&self, most: usize) {
-        self.service.limits_games(most);
-    }
-
-    /// Sets the URL of the web page, for the status.
-    pub(crate) fn serves_page_at(&self, url: String) {
-        self.service.serves_page_at(url);
     }
 
     /// Ends all streams, gives open requests a grace period, and closes the sockets.

@@ -34,7 +34,6 @@ const BUFFERED_LINES: usize = 16;
 
 pub(crate) type HttpResponse = Response<Either<Full<Bytes>, Streamed>>;
 
-/// Handles the requests of one listener.
 #[derive(Clone)]
 pub(super) struct Server {
     pub(super) service: Arc<Service>,
@@ -45,7 +44,6 @@ pub(super) struct Server {
 }
 
 impl Server {
-    /// Converts the server to a listener's handler.
     pub(super) fn into_handler(self) -> Handler {
         Arc::new(move |request, connection| self.clone().answer(request, connection).boxed())
     }

@@ -6,7 +6,6 @@ use super::args::Change;
 use super::output::grouped;
 use super::session::Session;
 
-/// `bitcraps balance`.
 pub(crate) async fn balance(session: &Session, address: Option<String>) -> anyhow::Result<()> {
     let id = match address {
         Some(address) => address,
@@ -16,11 +15,9 @@ pub(crate) async fn balance(session: &Session, address: Option<String>) -> anyho
     session.output.answer(&account, || {
         let proved = account.proved_at.map(|height| format!(", proved at block {height}"));
         format!("{} chips{}", grouped(account.balance), proved.unwrap_or_default())
-    })?;
-    Ok(())
+    })
 }
 
-/// `bitcraps transfer`.
 pub(crate) async fn transfer(
     session: &Session,
     address: String,

@@ -8,7 +8,6 @@ use super::exit::Usage;
 use super::output::{aside, grouped, qr};
 use super::session::Session;
 
-/// An invitation with its optional browser link.
 #[derive(Serialize)]
 struct Invited {
     #[serde(flatten)]
@@ -38,11 +37,9 @@ pub(crate) async fn run(session: &Session, invite: Invite) -> anyhow::Result<()>
     let invited = Invited { invitation, link };
     session.output.answer(&invited, || {
         invited.link.clone().unwrap_or_else(|| invited.invitation.ticket.clone())
-    })?;
-    Ok(())
+    })
 }
 
-/// Returns the URL of the node's web page.
 async fn page(session: &Session) -> anyhow::Result<String> {
     let web = session.client.condition().await?.web;
     let missing = "this node does not serve the web page; start it with --web, or set `web` in \

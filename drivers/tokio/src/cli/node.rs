@@ -16,10 +16,9 @@ use tokio::time::timeout;
 
 use super::args::{Join, NodeArgs};
 use super::exit::{Stopped, Usage};
-use super::key;
 use super::output::words::short;
 use super::output::{Output, aside, grouped};
-use super::supervisor;
+use super::{key, supervisor};
 
 /// How long startup waits for the ticket's chips before reporting ready.
 const REDEEM_TIMEOUT: Duration = Duration::from_secs(30);
@@ -33,7 +32,6 @@ struct Ready {
     address: String,
     network: String,
     name: String,
-    /// The TCP listen address for peers, if any.
     listen: Option<String>,
     bluetooth: bool,
     api: Option<String>,
@@ -48,7 +46,6 @@ struct Ready {
     data_dir: String,
 }
 
-/// `bitcraps node`.
 pub(crate) async fn run(config: Config, arguments: NodeArgs, output: Output) -> anyhow::Result<()> {
     let data_dir = DataDir::new(&config.data_dir.value);
     if let Some(path) = &arguments.genesis {
@@ -60,7 +57,6 @@ pub(crate) async fn run(config: Config, arguments: NodeArgs, output: Output) -> 
     serve(config, arguments.accept_lost_journal, output).await
 }
 
-/// `bitcraps join`.
 pub(crate) async fn join(config: Config, arguments: Join, output: Output) -> anyhow::Result<()> {
     let invitation = read(&arguments)?;
     let ticket = &invitation.ticket;
@@ -88,7 +84,6 @@ fn read(arguments: &Join) -> Result<Invitation, Usage> {
     arguments.ticket.parse().map_err(|error| Usage(format!("the ticket {error}")))
 }
 
-/// `bitcraps relay`.
 pub(crate) async fn relay(
     mut config: Config,
     arguments: Join,
@@ -177,11 +172,10 @@ async fn serve(
 async fn stop(running: Running) -> anyhow::Result<()> {
     let Ok(exit) = timeout(SHUTDOWN_TIMEOUT, running.stop()).await else {
         let seconds = SHUTDOWN_TIMEOUT.as_secs();
-        let text = format!(
+        anyhow::bail!(
             "the node did not stop within {seconds} seconds and was aborted; all confirmed data is \
              stored. Check the disk: the node is probably blocked on a write"
         );
-        return Err(anyhow::anyhow!(text));
     };
     Ok(Stopped::check(exit)?)
 }
@@ -262,8 +256,7 @@ fn print_ready(running: &Running, output: Output) -> anyhow::Result<()> {
             short(&ready.network),
             ready.data_dir
         )
-    })?;
-    Ok(())
+    })
 }
 
 /// Receives SIGINT and SIGTERM from the moment it is created.

@@ -27,20 +27,17 @@ const MIN_BACKOFF: Duration = Duration::from_secs(1);
 const MAX_BACKOFF: Duration = Duration::from_secs(60);
 /// The uptime after which a plugin counts as healthy and its backoff is reset.
 const STABLE_AFTER: Duration = Duration::from_secs(60);
-/// The search path if `PATH` is unset or empty.
 const DEFAULT_PATH: &str = "/usr/local/bin:/usr/bin:/bin";
 /// The suggested fix for a failing plugin.
 const FAILURE_HINT: &str =
     "see `bitcraps status` for the reason, and the node's log for its output";
 
-/// A node's running plugins.
 pub(crate) struct Plugins {
     stop: watch::Sender<bool>,
     tasks: JoinSet<()>,
 }
 
 impl Plugins {
-    /// Starts all enabled plugins.
     pub(crate) fn start(config: &Config, api: &mut Api, handle: &Handle) -> Result<Self, ApiError> {
         let (stop, stopped) = watch::channel(false);
         let (mut tasks, failing) = (JoinSet::new(), Arc::default());
@@ -77,7 +74,6 @@ impl Plugins {
     }
 }
 
-/// Publishes a plugin's state for `status`.
 struct StatusReporter {
     view: Mutex<PluginView>,
     guest: Arc<Guest>,
@@ -108,7 +104,6 @@ impl StatusReporter {
     }
 }
 
-/// The supervisor of one plugin.
 struct Supervisor {
     plugin: Plugin,
     /// The plugin's working directory, which contains its socket.
@@ -116,7 +111,6 @@ struct Supervisor {
     guest: Arc<Guest>,
     service: Arc<Service>,
     handle: Handle,
-    /// The names of all plugins that are currently failing.
     failing: Arc<Mutex<BTreeSet<String>>>,
     status: Arc<StatusReporter>,
 }

@@ -133,7 +133,6 @@ impl Table {
             && height < self.window_end(opened).height
     }
 
-    /// The players with bets up.
     pub(crate) fn bettors(&self) -> impl Iterator<Item = Player> {
         self.seats.iter().map(|seat| seat.player).filter(|player| self.layout.has_bets_of(*player))
     }
@@ -202,7 +201,6 @@ impl Table {
         if at.time < until { Err(Refusal::ShooterHasTime { until }) } else { Ok(()) }
     }
 
-    /// Whether all other seated players with bets up are ready.
     fn others_are_ready(&self, shooter: Player) -> bool {
         self.seats.iter().all(|seat| {
             seat.ready

@@ -27,7 +27,6 @@ pub use verify::verify;
 
 use crate::runtime::Handle;
 
-/// The maximum line length in bytes.
 const LINE_BYTES: u64 = 64 * 1024;
 /// The capacity of the event queue. Further events are dropped and counted.
 const QUEUE_CAPACITY: usize = 4096;
@@ -77,7 +76,6 @@ pub(crate) fn last_port(data_dir: &Path) -> Option<u16> {
     paths.iter().rev().find_map(|path| fs::read_to_string(path).ok()?.lines().rev().find_map(port))
 }
 
-/// The advice for a failed audit log.
 pub(crate) const AUDIT_ADVICE: &str = "check the disk and the permissions of `audit/` in the data \
     directory, and restart the node";
 
@@ -93,7 +91,7 @@ pub fn start(
 ) -> Result<(), AuditError> {
     let mut log = Log::open(data_dir, keypair, network)?;
     log.append(first)?;
-    let sender = auditor.sender();
+    let sender = auditor.sender.clone();
     let mut missed = 0;
     handle.subscribe(move |notice| {
         if missed > 0 && sender.try_send(Event::Missed { events: missed }).is_ok() {
@@ -132,17 +130,8 @@ fn write_all(log: &mut Log, events: &Receiver<Event>) -> Result<(), AuditError> 
 
 /// The files of the log, oldest first.
 fn log_files(directory: &Path) -> Result<Vec<PathBuf>, AuditError> {
-    let entries = match fs::read_dir(directory) {
-        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
-        entries => entries.map_err(failed(directory))?,
-    };
-    let mut files = Vec::new();
-    for entry in entries {
-        let path = entry.map_err(failed(directory))?.path();
-        if path.extension().is_some_and(|extension| extension == "log") {
-            files.push(path);
-        }
-    }
+    let mut files = bitcraps_store::files::entries(directory).map_err(failed(directory))?;
+    files.retain(|path| path.extension().is_some_and(|extension| extension == "log"));
     files.sort();
     Ok(files)
 }

@@ -9,7 +9,6 @@ use serde::Serialize;
 /// The maximum number of samples per kind; the oldest is evicted first.
 const MAX_SAMPLES: usize = 65_536;
 
-/// All measurements of a run.
 #[derive(Debug, Default)]
 pub(super) struct Measurements {
     /// From submitting a bet until it is final.
@@ -34,8 +33,7 @@ pub(super) struct Measurements {
     pub(super) acknowledged: Option<Vec<String>>,
 }
 
-/// Measurements shared between tasks.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Shared(Arc<Mutex<Measurements>>);
 
 /// The newest samples of one kind.
@@ -48,12 +46,6 @@ pub(super) struct Figure {
     pub(super) median_ms: f64,
     pub(super) p95_ms: f64,
     pub(super) samples: usize,
-}
-
-impl Measurements {
-    pub(super) fn shared() -> Shared {
-        Shared(Arc::default())
-    }
 }
 
 impl Shared {
@@ -87,7 +79,6 @@ pub(super) fn resident_bytes(process: u32) -> Option<u64> {
     Some(kilobytes * 1024)
 }
 
-/// Returns the size of this executable in bytes.
 pub(super) fn binary_bytes() -> Option<u64> {
     let path = std::env::current_exe().ok()?;
     Some(std::fs::metadata(path).ok()?.len())

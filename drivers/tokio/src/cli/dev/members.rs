@@ -14,10 +14,8 @@ use tokio::io::{AsyncBufReadExt as _, BufReader};
 use tokio::process::{Child, Command};
 use tokio::time::timeout;
 
-use super::measure::resident_bytes;
 use crate::cli::exit::Stopped;
 
-/// The startup timeout.
 const START_TIMEOUT: Duration = Duration::from_secs(120);
 /// The time between SIGTERM and SIGKILL.
 const STOP_TIMEOUT: Duration = Duration::from_secs(10);
@@ -27,7 +25,6 @@ const LOG_NAME: &str = "log";
 /// Disables peer exchange and LAN discovery, which would let nodes bypass the proxies.
 const OFF: &str = "off";
 
-/// A running node.
 pub(super) struct Member {
     pub(super) name: String,
     pub(super) client: Client,
@@ -67,11 +64,6 @@ impl Member {
         }
     }
 
-    /// Returns a child process's resident memory in bytes.
-    pub(super) fn resident_bytes(&self) -> Option<u64> {
-        resident_bytes(self.process()?)
-    }
-
     /// Kills the process with SIGKILL.
     pub(super) async fn kill(&mut self) -> anyhow::Result<()> {
         match &mut self.instance {
@@ -80,7 +72,6 @@ impl Member {
         }
     }
 
-    /// Sends a signal to the process.
     pub(super) fn signal(&self, signal: Signal) -> anyhow::Result<()> {
         let process = self.process().and_then(|id| Pid::from_raw(id.cast_signed()));
         let process = process.with_context(|| format!("{} is not a running process", self.name))?;
@@ -151,8 +142,7 @@ async fn process(
 }
 
 async fn stop_process(mut child: Child) -> anyhow::Result<()> {
-    let process = child.id().and_then(|id| Pid::from_raw(id.cast_signed()));
-    if let Some(process) = process {
+    if let Some(process) = child.id().and_then(|id| Pid::from_raw(id.cast_signed())) {
         kill_process(process, Signal::TERM)?;
     }
     let Ok(status) = timeout(STOP_TIMEOUT, child.wait()).await else {

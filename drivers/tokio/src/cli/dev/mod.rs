@@ -21,7 +21,7 @@ use tokio::sync::watch;
 use tokio::time::sleep;
 
 use self::cluster::Cluster;
-use self::measure::Measurements;
+use self::measure::Shared;
 use self::play::Game;
 use crate::cli::args::Dev;
 use crate::cli::node::Signals;
@@ -30,13 +30,12 @@ use crate::cli::output::Output;
 /// The delay after the first signal before a second one forces an exit.
 const FORCE_EXIT_DELAY: Duration = Duration::from_secs(1);
 
-/// `bitcraps dev`.
 pub(crate) async fn run(arguments: Dev, output: Output) -> anyhow::Result<()> {
     let stop = stop_signal()?;
     if !arguments.chaos.is_empty() {
         return chaos::run(arguments, output, stop).await;
     }
-    let measurements = Measurements::shared();
+    let measurements = Shared::default();
     let mut cluster = Cluster::prepare(&arguments, &measurements).await?;
     output.words(&format!(
         "validators: {}, bots: {}, data: {}",

@@ -27,14 +27,11 @@ use crate::cli::args::Dev;
 use crate::cli::events::non_table_event;
 use crate::cli::exit::sentence;
 use crate::cli::network::entropy;
-use crate::cli::output::words;
-use crate::cli::output::{Output, aside, grouped};
+use crate::cli::output::{Output, aside, grouped, words};
 use crate::cli::receipt::{file_name, save};
 use crate::cli::shell::start;
 
-/// Chips in the bank of the bots' table.
 const BANK: u64 = 500_000;
-/// The name of the bots' table.
 const TABLE_NAME: &str = "bots";
 /// The chips given to the user, and attached to each printed ticket.
 const PLAY_CHIPS: u64 = 1_000;
@@ -55,7 +52,6 @@ const RECEIPT_ATTEMPTS: usize = 20;
 /// The number of block hashes stored for comparison; the lowest height is evicted first.
 const MAX_HEIGHTS: usize = 4096;
 
-/// The state of one run.
 pub(super) struct Game<'a> {
     arguments: &'a Dev,
     cluster: &'a Cluster,
@@ -397,7 +393,7 @@ impl<'a> Game<'a> {
     fn resident_bytes_per_node(&self) -> Option<u64> {
         let members = self.cluster.members();
         if self.arguments.processes {
-            return members.iter().filter_map(|member| member.resident_bytes()).max();
+            return members.iter().filter_map(|member| resident_bytes(member.process()?)).max();
         }
         Some(resident_bytes(std::process::id())? / members.len() as u64)
     }
@@ -475,7 +471,6 @@ impl Agreement {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Records that the node `name` finalized block `hash` at `height`.
     pub(super) fn note(&self, name: &str, height: u64, hash: String) {
         let mut blocks = self.lock();
         match blocks.by_height.get(&height) {
@@ -504,7 +499,6 @@ impl Agreement {
     }
 }
 
-/// Opens a link in this machine's browser.
 fn open(link: &str) {
     let program = if cfg!(target_os = "macos") { "open" } else { "xdg-open" };
     let mut command = tokio::process::Command::new(program);

@@ -17,7 +17,6 @@ use crate::cli::args::HandSimulate;
 use crate::cli::exit::Usage;
 use crate::cli::output::{Output, grouped, has_unicode, signed};
 
-/// The interval between progress updates.
 const PROGRESS_INTERVAL: Duration = Duration::from_millis(200);
 /// The read limit for a strategy; the parser rejects longer ones anyway.
 const MAX_STRATEGY_BYTES: u64 = 1 << 20;
@@ -60,8 +59,7 @@ pub(super) fn run(arguments: &HandSimulate, output: Output) -> anyhow::Result<()
     output.answer(&SimulationView { strategy: &name, report: &report }, || {
         let about = if strategy.about().is_empty() { &name } else { strategy.about() };
         format!("{about}\n\n{}\n\n{}", words(&report), chart.text(has_unicode()))
-    })?;
-    Ok(())
+    })
 }
 
 /// Reads a strategy from a file or standard input, or looks up a built-in one.
@@ -137,7 +135,6 @@ fn between(Interval { value, low, high }: &Interval, decimals: usize) -> String 
     format!("{value:.decimals$} ({low:.decimals$} to {high:.decimals$})")
 }
 
-/// A progress indicator on standard error.
 struct Progress {
     hands: u64,
     started: Instant,

@@ -8,7 +8,7 @@ use bitcraps_tokio::client::{Client, ClientError, Events};
 use tokio::sync::mpsc::{
     Receiver, Sender, UnboundedReceiver, UnboundedSender, channel, unbounded_channel,
 };
-use tokio::task::JoinHandle;
+use tokio::task::JoinSet;
 use tokio::time::{sleep, sleep_until, timeout};
 
 use super::model::Game;
@@ -25,12 +25,10 @@ const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 /// The time without a new block after which the network is reported as stalled.
 const STALL_THRESHOLD: Duration = Duration::from_secs(5);
 
-/// An update from the node.
 #[derive(Debug)]
 pub(super) enum Update {
     Table(Box<Game>),
     Tables(Vec<TableSummary>),
-    /// The table has closed.
     Closed,
     /// A request failed; the feed retries.
     Error(String),
@@ -38,14 +36,15 @@ pub(super) enum Update {
 
 /// Follows one table, or the table list, until it is dropped.
 pub(super) struct Feed {
-    task: JoinHandle<()>,
+    _task: JoinSet<()>,
     update: Receiver<Update>,
 }
 
 impl Feed {
     pub(super) fn start(client: Client, table: Option<u32>) -> Self {
         let (sender, update) = channel(1);
-        let task = tokio::spawn(async move {
+        let mut task = JoinSet::new();
+        task.spawn(async move {
             loop {
                 let ended = match table {
                     Some(table) => follow(&client, table, &sender).await,
@@ -67,18 +66,12 @@ impl Feed {
                 sleep(RETRY_INTERVAL).await;
             }
         });
-        Self { task, update }
+        Self { _task: task, update }
     }
 
     /// Returns the next update. Cancel-safe.
     pub(super) async fn next(&mut self) -> Option<Update> {
         self.update.recv().await
-    }
-}
-
-impl Drop for Feed {
-    fn drop(&mut self) {
-        self.task.abort();
     }
 }
 
@@ -159,7 +152,6 @@ async fn read(client: &Client, table: u32) -> Result<Game, ClientError> {
     Ok(Game { table: view, seat, condition, chat, thrown: None, stall: String::new(), age_ms: 0 })
 }
 
-/// The outcome of a request.
 #[derive(Debug)]
 pub(super) struct Completion {
     pub(super) id: u64,
@@ -173,7 +165,6 @@ pub(super) struct Submitter {
     done: UnboundedReceiver<Completion>,
 }
 
-/// A player's action.
 pub(super) struct Action {
     pub(super) id: u64,
     pub(super) label: String,

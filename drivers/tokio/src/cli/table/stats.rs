@@ -15,7 +15,6 @@ use crate::cli::output::{Output, grouped};
 const ALPHA: f64 = 0.001;
 /// The minimum number of rolls for the faces test: five expected per outcome.
 const MIN_ROLLS_FACES: u64 = 180;
-/// The minimum number of rolls for the sevens test.
 const MIN_ROLLS_SEVENS: u64 = 36;
 /// The minimum number of gaps between sevens for the gaps test.
 const MIN_GAPS: u64 = 60;
@@ -24,7 +23,6 @@ const MIN_EXPECTED: f64 = 5.0;
 /// Gaps of this length or more share one counter.
 const LONGEST_GAP: usize = 64;
 
-/// Counts of a table's rolls.
 #[derive(Debug)]
 struct Counts {
     faces: [u64; 36],
@@ -35,7 +33,6 @@ struct Counts {
     since_seven: Option<usize>,
 }
 
-/// The counts and test results.
 #[derive(Debug, PartialEq, Serialize)]
 struct Stats {
     table: u32,
@@ -51,7 +48,6 @@ struct Stats {
     tests: Vec<Test>,
 }
 
-/// One statistical test.
 #[derive(Debug, PartialEq, Serialize)]
 struct Test {
     name: &'static str,
@@ -69,7 +65,6 @@ struct Outcome {
     passed: bool,
 }
 
-/// `bitcraps table stats`.
 pub(crate) async fn run(client: &Client, table: u32, output: Output) -> anyhow::Result<()> {
     let (mut counts, mut from, mut first, mut last) = (Counts::new(), 1, None, 0);
     let mut history = None;
