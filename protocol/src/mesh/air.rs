@@ -7,7 +7,7 @@ use core::time::Duration;
 
 use bytes::Bytes;
 
-use super::datagrams::{Datagrams, FRAME_BYTES, KEPT_AHEAD, WINDOW};
+use super::datagrams::{Datagrams, FRAME_BYTES, MAX_WINDOW};
 use crate::time::Time;
 
 /// The length of a driver's send queue, in datagrams.
@@ -70,7 +70,7 @@ impl Air {
                     it.send(&frame);
                 }
                 let Some(datagram) = it.next(self.now) else { break };
-                assert!(datagram.len() <= self.mtu && it.under_way() <= WINDOW);
+                assert!(datagram.len() <= self.mtu && it.under_way() <= MAX_WINDOW);
                 self.handed[side] += 1;
                 for delay in fate() {
                     self.count += 1;
@@ -130,7 +130,7 @@ impl Air {
             self.arrived[side] += 1;
         }
         let (early, pieces, under_way) = it.held();
-        assert!(early <= usize::from(KEPT_AHEAD) && pieces <= FRAME_BYTES && under_way <= WINDOW);
+        assert!(early < MAX_WINDOW && pieces <= FRAME_BYTES && under_way <= MAX_WINDOW);
     }
 
     /// Whether everything has arrived.

@@ -8,6 +8,9 @@
 //! On a congested radio, a datagram and its acknowledgement may be queued for a long time. The
 //! retransmission timer therefore starts when the driver has sent the datagram. It doubles with
 //! every missing acknowledgement, while the window shrinks.
+//!
+//! A datagram carries at most one frame, so the window also limits the messages per round trip. It
+//! is scaled up on links with a long round trip, which would otherwise be too slow for gossip.
 
 use alloc::collections::{BTreeMap, VecDeque};
 use alloc::vec::Vec;
@@ -28,11 +31,15 @@ const PIECE: u8 = 0x20;
 const LAST_PIECE: u8 = 0x21;
 const NOTHING: u8 = 0x22;
 
-/// The maximum and minimum congestion window, in datagrams.
-pub(super) const WINDOW: usize = 16;
+/// The maximum and minimum congestion window before scaling, in datagrams.
+const WINDOW: usize = 16;
 const LEAST_WINDOW: usize = 2;
-/// How far beyond a missing datagram others are buffered: the maximum window.
-pub(super) const KEPT_AHEAD: u16 = WINDOW as u16;
+/// Above this round-trip time, the window is scaled in proportion: to 80 datagrams per second.
+const SCALE_ABOVE: Duration = Duration::from_millis(200);
+/// The maximum scaled window, in datagrams.
+pub(super) const MAX_WINDOW: usize = 256;
+/// The byte limit of a scaled window, both in flight and buffered after a missing datagram.
+const SCALED_BYTES: usize = 64 * 1024;
 /// The reordering threshold: a datagram is lost once one sent this much later is acknowledged.
 const REORDERED: u64 = 4;
 /// How long an acknowledgement is delayed in the hope of piggybacking it.
@@ -44,8 +51,8 @@ const MAX_TIMEOUT: Duration = Duration::from_secs(4);
 /// The maximum number of timeout doublings. It is low because most loss is not congestion.
 const MOST_DOUBLINGS: u32 = 3;
 
-/// One side of a link. Holds at most [`WINDOW`] datagrams in flight, [`KEPT_AHEAD`] that arrived
-/// early, one frame that is arriving, and what its owner queued.
+/// One side of a link. Holds at most one window of datagrams in flight, one of datagrams that
+/// arrived early, one frame that is arriving, and what its owner queued.
 #[derive(Debug)]
 pub(super) struct Datagrams {
     piece_bytes: usize,
@@ -59,11 +66,13 @@ pub(super) struct Datagrams {
     /// The numbers of datagrams that the driver has not sent yet; `None` for acknowledgements
     /// alone.
     handed: VecDeque<Option<u16>>,
-    /// The current window.
+    /// The current window, before scaling.
     window: usize,
     /// Arrivals since the window last grew.
     arrivals: usize,
     round_trip: Option<Duration>,
+    /// The shortest round trip so far. Unlike the smoothed one, it does not grow with congestion.
+    min_round_trip: Option<Duration>,
     /// The number of consecutive timeouts.
     timeouts: u32,
     /// The next expected sequence number; all earlier ones have arrived.
@@ -106,6 +115,7 @@ impl Datagrams {
             window: WINDOW / 2,
             arrivals: 0,
             round_trip: None,
+            min_round_trip: None,
             timeouts: 0,
             expected: 0,
             early: BTreeMap::new(),
@@ -179,7 +189,7 @@ impl Datagrams {
             let (kind, number, piece) = (it.kind, it.number, it.piece.clone());
             return Some(self.datagram(kind, number, &piece));
         }
-        if self.under_way.len() < self.window
+        if self.has_room()
             && let Some((kind, piece)) = self.waiting.pop_front()
         {
             let number = self.next;
@@ -195,6 +205,16 @@ impl Datagrams {
             return Some(self.datagram(NOTHING, 0, &[]));
         }
         None
+    }
+
+    /// Whether the window allows another datagram.
+    fn has_room(&self) -> bool {
+        let round_trip = self.min_round_trip.unwrap_or_default();
+        let scaled = self.window as u128 * round_trip.as_millis() / SCALE_ABOVE.as_millis();
+        let bytes = || self.under_way.iter().map(|it| it.piece.len()).sum::<usize>();
+        let count = self.under_way.len();
+        count < self.window
+            || count < scaled.min(MAX_WINDOW as u128) as usize && bytes() < SCALED_BYTES
     }
 
     /// When to call [`next`](Self::next) again.
@@ -228,12 +248,13 @@ impl Datagrams {
         number: u16,
         piece: Bytes,
     ) -> Result<Vec<Bytes>, Fault> {
-        let ahead = number.wrapping_sub(self.expected);
+        let ahead = usize::from(number.wrapping_sub(self.expected));
         self.unacknowledged = self.unacknowledged.saturating_add(1);
         let at_once = ahead != 0 || self.unacknowledged >= 2;
         let at = if at_once { now } else { now + ACKNOWLEDGE };
         self.acknowledge_at = Some(self.acknowledge_at.map_or(at, |before| before.min(at)));
-        if ahead < KEPT_AHEAD {
+        let buffered = || self.early.values().map(|(_, piece)| piece.len()).sum::<usize>();
+        if ahead < WINDOW || ahead < MAX_WINDOW && buffered() + piece.len() <= SCALED_BYTES {
             self.early.insert(number, (kind, piece));
         }
         let mut frames = Vec::new();
@@ -272,6 +293,10 @@ impl Datagrams {
                 {
                     sample = Some(now.since(left));
                     self.latest = self.latest.max(it.order);
+                } else if self.round_trip.is_none() {
+                    // The timeout may be shorter than the round trip. Unless it grows, every
+                    // datagram is retransmitted and no sample is ever taken.
+                    self.timeouts = self.timeouts.saturating_add(1);
                 }
             }
         }
@@ -283,6 +308,7 @@ impl Datagrams {
             self.timeouts = 0;
             let smooth = self.round_trip.map_or(sample, |before| (before * 7 + sample) / 8);
             self.round_trip = Some(smooth);
+            self.min_round_trip = Some(self.min_round_trip.map_or(sample, |min| min.min(sample)));
         }
         while self.under_way.front().is_some_and(|it| it.has_come) {
             self.under_way.pop_front();
@@ -301,6 +327,10 @@ impl Datagrams {
 
     /// The timeout for a datagram that was sent this many times.
     fn timeout(&self, times: u32) -> Duration {
+        if times == 1 && self.round_trip.is_none() && self.timeouts > MOST_DOUBLINGS {
+            // A round trip can be measured only if the timeout is longer.
+            return MAX_TIMEOUT;
+        }
         let once = self.round_trip.map_or(FIRST_TIMEOUT, |it| it * 2 + 2 * ACKNOWLEDGE);
         let once = once.max(MIN_TIMEOUT);
         let doublings = times.saturating_sub(1).max(self.timeouts).min(MOST_DOUBLINGS);
@@ -340,6 +370,16 @@ mod tests {
     /// Sends `frames` from one side to the other over a bad link; returns how many arrive, and how
     /// long it takes.
     fn carry(frames: &[Bytes], mtu: usize, loss_percent: u64, seed: u8) -> (usize, Time) {
+        carry_with_latency(frames, mtu, loss_percent, seed, 5)
+    }
+
+    fn carry_with_latency(
+        frames: &[Bytes],
+        mtu: usize,
+        loss_percent: u64,
+        seed: u8,
+        latency_ms: u64,
+    ) -> (usize, Time) {
         let mut rng = Rng::new([seed; 32]);
         let mut air = Air::new(mtu);
         frames.iter().for_each(|frame| air.say(0, frame.clone()));
@@ -347,7 +387,7 @@ mod tests {
             let copies = 1 + u64::from(rng.below(20) == 0);
             let delay = |_| {
                 let comes = rng.below(100) >= loss_percent;
-                comes.then(|| Duration::from_millis(5 + rng.below(40)))
+                comes.then(|| Duration::from_millis(latency_ms + rng.below(40)))
             };
             (0..copies).filter_map(delay).collect()
         };
@@ -371,17 +411,18 @@ mod tests {
             mtu in 16usize..600,
             loss in 0u64..35,
             seed in any::<u8>(),
+            latency_ms in prop_oneof![Just(5u64), 100u64..2000],
         ) {
             let frame = |(index, size): (usize, &usize)| Bytes::from(vec![index as u8; *size]);
             let frames: Vec<Bytes> = sizes.iter().enumerate().map(frame).collect();
-            let (arrived, _) = carry(&frames, mtu, loss, seed);
+            let (arrived, _) = carry_with_latency(&frames, mtu, loss, seed, latency_ms);
             prop_assert_eq!(arrived, frames.len());
         }
 
         #[test]
         fn whatever_arrives_what_is_held_is_bounded(
             datagrams in proptest::collection::vec(
-                (0u8..3, 0u16..100, any::<[u16; 2]>(), 0usize..500), 0..300),
+                (0u8..3, 0u16..300, any::<[u16; 2]>(), 0usize..500), 0..300),
         ) {
             let mut side = Datagrams::new(500);
             side.send(&Bytes::from(vec![1; 3000]));
@@ -395,7 +436,9 @@ mod tests {
                 }
                 datagram.resize(HEADER_BYTES + size, 0);
                 let _ = side.receive(Time::ZERO, &Bytes::from(datagram));
-                prop_assert!(side.early.len() <= KEPT_AHEAD as usize);
+                let buffered: usize = side.early.values().map(|(_, piece)| piece.len()).sum();
+                prop_assert!(side.early.len() < MAX_WINDOW);
+                prop_assert!(buffered <= SCALED_BYTES + WINDOW * 500);
                 prop_assert!(side.frame.len() <= FRAME_BYTES);
                 prop_assert!(side.under_way.len() <= WINDOW);
                 while side.next(Time::ZERO).is_some() {
@@ -412,6 +455,29 @@ mod tests {
         let (arrived, took) = carry(core::slice::from_ref(&frame), 510, 20, 1);
         assert_eq!(arrived, 1);
         assert!(took < Time::ZERO + Duration::from_secs(8), "{took:?}");
+    }
+
+    #[test]
+    fn a_link_with_a_long_round_trip_carries_forty_messages_per_second() {
+        let frames = vec![Bytes::from(vec![7; 200]); 2000];
+        for latency_ms in [300, 400, 630, 900, 1500] {
+            let (arrived, took) = carry_with_latency(&frames, 510, 0, 1, latency_ms);
+            assert_eq!(arrived, frames.len());
+            assert!(took < Time::ZERO + Duration::from_secs(50), "{latency_ms} ms: {took:?}");
+        }
+    }
+
+    #[test]
+    fn a_scaled_window_is_limited_in_bytes() {
+        let (mut sender, mut receiver) = (Datagrams::new(2000), Datagrams::new(2000));
+        sender.min_round_trip = Some(Duration::from_secs(60));
+        (0..MAX_WINDOW).for_each(|_| sender.send(&Bytes::from(vec![0; 1024])));
+        assert_eq!(core::iter::from_fn(|| sender.next(Time::ZERO)).count(), 64);
+        for number in 1..=u8::MAX {
+            let datagram = sender.datagram(LAST_PIECE, number.into(), &[0; 1024]);
+            assert_eq!(receiver.receive(Time::ZERO, &datagram), Ok(vec![]));
+        }
+        assert_eq!(receiver.early.len(), 64);
     }
 
     #[test]
