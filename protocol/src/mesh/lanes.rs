@@ -9,7 +9,8 @@ use super::broadcast::MessageId;
 /// The number of lanes.
 pub(super) const LANES: usize = 5;
 
-/// A message's priority. A link sends nothing from a lane while an earlier one has messages.
+/// A message's priority. A link sends nothing from a lane while an earlier one has messages, except
+/// that [`Sync`](Self::Sync) gets a small share of a saturated link.
 #[derive(
     Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, serde::Serialize, serde::Deserialize,
 )]
@@ -78,6 +79,10 @@ const MESSAGE_COST_BYTES: usize = 64;
 /// of its largest burst.
 const IDLE_CAPACITY: usize = 8;
 
+/// How many messages may overtake one in the sync lane. Without a limit, a peer that fell behind
+/// because its link is saturated would never receive the blocks that it requests.
+const MAX_OVERTAKES: usize = 16;
+
 /// A queued packet.
 #[derive(Clone, Debug)]
 pub(super) struct Waiting {
@@ -101,6 +106,8 @@ pub(super) struct Lanes {
     lanes: [Queue; Lane::COUNT],
     /// Queued broadcasts, and whether they still have to be sent.
     broadcasts: BTreeMap<MessageId, bool>,
+    /// The messages that have overtaken the oldest one in the sync lane.
+    overtakes: usize,
 }
 
 #[derive(Debug, Default)]
@@ -111,7 +118,7 @@ struct Queue {
 
 impl Lanes {
     pub(super) fn new(lane_bytes: usize) -> Self {
-        Self { lane_bytes, lanes: Default::default(), broadcasts: BTreeMap::new() }
+        Self { lane_bytes, lanes: Default::default(), broadcasts: BTreeMap::new(), overtakes: 0 }
     }
 
     /// Adds a message. A full lane drops its oldest ones. A broadcast that is already queued is not
@@ -149,7 +156,9 @@ impl Lanes {
 
     /// The lane and the size of the next message.
     pub(super) fn next(&mut self) -> Option<(Lane, usize)> {
-        for (lane, queue) in Lane::ALL.into_iter().zip(&mut self.lanes) {
+        let overdue = (self.overtakes >= MAX_OVERTAKES).then_some(Lane::Sync);
+        for lane in overdue.into_iter().chain(Lane::ALL) {
+            let queue = &mut self.lanes[lane.index()];
             while let Some(front) = queue.messages.front() {
                 let needed = front.id.is_none_or(|id| self.broadcasts.get(&id) == Some(&true));
                 if needed {
@@ -162,12 +171,23 @@ impl Lanes {
         None
     }
 
-    /// Removes the oldest message of the most urgent lane.
+    /// Removes the next message.
     pub(super) fn pop(&mut self) -> Option<Bytes> {
-        self.next_bytes()?;
-        let message = self.lanes.iter_mut().find_map(Queue::pop)?;
+        let (lane, _) = self.next()?;
+        let message = self.lanes[lane.index()].pop()?;
+        let overtakes = lane < Lane::Sync && !self.lanes[Lane::Sync.index()].messages.is_empty();
+        self.overtakes = if overtakes { self.overtakes + 1 } else { 0 };
         message.id.map(|id| self.broadcasts.remove(&id));
         Some(message.packet)
+    }
+
+    /// Skips the sync lane's turn ahead of more urgent lanes. Returns whether it had one.
+    pub(super) fn skip_sync_turn(&mut self) -> bool {
+        let has_turn = self.overtakes >= MAX_OVERTAKES;
+        if has_turn {
+            self.overtakes = 0;
+        }
+        has_turn
     }
 
     /// Drops a broadcast that the peer already has.
@@ -236,6 +256,17 @@ mod tests {
         assert_eq!(lanes.next_bytes(), Some(7));
         assert_eq!(drain(&mut lanes), ["control", "vote 1", "vote 2", "transaction", "sync"]);
         assert_eq!(lanes.next_bytes(), None);
+    }
+
+    #[test]
+    fn urgent_lanes_do_not_starve_the_sync_lane() {
+        let mut lanes = Lanes::new(10_000);
+        for (lane, text, count) in [(Lane::Sync, "sync", 2), (Lane::Votes, "vote", 40)] {
+            (0..count).for_each(|_| lanes.push(lane, Bytes::from(text).into()).unwrap());
+        }
+        let mut expected = vec!["vote"; 42];
+        (expected[16], expected[33]) = ("sync", "sync");
+        assert_eq!(drain(&mut lanes), expected);
     }
 
     #[test]
