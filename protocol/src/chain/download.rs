@@ -22,6 +22,9 @@ const DEPTH: u8 = 6;
 /// Concurrent requests per neighbour: two, so that it is never idle.
 const ASKED_AT_ONCE: usize = 2;
 
+/// The maximum request timeout, as a multiple of the initial one.
+const MAX_BACKOFF: u32 = 4;
+
 /// A snapshot that a neighbour offers, at a certified block.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Offer {
@@ -48,6 +51,8 @@ pub enum PartAnswer {
 #[derive(Debug)]
 pub(crate) struct Download {
     timeout: Duration,
+    /// The factor of `timeout`. It doubles when the last source times out: the path may be slow.
+    backoff: u32,
     /// The neighbours with a state. Bounded by the number of links.
     sources: BTreeMap<LinkId, Offer>,
     /// The neighbours that sent a bad part. Bounded by the number of links.
@@ -92,10 +97,11 @@ pub(crate) enum Output {
 }
 
 impl Download {
-    /// Creates a download in which requests time out after `timeout`.
+    /// Creates a download in which requests initially time out after `timeout`.
     pub(crate) fn new(timeout: Duration) -> Self {
         Self {
             timeout,
+            backoff: 1,
             sources: BTreeMap::new(),
             bad_sources: BTreeSet::new(),
             target: None,
@@ -124,6 +130,9 @@ impl Download {
         let late: BTreeSet<LinkId> = late.map(|request| request.link).collect();
         for link in late {
             self.drop_source(link);
+            if self.sources.is_empty() {
+                self.backoff = (self.backoff * 2).min(MAX_BACKOFF);
+            }
         }
         self.choose_target();
         self.ask(now);
@@ -218,7 +227,7 @@ impl Download {
                     if self.slicing.contains(link) { assembly.remainder(part) } else { part };
                 asking.insert(
                     part.whole(),
-                    Request { link: *link, part, expires: now + self.timeout },
+                    Request { link: *link, part, expires: now + self.timeout * self.backoff },
                 );
                 let (link, block) = (*link, target.block);
                 self.outputs.push_back(Output::Ask { link, block, part });
@@ -338,6 +347,18 @@ mod tests {
         let outcome = run(&mut download, &state, &[3], 1 << 20);
         assert_eq!(outcome.root, Some(state.root()));
         assert_eq!(outcome.blamed, []);
+    }
+
+    #[test]
+    fn the_timeout_doubles_up_to_a_limit_when_the_last_source_times_out() {
+        let (offer, link) = (offer(&wide_state(5)), LinkId(1));
+        let (mut download, mut now) = (Download::new(TIMEOUT), Time::ZERO);
+        for factor in [1, 2, 4, 4] {
+            download.handle(now, Input::Offered { link, offer });
+            now = now + TIMEOUT * factor;
+            assert_eq!(download.deadline(), Some(now));
+            download.handle(now, Input::Tick);
+        }
     }
 
     #[test]

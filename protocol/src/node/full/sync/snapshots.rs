@@ -40,7 +40,8 @@ pub struct SnapshotConfig {
     /// A node downloads a state instead of blocks if a peer is more than this many blocks ahead.
     /// The default is twice the interval, because a state is larger than a few blocks.
     pub threshold: u64,
-    /// The timeout for a part, after which it is requested from another peer.
+    /// The timeout for a part, after which it is requested from another peer. It grows up to
+    /// fourfold if all peers time out.
     pub patience: Duration,
 }
 
