@@ -25,8 +25,8 @@ pub(super) struct Serving {
 /// session record, so that datagram links can carry it.
 const REPLY_BYTES: usize = 48 * 1024;
 
-/// Maximum number of doublings of a neighbour's request timeout. Without them a node never catches up
-/// over a slow link; with more, a neighbour that does not answer would delay it for longer.
+/// Maximum number of doublings of a neighbour's request timeout. Without them a node never catches
+/// up over a slow link; with more, a neighbour that does not answer would delay it for longer.
 const MAX_BACKOFF: u32 = 2;
 
 impl Consensus {
