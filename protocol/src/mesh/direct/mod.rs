@@ -47,7 +47,10 @@ const PATH_COSTS: u64 = 1;
 const FLOOD_COSTS: u64 = 4;
 /// The rate limit on floods from one link, across all authors.
 const FLOODS_PER_LINK: Rate = Rate { burst: 64, per_second: 16 };
-/// Maximum links whose floods are tracked.
+/// The rate limit on messages forwarded to one link, across all authors. The peer charges this node
+/// for each, so even calls must use only a quarter of its default work budget.
+const FORWARDS_PER_LINK: Rate = Rate { burst: 2048, per_second: 250 };
+/// Maximum links tracked for each rate limit.
 const LINKS: usize = 128;
 /// Maximum peers with which this node exchanges messages. The least recently active one without
 /// pending messages is evicted first.
@@ -117,6 +120,7 @@ pub(crate) struct DirectMessages {
     links: BTreeMap<LinkId, PeerId>,
     authors: Authors,
     floods: Buckets<LinkId>,
+    forwards: Buckets<LinkId>,
     correspondents: BTreeMap<PeerId, Correspondent>,
     /// The number of this node's next message, once the wall clock is known.
     next_number: Option<u64>,
@@ -142,6 +146,7 @@ impl DirectMessages {
             links: BTreeMap::new(),
             authors: Authors::new(PER_AUTHOR),
             floods: Buckets::new(FLOODS_PER_LINK, LINKS),
+            forwards: Buckets::new(FORWARDS_PER_LINK, LINKS),
             correspondents: BTreeMap::new(),
             next_number: None,
             budget: Bucket::new(now, PER_AUTHOR),
@@ -242,7 +247,7 @@ impl DirectMessages {
             (Way::Here, _) => self.read(now, link, parcel.envelope),
             (Way::Over(_) | Way::Everywhere, None) => {}
             (way @ (Way::Over(_) | Way::Everywhere), Some(hops)) => {
-                self.pass_on(&way, Some(link), Parcel { hops, ..parcel });
+                self.pass_on(now, &way, Some(link), Parcel { hops, ..parcel });
             }
         }
     }
@@ -264,18 +269,22 @@ impl DirectMessages {
         }
     }
 
-    fn pass_on(&mut self, way: &Way, from: Option<LinkId>, parcel: Parcel) {
+    fn pass_on(&mut self, now: Time, way: &Way, from: Option<LinkId>, parcel: Parcel) {
+        let mut send = |link, parcel| {
+            if from.is_none() || self.forwards.take(now, &link, 1) {
+                self.outputs.push_back(Output::Send { link, parcel });
+            }
+        };
         match way {
             Way::Here => {}
-            Way::Over(link) => self.outputs.push_back(Output::Send { link: *link, parcel }),
+            Way::Over(link) => send(*link, parcel),
             Way::Everywhere => {
                 let author = parcel.envelope.from.peer;
                 let giver = from.and_then(|link| self.links.get(&link)).copied();
                 let mut told: BTreeSet<PeerId> = giver.into_iter().chain([author]).collect();
                 for (&link, peer) in self.links.iter().rev() {
                     if told.insert(*peer) {
-                        let parcel = parcel.clone();
-                        self.outputs.push_back(Output::Send { link, parcel });
+                        send(link, parcel.clone());
                     }
                 }
             }
@@ -296,7 +305,7 @@ impl DirectMessages {
         self.next_number = Some(number + 1);
         let envelope = Envelope { from: self.own.address, to, number, spread, content };
         let parcel = Parcel::new(envelope, &self.own.keypair, &self.context);
-        self.pass_on(&way, None, parcel);
+        self.pass_on(now, &way, None, parcel);
     }
 
     /// Handles a message for this node. Its author is charged regardless of the content.

@@ -155,6 +155,26 @@ fn a_flood_of_letters_is_stopped_by_the_first_and_costs_honest_authors_nothing()
 }
 
 #[test]
+fn calls_of_many_authors_do_not_use_up_the_work_budget_of_the_node_that_forwards_them() {
+    let mut world = World::line(3);
+    let (link, to) = (world.links[&(1, 0)].0, peer(2));
+    let key = Secret::new(&mut Rng::new([1; 32])).public;
+    for caller in (3..43).map(author) {
+        let context = Context { network: caller.network, epoch: Epoch(0) };
+        for number in 0..PER_AUTHOR.burst {
+            let (from, content) = (caller.address, Content::Call { key });
+            let envelope = Envelope { from, to, number, spread: Spread::Path, content };
+            let parcel = Parcel::new(envelope, &caller.keypair, &context);
+            world.give(1, Input::Received { link, parcel });
+        }
+    }
+    assert_eq!(world.carried.len() as u64, FORWARDS_PER_LINK.burst);
+    let (budget, work) = (crate::mesh::Config::default().allowance.work, MESSAGE_WORK + CALL_WORK);
+    assert!(FORWARDS_PER_LINK.burst * work <= budget.burst / 4);
+    assert!(FORWARDS_PER_LINK.per_second * work <= budget.per_second / 4);
+}
+
+#[test]
 fn calls_of_a_crowd_are_bounded_and_do_not_displace_whom_this_node_writes_to() {
     let mut world = World::line(2);
     world.nodes[0].submit(world.now, peer(200), text("waits")).unwrap();
