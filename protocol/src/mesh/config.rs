@@ -66,7 +66,7 @@ pub struct Config {
     pub pulled: Rate,
     /// The rate limit on duplicates from one link, beyond four per new message. The default burst
     /// of 4,000 covers all that may be queued on a slow link when it is pruned; 20 per second is a
-    /// thirtieth of a radio's capacity.
+    /// thirtieth of a radio's capacity. It does not apply to links with a relay at either end.
     pub repeated: Rate,
     /// The rate limit on inbound links per address. The default burst of 600 lets that many nodes
     /// behind one router or on one machine reconnect at once; 20 handshakes per second cost 1 % of

@@ -14,7 +14,7 @@ pub(super) const LANES: usize = 5;
     Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, serde::Serialize, serde::Deserialize,
 )]
 pub enum Lane {
-    /// Link and consensus control messages; never dropped.
+    /// Link and consensus control messages; never dropped once queued.
     Control,
     /// Votes, certificates and proposals.
     Votes,
@@ -134,6 +134,12 @@ impl Lanes {
             }
         }
         Ok(())
+    }
+
+    /// Whether a further message of `bytes` would fill more than half of the control lane.
+    pub(super) fn risks_overflow(&self, lane: Lane, bytes: usize) -> bool {
+        let queued = self.lanes[lane.index()].bytes;
+        lane == Lane::Control && queued > 0 && queued + bytes > self.lane_bytes / 2
     }
 
     /// The accounted size of the queued messages, in bytes.

@@ -2,6 +2,7 @@ mod crowd;
 mod floods;
 mod gathering;
 mod keeping_out;
+mod relays;
 mod spreading;
 
 use alloc::vec;

@@ -16,7 +16,7 @@ use crate::link::{Direction, Endpoint, Fault, LinkId, LinkKind};
 use crate::mesh::broadcast::{Hops, MessageId, Tree};
 use crate::mesh::membership::{Contact, MembershipMessage};
 use crate::mesh::packet::{Packet, Shorthand};
-use crate::mesh::{Attempt, Config, Input, Lane, Mesh, Output};
+use crate::mesh::{Attempt, CircuitRole, Config, Input, Lane, Mesh, Output};
 use crate::rng::Rng;
 use crate::session::LocalIdentity;
 use crate::time::Time;
@@ -224,7 +224,8 @@ impl World {
                 return;
             }
             Output::Deliver { link, message, gossip: Some(attempt), .. } => {
-                let author = author_of(message);
+                let is_relay = self.meshes[node].circuit_role == Some(CircuitRole::Relay);
+                let author = author_of(message).filter(|_| !is_relay);
                 let message = message.clone();
                 let (attempt, from) = (*attempt, Some(*link));
                 let (lane, serial) = (Lane::Votes, None);
