@@ -28,10 +28,13 @@ use crate::wire::Malformed;
 
 /// The rate limit for gossip from one link, in bytes. A network of four sends 35 kB per roll.
 const GOSSIP_RATE: Rate = Rate { burst: 1024 * 1024, per_second: 128 * 1024 };
+/// The minimum size charged for gossip, so that tiny messages from one link cannot use up the
+/// outbound quota of the others.
+const MIN_GOSSIP_BYTES: usize = 128;
 /// The rate limit for circuit messages from one link, in bytes.
 const CIRCUIT_RATE: Rate = Rate { burst: 4 * 1024 * 1024, per_second: 512 * 1024 };
-/// The minimum size charged for a circuit message, so that tiny ones from one link cannot push the
-/// relay over its peers' frame limit.
+/// The minimum size charged for a circuit message, so that tiny ones from one link cannot use up
+/// the outbound quota of the others.
 const MIN_CIRCUIT_BYTES: usize = 256;
 /// The maximum number of links tracked for the rate limits.
 const MAX_LINKS: usize = 128;
@@ -211,7 +214,8 @@ impl Relay {
     fn on_message(&mut self, link: LinkId, message: Bytes, gossip: Option<Attempt>) {
         match (Packet::decode(&message), gossip) {
             (Ok(Packet::Sealed { lane, .. }), Some(attempt)) => {
-                if !self.gossip_budgets.take(self.now, &link, message.len() as u64) {
+                let bytes = message.len().max(MIN_GOSSIP_BYTES) as u64;
+                if !self.gossip_budgets.take(self.now, &link, bytes) {
                     self.refused += 1;
                     return;
                 }

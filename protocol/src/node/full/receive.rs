@@ -238,9 +238,12 @@ impl Node {
 
     /// Like [`penalise`](Self::penalise), for a block, vote or share that may have arrived earlier.
     /// These are always sealed, so a relay cannot have checked them.
-    pub(super) fn penalise_member(&mut self, link: LinkId, fault: Fault) {
+    pub(crate) fn penalise_member(&mut self, link: LinkId, fault: Fault) {
         if self.privacy.is_stranger(link) {
-            self.privacy.charge_forwarded(self.now, link, EXCUSED_FAULT_COST);
+            // All but the last signature of a certificate may have been valid.
+            let is_certificate = fault == Fault::BadCertificate;
+            let checks = if is_certificate { self.validator_peers().count() } else { 1 };
+            self.privacy.charge_forwarded(self.now, link, EXCUSED_FAULT_COST * checks as u64);
         } else {
             self.penalise(link, fault);
         }

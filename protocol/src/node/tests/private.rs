@@ -7,7 +7,7 @@ use crate::chain::{Nonce, Transaction};
 use crate::event::Fault;
 use crate::identity::PeerId;
 use crate::keyring::{NetworkKey, NoRotation};
-use crate::mesh::{Attempt, Rate};
+use crate::mesh::{self, Attempt, Lane, Rate};
 use crate::node::RelaySetup;
 use crate::node::common::packet::Packet;
 use crate::wire::{decode, encode};
@@ -299,4 +299,40 @@ fn a_members_useless_gossip_is_rate_limited_and_does_not_close_the_relays_link()
         assert!(is_limited, "forged: {is_forged}");
         world.pay_players();
     }
+}
+
+#[test]
+fn a_relay_pays_for_every_signature_of_a_bad_certificate_and_cannot_reconnect_to_refill() {
+    let mut world = World::private(star);
+    world.config.mesh.allowance.work = Rate { burst: 200, per_second: 1 };
+    world.start(0);
+    let is_over_budget = [18, 1, 0].map(|certificates| {
+        world.kill(6);
+        world.start_relay(6);
+        world.run_until(SECOND / 10, |_| false);
+        let (relay, node) = (world.hosts[0].links[&6], world.hosts[0].node.as_mut().unwrap());
+        (0..certificates).for_each(|_| node.penalise_member(relay, Fault::BadCertificate));
+        node.privacy.is_over_budget(world.now, relay)
+    });
+    assert_eq!(is_over_budget, [false, true, true]);
+}
+
+#[test]
+fn a_relay_limits_tiny_gossip_from_one_link_below_its_outbound_quota() {
+    let mut world = World::private(star);
+    world.start(0);
+    world.start_relay(6);
+    world.run_until(SECOND, |_| false);
+    // 2,000 messages a second: within the quota, and within the relay's limit in bytes.
+    for number in 0..20_000u32 {
+        let (node, lane) = (world.hosts[0].node.as_mut().unwrap(), Lane::Votes);
+        let message = node.seal_gossip(None, lane, encode(&number).into());
+        let (author, serial, attempt, from) = (None, None, Attempt::default(), None);
+        let input = mesh::Input::Broadcast { lane, author, serial, attempt, message, from };
+        node.mesh.handle(world.now, input);
+        world.deliver(0, Event::Tick);
+        world.run_until(SECOND / 2_000, |_| false);
+    }
+    let status = world.hosts[6].relay.as_ref().unwrap().status().relay.unwrap();
+    assert!(status.refused > 1_000, "{status:?}");
 }

@@ -51,8 +51,8 @@ pub(crate) struct Privacy {
     saw_unknown_key: bool,
     /// The stranger that forwarded the latest message, if that was sealed gossip.
     forwarded_by: Option<LinkId>,
-    /// The work budget of each stranger's sealed gossip.
-    forwarded_work: Buckets<LinkId>,
+    /// The work budget of each stranger's sealed gossip; reconnecting does not refill it.
+    forwarded_work: Buckets<PeerId>,
 }
 
 impl Privacy {
@@ -144,12 +144,15 @@ impl Privacy {
 
     /// Charges the work that a stranger's sealed gossip has wasted.
     pub(crate) fn charge_forwarded(&mut self, now: Time, link: LinkId, work: u64) {
-        self.forwarded_work.charge(now, &link, work);
+        if let Some(stranger) = self.strangers.get(&link) {
+            self.forwarded_work.charge(now, &stranger.peer, work);
+        }
     }
 
     /// Whether a stranger's sealed gossip has used up its work budget.
     pub(crate) fn is_over_budget(&mut self, now: Time, link: LinkId) -> bool {
-        !self.forwarded_work.affords(now, &link, RESERVED_WORK)
+        let stranger = self.strangers.get(&link);
+        stranger.is_some_and(|it| !self.forwarded_work.affords(now, &it.peer, RESERVED_WORK))
     }
 
     pub(super) const fn on_unknown_key(&mut self) {
