@@ -94,6 +94,17 @@ impl LocalIdentity {
         }
     }
 
+    /// Claims another node's address in handshakes, with this node's keys and signatures.
+    #[cfg(feature = "simulation")]
+    #[must_use]
+    pub fn claiming(mut self, address: Address) -> Self {
+        for bytes in [&mut self.initiator, &mut self.responder] {
+            let own: Credentials = decode(bytes, CREDENTIALS_BYTES).expect("encoded here");
+            *bytes = encode(&Credentials { address, ..own });
+        }
+        self
+    }
+
     /// This node's own address.
     pub const fn address(&self) -> Address {
         self.address
