@@ -5,8 +5,9 @@ use bitcraps_protocol::rng::Rng;
 
 use super::pick;
 use super::strategies::{Strategy, named, playable};
-use crate::config::{Config, DiceKeySource, Faults};
+use crate::config::{Config, DiceKeySource, Faults, root};
 use crate::decision::TimedFault;
+use crate::plan::Roles;
 
 /// The longest fault phase of a run that gets a costly attack.
 const SHORT_MS: u64 = 15_000;
@@ -69,11 +70,13 @@ fn draw_focused(config: &mut Config, rng: &mut Rng) -> bool {
         *pick(&names, rng).expect("there are strategies of each kind")
     };
     match rng.below(100) {
-        0..3 => {
+        0..3 | 15..17 => {
             let names = ["bad-shares", "illegal-blocks"];
             follow_in_calm_network(config, &names[..=rng.below(2) as usize], 7_000);
+            // The hostile dealer cheats the first member that has not dealt, so that one is away.
+            let place = u16::from(Roles::drawn(config, &root(config.seed)).byzantine.contains(&0));
             // Long enough for both stages of key generation to time out.
-            let (place, back_us) = (rng.below(4) as u16, 4_000_000 + rng.below(1_500_000));
+            let back_us = 4_000_000 + rng.below(1_500_000);
             let crash = TimedFault::Crash { place, kept_permille: 0, lied: 0 };
             config.timeline = vec![(0, crash), (back_us, TimedFault::Restart { place })];
             (config.dice_key, config.workload.every_ms) = (DiceKeySource::Chain, 20);
