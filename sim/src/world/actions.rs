@@ -260,6 +260,7 @@ impl World {
             Notice::Settled { table, round, dice } => {
                 if sound {
                     self.checks.settled(self.now, place, table, round, dice);
+                    self.check_receipt(place, table, round, dice);
                 }
             }
             Notice::Halted { reason } => {

@@ -1,0 +1,65 @@
+//! Checks that a node that reports a roll as settled can recompute it and prove it.
+
+use std::collections::BTreeMap;
+
+use bitcraps_protocol::chain::TableId;
+use bitcraps_protocol::craps::{Dice, Round};
+use bitcraps_protocol::identity::Epoch;
+use bitcraps_protocol::node::Node;
+use bitcraps_protocol::receipt::{Asked, NoReceipt, Trust};
+
+use super::World;
+use crate::checks::Check;
+
+/// Number of rolls in a run that are recomputed, and of receipts in an epoch that are verified.
+const ROLLS: usize = 48;
+const RECEIPTS: usize = 2;
+
+/// The rolls that were checked, each with the epoch of the node that settled it first.
+pub(super) type Checked = BTreeMap<(TableId, Round), Epoch>;
+
+impl World {
+    /// Checks a roll at the first sound full node that settles it.
+    pub(super) fn check_receipt(&mut self, place: usize, table: TableId, round: Round, dice: Dice) {
+        // A canary must be caught by the check that it was made for.
+        let is_due = self.receipts.len() < ROLLS && self.config.flaws.is_empty();
+        let Some(node) = self.node(place) else { return };
+        if !is_due || self.receipts.contains_key(&(table, round)) {
+            return;
+        }
+        let epoch = node.header().epoch;
+        // Receipts are verified with real signatures only.
+        let verifies = !self.config.stand_in
+            && self.receipts.values().filter(|it| **it == epoch).count() < RECEIPTS;
+        if let Err(why) = check(node, table, round, dice, verifies) {
+            let message = format!("roll {round} at table {} is settled, but {why}", table.0);
+            self.violate(Check::Client, place, message);
+        }
+        self.receipts.insert((table, round), epoch);
+    }
+}
+
+fn check(
+    node: &Node,
+    table: TableId,
+    round: Round,
+    dice: Dice,
+    verifies: bool,
+) -> Result<(), String> {
+    let recomputed = match node.rolls().thrown(table, round) {
+        Ok(thrown) => thrown.settle().0.dice,
+        // The dice were thrown before the snapshot that the node began with.
+        Err(NoReceipt::Unknown) => return Ok(()),
+        Err(why) => return Err(format!("its history says: {why}")),
+    };
+    if recomputed != dice {
+        return Err(format!("its history has {recomputed} instead of {dice}"));
+    }
+    // There is no material until a block at or after the roll has a finalization of its own.
+    let material = node.rolls().material(table, round).ok().filter(|_| verifies);
+    let Some(material) = material else { return Ok(()) };
+    let receipt = material.receipt(None).map_err(|why| format!("it has no receipt: {why}"))?;
+    let asked = Asked { table: Some(table), round: Some(round), player: None };
+    let verdict = receipt.verify(Trust::Genesis(node.genesis()), &asked);
+    verdict.end.map(drop).map_err(|why| format!("its receipt does not verify: {why}"))
+}
