@@ -4,6 +4,9 @@
 //! The `simulation` feature is purely additive. A node created by `Node::new` behaves the same
 //! with and without it, no driver uses this module, and nothing in it is negotiated with peers.
 
+mod components;
+
+pub use self::components::{MemberKeys, MempoolAccess};
 pub use crate::chain::simulated::Draft;
 pub use crate::consensus::twins;
 pub use crate::hooks::{Coverage, Flaw, Flaws, Shared, Signatures, Simulation, Verdicts};

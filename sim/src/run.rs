@@ -10,8 +10,8 @@ use std::time::Instant;
 use bitcraps_protocol::time::Time;
 use serde::{Deserialize, Serialize};
 
-use crate::checks::{Check, Tally, Violation};
-use crate::config::Config;
+use crate::checks::{Check, Tally, Violation, components};
+use crate::config::{Config, root};
 use crate::decision::Decision;
 use crate::extension::Extensions;
 use crate::network::Traffic;
@@ -19,6 +19,9 @@ use crate::owners::Changed;
 use crate::recorder::Timeline;
 use crate::timing::Timing;
 use crate::world::{self, World};
+
+/// Number of events from which a run ends with component tests.
+const COMPONENT_TEST_EVENTS: u64 = 10_000;
 
 /// The recordings to make of a run, besides its report.
 #[derive(Clone, Copy, Debug, Default)]
@@ -253,7 +256,17 @@ fn phases(world: &mut World) -> (Option<Liveness>, Result<(), Violation>) {
         return (None, Err(violation));
     }
     let (liveness, result) = world::recover(world);
-    (Some(liveness), result.and_then(|()| account(world)))
+    (Some(liveness), result.and_then(|()| account(world)).and_then(|()| test_components(world)))
+}
+
+/// Runs the [component tests](components), unless they would slow down a short run noticeably.
+fn test_components(world: &World) -> Result<(), Violation> {
+    if world.events < COMPONENT_TEST_EVENTS {
+        return Ok(());
+    }
+    let (seed, at) = (world.config.seed, world.now.as_micros());
+    let result = components::run(seed, &root(seed).fork("components"));
+    result.map_err(|message| Violation { at, check: Check::Differential, place: None, message })
 }
 
 /// Checks that every frame is accounted for.

@@ -4,6 +4,7 @@
 
 mod agreement;
 mod clocks;
+pub(crate) mod components;
 mod dice;
 pub(crate) mod differential;
 mod evidence;
@@ -112,7 +113,8 @@ pub enum Check {
     Proposer,
     /// A node's notices to its client match the chain.
     Client,
-    /// The core and the oracle agree on drawn actions that continue from a final state.
+    /// The core and the oracle agree on drawn actions that continue from a final state. Single
+    /// components follow their documented rules.
     Differential,
     /// After the grace period, an excluded member is ignored and learns nothing.
     Exclusion,

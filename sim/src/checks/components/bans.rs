@@ -1,0 +1,140 @@
+//! Compares a mesh's penalty points and bans with a model of the security page, through pauses and
+//! restarts, and checks the allow and deny lists.
+
+use std::time::Duration;
+
+use anyhow::{Context as _, Result, ensure};
+use bitcraps_protocol::event::{CloseReason, Fault, Response};
+use bitcraps_protocol::mesh::{Access, Config, Input, Mesh, Output};
+use bitcraps_protocol::rng::Rng;
+use bytes::Bytes;
+
+use super::fixture::{Identity, NETWORK};
+use super::neighbours::{Rig, mesh};
+use super::{one_in, pick, same};
+
+const BANNED_AT: u64 = 100;
+/// The model counts time in these seconds, in each of which one point decays.
+const TICK: u64 = 6;
+const FIRST_BAN: u64 = 60 / TICK;
+const LONGEST_BAN: u64 = 3_600 / TICK;
+
+/// Faults in messages, with their points for the identity. Each costs the address 10.
+const FAULTS: [(Fault, u64); 11] = [
+    (Fault::Malformed, 65),
+    (Fault::TooLarge, 65),
+    (Fault::BadSignature, 65),
+    (Fault::BadCertificate, 65),
+    (Fault::BadShare, 65),
+    (Fault::BadBlock, 65),
+    (Fault::NotAValidator, 65),
+    (Fault::ForgedTransaction, 65),
+    (Fault::Flooding, 65),
+    (Fault::Unsolicited, 25),
+    (Fault::Unsealed, 25),
+];
+const HOSTS: [&str; 2] = ["10.0.0.1", "allowed.example"];
+
+/// The record of an identity or an address, in ticks.
+#[derive(Clone, Copy, Debug, Default)]
+struct Record {
+    points: u64,
+    bans: u32,
+    /// The end of the last ban.
+    until: u64,
+}
+
+impl Record {
+    fn add(&mut self, now: u64, points: u64, may_ban: bool) -> Option<Duration> {
+        self.points = (self.points + points).min(2 * BANNED_AT);
+        (points > 0 && may_ban && self.points >= BANNED_AT).then(|| {
+            let ticks = (FIRST_BAN << self.bans.min(16)).min(LONGEST_BAN);
+            *self = Self { points: 0, bans: self.bans + 1, until: now + ticks };
+            Duration::from_secs(ticks * TICK)
+        })
+    }
+
+    const fn decay(&mut self, ticks: u64, now: u64) {
+        self.points = self.points.saturating_sub(ticks);
+        if now >= self.until + LONGEST_BAN {
+            self.bans = 0;
+        }
+    }
+}
+
+pub(super) fn test(rng: &mut Rng) -> Result<()> {
+    // Two ordinary peers, one on the allow list, one without faults, and the mesh itself.
+    let peers = Identity::many(5, rng);
+    let allow = [format!("peer:{}*", peers[2].peer().short()), "address:allowed.*".to_owned()];
+    let allow = allow.iter().map(|it| it.parse()).collect::<Result<_, _>>()?;
+    let config = Config { access: Access { allow, deny: Vec::new() }, ..Config::default() };
+    let mut rig = Rig::new(mesh(&peers[4], config.clone()), NETWORK);
+    // The records of the first three peers, then those of the hosts.
+    let (mut records, mut now) = ([Record::default(); 5], 0);
+    let pauses: &[u64] = pick(rng, &[&[0, 0, 0, 1, 3, 10], &[0, 0, 1, 10, 20, 200, 700][..]]);
+    for _ in 0..160 {
+        let (who, host) = (rng.below(3) as usize, usize::from(one_in(rng, 4)));
+        let is_banned = records[who].until > now || records[3 + host].until > now;
+        let link = rig.connect_from(&peers[who], HOSTS[host])?;
+        same("a peer's link", rig.closed(link), is_banned.then_some(CloseReason::Banned))?;
+        if !is_banned {
+            let points = rig.machine.peers().map(|it| u64::from(it.points)).sum();
+            same("a peer's points", points, records[who].points)?;
+            let bystander = one_in(rng, 4).then(|| rig.connect_from(&peers[3], HOSTS[host]));
+            let (bystander, (fault, mut points)) = (bystander.transpose()?, pick(rng, &FAULTS));
+            rig.reports.clear();
+            if one_in(rng, 4) {
+                // Anybody on the path may have damaged a frame.
+                points = 0;
+                rig.send_frame(link, Bytes::from_static(&[9]))?;
+            } else {
+                rig.input(Input::Penalise { link, fault })?;
+            }
+            let of_peer = records[who].add(now, if who == 2 { 0 } else { points }, true);
+            let of_host = records[3 + host].add(now, 10 * (1 - host as u64), bystander.is_none());
+            let ban = of_host.map(Response::AddressBanned).or(of_peer.map(Response::Banned));
+            let expected = Some(ban.unwrap_or(Response::Disconnected));
+            same("the response", response(&rig), expected).with_context(|| format!("{fault:?}"))?;
+            ensure!(rig.closed(link).is_some(), "a link stays open after a fault");
+            bystander.into_iter().try_for_each(|link| rig.disconnect(link))?;
+        }
+        let ticks = pick(rng, pauses);
+        now += ticks;
+        records.iter_mut().for_each(|it| it.decay(ticks, now));
+        if one_in(rng, 12) {
+            let (saved, down) = (rig.machine.faults(), Duration::from_secs(ticks * TICK));
+            rig = Rig::new(mesh(&peers[4], config.clone()), NETWORK);
+            rig.call(|mesh, now| mesh.recall_faults(now, &saved, down))??;
+            // After a restart, the hour without a ban begins again.
+            records.iter_mut().for_each(|it| it.until = it.until.max(now));
+        } else {
+            rig.now = rig.now + Duration::from_secs(ticks * TICK);
+        }
+    }
+    access_lists(&peers, rng)
+}
+
+fn response(rig: &Rig<Mesh>) -> Option<Response> {
+    rig.reports.iter().find_map(|it| match it {
+        Output::Misbehaved { response, .. } => Some(*response),
+        _ => None,
+    })
+}
+
+/// The deny list refuses identities and addresses, unless the allow list names them.
+fn access_lists(peers: &[Identity], rng: &mut Rng) -> Result<()> {
+    let allow = vec![format!("peer:{}", peers[0].peer()).parse()?, "address:10.*.7".parse()?];
+    let deny = vec!["peer:*".parse()?, "address:10.*".parse()?];
+    let mut rig = Rig::of_mesh(Config { access: Access { allow, deny }, ..Config::default() }, rng);
+    let cases = [(0, "110.0.0.1", true), (1, "110.0.0.1", false), (0, "10.0.7.1", false)];
+    for (who, host, is_admitted) in cases.into_iter().chain([(0, "10.7.0.7", true)]) {
+        let link = rig.connect_from(&peers[who], host)?;
+        same(
+            &format!("peer {who} from {host} is admitted"),
+            rig.closed(link).is_none(),
+            is_admitted,
+        )?;
+        rig.disconnect(link)?;
+    }
+    Ok(())
+}

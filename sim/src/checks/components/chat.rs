@@ -1,0 +1,200 @@
+//! Checks table chat and light nodes' submissions at the only validator of a network, and direct
+//! messages along a line of three nodes.
+
+use anyhow::{Context as _, Result, bail, ensure};
+use bitcraps_protocol::chain::{Body, Item, Operation, TableId};
+use bitcraps_protocol::chat::{Room, SignedLine, Words};
+use bitcraps_protocol::craps::{Chips, Rules};
+use bitcraps_protocol::event::{CloseReason, Command, Fault, LinkId, Notice, Refusal};
+use bitcraps_protocol::identity::{Context, Domain, Epoch};
+use bitcraps_protocol::keyring::StoredKeys;
+use bitcraps_protocol::light::Reaction;
+use bitcraps_protocol::node::Node;
+use bitcraps_protocol::rng::Rng;
+use bitcraps_protocol::simulation::Packet;
+use bitcraps_protocol::time::Time;
+use bitcraps_protocol::wire::{List, Text, encode};
+
+use super::admission::{LIGHT_GREETING, reactions};
+use super::fixture::{Identity, RICH, genesis, recode};
+use super::neighbours::{Rig, node};
+use super::same;
+use super::wires::Wires;
+
+const TABLE: TableId = TableId(1);
+const BURST: u64 = 8;
+const INTERVAL_MS: u64 = 2_000;
+
+/// The indexes of the players. The node itself owns the table.
+const SEATED: usize = 1;
+const SEATED_LIGHT: usize = 2;
+const STRANGER: usize = 3;
+
+struct Test {
+    rig: Rig<Node>,
+    players: Vec<Identity>,
+    source: LinkId,
+    witness: LinkId,
+}
+
+pub(super) fn test(rng: &mut Rng) -> Result<()> {
+    let players = Identity::cheap(4, rng);
+    let genesis = genesis(&players, 1, |_| RICH)?;
+    let node = node(&genesis, &players[0], StoredKeys::nothing(), Time::ZERO)?;
+    let mut rig = Rig::new(node, genesis.network());
+    let (source, witness) = (rig.connect(&Identity::new(rng))?, rig.connect(&Identity::new(rng))?);
+    let mut test = Test { rig, players, source, witness };
+    let lights = test.take_seats()?;
+    test.lines(lights).context("table chat")?;
+    test.rate_limits().context("rate limits")?;
+    direct(rng).context("direct messages")
+}
+
+impl Test {
+    /// Opens the table and seats two players. Returns the links of two light nodes, of which the
+    /// first is seated.
+    fn take_seats(&mut self) -> Result<[LinkId; 2]> {
+        same("chat without a table", self.say()?, Err(Refusal::NotAtTable))?;
+        let (name, rules, bank) = (Text::default(), Rules::default(), Chips(1_000));
+        let open = Command::Operate(Operation::OpenTable { name, rules, bank });
+        self.rig.call(|node, now| node.submit(now, open))??;
+        self.rig.wait_ms(1_000)?;
+        let mut lights = [LinkId(0); 2];
+        for (link, player) in lights.iter_mut().zip([SEATED_LIGHT, STRANGER]) {
+            *link = self.rig.connect(&self.players[player])?;
+            self.rig.unicast(*link, &LIGHT_GREETING)?;
+        }
+
+        let network = self.rig.machine.genesis().network();
+        let sit = self.players[SEATED_LIGHT].sign(network, 1, Operation::Sit { table: TABLE });
+        let (coins, key_generation) = (List::new(Vec::new())?, List::new(Vec::new())?);
+        let (transactions, rolls) =
+            (List::new(vec![sit.signed().clone()])?, List::new(Vec::new())?);
+        let root = Body { coins, key_generation, transactions, rolls }.root();
+        // The second time, the transaction is final already.
+        for _ in 0..2 {
+            self.rig.unicast(lights[0], &Packet::Transaction(sit.signed().clone()))?;
+            self.rig.wait_ms(1_000)?;
+            let Some(Reaction::Final { proof, .. }) = reactions(self.rig.packets(lights[0])).pop()
+            else {
+                bail!("a light node is not told that its transaction is final");
+            };
+            let is_proved = Item::Transaction(sit.signed()).is_in(&root, &proof);
+            ensure!(is_proved, "a light node gets a wrong proof of inclusion");
+        }
+        Ok(lights)
+    }
+
+    /// A line is shown once and passed on if its author has signed it and may post at the table.
+    fn lines(&mut self, [seated, stranger]: [LinkId; 2]) -> Result<()> {
+        let line = self.line(SEATED, SEATED, 10)?;
+        same("lines shown of a player without a seat", self.receive(&line)?, 0)?;
+        ensure!(!self.rig.packets(self.witness).contains(&line), "such a line is relayed");
+        let network = self.rig.machine.genesis().network();
+        let sit = self.players[SEATED].sign(network, 1, Operation::Sit { table: TABLE });
+        self.rig.gossip(self.source, &Packet::Transaction(sit.signed().clone()))?;
+        self.rig.wait_ms(1_000)?;
+
+        same("lines shown once the player has a seat", self.receive(&line)?, 1)?;
+        let links = [self.witness, seated, stranger];
+        let has_line = links.map(|link| self.rig.packets(link).contains(&line));
+        same(
+            "a full node and light nodes with and without a seat get it",
+            has_line,
+            [true, true, false],
+        )?;
+        self.rig.unicast(self.source, &line)?;
+        same("lines shown after a replay", self.shown(), 0)?;
+        same("lines shown that were overtaken", self.receive(&self.line(SEATED, SEATED, 9)?)?, 1)?;
+
+        let line = self.line(SEATED_LIGHT, SEATED_LIGHT, 1)?;
+        self.rig.unicast(seated, &line)?;
+        ensure!(
+            self.rig.packets(self.witness).contains(&line),
+            "a light node's line is not broadcast"
+        );
+
+        // A forgery must not use up its victim's numbers.
+        self.rig.unicast(stranger, &self.line(SEATED, STRANGER, 1_000)?)?;
+        let fault = Some(CloseReason::Fault(Fault::BadSignature));
+        same("a forged line and its link", (self.shown(), self.rig.closed(stranger)), (1, fault))?;
+        same("lines shown after a forgery", self.receive(&self.line(SEATED, SEATED, 11)?)?, 1)
+    }
+
+    /// Each author gets a burst, and then one line in each interval.
+    fn rate_limits(&mut self) -> Result<()> {
+        let mut number = 20;
+        for (pause_ms, allowed) in [(30_000, BURST), (INTERVAL_MS, 1)] {
+            self.rig.wait_ms(pause_ms)?;
+            for count in 0..=allowed {
+                number += 1;
+                let shown = self.receive(&self.line(SEATED, SEATED, number)?)?;
+                same(&format!("lines shown after {count}"), shown, usize::from(count < allowed))?;
+                let expected = if count < allowed { Ok(()) } else { Err(Refusal::TooMuchTalk) };
+                same(&format!("its own line after {count}"), self.say()?, expected)?;
+            }
+        }
+        let newest = self.rig.machine.lines(Room::Table(TABLE)).last().map(|it| it.from);
+        same("the newest line in the history", newest, Some(self.players[0].peer()))
+    }
+
+    fn line(&self, author: usize, signer: usize, number: u64) -> Result<Packet> {
+        let statement = (TABLE, self.players[author].address, number, Words::new("hello")?);
+        let context = Context { network: self.rig.machine.genesis().network(), epoch: Epoch(0) };
+        let signature =
+            self.players[signer].keypair.sign(Domain::Chat, &context, &encode(&statement));
+        Ok(Packet::Chat(recode::<SignedLine>(&(statement, signature))))
+    }
+
+    /// Gossips a line, and returns how often it is shown.
+    fn receive(&mut self, line: &Packet) -> Result<usize> {
+        self.rig.reports.clear();
+        self.rig.gossip(self.source, line).map(|()| self.shown())
+    }
+
+    fn shown(&mut self) -> usize {
+        self.rig.reports.drain(..).filter(|it| matches!(it, Notice::Said { .. })).count()
+    }
+
+    fn say(&mut self) -> Result<Result<(), Refusal>> {
+        let say = Command::Say { room: Room::Table(TABLE), words: Words::new("hello")? };
+        self.rig.call(|node, now| node.submit(now, say).map(drop))
+    }
+}
+
+/// A direct message reaches its recipient once, whenever the link to it breaks. Nobody else can
+/// read it, and its sender learns the true result.
+fn direct(rng: &mut Rng) -> Result<()> {
+    let peers = Identity::cheap(4, rng);
+    let genesis = genesis(&peers, 1, |_| RICH)?;
+    let start = |at: usize, now| node(&genesis, &peers[1 + at], StoredKeys::nothing(), now);
+    let nodes = (0..3).map(|at| start(at, Time::ZERO)).collect::<Result<_>>()?;
+    let mut wires = Wires::new(nodes, rng.fork("wires"));
+    wires.link([0, 1], None)?;
+    let mut link = wires.link([1, 2], None)?;
+    wires.wait_ms(1_000)?;
+    // A break after 10 or 15 ms loses only the acknowledgement. The last recipient is away.
+    for (number, break_ms) in [100, 12, rng.below(40), 0, 0].into_iter().enumerate() {
+        let (words, is_away) = (Words::new(format!("a secret with number {number}"))?, number == 4);
+        let to = peers[if is_away { 0 } else { 3 }].peer();
+        let say = Command::Say { room: Room::Peer(to), words: words.clone() };
+        let id = wires.call(0, |node, now| node.submit(now, say))??;
+        wires.wait_ms(break_ms)?;
+        wires.unlink(link)?;
+        if number == 3 {
+            wires.machines[2] = start(2, wires.now)?;
+        }
+        link = wires.link([1, 2], None)?;
+        wires.wait_ms(40_000)?;
+
+        let is_it = |it: &&Notice| matches!(it, Notice::Said { line, .. } if line.words == words);
+        let shown = [1, 2].map(|at| wires.reports[at].iter().filter(is_it).count());
+        same("shown at the relay and the recipient", shown, [0, usize::from(!is_away)])?;
+        let results = [Notice::Delivered { id, to }, Notice::Undelivered { id, to }];
+        let results = results.map(|it| wires.reports[0].iter().filter(|of| **of == it).count());
+        same("reported delivered and undelivered", results, [!is_away, is_away].map(usize::from))?;
+    }
+    let is_readable = wires.frames.iter().any(|it| it.windows(8).any(|it| it == b"a secret"));
+    ensure!(!is_readable, "a relay can read a direct message");
+    Ok(())
+}

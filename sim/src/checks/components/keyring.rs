@@ -1,0 +1,240 @@
+//! Checks which rotations change a member's network key, and which messages it accepts afterwards.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use anyhow::{Context as _, Result, ensure};
+use bitcraps_protocol::block::ValidatorIndex;
+use bitcraps_protocol::identity::{Context, Domain, Epoch, PeerId, Signature};
+use bitcraps_protocol::keyring::{Endorsed, NetworkKey, NoRotation, StoredKeys};
+use bitcraps_protocol::rng::Rng;
+use bitcraps_protocol::simulation::MemberKeys;
+use bitcraps_protocol::time::Time;
+use bitcraps_protocol::wire::{Hash, encode};
+use serde::{Deserialize, Serialize};
+
+use super::fixture::{Identity, NETWORK, recode};
+use super::{pick, same};
+
+const GRACE: Duration = Duration::from_secs(60);
+const NOW: Time = Time::from_micros(100_000_000);
+
+/// The encoding of a rotation: the new key, encrypted to each member.
+#[derive(Clone, Serialize, Deserialize)]
+struct Rotation {
+    version: u32,
+    one_time: [u8; 32],
+    copies: Vec<(PeerId, [u8; 32], [u8; 16])>,
+}
+
+type Endorsement = (ValidatorIndex, Signature);
+
+impl Rotation {
+    fn id(&self) -> Hash {
+        Hash::of("bitcraps 2026 network key rotation id", self)
+    }
+
+    /// The endorsements of `signers`, who are the first validators of `epoch`.
+    fn signed(&self, signers: &[Identity], epoch: u64) -> Vec<Endorsement> {
+        let sign =
+            |it: &Identity| it.keypair.sign(Domain::Rotation, &context(epoch), &encode(&self.id()));
+        (0..).map(ValidatorIndex).zip(signers.iter().map(sign)).collect()
+    }
+
+    fn with(&self, endorsements: &[Endorsement]) -> Endorsed {
+        recode(&(self, endorsements))
+    }
+}
+
+struct Test {
+    validators: Vec<Identity>,
+    /// The validators of epoch 1, none of which validates in epoch 0.
+    successors: Vec<Identity>,
+    member: Identity,
+    outcast: Identity,
+    first: StoredKeys,
+    /// f + 1.
+    needed: usize,
+}
+
+pub(super) fn test(rng: &mut Rng) -> Result<()> {
+    let (count, next_count) = pick(rng, &[(4, 7), (7, 4), (6, 4)]);
+    let test = Test {
+        validators: Identity::many(count, rng),
+        successors: Identity::many(next_count, rng),
+        member: Identity::new(rng),
+        outcast: Identity::new(rng),
+        first: StoredKeys::of(NetworkKey::first(rng)),
+        needed: (count - 1) / 3 + 1,
+    };
+    let rotation = test.propose(test.first.clone(), rng)?;
+    test.endorsements(&rotation, rng).context("endorsements")?;
+    test.validator(&rotation, rng).context("a validator")?;
+    test.grace(&rotation, rng).context("after a rotation")?;
+    test.epochs(&rotation).context("after an epoch change")?;
+    test.proposals(&rotation).context("proposals")
+}
+
+impl Test {
+    /// Only f + 1 valid endorsements of different validators change the key.
+    fn endorsements(&self, rotation: &Rotation, rng: &mut Rng) -> Result<()> {
+        let (real, faults) = (rotation.signed(&self.validators[..self.needed], 0), self.needed - 1);
+        let last = |index: usize, signature| {
+            [&real[..faults], &[(ValidatorIndex(index as u16), signature)]].concat()
+        };
+        let foreign = rotation.signed(&self.successors[..self.needed], 0);
+        let forged_first = [&foreign[..1], &real[1..]].concat();
+        let cases = [
+            ("f + 1", vec![real.clone()], 1),
+            ("f + 1 in two messages", vec![real[..faults].to_vec(), real[faults..].to_vec()], 1),
+            ("f, twice", vec![real[..faults].to_vec(); 2], 0),
+            ("a forged first one", vec![forged_first], 0),
+            ("a forged last one", vec![last(faults, foreign[faults].1)], 0),
+            ("a forged one later", vec![real[..faults].to_vec(), last(faults, real[0].1)], 0),
+            ("a repeated one", vec![last(faults - 1, real[faults - 1].1)], 0),
+            ("an unknown validator", vec![last(self.validators.len(), real[0].1)], 0),
+            ("another epoch's", vec![rotation.signed(&self.validators[..self.needed], 1)], 0),
+        ];
+        for (what, messages, expected) in cases {
+            let mut keys = self.keys(&self.member, self.first.clone());
+            for endorsements in messages {
+                keys.receive(NOW, &rotation.with(&endorsements));
+            }
+            same(&format!("the key version after {what}"), version(&keys), expected)?;
+        }
+        let left_out = self.validators[rng.below(self.validators.len() as u64) as usize].peer();
+        let mut partial = rotation.clone();
+        partial.copies.retain(|(member, ..)| *member != left_out);
+        let mut keys = self.keys(&self.member, self.first.clone());
+        keys.receive(NOW, &self.endorsed(&partial));
+        same("the key version after a rotation without a validator", version(&keys), 0)
+    }
+
+    /// A validator endorses a rotation only if every member's copy is valid.
+    fn validator(&self, rotation: &Rotation, rng: &mut Rng) -> Result<()> {
+        let mut broken = rotation.clone();
+        let copy = broken.copies.iter_mut().find(|it| it.0 == self.member.peer());
+        copy.context("a member has no copy")?.1[0] ^= 1;
+        for (rotation, expected) in [(rotation, Ok(())), (&broken, Err(NoRotation::Unsound))] {
+            let mut keys = self.keys(&self.validators[1], self.first.clone());
+            keys.receive(NOW, &rotation.with(&rotation.signed(&self.validators[..1], 0)));
+            same("an approval", keys.endorse(NOW, rotation.id()).map(drop), expected)?;
+        }
+        let mut members = self.members();
+        let mut propose =
+            |by, members: &_| self.keys(by, self.first.clone()).propose(NOW, rng, members);
+        ensure!(propose(&self.member, &members).is_err(), "a player proposes a key");
+        members.remove(&self.validators[1].peer());
+        ensure!(propose(&self.validators[0], &members).is_err(), "a validator is excluded");
+        Ok(())
+    }
+
+    /// The old key expires after the grace period or with a restart, and never comes back.
+    fn grace(&self, rotation: &Rotation, rng: &mut Rng) -> Result<()> {
+        let [mut keys, mut outcast] =
+            [&self.member, &self.outcast].map(|it| self.keys(it, self.first.clone()));
+        let seal = |keys: &MemberKeys| keys.seal(b"here", b"text").context("there is no key");
+        keys.receive(NOW, &self.endorsed(rotation));
+        outcast.receive(NOW, &self.endorsed(rotation));
+        let restarted = self.keys(&self.member, StoredKeys::decode(&keys.stored().encode())?);
+        let (old, new, late) = (seal(&outcast)?, seal(&keys)?, NOW + GRACE);
+        let in_time = Time::from_micros(late.as_micros() - 1);
+        let cases = [
+            ("the old key within the grace period", &keys, in_time, b"here", &old, true),
+            ("the old key after the grace period", &keys, late, b"here", &old, false),
+            ("the new key", &keys, late + GRACE, b"here", &new, true),
+            ("a message for another scope", &keys, NOW, b"else", &new, false),
+            ("the new key by an excluded member", &outcast, NOW, b"here", &new, false),
+            ("the old key after a restart", &restarted, late, b"here", &old, false),
+            ("the new key after a restart", &restarted, late, b"here", &new, true),
+        ];
+        for (what, keys, now, scope, envelope, expected) in cases {
+            same(
+                &format!("{what} is accepted"),
+                keys.open(now, scope, envelope).is_some(),
+                expected,
+            )?;
+        }
+
+        // Rivals for the next version arrive in either order, and the first rotation again.
+        let rivals = [self.propose(keys.stored(), rng)?, self.propose(keys.stored(), rng)?];
+        let mut members = [keys, restarted];
+        for (keys, order) in members.iter_mut().zip([[0, 1], [1, 0]]) {
+            for rotation in order.map(|at| &rivals[at]).into_iter().chain([rotation]) {
+                keys.receive(late, &self.endorsed(rotation));
+            }
+            same("the key version after a replay", version(keys), 2)?;
+            ensure!(keys.open(late, b"here", &old).is_none(), "a rotation revives an expired key");
+        }
+        ensure!(seal(&members[0])? == seal(&members[1])?, "rival rotations split the members");
+        Ok(())
+    }
+
+    /// Former validators can change the key only during the handover.
+    fn epochs(&self, rotation: &Rotation) -> Result<()> {
+        let faults = (self.successors.len() - 1) / 3;
+        let new = |count| rotation.signed(&self.successors[..count], 1);
+        let former = |count| rotation.signed(&self.validators[..count], 0);
+        let cases = [
+            ("f + 1 new validators", new(faults + 1), NOW, 1),
+            ("f new validators", new(faults), NOW, 0),
+            ("f + 1 former validators in the handover", former(self.needed), NOW, 1),
+            ("f former validators in the handover", former(self.needed - 1), NOW, 0),
+            ("all former validators later", former(self.validators.len()), NOW + GRACE, 0),
+        ];
+        for (what, endorsements, now, expected) in cases {
+            let mut keys = self.keys(&self.member, self.first.clone());
+            keys.enter_epoch(NOW, context(1), &peers(&self.successors));
+            keys.receive(now, &rotation.with(&endorsements));
+            same(&format!("the key version after {what}"), version(&keys), expected)?;
+        }
+        Ok(())
+    }
+
+    /// A validator may make eight proposals, then one every ten seconds. Each replaces its last.
+    fn proposals(&self, rotation: &Rotation) -> Result<()> {
+        let (mut keys, mut expected) = (self.keys(&self.member, self.first.clone()), Vec::new());
+        for (number, seconds) in (0..).zip([0, 0, 0, 0, 0, 0, 0, 0, 9, 10, 10]) {
+            let proposal = Rotation { one_time: [number; 32], ..rotation.clone() };
+            let endorsed = proposal.with(&proposal.signed(&self.validators[..1], 0));
+            keys.receive(NOW + Duration::from_secs(seconds), &endorsed);
+            if number != 8 && number != 10 {
+                expected = vec![proposal.id()];
+            }
+            let pending: Vec<Hash> = keys.pending().iter().map(|it| it.id).collect();
+            same(&format!("pending after proposal {number}"), &pending, &expected)?;
+        }
+        Ok(())
+    }
+
+    fn keys(&self, own: &Identity, stored: StoredKeys) -> MemberKeys {
+        MemberKeys::new(stored, own.keypair.clone(), context(0), &peers(&self.validators))
+    }
+
+    /// Everybody but the outcast.
+    fn members(&self) -> BTreeSet<PeerId> {
+        let members = self.validators.iter().chain(&self.successors).chain([&self.member]);
+        members.map(Identity::peer).collect()
+    }
+
+    fn propose(&self, stored: StoredKeys, rng: &mut Rng) -> Result<Rotation> {
+        let endorsed = self.keys(&self.validators[0], stored).propose(NOW, rng, &self.members())?;
+        Ok(recode::<(Rotation, Vec<Endorsement>)>(&endorsed).0)
+    }
+
+    fn endorsed(&self, rotation: &Rotation) -> Endorsed {
+        rotation.with(&rotation.signed(&self.validators[..self.needed], 0))
+    }
+}
+
+const fn context(epoch: u64) -> Context {
+    Context { network: NETWORK, epoch: Epoch(epoch) }
+}
+
+fn peers(identities: &[Identity]) -> Vec<PeerId> {
+    identities.iter().map(Identity::peer).collect()
+}
+
+fn version(keys: &MemberKeys) -> u32 {
+    keys.stored().keys.first().map_or(0, NetworkKey::version)
+}

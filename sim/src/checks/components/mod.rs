@@ -1,0 +1,72 @@
+//! Component tests: one part of the core gets inputs drawn from the run's seed, outside the
+//! network, and must follow its documented rules exactly.
+//!
+//! A network hides many mistakes behind retries and redundancy, and seldom reaches a limit. These
+//! tests have no faults to allow for, so they can require exact results on both sides of each
+//! limit. They take the limits from `protocol/docs` and the security page, not from the core.
+
+mod admission;
+mod bans;
+mod chat;
+mod fixture;
+mod gossip;
+mod headers;
+mod keyring;
+mod light;
+mod links;
+mod mempool;
+mod neighbours;
+mod pacing;
+mod sessions;
+mod wires;
+
+use std::fmt::Debug;
+
+use anyhow::{Result, ensure};
+use bitcraps_protocol::rng::Rng;
+
+type Test = (&'static str, fn(&mut Rng) -> Result<()>);
+
+/// The tests, in groups of similar CPU time. A run takes one group.
+const GROUPS: [&[Test]; 6] = [
+    &[("mempool", mempool::sparse), ("sleeping", pacing::sleeping), ("keyring", keyring::test)],
+    &[("full mempool", mempool::full)],
+    &[("heavy mempool", mempool::heavy), ("headers", headers::test), ("sessions", sessions::test)],
+    &[("allowances", pacing::allowances), ("bans", bans::test), ("gossip", gossip::test)],
+    &[("links", links::test), ("admission", admission::test), ("light node", light::test)],
+    &[("datagrams", links::datagrams), ("chat", chat::test), ("privacy", admission::private)],
+];
+
+/// Runs the group of tests that `seed` selects. Returns the first failure.
+pub(crate) fn run(seed: u64, rng: &Rng) -> Result<(), String> {
+    let group = GROUPS[(seed % GROUPS.len() as u64) as usize];
+    group.iter().try_for_each(|(name, test)| {
+        test(&mut rng.fork(name)).map_err(|why| format!("component test \"{name}\": {why:#}"))
+    })
+}
+
+fn same<T: PartialEq + Debug>(what: &str, actual: T, expected: T) -> Result<()> {
+    ensure!(actual == expected, "{what}: {actual:?}, expected {expected:?}");
+    Ok(())
+}
+
+fn pick<T: Copy>(rng: &mut Rng, items: &[T]) -> T {
+    items[rng.below(items.len() as u64) as usize]
+}
+
+/// True once in `times`; never if that is zero.
+fn one_in(rng: &mut Rng, times: u64) -> bool {
+    times > 0 && rng.below(times) == 0
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_core_passes_every_group() {
+        for seed in 0..2 * GROUPS.len() as u64 {
+            assert_eq!(run(seed, &Rng::new([seed as u8; 32])), Ok(()));
+        }
+    }
+}
