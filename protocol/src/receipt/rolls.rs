@@ -179,7 +179,8 @@ impl Rolls {
         let open: Vec<(TableId, Round)> = open.copied().collect();
         for roll in open {
             let Some(kept) = self.kept.get_mut(&roll) else { continue };
-            if kept.trail.len() < TRAIL {
+            // Validators of a later epoch cannot vouch for the roll.
+            if kept.trail.len() < TRAIL && kept.header.epoch == header.epoch {
                 kept.trail.push(*header);
                 kept.finalization = finalization.cloned();
             }

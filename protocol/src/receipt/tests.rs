@@ -354,6 +354,18 @@ fn a_roll_that_became_final_as_an_ancestor_is_proved_by_the_blocks_after_it() {
 }
 
 #[test]
+fn a_trail_does_not_continue_into_the_next_epoch() {
+    let finalization = one().1.finalization;
+    let mut net = Net::new(4, "test");
+    net.is_signed = false;
+    let round = net.roll();
+    let mut opening = Header { epoch: Epoch(1), ..another().1.header };
+    opening.commitments.has_rolls = false;
+    net.rolls.note(&opening, &bytes::Bytes::new(), Some(&finalization), net.chain.state());
+    assert_eq!(net.rolls.material(TABLE, round).err(), Some(NoReceipt::Unsigned));
+}
+
+#[test]
 fn there_is_no_receipt_before_the_dice_nor_for_those_who_did_not_bet() {
     let mut net = Net::new(4, "test");
     net.bet(1, Bet::Pass, 10);
