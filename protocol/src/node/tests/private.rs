@@ -9,6 +9,7 @@ use crate::identity::PeerId;
 use crate::keyring::{NetworkKey, NoRotation};
 use crate::mesh::{self, Attempt, Lane, Rate};
 use crate::node::RelaySetup;
+use crate::node::common::mesh_io::{Delivery, FromPeer};
 use crate::node::common::packet::Packet;
 use crate::wire::{decode, encode};
 
@@ -315,6 +316,32 @@ fn a_relay_pays_for_every_signature_of_a_bad_certificate_and_cannot_reconnect_to
         node.privacy.is_over_budget(world.now, relay)
     });
     assert_eq!(is_over_budget, [false, true, true]);
+}
+
+#[test]
+fn gossip_from_a_relay_is_dropped_while_it_is_over_budget() {
+    for (certificates, accepted) in [(0, 1), (19, 0)] {
+        let mut world = World::private(star);
+        world.config.mesh.allowance.work = Rate { burst: 200, per_second: 1 };
+        world.start(0);
+        world.start_relay(6);
+        world.run_until(SECOND / 10, |_| false);
+        let (sender, network) = (world.address(1), world.genesis.network());
+        let operation = Operation::Transfer { to: sender, amount: Chips(1) };
+        let transfer = Transaction { sender, nonce: Nonce(0), expires: Height(100), operation };
+        let signed = transfer.sign(&world.hosts[1].keypair, network).signed().clone();
+        let (link, peer) = (world.hosts[0].links[&6], world.address(6).peer);
+        let node = world.hosts[0].node.as_mut().unwrap();
+        (0..certificates).for_each(|_| node.penalise_member(link, Fault::BadCertificate));
+        node.on_peer_event(FromPeer::Message(Delivery {
+            link,
+            peer,
+            message: Packet::Transaction(signed).encode(),
+            gossip: Some(Attempt::default()),
+            key: Some(NetworkKey::first(&mut Rng::new([5; 32])).id(network)),
+        }));
+        assert_eq!(node.status().waiting_transactions, accepted);
+    }
 }
 
 #[test]
