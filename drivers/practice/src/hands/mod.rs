@@ -133,8 +133,18 @@ pub fn line(played: HandLine) -> Vec<u8> {
 /// Stops at the first invalid line, unless `keep_going` is set, in which case the error is written
 /// to `output`. An invalid line also ends its hand, so that hand's later steps are invalid too.
 pub fn play(
-    input: impl BufRead,
+    mut input: impl BufRead,
     mut output: impl Write,
+    rules: &Rules,
+    keep_going: bool,
+) -> Result<Played, PlayError> {
+    play_dyn(&mut input, &mut output, rules, keep_going)
+}
+
+/// Not generic, so that it is optimised even if the caller's crate is not.
+fn play_dyn(
+    input: &mut dyn BufRead,
+    output: &mut dyn Write,
     rules: &Rules,
     keep_going: bool,
 ) -> Result<Played, PlayError> {
@@ -143,7 +153,7 @@ pub fn play(
     let mut values = Values::new(input, LINE_BYTES as usize)?;
     while let Some(Piece { line: first, text }) = values.next_piece()? {
         let outcome = match text {
-            Ok(text) => player.line(&text, &mut output, &mut played.steps),
+            Ok(text) => player.line(&text, output, &mut played.steps),
             Err(reason) => Err(bad("", reason).into()),
         };
         match outcome {
@@ -158,7 +168,7 @@ pub fn play(
                     return Err(bad.into());
                 }
                 played.bad_lines += 1;
-                write_line(&mut output, &bad)?;
+                write_line(output, &bad)?;
             }
         }
     }
@@ -190,7 +200,7 @@ struct Script<'r> {
 }
 
 impl Script<'_> {
-    fn line(&mut self, line: &[u8], output: &mut impl Write, steps: &mut u64) -> Result<(), Stop> {
+    fn line(&mut self, line: &[u8], output: &mut dyn Write, steps: &mut u64) -> Result<(), Stop> {
         let parsed: Result<Line<TypedStep, TypedAction>, _> = parse(line);
         let Line { table, round, rules, bankroll, bank, steps: script, actions, dice } =
             match parsed {
@@ -266,8 +276,8 @@ fn bad(field: &str, reason: String) -> BadField {
     BadField { field: field.into(), reason }
 }
 
-fn write_line(output: &mut impl Write, value: &impl Serialize) -> io::Result<()> {
-    serde_json::to_writer(&mut *output, value)?;
+fn write_line(output: &mut dyn Write, value: &impl Serialize) -> io::Result<()> {
+    output.write_all(&serde_json::to_vec(value)?)?;
     output.write_all(b"\n")
 }
 
