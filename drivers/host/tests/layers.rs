@@ -32,8 +32,11 @@ const STORE: &str = "
 
 const TOKIO: &str = "
     cli
-    compat runtime
-    client plugin web
+    client compat";
+
+const TOKIO_NODE: &str = "
+    runtime
+    plugin web
     api fetch
     backup radio tcp
     task";
@@ -51,6 +54,7 @@ fn store_modules_use_only_lower_layers() {
 #[test]
 fn tokio_modules_use_only_lower_layers() {
     check("tokio", TOKIO);
+    check("tokio-node", TOKIO_NODE);
 }
 
 #[test]
