@@ -323,35 +323,22 @@ impl Client {
         body: Bytes,
         time_limit: Duration,
     ) -> Result<T, ClientError> {
-        for _ in 0..self.retries {
-            let delay =
-                match self.request_once(method.clone(), path, body.clone(), time_limit).await {
-                    Err(ClientError::Refused(failure)) => failure.retry_after().ok_or(failure)?,
-                    result => return result,
-                };
-            sleep(delay).await;
-        }
-        self.request_once(method, path, body, time_limit).await
-    }
-
-    async fn request_once<T: DeserializeOwned>(
-        &self,
-        method: Method,
-        path: &str,
-        body: Bytes,
-        time_limit: Duration,
-    ) -> Result<T, ClientError> {
-        let exchange = async {
-            let response = self.send(method, path, body).await?;
+        let exchange = || async {
+            let response = self.send(method.clone(), path, body.clone()).await?;
             let is_success = response.status().is_success();
             let answer = collect(response).await?;
-            if !is_success {
-                return Err(failure(&answer));
-            }
-            serde_json::from_slice(&answer).map_err(broken)
+            if is_success { Ok(answer) } else { Err(failure(&answer)) }
         };
-        let answer = timeout(time_limit, exchange).await;
-        answer.map_err(|_| ClientError::Broken("timed out".into()))?
+        let mut retries = self.retries;
+        loop {
+            let answer = timeout(time_limit, exchange()).await;
+            let delay = match answer.map_err(|_| ClientError::Broken("timed out".into()))? {
+                Err(ClientError::Refused(why)) if retries > 0 => why.retry_after().ok_or(why)?,
+                answer => return serde_json::from_slice(&answer?).map_err(broken),
+            };
+            retries -= 1;
+            sleep(delay).await;
+        }
     }
 
     async fn send(

@@ -10,7 +10,7 @@ use crate::cli::output::grouped;
 use crate::cli::output::words::short;
 
 /// The summary of a run with faults.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug, Default, Serialize)]
 pub(super) struct Verdict {
     pub(super) seed: u64,
     pub(super) validators: u16,
@@ -53,27 +53,8 @@ pub(super) struct Counts {
 impl Verdict {
     /// Creates an empty summary.
     pub(super) fn new(seed: u64, arguments: &Dev) -> Self {
-        Self {
-            seed,
-            validators: arguments.nodes,
-            bots: arguments.bots,
-            rounds: 0,
-            wanted: arguments.rounds,
-            faults: Counts::default(),
-            lost_bytes: 0,
-            seconds: 0.0,
-            rolls: 0,
-            longest_pause_ms: 0.0,
-            restart: None,
-            height: 0,
-            state_root: String::new(),
-            roots_equal: false,
-            blocks_compared: 0,
-            acknowledged: 0,
-            missing: 0,
-            chips_conserved: false,
-            problems: Vec::new(),
-        }
+        let Dev { nodes: validators, bots, rounds: wanted, .. } = *arguments;
+        Self { seed, validators, bots, wanted, ..Self::default() }
     }
 
     /// Stores `problems` and adds any that follow from the figures.
