@@ -11,18 +11,10 @@
 //! * `bluetooth`, `bluetooth-vendored`: Bluetooth LE links, with the system's or a bundled libdbus.
 //! * `s3`: backups to an S3-compatible store.
 
-pub mod api;
-pub mod backup;
 pub mod client;
 mod compat;
-pub mod fetch;
-pub mod plugin;
-pub mod radio;
-pub mod runtime;
-mod task;
-pub mod tcp;
-pub mod web;
 
 pub use bitcraps_host::{audit, config, data_dir, hands, house, lan, strategy, ticket};
+pub use bitcraps_tokio_node::{api, backup, fetch, plugin, radio, runtime, tcp, web};
 
 pub use self::compat::*;

@@ -11,14 +11,13 @@ use std::time::{Duration, Instant};
 use bitcraps_host::Handle;
 use bitcraps_host::api::{EventId, Guest, PluginView, Service};
 use bitcraps_host::clock::unix_ms;
-use bitcraps_host::config::Plugin;
+use bitcraps_host::config::{Config, Plugin};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::sleep;
 
 use self::child::Ended;
 use crate::api::{Api, ApiError};
-use crate::config::Config;
 
 /// The plugins' parent directory within the data directory.
 const PLUGINS_DIR: &str = "plugins";

@@ -9,6 +9,8 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use bitcraps_host::Identity;
+use bitcraps_host::config::Config;
+use bitcraps_host::data_dir::DataDir;
 use bitcraps_host::identity::Passphrase;
 use bitcraps_host::launch::LaunchError;
 use bitcraps_protocol::chain::{Genesis, ValidatorCard};
@@ -27,8 +29,6 @@ use serde::{Deserialize, Serialize};
 use tokio::time::{sleep, timeout};
 
 use super::RunError;
-use crate::config::Config;
-use crate::data_dir::DataDir;
 use crate::task::blocking;
 use crate::tcp::{Limits, connect};
 

@@ -1,8 +1,7 @@
 //! Bluetooth LE links, available with the `bluetooth` feature.
 
 use bitcraps_host::Handle;
-
-use crate::config::Config;
+use bitcraps_host::config::Config;
 
 /// An error from starting Bluetooth. A missing or failing adapter is not an error; it is retried.
 #[derive(Debug, thiserror::Error)]
@@ -72,13 +71,13 @@ mod built {
     use bitcraps_btleplug::{
         Bluetooth, Card, Config as RadioConfig, Policy, Profile as RadioProfile,
     };
+    use bitcraps_host::config::Profile;
     use data_encoding::HEXLOWER;
     use tokio::sync::watch;
     use tokio::task::JoinSet;
     use tokio::time::sleep;
 
     use super::{Config, Handle, Heard, RadioError};
-    use crate::config::Profile;
     use crate::task::blocking;
 
     /// The interval for updating the advertised table count.

@@ -1,0 +1,13 @@
+//! A BitCraps node's I/O on tokio. Programs use these modules through `bitcraps-tokio`.
+//!
+//! They are a separate package so that release builds can optimise them, but not the command line.
+
+pub mod api;
+pub mod backup;
+pub mod fetch;
+pub mod plugin;
+pub mod radio;
+pub mod runtime;
+mod task;
+pub mod tcp;
+pub mod web;
