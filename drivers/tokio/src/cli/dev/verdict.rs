@@ -7,6 +7,7 @@ use super::report::{equal_states, figure, table, yes};
 use crate::cli::args::Dev;
 use crate::cli::output::grouped;
 
+/// The summary of a run with faults.
 #[derive(Clone, Debug, Default, Serialize)]
 pub(super) struct Verdict {
     pub(super) seed: u64,

@@ -12,12 +12,17 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use bitcraps_host::audit::Auditor;
+use bitcraps_host::config::Config;
+use bitcraps_host::data_dir::{DataDir, DataDirError};
 pub use bitcraps_host::identity::Passphrase;
+use bitcraps_host::lan::Lan;
 pub use bitcraps_host::launch::LaunchError;
 use bitcraps_host::launch::{Launched, mesh_policy};
 use bitcraps_host::net::tcp::{Addresses, Limits, TcpConfig};
 pub use bitcraps_host::redeem::{Chips, Claim, TakeError};
 use bitcraps_host::redeem::{claim, take_chips};
+
+use bitcraps_host::ticket::Ticket;
 pub use bitcraps_host::{Exit, FailureKind, Handle, Identity};
 use bitcraps_host::{Host, RelayOptions};
 use bitcraps_protocol::chain::Genesis;
@@ -31,14 +36,10 @@ use self::monitor::Monitor;
 use crate::api::{Api, ApiError, ApiOptions};
 use crate::backup::target::{self, TargetError};
 use crate::backup::{Source, run_schedule};
-use crate::config::Config;
-use crate::data_dir::{DataDir, DataDirError};
-use crate::lan::Lan;
 use crate::plugin::Plugins;
 use crate::radio::{Radio, RadioError};
 use crate::task::blocking;
 use crate::tcp::Tcp;
-use crate::ticket::Ticket;
 use crate::web::{Web, WebConfig};
 
 /// How long dropping a [`Running`] waits for the node to release its data directory.
