@@ -145,6 +145,8 @@ mod observation;
 pub mod receipt;
 mod record;
 pub mod rng;
+#[cfg(test)]
+mod sampling;
 pub mod seat;
 #[cfg_attr(not(feature = "simulation"), doc(hidden))]
 pub mod session;

@@ -33,6 +33,9 @@ pub mod process;
 pub mod queue;
 pub mod recorder;
 pub mod run;
+#[cfg(test)]
+#[path = "../../protocol/src/sampling.rs"]
+mod sampling;
 pub mod scenario;
 pub mod show;
 pub mod shrink;

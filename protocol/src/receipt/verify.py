@@ -18,7 +18,8 @@ Limitations:
 * Ends of earlier epochs are checked only where they are needed to extend the trust anchor.
 * That all shares of the dice key lie on one polynomial is left to the validators who certified it,
   and the genesis is assumed to be valid: it is identified by its network id.
-* `--flips` checks that every receipt with one changed bit is refused; slow, for tests.
+* `--flips` checks that every receipt with one changed bit is refused; slow, for tests. `--step N` changes
+  only every Nth bit.
 """
 import argparse
 import functools
@@ -673,6 +674,7 @@ def main():
     parser.add_argument("--roll", help="TABLE:ROLL")
     parser.add_argument("--player", type=bytes.fromhex, help="a key in hexadecimal")
     parser.add_argument("--flips", action="store_true", help="change every bit in turn")
+    parser.add_argument("--step", type=int, default=1, help="with --flips: change only every STEPth bit")
     arguments = parser.parse_args()
     data = open(arguments.receipt, "rb").read()
     if arguments.genesis:
@@ -690,12 +692,13 @@ def main():
         step, why = undecided.args
         sys.exit(print(f"??   {step:<11} {why}") or 2)
     if arguments.flips:
-        for bit in range(8 * len(data)):
+        bits = range(0, 8 * len(data), arguments.step)
+        for bit in bits:
             wrong = bytearray(data)
             wrong[bit // 8] ^= 1 << bit % 8
             if is_accepted(bytes(wrong), trusted):
                 sys.exit(print(f"NO   flipping bit {bit} goes undetected") or 1)
-        print(f"ok   flips       all {8 * len(data)} changed bits are refused")
+        print(f"ok   flips       all {len(bits)} changed bits are refused")
 
 
 if __name__ == "__main__":
