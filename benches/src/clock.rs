@@ -81,8 +81,11 @@ mod tests {
 
     #[test]
     fn sleeping_costs_no_processor_time() {
-        let start = CpuTime.start();
-        std::thread::sleep(Duration::from_millis(50));
-        assert!(CpuTime.end(start) < Duration::from_millis(25));
+        // Other tests of this process use CPU time until they end.
+        assert!((0..200).any(|_| {
+            let start = CpuTime.start();
+            std::thread::sleep(Duration::from_millis(50));
+            CpuTime.end(start) < Duration::from_millis(25)
+        }));
     }
 }

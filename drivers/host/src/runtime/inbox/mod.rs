@@ -609,14 +609,17 @@ mod tests {
     fn a_waiting_loop_is_woken_by_inputs_and_by_the_stop() {
         let mut inbox = Inbox::new();
         let shared = inbox.shared();
+        let (taken, was_taken) = std::sync::mpsc::channel();
         let waker = thread::spawn(move || {
             thread::sleep(Duration::from_millis(20));
             shared.complete(Event::Tick);
+            was_taken.recv().unwrap();
             thread::sleep(Duration::from_millis(20));
             shared.stop();
         });
         let timeout = Duration::from_secs(60);
         assert!(matches!(inbox.take(timeout), Taken::Inputs(inputs) if inputs.len() == 1));
+        taken.send(()).unwrap();
         assert!(matches!(inbox.take(timeout), Taken::Stop));
         waker.join().unwrap();
     }

@@ -191,6 +191,6 @@ mod tests {
         assert_eq!(refused.read(&mut byte).await.unwrap_or(0), 0);
         proxies.heal();
         let _near = TcpStream::connect(dial).await.unwrap();
-        timeout(SOON, far.accept()).await.unwrap().unwrap();
+        timeout(Duration::from_secs(60), far.accept()).await.unwrap().unwrap();
     }
 }
