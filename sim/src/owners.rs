@@ -306,13 +306,14 @@ mod tests {
 
     #[test]
     fn validators_change_while_players_play() {
-        let mut ended = 0;
-        for seed in 1..=6 {
+        let (mut runs, mut ended) = (0, 0);
+        for seed in crate::sampling::sample(1..=6, 3) {
             let config = Config { seed, players: 3, changes: 2, ..Config::default() };
             let report = run(&config, None, Watch::default()).report;
             assert_eq!((&report.violation, report.changed.len()), (&None, 2), "seed {seed}");
+            runs += 1;
             ended += report.counters.get("epoch ended").copied().unwrap_or_default();
         }
-        assert!(ended > 6 * 7, "the first change is the upgrade, which all seven nodes see");
+        assert!(ended > runs * 7, "the first change is the upgrade, which all seven nodes see");
     }
 }

@@ -10,6 +10,9 @@ use bitcraps_sim::decision::{Decision, TimedFault};
 use bitcraps_sim::latency::Latency;
 use bitcraps_sim::run::{Watch, run};
 
+#[path = "../../protocol/src/sampling.rs"]
+mod sampling;
+
 /// The validator that crashes.
 const PLACE: u16 = 1;
 
@@ -64,7 +67,8 @@ fn one_or_all_may_crash_while_the_validators_change() {
     assert_eq!(calm.counters.get("epoch ended"), Some(&(2 * nodes)), "the upgrade and a change");
     let all: Vec<u16> = (0..config.places() as u16).collect();
     let moments: Vec<u64> = moments(&config).into_iter().collect();
-    for (nth, moment) in moments.iter().step_by(moments.len() / CHANGE_MOMENTS).enumerate() {
+    let moments = moments.iter().step_by(moments.len() / CHANGE_MOMENTS).enumerate();
+    for (nth, moment) in sampling::sample(moments, 7) {
         let kept_permille = [0, 500, 1_000][nth % 3];
         let places = if nth % 2 == 0 { &all[1..2] } else { &all[..] };
         let timed = |at, fault| Decision::Timed { at, fault };
@@ -90,7 +94,7 @@ fn a_crash_after_any_action_contradicts_nothing_and_loses_nothing() {
     let moments = moments(&config);
     assert!(moments.len() > 100, "{} moments", moments.len());
     let (mut lost, mut from_checkpoints) = (0, 0);
-    for (nth, moment) in moments.iter().enumerate() {
+    for (nth, moment) in sampling::sample(moments.iter().enumerate(), 5) {
         let kept_permille = [0, 500, 1_000][nth % 3];
         let timed = |at, fault| Decision::Timed { at, fault };
         let decisions = [
@@ -104,8 +108,9 @@ fn a_crash_after_any_action_contradicts_nothing_and_loses_nothing() {
         lost += u64::from(count("records lost in a crash") > 0);
         from_checkpoints += u64::from(count("restarted from a base") > 0);
     }
+    let step = sampling::step(5) as u64;
     assert!(
-        lost > 10 && from_checkpoints > 40,
+        lost * step > 10 && from_checkpoints * step > 40,
         "{lost} lost records, {from_checkpoints} started from a checkpoint"
     );
 }

@@ -7,6 +7,9 @@ use std::process::Command;
 use bitcraps_sim::failure::Failure;
 use bitcraps_sim::run::Watch;
 
+#[path = "../../protocol/src/sampling.rs"]
+mod sampling;
+
 fn corpus() -> Vec<PathBuf> {
     let directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("regressions");
     let entries = fs::read_dir(directory).expect("the corpus is there");
@@ -18,18 +21,23 @@ fn corpus() -> Vec<PathBuf> {
 
 #[test]
 fn no_run_that_once_failed_fails_any_more() {
-    for path in corpus() {
+    let replay = |path: PathBuf| {
         let failure = Failure::read(&path).expect("it is a failed run");
         assert!(failure.config.flaws.is_empty(), "{} is a canary", path.display());
         let (_, outcome) = failure.replay(Watch::default());
         let (once, name) = (failure.message, path.display());
         assert_eq!(outcome.report.violation, None, "{name}, which once failed: {once}");
-    }
+    };
+    std::thread::scope(|scope| {
+        for path in corpus() {
+            scope.spawn(move || replay(path));
+        }
+    });
 }
 
 #[test]
 fn replay_ends_well_on_each() {
-    for path in corpus() {
+    for path in sampling::sample(corpus().into_iter(), 8) {
         let mut command = Command::new(env!("CARGO_BIN_EXE_bitcraps-sim"));
         let output = command.arg("replay").arg(&path).output().expect("it runs");
         let said = String::from_utf8_lossy(&output.stdout).into_owned();

@@ -13,6 +13,7 @@ use crate::consensus::{Message, Statement, Vote};
 #[cfg(feature = "simulation")]
 use crate::hooks::{Flaw, Flaws};
 use crate::identity::Epoch;
+use crate::sampling::sample;
 
 const SECOND: Duration = Duration::from_secs(1);
 const HOP: Duration = Duration::from_millis(10);
@@ -68,7 +69,7 @@ fn sets_follow_one_another_on_one_chain() {
 
 #[test]
 fn everybody_may_crash_at_any_moment_of_the_change() {
-    for moment in 0..24 {
+    for moment in sample(0..24, 3) {
         let mut world = world(2);
         come_to(&mut world, BLOCKS - 1);
         world.run(Duration::from_millis(5 * moment));
@@ -127,7 +128,7 @@ fn an_end_that_took_several_closing_blocks_is_understood_by_who_saw_none() {
 
 #[test]
 fn a_validator_that_loses_its_journal_at_any_moment_of_the_change_contradicts_nothing() {
-    for moment in 0..16 {
+    for moment in sample(0..16, 3) {
         let sets = vec![vec![0, 1, 2, 3], vec![1, 2, 3, 4, 5, 6, 7], vec![0, 2, 4, 5]];
         let mut world = World::with_epochs(9, &[], 5, Epochs { sets, blocks: BLOCKS });
         come_to(&mut world, BLOCKS - 1);

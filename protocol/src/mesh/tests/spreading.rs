@@ -46,18 +46,15 @@ impl Bar {
 
     /// Links those who have fewer than five links to others near that have fewer than seven.
     fn link_up(&mut self) {
-        for wanted in 1..=5 {
-            for node in 0..NODES {
-                self.link_up_one(node, wanted);
+        let mut neighbours = self.crowd.neighbours();
+        for (wanted, node) in (1..=5).flat_map(|wanted| (0..NODES).map(move |it| (wanted, it))) {
+            if self.crowd.meshes[node].is_some() && neighbours[node].len() < wanted {
+                self.link_up_one(node, wanted, &mut neighbours);
             }
         }
     }
 
-    fn link_up_one(&mut self, node: usize, wanted: usize) {
-        let neighbours = self.crowd.neighbours();
-        if self.crowd.meshes[node].is_none() || neighbours[node].len() >= wanted {
-            return;
-        }
+    fn link_up_one(&mut self, node: usize, wanted: usize, neighbours: &mut [BTreeSet<usize>]) {
         let mut free: Vec<usize> = self.near[node]
             .iter()
             .copied()
@@ -70,6 +67,8 @@ impl Bar {
             }
             let chosen = free.swap_remove(self.crowd.random(free.len()));
             self.crowd.connect(node, chosen);
+            neighbours[node].insert(chosen);
+            neighbours[chosen].insert(node);
         }
     }
 

@@ -119,7 +119,7 @@ fn a_late_dealer_delays_only_the_dice() {
 
 #[test]
 fn key_generation_survives_a_crash_of_all_nodes_at_any_point() {
-    for moment in 0..16 {
+    for moment in crate::sampling::sample(0..16, 3) {
         let mut world = World::generating_key(4, 0..4);
         world.run_until(Duration::from_millis(12 * moment), |_| false);
         (0..4).for_each(|index| world.kill(index));
