@@ -11,7 +11,7 @@ use bytes::Bytes;
 use tokio::sync::mpsc;
 
 /// Whatever takes longer has failed.
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 const FRIEND: Card = Card { network: *b"netw", node: *b"frie" };
 
 /// A radio that hears one device, which echoes what it is sent.
@@ -84,7 +84,7 @@ struct Node {
 impl Node {
     /// The next input that is neither an offer to dial nor word of somebody near, who is dialled.
     fn next(&mut self) -> Input {
-        let end = Instant::now() + PATIENCE;
+        let end = Instant::now() + TIMEOUT;
         loop {
             assert!(Instant::now() < end, "nothing happens");
             if self.waiting.is_empty() {
@@ -129,7 +129,8 @@ fn a_radio_that_panics_or_fails_costs_its_links_and_comes_back() {
     let inbox = Inbox::new();
     let ends = vec![(2, End::Lives), (1, End::Fails), (1, End::Panics)];
     let policy = Policy { retry_after: Duration::from_millis(300), ..Profile::Desktop.policy() };
-    let card = Card { network: *b"netw", node: *b"self" };
+    // The lower identity dials at once; the higher one would yield for ten seconds.
+    let card = Card { network: *b"netw", node: *b"alfa" };
     let config = Config { card, policy, seed: [7; 32] };
     let bluetooth = Bluetooth::start(Links::of(&inbox), config, Echo { ends }).unwrap();
     let mut node = Node { inbox, waiting: Vec::new(), dial: None };
@@ -167,5 +168,5 @@ fn a_host_that_has_stopped_ends_the_thread() {
     drop(inbox);
     let began = Instant::now();
     bluetooth.shut_down();
-    assert!(began.elapsed() < PATIENCE);
+    assert!(began.elapsed() < TIMEOUT);
 }

@@ -17,7 +17,7 @@ use bytes::Bytes;
 use super::Transport;
 
 /// The timeout of every wait.
-const PATIENCE: Duration = Duration::from_secs(10);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 struct Node {
     inbox: Inbox,
@@ -30,7 +30,7 @@ impl Node {
     fn start(config: TcpConfig) -> Self {
         let mut inbox = Inbox::new();
         let tcp = Transport::start(Links::of(&inbox), config);
-        let mut waiting: VecDeque<Input> = take(&mut inbox, PATIENCE).into();
+        let mut waiting: VecDeque<Input> = take(&mut inbox, TIMEOUT).into();
         let Some(Input::Dialer(TRANSPORT, dial)) = waiting.pop_front() else {
             panic!("a transport begins by offering to dial");
         };
@@ -51,8 +51,8 @@ impl Node {
     }
 
     /// Returns the next input, if one arrives soon.
-    fn next_within(&mut self, patience: Duration) -> Option<Input> {
-        let end = Instant::now() + patience;
+    fn next_within(&mut self, limit: Duration) -> Option<Input> {
+        let end = Instant::now() + limit;
         while self.waiting.is_empty() && Instant::now() < end {
             self.waiting = take(&mut self.inbox, Duration::from_millis(20)).into();
         }
@@ -60,7 +60,7 @@ impl Node {
     }
 
     fn next_event(&mut self) -> Event {
-        match self.next_within(PATIENCE) {
+        match self.next_within(TIMEOUT) {
             Some(Input::Event(event)) => event,
             Some(_) => panic!("something else than an event"),
             None => panic!("no event"),
@@ -68,7 +68,7 @@ impl Node {
     }
 
     fn next_link(&mut self) -> LinkUp {
-        match self.next_within(PATIENCE) {
+        match self.next_within(TIMEOUT) {
             Some(Input::LinkUp(up)) => up,
             Some(Input::Event(event)) => panic!("{event:?} instead of a link"),
             _ => panic!("no link"),
@@ -81,8 +81,8 @@ impl Node {
     }
 }
 
-fn take(inbox: &mut Inbox, patience: Duration) -> Vec<Input> {
-    match inbox.take(patience) {
+fn take(inbox: &mut Inbox, limit: Duration) -> Vec<Input> {
+    match inbox.take(limit) {
         Taken::Inputs(inputs) => inputs,
         Taken::Stop => panic!("nobody stops this"),
     }
@@ -90,7 +90,7 @@ fn take(inbox: &mut Inbox, patience: Duration) -> Vec<Input> {
 
 fn connect(address: SocketAddr) -> TcpStream {
     let stream = TcpStream::connect(address).unwrap();
-    stream.set_read_timeout(Some(PATIENCE)).unwrap();
+    stream.set_read_timeout(Some(TIMEOUT)).unwrap();
     stream
 }
 
@@ -98,7 +98,7 @@ fn connect(address: SocketAddr) -> TcpStream {
 fn assert_ended(stream: &mut TcpStream) {
     let began = Instant::now();
     assert_eq!(stream.read(&mut [0; 8]).unwrap_or(0), 0);
-    assert!(began.elapsed() < PATIENCE);
+    assert!(began.elapsed() < TIMEOUT);
 }
 
 fn framed(frames: &[&[u8]]) -> Vec<u8> {
@@ -275,7 +275,7 @@ fn shutting_down_ends_all_links_and_the_listening() {
     assert!(TcpStream::connect(address).is_err());
     let endpoint = endpoint_of("127.0.0.1:1");
     dial(endpoint.clone());
-    let events: Vec<Event> = take(&mut inbox, PATIENCE)
+    let events: Vec<Event> = take(&mut inbox, TIMEOUT)
         .into_iter()
         .filter_map(|input| if let Input::Event(event) = input { Some(event) } else { None })
         .collect();

@@ -3,7 +3,6 @@
 
 use std::net::SocketAddr;
 use std::path::PathBuf;
-use std::time::Duration;
 
 use bitcraps_host::Exit;
 use bitcraps_host::api::{
@@ -20,10 +19,8 @@ use tokio::io::AsyncWriteExt as _;
 use tokio::net::{TcpStream, UnixStream};
 use tokio::time::timeout;
 
-use crate::cluster::until;
+use crate::cluster::{TIMEOUT, until};
 use crate::requests::exchange;
-
-const PATIENCE: Duration = Duration::from_secs(30);
 
 pub(crate) struct Node {
     running: Running,
@@ -41,12 +38,7 @@ impl Node {
             Running::start(&crate::support::config(&data_dir), None, false).await.unwrap();
         let client = Client::new(&data_dir);
         // Making the dice key changes the state without anybody's asking.
-        let made = async {
-            while client.status().await.unwrap().dice.version.is_none() {
-                tokio::time::sleep(Duration::from_millis(5)).await;
-            }
-        };
-        timeout(PATIENCE, made).await.unwrap();
+        until("there is a dice key", async || client.status().await.unwrap().dice.version).await;
         Self { running, client, data_dir, address, _directory: directory }
     }
 
@@ -63,11 +55,11 @@ impl Node {
     }
 
     pub(crate) async fn carry_out(&self, operation: OperationRequest) -> TransactionView {
-        timeout(PATIENCE, self.client.carry_out(operation, |_| {})).await.unwrap().unwrap()
+        timeout(TIMEOUT, self.client.carry_out(operation, |_| {})).await.unwrap().unwrap()
     }
 
     async fn refusal(&self, operation: OperationRequest) -> (Code, String) {
-        match timeout(PATIENCE, self.client.carry_out(operation, |_| {})).await.unwrap() {
+        match timeout(TIMEOUT, self.client.carry_out(operation, |_| {})).await.unwrap() {
             Err(ClientError::Refused(failure)) => (failure.code, failure.message),
             other => panic!("not refused: {other:?}"),
         }
@@ -114,7 +106,7 @@ async fn a_player_sits_bets_rolls_and_stands_through_the_api() {
     let TransactionState::Final { dice: Some(dice), .. } = rolled.state else {
         panic!("no dice: {rolled:?}")
     };
-    let settled = timeout(PATIENCE, async {
+    let settled = timeout(TIMEOUT, async {
         loop {
             if let Some(EventView::Settled { table, round, dice }) = events.next().await.unwrap() {
                 return (table, round, dice);
@@ -210,9 +202,9 @@ async fn stopping_ends_open_streams_and_stalled_requests() {
     let start = b"POST /v1/transactions HTTP/1.1\r\nHost: localhost\r\nContent-Length: 9\r\n\
                   Content-Type: application/json\r\n\r\n{";
     stalled.write_all(start).await.unwrap();
-    assert_eq!(timeout(PATIENCE, node.running.stop()).await.unwrap(), Exit::Stopped);
+    assert_eq!(timeout(TIMEOUT, node.running.stop()).await.unwrap(), Exit::Stopped);
     let rest = async { while let Ok(Some(_)) = events.next().await {} };
-    timeout(PATIENCE, rest).await.unwrap();
+    timeout(TIMEOUT, rest).await.unwrap();
     // A process that another test is just starting may hold a copy of the socket for an instant.
     until("nobody listens", async || {
         let error = node.client.status().await.unwrap_err();
@@ -239,7 +231,7 @@ async fn a_ticket_carries_chips_that_only_the_first_reader_gets() {
 
     let home = bitcraps_tokio::data_dir::DataDir::new(&node.data_dir);
     home.accept(&ticket).unwrap();
-    let taken = timeout(PATIENCE, node.running.take_chips()).await.unwrap().unwrap();
+    let taken = timeout(TIMEOUT, node.running.take_chips()).await.unwrap().unwrap();
     assert_eq!(taken, Chips::Received(100));
     assert_eq!(node.running.take_chips().await.unwrap(), Chips::None);
     home.accept(&ticket).unwrap();

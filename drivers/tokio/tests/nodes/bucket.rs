@@ -10,15 +10,15 @@ use std::net::{SocketAddr, TcpListener, TcpStream};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Output, Stdio};
 use std::thread::sleep;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use serde_json::Value;
 
+use crate::cluster::block_until;
 use crate::fault::{Fault, Faults};
 
 const BITCRAPS: &str = env!("CARGO_BIN_EXE_bitcraps");
 const TARGET: &str = "s3://chips/backups/alice";
-const PATIENCE: Duration = Duration::from_secs(60);
 
 /// The server, its files, and a validator without a network around it.
 struct World {
@@ -48,11 +48,7 @@ impl World {
             .stderr(Stdio::null())
             .spawn()
             .unwrap();
-        let begun = Instant::now();
-        while TcpStream::connect(at).is_err() {
-            assert!(begun.elapsed() < PATIENCE, "the server does not start");
-            sleep(Duration::from_millis(20));
-        }
+        block_until("the server starts", || TcpStream::connect(at).ok());
         let data_dir = directory.path().join("node");
         let faults = Faults::before(at);
         let node = alone(&data_dir, faults.address());

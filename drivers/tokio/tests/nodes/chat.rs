@@ -74,7 +74,7 @@ async fn the_ends_of_a_line_talk_and_the_one_between_never_holds_the_text() {
 
 /// What the command says in its next line.
 async fn next(lines: &mut Lines<BufReader<ChildStdout>>) -> String {
-    timeout(cluster::PATIENCE, lines.next_line()).await.unwrap().unwrap().unwrap()
+    timeout(cluster::TIMEOUT, lines.next_line()).await.unwrap().unwrap().unwrap()
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -101,7 +101,7 @@ async fn who_follows_a_room_reads_what_was_said_and_every_line_as_it_comes() {
     // It ends when the node does, and says so.
     let mut cluster = cluster;
     cluster.kill(2).await;
-    let end = timeout(cluster::PATIENCE, following.wait()).await.unwrap().unwrap();
+    let end = timeout(cluster::TIMEOUT, following.wait()).await.unwrap().unwrap();
     assert!(!end.success());
     assert_eq!(lines.next_line().await.unwrap(), None);
 }

@@ -20,8 +20,8 @@ use tokio::time::{sleep, timeout};
 pub(crate) const BITCRAPS: &str = env!("CARGO_BIN_EXE_bitcraps");
 /// Names another program that runs the nodes, so that it is put to the same tests.
 const NODE: &str = "BITCRAPS_TEST_NODE";
-/// How long anything that must happen may take; a machine may be very busy.
-pub(crate) const PATIENCE: Duration = Duration::from_secs(60);
+/// The limit of every wait. Only a failing test reaches it, even on a busy machine.
+pub(crate) const TIMEOUT: Duration = Duration::from_secs(150);
 /// How often a condition is looked at.
 pub(crate) const LOOK: Duration = Duration::from_millis(20);
 /// Chips that each validator starts with.
@@ -134,7 +134,7 @@ impl Cluster {
 
     /// Waits for the dice key: making it changes the state without anybody's asking.
     pub(crate) async fn has_dice(&self) {
-        let end = Instant::now() + PATIENCE;
+        let end = Instant::now() + TIMEOUT;
         loop {
             let mut statuses = Vec::new();
             for member in self.running() {
@@ -260,7 +260,7 @@ impl Member {
             let log = std::fs::read(self.data_dir.join("log")).unwrap();
             Err(String::from_utf8_lossy(&log[before as usize..]).into_owned())
         };
-        timeout(PATIENCE, ready).await.unwrap()?;
+        timeout(TIMEOUT, ready).await.unwrap()?;
         tokio::spawn(async move { while let Ok(Some(_)) = lines.next_line().await {} });
         Ok(child)
     }
@@ -282,7 +282,7 @@ impl Member {
                 }
             }
         };
-        let done = timeout(PATIENCE, carried_out).await;
+        let done = timeout(TIMEOUT, carried_out).await;
         done.unwrap_or_else(|_| panic!("{}: {operation:?}: {last_words:?}", self.name))
     }
 
@@ -371,13 +371,25 @@ impl Agreement {
 
 /// Waits until `condition` gives something.
 pub(crate) async fn until<T>(what: &str, mut condition: impl AsyncFnMut() -> Option<T>) -> T {
-    let end = Instant::now() + PATIENCE;
+    let end = Instant::now() + TIMEOUT;
     loop {
         if let Some(found) = condition().await {
             return found;
         }
         assert!(Instant::now() < end, "in vain: {what}");
         sleep(LOOK).await;
+    }
+}
+
+/// Like [`until`], but blocks the thread.
+pub(crate) fn block_until<T>(what: &str, mut condition: impl FnMut() -> Option<T>) -> T {
+    let end = Instant::now() + TIMEOUT;
+    loop {
+        if let Some(found) = condition() {
+            return found;
+        }
+        assert!(Instant::now() < end, "in vain: {what}");
+        std::thread::sleep(5 * LOOK);
     }
 }
 

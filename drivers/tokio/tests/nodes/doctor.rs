@@ -6,14 +6,12 @@ use std::net::TcpListener;
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
-use std::time::{Duration, Instant, SystemTime};
+use std::time::{Duration, SystemTime};
 
 use serde_json::Value;
 
-use crate::cluster::free_place;
+use crate::cluster::{block_until, free_place};
 use crate::support::{command, json};
-
-const PATIENCE: Duration = Duration::from_secs(60);
 
 /// A way to break the set-up of a validator, and what the doctor says about it.
 struct Case {
@@ -60,11 +58,8 @@ fn quiet(mut command: Command) -> Child {
 }
 
 fn answers(home: &Path) {
-    let begun = Instant::now();
-    while !command(home, &["health", "startup"]).output().unwrap().status.success() {
-        assert!(begun.elapsed() < PATIENCE, "the node does not start");
-        std::thread::sleep(Duration::from_millis(50));
-    }
+    let health = || command(home, &["health", "startup"]).output().unwrap().status;
+    block_until("the node starts", || health().success().then_some(()));
 }
 
 fn examine(home: &Path, variables: &[(&str, String)]) -> (Value, Option<i32>) {

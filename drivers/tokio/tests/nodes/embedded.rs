@@ -1,7 +1,7 @@
 //! A node inside another program, which needs this crate and the protocol's types only.
 
 use std::path::Path;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use bitcraps_protocol::chain::{Genesis, ValidatorCard};
 use bitcraps_protocol::craps::Chips;
@@ -12,12 +12,10 @@ use bitcraps_tokio::client::Client;
 use bitcraps_tokio::config::{Config, Flags, Layer, load};
 use bitcraps_tokio::data_dir::DataDir;
 use bitcraps_tokio::runtime::{Exit, Identity, Running};
-use tokio::time::sleep;
+
+use crate::cluster::until;
 
 const BITS: u8 = 4;
-/// How long a machine under load may take for what usually takes milliseconds.
-const PATIENCE: Duration = Duration::from_secs(60);
-const LOOK: Duration = Duration::from_millis(20);
 
 /// The configuration of a data directory whose node is a network by itself.
 fn alone(data_dir: &Path) -> Config {
@@ -35,17 +33,11 @@ fn alone(data_dir: &Path) -> Config {
 
 /// Starts the node as soon as its data directory is free.
 async fn start(config: &Config) -> Running {
-    let began = Instant::now();
-    loop {
-        match Running::start(config, None, false).await {
-            Ok(running) => return running,
-            Err(error) => {
-                assert!(error.to_string().contains("is in use by"), "{error}");
-                assert!(began.elapsed() < PATIENCE, "{error}");
-            }
-        }
-        sleep(LOOK).await;
-    }
+    until("the data directory is free", async || {
+        let started = Running::start(config, None, false).await;
+        started.map_err(|error| assert!(error.to_string().contains("is in use by"), "{error}")).ok()
+    })
+    .await
 }
 
 #[tokio::test]

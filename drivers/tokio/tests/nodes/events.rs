@@ -14,7 +14,7 @@ use tokio::net::UnixStream;
 use tokio::time::{sleep, timeout};
 
 use crate::api::Node;
-use crate::cluster::{Cluster, LOOK, PATIENCE, until};
+use crate::cluster::{Cluster, LOOK, TIMEOUT, until};
 
 /// How often a stream is cut.
 const CUTS: usize = 100;
@@ -32,7 +32,7 @@ async fn read_on(
     client: &Client,
     seen: &mut Vec<EventView>,
     last_id: &mut Option<String>,
-    patience: Duration,
+    limit: Duration,
     is_last: impl Fn(&EventView) -> bool,
 ) -> bool {
     let mut events = match last_id {
@@ -50,7 +50,7 @@ async fn read_on(
         }
         false
     };
-    timeout(patience, all).await.unwrap_or(false)
+    timeout(limit, all).await.unwrap_or(false)
 }
 
 /// Bets and throws; the number of the roll.
@@ -64,7 +64,7 @@ async fn try_roll(client: &Client, table: u32) -> Result<u64, ClientError> {
 
 /// Does so even if somebody else was stopped in the middle of it.
 async fn roll(client: &Client, table: u32) -> u64 {
-    let end = Instant::now() + PATIENCE;
+    let end = Instant::now() + TIMEOUT;
     loop {
         match try_roll(client, table).await {
             Ok(round) => return round,
@@ -103,18 +103,18 @@ async fn a_stream_that_is_cut_a_hundred_times_loses_and_doubles_nothing() {
             roll(&client, table).await;
         }
     });
-    let (mut cuts, end) = (0, Instant::now() + 5 * PATIENCE);
+    let (mut cuts, end) = (0, Instant::now() + 5 * TIMEOUT);
     while cuts < CUTS || seen.len() <= CUTS {
         assert!(Instant::now() < end, "{} events in {cuts} cuts", seen.len());
         cuts += 1;
-        let patience = Duration::from_micros(rng.below(30_000));
-        read_on(&node.client, &mut seen, &mut last_id, patience, |_| false).await;
+        let limit = Duration::from_micros(rng.below(30_000));
+        read_on(&node.client, &mut seen, &mut last_id, limit, |_| false).await;
     }
     playing.abort();
     let last = roll(&node.client, table).await;
     let is_last =
         |event: &EventView| matches!(event, EventView::Settled { round, .. } if *round == last);
-    assert!(read_on(&node.client, &mut seen, &mut last_id, PATIENCE, is_last).await);
+    assert!(read_on(&node.client, &mut seen, &mut last_id, TIMEOUT, is_last).await);
     until("the other reader has come as far", async || {
         (expected.lock().unwrap().len() >= seen.len()).then_some(())
     })
@@ -135,7 +135,7 @@ async fn blocks_and_results_are_told_once_although_the_node_is_killed() {
         let round = client.table(table).await.unwrap().round;
         let is_here = |event: &EventView| matches!(event, EventView::Settled { round: settled, .. } if *settled == round);
         roll(&client, table).await;
-        assert!(read_on(&client, &mut seen, &mut last_id, PATIENCE, is_here).await);
+        assert!(read_on(&client, &mut seen, &mut last_id, TIMEOUT, is_here).await);
         // This one is missed.
         roll(&client, table).await;
         cluster.kill(0).await;
@@ -145,7 +145,7 @@ async fn blocks_and_results_are_told_once_although_the_node_is_killed() {
     let last = roll(&client, table).await;
     let is_last =
         |event: &EventView| matches!(event, EventView::Settled { round, .. } if *round == last);
-    assert!(read_on(&client, &mut seen, &mut last_id, PATIENCE, is_last).await);
+    assert!(read_on(&client, &mut seen, &mut last_id, TIMEOUT, is_last).await);
     let heights = seen.iter().filter_map(|event| match event {
         EventView::Finalized { height, .. } => Some(*height),
         _ => None,
@@ -191,7 +191,7 @@ async fn raw(node: &Node, path: &str, headers: &str, enough: &str) -> String {
             assert_ne!(stream.read_buf(&mut answer).await.unwrap(), 0);
         }
     };
-    timeout(PATIENCE, read).await.unwrap();
+    timeout(TIMEOUT, read).await.unwrap();
     String::from_utf8(answer).unwrap()
 }
 

@@ -2,12 +2,10 @@
 
 use std::io::{BufRead as _, BufReader};
 use std::process::{Command, Output, Stdio};
-use std::time::{Duration, Instant};
 
 use rustix::process::{Pid, Signal, kill_process};
 
-/// How long bots may take until the dice come to a new player.
-const PATIENCE: Duration = Duration::from_secs(60);
+use crate::cluster::block_until;
 
 fn paste(line: &str) -> Output {
     Command::new("sh").args(["-c", line]).output().unwrap()
@@ -25,15 +23,12 @@ fn the_commands_that_dev_prints_lead_to_a_first_roll() {
         let output = paste(&line);
         assert!(output.status.success(), "{line}: {output:?}");
     }
-    let begun = Instant::now();
-    let rolled = loop {
+    // The dice come to a new player after the bots' turns.
+    let rolled = block_until(&roll, || {
         let output = paste(&roll);
-        if output.status.success() || begun.elapsed() > PATIENCE {
-            break output;
-        }
-        std::thread::sleep(Duration::from_millis(200));
-    };
-    assert!(rolled.status.success(), "{roll}: {rolled:?}");
+        println!("{output:?}");
+        output.status.success().then_some(output)
+    });
     assert!(String::from_utf8(rolled.stdout).unwrap().contains(" = "));
 
     let pid = Pid::from_raw(dev.id().cast_signed()).unwrap();

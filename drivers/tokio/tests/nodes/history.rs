@@ -2,13 +2,13 @@
 
 use std::path::Path;
 use std::process::Command;
-use std::time::Duration;
 
 use bitcraps_tokio::api::{HistoryQuery, OperationRequest};
 use bitcraps_tokio::client::Client;
 use bitcraps_tokio::runtime::{Exit, Running};
 use serde_json::Value;
-use tokio::time::sleep;
+
+use crate::cluster::until;
 
 const BITCRAPS: &str = env!("CARGO_BIN_EXE_bitcraps");
 const ROLLS: u64 = 12;
@@ -23,17 +23,12 @@ fn ask(data_dir: &Path, arguments: &[&str]) -> (String, i32) {
 }
 
 async fn play(client: &Client) {
-    while client.status().await.unwrap().dice.version.is_none() {
-        sleep(Duration::from_millis(5)).await;
-    }
+    until("there is a dice key", async || client.status().await.unwrap().dice.version).await;
     let carry_out = async |operation| client.carry_out(operation, |_| {}).await.unwrap();
     let open = OperationRequest::OpenTable { name: "=home".into(), rules: None, bank: 10_000 };
     carry_out(open).await;
     carry_out(OperationRequest::Sit { table: 1 }).await;
     for round in 1..=ROLLS {
-        while client.table(1).await.unwrap().round < round {
-            sleep(Duration::from_millis(5)).await;
-        }
         // The shooter needs a line bet, and this one comes down when the player leaves.
         let is_come_out = client.table(1).await.unwrap().point.is_none();
         for bet in ["field", "dont_pass"].into_iter().take(1 + usize::from(is_come_out)) {
@@ -41,9 +36,8 @@ async fn play(client: &Client) {
             carry_out(bet).await;
         }
         carry_out(OperationRequest::Roll { table: 1, round }).await;
-    }
-    while client.table(1).await.unwrap().round <= ROLLS {
-        sleep(Duration::from_millis(5)).await;
+        let settled = async || (client.table(1).await.unwrap().round > round).then_some(());
+        until("the roll is settled", settled).await;
     }
     carry_out(OperationRequest::Stand { table: 1 }).await;
 }

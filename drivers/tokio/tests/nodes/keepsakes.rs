@@ -10,7 +10,7 @@ use tokio::io::{AsyncBufReadExt as _, BufReader};
 use tokio::process::Child;
 use tokio::time::timeout;
 
-use crate::cluster::{BITCRAPS, Cluster, PATIENCE, answer, command, fails, until};
+use crate::cluster::{BITCRAPS, Cluster, TIMEOUT, answer, command, fails, until};
 use crate::epochs::RELEASED;
 
 impl Cluster {
@@ -67,7 +67,7 @@ async fn join(home: &Path, ticket: &str, flags: &[&str]) -> (Child, Vec<String>)
         }
         panic!("{ticket}: ended after {said:?}");
     };
-    let said = timeout(PATIENCE, ready).await.unwrap();
+    let said = timeout(TIMEOUT, ready).await.unwrap();
     tokio::spawn(async move { while let Ok(Some(_)) = lines.next_line().await {} });
     (child, said)
 }
@@ -148,7 +148,7 @@ async fn a_ticket_a_receipt_and_a_backup_of_the_first_epoch_serve_in_epoch_5() {
         (milestone[..9].to_owned(), "is damaged"),
     ] {
         std::fs::write(erin.join("milestone"), kept).unwrap();
-        let said = timeout(PATIENCE, fails(&erin, &start)).await.unwrap();
+        let said = timeout(TIMEOUT, fails(&erin, &start)).await.unwrap();
         assert!(said.contains(why), "{said}");
     }
 

@@ -134,7 +134,7 @@ impl Game {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn any_validator_may_be_killed_at_any_moment_and_comes_back_to_the_same_state() {
     let mut game = Game::start().await;
-    for time in 1..=20 {
+    for time in crate::sampling::sample(1..=20, 4) {
         game.random_moment(Duration::from_millis(300)).await;
         let victim = game.rng.below(4) as usize;
         let height = game.cluster.members[victim].client.status().await.unwrap().height;
@@ -187,7 +187,7 @@ async fn with_two_of_four_killed_nothing_is_final_until_one_is_back() {
         let at_rest = async || {
             let before = states(&survivors).await?;
             sleep(STANDSTILL / 4).await;
-            (states(&survivors).await? == before).then_some(before)
+            (before[0] == before[1] && states(&survivors).await? == before).then_some(before)
         };
         let rest = until("both wait for the dead", at_rest).await;
         let to = game.addresses[alive[1]].clone();

@@ -1,7 +1,7 @@
 //! A node that listens on the local network is found there by `nearby`, over real multicast.
 
 use std::net::{Ipv4Addr, SocketAddr, UdpSocket};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use bitcraps_tokio::config::Source;
 use bitcraps_tokio::data_dir::DataDir;
@@ -42,14 +42,10 @@ fn a_node_on_the_local_network_is_found_and_one_on_loopback_is_not() {
     config.listen.source = Source::Flag;
     let running = runtime.block_on(Running::start(&config, None, false)).unwrap();
     let port = running.listens_on().unwrap().port();
-    let deadline = Instant::now() + Duration::from_secs(60);
-    let one = loop {
-        assert!(Instant::now() < deadline, "not found");
+    let one = crate::cluster::block_until("the node is found", || {
         let found = look_around(Duration::from_secs(2)).unwrap();
-        if let Some(one) = found.into_iter().find(|one| one.network == network.to_string()) {
-            break one;
-        }
-    };
+        found.into_iter().find(|one| one.network == network.to_string())
+    });
     assert_eq!((one.name.as_str(), one.node), ("test", address.peer.short()));
     assert!(one.addresses.iter().all(|address| address.port() == port), "{:?}", one.addresses);
     runtime.block_on(running.stop());

@@ -3,9 +3,8 @@
 
 use std::path::Path;
 use std::process::{Output, Stdio};
-use std::time::Duration;
 
-use crate::cluster::{CHIPS, Cluster, PATIENCE, until};
+use crate::cluster::{CHIPS, Cluster, TIMEOUT, until};
 use bitcraps_host::api::{OperationRequest, StatusView};
 use bitcraps_tokio::client::Client;
 use tokio::io::{AsyncBufReadExt as _, BufReader};
@@ -58,7 +57,7 @@ async fn ready(mut command: Command) -> (Child, Vec<String>) {
             }
         }
     };
-    let said = timeout(PATIENCE, ready).await.unwrap();
+    let said = timeout(TIMEOUT, ready).await.unwrap();
     tokio::spawn(async move { while let Ok(Some(_)) = lines.next_line().await {} });
     (child, said)
 }
@@ -66,7 +65,7 @@ async fn ready(mut command: Command) -> (Child, Vec<String>) {
 async fn terminate(mut process: Child) {
     let pid = process.id().unwrap().to_string();
     Command::new("kill").args(["-TERM", &pid]).status().await.unwrap();
-    timeout(PATIENCE, process.wait()).await.unwrap().unwrap();
+    timeout(TIMEOUT, process.wait()).await.unwrap().unwrap();
 }
 
 async fn json(data_dir: &Path, arguments: &[&str]) -> serde_json::Value {
@@ -257,8 +256,7 @@ async fn a_light_node_follows_shows_what_is_proved_and_refuses_the_rest() {
         kept.waiting_for,
         "no full node is linked, so headers and proofs cannot be requested"
     );
-    let patience = Duration::from_secs(40);
-    let said = timeout(patience, refusal(&data_dir, &["balance"])).await.unwrap();
+    let said = timeout(TIMEOUT, refusal(&data_dir, &["balance"])).await.unwrap();
     assert!(said.contains("no full node is linked to query"), "{said}");
 
     // A validator's key votes.

@@ -9,7 +9,7 @@ use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::UnixStream;
 use tokio::time::timeout;
 
-use crate::cluster::{BITCRAPS, CHIPS, Cluster, PATIENCE, fails, until};
+use crate::cluster::{BITCRAPS, CHIPS, Cluster, TIMEOUT, fails, until};
 use crate::requests::{JSON, request};
 
 async fn send(socket: &Path, bytes: &[u8]) -> UnixStream {
@@ -29,7 +29,7 @@ pub(crate) async fn owner_gets_through(program: PathBuf) {
     for number in 2..=70 {
         let mut stream = send(&socket, &request("GET /v1/events", "", "")).await;
         let mut status = [0; 12];
-        timeout(PATIENCE, stream.read_exact(&mut status)).await.unwrap().unwrap();
+        timeout(TIMEOUT, stream.read_exact(&mut status)).await.unwrap().unwrap();
         assert_eq!(&status, if number <= CONNECTIONS { b"HTTP/1.1 200" } else { b"HTTP/1.1 503" });
         open.push(stream);
     }

@@ -5,6 +5,7 @@
 #![allow(clippy::unwrap_used, reason = "a test fails where it is surprised")]
 #![allow(clippy::print_stdout, clippy::print_stderr, reason = "a failed test shows what led to it")]
 
+mod alerts;
 mod api;
 #[cfg(feature = "s3")]
 mod bucket;
@@ -34,9 +35,10 @@ mod operate;
 mod outside;
 mod plugins;
 mod private;
-mod prometheus;
 mod receipts;
 mod requests;
+#[path = "../../../../protocol/src/sampling.rs"]
+mod sampling;
 mod seat;
 mod smol;
 mod support;

@@ -2,19 +2,23 @@
 
 use std::path::Path;
 use std::process::Stdio;
-use std::time::Duration;
 
 use bitcraps_host::api::{AccountView, ConditionView};
 use rustix::process::{Pid, Signal, kill_process};
 use tokio::io::AsyncReadExt as _;
 use tokio::time::timeout;
 
-use super::cluster::{BITCRAPS, Cluster, PATIENCE, answer, command, free_place, until};
+use super::cluster::{BITCRAPS, Cluster, TIMEOUT, answer, command, free_place, until};
 
 /// Whoever stops waiting learns that the payment may still count, and can take it back.
 #[tokio::test]
 async fn what_waits_for_somebody_says_for_whom_and_can_be_taken_back() {
     let mut cluster = Cluster::start(2).await;
+    until("`cancel` finds the payment pending", async || pay_and_cancel(&mut cluster).await).await;
+}
+
+/// Returns `None` if the absent validator was back before `cancel` reached the node.
+async fn pay_and_cancel(cluster: &mut Cluster) -> Option<()> {
     let to = cluster.members[1].address().await;
     let gone = cluster.members[1].client.status().await.unwrap().peer;
     cluster.kill(1).await;
@@ -32,26 +36,27 @@ async fn what_waits_for_somebody_says_for_whom_and_can_be_taken_back() {
     let waits_for = format!("Waiting for {} (not reachable since ", &gone[..8]);
     let mut bytes = [0; 1024];
     while !said.contains(&waits_for) {
-        let read = timeout(PATIENCE, stderr.read(&mut bytes)).await.expect(&said).unwrap();
+        let read = timeout(TIMEOUT, stderr.read(&mut bytes)).await.expect(&said).unwrap();
         assert!(read > 0, "{said}");
         said.push_str(&String::from_utf8_lossy(&bytes[..read]));
     }
     let process = Pid::from_raw(paying.id().unwrap().try_into().unwrap()).unwrap();
     kill_process(process, Signal::INT).unwrap();
-    assert_eq!(timeout(PATIENCE, paying.wait()).await.unwrap().unwrap().code(), Some(130));
-    timeout(PATIENCE, stderr.read_to_string(&mut said)).await.unwrap().unwrap();
+    assert_eq!(timeout(TIMEOUT, paying.wait()).await.unwrap().unwrap().code(), Some(130));
+    timeout(TIMEOUT, stderr.read_to_string(&mut said)).await.unwrap().unwrap();
     assert!(said.contains("It remains valid for 10,000 blocks"), "{said}");
 
-    let (canceled, ()) = tokio::join!(answer(&home, &["cancel"]), async {
-        tokio::time::sleep(Duration::from_millis(500)).await;
-        cluster.restart(1).await;
-    });
+    let (canceled, ()) = tokio::join!(answer(&home, &["cancel"]), cluster.restart(1));
+    if canceled.starts_with("nothing to cancel") {
+        return None;
+    }
     // The node may have proposed the payment already, and then it was too late.
     let is_taken_back = canceled.ends_with("cancelled, it will never be executed");
     assert!(is_taken_back || canceled.contains("too late, it is final in block "), "{canceled}");
     assert_eq!(balance().await, if is_taken_back { before } else { before - 7 }, "{canceled}");
     assert!(answer(&home, &["cancel"]).await.starts_with("nothing to cancel"));
     cluster.agreement.holds();
+    Some(())
 }
 
 /// A peer that is not there is named with the reason, and the next start still looks for it.
@@ -97,8 +102,8 @@ async fn who_comes_back_by_itself_is_reachable_again() {
     };
     cluster.kill(1).await;
     until("the peer is named", async || (unreachable(&cluster).await == 1).then_some(())).await;
-    // The pause between two dials grows, so that the peer dials first.
-    tokio::time::sleep(Duration::from_secs(3)).await;
+    // On another port, so that only its own dial can succeed.
+    cluster.members[1].place = free_place();
     cluster.restart(1).await;
     until("it is not named any more", async || (unreachable(&cluster).await == 0).then_some(()))
         .await;

@@ -11,10 +11,9 @@ use std::time::{Duration, Instant};
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
 
-use crate::cluster::free_place;
+use crate::cluster::{TIMEOUT, block_until, free_place};
 use crate::support::{command, json, run};
 
-const PATIENCE: Duration = Duration::from_secs(60);
 /// How long supervisors wait before they kill.
 const DRAIN: Duration = Duration::from_secs(8);
 
@@ -26,20 +25,10 @@ fn alone(directory: &Path) -> PathBuf {
     home
 }
 
-/// Waits until `condition` gives something.
-fn until<T>(what: &str, mut condition: impl FnMut() -> Option<T>) -> T {
-    let begun = Instant::now();
-    loop {
-        if let Some(found) = condition() {
-            return found;
-        }
-        assert!(begun.elapsed() < PATIENCE, "in vain: {what}");
-        std::thread::sleep(Duration::from_millis(50));
-    }
-}
-
 fn starts(home: &Path) {
-    until("the node starts", || run(home, &["health", "startup"]).status.success().then_some(()));
+    block_until("the node starts", || {
+        run(home, &["health", "startup"]).status.success().then_some(())
+    });
 }
 
 /// A process that is killed if a test fails before it has ended.
@@ -99,7 +88,7 @@ fn a_node_stops_in_time_whoever_still_talks_to_it() {
     let found = format!("{own},{other}");
     let arguments = ["node", "--listen", &listen, "--monitor", &own, "--found", &found];
     let mut node = Process::start(command(&home, &arguments));
-    until("it initializes", || {
+    block_until("it initializes", || {
         let mut stream = TcpStream::connect(&own).ok()?;
         stream.write_all(b"GET /health/startup HTTP/1.0\r\n\r\n").ok()?;
         let mut answer = String::new();
@@ -117,7 +106,7 @@ fn systemd_learns_that_a_node_is_ready_alive_and_stopping() {
     let home = alone(directory.path());
     let place = directory.path().join("notify");
     let socket = UnixDatagram::bind(&place).unwrap();
-    socket.set_read_timeout(Some(PATIENCE)).unwrap();
+    socket.set_read_timeout(Some(TIMEOUT)).unwrap();
     let mut run = command(&home, &["node", "--listen", "127.0.0.1:0"]);
     run.env("NOTIFY_SOCKET", &place).env("WATCHDOG_USEC", "400000");
     let mut node = Process::start(run);
@@ -144,7 +133,7 @@ fn a_part_that_fails_is_named_in_the_status_until_it_works() {
     let node = ["node", "--listen", "127.0.0.1:0", "--backup", &nowhere];
     let _node = Process::start(command(&home, &node));
     starts(&home);
-    let life = until("backups fail", || {
+    let life = block_until("backups fail", || {
         let life = json(&home, &["status"])["life"].clone();
         let reasons = life["reasons"].as_array().unwrap().iter();
         reasons.clone().any(|it| it["part"] == "backup").then_some(life.clone())
@@ -196,13 +185,14 @@ fn limits_and_levels_of_security_are_kept() {
 fn a_connection_lasts_no_longer_than_a_session_may() {
     let directory = tempfile::tempdir().unwrap();
     let home = alone(directory.path());
-    for (limit, ends) in [("off", false), ("1s", true)] {
+    // The waits are shorter than the handshake timeout, which also ends the connection.
+    for (limit, ends, wait_ms) in [("off", false, 2500), ("1s", true, 9000)] {
         let at = free_place();
         let node = ["node", "--listen", &at, "--session-timeout", limit];
         let _node = Process::start(command(&home, &node));
         starts(&home);
         let mut stream = TcpStream::connect(&at).unwrap();
-        stream.set_read_timeout(Some(Duration::from_millis(2500))).unwrap();
+        stream.set_read_timeout(Some(Duration::from_millis(wait_ms))).unwrap();
         // Nothing arrives before this side begins: either the node hangs up, or time passes.
         let has_ended = stream.read(&mut [0; 64]).is_ok();
         assert_eq!(has_ended, ends, "{limit}");
@@ -253,7 +243,7 @@ fn four_nodes_found_a_network_and_take_back_one_that_lost_everything() {
     };
     let mut nodes: Vec<Process> = (0..4).map(start).collect();
     let ready = |index: usize| {
-        until("it is caught up", || {
+        block_until("it is caught up", || {
             run(&home(index), &["health", "ready"]).status.success().then_some(())
         });
         json(&home(index), &["status"])

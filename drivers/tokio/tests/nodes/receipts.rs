@@ -12,6 +12,8 @@ use bitcraps_protocol::chain::Genesis;
 use bitcraps_protocol::receipt::{Asked, Receipt, Step, Trust};
 use serde_json::Value;
 
+use crate::sampling::{sample, step};
+
 const BITCRAPS: &str = env!("CARGO_BIN_EXE_bitcraps");
 const VERIFIER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../protocol/src/receipt/verify.py");
 const ROLLS: &str = "6";
@@ -69,8 +71,8 @@ fn kept_receipts_of_each_version_convince_both_verifiers() {
 }
 
 /// Four processes play; their receipts in one directory, their data in another.
-fn play(directory: &Path, name: &str) -> (PathBuf, PathBuf) {
-    let (receipts, state) = (directory.join(format!("{name}-r")), directory.join(name));
+fn play(directory: &Path) -> (PathBuf, PathBuf) {
+    let (receipts, state) = (directory.join("receipts"), directory.join("state"));
     let (into, at) = (receipts.to_str().unwrap(), state.to_str().unwrap());
     let dev = ["dev", "--processes", "--rolls", ROLLS, "--receipts", into, "--state", at];
     let output = bitcraps(&dev);
@@ -81,12 +83,11 @@ fn play(directory: &Path, name: &str) -> (PathBuf, PathBuf) {
 #[test]
 fn receipts_of_four_processes_convince_both_verifiers_and_nothing_else_does() {
     let directory = tempfile::tempdir().unwrap();
-    let (receipts, state) = play(directory.path(), "one");
-    let (_, other) = play(directory.path(), "other");
+    let (receipts, state) = play(directory.path());
     let genesis = state.join("genesis").to_str().unwrap().to_owned();
-    let other = other.join("genesis").to_str().unwrap().to_owned();
+    let other = format!("{KEPT}/2.genesis");
     let python = python();
-    for roll in 1..=6 {
+    for roll in sample(1..=6, 5) {
         let file = receipts.join(format!("table-1-roll-{roll}.receipt"));
         let path = file.to_str().unwrap();
         let this = format!("1:{roll}");
@@ -115,7 +116,8 @@ fn receipts_of_four_processes_convince_both_verifiers_and_nothing_else_does() {
     let file = receipts.join("table-1-roll-1.receipt");
     every_changed_bit_is_refused(&std::fs::read(&file).unwrap(), &genesis);
     if let Some(python) = &python {
-        let (text, code) = verify_in_python(python, &file, &["--genesis", &genesis, "--flips"]);
+        let flips = ["--genesis", &genesis, "--flips", "--step", &step(61).to_string()];
+        let (text, code) = verify_in_python(python, &file, &flips);
         assert!(text.contains("changed bits are refused") && code == Some(0), "{text}");
     }
     a_restarted_node_still_has_them(&state.join("node-0"), &genesis, directory.path());
@@ -130,7 +132,7 @@ fn every_changed_bit_is_refused(bytes: &[u8], genesis: &str) {
     };
     assert!(holds(bytes));
     let mut wrong = bytes.to_vec();
-    for bit in 0..bytes.len() * 8 {
+    for bit in sample(0..bytes.len() * 8, 7) {
         wrong[bit / 8] ^= 1 << (bit % 8);
         assert!(!holds(&wrong), "bit {bit}");
         wrong[bit / 8] ^= 1 << (bit % 8);

@@ -1,14 +1,13 @@
 //! Requests that make no sense, and what every node says to them.
 
 use std::path::Path;
-use std::time::Duration;
 
 use serde_json::{Value, json};
 use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
 use tokio::net::UnixStream;
 use tokio::time::timeout;
 
-const PATIENCE: Duration = Duration::from_secs(30);
+use crate::cluster::TIMEOUT;
 
 /// Sends `request` as it is; the status and body of the answer.
 pub(crate) async fn exchange(
@@ -18,7 +17,7 @@ pub(crate) async fn exchange(
     // A server may answer and close before it has read everything.
     let _ = stream.write_all(request).await;
     let mut answer = Vec::new();
-    let _ = timeout(PATIENCE, stream.read_to_end(&mut answer)).await.unwrap();
+    let _ = timeout(TIMEOUT, stream.read_to_end(&mut answer)).await.unwrap();
     let answer = String::from_utf8_lossy(&answer);
     let status = answer.split(' ').nth(1).and_then(|code| code.parse().ok());
     let body = answer.split("\r\n\r\n").nth(1).unwrap_or_default();

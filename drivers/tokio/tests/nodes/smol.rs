@@ -11,7 +11,7 @@ use tokio::process::Command;
 use tokio::sync::OnceCell;
 use tokio::time::timeout;
 
-use crate::cluster::{Cluster, Member, PATIENCE, until};
+use crate::cluster::{Cluster, Member, TIMEOUT, until};
 
 const BITCRAPS: &str = env!("CARGO_BIN_EXE_bitcraps");
 
@@ -158,7 +158,7 @@ async fn terminate(cluster: &mut Cluster) -> ExitStatus {
     let process = cluster.members[0].process.as_mut().unwrap();
     let id = process.id().unwrap().to_string();
     assert!(Command::new("kill").args(["-TERM", &id]).status().await.unwrap().success());
-    timeout(PATIENCE, process.wait()).await.unwrap().unwrap()
+    timeout(TIMEOUT, process.wait()).await.unwrap().unwrap()
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -188,10 +188,10 @@ async fn whoever_stalls_at_either_api_loses_the_connection_and_keeps_nobody_out_
             stream.write_all(begun).await.unwrap();
             stalled.push(stream);
         }
-        timeout(PATIENCE, member.client.status()).await.unwrap().unwrap();
+        timeout(TIMEOUT, member.client.status()).await.unwrap().unwrap();
         for mut stream in stalled {
             let end = async { while stream.read(&mut [0; 512]).await.is_ok_and(|n| n > 0) {} };
-            timeout(PATIENCE, end).await.expect("the node ends the connection");
+            timeout(TIMEOUT, end).await.expect("the node ends the connection");
         }
         cluster.level().await;
         assert_eq!(terminate(&mut cluster).await.code(), Some(0));
@@ -209,7 +209,7 @@ async fn the_light_node_s_end_ends_streams_and_stalled_requests() {
     stalled.write_all(begun).await.unwrap();
     assert_eq!(terminate(&mut cluster).await.code(), Some(0));
     let rest = async { while events.next().await.unwrap().is_some() {} };
-    timeout(PATIENCE, rest).await.unwrap();
+    timeout(TIMEOUT, rest).await.unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -10,10 +10,9 @@ use tokio::process::Command;
 use tokio::time::{sleep, timeout};
 
 use crate::api::Node;
-use crate::cluster::BITCRAPS;
+use crate::cluster::{BITCRAPS, TIMEOUT};
 use crate::support::has;
 
-const PATIENCE: Duration = Duration::from_secs(60);
 /// A field bet wins on 16 of 36 rolls: so many lose in a row once in 10 billion times.
 const ROLLS: usize = 40;
 
@@ -57,7 +56,7 @@ impl Terminal {
             if texts.iter().any(|text| picture.contains(text)) {
                 return picture;
             }
-            assert!(begun.elapsed() < PATIENCE, "no {texts:?} in:\n{picture}");
+            assert!(begun.elapsed() < TIMEOUT, "no {texts:?} in:\n{picture}");
             sleep(Duration::from_millis(50)).await;
         }
     }
@@ -149,7 +148,7 @@ async fn a_pipe_gets_lines_and_gives_commands() {
             }
             panic!("it never said {text:?}");
         };
-        timeout(PATIENCE, heard).await.unwrap_or_else(|_| panic!("no {text:?}"));
+        timeout(TIMEOUT, heard).await.unwrap_or_else(|_| panic!("no {text:?}"));
     };
     let mut type_line =
         async |line: &str| typed.write_all(format!("{line}\n").as_bytes()).await.unwrap();
@@ -165,7 +164,7 @@ async fn a_pipe_gets_lines_and_gives_commands() {
     hear("roll 1: ").await;
     hear("You have").await;
     type_line("quit").await;
-    let output = timeout(PATIENCE, play.wait_with_output()).await.unwrap().unwrap();
+    let output = timeout(TIMEOUT, play.wait_with_output()).await.unwrap().unwrap();
     let complaints = String::from_utf8(output.stderr).unwrap();
     assert!(output.status.success() && complaints.contains("nonsense"), "{complaints}");
 }

@@ -23,7 +23,8 @@ use tokio_tungstenite::tungstenite::client::IntoClientRequest as _;
 use tokio_tungstenite::tungstenite::{self, Message};
 use tokio_tungstenite::{WebSocketStream, client_async};
 
-const PATIENCE: Duration = Duration::from_secs(60);
+use crate::cluster::TIMEOUT;
+
 const CHIPS: u64 = 500;
 
 /// A validator that plays alone and serves the page.
@@ -59,7 +60,7 @@ impl Site {
         let mut stream = TcpStream::connect(self.at).await.unwrap();
         stream.write_all(request.as_bytes()).await.unwrap();
         let mut answer = Vec::new();
-        timeout(PATIENCE, stream.read_to_end(&mut answer)).await.unwrap().unwrap();
+        timeout(TIMEOUT, stream.read_to_end(&mut answer)).await.unwrap().unwrap();
         let end = answer.windows(4).position(|four| four == b"\r\n\r\n").expect("a head");
         let body = answer.split_off(end + 4);
         (String::from_utf8(answer).unwrap().to_lowercase(), body)
@@ -140,7 +141,7 @@ async fn a_websocket_is_for_the_page_itself_and_carries_frames_only() {
         // It may be closed before all of it is sent.
         let _ = socket.send(message).await;
         let ended = async { while let Some(Ok(_)) = socket.next().await {} };
-        timeout(PATIENCE, ended).await.unwrap();
+        timeout(TIMEOUT, ended).await.unwrap();
     }
     site.running.stop().await;
 }
@@ -151,7 +152,7 @@ async fn a_websocket_limits_pings() {
     let mut socket = socket(site.at, &format!("http://{}", site.at)).await.unwrap();
     let mut pongs = 0;
     while pongs < 1000 && socket.send(Message::Ping(vec![0; 125].into())).await.is_ok() {
-        match timeout(PATIENCE, socket.next()).await.unwrap() {
+        match timeout(TIMEOUT, socket.next()).await.unwrap() {
             Some(Ok(message)) => pongs += usize::from(message.is_pong()),
             Some(Err(_)) | None => break,
         }
@@ -173,7 +174,7 @@ async fn a_hall_full_of_friends_behind_one_router_has_a_page_each() {
             let mut stream = TcpStream::connect(site.at).await.unwrap();
             let request = "GET /network.json HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n";
             stream.write_all(request.as_bytes()).await.unwrap();
-            assert!(timeout(PATIENCE, stream.read_u8()).await.unwrap().is_ok());
+            assert!(timeout(TIMEOUT, stream.read_u8()).await.unwrap().is_ok());
             kept.push(stream);
         }
         sockets.push(socket(site.at, &own).await.unwrap());
@@ -223,7 +224,7 @@ impl Browser {
         let (now, question): (_, Question) =
             (self.now(), serde_json::from_value(question).unwrap());
         self.page.ask(now, self.number, question).unwrap();
-        timeout(PATIENCE, self.answer()).await.unwrap()
+        timeout(TIMEOUT, self.answer()).await.unwrap()
     }
 
     async fn answer(&mut self) -> Value {
@@ -246,7 +247,7 @@ impl Browser {
                     _ => {}
                 }
             }
-            let due = self.page.deadline().map_or(PATIENCE, |due| {
+            let due = self.page.deadline().map_or(TIMEOUT, |due| {
                 Duration::from_micros(due.as_micros().saturating_sub(self.now().as_micros()))
             });
             let happened = tokio::select! {
@@ -340,10 +341,10 @@ async fn a_page_behind_the_proxy_of_the_manual_is_linked() {
             }
         }
     };
-    let mut socket = timeout(PATIENCE, linked).await.unwrap();
+    let mut socket = timeout(TIMEOUT, linked).await.unwrap();
     // What is no frame ends the link, so it has come through.
     socket.send(Message::text("hello")).await.unwrap();
     let ended = async { while let Some(Ok(_)) = socket.next().await {} };
-    timeout(PATIENCE, ended).await.unwrap();
+    timeout(TIMEOUT, ended).await.unwrap();
     site.running.stop().await;
 }

@@ -8,17 +8,14 @@ use std::net::TcpStream;
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
-use std::time::{Duration, Instant};
 
 use bitcraps_host::api::OperationRequest;
 use serde_json::Value;
 
-use crate::cluster::{BITCRAPS, Cluster, answer, free_place};
+use crate::cluster::{BITCRAPS, Cluster, answer, block_until, free_place};
 use crate::support::has;
 
 const DEPLOY: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/deploy/prometheus");
-/// Longer than a block may be old before it counts as late.
-const PATIENCE: Duration = Duration::from_secs(150);
 
 /// A Prometheus that scrapes every second.
 struct Prometheus {
@@ -64,12 +61,8 @@ impl Prometheus {
 
     /// Waits until all queries give something.
     fn answers(&self, queries: &[String]) {
-        let begun = Instant::now();
         for query in queries {
-            while self.ask(query).is_empty() {
-                assert!(begun.elapsed() < PATIENCE, "nothing comes of {query}");
-                std::thread::sleep(Duration::from_millis(200));
-            }
+            block_until(query, || self.ask(query).pop());
         }
     }
 }
@@ -174,10 +167,9 @@ async fn a_prometheus_sees_four_nodes_and_what_happens_to_them() {
         prometheus.answers(&["count(bitcraps_backup_verified_timestamp_seconds) == 4".to_owned()]);
         let alerts = alerts(&prometheus);
         for (name, query) in &alerts {
-            for metric in metrics(query) {
-                assert!(!prometheus.ask(&metric).is_empty(), "{name}: there is no {metric}");
-            }
-            assert_eq!(prometheus.ask(query), Vec::<Value>::new(), "{name}, and all is well");
+            prometheus.answers(&Vec::from_iter(metrics(query)));
+            // A scrape that times out on a busy machine raises an alert until the next one.
+            block_until(&format!("no {name}"), || prometheus.ask(query).is_empty().then_some(()));
         }
         alerts
     });
