@@ -93,6 +93,12 @@ impl Consensus {
         }
     }
 
+    /// Whether the end of this epoch can be served.
+    #[cfg(feature = "simulation")]
+    pub(crate) fn has_end(&self, epoch: Epoch) -> bool {
+        self.ends.contains_key(&epoch)
+    }
+
     /// Whether this is a closing block that does not lead to the next epoch. The previous epoch's
     /// closing body still executes on the base block, but would restart this epoch and erase its
     /// votes (`docs/epochs.md`, E11).

@@ -143,6 +143,17 @@ impl Beacons {
         }
     }
 
+    #[cfg(feature = "simulation")]
+    pub(super) fn has_secret(&self, key: DiceKeyId) -> Option<bool> {
+        self.by_key.get(&key).map(Beacon::has_secret)
+    }
+
+    #[cfg(feature = "simulation")]
+    pub(super) fn has_own_share(&self, key: DiceKeyId, view: View) -> Option<bool> {
+        let beacon = self.by_key.get(&key).filter(|_| self.rolling.contains_key(&view))?;
+        Some(beacon.share_to_serve(view).is_some())
+    }
+
     pub(super) fn shares(&self, key: DiceKeyId, view: View) -> Vec<(ValidatorIndex, CoinShare)> {
         self.by_key.get(&key).map(|beacon| beacon.known_shares(view)).unwrap_or_default()
     }

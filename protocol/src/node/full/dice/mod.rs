@@ -68,6 +68,20 @@ impl DiceState {
     }
 }
 
+#[cfg(feature = "simulation")]
+impl Node {
+    /// Whether this node has its share of a dice key. `None` if it does not use that key, or if a
+    /// step of key generation is scheduled.
+    pub fn has_key_share(&self, key: DiceKeyId) -> Option<bool> {
+        self.dice.beacons.has_secret(key).filter(|_| self.dice.keygen.deadline().is_none())
+    }
+
+    /// Whether this node has computed its share of a coin. `None` if no final roll waits for it.
+    pub fn has_coin_share(&self, key: DiceKeyId, view: View) -> Option<bool> {
+        self.dice.beacons.has_own_share(key, view)
+    }
+}
+
 impl Node {
     pub(super) fn update_beacons(&mut self) {
         let (state, config) = (self.chain.state(), self.dice.config);
