@@ -253,7 +253,19 @@ fn phases(world: &mut World) -> (Option<Liveness>, Result<(), Violation>) {
         return (None, Err(violation));
     }
     let (liveness, result) = world::recover(world);
+    let result = result.and_then(|()| test_conformance(world));
     (Some(liveness), result.and_then(|()| account(world)))
+}
+
+/// Runs the conformance tests, unless they would slow down a short run noticeably.
+fn test_conformance(world: &World) -> Result<(), Violation> {
+    const LEAST_EVENTS: u64 = 30_000;
+    if world.events < LEAST_EVENTS {
+        return Ok(());
+    }
+    let (rng, at) = (crate::config::root(world.config.seed), world.now.as_micros());
+    let result = crate::checks::conformance::run(&rng.fork("conformance"));
+    result.map_err(|message| Violation { at, check: Check::Differential, place: None, message })
 }
 
 /// Checks that every frame is accounted for.

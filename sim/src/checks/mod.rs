@@ -4,6 +4,7 @@
 
 mod agreement;
 mod clocks;
+pub(crate) mod conformance;
 mod dice;
 pub(crate) mod differential;
 mod evidence;

@@ -1,0 +1,58 @@
+//! A model of the view timeout (`protocol/docs/consensus.md`, "Pacemaker").
+
+use std::time::Duration;
+
+use bitcraps_protocol::consensus::Demand;
+use bitcraps_protocol::time::Time;
+
+const FIRST_TIMEOUT: Duration = Duration::from_secs(1);
+const SHORTEST_TIMEOUT: Duration = Duration::from_millis(250);
+const LONGEST_TIMEOUT: Duration = Duration::from_secs(30);
+const MOST_DOUBLINGS: u32 = 6;
+const QUIET: Duration = Duration::from_secs(10);
+const BRISK: Duration = Duration::from_millis(200);
+
+/// The timers of the current view.
+#[derive(Debug)]
+pub(super) struct Timers {
+    pub(super) demand: Demand,
+    entered: Time,
+    started: Option<Time>,
+    /// The smoothed duration of successful views, in which the newest has a weight of an eighth.
+    smoothed: Duration,
+    doublings: u32,
+}
+
+impl Timers {
+    pub(super) fn new(now: Time) -> Self {
+        let (demand, smoothed) = (Demand::default(), FIRST_TIMEOUT / 4);
+        Self { demand, entered: now, started: None, smoothed, doublings: 0 }
+    }
+
+    /// Starts the view timer, unless it is running.
+    pub(super) fn start(&mut self, now: Time) {
+        self.started.get_or_insert(now);
+    }
+
+    pub(super) fn end_view(&mut self, now: Time, has_succeeded: bool) {
+        if let Some(started) = self.started.take().filter(|_| has_succeeded) {
+            self.smoothed = (self.smoothed * 7 + now.since(started)) / 8;
+        }
+        self.entered = now;
+        self.doublings = match has_succeeded {
+            true => self.doublings.saturating_sub(1),
+            false => MOST_DOUBLINGS.min(self.doublings + 1),
+        };
+    }
+
+    /// When a leader with nothing to order proposes.
+    pub(super) fn idle_end(&self) -> Time {
+        self.entered + if self.demand.brisk { BRISK } else { QUIET }
+    }
+
+    /// When the view times out.
+    pub(super) fn view_end(&self) -> Time {
+        let timeout = (self.smoothed * 4).max(SHORTEST_TIMEOUT) * 2_u32.pow(self.doublings);
+        self.started.unwrap_or(self.idle_end()) + timeout.min(LONGEST_TIMEOUT)
+    }
+}
