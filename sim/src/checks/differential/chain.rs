@@ -1,6 +1,8 @@
 //! Runs a chain of the core against the model, without consensus: both validate drawn transactions
 //! and bodies, and the model follows the blocks that the core builds.
 
+mod preparation;
+
 use std::collections::BTreeMap;
 
 use bitcraps_protocol::beacon::{CoinId, CoinProof, ShareSecret};

@@ -27,6 +27,8 @@ const FIRST_HEIGHT: u64 = 5;
 const HEIGHT_FACTOR: u64 = 5;
 /// Epochs whose first state is tested as well.
 const EPOCHS: u64 = 3;
+/// Epochs in whose first state a validator change is prepared too.
+const PREPARED_EPOCHS: u64 = 2;
 const CHAIN_STEPS: usize = 60;
 const TABLE_STEPS: usize = 600;
 const ACTORS: usize = 10;
@@ -79,12 +81,12 @@ impl Differential {
             return Ok(());
         }
         (self.due, self.epoch) = (Height(height.0.max(1) * HEIGHT_FACTOR), model.epoch);
-        let played = self.play(oracle, state);
+        let played = self.play(oracle, state, is_new_epoch);
         played
             .map_err(|why| (Check::Differential, format!("playing on from height {height}: {why}")))
     }
 
-    fn play(&self, oracle: &Oracle, state: &State) -> Result<(), String> {
+    fn play(&self, oracle: &Oracle, state: &State, is_new_epoch: bool) -> Result<(), String> {
         same("the standard preset", &Rules::default(), &standard_rules())?;
         let tip = oracle.hash(oracle.height()).expect("it was executed");
         let mut rng = Rng::new(tip.0);
@@ -93,10 +95,16 @@ impl Differential {
 
         let actors: Vec<Actor> =
             self.identities.iter().map(|(key, proof)| Actor::new(key, *proof)).collect();
-        let start = (oracle.model().clone(), oracle.comparison().clone());
-        let mut chains = ChainPair::new(&self.genesis, tip, state.clone(), start, &actors, &[]);
+        let pair = || {
+            let start = (oracle.model().clone(), oracle.comparison().clone());
+            ChainPair::new(&self.genesis, tip, state.clone(), start, &actors, &[])
+        };
+        let mut chains = pair();
         (0..CHAIN_STEPS).try_for_each(|_| chains.step(draws))?;
         chains.block(draws)?;
+        if is_new_epoch && (1..=PREPARED_EPOCHS).contains(&oracle.model().epoch.0) {
+            pair().prepare(draws)?;
+        }
 
         let mut tables = TablePair::open(draws)?;
         (0..TABLE_STEPS).try_for_each(|_| tables.step(draws).map(drop))?;
