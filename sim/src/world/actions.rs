@@ -60,6 +60,7 @@ impl World {
                 self.beliefs.executed(self.places[place].height, node.state());
                 self.check_beliefs();
             }
+            self.check_duties(place);
         }
         self.try_restart(place);
         self.rearm(place);
