@@ -10,7 +10,7 @@ use std::time::Instant;
 use bitcraps_protocol::time::Time;
 use serde::{Deserialize, Serialize};
 
-use crate::checks::{Check, Tally, Violation, components};
+use crate::checks::{Check, Tally, Violation, components, conformance};
 use crate::config::{Config, root};
 use crate::decision::Decision;
 use crate::extension::Extensions;
@@ -22,6 +22,9 @@ use crate::world::{self, World};
 
 /// Number of events from which a run ends with component tests.
 const COMPONENT_TEST_EVENTS: u64 = 10_000;
+
+/// Runs with at least this many events also end with conformance tests.
+const CONFORMANCE_TEST_EVENTS: u64 = 30_000;
 
 /// The recordings to make of a run, besides its report.
 #[derive(Clone, Copy, Debug, Default)]
@@ -259,14 +262,18 @@ fn phases(world: &mut World) -> (Option<Liveness>, Result<(), Violation>) {
     (Some(liveness), result.and_then(|()| account(world)).and_then(|()| test_components(world)))
 }
 
-/// Runs the [component tests](components), unless they would slow down a short run noticeably.
+/// Runs the [component](components) and [conformance] tests, unless they would slow down a short
+/// run noticeably.
 fn test_components(world: &World) -> Result<(), Violation> {
-    if world.events < COMPONENT_TEST_EVENTS {
-        return Ok(());
-    }
     let (seed, at) = (world.config.seed, world.now.as_micros());
-    let result = components::run(seed, &root(seed).fork("components"));
-    result.map_err(|message| Violation { at, check: Check::Differential, place: None, message })
+    let failure = |message| Violation { at, check: Check::Differential, place: None, message };
+    if world.events >= COMPONENT_TEST_EVENTS {
+        components::run(seed, &root(seed).fork("components")).map_err(failure)?;
+    }
+    if world.events >= CONFORMANCE_TEST_EVENTS {
+        conformance::run(&root(seed).fork("conformance")).map_err(failure)?;
+    }
+    Ok(())
 }
 
 /// Checks that every frame is accounted for.

@@ -5,6 +5,7 @@
 mod agreement;
 mod clocks;
 pub(crate) mod components;
+pub(crate) mod conformance;
 mod dice;
 pub(crate) mod differential;
 mod evidence;

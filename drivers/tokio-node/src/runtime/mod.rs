@@ -21,7 +21,6 @@ use bitcraps_host::launch::{Launched, mesh_policy};
 use bitcraps_host::net::tcp::{Addresses, Limits, TcpConfig};
 pub use bitcraps_host::redeem::{Chips, Claim, TakeError};
 use bitcraps_host::redeem::{claim, take_chips};
-
 use bitcraps_host::ticket::Ticket;
 pub use bitcraps_host::{Exit, FailureKind, Handle, Identity};
 use bitcraps_host::{Host, RelayOptions};
