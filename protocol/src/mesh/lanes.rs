@@ -10,7 +10,7 @@ use super::broadcast::MessageId;
 pub(super) const LANES: usize = 5;
 
 /// A message's priority. A link sends nothing from a lane while an earlier one has messages, except
-/// that [`Sync`](Self::Sync) gets a small share of a saturated link.
+/// that [`Sync`](Self::Sync) gets a turn after every 16 messages that overtake it.
 #[derive(
     Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, serde::Serialize, serde::Deserialize,
 )]

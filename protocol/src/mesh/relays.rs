@@ -59,9 +59,11 @@ impl Mesh {
         self.circuit_role = Some(role);
     }
 
-    /// Whether this node is a relay, or the link's peer claims to be one.
+    /// Whether this node is a relay, or a member whose peer claims to be one. An open network has
+    /// no sealed messages to relay, so the claim has no effect there.
     pub(super) fn is_relay_link(&self, link: LinkId) -> bool {
-        self.circuit_role == Some(CircuitRole::Relay) || self.has_role(link, CircuitRole::Relay)
+        let is_relay = |own| own == CircuitRole::Relay || self.has_role(link, CircuitRole::Relay);
+        self.circuit_role.is_some_and(is_relay)
     }
 
     /// Queues a packet, unless it exceeds a relay link's quota.
@@ -73,9 +75,7 @@ impl Mesh {
         traffic: Traffic,
         message: Waiting,
     ) {
-        // Only nodes with a role exchange sealed messages.
-        if self.circuit_role.is_some()
-            && self.is_relay_link(link)
+        if self.is_relay_link(link)
             && let Some(known) = self.links.get_mut(&link)
             && !known.spend_quota(now, &self.config, lane, traffic, message.packet.len())
         {

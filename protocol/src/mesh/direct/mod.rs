@@ -7,8 +7,8 @@
 //! recipient acknowledges it, for up to 30 seconds. It is delivered at most once.
 //!
 //! A relay keeps a replay window of each author's last 128 messages and relays each message once.
-//! It rate-limits each author and each link, and drops the excess. The link that delivers a
-//! message is charged for verifying it; see [`Allowance::work`](super::Allowance::work).
+//! It rate-limits each author, each inbound and each outbound link, and drops the excess. A link is
+//! charged for verifying what it delivers; see [`Allowance::work`](super::Allowance::work).
 //!
 //! Sequence numbers start from the wall clock, so that relays which remember an author still
 //! accept its messages after a restart. A node whose clock was set back is ignored by relays for

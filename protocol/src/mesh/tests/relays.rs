@@ -76,7 +76,7 @@ fn a_relay_between_linked_members_is_not_blamed_for_repeating_their_gossip() {
 
 #[test]
 fn duplicates_that_a_third_party_causes_do_not_close_a_relay_link() {
-    for role in [Some(Member), Some(Relay), None] {
+    for role in [Some(Member), Some(Relay)] {
         let mut world = world_of(&[role, Some(Relay), None]);
         world.join(0, 1);
         let hostile = [0, 1].map(|node| world.join(2, node).0);
@@ -156,4 +156,14 @@ fn a_peer_that_poses_as_a_relay_is_still_held_to_the_allowance() {
         })
         .collect();
     assert_eq!(is_linked, [true, false]);
+}
+
+#[test]
+fn posing_as_a_relay_does_not_excuse_duplicates_in_an_open_network() {
+    let mut world = world_of(&[None, Some(Relay)]);
+    let (end, _) = world.join(1, 0);
+    world.pass(SECOND);
+    (0..300).for_each(|_| world.inject(end, gossip(0, words(DISTANT, "again"))));
+    world.settle();
+    assert!(!world.meshes[0].is_linked(peer(1)));
 }
