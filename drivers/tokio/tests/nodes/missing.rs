@@ -102,8 +102,9 @@ async fn who_comes_back_by_itself_is_reachable_again() {
     };
     cluster.kill(1).await;
     until("the peer is named", async || (unreachable(&cluster).await == 1).then_some(())).await;
-    // On another port, so that only its own dial can succeed.
-    cluster.members[1].place = free_place();
+    // By the time of the warning, dials are so far apart that the peer dials first.
+    let log = || std::fs::read_to_string(cluster.members[0].data_dir.join("log")).unwrap();
+    until("it warns", async || log().contains("cannot reach a peer").then_some(())).await;
     cluster.restart(1).await;
     until("it is not named any more", async || (unreachable(&cluster).await == 0).then_some(()))
         .await;
