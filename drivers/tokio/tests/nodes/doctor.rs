@@ -10,7 +10,8 @@ use std::time::{Duration, SystemTime};
 
 use serde_json::Value;
 
-use crate::cluster::{block_until, free_place};
+use crate::cluster::free_place;
+use crate::operate::{alone, starts};
 use crate::support::{command, json};
 
 /// A way to break the set-up of a validator, and what the doctor says about it.
@@ -41,11 +42,9 @@ impl Drop for Broken {
 
 /// The data directory of the only validator of a network, which has run.
 fn validator(directory: &Path) -> PathBuf {
-    let home = directory.join("node");
-    let card = json(&home, &["key", "card"])["card"].as_str().unwrap().to_owned();
-    json(&home, &["network", "new", "--validator", &card, "--insecure-dealer"]);
+    let home = alone(directory);
     let mut node = quiet(command(&home, &["node", "--listen", "127.0.0.1:0"]));
-    answers(&home);
+    starts(&home);
     let to = json(&home, &["status"])["address"].as_str().unwrap().to_owned();
     json(&home, &["transfer", &to, "1"]);
     node.kill().unwrap();
@@ -55,11 +54,6 @@ fn validator(directory: &Path) -> PathBuf {
 
 fn quiet(mut command: Command) -> Child {
     command.stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap()
-}
-
-fn answers(home: &Path) {
-    let health = || command(home, &["health", "startup"]).output().unwrap().status;
-    block_until("the node starts", || health().success().then_some(()));
 }
 
 fn examine(home: &Path, variables: &[(&str, String)]) -> (Value, Option<i32>) {
@@ -192,7 +186,7 @@ const CASES: [Case; 12] = [
             fs::remove_dir_all(home).unwrap();
             fs::rename(beside("one"), home).unwrap();
             broken.node = Some(quiet(command(home, &["node", "--listen", "127.0.0.1:0"])));
-            answers(home);
+            starts(home);
             vec![]
         },
         check: "quorum",
@@ -243,7 +237,7 @@ fn a_report_holds_what_it_lists_and_no_secret() {
     let home = validator(directory.path());
     let run = command(&home, &["node", "--listen", "127.0.0.1:0", "--api", "127.0.0.1:0"]);
     let _node = Broken { node: Some(quiet(run)), listener: None };
-    answers(&home);
+    starts(&home);
     let ticket = json(&home, &["invite", "--chips", "7"])["ticket"].as_str().unwrap().to_owned();
     let phrase = json(&home, &["key", "export"]);
     let file = directory.path().join("report.tar.gz");

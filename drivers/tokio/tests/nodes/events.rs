@@ -6,7 +6,6 @@ use std::time::{Duration, Instant};
 
 use bitcraps_host::api::{EventView, OperationRequest, TableView};
 use bitcraps_protocol::craps::Rules;
-use bitcraps_protocol::rng::Rng;
 use bitcraps_tokio::client::{Client, ClientError};
 use serde_json::Value;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
@@ -18,13 +17,6 @@ use crate::cluster::{Cluster, LOOK, TIMEOUT, until};
 
 /// How often a stream is cut.
 const CUTS: usize = 100;
-
-fn dice() -> Rng {
-    let mut seed = [0; 32];
-    getrandom::fill(&mut seed).unwrap();
-    println!("seed: {seed:?}");
-    Rng::new(seed)
-}
 
 /// Reads until nothing has come for a while after `is_last`, or until the time for this connection is
 /// over.
@@ -80,7 +72,7 @@ async fn a_stream_that_is_cut_a_hundred_times_loses_and_doubles_nothing() {
     let rules = Rules { window_ms: 0, shooter_ms: 1000, ..Rules::default() };
     let table = node.open_table_with(Some(Box::new(rules))).await;
     node.carry_out(OperationRequest::Sit { table }).await;
-    let mut rng = dice();
+    let mut rng = crate::kill::seeded();
     let mut whole = node.client.events().await.unwrap();
     let (mut seen, mut last_id) = (Vec::new(), None);
     // Both begin with the same event.

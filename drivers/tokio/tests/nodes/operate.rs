@@ -18,14 +18,14 @@ use crate::support::{command, json, run};
 const DRAIN: Duration = Duration::from_secs(8);
 
 /// The data directory of the only validator of a network.
-fn alone(directory: &Path) -> PathBuf {
+pub(crate) fn alone(directory: &Path) -> PathBuf {
     let home = directory.join("node");
     let card = json(&home, &["key", "card"])["card"].as_str().unwrap().to_owned();
     json(&home, &["network", "new", "--validator", &card, "--insecure-dealer"]);
     home
 }
 
-fn starts(home: &Path) {
+pub(crate) fn starts(home: &Path) {
     block_until("the node starts", || {
         run(home, &["health", "startup"]).status.success().then_some(())
     });

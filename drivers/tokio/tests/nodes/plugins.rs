@@ -4,8 +4,7 @@
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use bitcraps_host::api::{Code, OperationRequest, PluginView, StatusView, TransactionState};
-use bitcraps_protocol::craps::Rules;
+use bitcraps_host::api::{Code, OperationRequest, PluginView, StatusView};
 use bitcraps_tokio::client::{Client, ClientError};
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
@@ -48,17 +47,6 @@ fn code<T>(answer: Result<T, ClientError>) -> Option<Code> {
 
 fn bet(table: u32, round: u64, bet: &str, amount: u64) -> OperationRequest {
     OperationRequest::Bet { table, round, bet: bet.into(), amount }
-}
-
-/// Opens a table at which the house does not throw while a busy machine thinks.
-async fn patient_table(member: &Member, name: &str) -> u32 {
-    let rules = Rules { window_ms: 0, shooter_ms: 60_000, ..Rules::default() };
-    let (name, rules) = (name.to_owned(), Some(Box::new(rules)));
-    let open = OperationRequest::OpenTable { name, rules, bank: 10_000 };
-    match member.carry_out(open).await.state {
-        TransactionState::Final { table: Some(table), .. } => table,
-        state => panic!("no table: {state:?}"),
-    }
 }
 
 fn resident_kilobytes(member: &Member) -> u64 {
@@ -144,7 +132,7 @@ async fn a_node_goes_on_as_before_beside_plugins_that_crash_hang_and_flood() {
 #[tokio::test]
 async fn a_plugin_does_what_it_has_the_right_to_and_loses_no_more_than_its_budget() {
     let mut cluster = Cluster::start(1).await;
-    let table = patient_table(&cluster.members[0], "home").await;
+    let table = cluster.members[0].open_patient_table(10_000).await;
     let plugins = "[[plugin]]\nname = 'reader'\nrun = 'cat'\n\
                    [[plugin]]\nname = 'player'\nrun = 'cat'\nrights = ['read', 'play']\nbudget = 100\n";
     let node = with_plugins(&mut cluster, 0, plugins).await;
@@ -262,7 +250,7 @@ async fn chat() -> (String, mpsc::UnboundedReceiver<String>) {
 async fn the_webhook_tells_a_chat_who_sits_down_and_what_the_dice_show() {
     let (url, mut told) = chat().await;
     let mut cluster = Cluster::start(1).await;
-    let table = patient_table(&cluster.members[0], "home").await;
+    let table = cluster.members[0].open_patient_table(10_000).await;
     let plugins = format!(
         "[[plugin]]\nname = 'webhook'\nrun = ['python3', '{OURS}/webhook.py']\n\
          environment = {{ WEBHOOK_URL = '{url}' }}\n"
