@@ -305,6 +305,12 @@ impl SignedTransaction {
             .map_err(|BadSignature| NotAuthentic::BadSignature)?;
         Ok(VerifiedTransaction { id: self.id(), signed: self, transaction })
     }
+
+    /// Decodes a transaction whose signature this node has verified before.
+    pub(super) fn assume_verified(self) -> Result<VerifiedTransaction, NotAuthentic> {
+        let transaction = self.read().map_err(NotAuthentic::Malformed)?;
+        Ok(VerifiedTransaction { id: self.id(), signed: self, transaction })
+    }
 }
 
 impl VerifiedTransaction {

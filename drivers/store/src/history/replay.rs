@@ -139,7 +139,7 @@ impl Replay {
                 Some((roll.table, state.table(roll.table)?.table.rules().clone()))
             });
         let rules = rolling.collect();
-        self.chain.check(header, &decided.block.body).map_err(|invalid| {
+        self.chain.replay(header, &decided.block.body).map_err(|invalid| {
             let height = header.height;
             HistoryError::Journal(format!("block {height} in the journal is invalid: {invalid}"))
         })?;

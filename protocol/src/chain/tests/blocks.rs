@@ -192,6 +192,8 @@ fn a_signature_is_looked_at_even_when_the_id_is_known() {
     let slot = next(tip, 1);
     let commitments = Commitments { transactions: body.root(), ..Commitments::default() };
     let header = net.header(tip, slot, commitments);
+    // A replay gets past the signature, but must not make a later check accept it.
+    assert_eq!(chain.replay(&header, &body.encode()), Err(Invalid::WrongCommitments));
     let verdict = chain.check(&header, &body.encode());
     let why = NotAuthentic::BadSignature;
     assert_eq!(verdict, Err(Invalid::NotAuthentic { index: 0, why }));
