@@ -15,6 +15,7 @@ pub const UNREACHABLE: &[(&str, &str)] = &[
     ("Invalid::UnknownParent", "consensus executes a block's ancestors first"),
     ("Invalid::OutOfOrder", "consensus checks height, view and time before the chain does"),
     ("BadRecord::NoRoom", "a body with more records cannot be decoded"),
+    ("BadRecord::Excluded", "no adversary deals again after a complaint has excluded it"),
     ("Refusal::MempoolFull", "no drawn workload has 640 executable transactions pending at once"),
     ("Refusal::TooManyLetters", "the rate limit of chat applies first in a burst"),
     ("Refusal::Halted", "a run ends when an honest node halts"),
@@ -24,7 +25,6 @@ pub const UNREACHABLE: &[(&str, &str)] = &[
 /// The variants that fewer than one in 14 drawn runs trigger. A swarm may miss them by chance.
 const RARE: &[&str] = &[
     "BadChange::Card",
-    "BadRecord::Excluded",
     "BadRecord::FalseComplaint",
     "BadRecord::Late",
     "BadRecord::NoSuchDeal",
