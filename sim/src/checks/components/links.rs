@@ -42,7 +42,8 @@ fn marks(rig: &mut Rig<Mesh>, link: LinkId) -> Vec<u8> {
     rig.received(link).into_iter().filter_map(mark).collect()
 }
 
-/// A link sends one window at once, and then the most urgent messages first.
+/// A link sends one window at once, and then the most urgent messages first, except that at most
+/// 16 in a row overtake the sync lane.
 fn priorities(rng: &mut Rng) -> Result<()> {
     let config = Config::default();
     let bytes = pick(rng, &[10, 10_000]);
@@ -58,6 +59,17 @@ fn priorities(rng: &mut Rng) -> Result<()> {
         same("frames in flight", rig.neighbour(link).stalled, Some(window))?;
         rig.resume(link)?;
         sent[window..].sort_unstable();
+        let mut overtakes = 0;
+        for next in window..sent.len() {
+            match sent[next..].iter().position(|(lane, _)| LANES[*lane] == Lane::Sync) {
+                Some(1..) if overtakes < 16 => overtakes += 1,
+                Some(behind) => {
+                    sent[next..=next + behind].rotate_right(1);
+                    overtakes = 0;
+                }
+                None => break,
+            }
+        }
         same("the order of messages", marks(&mut rig, link), sent.iter().map(|it| it.1).collect())?;
     }
     Ok(())
