@@ -328,7 +328,7 @@ fn gossip_from_a_relay_is_dropped_while_it_is_over_budget() {
         world.run_until(SECOND / 10, |_| false);
         let (sender, network) = (world.address(1), world.genesis.network());
         let operation = Operation::Transfer { to: sender, amount: Chips(1) };
-        let transfer = Transaction { sender, nonce: Nonce(0), expires: Height(100), operation };
+        let transfer = Transaction { sender, nonce: Nonce(1), expires: Height(100), operation };
         let signed = transfer.sign(&world.hosts[1].keypair, network).signed().clone();
         let (link, peer) = (world.hosts[0].links[&6], world.address(6).peer);
         let node = world.hosts[0].node.as_mut().unwrap();
