@@ -45,7 +45,9 @@ fn is_new(program: &Path) -> bool {
 async fn build() -> PathBuf {
     let directory = Path::new(BITCRAPS).parent().unwrap();
     let mut cargo = Command::new(env!("CARGO"));
-    cargo.args(["build", "--quiet", "--package", "bitcraps-smol", "--target-dir"]);
+    // `program` is the test of `bitcraps-smol`. Selecting it from the workspace resolves the same
+    // features as `cargo test --workspace`, so the core is not compiled a second time.
+    cargo.args(["test", "--quiet", "--no-run", "--workspace", "--test", "program", "--target-dir"]);
     cargo.arg(directory.parent().unwrap()).current_dir(env!("CARGO_MANIFEST_DIR"));
     if directory.ends_with("release") {
         cargo.arg("--release");
