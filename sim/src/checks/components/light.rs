@@ -16,7 +16,7 @@ use super::fixture::{Identity, Leader, RICH, START, finalization, genesis};
 use super::neighbours::Rig;
 use super::same;
 
-/// What a light node has reported about a transaction.
+/// A transaction's result, as reported by a light node.
 #[derive(Debug, PartialEq, Eq)]
 enum Told {
     Accepted,

@@ -20,7 +20,7 @@ const THRESHOLD: usize = 3;
 const OWN: ValidatorIndex = ValidatorIndex(0);
 const STEPS: usize = 30;
 
-/// What the beacon has been told about one view, and what it has done.
+/// The beacon's inputs and outputs for one view.
 #[derive(Debug, Default)]
 struct Roll {
     is_attached: bool,

@@ -31,7 +31,7 @@ const ROUNDING: Duration = Duration::from_millis(1);
 /// The view of each validator's newest vote.
 type LastVotes = BTreeMap<ValidatorIndex, View>;
 
-/// What is wrong with a proposed block.
+/// A defect of a proposed block.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Defect {
     /// Its header or body. It is nullified at once.
@@ -47,7 +47,7 @@ enum Kind {
     Finalize,
 }
 
-/// What a journal says about the current epoch.
+/// The journalled state of the current epoch.
 #[derive(Debug, Default)]
 pub(super) struct Journalled {
     pub(super) view: View,
@@ -308,7 +308,7 @@ impl Model {
     }
 }
 
-/// What the validator may do.
+/// Safety checks of the validator's outputs.
 impl Model {
     pub(super) fn outputs(&mut self, it: &Harness, outputs: &Outputs) -> Outcome {
         for output in &outputs.0 {
@@ -422,7 +422,7 @@ impl Model {
     }
 }
 
-/// What the validator must have done.
+/// Liveness checks of the validator.
 impl Model {
     /// Checks the validator once it has handled all inputs and got all blocks that it requested.
     pub(super) fn at_rest(&mut self, it: &Harness) -> Outcome {
