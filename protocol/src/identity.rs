@@ -65,6 +65,8 @@ pub enum Domain {
     Chat,
     /// A validator's approval of a new network key.
     Rotation,
+    /// A player's claim of a group invitation, signed by the invitation's key.
+    Invitation,
 }
 
 impl Domain {
@@ -86,6 +88,7 @@ impl Domain {
             Self::Letter => b"bitcraps/1/letter",
             Self::Chat => b"bitcraps/1/chat",
             Self::Rotation => b"bitcraps/1/rotation",
+            Self::Invitation => b"bitcraps/1/invitation",
         }
     }
 

@@ -3,7 +3,7 @@
 use alloc::vec::Vec;
 
 use super::allowance::{CHARGED_EMPTY_BLOCKS, Usage};
-use super::execute::check_envelope;
+use super::execute::{check_envelope, sender_account};
 use super::mempool::{Claim, Readiness};
 use super::overlay::Delta;
 use super::state::{State, StateEntry, StateKey};
@@ -46,6 +46,7 @@ pub(super) fn weight(state: &State, transaction: &VerifiedTransaction) -> u64 {
         // They verify signatures.
         Operation::Propose { change } => 4 * change.join.len(),
         Operation::Accuse { .. } => 100,
+        Operation::Game(operation) => operation.work(),
         // At most, they copy the table.
         Operation::Transfer { .. }
         | Operation::OpenTable { .. }
@@ -262,17 +263,20 @@ impl Chain {
         follows_pending: bool,
     ) -> Result<Account, Rejection> {
         let Transaction { sender, nonce, operation, .. } = transaction.transaction();
-        if self.state().council().is_none() && operation.needs_council() {
+        if self.state().rules() < operation.min_rules() {
             // Neighbours on an older release would blame the relaying node for a forgery.
             return Err(Rejection::OldRules);
         }
-        let account = self.state().account(&sender.peer).ok_or(Rejection::NoAccount)?;
+        let account = sender_account(self.state().account(&sender.peer), operation)?;
         let used = if follows_pending { Nonce(nonce.0 - 1) } else { account.nonce };
         let height = self.finalized().1.height.next();
         check_envelope(&Account { nonce: used, ..account }, transaction.transaction(), height)?;
         if let Operation::Accuse { validator, accusation } = operation {
             // Accusations are expensive to verify, so a false one must not be stored or relayed.
             self.judge(validator, accusation)?;
+        }
+        if let Some(claim) = operation.as_claim() {
+            self.check_claim(sender, claim)?;
         }
         Ok(account)
     }
@@ -324,7 +328,10 @@ impl Chain {
     /// Why a pending transaction can no longer be included; `None` if it can.
     fn impossible(&self, pending: &VerifiedTransaction) -> Option<Rejection> {
         let (transaction, (tip, slot)) = (pending.transaction(), self.finalized());
-        let account = self.state().account(&transaction.sender.peer)?;
+        let account = self.state().account(&transaction.sender.peer);
+        let Ok(account) = sender_account(account, &transaction.operation) else {
+            return Some(Rejection::NoAccount);
+        };
         if slot.height >= transaction.expires {
             return Some(Rejection::Expired { expires: transaction.expires });
         }
@@ -339,6 +346,9 @@ impl Chain {
         if let Operation::Accuse { validator, .. } = &transaction.operation {
             let is_done = self.state().council().is_some_and(|it| !it.can_mark(validator));
             return is_done.then_some(Rejection::NothingToProve);
+        }
+        if let Some(claim) = transaction.operation.as_claim() {
+            return self.claim_rejection(&transaction.sender.peer, claim);
         }
         let (table, round) = transaction.operation.place()?;
         match self.state().table(table) {

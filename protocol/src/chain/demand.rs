@@ -267,7 +267,7 @@ impl Chain {
     ) -> Prospect {
         let mut prospect = Prospect { readiness: None, retry_at: None, content: None };
         let Some(mut block) = self.next_block(parent, time) else { return prospect };
-        let Some(used) = block.nonce(peer) else { return prospect };
+        let used = block.nonce(peer);
         let (budget, height, mut tried) = (self.budget(parent, time), block.slot().height, 0);
         for transaction in self.mempool.queue(peer, used, Height(u64::MAX)) {
             if tried >= SENDER_WEIGHT {

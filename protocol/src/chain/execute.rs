@@ -9,6 +9,7 @@ use alloc::vec::Vec;
 use super::allowance::{Payment, Usage};
 use super::body::Body;
 use super::council::Revival;
+use super::game::Movement;
 use super::memo::Memo;
 use super::mempool::Mempool;
 use super::overlay::{Delta, Overlay, Writes};
@@ -61,6 +62,8 @@ pub struct Effects {
     pub key_generation: bool,
     /// Validators excluded from the key generation for a bad deal.
     pub excluded: Vec<ValidatorIndex>,
+    /// The chips that its game operations moved, in order.
+    pub movements: Vec<Movement>,
 }
 
 /// Settings of the genesis that every block needs.
@@ -135,9 +138,9 @@ impl<'a> Execution<'a> {
         self.slot
     }
 
-    /// The last nonce that an account used; `None` if there is no such account.
-    pub(super) fn nonce(&self, peer: &PeerId) -> Option<Nonce> {
-        self.writes.account(peer).map(|account| account.nonce)
+    /// The last nonce that an account used; zero if there is no such account.
+    pub(super) fn nonce(&self, peer: &PeerId) -> Nonce {
+        self.writes.account(peer).unwrap_or_default().nonce
     }
 
     /// The tables at which a house roll is due, according to the state before this block.
@@ -230,7 +233,7 @@ impl<'a> Execution<'a> {
     /// Executes a transaction, or returns why it cannot come next in this block.
     pub(super) fn transaction(&mut self, signed: &VerifiedTransaction) -> Result<(), Rejection> {
         let Transaction { sender, nonce, operation, .. } = signed.transaction();
-        let account = self.writes.account(&sender.peer).ok_or(Rejection::NoAccount)?;
+        let account = sender_account(self.writes.account(&sender.peer), operation)?;
         check_envelope(&account, signed.transaction(), self.slot.height)?;
         let sent = self.by_sender.get(&sender.peer).copied().unwrap_or(0);
         if sent >= limits::BLOCK_TRANSACTIONS_PER_ACCOUNT
@@ -238,7 +241,7 @@ impl<'a> Execution<'a> {
         {
             return Err(Rejection::NoRoom);
         }
-        let opened = self.operate(sender.peer, operation)?;
+        let opened = self.operate(sender, operation)?;
         if !self.terms.hooks.has(Flaw::NonceReused) {
             self.update(sender.peer, |account| account.nonce = *nonce);
         }
@@ -250,6 +253,7 @@ impl<'a> Execution<'a> {
             Operation::Transfer { to, amount } => {
                 Some(Payment { to: to.peer, amount: *amount, left })
             }
+            Operation::Game(operation) => operation.payment(left),
             _ => None,
         };
         self.usages.push(Usage {
@@ -298,7 +302,7 @@ impl<'a> Execution<'a> {
 
     /// Why the operation would be rejected, apart from nonce and expiry; `None` if it would not.
     pub(super) fn rejection_of(&mut self, transaction: &Transaction) -> Option<Rejection> {
-        self.operate(transaction.sender.peer, &transaction.operation).err()
+        self.operate(&transaction.sender, &transaction.operation).err()
     }
 
     pub(super) fn finish(mut self, transactions: Hash, memo: &mut Memo) -> Outcome {
@@ -321,12 +325,15 @@ impl<'a> Execution<'a> {
 
     fn operate(
         &mut self,
-        sender: PeerId,
+        address: &Address,
         operation: &Operation,
     ) -> Result<Option<TableId>, Rejection> {
+        let sender = address.peer;
+        self.check_membership(sender, operation)?;
         let at = self.moment();
         let who = player(sender);
         match operation {
+            Operation::Game(operation) => self.operate_game(address, operation)?,
             Operation::Transfer { to, amount } => self.transfer(sender, to, *amount)?,
             Operation::OpenTable { name, rules, bank } => {
                 self.expect_room_for_table(sender)?;
@@ -423,7 +430,7 @@ impl<'a> Execution<'a> {
         Ok(())
     }
 
-    fn new_account(&mut self, address: &Address) -> Result<Account, Rejection> {
+    pub(super) fn new_account(&mut self, address: &Address) -> Result<Account, Rejection> {
         let bits = self.terms.proof_of_work_bits;
         if !address.is_worth(bits) {
             return Err(Rejection::TooLittleWork { bits });
@@ -478,8 +485,10 @@ impl<'a> Execution<'a> {
             .table_mut(table)
             .expect("a table cannot close while its dice are in the air")
             .table;
+        let funds = game.funds();
         let settlement = game.settle(dice, at);
         let bank = game.bank();
+        self.record_standings(table, &settlement, funds, bank);
         for (who, payout) in &settlement.payouts {
             self.update(PeerId(who.0), |account| account.credit(*payout));
         }
@@ -496,11 +505,11 @@ impl<'a> Execution<'a> {
         act(&mut entry.table).map_err(Rejection::Table)
     }
 
-    fn account(&self, peer: PeerId) -> Result<Account, Rejection> {
+    pub(super) fn account(&self, peer: PeerId) -> Result<Account, Rejection> {
         self.writes.account(&peer).ok_or(Rejection::NoAccount)
     }
 
-    fn update(&mut self, peer: PeerId, change: impl FnOnce(&mut Account)) {
+    pub(super) fn update(&mut self, peer: PeerId, change: impl FnOnce(&mut Account)) {
         let mut account = self.writes.account(&peer).expect("senders and players have accounts");
         change(&mut account);
         self.writes.set_account(peer, account);
@@ -516,6 +525,15 @@ impl<'a> Execution<'a> {
     const fn moment(&self) -> Moment {
         Moment { height: self.slot.height, time: self.slot.time }
     }
+}
+
+/// The account against which a transaction is checked: an empty one if the operation creates it.
+pub(super) fn sender_account(
+    account: Option<Account>,
+    operation: &Operation,
+) -> Result<Account, Rejection> {
+    let created = (!operation.needs_account()).then(Account::default);
+    account.or(created).ok_or(Rejection::NoAccount)
 }
 
 /// Checks a transaction's nonce and expiry for a block at `height`.

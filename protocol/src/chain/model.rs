@@ -373,6 +373,9 @@ pub(crate) fn operations() -> Vec<Operation> {
         Operation::Approve { proposer: card(0).address.peer, change: Hash([1; 32]) },
         Operation::SetName { name: Text::new("anna").unwrap() },
         Operation::Accuse { validator: card(0).address.peer, accusation: Box::new(accusation()) },
+        game::Claim::sign(&validator(0), Hash([1; 32]), card(0).address.peer, PeerId([2; 32]))
+            .into(),
+        game::GameOperation::StartNight { table, buy_in: amount }.into(),
     ]
 }
 
@@ -385,4 +388,10 @@ fn accusation() -> Accusation {
     };
     let votes = consensus::Evidence { first: vote(3), second: vote(4) };
     Accusation::Votes { epoch: context.epoch, votes: Box::new(votes) }
+}
+
+/// The genesis of a network with one validator.
+#[cfg(test)]
+pub(crate) fn genesis() -> Genesis {
+    Net::new(1, 1).genesis
 }

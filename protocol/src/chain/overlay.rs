@@ -221,7 +221,7 @@ impl<'a> Writes<'a> {
         (Delta { entries, tree }, root)
     }
 
-    fn entry_mut(&mut self, key: StateKey) -> Option<&mut StateEntry> {
+    pub(super) fn entry_mut(&mut self, key: StateKey) -> Option<&mut StateEntry> {
         let below = &self.below;
         self.entries.entry(key).or_insert_with(|| below.entry(&key).cloned()).as_mut()
     }

@@ -120,9 +120,10 @@ fn fill(
 ) -> Vec<SignedTransaction> {
     let Content { mempool, budget, is_time_stale, takes_urgent, .. } = content;
     let (mut chosen, mut attempts, mut heavy) = (Vec::new(), 0, 0);
-    let queues = mempool.senders(PeerId(parent.0)).into_iter().filter_map(|peer| {
-        Some((peer, mempool.queue(&peer, block.nonce(&peer)?, block.slot().height), 0))
-    });
+    let queues = mempool
+        .senders(PeerId(parent.0))
+        .into_iter()
+        .map(|peer| (peer, mempool.queue(&peer, block.nonce(&peer), block.slot().height), 0));
     let mut turns: VecDeque<_> = queues.collect();
     while let Some((peer, mut queue, mut tried)) = turns.pop_front() {
         // A turn lasts until a transaction is valid. If one has to wait, so do all after it: a later

@@ -4,6 +4,7 @@ use core::fmt;
 
 use serde::{Deserialize, Serialize};
 
+use super::game::GameRejection;
 use super::{BadChange, Nonce, NotAuthentic, TableId};
 use crate::beacon::generation::{BadRecord, Untrue};
 use crate::block::{Height, View};
@@ -117,6 +118,9 @@ pub enum Rejection {
     /// The accusation does not prove that the validator broke the rules in this epoch or the last one.
     #[error("this does not prove that the validator broke the rules in this epoch or the last one")]
     NotProved,
+    /// A hosted game, or the list of applicants, rejects it.
+    #[error(transparent)]
+    Game(GameRejection),
 }
 
 /// The reason why a block is invalid, so that no validator may vote for it.
@@ -194,6 +198,7 @@ impl Rejection {
     /// Whether the mempool may accept the transaction later, because this node may be behind.
     pub const fn may_pass(&self) -> bool {
         matches!(self, Self::NoAccount | Self::NonceTooFar | Self::ExpiryTooFar)
+            || matches!(self, Self::Game(GameRejection::NoGame | GameRejection::UnknownInvitation))
     }
 }
 

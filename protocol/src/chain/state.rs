@@ -10,6 +10,7 @@ use alloc::vec::Vec;
 use serde::{Deserialize, Serialize};
 
 use super::council::{Council, Proposal};
+use super::game::{Applicants, Game};
 use super::overlay::Delta;
 use super::tree::{StateProof, Tree, TreeView};
 use super::{TableId, rules};
@@ -59,6 +60,10 @@ pub enum StateKey {
     End(Epoch),
     /// A player's [`Name`]; from rules 2 on.
     Name(PeerId),
+    /// The [`Game`] that an account hosts; from rules 3 on.
+    Game(PeerId),
+    /// The [`Applicants`], if there are any; from rules 3 on.
+    Applicants,
 }
 
 /// An entry in the state.
@@ -84,6 +89,10 @@ pub enum StateEntry {
     End(Box<Decided>),
     /// At [`StateKey::Name`].
     Name(Name),
+    /// At [`StateKey::Game`].
+    Game(Box<Game>),
+    /// At [`StateKey::Applicants`].
+    Applicants(Applicants),
 }
 
 /// Chain-wide metadata and totals.
@@ -156,13 +165,36 @@ struct Content {
     chips: Chips,
 }
 
+impl StateKey {
+    /// The first rules version whose states can have this key. Releases without that version
+    /// cannot decode it.
+    pub const fn min_rules(&self) -> u32 {
+        match self {
+            Self::Meta
+            | Self::Generation
+            | Self::DiceKey(..)
+            | Self::Deal(..)
+            | Self::Account(_)
+            | Self::Table(_) => rules::FIRST,
+            Self::Council
+            | Self::Proposal(_)
+            | Self::NextGeneration
+            | Self::End(_)
+            | Self::Name(_) => rules::COUNCIL,
+            Self::Game(_) | Self::Applicants => rules::HOSTED,
+        }
+    }
+}
+
 impl StateEntry {
     /// The chips in this entry.
     pub(super) fn chips(&self) -> Chips {
         match self {
             Self::Account(account) => account.balance,
             Self::Table(entry) => entry.table.held(),
+            Self::Game(game) => game.escrow(),
             Self::Meta(_)
+            | Self::Applicants(_)
             | Self::Generation(_)
             | Self::DiceKey(_)
             | Self::Deal(_)
@@ -371,6 +403,13 @@ impl State {
 
     pub(crate) fn entry(&self, key: &StateKey) -> Option<&StateEntry> {
         self.content.entries.get(key)
+    }
+
+    pub(super) fn entries_from(
+        &self,
+        first: StateKey,
+    ) -> impl Iterator<Item = (&StateKey, &StateEntry)> {
+        self.content.entries.range(first..)
     }
 
     pub(super) fn tree(&self) -> &Tree {

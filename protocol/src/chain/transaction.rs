@@ -7,6 +7,8 @@ use serde::{Deserialize, Serialize};
 
 use super::accusation::Accusation;
 use super::council::Change;
+use super::game::GameOperation;
+use super::rules;
 use crate::block::Height;
 use crate::craps::{Bet, Chips, Round, Rules};
 use crate::hooks::Hooks;
@@ -158,6 +160,8 @@ pub enum Operation {
         /// The proof.
         accusation: Box<Accusation>,
     },
+    /// Acts on a hosted game or on the list of applicants. Requires rules 3.
+    Game(GameOperation),
 }
 
 /// An account's operation, with its nonce and expiry.
@@ -198,15 +202,33 @@ pub enum NotAuthentic {
 }
 
 impl Operation {
-    /// Whether it requires rules 2. Releases that only support rules 1 cannot decode it.
+    /// Whether it requires rules 2 or later. Releases that only support rules 1 cannot decode it.
     pub const fn needs_council(&self) -> bool {
-        matches!(
-            self,
+        self.min_rules() >= rules::COUNCIL
+    }
+
+    /// The first rules version that has it. Releases without that version cannot decode it.
+    pub const fn min_rules(&self) -> u32 {
+        match self {
+            Self::Transfer { .. }
+            | Self::OpenTable { .. }
+            | Self::CloseTable { .. }
+            | Self::Sit { .. }
+            | Self::Stand { .. }
+            | Self::Bet { .. }
+            | Self::TakeDown { .. }
+            | Self::Ready { .. }
+            | Self::Roll { .. }
+            | Self::SetWorking { .. }
+            | Self::Fund { .. }
+            | Self::Draw { .. }
+            | Self::PassDice { .. } => rules::FIRST,
             Self::Propose { .. }
-                | Self::Approve { .. }
-                | Self::SetName { .. }
-                | Self::Accuse { .. }
-        )
+            | Self::Approve { .. }
+            | Self::SetName { .. }
+            | Self::Accuse { .. } => rules::COUNCIL,
+            Self::Game(_) => rules::HOSTED,
+        }
     }
 
     /// The table that the operation is for, and the round if it names one.
@@ -214,6 +236,7 @@ impl Operation {
         match self {
             Self::Transfer { .. }
             | Self::OpenTable { .. }
+            | Self::Game(_)
             | Self::Propose { .. }
             | Self::Approve { .. }
             | Self::SetName { .. }

@@ -97,16 +97,17 @@ impl RollResult {
 impl BetResult {
     fn of(resolved: &Resolved, rules: &Rules, point: Option<Number>) -> Self {
         let Resolved { bet, stake, result, credited, stays, .. } = *resolved;
-        // Vig paid up front was at risk along with the stake.
-        let vig = Terms::of(bet, rules, point).vig_up_front(stake);
-        let risked = if stays { 0 } else { u128::from(stake.0) + vig };
-        Self { bet, stake, result, net: difference(credited, risked), credited, stays }
+        let net = resolved.net(rules, point).max(i128::from(-i64::MAX));
+        Self { bet, stake, result, net: i64::try_from(net).unwrap_or(i64::MAX), credited, stays }
     }
 }
 
-/// `credited - risked`, saturating.
-fn difference(credited: Chips, risked: u128) -> i64 {
-    let credited = u128::from(credited.0);
-    let size = i64::try_from(credited.abs_diff(risked)).unwrap_or(i64::MAX);
-    if credited < risked { -size } else { size }
+impl Resolved {
+    /// The exact net win after any vig; negative for a loss. `point` is the one before the roll.
+    pub fn net(&self, rules: &Rules, point: Option<Number>) -> i128 {
+        // Vig paid up front was at risk along with the stake.
+        let vig = Terms::of(self.bet, rules, point).vig_up_front(self.stake);
+        let risked = if self.stays { 0 } else { u128::from(self.stake.0) + vig };
+        i128::from(self.credited.0).saturating_sub_unsigned(risked)
+    }
 }

@@ -191,6 +191,12 @@ impl Follower {
         self.context.epoch
     }
 
+    /// The rules version of the [known epoch](Self::epoch).
+    pub fn rules(&self) -> u32 {
+        let closing = self.ends.last().and_then(Decided::as_end);
+        closing.map_or(crate::chain::rules::FIRST, |closing| closing.rules)
+    }
+
     /// Whether the network is in a later epoch, so that this epoch's end must be requested. Its
     /// state key is [`StateKey::End`].
     pub const fn lacks_end(&self) -> bool {

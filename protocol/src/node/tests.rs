@@ -33,6 +33,7 @@ mod clock;
 mod compact;
 mod crowded;
 mod epochs;
+mod games;
 mod guards;
 mod keys;
 mod light;

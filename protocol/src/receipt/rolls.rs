@@ -291,6 +291,7 @@ pub(super) fn throw(item: &Item<'_>) -> Option<(TableId, Option<Round>, Throw)> 
             }
             Operation::Transfer { .. }
             | Operation::OpenTable { .. }
+            | Operation::Game(_)
             | Operation::CloseTable { .. }
             | Operation::Sit { .. }
             | Operation::Stand { .. }

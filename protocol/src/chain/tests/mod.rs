@@ -21,6 +21,7 @@ mod dice_key;
 mod epochs;
 mod fairness;
 mod figures;
+mod games;
 mod genesis;
 mod mempool;
 mod model;

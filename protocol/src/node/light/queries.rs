@@ -13,7 +13,7 @@ use super::outbox::POLL_INTERVAL;
 use crate::block::{Header, Height};
 use crate::chain::StateKey;
 use crate::event::{LinkId, Notice};
-use crate::light::{Found, Judged, Lack, Lie, LightAnswer, Proven, Question, Subject};
+use crate::light::{Follower, Found, Judged, Lack, Lie, LightAnswer, Proven, Question, Subject};
 use crate::node::common::output::{LightOutput, NoProof, QuestionId};
 use crate::node::common::packet::{Packet, READS_SLICES};
 use crate::time::Time;
@@ -46,6 +46,8 @@ pub(super) struct Peer {
 #[derive(Debug)]
 pub(super) struct Query {
     subject: Subject,
+    /// The subject of the last request; see [`request_for`].
+    asked: Subject,
     deadline: Time,
     /// The outstanding request: its link, this node's height when it was sent, and its timeout.
     request: Option<(LinkId, Height, Time)>,
@@ -77,6 +79,7 @@ impl LightNode {
         self.next_query = QuestionId(id.0 + 1);
         let query = Query {
             subject,
+            asked: subject,
             deadline: now + QUERY_TIMEOUT,
             request: None,
             tried: BTreeSet::new(),
@@ -143,7 +146,8 @@ impl LightNode {
                 Some(link) => {
                     let above = self.follower.height();
                     query.request = Some((link, above, now + REQUEST_TIMEOUT));
-                    let subject = query.subject;
+                    let subject = request_for(query.subject, &self.follower);
+                    query.asked = subject;
                     self.unicast(link, &Packet::AskLight(Question { above, subject }));
                     has_sent = true;
                 }
@@ -169,7 +173,7 @@ impl LightNode {
         }
         for (id, query) in &self.queries {
             if let Some((target, height, _)) = query.request
-                && (target, query.subject) == (link, subject)
+                && (target, query.asked) == (link, subject)
             {
                 min_height = min_height.max(Some(height));
                 ids.push(*id);
@@ -197,10 +201,7 @@ impl LightNode {
         self.report_progress(before);
         match judged {
             Ok(Judged::Proven(proven)) => {
-                for id in ids {
-                    self.queries.remove(&id);
-                    self.answer(id, Ok(proven.clone()));
-                }
+                ids.into_iter().for_each(|id| self.complete(id, &proven));
             }
             Ok(Judged::Nothing(lack)) => self.retry_elsewhere(&ids, NoProof::Lack(lack)),
             Err(Lie::Unproven(fault)) => {
@@ -209,6 +210,24 @@ impl LightNode {
             }
             Err(Lie::Contradiction(reason)) => self.halt(reason),
         }
+    }
+
+    /// Answers a query with the proven response to its request.
+    fn complete(&mut self, id: QuestionId, proven: &Proven) {
+        let Some(query) = self.queries.get_mut(&id) else { return };
+        let answer = match proven {
+            Proven::Headers(header) if query.asked != query.subject => {
+                if request_for(query.subject, &self.follower) == query.subject {
+                    // The rules have changed meanwhile.
+                    query.request = None;
+                    return;
+                }
+                Proven::Entry(header.clone(), None)
+            }
+            Proven::Headers(_) | Proven::Entry(..) | Proven::Receipt(..) => proven.clone(),
+        };
+        self.queries.remove(&id);
+        self.answer(id, Ok(answer));
     }
 
     /// Requests compact proofs of absence from a peer, the first time that its response shows a
@@ -285,5 +304,31 @@ impl LightNode {
             query.tried.remove(&link);
             query.request.take_if(|(target, ..)| *target == link);
         }
+    }
+}
+
+/// The subject to request for a query. A key of later rules is never sent, because a peer on an
+/// older release would ban this node for it; a header of the current epoch proves its absence.
+/// An epoch's end is the exception: it is how this node learns of later rules.
+fn request_for(subject: Subject, follower: &Follower) -> Subject {
+    match subject {
+        Subject::Entry(StateKey::End(_)) => subject,
+        Subject::Entry(key) if key.min_rules() > follower.rules() => Subject::Headers,
+        Subject::Entry(_) | Subject::Headers | Subject::Receipt { .. } => subject,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::identity::Epoch;
+
+    #[test]
+    fn keys_of_later_rules_are_not_requested() {
+        let follower = Follower::new(crate::chain::model::genesis());
+        let request = |key| request_for(Subject::Entry(key), &follower);
+        assert_eq!([StateKey::Applicants, StateKey::Council].map(request), [Subject::Headers; 2]);
+        let known = [StateKey::Meta, StateKey::End(Epoch(0))];
+        assert_eq!(known.map(request), known.map(Subject::Entry));
     }
 }

@@ -4,6 +4,7 @@
 use alloc::vec::Vec;
 
 use crate::beacon::generation::{BadRecord, Untrue};
+use crate::chain::game::GameRejection;
 use crate::chain::{BadChange, Invalid, RecordRefusal, Rejection};
 use crate::craps::{self, RulesRefusal};
 use crate::event::{Fault, Notice, Refusal, Suspicion};
@@ -65,7 +66,13 @@ variants! {
         NoAccount, NonceUsed, NonceTooFar, Expired, ExpiryTooFar, NoRoom, NothingToTransfer,
         InsufficientFunds, TooLittleWork, NoSuchTable, NotOwner, TooManyTables, NoDiceKey,
         Withdrawn, Table(0), OldRules, NotAValidator, NoSuchProposal, BadChange(0), DiceRest,
-        NameKept, NothingToProve, NotProved,
+        NameKept, NothingToProve, NotProved, Game(0),
+    }
+    "GameRejection" = GameRejection {
+        NoGame, NotYourTable, BadPlaces, BadExpiry, UnknownInvitation, BadSignature, Revoked,
+        Expired, Full, AlreadyMember, AlreadyWaiting, TooManyWaiting, TooManyMembers, NotAMember,
+        NoRequest, AlreadyRequested, IsHost, MembersOnly, NotYourCard, BadCard, AlreadyValidator,
+        NoChips, TooManyApplicants, NoApplication,
     }
     "craps::Refusal" = craps::Refusal {
         Rules(0), EmptyBank, TooManyChips, TableFull, AlreadySeated, NotSeated, Rolling, WrongRound,

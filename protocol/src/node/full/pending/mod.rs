@@ -40,13 +40,13 @@ impl Node {
     ///
     /// # Errors
     ///
-    /// Fails if this node has no account.
+    /// Fails if this node has no account and the operation needs one.
     pub fn presign(
         &self,
         operation: Operation,
         lifetime: u64,
     ) -> Result<SignedTransaction, Refusal> {
-        let nonce = self.pending.next_nonce(&self.chain, &self.signer.peer());
+        let nonce = self.pending.next_nonce(&self.chain, &self.signer.peer(), &operation);
         let nonce = nonce.ok_or(Rejection::NoAccount)?;
         Ok(self.signer.sign(operation, nonce, self.header().height, lifetime).signed().clone())
     }
@@ -57,7 +57,7 @@ impl Node {
     }
 
     pub(crate) fn sign(&self, operation: Operation) -> Result<VerifiedTransaction, Refusal> {
-        let nonce = self.pending.next_nonce(&self.chain, &self.signer.peer());
+        let nonce = self.pending.next_nonce(&self.chain, &self.signer.peer(), &operation);
         let (nonce, height) = (nonce.ok_or(Rejection::NoAccount)?, self.chain.finalized().1.height);
         Ok(self.signer.sign(operation, nonce, height, EXPIRES_AFTER_BLOCKS))
     }

@@ -54,9 +54,20 @@ impl Pending {
         }
     }
 
-    /// Returns the nonce for the next transaction of `own`; `None` if it has no account.
-    pub(super) fn next_nonce(&self, chain: &Chain, own: &PeerId) -> Option<Nonce> {
-        Some(Nonce(chain.next_nonce(own)?.0.saturating_add(self.nonce_gap)))
+    /// Returns the nonce for the next transaction of `own`; `None` if it has no account and
+    /// `operation` needs one.
+    pub(super) fn next_nonce(
+        &self,
+        chain: &Chain,
+        own: &PeerId,
+        operation: &Operation,
+    ) -> Option<Nonce> {
+        let first = || {
+            let pending = chain.waiting_of(own).last().map(|it| it.transaction().nonce);
+            (!operation.needs_account())
+                .then(|| Nonce(pending.unwrap_or_default().0.saturating_add(1)))
+        };
+        Some(Nonce(chain.next_nonce(own).or_else(first)?.0.saturating_add(self.nonce_gap)))
     }
 
     pub(crate) const fn clear_nonce_gap(&mut self) {

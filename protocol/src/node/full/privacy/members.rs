@@ -9,6 +9,7 @@ use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
 use crate::block::Height;
+use crate::chain::game::GameOperation;
 use crate::chain::{Body, Genesis, Operation, State, Transaction};
 use crate::consensus::Block;
 use crate::craps::Chips;
@@ -121,8 +122,12 @@ impl Sponsors {
         self.height = block.header.height;
         let body = Body::of(&block.header, &block.body);
         for signed in body.iter().flat_map(|body| body.transactions.iter()) {
-            if let Ok(Transaction { sender, nonce, operation, .. }) = signed.read()
-                && let Operation::Transfer { to, amount } = operation
+            let Ok(Transaction { sender, nonce, operation, .. }) = signed.read() else { continue };
+            if let Some(claim) = operation.as_claim() {
+                // The host sponsors whoever holds its link. No nonce of the host is involved.
+                self.note_transfer(claim.host, Nonce(0), sender.peer, Chips::ZERO);
+            } else if let Operation::Transfer { to, amount }
+            | Operation::Game(GameOperation::Grant { player: to, amount }) = operation
                 && to.peer != sender.peer
             {
                 self.note_transfer(sender.peer, nonce, to.peer, amount);

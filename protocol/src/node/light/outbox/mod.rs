@@ -279,6 +279,8 @@ impl Outbox {
                 StateKey::Account(_)
                 | StateKey::Meta
                 | StateKey::Table(_)
+                | StateKey::Game(_)
+                | StateKey::Applicants
                 | StateKey::Generation
                 | StateKey::DiceKey(..)
                 | StateKey::Deal(..)
@@ -299,7 +301,11 @@ impl Outbox {
         self.compare_nonces();
         self.apply_reactions(follower.height());
         self.sign_queued(follower);
-        self.send_to_peers();
+        if !self.sent.is_empty() {
+            let rules = follower.rules();
+            self.fail_unsupported(rules);
+            self.send_to_peers(rules);
+        }
         self.request_proofs(follower);
     }
 
@@ -336,7 +342,8 @@ impl Outbox {
                 continue;
             };
             let Some(Unsigned { operation, .. }) = self.unsigned.pop_front() else { return };
-            let Some(account) = account else {
+            let created = (!operation.needs_account()).then(Account::default);
+            let Some(account) = account.or(created) else {
                 let answer = Err(NotTaken::Refused(Rejection::NoAccount.into()));
                 self.outputs.push_back(Output::Submitted(submission, answer));
                 continue;
@@ -398,9 +405,11 @@ impl Outbox {
     }
 
     /// Sends transactions to the peers that lack them, in nonce order, because each is validated
-    /// after its predecessors.
-    fn send_to_peers(&mut self) {
-        let mut order: Vec<&mut Sent> = self.sent.values_mut().collect();
+    /// after its predecessors. Those that need later `rules` are held back: a peer on an older
+    /// release would ban this node for them.
+    fn send_to_peers(&mut self, rules: u32) {
+        let supported = self.sent.values_mut().filter(|sent| sent.is_supported(rules));
+        let mut order: Vec<&mut Sent> = supported.collect();
         order.sort_by_key(|sent| sent.transaction.transaction().nonce);
         for sent in order {
             let is_due = self.now >= sent.resend_at;
@@ -462,6 +471,10 @@ impl Outbox {
 }
 
 impl Sent {
+    const fn is_supported(&self, rules: u32) -> bool {
+        self.transaction.transaction().operation.min_rules() <= rules
+    }
+
     /// Whether a peer has accepted it.
     fn is_accepted(&self) -> bool {
         self.reactions.values().any(|response| matches!(response, Some(Ok(()))))

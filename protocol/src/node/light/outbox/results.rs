@@ -12,6 +12,7 @@ use super::{Outbox, Output, POLL_INTERVAL, ProvenAccount};
 use crate::block::Height;
 use crate::chain::{Item, Nonce, Operation, Rejection, Transaction, TransactionId};
 use crate::event::{Fault, LinkId, Notice, Refusal};
+use crate::ledger::Account;
 use crate::light::{Follower, Reaction};
 use crate::node::common::output::NotTaken;
 
@@ -72,13 +73,14 @@ impl Outbox {
     pub(super) fn compare_nonces(&mut self) {
         for id in self.sent.keys().copied().collect::<Vec<_>>() {
             let Some(sent) = self.sent.get_mut(&id) else { continue };
-            let Transaction { sender, nonce, expires, .. } = sent.transaction.transaction();
+            let Transaction { sender, nonce, expires, operation } = sent.transaction.transaction();
             let (nonce, expires) = (*nonce, *expires);
-            let Some(ProvenAccount { height, account: Some(account), .. }) =
-                self.accounts.get(&sender.peer)
+            let Some(ProvenAccount { height, account, .. }) = self.accounts.get(&sender.peer)
             else {
                 continue;
             };
+            let created = (!operation.needs_account()).then(Account::default);
+            let Some(account) = account.or(created) else { continue };
             let (height, used) = (*height, account.nonce);
             if used < nonce {
                 if height > expires {
@@ -105,6 +107,18 @@ impl Outbox {
             } else {
                 self.fail(&id, Rejection::NonceUsed { next: Nonce(used.0.saturating_add(1)) });
             }
+        }
+    }
+
+    /// Fails the transactions that need later `rules`. The proof of a sender's account shows that
+    /// this node knows the current epoch.
+    pub(super) fn fail_unsupported(&mut self, rules: u32) {
+        let unsupported = self.sent.iter().filter(|(_, sent)| {
+            let sender = &sent.transaction.transaction().sender.peer;
+            !sent.is_supported(rules) && self.accounts.contains_key(sender)
+        });
+        for id in unsupported.map(|(id, _)| *id).collect::<Vec<_>>() {
+            self.fail(&id, Rejection::OldRules);
         }
     }
 
@@ -177,9 +191,9 @@ impl Outbox {
         self.accept(id);
         let Some(sent) = self.sent.remove(id) else { return };
         let Transaction { sender, nonce, operation, .. } = sent.transaction.transaction();
-        if let Some(ProvenAccount { account: Some(account), .. }) =
-            self.accounts.get_mut(&sender.peer)
-        {
+        if let Some(ProvenAccount { account, .. }) = self.accounts.get_mut(&sender.peer) {
+            // A claim creates its sender's account.
+            let account = account.get_or_insert_default();
             account.nonce = account.nonce.max(*nonce);
         }
         if let Operation::OpenTable { name, .. } = operation {
