@@ -213,6 +213,9 @@ pub enum Refusal {
     /// The node has halted; the reason was reported in [`Notice::Halted`].
     #[error("the node has stopped: check its status or log for the cause")]
     Halted,
+    /// The table's owner has muted or removed this player.
+    #[error("the table's owner has muted or removed you: send the owner a direct message")]
+    Muted,
 }
 
 /// An informational notification. Correctness never depends on handling it.

@@ -43,13 +43,14 @@ pub(super) fn weight(state: &State, transaction: &VerifiedTransaction) -> u64 {
     let work = match operation {
         // They compute the reserve for all bets on the table.
         Operation::Bet { .. } | Operation::Draw { .. } => bets / 16,
+        // They may decide for every bet whether it is returned.
+        Operation::CloseTable { .. } | Operation::Manage { .. } => bets / 16,
         // They verify signatures.
         Operation::Propose { change } => 4 * change.join.len(),
         Operation::Accuse { .. } => 100,
         // At most, they copy the table.
         Operation::Transfer { .. }
         | Operation::OpenTable { .. }
-        | Operation::CloseTable { .. }
         | Operation::Sit { .. }
         | Operation::Stand { .. }
         | Operation::TakeDown { .. }
@@ -264,6 +265,11 @@ impl Chain {
         let Transaction { sender, nonce, operation, .. } = transaction.transaction();
         if self.state().council().is_none() && operation.needs_council() {
             // Neighbours on an older release would blame the relaying node for a forgery.
+            return Err(Rejection::OldRules);
+        }
+        if matches!(operation, Operation::Manage { .. })
+            && self.state().rules() < super::rules::HOSTED
+        {
             return Err(Rejection::OldRules);
         }
         let account = self.state().account(&sender.peer).ok_or(Rejection::NoAccount)?;

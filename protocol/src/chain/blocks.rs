@@ -224,7 +224,8 @@ impl Blocks {
         if table.is_asleep() {
             return Some(BlockTime(u64::MAX));
         }
-        Some(self.woken.get(&id)?.plus_millis(table.rules().shooter_ms))
+        let woken = self.woken.get(&id).filter(|_| table.shooter().is_some())?;
+        Some(woken.plus_millis(table.rules().shooter_ms))
     }
 
     fn make_room(&mut self, newest: &BlockHash) {

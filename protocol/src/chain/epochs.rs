@@ -280,6 +280,7 @@ impl Execution<'_> {
         self.writes.set(StateKey::Generation, StateEntry::Generation(Box::new(generation)));
         self.writes.set(StateKey::Council, StateEntry::Council(Box::new(council)));
         self.writes.set(StateKey::End(ended), StateEntry::End(Box::new(end)));
+        self.convert_tables();
     }
 
     /// Implements [`Flaw::DiceKeyKept`].

@@ -1,6 +1,6 @@
 //! Block execution: a pure function of the parent's state, the block's slot and its body. Coins
-//! come first and settle their rolls, followed by DKG records, transactions and house rolls. A
-//! rejected step changes nothing.
+//! come first and settle their rolls, followed by DKG records, transactions, house rolls and the
+//! upkeep of tables. A rejected step changes nothing.
 
 use alloc::collections::BTreeMap;
 use alloc::sync::Arc;
@@ -16,14 +16,17 @@ use super::state::{
     Name, OPEN_TABLES, OPEN_TABLES_PER_ACCOUNT, PENDING_ROLLS, PendingRoll, StateEntry, StateKey,
     TableEntry,
 };
+use super::tables::{Cause, TableEffect};
 use super::{
-    Invalid, Nonce, Operation, Rejection, TableId, Transaction, TransactionId, ValidatorCard,
-    VerifiedTransaction,
+    Invalid, Nonce, Operation, Rejection, TableAction, TableId, Transaction, TransactionId,
+    ValidatorCard, VerifiedTransaction,
 };
 use crate::beacon::generation::BadRecord;
 use crate::beacon::{CoinProof, DiceKey};
 use crate::block::{Commitments, Height, ValidatorIndex, View};
-use crate::craps::{self, Chips, Dice, Moment, Player, RollTicket, Round, Settlement, Table};
+use crate::craps::{
+    self, Chips, Dice, Moment, Player, RollTicket, Round, Settlement, Table, TableEvent,
+};
 use crate::hooks::{Flaw, Hooks};
 use crate::identity::{Address, Epoch, NetworkId, PeerId};
 use crate::ledger::{self, Account};
@@ -57,6 +60,8 @@ pub struct Effects {
     pub settled: Vec<(TableId, Round, Dice)>,
     /// The settlement of each of them, and the table's bank after it.
     pub settlements: Vec<(Settlement, Chips)>,
+    /// The events at hosted tables, in order.
+    pub tables: Vec<TableEffect>,
     /// Whether the generation of the dice key advanced.
     pub key_generation: bool,
     /// Validators excluded from the key generation for a bad deal.
@@ -161,7 +166,10 @@ impl<'a> Execution<'a> {
         let has_bets = entry.table.bettors().next().is_some();
         match transaction.operation {
             Operation::Bet { .. } => !has_bets || entry.table.is_asleep(),
-            Operation::SetWorking { .. } => entry.table.is_asleep(),
+            Operation::SetWorking { .. }
+            | Operation::Manage { action: TableAction::Pause { paused: false }, .. } => {
+                entry.table.is_asleep()
+            }
             Operation::PassDice { .. } | Operation::Stand { .. } => {
                 has_bets && entry.table.shooter() == Some(player(transaction.sender.peer))
             }
@@ -239,6 +247,9 @@ impl<'a> Execution<'a> {
             return Err(Rejection::NoRoom);
         }
         let opened = self.operate(sender.peer, operation)?;
+        if let Some((table, _)) = operation.place() {
+            self.after_table_operation(sender.peer, table);
+        }
         if !self.terms.hooks.has(Flaw::NonceReused) {
             self.update(sender.peer, |account| account.nonce = *nonce);
         }
@@ -302,6 +313,7 @@ impl<'a> Execution<'a> {
     }
 
     pub(super) fn finish(mut self, transactions: Hash, memo: &mut Memo) -> Outcome {
+        self.keep_up_tables();
         self.advance_generations(memo);
         self.advance_preparation();
         let meta = self.writes.meta();
@@ -331,11 +343,15 @@ impl<'a> Execution<'a> {
             Operation::OpenTable { name, rules, bank } => {
                 self.expect_room_for_table(sender)?;
                 self.account(sender)?.covers(*bank)?;
-                let table = Table::open(rules.clone(), who, *bank, at)?;
+                let mut table = Table::open(rules.clone(), who, *bank, at)?;
+                if self.hosts_tables() {
+                    table.host(at);
+                }
                 let entry = TableEntry { name: name.clone(), owner: sender, table };
                 return Ok(Some(self.open(entry, *bank)));
             }
             Operation::CloseTable { table } => self.close(sender, *table)?,
+            Operation::Manage { table, action } => self.manage(sender, *table, *action)?,
             Operation::Sit { table } => self.at_table(*table, |game| game.sit(who))?,
             Operation::Stand { table } => {
                 let returned = self.at_table(*table, |game| game.stand(who, at))?;
@@ -456,21 +472,6 @@ impl<'a> Execution<'a> {
         id
     }
 
-    fn close(&mut self, sender: PeerId, id: TableId) -> Result<(), Rejection> {
-        let entry = self.writes.table(id).ok_or(Rejection::NoSuchTable { table: id })?;
-        if entry.owner != sender {
-            return Err(Rejection::NotOwner);
-        }
-        let bank = self.at_table(id, |game| game.close(player(sender)))?;
-        self.writes.remove_table(id);
-        self.writes.meta_mut().open_tables -= 1;
-        self.update(sender, |account| {
-            account.credit(bank);
-            account.tables -= 1;
-        });
-        Ok(())
-    }
-
     fn settle(&mut self, table: TableId, round: Round, dice: Dice) {
         let at = self.moment();
         let game = &mut self
@@ -478,11 +479,15 @@ impl<'a> Execution<'a> {
             .table_mut(table)
             .expect("a table cannot close while its dice are in the air")
             .table;
-        let settlement = game.settle(dice, at);
-        let bank = game.bank();
+        let (settlement, events) = game.settle_with_upkeep(dice, at);
+        let bank = match events.last() {
+            Some(TableEvent::Closed { bank, .. }) => *bank,
+            _ => game.bank(),
+        };
         for (who, payout) in &settlement.payouts {
             self.update(PeerId(who.0), |account| account.credit(*payout));
         }
+        self.apply_events(table, Cause::Settlement(self.effects.settled.len()), events);
         self.effects.settled.push((table, round, dice));
         self.effects.settlements.push((settlement, bank));
     }
@@ -500,7 +505,7 @@ impl<'a> Execution<'a> {
         self.writes.account(&peer).ok_or(Rejection::NoAccount)
     }
 
-    fn update(&mut self, peer: PeerId, change: impl FnOnce(&mut Account)) {
+    pub(super) fn update(&mut self, peer: PeerId, change: impl FnOnce(&mut Account)) {
         let mut account = self.writes.account(&peer).expect("senders and players have accounts");
         change(&mut account);
         self.writes.set_account(peer, account);
@@ -513,7 +518,7 @@ impl<'a> Execution<'a> {
         }
     }
 
-    const fn moment(&self) -> Moment {
+    pub(super) const fn moment(&self) -> Moment {
         Moment { height: self.slot.height, time: self.slot.time }
     }
 }
@@ -540,6 +545,6 @@ pub(super) fn check_envelope(
     Ok(())
 }
 
-const fn player(peer: PeerId) -> Player {
+pub(super) const fn player(peer: PeerId) -> Player {
     Player(peer.0)
 }

@@ -75,8 +75,8 @@ pub enum Rejection {
         /// The number.
         table: TableId,
     },
-    /// Only the account that opened a table may close it.
-    #[error("only the table's owner may close it")]
+    /// Only the account that opened a table may close or manage it.
+    #[error("only the table's owner may close or manage it")]
     NotOwner,
     /// The sender has too many open tables, or the chain has.
     #[error("too many tables are open: close one first")]

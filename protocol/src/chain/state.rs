@@ -240,7 +240,7 @@ impl State {
     /// All open tables, in the order of opening.
     pub fn tables(&self) -> impl Iterator<Item = (TableId, &TableEntry)> + '_ {
         let first = StateKey::Table(TableId(0));
-        self.content.entries.range(first..).filter_map(|(key, entry)| match (key, entry) {
+        self.content.entries.range(first..).map_while(|(key, entry)| match (key, entry) {
             (StateKey::Table(id), StateEntry::Table(entry)) => Some((*id, &**entry)),
             _ => None,
         })

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::accusation::Accusation;
 use super::council::Change;
+use super::tables::TableAction;
 use crate::block::Height;
 use crate::craps::{Bet, Chips, Round, Rules};
 use crate::hooks::Hooks;
@@ -50,7 +51,8 @@ pub enum Operation {
         /// The chips that the sender puts into its bank.
         bank: Chips,
     },
-    /// Closes the sender's table, on which no bets may be up, and returns its bank.
+    /// Closes the sender's table and returns its bank. From rules 3 on, bets that are up are returned
+    /// or play out first; before, there must be none.
     CloseTable {
         /// The table.
         table: TableId,
@@ -158,6 +160,13 @@ pub enum Operation {
         /// The proof.
         accusation: Box<Accusation>,
     },
+    /// Manages the sender's table. Requires rules 3.
+    Manage {
+        /// The table.
+        table: TableId,
+        /// The action.
+        action: TableAction,
+    },
 }
 
 /// An account's operation, with its nonce and expiry.
@@ -206,6 +215,7 @@ impl Operation {
                 | Self::Approve { .. }
                 | Self::SetName { .. }
                 | Self::Accuse { .. }
+                | Self::Manage { .. }
         )
     }
 
@@ -219,6 +229,7 @@ impl Operation {
             | Self::SetName { .. }
             | Self::Accuse { .. } => None,
             Self::CloseTable { table }
+            | Self::Manage { table, .. }
             | Self::Sit { table }
             | Self::Stand { table }
             | Self::Fund { table, .. }

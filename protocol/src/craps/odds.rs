@@ -190,6 +190,18 @@ impl Odds {
     }
 }
 
+/// The chips that a bet which is up returns on average, if it stays on until it is decided.
+#[cfg(test)]
+pub(super) fn worth(bet: Bet, wager: Wager, point: Option<Number>, rules: &Rules) -> BigRational {
+    let memory = match Terms::of(bet, rules, point).decided {
+        Decided::ByHistory(side_bet) => side_bet.canonical(wager.memory),
+        Decided::ByRoll { .. } => wager.memory,
+    };
+    let wager = Wager { called: Some(true), memory, ..wager };
+    let [worth, ..] = Chain::of(bet, wager, point, rules).solve();
+    worth
+}
+
 /// A state in which the bet is undecided. Apart from the puck, bets only move to greater states.
 type State = (Bet, Memory, Option<Number>);
 
@@ -213,7 +225,7 @@ type Expected = [BigRational; 4];
 
 impl Chain {
     fn of(bet: Bet, wager: Wager, point: Option<Number>, rules: &Rules) -> Self {
-        let start = (bet, Memory::default(), point);
+        let start = (bet, wager.memory, point);
         let follows = follows_the_puck(bet, rules);
         let mut chain = Self { start, states: BTreeMap::new() };
         let mut waiting: BTreeSet<State> = [start].into();

@@ -168,10 +168,10 @@ pub enum Refusal {
     /// The shooter needs a line bet to throw on the come-out.
     #[error("the shooter needs a line bet on the come-out: bet pass or don't pass first")]
     ShooterNeedsLineBet,
-    /// The betting window is open and not everybody with bets is ready.
+    /// The betting window is open and not everybody is ready.
     #[error(
-        "betting is open until block {} and time {}: wait until then, or until all players with \
-         bets are ready",
+        "betting is open until block {} and time {}: wait until then, or until the other \
+         players are ready",
         .until.height, .until.time
     )]
     BettingOpen {
@@ -193,6 +193,18 @@ pub enum Refusal {
     /// Bets are still up.
     #[error("bets are still up: close the table when they are decided")]
     BetsUp,
+    /// The owner has removed the player.
+    #[error("the table's owner has removed you: ask to be readmitted, or play at another table")]
+    Removed,
+    /// The table is closing.
+    #[error("this table is closing once its remaining bets are decided: use another table")]
+    Closing,
+    /// The owner has paused the table.
+    #[error("the table is paused: wait until its owner resumes play")]
+    Paused,
+    /// Pauses have held this round's bets for as long as they may.
+    #[error("bets have waited an hour for this roll: pause again after it")]
+    PauseUsedUp,
 }
 
 impl From<RulesRefusal> for Refusal {

@@ -41,6 +41,7 @@ mod load;
 mod pending;
 mod private;
 mod snapshots;
+mod tables;
 mod talk;
 
 const BITS: u8 = 4;

@@ -47,6 +47,10 @@ pub const MAGIC: &[u8] = b"bitcraps receipt 1\n";
 /// ends](Receipt::ends), then the fields of version 1.
 pub const MAGIC_2: &[u8] = b"bitcraps receipt 2\n";
 
+/// The magic bytes of a version 3 receipt, used for [hosted](crate::craps::Table::is_hosted) tables.
+/// It is version 2 with a table that earlier releases cannot decode.
+pub const MAGIC_3: &[u8] = b"bitcraps receipt 3\n";
+
 /// Maximum size of the epoch ends, in bytes: a hundred in large networks, thousands in small ones.
 pub const ENDS_BYTES: usize = 8 << 20;
 
@@ -118,26 +122,38 @@ pub enum Throw {
 }
 
 impl Receipt {
-    /// Encodes the receipt: as version 1 in epoch 0, and as version 2 in later epochs.
+    /// Encodes the receipt: as version 1 in epoch 0, as version 3 from rules 3 on, and otherwise as
+    /// version 2.
     pub fn encode(&self) -> Vec<u8> {
-        if self.ends.is_empty() {
-            return [MAGIC, &encode(self)].concat();
+        match self.magic() {
+            MAGIC => [MAGIC, &encode(self)].concat(),
+            magic => [magic, &encode(&(&self.ends, self))].concat(),
         }
-        [MAGIC_2, &encode(&(&self.ends, self))].concat()
     }
 
     /// Decodes a receipt without verifying it.
     pub fn decode(bytes: &[u8]) -> Result<Self, NotAReceipt> {
-        if let Some(fields) = bytes.strip_prefix(MAGIC_2) {
-            let read = decode::<(Vec<Decided>, Self)>(fields, RECEIPT_BYTES + ENDS_BYTES);
-            let (ends, receipt) = read.map_err(NotAReceipt::Malformed)?;
-            if ends.is_empty() {
-                return Err(NotAReceipt::Malformed(Malformed::NotCanonical));
-            }
-            return Ok(Self { ends, ..receipt });
+        let (magic, fields) = bytes.split_at_checked(MAGIC.len()).ok_or(NotAReceipt::Magic)?;
+        let receipt = match magic {
+            MAGIC => decode::<Self>(fields, RECEIPT_BYTES),
+            MAGIC_2 | MAGIC_3 => decode::<(Vec<Decided>, Self)>(fields, RECEIPT_BYTES + ENDS_BYTES)
+                .map(|(ends, receipt)| Self { ends, ..receipt }),
+            _ => return Err(NotAReceipt::Magic),
+        };
+        let receipt = receipt.map_err(NotAReceipt::Malformed)?;
+        if receipt.magic() != magic {
+            return Err(NotAReceipt::Malformed(Malformed::NotCanonical));
         }
-        let fields = bytes.strip_prefix(MAGIC).ok_or(NotAReceipt::Magic)?;
-        decode(fields, RECEIPT_BYTES).map_err(NotAReceipt::Malformed)
+        Ok(receipt)
+    }
+
+    /// The magic bytes of the only version in which the receipt can be written.
+    const fn magic(&self) -> &'static [u8] {
+        match (self.table.table.is_hosted(), self.ends.is_empty()) {
+            (true, _) => MAGIC_3,
+            (false, false) => MAGIC_2,
+            (false, true) => MAGIC,
+        }
     }
 
     fn coin_proof(&self) -> CoinProof {
@@ -148,8 +164,8 @@ impl Receipt {
 /// An error from decoding a receipt.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum NotAReceipt {
-    /// The bytes do not begin with [`MAGIC`] or [`MAGIC_2`].
-    #[error("it is not a version 1 or 2 receipt")]
+    /// The bytes do not begin with [`MAGIC`], [`MAGIC_2`] or [`MAGIC_3`].
+    #[error("it is not a version 1, 2 or 3 receipt")]
     Magic,
     /// The fields are not canonically encoded.
     #[error("its fields are {0}")]

@@ -292,6 +292,7 @@ pub(super) fn throw(item: &Item<'_>) -> Option<(TableId, Option<Round>, Throw)> 
             Operation::Transfer { .. }
             | Operation::OpenTable { .. }
             | Operation::CloseTable { .. }
+            | Operation::Manage { .. }
             | Operation::Sit { .. }
             | Operation::Stand { .. }
             | Operation::Bet { .. }

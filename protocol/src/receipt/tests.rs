@@ -157,11 +157,32 @@ fn kept_receipts_of_later_epochs_hold_and_no_byte_of_them_can_be_changed() {
     }
 }
 
+/// Version 3 is written by whole nodes too: see `node/tests/tables.rs`.
+const HOSTED: [&str; 2] = ["3.genesis", "3.receipt"];
+
+#[test]
+fn the_kept_receipt_of_a_hosted_table_holds_and_has_one_version() {
+    let (genesis, mut bytes) = (Genesis::decode(&kept(HOSTED[0])).unwrap(), kept(HOSTED[1]));
+    let receipt = Receipt::decode(&bytes).unwrap();
+    assert!(bytes.starts_with(MAGIC_3) && receipt.encode() == bytes, "it is written differently");
+    assert_eq!(receipt.verify(Trust::Genesis(&genesis), &Asked::default()).end.err(), None);
+    let table = &receipt.table.table;
+    assert_eq!((table.removed().len(), table.muted().len(), table.is_last_hand()), (1, 1, true));
+
+    let other_version = Err(NotAReceipt::Malformed(Malformed::NotCanonical));
+    bytes[..MAGIC.len()].copy_from_slice(MAGIC_2);
+    assert_eq!(Receipt::decode(&bytes), other_version);
+    assert_eq!(
+        Receipt::decode(&[MAGIC_3, &kept("2.receipt")[MAGIC.len()..]].concat()),
+        other_version
+    );
+}
+
 /// It reads a table and its rules by position, so it must follow every change of them; here that
 /// cannot be overlooked even where there is no Python.
 #[test]
 fn the_verifier_in_python_was_tried_with_these_very_receipts() {
-    let names = written_now().map(|(name, _)| name).into_iter().chain(LATER);
+    let names = written_now().map(|(name, _)| name).into_iter().chain(LATER).chain(HOSTED);
     let kept: Vec<Hash> = names.map(|name| Hash::of("bitcraps test kept", &kept(name))).collect();
     let tried = alloc::format!("TRIED = \"{}\"", Hash::of("bitcraps test tried", &kept));
     let verifier = concat!(env!("CARGO_MANIFEST_DIR"), "/src/receipt/verify.py");

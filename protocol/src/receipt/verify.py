@@ -32,8 +32,9 @@ from nacl.signing import VerifyKey
 
 MAGIC = b"bitcraps receipt 1\n"
 MAGIC_2 = b"bitcraps receipt 2\n"  # after epoch 0: the ends of earlier epochs come first
+MAGIC_3 = b"bitcraps receipt 3\n"  # from rules 3 on: like version 2, with a hosted table
 # Hash of the golden receipts last verified with this script. A test checks it: rules are read by position.
-TRIED = "5e60fcd53ed9cbb04319173c15117db7e82aa90e2b97abe40afc85a9ddee058c"
+TRIED = "6f50fec0ead4f66f4f2ac14627132ede5fed14c55fa8b6030ad5acc6d5084440"
 
 
 class Refused(Exception):
@@ -319,6 +320,25 @@ def read_rules(r):
         max_seats=lambda: r.int(16), max_bets=lambda: r.int(16))
 
 
+def read_hosting(r):
+    """The state of a hosted table, which does not affect payouts; None for an earlier table."""
+    def moment():
+        return r.int(), r.int()
+
+    def span():
+        return moment(), r.int(32)
+
+    def presence():
+        return r.fields(player=r.hash, away=r.bool, idle=span, rolls_without_bets=lambda: r.int(32),
+                        off=lambda: r.option(span))
+
+    if r.tag(4) < 3:  # the stage of the hand alone
+        return None
+    return r.fields(hand=lambda: r.tag(3), ending=lambda: r.tag(3), paused=r.bool,
+                    first_pause=lambda: r.option(moment), played=moment, players=lambda: r.list(presence),
+                    removed=lambda: r.list(r.hash), muted=lambda: r.list(r.hash))
+
+
 def read_table(r):
     def phase():
         return r.fields(view=r.int, key_version=lambda: r.int(32)) if r.tag(2) else (r.int(), r.int()) and None
@@ -331,17 +351,18 @@ def read_table(r):
 
     return r.fields(name=r.text, owner=r.hash, rules=lambda: read_rules(r), owner_again=r.hash,
                     bank=r.int, round=r.int, phase=phase, point=lambda: r.option(lambda: r.take(1)[0]),
-                    hand=lambda: r.tag(3), seats=lambda: r.list(lambda: (r.hash(), r.bool(), r.bool())),
+                    hosting=lambda: read_hosting(r),
+                    seats=lambda: r.list(lambda: (r.hash(), r.bool(), r.bool())),
                     shooter=lambda: r.option(r.hash), turn=r.int, house_throws=r.bool,
                     layout=lambda: r.list(lambda: (r.hash(), bets())),
                     history=lambda: r.list(r.dice), queued=r.int, asked=r.int)
 
 
 def read_receipt(data):
-    if not data.startswith((MAGIC, MAGIC_2)):
-        raise Refused("format", "it is not a version 1 or 2 receipt")
+    if not data.startswith((MAGIC, MAGIC_2, MAGIC_3)):
+        raise Refused("format", "it is not a version 1, 2 or 3 receipt")
     r = Reader(data[len(MAGIC):])
-    ends = r.list(lambda: read_end(r)) if data.startswith(MAGIC_2) else []
+    ends = [] if data.startswith(MAGIC) else r.list(lambda: read_end(r))
     if data.startswith(MAGIC_2) and not ends:
         raise Refused("format", "a receipt of epoch 0 has version 1")
     header, proof, state_proof = (functools.partial(read, r) for read in (read_header, read_proof, read_state_proof))
@@ -366,6 +387,8 @@ def read_receipt(data):
         shares=lambda: r.list(lambda: (r.int(16), r.hash(), r.hash(), r.hash())))
     if r.at != len(r.data):
         raise Refused("format", "it has trailing bytes")
+    if data.startswith(MAGIC_3) != (receipt["table"][0]["hosting"] is not None):
+        raise Refused("format", "a receipt has version 3 if and only if its table is hosted")
     return receipt | dict(ends=ends)
 
 

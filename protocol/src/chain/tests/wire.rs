@@ -42,6 +42,21 @@ fn what_players_do_is_written_as_before() {
 }
 
 #[test]
+fn table_actions_are_written_as_before() {
+    let (player, key) = (PeerId([7; 32]), "07".repeat(32));
+    for (action, bytes) in [
+        (TableAction::Remove { player }, ["00", &key].concat()),
+        (TableAction::Readmit { player }, ["01", &key].concat()),
+        (TableAction::Mute { player, muted: true }, ["02", &key, "01"].concat()),
+        (TableAction::Pause { paused: true }, "0301".into()),
+        (TableAction::LastHand { called: false }, "0400".into()),
+    ] {
+        let operation = Operation::Manage { table: TableId(1), action };
+        assert_eq!(hex(&encode(&operation)), ["1101", &bytes].concat(), "{action:?}");
+    }
+}
+
+#[test]
 fn a_genesis_has_the_same_hash_and_state_as_before() {
     let net = Net::new(4, 2);
     assert_eq!(alloc::format!("{}", net.genesis.network()), GENESIS);

@@ -30,12 +30,17 @@ impl Table {
         at: Moment,
     ) -> Result<(), Refusal> {
         self.expect_round(round)?;
+        self.expect_welcome(player)?;
+        self.expect_not_paused()?;
         self.seat(player)?;
         let wager = self.acceptable_wager(player, bet, amount)?;
         self.expect_cover(player, bet, wager)?;
         if self.layout.is_empty() {
             self.phase = Phase::Betting { opened: at };
             self.turn = at.time;
+            if let Some(hosting) = &mut self.hand.hosting {
+                hosting.played = at;
+            }
         }
         self.layout.put(player, bet, wager);
         Ok(())
@@ -52,6 +57,11 @@ impl Table {
         self.expect_round(round)?;
         let wager = self.layout.wager(player, bet).ok_or(Refusal::NoSuchBet { bet })?;
         self.expect_callable(bet)?;
+        if self.is_hosted() {
+            // A bet that plays out must not be called off again.
+            self.expect_welcome(player)?;
+            self.seat(player)?;
+        }
         self.layout.put(player, bet, Wager { called: Some(on), ..wager });
         Ok(())
     }
@@ -169,8 +179,10 @@ impl Table {
                 Err(Refusal::PuckOn { point })
             }
             (Opens::PuckOn, None) => Err(Refusal::PuckOff),
-            (Opens::NewHand, None) if self.hand != HandStage::New => Err(Refusal::HandUnderway),
-            (Opens::AfterSeven, None) if self.hand == HandStage::Underway => {
+            (Opens::NewHand, None) if self.hand.stage != HandStage::New => {
+                Err(Refusal::HandUnderway)
+            }
+            (Opens::AfterSeven, None) if self.hand.stage == HandStage::Underway => {
                 Err(Refusal::NoSevenBefore)
             }
             (Opens::Behind { flat, cap }, _) => {

@@ -69,6 +69,8 @@ impl Table {
         others: &Exposure<'_>,
     ) -> Result<BetChoice, Refusal> {
         self.opened()?;
+        self.expect_welcome(player)?;
+        self.expect_not_paused()?;
         let terms = self.terms(bet);
         let unit = Chips(terms.unit());
         let price = |amount| {

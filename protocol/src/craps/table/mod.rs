@@ -1,10 +1,15 @@
 //! One table: its seats, puck, layout and bank. `seats` decides who may throw and when, `bets`
-//! validates bets and take-downs, and `choice` lists the available bets. This file handles the
-//! bank and the settlement of a roll.
+//! validates bets and take-downs, and `choice` lists the available bets. `hosting`,
+//! `presence` and `upkeep` add rules 3. This file handles the bank and the settlement of a roll.
 
 mod bets;
 mod choice;
+mod hosting;
+mod presence;
 mod seats;
+#[cfg(test)]
+mod tests;
+mod upkeep;
 
 use alloc::collections::{BTreeMap, VecDeque};
 use alloc::vec::Vec;
@@ -14,12 +19,14 @@ use serde::{Deserialize, Serialize};
 use super::layout::Layout;
 use super::reserve::Exposure;
 use super::settle::{self, Settlement};
-use super::terms::Terms;
+use super::terms::{Opens, Terms, Wager};
 use super::{Bet, Chips, Dice, Moment, Number, Player, Refusal, Round, Rules};
 use crate::block::View;
 use crate::time::BlockTime;
 
 pub use choice::BetChoice;
+use hosting::Hand;
+pub use upkeep::{TableEvent, Unseated};
 
 /// A craps table. Every call either succeeds entirely or is refused without effect.
 ///
@@ -33,7 +40,7 @@ pub struct Table {
     round: Round,
     phase: Phase,
     point: Option<Number>,
-    hand: HandStage,
+    hand: Hand,
     seats: Vec<Seat>,
     shooter: Option<Player>,
     /// When the shooter's time started.
@@ -111,7 +118,7 @@ impl Table {
             round: Round(1),
             phase: Phase::Betting { opened: at },
             point: None,
-            hand: HandStage::New,
+            hand: Hand { stage: HandStage::New, hosting: None },
             seats: Vec::new(),
             shooter: None,
             turn: at.time,
@@ -141,6 +148,7 @@ impl Table {
         if amount == Chips::ZERO {
             return Err(Refusal::NoChips);
         }
+        self.expect_not_closing()?;
         self.held().checked_add(amount).ok_or(Refusal::TooManyChips)?;
         let into = match self.phase {
             Phase::Betting { .. } => &mut self.bank,
@@ -162,7 +170,7 @@ impl Table {
         }
         match self.phase {
             Phase::Betting { .. } => {
-                let free = self.free();
+                let free = self.drawable();
                 if amount > free {
                     return Err(Refusal::Reserved { free });
                 }
@@ -197,7 +205,7 @@ impl Table {
         self.layout = settled.layout;
         self.bank = settled.bank;
         self.point = settled.point;
-        self.hand = match dice.total() {
+        self.hand.stage = match dice.total() {
             7 if seven_out => HandStage::New,
             7 => HandStage::AfterSeven,
             _ => HandStage::Underway,
@@ -313,6 +321,32 @@ impl Table {
         Chips(u64::try_from(worst).expect("no bet is accepted beyond the bank"))
     }
 
+    /// The chips that the owner may withdraw: the bank less its reserve, but never the last chip.
+    /// A hosted table also keeps the reserve for the odds that its players may still take.
+    pub fn drawable(&self) -> Chips {
+        let kept = if self.is_hosted() { self.reserve_with_full_odds() } else { self.reserve() };
+        Chips(self.bank.0.saturating_sub(kept.0.max(1)))
+    }
+
+    /// The reserve if every seated player had the maximum odds behind every flat bet.
+    fn reserve_with_full_odds(&self) -> Chips {
+        // Only seated players have odds, and these are within their cap.
+        let bets = self.layout.bets().filter(|(_, bet, _)| bet.flat().is_none());
+        let with_odds = bets.flat_map(|(player, bet, wager)| {
+            [(bet, wager)].into_iter().chain(self.full_odds(player, bet, wager.stake))
+        });
+        saturated(Exposure::of(with_odds, &self.rules, self.point).worst())
+    }
+
+    /// The largest odds that `player` may have behind `stake` on `flat` now.
+    fn full_odds(&self, player: Player, flat: Bet, stake: Chips) -> Option<(Bet, Wager)> {
+        let odds = flat.odds().filter(|_| self.seat(player).is_ok())?;
+        let terms = self.terms(odds);
+        let Opens::Behind { cap, .. } = terms.opens else { return None };
+        let (cap, unit) = (cap.of(stake), u128::from(terms.unit()));
+        Some((odds, Wager { stake: saturated(cap - cap % unit), ..Wager::default() }))
+    }
+
     fn opened(&self) -> Result<Moment, Refusal> {
         match self.phase {
             Phase::Betting { opened } => Ok(opened),
@@ -329,11 +363,6 @@ impl Table {
         Terms::of(bet, &self.rules, self.point)
     }
 
-    /// The amount the owner may withdraw: the unreserved balance, but never the last chip.
-    fn free(&self) -> Chips {
-        Chips(self.bank.0.saturating_sub(self.reserve().0.max(1)))
-    }
-
     /// Applies the deposits and withdrawals deferred during the roll; returns the chips withdrawn.
     fn settle_bank_requests(&mut self) -> Chips {
         self.bank.0 += core::mem::take(&mut self.queued).0;
@@ -341,7 +370,7 @@ impl Table {
         if asked == Chips::ZERO {
             return Chips::ZERO;
         }
-        let drawn = asked.min(self.free());
+        let drawn = asked.min(self.drawable());
         self.bank.0 -= drawn.0;
         drawn
     }

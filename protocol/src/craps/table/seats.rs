@@ -12,11 +12,13 @@ use crate::time::BlockTime;
 /// Sitting, leaving and throwing.
 impl Table {
     /// Gives `player` a seat, or the old one back if they left with contract bets up. The first
-    /// player to sit is the shooter.
+    /// player to sit is the shooter. A player who is away may sit down again.
     pub fn sit(&mut self, player: Player) -> Result<(), Refusal> {
-        let seats = self.seats.len();
+        self.expect_welcome(player)?;
+        let (seats, is_away) = (self.seats.len(), self.is_away(player));
         match self.seats.iter_mut().find(|seat| seat.player == player) {
             Some(seat) if seat.leaving => seat.leaving = false,
+            Some(_) if is_away => {}
             Some(_) => return Err(Refusal::AlreadySeated),
             None if seats >= usize::from(self.rules.max_seats) => {
                 return Err(Refusal::TableFull { seats: self.rules.max_seats });
@@ -32,17 +34,12 @@ impl Table {
     /// the dice.
     pub fn stand(&mut self, player: Player, at: Moment) -> Result<Chips, Refusal> {
         self.opened()?;
-        let seat = self.seat(player)?;
+        self.seat(player)?;
         let mut returned = Chips::ZERO;
         for bet in self.removable_bets_of(player) {
             returned = self.remove_bet(player, bet, returned);
         }
-        self.seats[seat] = Seat { player, ready: false, leaving: true };
-        if self.shooter == Some(player) {
-            self.shooter = self.player_after(player);
-            self.turn = at.time;
-        }
-        self.free_left_seats();
+        self.vacate(player, at);
         Ok(returned)
     }
 
@@ -55,7 +52,7 @@ impl Table {
         if self.shooter != Some(player) {
             return Err(Refusal::NotTheShooter);
         }
-        let next = self.player_after(player).filter(|next| *next != player);
+        let next = self.player_after(player).filter(|next| *next != player && !self.is_away(*next));
         self.shooter = Some(next.ok_or(Refusal::NobodyElse)?);
         self.turn = at.time;
         Ok(())
@@ -90,7 +87,7 @@ impl Table {
 /// When the dice may be thrown.
 impl Table {
     /// The block time at which the house throws; `None` if no bets are up, all of them are called
-    /// off, or a roll is in progress.
+    /// off, the table is paused, or a roll is in progress.
     ///
     /// A new shooter gets the full time, but no round waits longer than twice that, however often
     /// the dice change hands.
@@ -107,7 +104,7 @@ impl Table {
     /// called off, and every node must be able to execute them.
     fn shooter_has_until(&self) -> Option<BlockTime> {
         let Phase::Betting { opened } = self.phase else { return None };
-        if self.layout.is_empty() {
+        if self.layout.is_empty() || self.is_paused() {
             return None;
         }
         if self.shooter.is_none() {
@@ -118,11 +115,27 @@ impl Table {
     }
 
     /// The end of the betting window; both the block and the time must be reached. `None` if there
-    /// is no player to wait for: all bettors are ready, no bet is up, or a roll is in progress.
+    /// is no player to wait for: see [`Table::waiting_for`]. Also `None` if a roll is in progress,
+    /// the table is paused, or the window has yet to start with a bet.
     pub fn betting_until(&self) -> Option<Moment> {
         let Phase::Betting { opened } = self.phase else { return None };
-        let is_over = self.layout.is_empty() || self.others_are_ready(self.shooter?);
-        (!is_over).then(|| self.window_end(opened))
+        // With the puck on, the shooter can roll without any bet.
+        let has_started = !self.layout.is_empty() || self.is_hosted() && self.point.is_some();
+        let is_open = has_started && !self.is_paused() && self.waiting_for().next().is_some();
+        is_open.then(|| self.window_end(opened))
+    }
+
+    /// The players who must be ready before the shooter can roll early, in seat order. At a hosted
+    /// table these are all others who are not away; elsewhere, all others with bets.
+    pub fn waiting_for(&self) -> impl Iterator<Item = Player> {
+        let unready = self.seats.iter().filter(|seat| !seat.ready && !seat.leaving);
+        unready.map(|seat| seat.player).filter(|player| {
+            let counts = match self.is_hosted() {
+                true => !self.is_away(*player),
+                false => self.layout.has_bets_of(*player),
+            };
+            counts && self.shooter != Some(*player)
+        })
     }
 
     /// Whether a throw is pending and the betting window needs more blocks after `height`.
@@ -137,7 +150,7 @@ impl Table {
         self.seats.iter().map(|seat| seat.player).filter(|player| self.layout.has_bets_of(*player))
     }
 
-    /// Whether bets are up but all are called off, so that the table has no deadline.
+    /// Whether bets are up but all are called off or paused, so that the table has no deadline.
     pub(crate) fn is_asleep(&self) -> bool {
         matches!(self.phase, Phase::Betting { .. })
             && !self.layout.is_empty()
@@ -164,11 +177,12 @@ impl Table {
 
     fn expect_roll(&self, by: Option<Player>, at: Moment) -> Result<(), Refusal> {
         let opened = self.opened()?;
+        self.expect_not_paused()?;
         match by {
             Some(player) => self.expect_throw(player)?,
             None => self.expect_house_throw(at)?,
         }
-        if self.shooter.is_none() || by.is_some_and(|shooter| self.others_are_ready(shooter)) {
+        if self.shooter.is_none() || by.is_some() && self.waiting_for().next().is_none() {
             return Ok(());
         }
         let until = self.window_end(opened);
@@ -201,13 +215,16 @@ impl Table {
         if at.time < until { Err(Refusal::ShooterHasTime { until }) } else { Ok(()) }
     }
 
-    fn others_are_ready(&self, shooter: Player) -> bool {
-        self.seats.iter().all(|seat| {
-            seat.ready
-                || seat.leaving
-                || seat.player == shooter
-                || !self.layout.has_bets_of(seat.player)
-        })
+    /// Marks a player as having left, and passes the dice on if they have them.
+    pub(super) fn vacate(&mut self, player: Player, at: Moment) {
+        for seat in self.seats.iter_mut().filter(|seat| seat.player == player) {
+            *seat = Seat { player, ready: false, leaving: true };
+        }
+        if self.shooter == Some(player) {
+            self.shooter = self.player_after(player);
+            self.turn = at.time;
+        }
+        self.free_left_seats();
     }
 
     fn window_end(&self, opened: Moment) -> Moment {
@@ -218,12 +235,13 @@ impl Table {
         }
     }
 
-    /// The shooter after `player`: the next player who has not left, possibly the same one.
+    /// The shooter after `player`: the next player who has not left, possibly the same one. Those
+    /// who are away are skipped, unless everybody is.
     pub(super) fn player_after(&self, player: Player) -> Option<Player> {
         let place = self.seats.iter().position(|seat| seat.player == player)?;
         let (before, after) = self.seats.split_at(place + 1);
-        let mut round = after.iter().chain(before);
-        round.find(|seat| !seat.leaving).map(|seat| seat.player)
+        let seated = after.iter().chain(before).filter(|seat| !seat.leaving);
+        seated.map(|seat| seat.player).min_by_key(|next| self.is_away(*next))
     }
 
     /// Frees the seats of players who left and have no bets up; returns them.

@@ -5,6 +5,7 @@
 use super::signer::Signer;
 use crate::chain::TableId;
 use crate::chat::{Chat, Line, Room, SignedLine, TooMuch, Verdict, Words};
+use crate::craps::Table;
 use crate::event::{CommandId, Fault, LinkId, Notice, Refusal};
 use crate::identity::{Context, Epoch, PeerId};
 use crate::mesh::direct::{self, DirectMessages, MessageId, Parcel};
@@ -127,6 +128,11 @@ impl Messenger {
     const fn context(&self) -> Context {
         Context { network: self.signer.network(), epoch: Epoch(0) }
     }
+}
+
+/// The players whose lines at a table are dropped: those whom its owner has muted or removed.
+pub(crate) fn silenced(table: &Table) -> impl Iterator<Item = PeerId> {
+    table.muted().iter().chain(table.removed()).map(|player| PeerId(player.0))
 }
 
 /// The ID of the command that sent a direct message.

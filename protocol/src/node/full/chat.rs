@@ -9,7 +9,7 @@ use crate::craps::Player;
 use crate::event::{CommandId, Fault, LinkId, Notice, Refusal};
 use crate::identity::PeerId;
 use crate::mesh::Attempt;
-use crate::node::common::chat::Output;
+use crate::node::common::chat::{Output, silenced};
 use crate::node::common::packet::Packet;
 
 impl Node {
@@ -22,6 +22,9 @@ impl Node {
         let at = self.wall_clock();
         let (id, line) = match room {
             Room::Peer(peer) => self.messenger.send_direct(self.now, at, peer, words)?,
+            Room::Table(table) if self.is_silenced(table, self.signer.peer()) => {
+                return Err(Refusal::Muted);
+            }
             Room::Table(table) if self.may_post(table, self.signer.peer()) => {
                 let (signed, line) = self.messenger.post(self.now, at, table, words)?;
                 let id = signed.id();
@@ -42,12 +45,18 @@ impl Node {
         entry.owner == peer || seats.any(|seat| seat.player == Player(peer.0))
     }
 
+    /// Whether the table's owner has muted or removed `peer`, in the finalized state.
+    fn is_silenced(&self, table: TableId, peer: PeerId) -> bool {
+        let entry = self.chain.state().table(table);
+        entry.is_some_and(|entry| silenced(&entry.table).any(|other| other == peer))
+    }
+
     pub(super) fn on_chat(&mut self, link: LinkId, line: &SignedLine) {
         let author = line.author().peer;
         if author == self.signer.peer() {
             return self.charge(link, 1);
         }
-        if !self.may_post(line.table(), author) {
+        if !self.may_post(line.table(), author) || self.is_silenced(line.table(), author) {
             // This node may be behind.
             self.allow_redelivery();
             return self.charge(link, 1);

@@ -1,14 +1,52 @@
 //! A light node's chat. Full nodes broadcast its lines, and send it those of the tables where it is
 //! seated or that it owns.
 
+use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 use super::LightNode;
-use crate::chat::{Line, Room, SignedLine, Verdict, Words};
+use crate::block::Height;
+use crate::chain::{StateEntry, StateKey, TableId};
+use crate::chat::{Line, ROOMS, Room, SignedLine, Verdict, Words};
 use crate::event::{CommandId, Fault, LinkId, Notice, Refusal};
-use crate::node::common::chat::Output;
+use crate::identity::PeerId;
+use crate::light::{Proven, Subject};
+use crate::node::common::chat::{Output, silenced};
 use crate::node::common::packet::Packet;
 use crate::time::BlockTime;
+
+/// The number of blocks for which a proven table's mutes apply. An unmute is seen only if the table
+/// is queried again, so after that the node relies on its peers' check.
+const MUTE_BLOCKS: u64 = 32;
+
+/// The muted and removed players of up to [`ROOMS`] proven tables; the oldest proof is evicted.
+#[derive(Debug, Default)]
+pub(super) struct Mutes(BTreeMap<TableId, (Height, Vec<PeerId>)>);
+
+impl Mutes {
+    pub(super) fn note(&mut self, subject: &Subject, proven: &Proven) {
+        let (Subject::Entry(StateKey::Table(id)), Proven::Entry(header, entry)) = (subject, proven)
+        else {
+            return;
+        };
+        self.0.remove(id);
+        let Some(StateEntry::Table(entry)) = entry.as_deref() else { return };
+        let players: Vec<PeerId> = silenced(&entry.table).collect();
+        if !players.is_empty() {
+            self.0.insert(*id, (header.height, players));
+        }
+        let oldest = self.0.iter().min_by_key(|(_, (height, _))| *height).map(|(id, _)| *id);
+        if let Some(oldest) = oldest.filter(|_| self.0.len() > ROOMS) {
+            self.0.remove(&oldest);
+        }
+    }
+
+    fn covers(&self, table: TableId, peer: PeerId, now: Height) -> bool {
+        self.0.get(&table).is_some_and(|(proven, players)| {
+            now.0.saturating_sub(proven.0) <= MUTE_BLOCKS && players.contains(&peer)
+        })
+    }
+}
 
 impl LightNode {
     /// Returns the latest lines in a room, oldest first.
@@ -21,6 +59,9 @@ impl LightNode {
         let at = self.wall_clock();
         let (id, line) = match room {
             Room::Peer(peer) => self.messenger.send_direct(self.now, at, peer, words)?,
+            Room::Table(table) if self.is_silenced(table, self.signer.peer()) => {
+                return Err(Refusal::Muted);
+            }
             Room::Table(table) => {
                 let (signed, line) = self.messenger.post(self.now, at, table, words)?;
                 let (id, packet) = (signed.id(), Packet::Chat(signed));
@@ -34,9 +75,14 @@ impl LightNode {
         Ok(id)
     }
 
+    fn is_silenced(&self, table: TableId, peer: PeerId) -> bool {
+        self.mutes.covers(table, peer, self.follower.height())
+    }
+
     /// Handles a line from a peer, which is trusted to check that the author may post at the table.
     pub(super) fn on_chat(&mut self, link: LinkId, line: &SignedLine) {
-        if line.author().peer == self.signer.peer() {
+        let author = line.author().peer;
+        if author == self.signer.peer() || self.is_silenced(line.table(), author) {
             return;
         }
         match self.messenger.receive(self.now, self.wall_clock(), link, line) {

@@ -84,6 +84,7 @@ pub struct LightNode {
     internal: BTreeMap<QuestionId, Subject>,
     pub(super) outbox: Outbox,
     messenger: Messenger,
+    mutes: chat::Mutes,
     /// The last wall clock reading, and when it was taken.
     clock: Option<(BlockTime, Time)>,
     halted: Option<String>,
@@ -139,6 +140,7 @@ impl LightNode {
             outbox: Outbox::new(signer.clone(), gap, now),
             messenger: Messenger::new(signer.clone(), bits, rng.fork("post"), now),
             signer,
+            mutes: chat::Mutes::default(),
             clock: None,
             halted: None,
             keyring: Keyring::new(keys, keypair, context, peers, faults),

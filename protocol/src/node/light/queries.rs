@@ -197,6 +197,7 @@ impl LightNode {
         self.report_progress(before);
         match judged {
             Ok(Judged::Proven(proven)) => {
+                self.mutes.note(&subject, &proven);
                 for id in ids {
                     self.queries.remove(&id);
                     self.answer(id, Ok(proven.clone()));

@@ -73,7 +73,7 @@ variants! {
         NotAMultiple, OverOddsCap, UnderMinimum, OverMaximum, OverMaximumPayout,
         OverMaximumPayoutOfAll, TooManyBets, BankCannotCover, NoSuchBet, MoreThanIsUp, ContractBet,
         AlwaysOn, Reserved, NoChips, NotTheShooter, NobodyElse, ShooterNeedsLineBet, BettingOpen,
-        ShooterHasTime, NothingToRoll, NotTheOwner, BetsUp,
+        ShooterHasTime, NothingToRoll, NotTheOwner, BetsUp, Removed, Closing, Paused, PauseUsedUp,
     }
     "RulesRefusal" = RulesRefusal {
         PlayerEdge, Limit, Table, Vig, Odds, WindowBlocks, WindowMillis, ShooterMillis, Seats, Bets,
@@ -87,7 +87,7 @@ variants! {
     "RecordRefusal" = RecordRefusal { Known, Untrue(0), Bad(0), Occupied, Evidence }
     "Refusal" = Refusal {
         Rejected(0), MempoolFull, TooManyTables, NotAtTable, TooMuchTalk, TooManyLetters,
-        ToOneself, NoRotation, NotAuthentic, Halted,
+        ToOneself, NoRotation, NotAuthentic, Halted, Muted,
     }
     "Fault" = Fault {
         Malformed, Handshake, WrongNetwork, TooLittleWork, WrongIdentity, Decryption, TooLarge,

@@ -14,7 +14,7 @@ use crate::wire::List;
 const SECOND: Duration = Duration::from_secs(1);
 const MINUTE: Duration = Duration::from_secs(60);
 /// The index of the light node.
-const LIGHT: usize = 4;
+pub(super) const LIGHT: usize = 4;
 
 /// A transfer to an existing account.
 fn pay(world: &World, amount: u64) -> Operation {
@@ -67,7 +67,7 @@ impl World {
     }
 
     /// Submits, and waits until it is final.
-    fn play(&mut self, operation: Operation) -> Height {
+    pub(super) fn play(&mut self, operation: Operation) -> Height {
         let id = self.operate(operation).unwrap();
         self.end(id)
     }

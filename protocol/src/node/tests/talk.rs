@@ -10,7 +10,12 @@ const fn in_a_line(one: usize, other: usize) -> bool {
 }
 
 impl World {
-    fn say(&mut self, index: usize, room: Room, words: &str) -> Result<CommandId, Refusal> {
+    pub(super) fn say(
+        &mut self,
+        index: usize,
+        room: Room,
+        words: &str,
+    ) -> Result<CommandId, Refusal> {
         let node = self.hosts[index].node.as_mut().expect("it runs");
         let words = Words::new(words).unwrap();
         let outcome = node.submit(self.now, Command::Say { room, words });
@@ -23,7 +28,7 @@ impl World {
     }
 
     /// The chat lines that a node reported.
-    fn lines_seen(&self, index: usize) -> Vec<(Room, usize, String)> {
+    pub(super) fn lines_seen(&self, index: usize) -> Vec<(Room, usize, String)> {
         let said = self.hosts[index].notices.iter().filter_map(|notice| match notice {
             Notice::Said { room, line } => Some((*room, line.from, line.words.to_string())),
             _ => None,

@@ -128,6 +128,7 @@ fn objection(refusal: Refusal) -> Option<Objection> {
         | Refusal::ToOneself
         | Refusal::NoRotation(_)
         | Refusal::NotAuthentic
+        | Refusal::Muted
         | Refusal::Halted => None,
     }
 }

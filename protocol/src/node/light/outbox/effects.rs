@@ -1,7 +1,7 @@
 //! Looks up the effects of final transactions in proven table entries: the ID of a new table, and
 //! the dice of a roll.
 
-use alloc::collections::BTreeMap;
+use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
 use crate::block::Height;
@@ -9,6 +9,7 @@ use crate::chain::{StateKey, TableEntry, TableId, TransactionId};
 use crate::craps::{Dice, Round};
 use crate::event::Notice;
 use crate::identity::PeerId;
+use crate::light::Subject;
 use crate::wire::{Text, limits};
 
 /// The number of newest tables searched for one that was opened.
@@ -25,6 +26,8 @@ pub(super) struct Effects {
     expected: Vec<Expected>,
     /// Unsettled rolls, each with the height at which its table was last checked.
     rolls: BTreeMap<(TableId, Round), Height>,
+    /// Rolls whose table has closed since, so that only their receipts have the dice.
+    at_closed_tables: BTreeSet<(TableId, Round)>,
 }
 
 /// A transaction that will open a table, or has.
@@ -52,7 +55,7 @@ struct Opening {
 
 impl Effects {
     pub(super) fn is_empty(&self) -> bool {
-        self.openings.is_empty() && self.rolls.is_empty()
+        self.openings.is_empty() && self.rolls.is_empty() && self.at_closed_tables.is_empty()
     }
 
     /// The number of openings being searched for.
@@ -96,17 +99,30 @@ impl Effects {
 
     /// Starts tracking a roll.
     pub(super) fn on_rolled(&mut self, table: TableId, round: Round) {
-        if self.rolls.len() < MAX_ROLLS {
+        if self.rolls.len() + self.at_closed_tables.len() < MAX_ROLLS {
             self.rolls.insert((table, round), Height(0));
         }
     }
 
-    /// Returns the entries to query, given the height of the newest header.
-    pub(super) fn needs(&self, height: Height) -> impl Iterator<Item = StateKey> {
+    /// Returns the subjects to query, given the height of the newest header.
+    pub(super) fn needs(&self, height: Height) -> impl Iterator<Item = Subject> {
         let openings =
             self.openings.iter().map(|it| it.candidate.map_or(StateKey::Meta, StateKey::Table));
         let rolls = self.rolls.iter().filter(move |(_, checked_at)| **checked_at < height);
-        openings.chain(rolls.map(|((table, _), _)| StateKey::Table(*table)))
+        let entries = openings.chain(rolls.map(|((table, _), _)| StateKey::Table(*table)));
+        let receipt = |&(table, round)| Subject::Receipt { table, round, player: None };
+        entries.map(Subject::Entry).chain(self.at_closed_tables.iter().map(receipt))
+    }
+
+    /// Handles the dice from a roll's receipt, or `None` if no peer has one.
+    pub(super) fn on_receipt(
+        &mut self,
+        table: TableId,
+        round: Round,
+        dice: Option<Dice>,
+    ) -> Option<Notice> {
+        let was_tracked = self.at_closed_tables.remove(&(table, round));
+        dice.filter(|_| was_tracked).map(|dice| Notice::Settled { table, round, dice })
     }
 
     /// Starts the searches at the newest table, which precedes `next`.
@@ -145,13 +161,15 @@ impl Effects {
         let of_table = (table, Round(0))..=(table, Round(u64::MAX));
         let rolls: Vec<Round> = self.rolls.range(of_table).map(|((_, round), _)| *round).collect();
         for round in rolls {
-            // If the table has since been closed, only the receipt has the dice.
             let rolls_since = entry.map(|entry| entry.table.round().0.saturating_sub(round.0));
             if rolls_since == Some(0) {
                 self.rolls.insert((table, round), height);
                 continue;
             }
             self.rolls.remove(&(table, round));
+            if entry.is_none() {
+                self.at_closed_tables.insert((table, round));
+            }
             if let Some(dice) =
                 entry.zip(rolls_since).and_then(|(entry, age)| past_dice(entry, age))
             {

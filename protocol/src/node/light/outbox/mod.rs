@@ -247,6 +247,13 @@ impl Outbox {
     /// Handles the result of a query.
     pub(crate) fn on_proof(&mut self, subject: &Subject, answer: &Result<Proven, NoProof>) {
         self.queries.remove(subject);
+        if let Subject::Receipt { table, round, .. } = *subject {
+            let dice = match answer {
+                Ok(Proven::Receipt(_, proven)) => Some(proven.settlement.dice),
+                Ok(Proven::Headers(_) | Proven::Entry(..)) | Err(_) => None,
+            };
+            self.outputs.extend(self.effects.on_receipt(table, round, dice).map(Output::Notify));
+        }
         let Subject::Entry(key) = subject else { return };
         let proven = match answer {
             Ok(Proven::Entry(header, entry)) => Ok((header.height, entry.as_deref())),
@@ -452,7 +459,7 @@ impl Outbox {
             }
         }
         self.accounts.retain(|peer, _| senders.contains(peer));
-        needed.extend(self.effects.needs(height).map(Subject::Entry));
+        needed.extend(self.effects.needs(height));
         for subject in needed {
             if self.now >= self.query_at && self.queries.insert(subject) {
                 self.outputs.push_back(Output::Prove(subject));
