@@ -43,6 +43,8 @@ pub(super) fn weight(state: &State, transaction: &VerifiedTransaction) -> u64 {
     let work = match operation {
         // They compute the reserve for all bets on the table.
         Operation::Bet { .. } | Operation::Draw { .. } => bets / 16,
+        // They may decide for every bet whether it is returned.
+        Operation::CloseTable { .. } | Operation::Manage { .. } => bets / 16,
         // They verify signatures.
         Operation::Propose { change } => 4 * change.join.len(),
         Operation::Accuse { .. } => 100,
@@ -50,7 +52,6 @@ pub(super) fn weight(state: &State, transaction: &VerifiedTransaction) -> u64 {
         // At most, they copy the table.
         Operation::Transfer { .. }
         | Operation::OpenTable { .. }
-        | Operation::CloseTable { .. }
         | Operation::Sit { .. }
         | Operation::Stand { .. }
         | Operation::TakeDown { .. }

@@ -281,6 +281,7 @@ impl Execution<'_> {
         self.writes.set(StateKey::Council, StateEntry::Council(Box::new(council)));
         self.writes.set(StateKey::End(ended), StateEntry::End(Box::new(end)));
         self.prune_applicants();
+        self.convert_tables();
     }
 
     /// Implements [`Flaw::DiceKeyKept`].

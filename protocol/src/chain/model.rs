@@ -376,6 +376,7 @@ pub(crate) fn operations() -> Vec<Operation> {
         game::Claim::sign(&validator(0), Hash([1; 32]), card(0).address.peer, PeerId([2; 32]))
             .into(),
         game::GameOperation::StartNight { table, buy_in: amount }.into(),
+        Operation::Manage { table, action: TableAction::Remove { player: card(0).address.peer } },
     ]
 }
 

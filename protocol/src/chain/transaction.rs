@@ -9,6 +9,7 @@ use super::accusation::Accusation;
 use super::council::Change;
 use super::game::GameOperation;
 use super::rules;
+use super::tables::TableAction;
 use crate::block::Height;
 use crate::craps::{Bet, Chips, Round, Rules};
 use crate::hooks::Hooks;
@@ -52,7 +53,8 @@ pub enum Operation {
         /// The chips that the sender puts into its bank.
         bank: Chips,
     },
-    /// Closes the sender's table, on which no bets may be up, and returns its bank.
+    /// Closes the sender's table and returns its bank. From rules 3 on, bets that are up are returned
+    /// or play out first; before, there must be none.
     CloseTable {
         /// The table.
         table: TableId,
@@ -162,6 +164,13 @@ pub enum Operation {
     },
     /// Acts on a hosted game or on the list of applicants. Requires rules 3.
     Game(GameOperation),
+    /// Manages the sender's table. Requires rules 3.
+    Manage {
+        /// The table.
+        table: TableId,
+        /// The action.
+        action: TableAction,
+    },
 }
 
 /// An account's operation, with its nonce and expiry.
@@ -227,7 +236,7 @@ impl Operation {
             | Self::Approve { .. }
             | Self::SetName { .. }
             | Self::Accuse { .. } => rules::COUNCIL,
-            Self::Game(_) => rules::HOSTED,
+            Self::Game(_) | Self::Manage { .. } => rules::HOSTED,
         }
     }
 
@@ -242,6 +251,7 @@ impl Operation {
             | Self::SetName { .. }
             | Self::Accuse { .. } => None,
             Self::CloseTable { table }
+            | Self::Manage { table, .. }
             | Self::Sit { table }
             | Self::Stand { table }
             | Self::Fund { table, .. }

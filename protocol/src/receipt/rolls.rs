@@ -293,6 +293,7 @@ pub(super) fn throw(item: &Item<'_>) -> Option<(TableId, Option<Round>, Throw)> 
             | Operation::OpenTable { .. }
             | Operation::Game(_)
             | Operation::CloseTable { .. }
+            | Operation::Manage { .. }
             | Operation::Sit { .. }
             | Operation::Stand { .. }
             | Operation::Bet { .. }

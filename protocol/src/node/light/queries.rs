@@ -201,6 +201,7 @@ impl LightNode {
         self.report_progress(before);
         match judged {
             Ok(Judged::Proven(proven)) => {
+                self.mutes.note(&subject, &proven);
                 ids.into_iter().for_each(|id| self.complete(id, &proven));
             }
             Ok(Judged::Nothing(lack)) => self.retry_elsewhere(&ids, NoProof::Lack(lack)),
