@@ -171,9 +171,10 @@ pub enum Command {
         /// The proposal's id, from [`Notice::RotationProposed`].
         rotation: Hash,
     },
-    /// Request an upgrade from the original rules to those that allow validator changes. It takes
-    /// effect once the owners of a quorum of validators have requested it. The request is not
-    /// persisted across restarts. Validators only.
+    /// Request an upgrade to the newest rules. It takes effect once the owners of a quorum of
+    /// validators have requested it. From rules 2 on, the node proposes or approves that change; if
+    /// it does so at once, the command's id is that transaction's. The request is not persisted
+    /// across restarts. Validators only.
     Upgrade,
 }
 

@@ -14,7 +14,8 @@ use crate::wire::limits;
 )]
 pub struct Nonce(pub u64);
 
-/// The account of one identity. Accounts are never deleted, so that no nonce can be used twice.
+/// The account of one identity. It is removed only after all its transactions have expired, so that
+/// none can be replayed.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Account {
     /// Chips that can be spent. Stakes and banks are counted at their tables.

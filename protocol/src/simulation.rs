@@ -9,6 +9,8 @@ mod components;
 pub use self::components::{MemberKeys, MempoolAccess};
 pub use crate::chain::simulated::Draft;
 pub use crate::consensus::twins;
-pub use crate::hooks::{Coverage, Flaw, Flaws, Shared, Signatures, Simulation, Verdicts};
+pub use crate::hooks::{
+    AccountLimits, Coverage, Flaw, Flaws, Shared, Signatures, Simulation, Verdicts,
+};
 pub use crate::node::{Agreement, Heard, Incoming, Outgoing, Packet, To, counted_variants};
 pub use crate::observation::Observation;

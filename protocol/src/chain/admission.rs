@@ -7,9 +7,10 @@ use super::execute::check_envelope;
 use super::mempool::{Claim, Readiness};
 use super::overlay::Delta;
 use super::state::{State, StateEntry, StateKey};
+use super::work::bets_on;
 use super::{
     Chain, Nonce, Operation, Rejection, SubmitRefusal, Transaction, TransactionId,
-    VerifiedTransaction,
+    VerifiedTransaction, rules,
 };
 use crate::block::{BlockHash, Height};
 use crate::craps;
@@ -37,10 +38,14 @@ type Replaced = Option<(TransactionId, Rejection)>;
 
 /// Estimates the cost of holding and executing a transaction, in KiB and about 25 µs.
 pub(super) fn weight(state: &State, transaction: &VerifiedTransaction) -> u64 {
-    let operation = &transaction.transaction().operation;
-    let table = operation.place().and_then(|(table, _)| state.table(table));
-    let bets = table.map_or(0, |entry| entry.table.bets().count());
-    let work = match operation {
+    let place = transaction.transaction().operation.place();
+    weight_with(bets_on(place.and_then(|(table, _)| state.table(table))), transaction)
+}
+
+/// The weight of a transaction whose table has this many `bets`. From rules 3 on, it decides
+/// whether a block is valid, so changing it needs a new rules version.
+pub(super) fn weight_with(bets: usize, transaction: &VerifiedTransaction) -> u64 {
+    let work = match &transaction.transaction().operation {
         // They compute the reserve for all bets on the table.
         Operation::Bet { .. } | Operation::Draw { .. } => bets / 16,
         // They verify signatures.
@@ -59,6 +64,7 @@ pub(super) fn weight(state: &State, transaction: &VerifiedTransaction) -> u64 {
         | Operation::Fund { .. }
         | Operation::PassDice { .. }
         | Operation::Approve { .. }
+        | Operation::WithdrawApproval { .. }
         | Operation::SetName { .. } => bets / 128,
     };
     (1 + transaction.signed().size() / 1024 + work) as u64
@@ -262,7 +268,9 @@ impl Chain {
         follows_pending: bool,
     ) -> Result<Account, Rejection> {
         let Transaction { sender, nonce, operation, .. } = transaction.transaction();
-        if self.state().council().is_none() && operation.needs_council() {
+        let is_too_new = self.state().rules() < rules::HOSTED
+            && matches!(operation, Operation::WithdrawApproval { .. });
+        if is_too_new || self.state().council().is_none() && operation.needs_council() {
             // Neighbours on an older release would blame the relaying node for a forgery.
             return Err(Rejection::OldRules);
         }
@@ -324,7 +332,10 @@ impl Chain {
     /// Why a pending transaction can no longer be included; `None` if it can.
     fn impossible(&self, pending: &VerifiedTransaction) -> Option<Rejection> {
         let (transaction, (tip, slot)) = (pending.transaction(), self.finalized());
-        let account = self.state().account(&transaction.sender.peer)?;
+        // If a removed account is created again, its nonces restart, and this one would block them.
+        let Some(account) = self.state().account(&transaction.sender.peer) else {
+            return Some(Rejection::NoAccount);
+        };
         if slot.height >= transaction.expires {
             return Some(Rejection::Expired { expires: transaction.expires });
         }

@@ -1,4 +1,4 @@
-//! Governance of the validator set and the rules (`docs/epochs.md`, C1 to C5, P1 to P4, V3).
+//! Governance of the validator set and the rules (`docs/epochs.md`, C1 to C8, P1 to P4, V3).
 //!
 //! Validators approve a change with transactions. While play continues, the next set generates its
 //! dice key on chain, which also shows that it is online. Then the epoch ends; see `epochs`.
@@ -75,7 +75,7 @@ pub struct Preparation {
 pub struct Proposal {
     /// The proposed change.
     pub change: Change,
-    /// The identities that have approved it, including its proposer.
+    /// The identities whose approvals count. Proposing is the proposer's approval.
     pub approvals: BTreeSet<PeerId>,
     /// When it was proposed.
     pub made: BlockTime,
@@ -96,7 +96,7 @@ pub enum BadChange {
     OldRules(u32),
 }
 
-/// The handling of an approval that revives a superseded change (`docs/epochs.md`, C6). The rules
+/// The handling of an approval that revives a superseded change (`docs/epochs.md`, C6). Rules 2
 /// allow it, but honest validators neither propose it nor vote for it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Revival {
@@ -171,14 +171,16 @@ impl Council {
     }
 
     /// Whether a change only removes marked validators, while no other change is being prepared.
-    /// That needs no approval, since it never makes the quorum larger.
+    /// That needs no approval, since it never makes the quorum larger. From rules 3 on, it may
+    /// remove at most f validators.
     fn only_leaves_out(&self, change: &Change) -> bool {
-        let hash = change.hash();
+        let (hash, count) = (change.hash(), self.cards.len());
+        let fewest = if self.rules >= rules::HOSTED { usize::from(threshold(count)) } else { 1 };
         change.join.is_empty()
             && change.rules.is_none()
             && change.leave.iter().all(|peer| self.marks.contains_key(peer))
             && self.preparing.as_ref().is_none_or(|other| other.change == hash)
-            && self.after(change).is_ok_and(|cards| cards.len() < self.cards.len())
+            && self.after(change).is_ok_and(|cards| (fewest..count).contains(&cards.len()))
     }
 
     /// The approvals that a proposal lacks: a number of validators, and a list of joiners.
@@ -258,11 +260,52 @@ impl Execution<'_> {
         Ok(())
     }
 
+    /// Removes the sender's approval of a proposal, or the proposal if it is the sender's (C8).
+    pub(super) fn withdraw_approval(
+        &mut self,
+        sender: PeerId,
+        proposer: PeerId,
+        change: Hash,
+    ) -> Result<(), Rejection> {
+        let council = self.writes.council().filter(|it| it.rules >= rules::HOSTED);
+        let council = council.ok_or(Rejection::OldRules)?;
+        // Otherwise a validator could approve its own removal and then cancel it.
+        if council.preparing.as_ref().is_some_and(|it| it.change == change) {
+            return Err(Rejection::AlreadyPreparing);
+        }
+        let proposal = self.writes.proposal(&proposer).filter(|it| it.change.hash() == change);
+        let mut proposal = proposal.ok_or(Rejection::NoSuchProposal)?.clone();
+        let key = StateKey::Proposal(proposer);
+        if sender == proposer {
+            self.writes.remove(key);
+        } else if proposal.approvals.remove(&sender) {
+            self.writes.set(key, StateEntry::Proposal(Box::new(proposal)));
+        } else {
+            return Err(Rejection::NotApproved);
+        }
+        Ok(())
+    }
+
+    /// From rules 3 on, clears the approvals of the selected proposals (C7).
+    fn clear_approvals(&mut self, council: &Council, select: impl Fn(PeerId, &Proposal) -> bool) {
+        if council.rules < rules::HOSTED {
+            return;
+        }
+        for proposer in council.peers() {
+            let found = self.writes.proposal(&proposer);
+            let Some(proposal) = found.filter(|it| select(proposer, it)) else { continue };
+            let cleared = Proposal { approvals: BTreeSet::new(), ..proposal.clone() };
+            self.writes.set(StateKey::Proposal(proposer), StateEntry::Proposal(Box::new(cleared)));
+        }
+    }
+
     /// Whether a proposal already has all its approvals while a change that is no older is being
     /// prepared. Any single approver could then cancel that change by approving again.
     ///
     /// If the prepared change's proposer has since replaced that proposal, its age is unknown. Then
     /// only the validators that it removes are kept from cancelling it.
+    ///
+    /// From rules 3 on there is no such proposal, because a preparation clears its approvals.
     fn is_superseded(&self, council: &Council, proposal: &Proposal, approver: &PeerId) -> bool {
         let Some(preparing) = &council.preparing else { return false };
         let is_approved = |proposal: &Proposal| council.lacks(proposal) == (0, Vec::new());
@@ -291,6 +334,7 @@ impl Execution<'_> {
             return;
         }
         self.drop_preparation(&mut council);
+        self.clear_approvals(&council, |other, _| other != proposer);
         let member =
             |card: &ValidatorCard| Member { peer: card.address.peer, sealing: card.sealing };
         let members = List::new(cards.iter().map(member).collect()).expect("counted above");
@@ -318,8 +362,10 @@ impl Execution<'_> {
         if self.slot.height <= preparation.until() || council.is_ready(next) {
             return;
         }
-        let mut council = council.clone();
+        let (expired, mut council) = (preparation.change, council.clone());
         self.drop_preparation(&mut council);
+        // Otherwise one validator could restart it, and so clear the approvals of its own removal.
+        self.clear_approvals(&council, |_, proposal| proposal.change.hash() == expired);
         self.writes.set(StateKey::Council, StateEntry::Council(Box::new(council)));
     }
 

@@ -37,32 +37,75 @@ const EMPTY_BODY: [u8; 4] = [0; 4];
 pub(super) struct Last {
     pub(super) block: Parent,
     pub(super) height: Height,
+    /// The rules that the closing blocks above it name.
+    pub(super) rules: u32,
+}
+
+/// This node's policy for the upgrade from rules 1 (`docs/epochs.md`, "First change").
+#[derive(Clone, Copy, Debug)]
+pub(super) struct FirstChange {
+    /// The newest rules that the operator has requested.
+    requested: u32,
+    /// The newest rules with which a network without blocks starts.
+    initial: u32,
+    /// The newest rules that no validator is known to lack.
+    supported: u32,
+    /// When this node last proposed the upgrade.
+    pub(super) tried: Option<BlockTime>,
+}
+
+impl Default for FirstChange {
+    fn default() -> Self {
+        let (requested, initial) = (rules::FIRST, rules::FIRST);
+        Self { requested, initial, supported: rules::NEWEST, tried: None }
+    }
 }
 
 impl Chain {
     /// Opts in to the upgrade from rules 1: this node proposes it when it leads, and votes for it.
     pub const fn want_upgrade(&mut self) {
-        (self.wants_upgrade, self.tried_upgrade) = (true, None);
+        self.want_upgrade_to(rules::NEWEST);
+    }
+
+    /// Like [`want_upgrade`](Self::want_upgrade), to no rules later than `version`.
+    pub const fn want_upgrade_to(&mut self, version: u32) {
+        (self.first_change.requested, self.first_change.tried) = (version, None);
         self.search.invalidate();
     }
 
     /// Opts in to the upgrade from rules 1, but only while the network has no blocks.
     pub const fn want_newest_start(&mut self) {
-        self.wants_newest_start = true;
+        self.want_start_with(rules::NEWEST);
+    }
+
+    /// Like [`want_newest_start`](Self::want_newest_start), with no rules later than `version`.
+    pub const fn want_start_with(&mut self, version: u32) {
+        self.first_change.initial = version;
         self.search.invalidate();
     }
 
-    fn wants_upgrade_on(&self, parent: &BlockHash) -> bool {
-        self.wants_upgrade || self.wants_newest_start && *parent == self.terms.network
+    /// Limits the upgrade from rules 1 to the rules that the other validators support.
+    pub(crate) const fn set_supported_rules(&mut self, version: u32) {
+        if self.first_change.supported != version {
+            (self.first_change.supported, self.first_change.tried) = (version, None);
+            self.search.invalidate();
+        }
+    }
+
+    /// The newest rules to which this node would upgrade from rules 1 on `parent`.
+    fn wanted_rules(&self, parent: &BlockHash) -> u32 {
+        let FirstChange { requested, initial, supported, .. } = self.first_change;
+        let is_new = *parent == self.terms.network;
+        requested.max(if is_new { initial } else { rules::FIRST }).min(supported)
     }
 
     /// Whether this node, as leader at `time`, proposes the upgrade from rules 1. An attempt with
     /// too little support costs a view.
     pub(super) fn tries_upgrade(&self, parent: &BlockHash, time: BlockTime) -> bool {
         let may_try = |at: BlockTime| time >= at.plus_millis(UPGRADE_PAUSE_MS);
-        self.wants_upgrade_on(parent)
+        self.wanted_rules(parent) > rules::FIRST
             && self.state().council().is_none()
-            && self.tried_upgrade.is_none_or(may_try)
+            && self.first_change.tried.is_none_or(may_try)
     }
 
     /// Records the end of the epoch, so that the next epoch's first block can be built.
@@ -79,17 +122,30 @@ impl Chain {
         }
     }
 
-    /// The contents of a closing block on `parent`; `None` if the epoch cannot end there.
+    /// The contents of this node's closing block on `parent`; `None` if the epoch cannot end there.
     pub(super) fn closing_on(&self, parent: &BlockHash) -> Option<Closing> {
+        self.closing_with(parent, self.wanted_rules(parent))
+    }
+
+    /// Whether a closing block on `parent` may have these contents.
+    pub(super) fn is_closing_on(&self, parent: &BlockHash, closing: &Closing) -> bool {
+        self.closing_with(parent, closing.rules).as_ref() == Some(closing)
+    }
+
+    /// The valid contents of a closing block on `parent` whose rules are closest to `preferred`.
+    ///
+    /// Only the first closing block under rules 1 has a choice. Its descendants repeat it, because
+    /// each of them may become an end, and all ends of an epoch must agree.
+    fn closing_with(&self, parent: &BlockHash, preferred: u32) -> Option<Closing> {
         let (info, overlay) = (self.blocks.info(parent)?, self.blocks.overlay(parent)?);
-        let last = last_of(parent, info);
+        let last = last_of(parent, info, preferred.clamp(rules::COUNCIL, rules::HOSTED));
         let meta = overlay.meta();
         if !meta.pending.is_empty() {
             return None;
         }
         let (rules, cards) = match overlay.council() {
             None if self.terms.founders.len() > MEMBERS => return None,
-            None => (rules::COUNCIL, self.terms.founders.to_vec()),
+            None => (last.rules, self.terms.founders.to_vec()),
             Some(council) if !council.is_ready(overlay.next_generation()) => return None,
             Some(Council { preparing, .. }) => {
                 let next = preparing.as_ref()?;
@@ -131,14 +187,16 @@ impl Chain {
     /// Whether this node votes for a closing block on `parent`. The upgrade from rules 1 happens
     /// only if the operators of a quorum have opted in.
     pub fn may_close(&self, parent: &BlockHash) -> bool {
-        self.wants_upgrade_on(parent) || self.must_close(parent)
+        self.wanted_rules(parent) > rules::FIRST || self.must_close(parent)
     }
 
     /// Whether this node votes for the block that has just passed [`check`](Self::check). This is
     /// local policy: the block is valid, and is executed if a quorum finalizes it anyway.
     pub(crate) fn supports(&self, block: &Block) -> bool {
         if block.is_closing() {
-            return self.may_close(&block.header.parent.hash);
+            let parent = &block.header.parent.hash;
+            let is_wanted = |closing: Closing| closing.rules <= self.wanted_rules(parent);
+            return self.must_close(parent) || block.closing().is_some_and(is_wanted);
         }
         self.unwanted != Some(block.hash())
     }
@@ -152,8 +210,14 @@ impl Chain {
             None => closing.last.hash,
         };
         let info = *self.blocks.info(&parent).ok_or(Invalid::UnknownParent)?;
-        if self.closing_on(&parent) != Some(closing) {
+        if !self.is_closing_on(&parent, &closing) {
             return Err(Invalid::NotOver);
+        }
+        // Before rules 3, E11 is only voting policy.
+        let is_misplaced = header.epoch.0.checked_add(1) != Some(closing.epoch.0)
+            && !self.terms.hooks.has(Flaw::ClosingRepeated);
+        if is_misplaced && closing.rules >= rules::HOSTED {
+            return Err(Invalid::WrongNetwork);
         }
         if parent == header.parent.hash {
             super::check_position(header, &info)?;
@@ -162,7 +226,7 @@ impl Chain {
             return Err(Invalid::WrongCommitments);
         }
         let slot = Slot { view: header.view, height: header.height, time: header.time };
-        let last = Some(last_of(&parent, &info));
+        let last = Some(last_of(&parent, &info, closing.rules));
         self.blocks.insert_closing(header.hash(), parent, BlockInfo { slot, last, ..info });
         Ok(())
     }
@@ -199,8 +263,8 @@ impl Chain {
                 && finalization
                     .is_some_and(|it| it.verify(&validators, &context, |_| false).is_ok())
         };
-        let is_right = self.opening_stands_on(end) == Some(*parent)
-            && self.closing_on(parent).as_ref() == Some(&closing);
+        let is_right =
+            self.opening_stands_on(end) == Some(*parent) && self.is_closing_on(parent, &closing);
         if is_right && (is_known || is_signed()) { Ok(closing) } else { Err(Invalid::BadEnd) }
     }
 }
@@ -220,9 +284,9 @@ pub(crate) fn is_closing_header(header: &Header, previous: Option<&Decided>) -> 
         && !previous.is_some_and(opens_after)
 }
 
-fn last_of(parent: &BlockHash, info: &BlockInfo) -> Last {
+fn last_of(parent: &BlockHash, info: &BlockInfo, rules: u32) -> Last {
     let Slot { view, height, .. } = info.slot;
-    info.last.unwrap_or(Last { block: Parent { view, hash: *parent }, height })
+    info.last.unwrap_or(Last { block: Parent { view, hash: *parent }, height, rules })
 }
 
 impl Execution<'_> {

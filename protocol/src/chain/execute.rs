@@ -16,9 +16,10 @@ use super::state::{
     Name, OPEN_TABLES, OPEN_TABLES_PER_ACCOUNT, PENDING_ROLLS, PendingRoll, StateEntry, StateKey,
     TableEntry,
 };
+use super::work::Work;
 use super::{
     Invalid, Nonce, Operation, Rejection, TableId, Transaction, TransactionId, ValidatorCard,
-    VerifiedTransaction,
+    VerifiedTransaction, rules,
 };
 use crate::beacon::generation::BadRecord;
 use crate::beacon::{CoinProof, DiceKey};
@@ -30,7 +31,7 @@ use crate::ledger::{self, Account};
 use crate::time::BlockTime;
 use crate::wire::{Hash, List, Text, limits};
 
-/// The minimum time between a player's name changes: one day of block time.
+/// The minimum time between a player's name changes under rules 2: one day of block time.
 pub const NAME_MS: u64 = 24 * 3_600_000;
 
 /// The parts of a block's header that executing its body depends on.
@@ -83,6 +84,7 @@ pub(super) struct Execution<'a> {
     pub(super) revival: Revival,
     by_sender: BTreeMap<PeerId, usize>,
     new_accounts: usize,
+    pub(super) work: Work,
     usages: Vec<Usage>,
     pub(super) effects: Effects,
 }
@@ -109,6 +111,7 @@ impl<'a> Execution<'a> {
             revival: Revival::Refused,
             by_sender: BTreeMap::new(),
             new_accounts: 0,
+            work: Work::default(),
             usages: Vec::new(),
             effects: Effects::default(),
         };
@@ -195,7 +198,7 @@ impl<'a> Execution<'a> {
             self.transaction(transaction).map_err(|why| Invalid::Rejected { index, why })?;
         }
         for table in body.rolls.iter().copied() {
-            self.roll(table, None).map_err(|why| Invalid::SystemRoll { table, why })?;
+            self.house_roll(table).map_err(|why| Invalid::SystemRoll { table, why })?;
         }
         Ok(self.finish(body.root(), memo))
     }
@@ -211,6 +214,7 @@ impl<'a> Execution<'a> {
             .iter()
             .copied()
             .partition(|roll| (roll.epoch, roll.view) == (first.epoch, first.view));
+        let work = self.work_after_settling(&due).ok_or(Invalid::TooManySettlements { view })?;
         let coin = memo
             .coin(
                 proof,
@@ -219,6 +223,7 @@ impl<'a> Execution<'a> {
                 first.epoch,
             )
             .map_err(|_| Invalid::BadCoin { view })?;
+        self.work = work;
         self.writes.meta_mut().pending = List::new(later).expect("the list only shrank");
         for PendingRoll { table, round, .. } in due {
             let dice = Dice::from_bytes(coin.dice_bytes(table.0, round.0));
@@ -238,7 +243,9 @@ impl<'a> Execution<'a> {
         {
             return Err(Rejection::NoRoom);
         }
+        let work = self.work_after_transaction(signed).ok_or(Rejection::NoRoom)?;
         let opened = self.operate(sender.peer, operation)?;
+        self.work = work;
         if !self.terms.hooks.has(Flaw::NonceReused) {
             self.update(sender.peer, |account| account.nonce = *nonce);
         }
@@ -304,6 +311,7 @@ impl<'a> Execution<'a> {
     pub(super) fn finish(mut self, transactions: Hash, memo: &mut Memo) -> Outcome {
         self.advance_generations(memo);
         self.advance_preparation();
+        self.prune_accounts();
         let meta = self.writes.meta();
         let (validators, dice_key) = (meta.validators, meta.dice_key_hash);
         let has_rolls = !self.effects.rolled.is_empty();
@@ -377,6 +385,9 @@ impl<'a> Execution<'a> {
             Operation::Roll { table, round } => self.roll(*table, Some((sender, *round)))?,
             Operation::Propose { change } => self.propose(sender, change)?,
             Operation::Approve { proposer, change } => self.approve(sender, *proposer, *change)?,
+            Operation::WithdrawApproval { proposer, change } => {
+                self.withdraw_approval(sender, *proposer, *change)?;
+            }
             Operation::SetName { name } => self.set_name(sender, name)?,
             Operation::Accuse { validator, accusation } => self.accuse(*validator, accusation)?,
         }
@@ -410,12 +421,14 @@ impl<'a> Execution<'a> {
         sender: PeerId,
         name: &Text<{ limits::NAME_BYTES }>,
     ) -> Result<(), Rejection> {
-        if self.writes.council().is_none() {
-            return Err(Rejection::OldRules);
+        let is_hosted = self.writes.council().ok_or(Rejection::OldRules)?.rules >= rules::HOSTED;
+        if is_hosted && name.is_empty() {
+            self.writes.remove(StateKey::Name(sender));
+            return Ok(());
         }
         let since = self.slot.time;
         let until = self.writes.name(&sender).map(|before| before.since.plus_millis(NAME_MS));
-        if let Some(until) = until.filter(|until| since < *until) {
+        if let Some(until) = until.filter(|until| !is_hosted && since < *until) {
             return Err(Rejection::NameKept { until });
         }
         self.writes
@@ -428,7 +441,7 @@ impl<'a> Execution<'a> {
         if !address.is_worth(bits) {
             return Err(Rejection::TooLittleWork { bits });
         }
-        if self.new_accounts >= limits::BLOCK_NEW_ACCOUNTS {
+        if self.new_accounts >= self.new_account_limit() {
             return Err(Rejection::NoRoom);
         }
         self.new_accounts += 1;
@@ -501,7 +514,8 @@ impl<'a> Execution<'a> {
     }
 
     fn update(&mut self, peer: PeerId, change: impl FnOnce(&mut Account)) {
-        let mut account = self.writes.account(&peer).expect("senders and players have accounts");
+        // A credit recreates an account that was pruned.
+        let mut account = self.writes.account(&peer).unwrap_or_default();
         change(&mut account);
         self.writes.set_account(peer, account);
     }

@@ -187,7 +187,10 @@ impl Mempool {
         let Transaction { sender, operation, .. } = transaction.transaction();
         matches!(
             operation,
-            Operation::Propose { .. } | Operation::Approve { .. } | Operation::Accuse { .. }
+            Operation::Propose { .. }
+                | Operation::Approve { .. }
+                | Operation::WithdrawApproval { .. }
+                | Operation::Accuse { .. }
         ) && self.by_sender.get(&sender.peer).is_some_and(|it| it.claim.is_validator)
     }
 

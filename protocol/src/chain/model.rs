@@ -373,6 +373,7 @@ pub(crate) fn operations() -> Vec<Operation> {
         Operation::Approve { proposer: card(0).address.peer, change: Hash([1; 32]) },
         Operation::SetName { name: Text::new("anna").unwrap() },
         Operation::Accuse { validator: card(0).address.peer, accusation: Box::new(accusation()) },
+        Operation::WithdrawApproval { proposer: card(0).address.peer, change: Hash([1; 32]) },
     ]
 }
 

@@ -166,6 +166,28 @@ impl<'a> Writes<'a> {
         }
     }
 
+    /// All open tables, in no particular order.
+    pub(super) fn open_tables(&self) -> impl Iterator<Item = &TableEntry> {
+        let is_unchanged = |id: &TableId| !self.entries.contains_key(&StateKey::Table(*id));
+        let unchanged = self.below.tables().into_iter().filter(move |(id, _)| is_unchanged(id));
+        let changed = self.entries.values().filter_map(|entry| match entry {
+            Some(StateEntry::Table(entry)) => Some(&**entry),
+            _ => None,
+        });
+        changed.chain(unchanged.map(|(_, entry)| -> &TableEntry { entry }))
+    }
+
+    /// The accounts that this block has created or changed, in key order.
+    pub(super) fn changed_accounts(&self) -> Vec<(PeerId, Account)> {
+        let changed = self.entries.iter().filter_map(|(key, entry)| match (key, entry) {
+            (StateKey::Account(peer), Some(after @ StateEntry::Account(account))) => {
+                (self.below.entry(key) != Some(after)).then_some((*peer, *account))
+            }
+            _ => None,
+        });
+        changed.collect()
+    }
+
     /// Mutable access to an open table, which is copied on first access in a block.
     pub(super) fn table_mut(&mut self, id: TableId) -> Option<&mut TableEntry> {
         match self.entry_mut(StateKey::Table(id))? {

@@ -165,7 +165,11 @@ fn fill(
     chosen
 }
 
-/// Executes the house rolls that are due.
-fn roll(block: &mut Execution<'_>, due: Vec<TableId>) -> Vec<TableId> {
-    due.into_iter().filter(|table| block.roll(*table, None).is_ok()).take(BODY_ROLLS).collect()
+/// Executes the house rolls that are due. Where their work is limited, the most overdue go first,
+/// so that crowded tables cannot starve others.
+fn roll(block: &mut Execution<'_>, mut due: Vec<TableId>) -> Vec<TableId> {
+    if block.has_limits() {
+        due.sort_by_cached_key(|id| block.writes.table(*id).map(|entry| entry.table.deadline()));
+    }
+    due.into_iter().filter(|table| block.house_roll(*table).is_ok()).take(BODY_ROLLS).collect()
 }

@@ -117,6 +117,12 @@ pub enum Rejection {
     /// The accusation does not prove that the validator broke the rules in this epoch or the last one.
     #[error("this does not prove that the validator broke the rules in this epoch or the last one")]
     NotProved,
+    /// The change is being prepared, so its approvals can no longer be withdrawn.
+    #[error("this change is already being prepared: to stop it, a quorum must approve another one")]
+    AlreadyPreparing,
+    /// The sender has no approval of this proposal to withdraw.
+    #[error("you have not approved this proposal, or a later change has cleared your approval")]
+    NotApproved,
 }
 
 /// The reason why a block is invalid, so that no validator may vote for it.
@@ -183,6 +189,11 @@ pub enum Invalid {
     NotOver,
     /// It opens an epoch without proving that the previous one has ended.
     BadEnd,
+    /// It records a coin whose rolls exceed the block's limit on settlement work.
+    TooManySettlements {
+        /// The coin's view.
+        view: View,
+    },
 }
 
 impl Rejection {
@@ -248,6 +259,9 @@ impl fmt::Display for Invalid {
             }
             Self::EpochIsOver => formatter.write_str("its epoch is over"),
             Self::NotOver => formatter.write_str("it ends an epoch that is not over"),
+            Self::TooManySettlements { view } => {
+                write!(formatter, "the coin of view {view} exceeds its limit on settlement work")
+            }
             Self::BadEnd => {
                 formatter.write_str("it does not prove that the previous epoch has ended")
             }

@@ -7,5 +7,8 @@ pub const FIRST: u32 = 1;
 /// Adds validator changes. A network on rules 1 upgrades to these once its validators agree.
 pub const COUNCIL: u32 = 2;
 
+/// Adds hosted games, absent players, closing tables, and bounds on state and work.
+pub const HOSTED: u32 = 3;
+
 /// The latest rules version that this release supports.
-pub const NEWEST: u32 = COUNCIL;
+pub const NEWEST: u32 = HOSTED;

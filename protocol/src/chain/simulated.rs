@@ -62,7 +62,7 @@ impl Draft<'_> {
 
     /// Executes a house roll at a table. Returns whether it is allowed.
     pub fn roll(&mut self, table: TableId) -> bool {
-        self.block.roll(table, None).is_ok()
+        self.block.house_roll(table).is_ok()
     }
 }
 
@@ -75,8 +75,7 @@ impl Chain {
         let opened = match Body::after_end(body).ok()? {
             None => None,
             Some((end, _)) => {
-                let expected = self.closing_on(&parent.hash)?;
-                Some((end.as_end().filter(|closing| *closing == expected)?, end))
+                Some((end.as_end().filter(|it| self.is_closing_on(&parent.hash, it))?, end))
             }
         };
         let slot = Slot { view, height, time };

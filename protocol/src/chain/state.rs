@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 
 use super::council::{Council, Proposal};
 use super::overlay::Delta;
+use super::pruning::{EmptyAccount, EmptyAccounts};
 use super::tree::{StateProof, Tree, TreeView};
 use super::{TableId, rules};
 use crate::beacon::DiceKey;
@@ -59,6 +60,10 @@ pub enum StateKey {
     End(Epoch),
     /// A player's [`Name`]; from rules 2 on.
     Name(PeerId),
+    /// The [`EmptyAccounts`] queue, unless it is empty; from rules 3 on.
+    EmptyAccounts,
+    /// An account's position in that queue.
+    EmptyAccount(PeerId),
 }
 
 /// An entry in the state.
@@ -84,6 +89,10 @@ pub enum StateEntry {
     End(Box<Decided>),
     /// At [`StateKey::Name`].
     Name(Name),
+    /// At [`StateKey::EmptyAccounts`].
+    EmptyAccounts(EmptyAccounts),
+    /// At [`StateKey::EmptyAccount`].
+    EmptyAccount(EmptyAccount),
 }
 
 /// Chain-wide metadata and totals.
@@ -168,6 +177,8 @@ impl StateEntry {
             | Self::Deal(_)
             | Self::Council(_)
             | Self::Proposal(_)
+            | Self::EmptyAccounts(_)
+            | Self::EmptyAccount(_)
             | Self::End(_)
             | Self::Name(_) => Chips(0),
         }
@@ -240,7 +251,7 @@ impl State {
     /// All open tables, in the order of opening.
     pub fn tables(&self) -> impl Iterator<Item = (TableId, &TableEntry)> + '_ {
         let first = StateKey::Table(TableId(0));
-        self.content.entries.range(first..).filter_map(|(key, entry)| match (key, entry) {
+        self.content.entries.range(first..).map_while(|(key, entry)| match (key, entry) {
             (StateKey::Table(id), StateEntry::Table(entry)) => Some((*id, &**entry)),
             _ => None,
         })

@@ -146,7 +146,7 @@ pub enum Operation {
         /// The hash of the change.
         change: Hash,
     },
-    /// Chooses a name for the sender.
+    /// Chooses a name for the sender. From rules 3 on, an empty name removes it.
     SetName {
         /// The name.
         name: Text<{ limits::NAME_BYTES }>,
@@ -157,6 +157,14 @@ pub enum Operation {
         validator: PeerId,
         /// The proof.
         accusation: Box<Accusation>,
+    },
+    /// Withdraws the sender's approval of a proposal, or the proposal if it is the sender's own.
+    /// Requires rules 3.
+    WithdrawApproval {
+        /// The validator that proposed it.
+        proposer: PeerId,
+        /// The hash of the change.
+        change: Hash,
     },
 }
 
@@ -206,6 +214,7 @@ impl Operation {
                 | Self::Approve { .. }
                 | Self::SetName { .. }
                 | Self::Accuse { .. }
+                | Self::WithdrawApproval { .. }
         )
     }
 
@@ -216,6 +225,7 @@ impl Operation {
             | Self::OpenTable { .. }
             | Self::Propose { .. }
             | Self::Approve { .. }
+            | Self::WithdrawApproval { .. }
             | Self::SetName { .. }
             | Self::Accuse { .. } => None,
             Self::CloseTable { table }

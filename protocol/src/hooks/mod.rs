@@ -24,7 +24,7 @@ use alloc::sync::Arc;
 use core::any::Any;
 
 use crate::identity::{BadSignature, Context, Domain, PeerId, Signature};
-use crate::wire::Hash;
+use crate::wire::{Hash, limits};
 
 /// What a simulation changed about one node; by default nothing.
 #[derive(Clone, Debug, Default)]
@@ -41,6 +41,34 @@ pub(crate) struct Hooks {
     /// Where it counts rejections and faults.
     #[cfg(feature = "simulation")]
     pub(crate) coverage: Coverage,
+    /// Its thresholds for empty accounts.
+    #[cfg(any(test, feature = "simulation"))]
+    pub(crate) account_limits: AccountLimits,
+}
+
+/// The thresholds of rules 3 for empty accounts (`docs/epochs.md`, A2 and A3). A simulation may
+/// lower them, for all nodes alike.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[cfg_attr(not(feature = "simulation"), expect(unreachable_pub, reason = "not exported"))]
+pub struct AccountLimits {
+    /// The number of empty accounts that are kept, however old they are.
+    pub kept: u64,
+    /// The number of empty accounts from which creating accounts is throttled. Not 0.
+    pub throttled: u64,
+    /// The number of blocks for which an empty account is kept after its last change. A transaction
+    /// with a longer lifetime could be replayed.
+    pub idle_blocks: u64,
+}
+
+impl AccountLimits {
+    const RULES: Self =
+        Self { kept: 32_768, throttled: 65_536, idle_blocks: limits::EXPIRY_BLOCKS };
+}
+
+impl Default for AccountLimits {
+    fn default() -> Self {
+        Self::RULES
+    }
 }
 
 /// A way in which a simulated node is broken on purpose, to see whether the simulator notices. Each
@@ -157,9 +185,24 @@ pub struct Simulation {
     pub makes_no_key: bool,
     /// Whether it tells which votes it hears, too.
     pub overheard: bool,
+    /// The thresholds for empty accounts. All nodes of one world must agree.
+    pub account_limits: AccountLimits,
 }
 
 impl Hooks {
+    /// The thresholds for empty accounts.
+    #[cfg(not(any(test, feature = "simulation")))]
+    #[expect(clippy::unused_self, reason = "the simulation asks itself")]
+    pub(crate) const fn account_limits(&self) -> AccountLimits {
+        AccountLimits::RULES
+    }
+
+    /// The thresholds for empty accounts.
+    #[cfg(any(test, feature = "simulation"))]
+    pub(crate) const fn account_limits(&self) -> AccountLimits {
+        self.account_limits
+    }
+
     /// Whether the node is broken in this way.
     #[cfg(not(feature = "simulation"))]
     #[expect(clippy::unused_self, reason = "the simulation asks itself")]

@@ -20,6 +20,7 @@ impl LightNode {
             setup,
             identity,
             Hooks {
+                account_limits: simulation.account_limits,
                 flaws: simulation.flaws,
                 signatures,
                 shared,

@@ -42,6 +42,7 @@ mod pending;
 mod private;
 mod snapshots;
 mod talk;
+mod upgrades;
 
 const BITS: u8 = 4;
 const START_MS: u64 = 1_700_000_000_000;
@@ -83,6 +84,8 @@ struct World {
     any_may_close: bool,
     /// Whether nodes get the wall clock when they start.
     has_clocks: bool,
+    /// The rules with which nodes begin a new network.
+    first_rules: u32,
     /// A digest of all actions of all nodes, in order.
     digest: crate::wire::Hasher,
     #[cfg(feature = "simulation")]
@@ -205,6 +208,7 @@ impl World {
             closes: None,
             any_may_close: false,
             has_clocks: true,
+            first_rules: crate::chain::rules::FIRST,
             digest: Hash::hasher("bitcraps test digest"),
             #[cfg(feature = "simulation")]
             simulation: Default::default(),
@@ -245,7 +249,7 @@ impl World {
         let node = Node::new(setup, self.now, records).unwrap();
         #[cfg(feature = "simulation")]
         let node = Node::simulated(setup, &self.simulation, self.now, records).unwrap();
-        host.node = Some(node);
+        host.node.insert(node).begin_with_rules(self.first_rules);
         self.perform_actions(index);
         if self.has_clocks {
             let unix_ms = START_MS + self.now.as_micros() / 1_000;

@@ -303,6 +303,7 @@ pub(super) fn throw(item: &Item<'_>) -> Option<(TableId, Option<Round>, Throw)> 
             | Operation::PassDice { .. }
             | Operation::Propose { .. }
             | Operation::Approve { .. }
+            | Operation::WithdrawApproval { .. }
             | Operation::SetName { .. }
             | Operation::Accuse { .. } => None,
         },

@@ -13,6 +13,8 @@ use crate::consensus::{self, Block, Justification, Statement, Vote};
 use crate::identity::Context;
 use crate::wire::{decode, encode, limits};
 
+mod governance;
+
 /// Everybody in these worlds: the first four validate in epoch 0.
 const PEOPLE: usize = 7;
 const FOUNDERS: u8 = 4;
@@ -39,6 +41,8 @@ enum Deed {
     Propose { who: usize, leave: Vec<usize>, join: Vec<usize> },
     /// Approves what this one proposed.
     Approve { who: usize, proposer: usize },
+    /// Withdraws its approval of what this one proposed.
+    Withdraw { who: usize, proposer: usize },
     /// Breaks the rules, and is accused.
     Cheat { who: usize, how: Offence },
     /// Is accused of what is no offence.
@@ -64,17 +68,29 @@ fn finalize(view: u64, block: u8) -> Statement {
 }
 
 impl Epochs {
-    /// In epoch 1, whose dice key is not made yet.
+    /// In epoch 1 under rules 2, whose dice key is not made yet.
     fn new() -> Self {
+        Self::under(rules::COUNCIL)
+    }
+
+    /// Like `new`, under these rules.
+    fn under(rules: u32) -> Self {
+        let mut epochs = Self::at_genesis();
+        epochs.chain.want_upgrade_to(rules);
+        epochs.end_epoch();
+        epochs.block();
+        epochs
+    }
+
+    fn at_genesis() -> Self {
         let players: Vec<Keypair> = (0..PEOPLE).map(|index| validator(index as u8)).collect();
         let allocations = players.iter().map(|player| (address(player), Chips(CHIPS))).collect();
         let founders = (0..FOUNDERS).map(card).collect();
         let name = Text::new("test").unwrap();
         let genesis = Genesis::new(name, founders, allocations, BlockTime(1_000_000), BITS);
         let net = Net { genesis: genesis.unwrap(), players };
-        let (mut chain, tip) = (net.chain(), net.tip());
-        chain.want_upgrade();
-        let mut epochs = Self {
+        let (chain, tip) = (net.chain(), net.tip());
+        Self {
             net,
             chain,
             tip,
@@ -83,10 +99,7 @@ impl Epochs {
             guilty: BTreeSet::new(),
             runs: BTreeMap::new(),
             opened_by: None,
-        };
-        epochs.end_epoch();
-        epochs.block();
-        epochs
+        }
     }
 
     fn council(&self) -> &Council {
@@ -181,6 +194,10 @@ impl Epochs {
         assert!(council.marks.keys().all(|marked| council.has(marked)));
         assert!(council.marks.keys().all(|marked| self.guilty.contains(marked)), "{council:?}");
         let (preparing, next) = (council.preparing.as_ref(), state.next_generation());
+        if let Some(preparing) = preparing.filter(|_| council.rules >= rules::HOSTED) {
+            let mut others = state.proposals().filter(|it| it.1.change.hash() != preparing.change);
+            assert!(others.all(|(_, it)| council.lacks(it) != (0, vec![])), "none can be revived");
+        }
         let members = |generation: &Generation| -> Vec<PeerId> {
             generation.members.iter().map(|member| member.peer).collect()
         };
@@ -334,11 +351,15 @@ impl Epochs {
                 let change = Box::new(Change { leave, join, rules: None });
                 let _ = self.submit(*who, Operation::Propose { change });
             }
-            Deed::Approve { who, proposer } => {
+            Deed::Approve { who, proposer } | Deed::Withdraw { who, proposer } => {
                 let proposer = self.peer(*proposer);
                 let found = self.chain.state().proposals().find(|(peer, _)| *peer == proposer);
                 let Some(change) = found.map(|(_, it)| it.change.hash()) else { return };
-                let _ = self.submit(*who, Operation::Approve { proposer, change });
+                let operation = match deed {
+                    Deed::Approve { .. } => Operation::Approve { proposer, change },
+                    _ => Operation::WithdrawApproval { proposer, change },
+                };
+                let _ = self.submit(*who, operation);
             }
             Deed::Cheat { who, how } => {
                 let (peer, proof) = (self.peer(*who), self.proof(*who, *how));
@@ -387,6 +408,7 @@ fn deeds() -> impl Strategy<Value = Deed> {
             Deed::Propose { who, leave: listed(leave), join: listed(join) }
         }),
         8 => (who(), who()).prop_map(|(who, proposer)| Deed::Approve { who, proposer }),
+        1 => (who(), who()).prop_map(|(who, proposer)| Deed::Withdraw { who, proposer }),
         2 => (who(), prop::sample::select(offences)).prop_map(|(who, how)| Deed::Cheat { who, how }),
         1 => who().prop_map(|who| Deed::Slander { who }),
         6 => (prop::sample::select(vec![1, 3, 8]), some(2), some(1)).prop_map(
@@ -403,8 +425,9 @@ proptest! {
     #[test]
     fn whatever_is_proposed_approved_and_proved_validators_stay_in_order(
         deeds in prop::collection::vec(deeds(), 1..40),
+        rules in rules::COUNCIL..=rules::NEWEST,
     ) {
-        let mut epochs = Epochs::new();
+        let mut epochs = Epochs::under(rules);
         for deed in &deeds {
             epochs.carry_out(deed);
         }

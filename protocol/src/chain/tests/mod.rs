@@ -17,6 +17,7 @@ use crate::wire::{Hash, List, Text};
 
 mod allowance;
 mod blocks;
+mod bounds;
 mod dice_key;
 mod epochs;
 mod fairness;

@@ -42,6 +42,19 @@ fn what_players_do_is_written_as_before() {
 }
 
 #[test]
+fn withdrawn_approvals_and_empty_accounts_are_written_as_before() {
+    let (peer, key) = (PeerId([7; 32]), "07".repeat(32));
+    let withdrawal = Operation::WithdrawApproval { proposer: peer, change: Hash([7; 32]) };
+    assert_eq!(hex(&encode(&withdrawal)), alloc::format!("11{key}{key}"));
+    let queue = EmptyAccounts { count: 300, oldest: Some(peer), newest: None };
+    let queue = (StateKey::EmptyAccounts, StateEntry::EmptyAccounts(queue));
+    assert_eq!(hex(&encode(&queue)), alloc::format!("0b0aac0201{key}00"));
+    let position = EmptyAccount { since: Height(5), older: None, newer: Some(peer) };
+    let position = (StateKey::EmptyAccount(peer), StateEntry::EmptyAccount(position));
+    assert_eq!(hex(&encode(&position)), alloc::format!("0c{key}0b050001{key}"));
+}
+
+#[test]
 fn a_genesis_has_the_same_hash_and_state_as_before() {
     let net = Net::new(4, 2);
     assert_eq!(alloc::format!("{}", net.genesis.network()), GENESIS);

@@ -30,7 +30,7 @@ use super::common::signer::{Signer, nonce_gap};
 #[cfg(feature = "simulation")]
 use super::simulated::{self, Variant as _};
 use crate::block::Header;
-use crate::chain::{Chain, Genesis, State};
+use crate::chain::{Chain, Genesis, State, rules};
 use crate::consensus::{Consensus, ValidatorSet};
 use crate::event::{Action, Command, CommandId, Endpoint, Event, LinkId, Notice, Record, Refusal};
 use crate::hooks::Hooks;
@@ -206,7 +206,7 @@ impl Node {
             Command::Say { room, words } => self.send_chat(room, words)?,
             Command::Rotate { without, with } => self.rotate(&without, &with)?,
             Command::Endorse { rotation } => self.endorse(rotation)?,
-            Command::Upgrade => self.request_upgrade()?,
+            Command::Upgrade => self.request_upgrade(rules::NEWEST)?,
         };
         self.run_until_idle();
         Ok(id)

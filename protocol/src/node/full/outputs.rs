@@ -131,5 +131,6 @@ impl Node {
             self.notify(Notice::Settled { table, round, dice });
         }
         self.submit_accusations();
+        self.continue_upgrade();
     }
 }

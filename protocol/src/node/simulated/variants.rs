@@ -59,13 +59,13 @@ variants! {
     "Invalid" = Invalid {
         UnknownParent, WrongBody, WrongNetwork, OutOfOrder, NoPendingRoll, BadCoin, Untrue(why),
         BadRecord(why), NotAuthentic, Rejected(why), SystemRoll(why), WrongCommitments,
-        EpochIsOver, NotOver, BadEnd,
+        EpochIsOver, NotOver, BadEnd, TooManySettlements,
     }
     "Rejection" = Rejection {
         NoAccount, NonceUsed, NonceTooFar, Expired, ExpiryTooFar, NoRoom, NothingToTransfer,
         InsufficientFunds, TooLittleWork, NoSuchTable, NotOwner, TooManyTables, NoDiceKey,
         Withdrawn, Table(0), OldRules, NotAValidator, NoSuchProposal, BadChange(0), DiceRest,
-        NameKept, NothingToProve, NotProved,
+        NameKept, NothingToProve, NotProved, AlreadyPreparing, NotApproved,
     }
     "craps::Refusal" = craps::Refusal {
         Rules(0), EmptyBank, TooManyChips, TableFull, AlreadySeated, NotSeated, Rolling, WrongRound,

@@ -41,6 +41,15 @@ pub(super) fn upgrade(world: &mut World) {
     await_epoch(world, 1);
 }
 
+/// Upgrades from the original rules to rules 2.
+pub(super) fn upgrade_to_council(world: &mut World) {
+    for index in 0..4 {
+        world.hosts[index].node.as_mut().unwrap().upgrade_to(world.now, rules::COUNCIL).unwrap();
+        world.perform_actions(index);
+    }
+    await_epoch(world, 1);
+}
+
 /// Waits until all running nodes are in `epoch` and its dice key is in use.
 pub(super) fn await_epoch(world: &mut World, epoch: u64) {
     let is_there = |node: &Node| {
@@ -107,7 +116,7 @@ fn a_quorum_upgrades_the_rules_and_play_continues() {
     keep_playing(&mut world);
     command(&mut world, 2, Command::Upgrade).unwrap();
     await_epoch(&mut world, 1);
-    assert_eq!(world.node(4).state().rules(), rules::COUNCIL);
+    assert_eq!(world.node(4).state().rules(), rules::NEWEST);
     assert!(matches!(
         command(&mut world, 0, Command::Upgrade),
         Err(Refusal::Rejected(Rejection::BadChange(_)))
@@ -207,7 +216,7 @@ fn a_node_offline_during_validator_and_key_changes_learns_both() {
 }
 
 /// Bets and rolls, after any automatic roll that is due.
-fn keep_playing(world: &mut World) {
+pub(super) fn keep_playing(world: &mut World) {
     let is_calm = |node: &Node| {
         let phase = node.state().table(TABLE).unwrap().table.phase();
         matches!(phase, craps::Phase::Betting { .. })
@@ -444,7 +453,8 @@ fn write_what_later_epochs_leave() {
     let to = world.address(2);
     world.execute(0, Operation::Transfer { to, amount: Chips(10) });
     for index in 0..2 {
-        command(&mut world, index, Command::Upgrade).unwrap();
+        world.hosts[index].node.as_mut().unwrap().upgrade_to(world.now, rules::COUNCIL).unwrap();
+        world.perform_actions(index);
     }
     await_epoch(&mut world, 1);
     pass(&mut world, &[0, 1], &[0], &[2]);

@@ -26,11 +26,11 @@ const MINUTE: Duration = Duration::from_secs(60);
 /// The index of a fifth node, which has not started yet.
 const NEWCOMER: usize = 4;
 
-/// Four running validators in epoch 1.
+/// Four running validators in epoch 1, under rules 2, where the guards are only voting policy.
 fn upgraded() -> World {
     let mut world = World::stopped(4, 1, |_, _| true, true);
     (0..4).for_each(|index| world.start(index));
-    upgrade(&mut world);
+    epochs::upgrade_to_council(&mut world);
     world
 }
 

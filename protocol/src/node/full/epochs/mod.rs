@@ -8,36 +8,34 @@
 mod accusations;
 pub(crate) mod standing;
 pub(crate) mod tracker;
+mod upgrade;
 
 use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
 use super::Node;
-use crate::beacon::generation;
 use crate::block::{Closing, Milestone, View};
-use crate::chain::{BadChange, Rejection, rules};
+use crate::chain::rules;
 use crate::consensus::{self, Decided, Message, Request};
-use crate::event::{CommandId, Fault, LinkId, Refusal};
+use crate::event::{Fault, LinkId};
 use crate::identity::{Epoch, PeerId};
 use crate::mesh;
 use crate::node::common::packet::{Agreement, Packet};
-use crate::wire::Hash;
 pub(super) use tracker::Epochs;
 
 /// Views from here on are never reached. A request for a notarization of one announces the sender's
-/// capabilities; each new capability level subtracts 1.
+/// capabilities: the view is `u64::MAX + 1` minus the newest rules version that it supports.
 const FIRST_GREETING_VIEW: u64 = u64::MAX - 255;
 
-/// This release's greeting: it understands [`Packet::InEpoch`].
-const GREETING: Message = Message::Request(Request::Notarization { at_least: View(u64::MAX - 1) });
+/// This release's greeting: it understands [`Packet::InEpoch`] and [`rules::NEWEST`].
+const GREETING: Message = greeting(rules::NEWEST);
+
+/// The greeting of a release that supports rules up to `version`.
+pub(crate) const fn greeting(version: u32) -> Message {
+    Message::Request(Request::Notarization { at_least: View(u64::MAX - (version as u64 - 1)) })
+}
 
 impl Node {
-    /// Starts a network that has no blocks with the newest rules, if a quorum of its validators
-    /// does the same. Has no effect on a network that has blocks.
-    pub const fn begin_with_newest_rules(&mut self) {
-        self.chain.want_newest_start();
-    }
-
     /// Pins the start of the epoch in which this node's owner was invited.
     ///
     /// The node halts if it reaches that epoch by a different history, or already has. That would
@@ -48,23 +46,6 @@ impl Node {
         if let Err(reason) = self.epochs.expect(milestone, past) {
             self.actions.halt(reason);
         }
-    }
-
-    /// Votes for the network to upgrade from the original rules.
-    pub(super) fn request_upgrade(&mut self) -> Result<CommandId, Refusal> {
-        let refuse = |rejection| Err(Refusal::Rejected(rejection));
-        if self.chain.state().council().is_some() {
-            return refuse(Rejection::BadChange(BadChange::OldRules(rules::COUNCIL)));
-        }
-        if self.consensus.index().is_none() {
-            return refuse(Rejection::NotAValidator);
-        }
-        if self.consensus.validators().len() > generation::MEMBERS {
-            let count = u16::try_from(self.consensus.validators().len()).unwrap_or(u16::MAX);
-            return refuse(Rejection::BadChange(BadChange::Count(count)));
-        }
-        self.chain.want_upgrade();
-        Ok(Hash::of("bitcraps 2026 upgrade", &self.chain.network()))
     }
 
     /// Handles a new link or circuit to a member.
@@ -82,7 +63,10 @@ impl Node {
         self.epochs.remove_link(link);
     }
 
-    fn on_greeting(&mut self, link: LinkId) {
+    fn on_greeting(&mut self, link: LinkId, view: View) {
+        if let Some(peer) = self.peer_at(link) {
+            self.on_supported_rules(peer, u32::from((u64::MAX - view.0) as u8) + 1);
+        }
         if self.epochs.on_greeting(link)
             && let Some(peer) = self.peer_at(link)
         {
@@ -106,7 +90,7 @@ impl Node {
             if let Message::Request(Request::Notarization { at_least }) = message
                 && at_least.0 >= FIRST_GREETING_VIEW
             {
-                return self.on_greeting(link);
+                return self.on_greeting(link, *at_least);
             }
             if let Message::Status(_) = message {
                 self.epochs.on_status(link, epoch);

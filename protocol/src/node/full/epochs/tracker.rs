@@ -30,6 +30,10 @@ pub(crate) struct Epochs {
     reported: BTreeSet<ValidatorIndex>,
     /// Accusations to submit. At most one per validator of this epoch and the next.
     accusations: BTreeMap<PeerId, Accusation>,
+    /// The validators of this epoch whose latest greeting was that of a release for rules 2.
+    pub(super) outdated: BTreeSet<PeerId>,
+    /// The rules version to which the operator wants to upgrade, until the network has it.
+    pub(super) requested_rules: Option<u32>,
 }
 
 impl Epochs {
@@ -40,6 +44,8 @@ impl Epochs {
             milestone: None,
             reported: BTreeSet::new(),
             accusations: BTreeMap::new(),
+            outdated: BTreeSet::new(),
+            requested_rules: None,
         }
     }
 
@@ -61,6 +67,7 @@ impl Epochs {
         }
         self.current = closing.epoch;
         self.reported.clear();
+        self.outdated.retain(|peer| closing.validators.contains(peer));
         Ok(())
     }
 

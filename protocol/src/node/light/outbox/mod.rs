@@ -285,6 +285,8 @@ impl Outbox {
                 | StateKey::Council
                 | StateKey::Proposal(_)
                 | StateKey::NextGeneration
+                | StateKey::EmptyAccounts
+                | StateKey::EmptyAccount(_)
                 | StateKey::End(_)
                 | StateKey::Name(_),
                 _,

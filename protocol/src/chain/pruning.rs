@@ -1,0 +1,151 @@
+//! Removal of empty accounts, from rules 3 on (`docs/epochs.md`, A1 to A3).
+//!
+//! The supply bounds the number of funded accounts, but one chip that is passed from key to key
+//! leaves any number of empty ones. These are queued by their last change, in a doubly linked list
+//! in the state, so that every step reads and writes a constant number of entries.
+
+use serde::{Deserialize, Serialize};
+
+use super::execute::Execution;
+use super::state::{StateEntry, StateKey};
+use crate::block::Height;
+use crate::craps::Chips;
+use crate::identity::PeerId;
+use crate::wire::limits;
+
+/// Maximum number of empty accounts that a block examines for removal.
+pub const PRUNED_PER_BLOCK: usize = 64;
+
+/// The queue of accounts without chips, ordered by their last change.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct EmptyAccounts {
+    /// The length of the queue.
+    pub count: u64,
+    /// Its first account.
+    pub oldest: Option<PeerId>,
+    /// Its last account.
+    pub newest: Option<PeerId>,
+}
+
+/// An account's position in the queue of [`EmptyAccounts`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct EmptyAccount {
+    /// The block that appended it. It has executed no transaction in a later one.
+    pub since: Height,
+    /// The account before it.
+    pub older: Option<PeerId>,
+    /// The account after it.
+    pub newer: Option<PeerId>,
+}
+
+impl Execution<'_> {
+    /// The number of accounts that this block may create (A3).
+    pub(super) fn new_account_limit(&self) -> usize {
+        let steps = self.empty_accounts().count / self.terms.hooks.account_limits().throttled;
+        match steps.checked_sub(1) {
+            None => limits::BLOCK_NEW_ACCOUNTS,
+            // The rate keeps falling, because transactions can keep empty accounts from removal.
+            Some(halvings) => {
+                usize::from(u64::from(self.slot.height.0.trailing_zeros()) >= halvings)
+            }
+        }
+    }
+
+    /// Runs at the end of a block: updates the queue (A1), and removes its oldest accounts (A2).
+    pub(super) fn prune_accounts(&mut self) {
+        if !self.has_limits() {
+            return;
+        }
+        for (peer, account) in self.writes.changed_accounts() {
+            self.dequeue(peer);
+            if account.balance == Chips::ZERO {
+                self.enqueue(peer);
+            }
+        }
+        for _ in 0..PRUNED_PER_BLOCK {
+            let Some(peer) = self.next_to_prune() else { break };
+            self.dequeue(peer);
+            if self.is_in_use(&peer) {
+                self.enqueue(peer);
+            } else {
+                self.writes.remove(StateKey::Account(peer));
+                self.writes.remove(StateKey::Name(peer));
+            }
+        }
+    }
+
+    /// The oldest empty account, if there are too many and its transactions have expired.
+    fn next_to_prune(&self) -> Option<PeerId> {
+        let (queue, limits) = (self.empty_accounts(), self.terms.hooks.account_limits());
+        let oldest = queue.oldest.filter(|_| queue.count > limits.kept)?;
+        let idle = self.slot.height.0 - self.position(oldest)?.since.0;
+        (idle >= limits.idle_blocks).then_some(oldest)
+    }
+
+    /// Whether anything else in the state needs this account, so that it must not be removed.
+    fn is_in_use(&self, peer: &PeerId) -> bool {
+        let is_validator = self.writes.council().is_some_and(|council| {
+            let prepared = council.preparing.iter().flat_map(|it| it.cards.iter());
+            let proposals = council.peers().filter_map(|it| self.writes.proposal(&it));
+            let proposed = proposals.flat_map(|it| it.change.join.iter());
+            council.cards.iter().chain(prepared).chain(proposed).any(|it| it.address.peer == *peer)
+        });
+        // A player keeps the seat until the last bet is decided.
+        let mut tables = self.writes.open_tables();
+        is_validator
+            || tables.any(|entry| {
+                entry.owner == *peer || entry.table.seats().iter().any(|it| it.player.0 == peer.0)
+            })
+    }
+
+    fn enqueue(&mut self, peer: PeerId) {
+        let EmptyAccounts { count, oldest, newest } = self.empty_accounts();
+        self.relink(newest, |it| it.newer = Some(peer));
+        let position = EmptyAccount { since: self.slot.height, older: newest, newer: None };
+        self.writes.set(StateKey::EmptyAccount(peer), StateEntry::EmptyAccount(position));
+        let (oldest, newest) = (oldest.or(Some(peer)), Some(peer));
+        self.set_empty_accounts(EmptyAccounts { count: count + 1, oldest, newest });
+    }
+
+    /// Takes an account out of the queue, if it is in it.
+    fn dequeue(&mut self, peer: PeerId) {
+        let Some(EmptyAccount { older, newer, .. }) = self.position(peer) else { return };
+        self.writes.remove(StateKey::EmptyAccount(peer));
+        self.relink(older, |it| it.newer = newer);
+        self.relink(newer, |it| it.older = older);
+        let EmptyAccounts { count, oldest, newest } = self.empty_accounts();
+        self.set_empty_accounts(EmptyAccounts {
+            count: count - 1,
+            oldest: if older.is_none() { newer } else { oldest },
+            newest: if newer.is_none() { older } else { newest },
+        });
+    }
+
+    fn relink(&mut self, neighbour: Option<PeerId>, change: impl FnOnce(&mut EmptyAccount)) {
+        let Some(peer) = neighbour else { return };
+        let mut position = self.position(peer).expect("links lead only to queued accounts");
+        change(&mut position);
+        self.writes.set(StateKey::EmptyAccount(peer), StateEntry::EmptyAccount(position));
+    }
+
+    fn position(&self, peer: PeerId) -> Option<EmptyAccount> {
+        match self.writes.entry(&StateKey::EmptyAccount(peer))? {
+            StateEntry::EmptyAccount(position) => Some(*position),
+            _ => None,
+        }
+    }
+
+    fn empty_accounts(&self) -> EmptyAccounts {
+        match self.writes.entry(&StateKey::EmptyAccounts) {
+            Some(StateEntry::EmptyAccounts(queue)) => *queue,
+            _ => EmptyAccounts::default(),
+        }
+    }
+
+    fn set_empty_accounts(&mut self, queue: EmptyAccounts) {
+        match queue.count {
+            0 => self.writes.remove(StateKey::EmptyAccounts),
+            _ => self.writes.set(StateKey::EmptyAccounts, StateEntry::EmptyAccounts(queue)),
+        }
+    }
+}

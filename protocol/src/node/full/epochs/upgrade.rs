@@ -1,0 +1,133 @@
+//! Upgrades of the rules (`docs/epochs.md`, "Upgrades"). Under rules 1, a request makes this node
+//! vote for a closing block. Under later rules, it makes it propose or approve a change.
+
+use alloc::boxed::Box;
+use alloc::vec::Vec;
+use core::cmp::Reverse;
+
+use crate::beacon::generation::MEMBERS;
+use crate::chain::{BadChange, Change, Operation, PROPOSAL_MS, Proposal, Rejection, rules};
+use crate::event::{CommandId, Refusal};
+use crate::identity::PeerId;
+use crate::node::full::Node;
+use crate::time::Time;
+use crate::wire::{Hash, List};
+
+impl Node {
+    /// Starts a network that has no blocks with the newest rules, if a quorum of its validators
+    /// does the same. Has no effect on a network that has blocks.
+    pub const fn begin_with_newest_rules(&mut self) {
+        self.begin_with_rules(rules::NEWEST);
+    }
+
+    /// Like [`begin_with_newest_rules`](Self::begin_with_newest_rules), with no rules later than
+    /// `version`. With [`rules::FIRST`], the network stays in epoch 0.
+    pub const fn begin_with_rules(&mut self, version: u32) {
+        self.chain.want_start_with(version);
+    }
+
+    /// Like [`Command::Upgrade`](crate::event::Command::Upgrade), to no rules later than `version`.
+    ///
+    /// # Errors
+    ///
+    /// Fails if this node is not a validator, or if the network already has these rules.
+    pub fn upgrade_to(&mut self, now: Time, version: u32) -> Result<CommandId, Refusal> {
+        self.now = now;
+        if self.actions.is_halted() {
+            return Err(Refusal::Halted);
+        }
+        let id = self.request_upgrade(version.min(rules::NEWEST))?;
+        self.run_until_idle();
+        Ok(id)
+    }
+
+    /// Records the operator's request to upgrade, and acts on it.
+    pub(crate) fn request_upgrade(&mut self, version: u32) -> Result<CommandId, Refusal> {
+        let refuse = |rejection| Err(Refusal::Rejected(rejection));
+        if self.chain.state().rules() >= version {
+            return refuse(Rejection::BadChange(BadChange::OldRules(version)));
+        }
+        if self.consensus.index().is_none() {
+            return refuse(Rejection::NotAValidator);
+        }
+        if self.consensus.validators().len() > MEMBERS {
+            let count = u16::try_from(self.consensus.validators().len()).unwrap_or(u16::MAX);
+            return refuse(Rejection::BadChange(BadChange::Count(count)));
+        }
+        let mut id = Hash::of("bitcraps 2026 upgrade", &self.chain.network());
+        if self.chain.state().council().is_none() {
+            self.chain.want_upgrade_to(version);
+        } else if self.may_vote_on_upgrade() {
+            // Approving again restarts a preparation that has expired.
+            let operation = self.approval(version, |_| true).unwrap_or_else(|| proposal(version));
+            id = self.submit_local(self.sign(operation)?)?;
+        }
+        self.epochs.requested_rules = Some(version);
+        Ok(id)
+    }
+
+    /// Pursues a requested upgrade after a final block. Validators that request it at the same time
+    /// each make a proposal, and must then approve each other's.
+    pub(crate) fn continue_upgrade(&mut self) {
+        let (state, own) = (self.chain.state(), self.signer.peer());
+        self.epochs.requested_rules.take_if(|version| *version <= state.rules());
+        let Some(version) = self.epochs.requested_rules else { return };
+        if !self.may_vote_on_upgrade() {
+            return;
+        }
+        // Only the operator replaces its own proposal, or starts to leave a validator behind.
+        let may_propose = self.epochs.outdated.is_empty()
+            && state.proposals().all(|(proposer, _)| proposer != own)
+            && self.approval(version, |_| true).is_none();
+        let approval = self.approval(version, |it| !it.approvals.contains(&own));
+        let Some(operation) = approval.or_else(|| may_propose.then(|| proposal(version))) else {
+            return;
+        };
+        // A refused transaction is retried after the next block. Nobody waits for the result.
+        if let Ok(id) = self.sign(operation).and_then(|signed| self.submit_local(signed)) {
+            self.pending.remove_command(&id);
+        }
+    }
+
+    /// Records the newest rules that a peer supports, according to its greeting.
+    pub(super) fn on_supported_rules(&mut self, peer: PeerId, version: u32) {
+        if version >= rules::HOSTED {
+            self.epochs.outdated.remove(&peer);
+        } else if self.consensus.validators().index(&peer).is_some() {
+            self.epochs.outdated.insert(peer);
+        }
+        let supported =
+            if self.epochs.outdated.is_empty() { rules::NEWEST } else { rules::COUNCIL };
+        self.chain.set_supported_rules(supported);
+    }
+
+    /// Whether this node is a validator without a pending vote, and no change is being prepared,
+    /// which the upgrade would cancel.
+    fn may_vote_on_upgrade(&self) -> bool {
+        let own = self.signer.peer();
+        let mut pending = self.chain.waiting_of(&own).map(|it| &it.transaction().operation);
+        self.chain.state().council().is_some_and(|it| it.has(&own) && it.preparing.is_none())
+            && !pending
+                .any(|it| matches!(it, Operation::Propose { .. } | Operation::Approve { .. }))
+    }
+
+    /// An approval of the selected upgrade proposal with the most approvals, the oldest of equals.
+    fn approval(&self, version: u32, select: impl Fn(&Proposal) -> bool) -> Option<Operation> {
+        let (change, now) = (change_to(version), self.wall_clock());
+        let open = self.chain.state().proposals().filter(|(_, it)| {
+            it.change == change && now <= it.made.plus_millis(PROPOSAL_MS) && select(it)
+        });
+        let (proposer, _) = open.min_by_key(|(_, it)| (Reverse(it.approvals.len()), it.made))?;
+        Some(Operation::Approve { proposer, change: change.hash() })
+    }
+}
+
+fn proposal(version: u32) -> Operation {
+    Operation::Propose { change: Box::new(change_to(version)) }
+}
+
+fn change_to(version: u32) -> Change {
+    let fits = "an empty list fits";
+    let (leave, join) = (List::new(Vec::new()).expect(fits), List::new(Vec::new()).expect(fits));
+    Change { leave, join, rules: Some(version) }
+}
