@@ -91,7 +91,7 @@ pub enum Rejection {
     #[error(transparent)]
     Table(craps::Refusal),
     /// The network's rules version does not support this operation.
-    #[error("this network still uses rules 1: its validators must upgrade it first")]
+    #[error("this network uses older rules: its validators must upgrade it first")]
     OldRules,
     /// Only validators may do this.
     #[error("only validators of the network may do this")]
