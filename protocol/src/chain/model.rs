@@ -377,6 +377,7 @@ pub(crate) fn operations() -> Vec<Operation> {
             .into(),
         game::GameOperation::StartNight { table, buy_in: amount }.into(),
         Operation::Manage { table, action: TableAction::Remove { player: card(0).address.peer } },
+        Operation::WithdrawApproval { proposer: card(0).address.peer, change: Hash([1; 32]) },
     ]
 }
 

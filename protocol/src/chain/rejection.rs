@@ -92,7 +92,7 @@ pub enum Rejection {
     #[error(transparent)]
     Table(craps::Refusal),
     /// The network's rules version does not support this operation.
-    #[error("this network still uses rules 1: its validators must upgrade it first")]
+    #[error("this network uses older rules: its validators must upgrade it first")]
     OldRules,
     /// Only validators may do this.
     #[error("only validators of the network may do this")]
@@ -121,6 +121,12 @@ pub enum Rejection {
     /// A hosted game, or the list of applicants, rejects it.
     #[error(transparent)]
     Game(GameRejection),
+    /// The change is being prepared, so its approvals can no longer be withdrawn.
+    #[error("this change is already being prepared: to stop it, a quorum must approve another one")]
+    AlreadyPreparing,
+    /// The sender has no approval of this proposal to withdraw.
+    #[error("you have not approved this proposal, or a later change has cleared your approval")]
+    NotApproved,
 }
 
 /// The reason why a block is invalid, so that no validator may vote for it.
@@ -187,6 +193,11 @@ pub enum Invalid {
     NotOver,
     /// It opens an epoch without proving that the previous one has ended.
     BadEnd,
+    /// It records a coin whose rolls exceed the block's limit on settlement work.
+    TooManySettlements {
+        /// The coin's view.
+        view: View,
+    },
 }
 
 impl Rejection {
@@ -253,6 +264,9 @@ impl fmt::Display for Invalid {
             }
             Self::EpochIsOver => formatter.write_str("its epoch is over"),
             Self::NotOver => formatter.write_str("it ends an epoch that is not over"),
+            Self::TooManySettlements { view } => {
+                write!(formatter, "the coin of view {view} exceeds its limit on settlement work")
+            }
             Self::BadEnd => {
                 formatter.write_str("it does not prove that the previous epoch has ended")
             }

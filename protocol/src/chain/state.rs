@@ -12,6 +12,7 @@ use serde::{Deserialize, Serialize};
 use super::council::{Council, Proposal};
 use super::game::{Applicants, Game};
 use super::overlay::Delta;
+use super::pruning::{EmptyAccount, EmptyAccounts};
 use super::tree::{StateProof, Tree, TreeView};
 use super::{TableId, rules};
 use crate::beacon::DiceKey;
@@ -64,6 +65,10 @@ pub enum StateKey {
     Game(PeerId),
     /// The [`Applicants`], if there are any; from rules 3 on.
     Applicants,
+    /// The [`EmptyAccounts`] queue, unless it is empty; from rules 3 on.
+    EmptyAccounts,
+    /// An account's position in that queue.
+    EmptyAccount(PeerId),
 }
 
 /// An entry in the state.
@@ -93,6 +98,10 @@ pub enum StateEntry {
     Game(Box<Game>),
     /// At [`StateKey::Applicants`].
     Applicants(Applicants),
+    /// At [`StateKey::EmptyAccounts`].
+    EmptyAccounts(EmptyAccounts),
+    /// At [`StateKey::EmptyAccount`].
+    EmptyAccount(EmptyAccount),
 }
 
 /// Chain-wide metadata and totals.
@@ -181,7 +190,7 @@ impl StateKey {
             | Self::NextGeneration
             | Self::End(_)
             | Self::Name(_) => rules::COUNCIL,
-            Self::Game(_) | Self::Applicants => rules::HOSTED,
+            Self::Game(_) | Self::Applicants | Self::EmptyAccounts | Self::EmptyAccount(_) => rules::HOSTED,
         }
     }
 }
@@ -200,6 +209,8 @@ impl StateEntry {
             | Self::Deal(_)
             | Self::Council(_)
             | Self::Proposal(_)
+            | Self::EmptyAccounts(_)
+            | Self::EmptyAccount(_)
             | Self::End(_)
             | Self::Name(_) => Chips(0),
         }

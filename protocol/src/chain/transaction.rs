@@ -150,7 +150,7 @@ pub enum Operation {
         /// The hash of the change.
         change: Hash,
     },
-    /// Chooses a name for the sender.
+    /// Chooses a name for the sender. From rules 3 on, an empty name removes it.
     SetName {
         /// The name.
         name: Text<{ limits::NAME_BYTES }>,
@@ -170,6 +170,14 @@ pub enum Operation {
         table: TableId,
         /// The action.
         action: TableAction,
+    },
+    /// Withdraws the sender's approval of a proposal, or the proposal if it is the sender's own.
+    /// Requires rules 3.
+    WithdrawApproval {
+        /// The validator that proposed it.
+        proposer: PeerId,
+        /// The hash of the change.
+        change: Hash,
     },
 }
 
@@ -236,7 +244,7 @@ impl Operation {
             | Self::Approve { .. }
             | Self::SetName { .. }
             | Self::Accuse { .. } => rules::COUNCIL,
-            Self::Game(_) | Self::Manage { .. } => rules::HOSTED,
+            Self::Game(_) | Self::Manage { .. } | Self::WithdrawApproval { .. } => rules::HOSTED,
         }
     }
 
@@ -248,6 +256,7 @@ impl Operation {
             | Self::Game(_)
             | Self::Propose { .. }
             | Self::Approve { .. }
+            | Self::WithdrawApproval { .. }
             | Self::SetName { .. }
             | Self::Accuse { .. } => None,
             Self::CloseTable { table }

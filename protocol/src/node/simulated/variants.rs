@@ -60,13 +60,13 @@ variants! {
     "Invalid" = Invalid {
         UnknownParent, WrongBody, WrongNetwork, OutOfOrder, NoPendingRoll, BadCoin, Untrue(why),
         BadRecord(why), NotAuthentic, Rejected(why), SystemRoll(why), WrongCommitments,
-        EpochIsOver, NotOver, BadEnd,
+        EpochIsOver, NotOver, BadEnd, TooManySettlements,
     }
     "Rejection" = Rejection {
         NoAccount, NonceUsed, NonceTooFar, Expired, ExpiryTooFar, NoRoom, NothingToTransfer,
         InsufficientFunds, TooLittleWork, NoSuchTable, NotOwner, TooManyTables, NoDiceKey,
         Withdrawn, Table(0), OldRules, NotAValidator, NoSuchProposal, BadChange(0), DiceRest,
-        NameKept, NothingToProve, NotProved, Game(0),
+        NameKept, NothingToProve, NotProved, Game(0), AlreadyPreparing, NotApproved,
     }
     "GameRejection" = GameRejection {
         NoGame, NotYourTable, BadPlaces, BadExpiry, UnknownInvitation, BadSignature, Revoked,
