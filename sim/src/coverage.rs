@@ -22,6 +22,20 @@ pub const UNREACHABLE: &[(&str, &str)] = &[
     ("Fault::WrongIdentity", "no adversary completes a Noise handshake under another identity"),
 ];
 
+/// The prefixes of the variants that only rules 3 produce. No run can enable these rules.
+const RULES_3: &[&str] = &[
+    "GameRejection::",
+    "Invalid::TooManySettlements",
+    "Refusal::Muted",
+    "Rejection::AlreadyPreparing",
+    "Rejection::Game",
+    "Rejection::NotApproved",
+    "craps::Refusal::Closing",
+    "craps::Refusal::PauseUsedUp",
+    "craps::Refusal::Paused",
+    "craps::Refusal::Removed",
+];
+
 /// The variants that fewer than one in 14 drawn runs trigger. A swarm may miss them by chance.
 const RARE: &[&str] = &[
     "BadChange::Card",
@@ -75,6 +89,12 @@ pub(crate) fn collect(world: &mut World) {
     }
 }
 
+/// The variants of the rules that runs use.
+fn enabled_variants() -> Vec<&'static str> {
+    let is_enabled = |name: &&str| !RULES_3.iter().any(|prefix| name.starts_with(prefix));
+    counted_variants().into_iter().filter(is_enabled).collect()
+}
+
 /// Whether a counter of a run counts a variant.
 pub fn is_variant(counter: &str) -> bool {
     counter.contains("::")
@@ -83,7 +103,7 @@ pub fn is_variant(counter: &str) -> bool {
 /// Returns the variants that these counters lack, although runs can trigger them.
 pub fn missed(counters: &BTreeMap<String, u64>) -> Vec<&'static str> {
     let is_reachable = |name: &&str| UNREACHABLE.iter().all(|(listed, _)| listed != name);
-    let variants = counted_variants().into_iter().filter(is_reachable);
+    let variants = enabled_variants().into_iter().filter(is_reachable);
     variants.filter(|name| !counters.contains_key(*name)).collect()
 }
 
@@ -95,7 +115,7 @@ pub fn missed_common(counters: &BTreeMap<String, u64>) -> Vec<&'static str> {
 
 /// Returns summary lines that list the rejections and faults missing from these counters.
 pub fn summary(counters: &BTreeMap<String, u64>) -> Vec<String> {
-    let variants = counted_variants();
+    let variants = enabled_variants();
     let reached = variants.iter().filter(|name| counters.contains_key(**name)).count();
     let mut lines =
         vec![format!("rejections and faults: {reached} of {} triggered", variants.len())];
@@ -114,7 +134,7 @@ mod tests {
 
     #[test]
     fn only_variants_that_exist_are_listed_as_unreachable() {
-        let variants = counted_variants();
+        let variants = enabled_variants();
         assert!(variants.iter().all(|name| is_variant(name)));
         for name in UNREACHABLE.iter().map(|(name, _)| name).chain(RARE) {
             assert!(variants.contains(name), "{name}");
@@ -122,8 +142,13 @@ mod tests {
     }
 
     #[test]
+    fn variants_are_left_out_only_while_rules_3_are_disabled() {
+        assert_eq!(bitcraps_protocol::chain::rules::NEWEST, 2, "remove `RULES_3`");
+    }
+
+    #[test]
     fn the_summary_names_what_is_missing() {
-        let variants = counted_variants();
+        let variants = enabled_variants();
         let triggered = variants.iter().filter(|name| **name != "Fault::BadShare");
         let counters = triggered.map(|name| ((*name).to_owned(), 1)).collect();
         let (all, reached) = (variants.len(), variants.len() - 1);

@@ -101,7 +101,7 @@ impl From<Refusal> for Failure {
             Refusal::Rejected(Rejection::NoRoom | Rejection::NonceTooFar) => {
                 return Self::new(Code::Refused, NETWORK_BUSY);
             }
-            Refusal::Rejected(_) | Refusal::NotAtTable => Code::Refused,
+            Refusal::Rejected(_) | Refusal::NotAtTable | Refusal::Muted => Code::Refused,
             Refusal::NotAuthentic | Refusal::ToOneself => Code::BadRequest,
             Refusal::NoRotation(NoRotation::Unknown) => Code::NotFound,
             Refusal::NoRotation(_) => Code::Refused,

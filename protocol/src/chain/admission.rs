@@ -10,7 +10,7 @@ use super::state::{State, StateEntry, StateKey};
 use super::work::bets_on;
 use super::{
     Chain, Nonce, Operation, Rejection, SubmitRefusal, Transaction, TransactionId,
-    VerifiedTransaction, rules,
+    VerifiedTransaction,
 };
 use crate::block::{BlockHash, Height};
 use crate::craps;

@@ -138,7 +138,7 @@ impl Chain {
     /// each of them may become an end, and all ends of an epoch must agree.
     fn closing_with(&self, parent: &BlockHash, preferred: u32) -> Option<Closing> {
         let (info, overlay) = (self.blocks.info(parent)?, self.blocks.overlay(parent)?);
-        let last = last_of(parent, info, preferred.clamp(rules::COUNCIL, rules::HOSTED));
+        let last = last_of(parent, info, preferred.clamp(rules::COUNCIL, rules::NEWEST));
         let meta = overlay.meta();
         if !meta.pending.is_empty() {
             return None;

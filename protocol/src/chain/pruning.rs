@@ -1,4 +1,4 @@
-//! Removal of empty accounts, from rules 3 on (`docs/epochs.md`, A1 to A3).
+//! Removal of empty accounts, from rules 3 on (`docs/epochs.md`, Q1 to Q3).
 //!
 //! The supply bounds the number of funded accounts, but one chip that is passed from key to key
 //! leaves any number of empty ones. These are queued by their last change, in a doubly linked list
@@ -39,7 +39,7 @@ pub struct EmptyAccount {
 }
 
 impl Execution<'_> {
-    /// The number of accounts that this block may create (A3).
+    /// The number of accounts that this block may create (Q3).
     pub(super) fn new_account_limit(&self) -> usize {
         let steps = self.empty_accounts().count / self.terms.hooks.account_limits().throttled;
         match steps.checked_sub(1) {
@@ -51,7 +51,7 @@ impl Execution<'_> {
         }
     }
 
-    /// Runs at the end of a block: updates the queue (A1), and removes its oldest accounts (A2).
+    /// Runs at the end of a block: updates the queue (Q1), and removes its oldest accounts (Q2).
     pub(super) fn prune_accounts(&mut self) {
         if !self.has_limits() {
             return;

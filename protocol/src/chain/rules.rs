@@ -11,4 +11,7 @@ pub const COUNCIL: u32 = 2;
 pub const HOSTED: u32 = 3;
 
 /// The latest rules version that this release supports.
-pub const NEWEST: u32 = HOSTED;
+///
+/// [`HOSTED`] is enabled only in this crate's unit tests, because the drivers and the simulator's
+/// oracle do not implement it yet.
+pub const NEWEST: u32 = if cfg!(test) { HOSTED } else { COUNCIL };

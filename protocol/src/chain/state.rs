@@ -190,7 +190,9 @@ impl StateKey {
             | Self::NextGeneration
             | Self::End(_)
             | Self::Name(_) => rules::COUNCIL,
-            Self::Game(_) | Self::Applicants | Self::EmptyAccounts | Self::EmptyAccount(_) => rules::HOSTED,
+            Self::Game(_) | Self::Applicants | Self::EmptyAccounts | Self::EmptyAccount(_) => {
+                rules::HOSTED
+            }
         }
     }
 }

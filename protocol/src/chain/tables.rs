@@ -80,7 +80,7 @@ impl Execution<'_> {
         }
         let at = self.moment();
         for (id, _) in self.below.tables().into_iter().filter(|(_, it)| !it.table.is_hosted()) {
-            self.game(id).host(at);
+            self.open_table(id).host(at);
         }
     }
 
@@ -95,7 +95,7 @@ impl Execution<'_> {
         }
         self.expect_owner(sender, id)?;
         let at = self.moment();
-        let game = self.game(id);
+        let game = self.open_table(id);
         match action {
             TableAction::Remove { player: peer } => game.set_removed(player(peer), true),
             TableAction::Readmit { player: peer } => game.set_removed(player(peer), false),
@@ -109,9 +109,9 @@ impl Execution<'_> {
     pub(super) fn close(&mut self, sender: PeerId, id: TableId) -> Result<(), Rejection> {
         self.expect_owner(sender, id)?;
         if self.hosts_tables() {
-            self.game(id).begin_closing();
+            self.open_table(id).begin_closing();
         } else {
-            let bank = self.game(id).close(player(sender))?;
+            let bank = self.open_table(id).close(player(sender))?;
             self.drop_table(id, sender, bank);
         }
         Ok(())
@@ -123,7 +123,7 @@ impl Execution<'_> {
             return;
         }
         let at = self.moment();
-        let game = self.game(id);
+        let game = self.open_table(id);
         let mut events = Vec::from_iter(game.attend(player(sender), at));
         events.extend(game.upkeep(at));
         self.apply_events(id, Cause::Transaction(self.effects.executed.len()), events);
@@ -139,7 +139,7 @@ impl Execution<'_> {
         let turn = open.chunks(UPKEEP_TABLES).nth((at.height.0 % turns) as usize);
         for id in turn.into_iter().flatten().copied() {
             if self.writes.table(id).is_some_and(|entry| entry.table.needs_upkeep(at)) {
-                let events = self.game(id).upkeep(at);
+                let events = self.open_table(id).upkeep(at);
                 self.apply_events(id, Cause::Time, events);
             }
         }
@@ -178,7 +178,7 @@ impl Execution<'_> {
         if entry.owner == sender { Ok(()) } else { Err(Rejection::NotOwner) }
     }
 
-    fn game(&mut self, id: TableId) -> &mut Table {
+    fn open_table(&mut self, id: TableId) -> &mut Table {
         &mut self.writes.table_mut(id).expect("the caller has found the table open").table
     }
 }

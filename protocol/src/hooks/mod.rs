@@ -46,7 +46,7 @@ pub(crate) struct Hooks {
     pub(crate) account_limits: AccountLimits,
 }
 
-/// The thresholds of rules 3 for empty accounts (`docs/epochs.md`, A2 and A3). A simulation may
+/// The thresholds of rules 3 for empty accounts (`docs/epochs.md`, Q2 and Q3). A simulation may
 /// lower them, for all nodes alike.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[cfg_attr(not(feature = "simulation"), expect(unreachable_pub, reason = "not exported"))]

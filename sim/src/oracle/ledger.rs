@@ -90,6 +90,9 @@ impl Model {
             Operation::Accuse { validator, ref accusation } => {
                 self.accuse(validator, accusation)?
             }
+            Operation::Game(_) | Operation::Manage { .. } | Operation::WithdrawApproval { .. } => {
+                require(false, "it needs rules 3")?
+            }
         }
         self.credit(sender, returned);
         Ok(())

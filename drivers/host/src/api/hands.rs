@@ -152,6 +152,8 @@ impl Hands {
             | Operation::Approve { .. }
             | Operation::SetName { .. }
             | Operation::Accuse { .. } => {}
+            // Rules 3 are not enabled, so no block contains these.
+            Operation::Game(_) | Operation::Manage { .. } | Operation::WithdrawApproval { .. } => {}
             Operation::CloseTable { .. } => {
                 self.flush(None);
                 self.game = None;

@@ -300,6 +300,10 @@ impl<'t> BatchWriter<'t> {
             | Operation::Approve { .. }
             | Operation::SetName { .. }
             | Operation::Accuse { .. } => Ok(()),
+            // Rules 3 are not enabled, so no block contains these.
+            Operation::Game(_) | Operation::Manage { .. } | Operation::WithdrawApproval { .. } => {
+                Ok(())
+            }
         }
     }
 

@@ -190,6 +190,7 @@ impl Counters {
             Refusal::NoRotation(_) => "no_rotation",
             Refusal::NotAuthentic => "not_authentic",
             Refusal::Halted => "halted",
+            Refusal::Muted => "muted",
         };
         self.refusals.get_or_create(&[("reason", reason.to_owned())]).inc();
     }

@@ -91,7 +91,7 @@ impl Node {
 
     /// Records the newest rules that a peer supports, according to its greeting.
     pub(super) fn on_supported_rules(&mut self, peer: PeerId, version: u32) {
-        if version >= rules::HOSTED {
+        if version >= rules::NEWEST {
             self.epochs.outdated.remove(&peer);
         } else if self.consensus.validators().index(&peer).is_some() {
             self.epochs.outdated.insert(peer);
