@@ -4,7 +4,7 @@ use proptest::prelude::*;
 
 use super::*;
 use crate::block::Milestone;
-use crate::chain::{Change, Transaction};
+use crate::chain::{Change, Nonce, SignedTransaction, Transaction};
 use crate::identity::Epoch;
 use crate::light::{Proven, Subject};
 use crate::node::LightSetup;
@@ -19,6 +19,11 @@ const LIGHT: usize = 4;
 /// A transfer to an existing account.
 fn pay(world: &World, amount: u64) -> Operation {
     Operation::Transfer { to: world.address(1), amount: Chips(amount) }
+}
+
+/// Opens a table, always with the same name.
+fn open(bank: u64) -> Operation {
+    Operation::OpenTable { name: Text::new("mine").unwrap(), rules: rules(), bank: Chips(bank) }
 }
 
 impl World {
@@ -75,6 +80,27 @@ impl World {
     fn end(&mut self, id: CommandId) -> Height {
         assert!(self.run_until(MINUTE, |world| world.done(LIGHT, id).is_some()), "{id} is final");
         self.done(LIGHT, id).unwrap()
+    }
+
+    /// Waits until a command is done, and returns the table that it is said to have opened.
+    fn opened(&mut self, id: CommandId) -> Option<TableId> {
+        self.end(id);
+        self.hosts[LIGHT].notices.iter().find_map(|notice| match notice {
+            Notice::Done { id: of, table, .. } if *of == id => *table,
+            _ => None,
+        })
+    }
+
+    /// The no-op that withdraws the light node's only pending transaction.
+    fn withdrawal(&self) -> SignedTransaction {
+        self.hosts[LIGHT].light.as_ref().unwrap().withdrawals().remove(0).1
+    }
+
+    /// Submits a transaction of the light node's account elsewhere, as an earlier process might.
+    fn submit_elsewhere(&mut self, signed: SignedTransaction) {
+        let node = self.hosts[0].node.as_mut().unwrap();
+        node.submit(self.now, Command::Submit(signed)).unwrap();
+        self.perform_actions(0);
     }
 
     fn chips(&self, index: usize) -> u64 {
@@ -164,32 +190,40 @@ fn a_submission_without_an_account_or_a_peer_fails_with_that_reason() {
 fn a_light_node_reports_the_id_of_a_table_that_it_opens() {
     let mut world = World::with_light(500);
     world.open_table();
-    let name = Text::new("mine").unwrap();
-    let operation = Operation::OpenTable { name, rules: rules(), bank: Chips(400) };
-    let id = world.operate(operation).unwrap();
-    world.end(id);
-    let opened = world.hosts[LIGHT].notices.iter().find_map(|notice| match notice {
-        Notice::Done { id: of, table, .. } if *of == id => Some(*table),
-        _ => None,
-    });
-    assert_eq!(opened, Some(Some(TableId(2))));
+    let id = world.operate(open(400)).unwrap();
+    world.operate(pay(&world, 1)).unwrap();
+    assert_eq!(world.opened(id), Some(TableId(2)));
 }
 
 #[test]
 fn two_tables_with_one_name_are_not_reported_with_the_same_number() {
     let mut world = World::with_light(500);
-    let name = Text::new("mine").unwrap();
-    let open =
-        |bank| Operation::OpenTable { name: name.clone(), rules: rules(), bank: Chips(bank) };
-    world.command(Command::Operate(open(100)));
-    let second = world.operate(open(200)).unwrap();
-    world.end(second);
-    world.run_until(Duration::from_secs(5), |_| false);
-    let opened = world.hosts[LIGHT].notices.iter().filter_map(|notice| match notice {
-        Notice::Done { table, .. } => Some(*table),
-        _ => None,
-    });
-    assert_eq!(opened.collect::<Vec<_>>(), [None, None]);
+    let ids = [100, 200].map(|bank| world.operate(open(bank)).unwrap());
+    assert_eq!(ids.map(|id| world.opened(id)), [None, Some(TableId(2))]);
+}
+
+#[test]
+fn a_table_that_an_earlier_process_opened_is_not_reported() {
+    let mut world = World::with_light(500);
+    let id = world.operate(open(100)).unwrap();
+    let own = world.withdrawal().read().unwrap();
+    let later = Transaction { nonce: Nonce(own.nonce.0 + 1), operation: open(200), ..own };
+    let later = later.sign(&world.hosts[LIGHT].keypair, world.genesis.network());
+    world.submit_elsewhere(later.signed().clone());
+    assert_eq!((world.opened(id), world.chips(LIGHT)), (None, 200));
+}
+
+#[test]
+fn lost_responses_do_not_make_a_replaced_transaction_done() {
+    let mut world = World::with_light(500);
+    let id = world.operate(pay(&world, 400)).unwrap();
+    world.hosts[LIGHT].light.as_mut().unwrap().outbox.ignores_reactions = true;
+    let rival = world.withdrawal();
+    let next = Nonce(rival.read().unwrap().nonce.0 + 1);
+    world.submit_elsewhere(rival);
+    let failed = Notice::Failed { id, rejection: Rejection::NonceUsed { next } };
+    assert!(world.run_until(MINUTE, |world| world.hosts[LIGHT].notices.contains(&failed)));
+    assert_eq!(world.chips(LIGHT), 500);
 }
 
 #[test]
@@ -199,7 +233,7 @@ fn the_key_of_an_invitation_pays_through_a_light_node() {
     world.execute(0, Operation::Transfer { to: voucher, amount: Chips(300) });
     let transaction = Transaction {
         sender: voucher,
-        nonce: crate::chain::Nonce(1),
+        nonce: Nonce(1),
         expires: Height(1000),
         operation: Operation::Transfer { to: world.address(LIGHT), amount: Chips(300) },
     };

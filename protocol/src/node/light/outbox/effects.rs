@@ -1,11 +1,16 @@
 //! Looks up the effects of final transactions in proven table entries: the ID of a new table, and
 //! the dice of a roll.
+//!
+//! A table does not record which transaction opened it. It is the newest one with the right owner
+//! and name, unless the owner has since opened another or closed it. Its ID is therefore reported
+//! only if all of the owner's later transactions are known to have done neither.
 
-use alloc::collections::BTreeMap;
+use alloc::collections::{BTreeMap, VecDeque};
 use alloc::vec::Vec;
 
+use super::MAX_PENDING;
 use crate::block::Height;
-use crate::chain::{StateKey, TableEntry, TableId, TransactionId};
+use crate::chain::{Nonce, Operation, StateKey, TableEntry, TableId, Transaction, TransactionId};
 use crate::craps::{Dice, Round};
 use crate::event::Notice;
 use crate::identity::PeerId;
@@ -15,26 +20,28 @@ use crate::wire::{Text, limits};
 const MAX_TABLES_SEARCHED: u32 = 16;
 /// The maximum number of rolls tracked. For further ones, only the transaction is reported.
 const MAX_ROLLS: usize = 64;
+/// The number of recent final transactions that are remembered.
+const MAX_FINISHED: usize = 2 * MAX_PENDING;
+
+type TableName = Text<{ limits::NAME_BYTES }>;
 
 /// Final transactions whose effects are not known yet.
 #[derive(Debug, Default)]
 pub(super) struct Effects {
     /// Bounded by the limit on transactions in flight.
     openings: Vec<Opening>,
-    /// The transactions that open a table and have no result yet.
-    expected: Vec<Expected>,
+    /// Recent final transactions that closed no table, oldest first.
+    finished: VecDeque<Finished>,
     /// Unsettled rolls, each with the height at which its table was last checked.
     rolls: BTreeMap<(TableId, Round), Height>,
 }
 
-/// A transaction that will open a table, or has.
 #[derive(Debug)]
-struct Expected {
-    id: TransactionId,
-    /// The table's owner and name.
-    table: (PeerId, Text<{ limits::NAME_BYTES }>),
-    /// Whether another opening has the same owner and name, so that no table ID can be reported.
-    is_ambiguous: bool,
+struct Finished {
+    sender: PeerId,
+    nonce: Nonce,
+    /// The name of the table that it opened, if any.
+    opened: Option<TableName>,
 }
 
 /// A transaction that opened a table.
@@ -43,11 +50,26 @@ struct Opening {
     id: TransactionId,
     height: Height,
     owner: PeerId,
-    name: Text<{ limits::NAME_BYTES }>,
-    /// The next table to check, once the newest is known.
-    candidate: Option<TableId>,
-    /// The number of tables left to check.
-    remaining: u32,
+    nonce: Nonce,
+    name: TableName,
+    search: Search,
+    /// The height of the last proof that was used. Older proofs are ignored.
+    checked_at: Height,
+}
+
+/// The progress of the search for a table.
+#[derive(Clone, Copy, Debug)]
+enum Search {
+    /// The newest table is not known yet.
+    Starting,
+    /// `table` is checked next, and at most `remaining` tables in total.
+    Checking { table: TableId, remaining: u32 },
+    /// `table` matches. The owner's account is queried next.
+    Found { table: TableId },
+    /// `table` matches, and the owner had used the nonces up to `used` by then.
+    Confirming { table: TableId, used: Nonce },
+    /// No table matches.
+    Failed,
 }
 
 impl Effects {
@@ -60,38 +82,29 @@ impl Effects {
         self.openings.len()
     }
 
-    /// Registers a signed transaction that opens a table. `is_sent` selects those still in flight.
-    pub(super) fn expect(
-        &mut self,
-        id: TransactionId,
-        table: (PeerId, Text<{ limits::NAME_BYTES }>),
-        is_sent: impl Fn(&TransactionId) -> bool,
-    ) {
-        let is_open = |id| is_sent(&id) || self.openings.iter().any(|it| it.id == id);
-        self.expected.retain(|it| it.id != id && is_open(it.id));
-        let mut is_ambiguous = false;
-        for other in self.expected.iter_mut().filter(|other| other.table == table) {
-            (other.is_ambiguous, is_ambiguous) = (true, true);
-        }
-        self.expected.push(Expected { id, table, is_ambiguous });
-    }
-
-    /// Starts the search for a table that was opened.
-    pub(super) fn on_opened(
+    /// Records a transaction that is final at `height`. Returns its result, unless it opened a
+    /// table, which is searched for first.
+    pub(super) fn on_final(
         &mut self,
         id: TransactionId,
         height: Height,
-        owner: PeerId,
-        name: Text<{ limits::NAME_BYTES }>,
-    ) {
-        self.openings.push(Opening {
-            id,
-            height,
-            owner,
-            name,
-            candidate: None,
-            remaining: MAX_TABLES_SEARCHED,
-        });
+        transaction: &Transaction,
+    ) -> Option<Notice> {
+        let (sender, nonce) = (transaction.sender.peer, transaction.nonce);
+        let opened = match &transaction.operation {
+            Operation::OpenTable { name, .. } => Some(name.clone()),
+            _ => None,
+        };
+        if !matches!(transaction.operation, Operation::CloseTable { .. }) {
+            if self.finished.len() == MAX_FINISHED {
+                self.finished.pop_front();
+            }
+            self.finished.push_back(Finished { sender, nonce, opened: opened.clone() });
+        }
+        let Some(name) = opened else { return Some(Notice::Done { id, height, table: None }) };
+        let (search, checked_at) = (Search::Starting, height);
+        self.openings.push(Opening { id, height, owner: sender, nonce, name, search, checked_at });
+        None
     }
 
     /// Starts tracking a roll.
@@ -103,16 +116,59 @@ impl Effects {
 
     /// Returns the entries to query, given the height of the newest header.
     pub(super) fn needs(&self, height: Height) -> impl Iterator<Item = StateKey> {
-        let openings =
-            self.openings.iter().map(|it| it.candidate.map_or(StateKey::Meta, StateKey::Table));
+        let openings = self.openings.iter().filter_map(|it| match it.search {
+            Search::Starting => Some(StateKey::Meta),
+            Search::Checking { table, .. } => Some(StateKey::Table(table)),
+            Search::Found { .. } => Some(StateKey::Account(it.owner)),
+            Search::Confirming { .. } | Search::Failed => None,
+        });
         let rolls = self.rolls.iter().filter(move |(_, checked_at)| **checked_at < height);
         openings.chain(rolls.map(|((table, _), _)| StateKey::Table(*table)))
     }
 
-    /// Starts the searches at the newest table, which precedes `next`.
-    pub(super) fn on_next_table(&mut self, next: TableId) {
-        let newest = TableId(next.0.saturating_sub(1));
-        self.openings.iter_mut().for_each(|it| it.candidate = it.candidate.or(Some(newest)));
+    /// Starts the searches at the newest table at `height`, which precedes `next`.
+    pub(super) fn on_next_table(&mut self, height: Height, next: TableId) {
+        for opening in self.openings.iter_mut().filter(|it| it.checked_at <= height) {
+            if let Search::Starting = opening.search {
+                opening.search = Search::below(next, MAX_TABLES_SEARCHED);
+                opening.checked_at = height;
+            }
+        }
+    }
+
+    /// Handles the proof that `owner` has used the nonces up to `used` at `height`.
+    pub(super) fn on_account(&mut self, owner: &PeerId, height: Height, used: Nonce) {
+        for opening in self.openings.iter_mut().filter(|it| it.checked_at <= height) {
+            if let Search::Found { table } = opening.search
+                && opening.owner == *owner
+            {
+                opening.search = Search::Confirming { table, used };
+            }
+        }
+    }
+
+    /// Returns the results of the searches that are over. `is_unresolved` says whether a sender has
+    /// a transaction in flight with at most this nonce.
+    pub(super) fn take_openings(
+        &mut self,
+        is_unresolved: impl Fn(&PeerId, Nonce) -> bool,
+    ) -> Vec<Notice> {
+        let mut notices = Vec::new();
+        self.openings.retain(|opening| {
+            let table = match opening.search {
+                Search::Starting | Search::Checking { .. } | Search::Found { .. } => return true,
+                Search::Confirming { used, .. } if is_unresolved(&opening.owner, used) => {
+                    return true;
+                }
+                Search::Confirming { table, used } => {
+                    opening.is_unambiguous(used, &self.finished).then_some(table)
+                }
+                Search::Failed => None,
+            };
+            notices.push(Notice::Done { id: opening.id, height: opening.height, table });
+            false
+        });
+        notices
     }
 
     /// Handles the proof of a table or of its absence at `height`. Returns the resulting notices.
@@ -122,26 +178,20 @@ impl Effects {
         height: Height,
         entry: Option<&TableEntry>,
     ) -> Vec<Notice> {
+        for opening in self.openings.iter_mut().filter(|it| it.checked_at <= height) {
+            if let Search::Checking { table: wanted, remaining } = opening.search
+                && wanted == table
+            {
+                let is_match =
+                    entry.is_some_and(|it| (it.owner, &it.name) == (opening.owner, &opening.name));
+                opening.search = match is_match {
+                    true => Search::Found { table },
+                    false => Search::below(table, remaining - 1),
+                };
+                opening.checked_at = height;
+            }
+        }
         let mut notices = Vec::new();
-        self.openings.retain_mut(|opening| {
-            if opening.candidate != Some(table) {
-                return true;
-            }
-            let is_match = |it: &TableEntry| (it.owner, &it.name) == (opening.owner, &opening.name);
-            let found = entry.is_some_and(is_match).then_some(table);
-            // Search backwards.
-            opening.candidate = Some(TableId(table.0.saturating_sub(1)));
-            opening.remaining -= 1;
-            let is_over =
-                found.is_some() || opening.remaining == 0 || opening.candidate == Some(TableId(0));
-            if is_over {
-                let Opening { id, height, .. } = *opening;
-                let is_ambiguous = self.expected.iter().any(|it| it.id == id && it.is_ambiguous);
-                let table = found.filter(|_| !is_ambiguous);
-                notices.push(Notice::Done { id, height, table });
-            }
-            !is_over
-        });
         let of_table = (table, Round(0))..=(table, Round(u64::MAX));
         let rolls: Vec<Round> = self.rolls.range(of_table).map(|((_, round), _)| *round).collect();
         for round in rolls {
@@ -159,6 +209,29 @@ impl Effects {
             }
         }
         notices
+    }
+}
+
+impl Opening {
+    /// Whether each later nonce up to `used` belongs to a transaction that is known not to have
+    /// closed a table or opened one of the same name.
+    fn is_unambiguous(&self, used: Nonce, finished: &VecDeque<Finished>) -> bool {
+        (self.nonce.0..used.0).map(|before| Nonce(before + 1)).all(|nonce| {
+            finished.iter().any(|it| {
+                (it.sender, it.nonce) == (self.owner, nonce)
+                    && it.opened.as_ref() != Some(&self.name)
+            })
+        })
+    }
+}
+
+impl Search {
+    /// Continues backwards from `table`, through at most `remaining` tables.
+    const fn below(table: TableId, remaining: u32) -> Self {
+        if table.0 <= 1 || remaining == 0 {
+            return Self::Failed;
+        }
+        Self::Checking { table: TableId(table.0 - 1), remaining }
     }
 }
 

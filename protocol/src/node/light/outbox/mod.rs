@@ -89,6 +89,8 @@ pub(crate) struct Outbox {
     /// The highest nonce of an abandoned transaction. It is not reused, because without a peer's
     /// proof two transactions with one nonce cannot be told apart.
     abandoned: Nonce,
+    /// Whether any peer has responded to a transaction. Those of an older release never do.
+    has_reactions: bool,
     /// Simulates peers of an older release, which never respond to transactions.
     #[cfg(test)]
     pub(crate) ignores_reactions: bool,
@@ -150,6 +152,7 @@ impl Outbox {
             last_signed: Nonce(0),
             inherited: None,
             abandoned: Nonce(0),
+            has_reactions: false,
             #[cfg(test)]
             ignores_reactions: false,
             next: SubmissionId(0),
@@ -262,10 +265,11 @@ impl Outbox {
                     Some(StateEntry::Account(account)) => Some(*account),
                     _ => None,
                 };
+                self.effects.on_account(peer, height, account.unwrap_or_default().nonce);
                 self.accounts.insert(*peer, ProvenAccount { height, at: self.now, account });
             }
-            (StateKey::Meta, Ok((_, Some(StateEntry::Meta(Meta { next_table, .. }))))) => {
-                self.effects.on_next_table(*next_table);
+            (StateKey::Meta, Ok((height, Some(StateEntry::Meta(Meta { next_table, .. }))))) => {
+                self.effects.on_next_table(height, *next_table);
             }
             (StateKey::Table(table), Ok((height, entry))) => {
                 let entry = match entry {
@@ -298,6 +302,7 @@ impl Outbox {
         self.check_proofs(follower);
         self.compare_nonces();
         self.apply_reactions(follower.height());
+        self.report_openings();
         self.sign_queued(follower);
         self.send_to_peers();
         self.request_proofs(follower);
@@ -377,10 +382,6 @@ impl Outbox {
         if sender.peer == self.signer.peer() {
             has_unique_nonce &= *nonce > self.last_signed;
             self.last_signed = self.last_signed.max(*nonce);
-        }
-        if let Operation::OpenTable { name, .. } = &transaction.transaction().operation {
-            let table = (sender.peer, name.clone());
-            self.effects.expect(transaction.id(), table, |id| self.sent.contains_key(id));
         }
         let sent = Sent {
             submission: Some(submission),

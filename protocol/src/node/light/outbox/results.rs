@@ -19,6 +19,8 @@ use crate::node::common::output::NotTaken;
 const REACTION_TIMEOUT: Duration = Duration::from_secs(2);
 /// The time that peers which never respond have to include a transaction in a block.
 const INCLUSION_TIMEOUT: Duration = Duration::from_secs(25);
+/// The time that silent peers have to prove which transaction used a nonce. It covers a resend.
+const PROOF_TIMEOUT: Duration = Duration::from_secs(20);
 /// The number of blocks that must pass in that time before the transaction counts as skipped.
 const MIN_MISSED_BLOCKS: u64 = 2;
 
@@ -31,6 +33,7 @@ impl Outbox {
         if self.ignores_reactions {
             return;
         }
+        self.has_reactions = true;
         match reaction {
             Reaction::Taken => *response = Some(Ok(())),
             Reaction::Refused(reason) => *response = Some(Err(reason)),
@@ -97,10 +100,15 @@ impl Outbox {
                 sent.reactions.clear();
                 self.now
             });
-            if self.now < nonce_used_at + REACTION_TIMEOUT {
+            // An earlier process may have used it. Only peers that never respond leave no choice
+            // but to assume that it has not.
+            let needs_proof = may_collide && self.has_reactions;
+            let is_unanswered = is_last && needs_proof && sent.objection().is_none();
+            let timeout = if is_unanswered { PROOF_TIMEOUT } else { REACTION_TIMEOUT };
+            if self.now < nonce_used_at + timeout {
                 continue;
             }
-            if is_last && !(may_collide && sent.objection().is_some()) {
+            if is_last && !needs_proof {
                 self.finish(&id, height);
             } else {
                 self.fail(&id, Rejection::NonceUsed { next: Nonce(used.0.saturating_add(1)) });
@@ -155,6 +163,15 @@ impl Outbox {
         }
     }
 
+    /// Reports the transactions that opened a table, once the search for it is over.
+    pub(super) fn report_openings(&mut self) {
+        let notices = self.effects.take_openings(|owner, used| {
+            let mut pending = self.sent.values().map(|it| it.transaction.transaction());
+            pending.any(|it| it.sender.peer == *owner && it.nonce <= used)
+        });
+        self.outputs.extend(notices.into_iter().map(Output::Notify));
+    }
+
     fn abandon(&mut self, id: &TransactionId) {
         let Some(sent) = self.sent.remove(id) else { return };
         let Transaction { sender, nonce, .. } = sent.transaction.transaction();
@@ -182,11 +199,8 @@ impl Outbox {
         {
             account.nonce = account.nonce.max(*nonce);
         }
-        if let Operation::OpenTable { name, .. } = operation {
-            self.effects.on_opened(*id, height, sender.peer, name.clone());
-        } else {
-            self.outputs.push_back(Output::Notify(Notice::Done { id: *id, height, table: None }));
-        }
+        let done = self.effects.on_final(*id, height, sent.transaction.transaction());
+        self.outputs.extend(done.map(Output::Notify));
         if let Operation::Roll { table, round } = operation {
             self.effects.on_rolled(*table, *round);
         }
