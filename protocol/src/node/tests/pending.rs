@@ -2,6 +2,7 @@
 
 use super::*;
 use crate::block::ValidatorIndex;
+use crate::chain::{Nonce, Transaction};
 
 const PAID: Chips = Chips(100);
 
@@ -58,4 +59,27 @@ fn a_transaction_withdrawn_in_time_is_never_executed() {
     assert_eq!(ends(&world), Some(Rejection::Withdrawn));
     world.assert_equal_states();
     assert_eq!(balance(&world, 2), PAID);
+}
+
+#[test]
+fn every_command_in_a_series_of_withdrawals_gets_a_result() {
+    let mut world = World::new(2, 0);
+    let mut pay = |nonce, to, chips| {
+        let operation = Operation::Transfer { to: world.address(to), amount: Chips(chips) };
+        let (sender, nonce, expires) = (world.address(0), Nonce(nonce), Height(1_000));
+        let transaction = Transaction { sender, nonce, expires, operation };
+        let signed = transaction.sign(&world.hosts[0].keypair, world.genesis.network());
+        let node = world.hosts[0].node.as_mut().unwrap();
+        node.submit(world.now, Command::Submit(signed.signed().clone())).unwrap()
+    };
+    let first = pay(3, 1, 1);
+    // The earlier payment makes this withdrawal invalid, so that it can be replaced.
+    pay(3, 0, 10_000);
+    pay(2, 1, 100);
+    let second = pay(3, 1, 2);
+    let last = pay(3, 0, 1);
+    world.perform_actions(0);
+    assert!(world.run_until(Duration::from_secs(60), |world| world.done(0, last).is_some()));
+    let failed = [first, second].map(|id| Notice::Failed { id, rejection: Rejection::Withdrawn });
+    assert_eq!(failed.map(|it| world.hosts[0].notices.contains(&it)), [true, true]);
 }

@@ -162,19 +162,18 @@ impl Node {
     /// Handles the replacement of a pending transaction. A withdrawn one may still become final,
     /// because peers hold it, so its result is reported only once its nonce is used.
     fn on_displaced(&mut self, by: TransactionId, displaced: Option<(TransactionId, Rejection)>) {
+        let Some((id, rejection)) = displaced else { return };
         // A withdrawal that has become invalid can be replaced in turn.
-        if let Some(id) = displaced.as_ref().and_then(|it| self.pending.remove_withdrawal(&it.0))
-            && self.pending.add_withdrawal(by, id)
-        {
-            self.chain.pin(&by);
+        let mut withdrawn = self.pending.remove_withdrawal(&id);
+        if rejection == Rejection::Withdrawn {
+            withdrawn.insert(id);
+        } else {
+            self.report_failed([(id, rejection)]);
         }
-        match displaced {
-            Some((id, Rejection::Withdrawn)) => {
-                if self.pending.add_withdrawal(by, id) {
-                    self.chain.pin(&by);
-                }
+        for id in withdrawn {
+            if self.pending.add_withdrawal(by, id) {
+                self.chain.pin(&by);
             }
-            other => self.report_failed(other),
         }
     }
 
@@ -228,7 +227,7 @@ impl Node {
         // Once a no-op is resolved, the command that it replaced has failed, unless that is final.
         for no_op in resolved {
             let replaced = self.pending.remove_withdrawal(&no_op);
-            self.report_failed(replaced.map(|id| (id, Rejection::Withdrawn)));
+            self.report_failed(replaced.into_iter().map(|id| (id, Rejection::Withdrawn)));
         }
         let stuck = self.chain.evict_stuck();
         self.report_evicted(stuck);
@@ -237,7 +236,7 @@ impl Node {
     /// Reports the pending transactions that the jump to a downloaded state has made obsolete.
     pub(super) fn resolve_skipped(&mut self) {
         for (id, rejection) in self.chain.drop_skipped() {
-            let ids = [Some(id), self.pending.remove_withdrawal(&id)].into_iter().flatten();
+            let ids = [id].into_iter().chain(self.pending.remove_withdrawal(&id));
             self.report_failed(ids.map(|id| (id, rejection.clone())));
         }
     }

@@ -27,8 +27,8 @@ const LINKS_PER_INTERVAL: usize = 8;
 pub(crate) struct Pending {
     /// Local commands that are not final yet. Bounded by the mempool.
     commands: BTreeSet<CommandId>,
-    /// No-op transactions, each with the command that it replaces.
-    withdrawals: BTreeMap<TransactionId, CommandId>,
+    /// No-op transactions and their replacements, each with the commands that wait for its result.
+    withdrawals: BTreeMap<TransactionId, BTreeSet<CommandId>>,
     /// The number of nonces that the next own transaction skips. Peers may still hold transactions
     /// that a previous process signed.
     nonce_gap: u64,
@@ -83,14 +83,14 @@ impl Pending {
     pub(super) fn add_withdrawal(&mut self, no_op: TransactionId, id: CommandId) -> bool {
         let is_local = self.commands.contains(&id);
         if is_local {
-            self.withdrawals.insert(no_op, id);
+            self.withdrawals.entry(no_op).or_default().insert(id);
         }
         is_local
     }
 
-    /// Stops tracking a no-op, and returns the command that it replaced.
-    pub(super) fn remove_withdrawal(&mut self, no_op: &TransactionId) -> Option<CommandId> {
-        self.withdrawals.remove(no_op)
+    /// Stops tracking a no-op, and returns the commands that it replaced.
+    pub(super) fn remove_withdrawal(&mut self, no_op: &TransactionId) -> BTreeSet<CommandId> {
+        self.withdrawals.remove(no_op).unwrap_or_default()
     }
 
     /// Whether a transaction is within its sender's rate limit for opening tables, counting pending
