@@ -102,6 +102,26 @@ fn a_newcomer_fetches_even_a_recent_state_if_its_only_peer_lacks_old_blocks() {
 }
 
 #[test]
+fn a_download_finishes_although_newer_snapshots_appear_meanwhile() {
+    let mut world = world_with(2, 1, 8);
+    for record in &mut world.hosts[0].journal {
+        if record.label == Label::Block(Height(1)) {
+            record.label = Label::Plain;
+        }
+    }
+    world.linked = |one, other| one.max(other) < 4 || one.min(other) == 0;
+    world.start(4);
+    let retry_at = world.now + SnapshotConfig::default().patience;
+    let pay = Operation::Transfer { to: world.address(1), amount: Chips(1) };
+    while snapshots(&world, 4).is_empty() {
+        assert!(world.now < retry_at, "the first download has failed");
+        world.execute(0, pay.clone());
+    }
+    let (fetched, newest) = (snapshots(&world, 4)[0], world.node(0).status().height);
+    assert!(fetched.0 + 6 < newest.0, "the chain has not moved on: {fetched} of {newest}");
+}
+
+#[test]
 fn a_start_from_a_snapshot_leads_to_the_same_state() {
     let mut world = old_world(0, 50);
     let made = snapshots(&world, 2);

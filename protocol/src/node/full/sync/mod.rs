@@ -110,6 +110,7 @@ impl Node {
             self.consensus.handle(self.now, input);
             self.sync.snapshots.insert(certified, state);
         }
+        self.sync.snapshots.expire_downloads(self.now);
         if self.sync.snapshots.start_requested() {
             self.consensus.handle(self.now, consensus::Input::BaseWanted);
         }
@@ -142,7 +143,7 @@ impl Node {
         if (Packet::AskPart { block, part: id }) == READS_SLICES {
             return self.sync.snapshots.add_slice_reader(link);
         }
-        let (part, refusal, searched) = self.sync.snapshots.part(link, block, id);
+        let (part, refusal, searched) = self.sync.snapshots.part(self.now, link, block, id);
         let packet = part.map(|part| Packet::Part { block, answer: PartAnswer::Part(part) });
         if !packet.is_some_and(|packet| self.respond(link, &packet)) {
             self.unicast(link, &Packet::Part { block, answer: refusal });

@@ -14,6 +14,7 @@ use crate::consensus::{self, Certified, Decided, Notarization};
 use crate::event::{LinkId, Record};
 use crate::journal::Entry;
 use crate::node::common::packet::PACKET_BYTES;
+use crate::time::Time;
 use crate::wire::List;
 
 /// The target size of a part. With its proof, it fits in one session record, so datagram links can
@@ -23,9 +24,12 @@ const PART_BYTES: usize = 48 * 1024;
 /// The maximum size of a bucket that is sent unsliced; the rest of the packet holds the proof.
 pub(crate) const WHOLE_BUCKET_BYTES: usize = PACKET_BYTES - 512;
 
-/// The number of snapshots held for peers. With two, a download can finish after a newer one
-/// appears.
-const MAX_SERVED: usize = 2;
+/// The number of newest snapshots that are always held for peers.
+const ALWAYS_SERVED: usize = 2;
+
+/// The maximum number of older snapshots that are held while peers download them. Otherwise no
+/// download could finish that takes longer than two snapshot intervals.
+const MAX_DOWNLOADED: usize = 2;
 
 /// The maximum distance from a snapshot's block to a descendant whose finalization proves it final.
 pub(crate) const MAX_DESCENDANTS: u64 = 64;
@@ -63,9 +67,18 @@ pub(crate) struct Snapshots {
     /// The height of the newest complete one.
     newest: Option<Height>,
     /// Oldest first.
-    served: VecDeque<(Certified, State)>,
+    served: VecDeque<Served>,
     /// Links whose peer has announced that it reads slices. Bounded by the number of links.
     slice_readers: BTreeSet<LinkId>,
+}
+
+/// A snapshot that peers can download.
+#[derive(Debug)]
+struct Served {
+    certified: Certified,
+    state: State,
+    /// When a peer last requested a part, unless that download has timed out.
+    read_at: Option<Time>,
 }
 
 /// A snapshot whose block is not proved final yet.
@@ -193,31 +206,53 @@ impl Snapshots {
         if !self.is_due_at(height) {
             return;
         }
-        if self.served.len() == MAX_SERVED {
-            self.served.pop_front();
+        self.served.push_back(Served { certified, state, read_at: None });
+        self.evict();
+    }
+
+    /// Drops the older snapshots that peers have stopped downloading.
+    pub(super) fn expire_downloads(&mut self, now: Time) {
+        for served in &mut self.served {
+            served.read_at.take_if(|at| *at + self.config.patience <= now);
         }
-        self.served.push_back((certified, state));
+        self.evict();
+    }
+
+    /// Drops older snapshots that are unused or over the limit, the least recently read first.
+    fn evict(&mut self) {
+        loop {
+            let older = self.served.len().saturating_sub(ALWAYS_SERVED);
+            let victim = (0..older).min_by_key(|at| self.served[*at].read_at);
+            let is_obsolete =
+                |at: &usize| older > MAX_DOWNLOADED || self.served[*at].read_at.is_none();
+            let Some(victim) = victim.filter(is_obsolete) else { return };
+            self.served.remove(victim);
+        }
     }
 
     /// Returns the certificate of the newest snapshot that peers can download.
     pub(super) fn offer(&self) -> Option<&Certified> {
-        self.served.back().map(|(certified, _)| certified)
+        self.served.back().map(|served| &served.certified)
     }
 
     /// Looks up a part for a peer. Also returns the response for a part that is missing or too
     /// large, and the number of bytes to charge for the search in that case.
     pub(super) fn part(
-        &self,
+        &mut self,
+        now: Time,
         link: LinkId,
         block: BlockHash,
         id: PartId,
     ) -> (Option<Part>, PartAnswer, usize) {
-        let Some((_, state)) = self.served.iter().find(|(it, _)| it.header.hash() == block) else {
+        let reads_slices = self.reads_slices(link);
+        let served = self.served.iter_mut().find(|it| it.certified.header.hash() == block);
+        let Some(Served { state, read_at, .. }) = served else {
             return (None, PartAnswer::Gone, 0);
         };
+        *read_at = Some(now);
         if id.halves().is_some() {
             (state.subtree(id, PART_BYTES), PartAnswer::Split(id), PART_BYTES)
-        } else if self.reads_slices(link) {
+        } else if reads_slices {
             (state.subtree(id, PART_BYTES).or_else(|| state.slice(id)), PartAnswer::Gone, 0)
         } else {
             (state.subtree(id, WHOLE_BUCKET_BYTES), PartAnswer::Gone, WHOLE_BUCKET_BYTES)
