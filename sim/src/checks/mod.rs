@@ -324,6 +324,11 @@ impl Checks {
         self.evidences.restarted(place);
     }
 
+    /// Records that a node has lost its whole journal.
+    pub fn lost_journal(&mut self, place: usize) {
+        self.terms.lost_journal(place);
+    }
+
     /// Records the epoch in which a starting node's journal ends.
     pub fn began_in(&mut self, place: usize, epoch: Epoch) {
         self.terms.enter(place, epoch);
@@ -459,9 +464,9 @@ impl Checks {
     /// Checks a node after it has received and handled a vote.
     pub fn heard(&mut self, now: Time, place: usize, heard: Heard) {
         self.overhears = true;
+        self.terms.heard(place, &heard.vote, &self.faulty);
         let term = self.terms.at(place);
         if term.place(heard.vote.voter).is_some_and(|voter| self.faulty.contains(&voter)) {
-            term.heard(&heard.vote);
             let verdict = self.evidences.heard(place, heard, &term.validators, &term.context);
             self.judge(now, place, verdict);
         }

@@ -97,7 +97,7 @@ impl Checks {
 
     fn own_vote(&mut self, place: usize, epoch: Epoch, vote: &Vote) -> Verdict {
         let term = self.terms.of_mut(epoch)?;
-        term.votes.durable(*vote);
+        term.votes.durable(*vote)?;
         term.shares.promised(place, vote);
         let view = vote.view();
         let is_leader_sound = term.leader(view).is_some_and(|it| !self.faulty.contains(&it));
@@ -288,11 +288,13 @@ fn is_intact(Block { header, body, justification }: &Block) -> Verdict {
 
 #[cfg(test)]
 mod tests {
+    use bitcraps_protocol::block::{Closing, Height, Parent};
     use bitcraps_protocol::consensus::Statement;
     use bitcraps_protocol::identity::Context;
     use bitcraps_protocol::time::BlockTime;
-    use bitcraps_protocol::wire::Hash;
+    use bitcraps_protocol::wire::{Hash, List};
 
+    use super::super::Heard;
     use super::super::tests::{caught, world};
     use super::*;
     use crate::world::World;
@@ -342,6 +344,34 @@ mod tests {
             world.checks.promised(Time::ZERO, voter, vote);
             assert_eq!(caught(&mut world.checks), expected);
         }
+    }
+
+    #[test]
+    fn a_proposal_counts_although_the_same_event_ended_its_epoch() {
+        let mut world = world();
+        let is_hostile = |view: &View| world.checks.leader(1, *view) == Some(0);
+        let view = (1..).map(View).find(is_hostile).expect("everybody leads");
+        let context = Context { network: world.genesis().network(), epoch: Epoch(0) };
+        let statement = Statement::Notarize { view, block: Hash([7; 32]), time: BlockTime(0) };
+        let [proposal, vote] = [0, 1].map(|voter| {
+            let keypair = &world.places[usize::from(voter)].keypair;
+            statement.sign(ValidatorIndex(voter), keypair, &context).into_inner()
+        });
+        let closing = Closing {
+            last: Parent { view: View(0), hash: context.network },
+            height: Height(0),
+            epoch: Epoch(1),
+            rules: 2,
+            validators: List::new(world.places.iter().map(|it| it.keypair.peer()).collect())
+                .unwrap(),
+        };
+        let checks = &mut world.checks;
+        checks.terms.end(Epoch(0), &closing).unwrap();
+        checks.began_in(1, Epoch(1));
+        let heard = Heard { vote: proposal, justification: None, window: (View(1), View(64)) };
+        checks.heard(Time::ZERO, 1, heard);
+        checks.promised(Time::ZERO, 1, vote);
+        assert_eq!(caught(checks), None);
     }
 
     #[test]

@@ -177,7 +177,7 @@ impl Terms {
         self.present[place]
     }
 
-    /// The epoch for which a node has signed a vote: the current one, or the one before.
+    /// The epoch for which a node has signed a vote: the current one, or one that has ended since.
     pub(super) fn epoch_of(&self, place: usize, vote: &Vote) -> Epoch {
         let present = self.present[place];
         if self.terms.len() == 1 {
@@ -187,8 +187,26 @@ impl Terms {
             let term = self.terms.get(epoch.0 as usize);
             term.is_some_and(|term| vote.verify(&term.validators, &term.context).is_some())
         };
-        let before = Epoch(present.0.saturating_sub(1));
-        [present, before].into_iter().find(is_of).unwrap_or(present)
+        (0..=present.0).rev().map(Epoch).find(is_of).unwrap_or(present)
+    }
+
+    /// Records a vote that a node has received, if it is a proposal of one of the `unobserved`
+    /// nodes. The same event may have ended the vote's epoch, so the signature decides which it is.
+    pub(super) fn heard(&mut self, place: usize, vote: &Vote, unobserved: &BTreeSet<usize>) {
+        for term in self.terms.iter_mut().take(self.present[place].0 as usize + 1) {
+            if term.place(vote.voter).is_some_and(|voter| unobserved.contains(&voter)) {
+                term.heard(vote);
+            }
+        }
+    }
+
+    /// Records that a node has lost its votes of all epochs.
+    pub(super) fn lost_journal(&mut self, place: usize) {
+        for term in &mut self.terms {
+            if let Some(index) = term.places.iter().position(|it| *it == place) {
+                term.votes.lose(ValidatorIndex(index as u16));
+            }
+        }
     }
 
     /// The epoch in which a node is.

@@ -1,5 +1,5 @@
-//! Checks the votes of sound validators: none contradicts another, also across restarts, and none
-//! is sent before it is durable.
+//! Checks the votes of sound validators: none contradicts another, also across restarts, none is
+//! sent before it is durable, and none is cast in a view whose votes were lost.
 
 use bitcraps_protocol::block::{BlockHash, ValidatorIndex, View};
 use bitcraps_protocol::consensus::{Statement, Vote};
@@ -21,6 +21,10 @@ pub(super) struct Votes {
     known: Known<(ValidatorIndex, Statement), Signature>,
     durable: Known<(ValidatorIndex, Statement), ()>,
     stated: Known<(ValidatorIndex, View), Stated>,
+    /// The highest view in which each validator has voted.
+    highest: Known<ValidatorIndex, View>,
+    /// The same, at the time when it last lost its journal.
+    lost: Known<ValidatorIndex, View>,
 }
 
 impl Votes {
@@ -29,9 +33,22 @@ impl Votes {
         self.known.get(&(vote.voter, vote.statement)) == Some(&vote.signature)
     }
 
-    /// Records that a sound validator's vote has become durable.
-    pub(super) fn durable(&mut self, vote: Vote) {
+    /// Checks a vote that a sound validator has cast, once it is durable. A lost vote that comes
+    /// back from the network may be retransmitted, but is not cast again.
+    pub(super) fn durable(&mut self, vote: Vote) -> Verdict {
         self.durable.insert((vote.voter, vote.statement), ());
+        let highest = self.highest.entry(vote.voter).or_default();
+        *highest = vote.view().max(*highest);
+        self.lost.get(&vote.voter).filter(|lost| vote.view() <= **lost).map_or(Ok(()), |lost| {
+            let message =
+                format!("it casts {:?}, but has lost its votes up to view {lost}", vote.statement);
+            Err((Check::VoteDiscipline, message))
+        })
+    }
+
+    /// Records that a validator has lost the record of its votes so far.
+    pub(super) fn lose(&mut self, voter: ValidatorIndex) {
+        self.lost.extend(self.highest.get(&voter).map(|view| (voter, *view)));
     }
 
     /// Checks a vote with a valid signature that some node has.
@@ -123,7 +140,7 @@ mod tests {
         let signature = Signature([0; 64]);
         let verdict = |statement: &Statement| {
             let vote = Vote { voter: ValidatorIndex(3), statement: *statement, signature };
-            votes.durable(vote);
+            votes.durable(vote).unwrap();
             if votes.is_known(&vote) {
                 return None;
             }
@@ -152,6 +169,19 @@ mod tests {
             assert_eq!(verdicts(&[other, one]), [None, expected], "{other:?} {one:?}");
             assert_eq!(verdicts(&[one, one]), [None, None]);
         }
+    }
+
+    #[test]
+    fn a_lost_vote_may_be_retransmitted_but_its_view_gets_no_new_one() {
+        let mut votes = Votes::default();
+        let (voter, signature) = (ValidatorIndex(0), Signature([0; 64]));
+        let vote = |statement| Vote { voter, statement, signature };
+        votes.durable(vote(nullify(5, 4))).unwrap();
+        votes.lose(voter);
+        assert_eq!(votes.seen(&vote(nullify(5, 4)), true), Ok(()));
+        let verdicts = [notarize(5, A), finalize(4, A), notarize(6, A)]
+            .map(|statement| votes.durable(vote(statement)).err().map(|(check, _)| check));
+        assert_eq!(verdicts, [Some(Check::VoteDiscipline), Some(Check::VoteDiscipline), None]);
     }
 
     #[test]

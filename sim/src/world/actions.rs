@@ -8,7 +8,7 @@ use bitcraps_protocol::keyring::StoredKeys;
 use bitcraps_protocol::simulation::Observation;
 
 use super::restarts::Milestone;
-use super::{NodeKind, Place, World, choice, links};
+use super::{NodeKind, World, choice, links};
 use crate::checks::{Check, Heard};
 use crate::disk::Crash;
 use crate::process::Process;
@@ -50,7 +50,7 @@ impl World {
                 let is_used = |(sender, nonce): &(PeerId, Nonce)| {
                     node.state().account(sender).is_some_and(|account| account.nonce >= *nonce)
                 };
-                !node.is_waiting(id) && self.presigned.get(*id).is_none_or(is_used)
+                !node.is_waiting(id) && self.contested.get(*id).is_none_or(is_used)
             };
             if let Some(id) = self.places[place].commands.keys().find(is_lost) {
                 let message = format!("it has dropped command {} without a result", id.short());
@@ -68,8 +68,7 @@ impl World {
 
     /// Passes what a process did internally to the checks and the recorder.
     fn observe(&mut self, place: usize) {
-        let Place { process, voted, forgotten, .. } = &mut self.places[place];
-        match process {
+        match &mut self.places[place].process {
             Some(Process::Hostile(hostile)) => {
                 for ((strategy, what), times) in hostile.take_followed() {
                     *self.counters.entry(what).or_default() += times;
@@ -101,18 +100,6 @@ impl World {
                         Observation::Vote(vote) => {
                             let leads = self.checks.leader(place, vote.view()) == Some(place);
                             self.recorder.vote(self.now, place, &vote, leads);
-                            *voted = vote.view().max(*voted);
-                            // Views begin again in each epoch, where it may vote at once.
-                            if vote.view() <= *forgotten && !liar && self.config.changes == 0 {
-                                let message =
-                                    "it votes in a view whose votes it has lost".to_owned();
-                                self.checks.violate(
-                                    self.now,
-                                    Check::VoteDiscipline,
-                                    place,
-                                    message,
-                                );
-                            }
                             if !faulty && matches!(vote.statement, Statement::Nullify { .. }) {
                                 self.checks.gave_up(self.now, place, vote.view());
                             }

@@ -92,6 +92,11 @@ impl Deadline {
         (world.now - self.start).as_micros() as u64
     }
 
+    /// Whether the time allowed so far is over.
+    pub(super) fn has_passed(&self, world: &World) -> bool {
+        self.elapsed_us(world) > self.allowed_us()
+    }
+
     /// Runs the world until the next poll. Returns whether the deadline has passed.
     pub(super) fn advance(
         &mut self,
@@ -100,7 +105,7 @@ impl Deadline {
     ) -> Result<bool, Violation> {
         self.extend(world, core);
         world.run_for(LOOK_EVERY_US)?;
-        Ok(self.elapsed_us(world) > self.allowed_us())
+        Ok(self.has_passed(world))
     }
 
     /// Runs the world until `missing` returns `None`.

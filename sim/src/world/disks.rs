@@ -173,6 +173,6 @@ impl World {
         self.places[place].client.kept = None;
         self.places[place].promises.clear();
         self.places[place].lost = true;
-        self.places[place].forgotten = self.places[place].voted;
+        self.checks.lost_journal(place);
     }
 }

@@ -60,7 +60,8 @@ impl World {
             // A driver refuses the journal. An operator then removes it and declares it lost.
             *self.counters.entry("damaged journal refused").or_default() += 1;
             it.disk.wipe();
-            (it.lost, it.forgotten) = (true, it.voted);
+            it.lost = true;
+            self.checks.lost_journal(place);
             (Position(0), Vec::new())
         });
         let (life, local) = (it.life, it.clock.local(self.now));

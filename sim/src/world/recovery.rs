@@ -150,13 +150,16 @@ fn require_progress(
 }
 
 /// Requires that the remaining changes of the validators are made, each within as many blocks as
-/// two preparations may take: the one that was under way may have failed.
+/// two preparations may take: the one that was under way may have failed. Members that are behind
+/// catch up by timers, so a fast chain also gets the time of a [`Deadline`].
 fn require_changes(world: &mut World, core: &BTreeSet<usize>) -> Result<(), Violation> {
     let (mut start, mut made) = (world.checks.tally.height, world.owners.changed.len());
+    let mut catch_up = Deadline::new(world, core, 0);
     while world.owners.waits(world) {
         let height = world.checks.tally.height;
         if world.owners.changed.len() > made {
             (start, made) = (height, world.owners.changed.len());
+            catch_up = Deadline::new(world, core, 0);
         }
         let blocks = 2 * 8 * (KEY_PATIENCE_BLOCKS + world.checks.most_validators() as u64 + 1);
         if height > start + blocks {
@@ -164,10 +167,13 @@ fn require_changes(world: &mut World, core: &BTreeSet<usize>) -> Result<(), Viol
             if core.iter().filter_map(|place| world.node(*place)).any(|it| !frozen(it).is_empty()) {
                 return Ok(());
             }
-            let missing = world.owners.missing(world);
-            let message =
-                format!("after {blocks} blocks a change of the validators is not over: {missing}");
-            return Err(world.failure(Check::Liveness, None, message));
+            if catch_up.has_passed(world) {
+                let (blocks, missing) = (height - start, world.owners.missing(world));
+                let message = format!(
+                    "after {blocks} blocks a change of the validators is not over: {missing}"
+                );
+                return Err(world.failure(Check::Liveness, None, message));
+            }
         }
         Deadline::new(world, core, 0).wait(world, core, |world| {
             let is_stuck = world.checks.tally.height == height && world.owners.waits(world);
@@ -179,7 +185,7 @@ fn require_changes(world: &mut World, core: &BTreeSet<usize>) -> Result<(), Viol
 
 /// Requires that every full node of the core has a share of a dice key, within as many blocks as the
 /// key generation may take: one run of two stages for each of f bad dealers, a good one, and the one
-/// that was under way.
+/// that was under way. As for changes, a fast chain also gets the time of a [`Deadline`].
 fn require_key(world: &mut World, core: &BTreeSet<usize>) -> Result<(), Violation> {
     let start = world.checks.tally.height;
     let n = world.checks.most_validators() as u64;
@@ -192,9 +198,10 @@ fn require_key(world: &mut World, core: &BTreeSet<usize>) -> Result<(), Violatio
         let stage = node.and_then(|node| node.state().generation()).map(|it| it.stage);
         Some(format!("nodes {lacking:?} have no share of a dice key; stage {stage:?}"))
     };
+    let catch_up = Deadline::new(world, core, 0);
     while let Some(what) = missing(world) {
         let height = world.checks.tally.height;
-        if height > start + blocks {
+        if height > start + blocks && catch_up.has_passed(world) {
             let message = format!("after {} blocks, {what}", height - start);
             return Err(world.failure(Check::Liveness, None, message));
         }
