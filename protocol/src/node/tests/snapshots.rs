@@ -115,7 +115,8 @@ fn a_download_finishes_although_newer_snapshots_appear_meanwhile() {
     let pay = Operation::Transfer { to: world.address(1), amount: Chips(1) };
     while snapshots(&world, 4).is_empty() {
         assert!(world.now < retry_at, "the first download has failed");
-        world.execute(0, pay.clone());
+        let id = world.submit(0, pay.clone()).unwrap();
+        assert!(world.run_until(Duration::from_secs(60), |world| world.done(0, id).is_some()));
     }
     let (fetched, newest) = (snapshots(&world, 4)[0], world.node(0).status().height);
     assert!(fetched.0 + 6 < newest.0, "the chain has not moved on: {fetched} of {newest}");
