@@ -50,6 +50,8 @@ pub(super) struct FirstChange {
     initial: u32,
     /// The newest rules that no validator is known to lack.
     supported: u32,
+    /// Whether `supported` has ever been lowered.
+    was_lowered: bool,
     /// When this node last proposed the upgrade.
     pub(super) tried: Option<BlockTime>,
 }
@@ -57,7 +59,7 @@ pub(super) struct FirstChange {
 impl Default for FirstChange {
     fn default() -> Self {
         let (requested, initial) = (rules::FIRST, rules::FIRST);
-        Self { requested, initial, supported: rules::NEWEST, tried: None }
+        Self { requested, initial, supported: rules::NEWEST, was_lowered: false, tried: None }
     }
 }
 
@@ -87,7 +89,11 @@ impl Chain {
     /// Limits the upgrade from rules 1 to the rules that the other validators support.
     pub(crate) const fn set_supported_rules(&mut self, version: u32) {
         if self.first_change.supported != version {
-            (self.first_change.supported, self.first_change.tried) = (version, None);
+            // Only a downgrade is retried early, and only once: greetings can change at will.
+            if version < self.first_change.supported && !self.first_change.was_lowered {
+                (self.first_change.was_lowered, self.first_change.tried) = (true, None);
+            }
+            self.first_change.supported = version;
             self.search.invalidate();
         }
     }

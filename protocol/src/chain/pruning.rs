@@ -70,6 +70,7 @@ impl Execution<'_> {
             } else {
                 self.writes.remove(StateKey::Account(peer));
                 self.writes.remove(StateKey::Name(peer));
+                self.writes.remove(StateKey::Game(peer));
             }
         }
     }
@@ -93,7 +94,7 @@ impl Execution<'_> {
         // A player keeps the seat until the last bet is decided.
         let mut tables = self.writes.open_tables();
         is_validator
-            || self.writes.entry(&StateKey::Game(*peer)).is_some()
+            || self.writes.entry(&StateKey::Game(*peer)).is_some_and(|it| it.chips() > Chips::ZERO)
             || tables.any(|entry| {
                 entry.owner == *peer || entry.table.seats().iter().any(|it| it.player.0 == peer.0)
             })

@@ -328,19 +328,19 @@ impl Table {
         Chips(self.bank.0.saturating_sub(kept.0.max(1)))
     }
 
-    /// The reserve if every seated player had the maximum odds behind every flat bet.
+    /// The reserve with the maximum odds behind every flat bet.
     fn reserve_with_full_odds(&self) -> Chips {
-        // Only seated players have odds, and these are within their cap.
+        // Existing odds are within their cap.
         let bets = self.layout.bets().filter(|(_, bet, _)| bet.flat().is_none());
-        let with_odds = bets.flat_map(|(player, bet, wager)| {
-            [(bet, wager)].into_iter().chain(self.full_odds(player, bet, wager.stake))
+        let with_odds = bets.flat_map(|(_, bet, wager)| {
+            [(bet, wager)].into_iter().chain(self.full_odds(bet, wager.stake))
         });
         saturated(Exposure::of(with_odds, &self.rules, self.point).worst())
     }
 
-    /// The largest odds that `player` may have behind `stake` on `flat` now.
-    fn full_odds(&self, player: Player, flat: Bet, stake: Chips) -> Option<(Bet, Wager)> {
-        let odds = flat.odds().filter(|_| self.seat(player).is_ok())?;
+    /// The largest odds behind `stake` on `flat` now. A player without a seat may sit down again.
+    fn full_odds(&self, flat: Bet, stake: Chips) -> Option<(Bet, Wager)> {
+        let odds = flat.odds().filter(|_| !self.is_closing())?;
         let terms = self.terms(odds);
         let Opens::Behind { cap, .. } = terms.opens else { return None };
         let (cap, unit) = (cap.of(stake), u128::from(terms.unit()));

@@ -25,6 +25,10 @@ impl Table {
             }
             None => self.seats.push(Seat { player, ready: false, leaving: false }),
         }
+        if self.is_hosted() && self.shooter.is_none() {
+            // A house roll in progress does not count against the new shooter.
+            self.house_throws = false;
+        }
         self.shooter.get_or_insert(player);
         Ok(())
     }

@@ -91,6 +91,8 @@ impl Table {
     /// table after [`TableEvent::Closed`].
     pub(crate) fn upkeep(&mut self, at: Moment) -> Vec<TableEvent> {
         let mut events = self.take_steps(at);
+        // A player who has left can still take the last bet down.
+        self.free_left_seats();
         events.extend(self.close_if_finished());
         events
     }

@@ -329,3 +329,33 @@ fn a_full_list_drops_its_oldest_player_and_survives_encoding() {
     assert_eq!(table.muted(), &players[1..]);
     assert_eq!(decode(&encode(&table), 1 << 16), Ok(table));
 }
+
+#[test]
+fn removing_a_player_does_not_free_the_cover_for_odds() {
+    let mut game = Game::new().with_point();
+    let drawable = game.table.drawable();
+    game.remove(ANNA);
+    assert_eq!(game.table.drawable(), drawable);
+}
+
+#[test]
+fn a_removed_player_who_takes_the_last_bet_down_frees_the_seat() {
+    let mut game = Game::new();
+    game.bet(BERT, "dont_pass", 10);
+    let mut game = game.with_point();
+    game.remove(BERT);
+    assert_eq!(game.table.seats().len(), 2);
+    game.act(BERT, |table, round, _| table.take_down(BERT, round, Bet::DontPass, None)).unwrap();
+    assert_eq!(game.table.seats().len(), 1);
+}
+
+#[test]
+fn a_player_who_sits_down_during_a_house_roll_is_not_away() {
+    let mut game = Game::new().with_point();
+    game.remove(ANNA);
+    game.act(BERT, |table, _, at| table.stand(BERT, at)).unwrap();
+    game.table.roll(None, game.table.round(), game.at, TICKET).unwrap();
+    game.sit(BERT).unwrap();
+    assert_eq!(game.settle(3, 3), []);
+    assert!(!game.table.is_away(BERT));
+}

@@ -317,7 +317,10 @@ impl Outbox {
         self.sign_queued(follower);
         if !self.sent.is_empty() {
             let rules = follower.rules();
-            self.fail_unsupported(rules);
+            // A later epoch may have newer rules.
+            if !follower.lacks_end() {
+                self.fail_unsupported(rules);
+            }
             self.send_to_peers(rules);
         }
         self.request_proofs(follower);
