@@ -1,6 +1,7 @@
 //! Identities, certificates and a chain without consensus, for the component tests.
 
 use anyhow::{Context as _, Result};
+use bitcraps_protocol::beacon::CoinProof;
 use bitcraps_protocol::block::{BlockHash, Header, Height, Parent, ValidatorIndex};
 use bitcraps_protocol::chain::{
     Body, Chain, Genesis, Nonce, Operation, Slot, Transaction, ValidatorCard, VerifiedTransaction,
@@ -124,14 +125,16 @@ pub(super) struct Leader {
     /// The newest executed block, which need not be final.
     pub(super) tip: BlockHash,
     pub(super) slot: Slot,
-    epoch: Epoch,
+    pub(super) epoch: Epoch,
+    /// That of the next block; empty unless the test uses [`decide`](Self::decide).
+    justification: Justification,
 }
 
 impl Leader {
     pub(super) fn new(genesis: &Genesis) -> Self {
         let chain = Chain::new(genesis);
         let (tip, slot) = chain.finalized();
-        Self { chain, tip, slot, epoch: Epoch(0) }
+        Self { chain, tip, slot, epoch: Epoch(0), justification: Justification::default() }
     }
 
     pub(super) const fn mempool(&mut self) -> MempoolAccess<'_> {
@@ -148,7 +151,7 @@ impl Leader {
 
     /// Builds and executes a block on the tip, at `time` or else just after the tip.
     pub(super) fn extend(&mut self, time: BlockTime) -> Result<(Header, Body)> {
-        let (header, body) = self.propose(time)?;
+        let (header, body) = self.propose(time, Vec::new())?;
         let Header { view, height, time, .. } = header;
         (self.tip, self.slot) = (header.hash(), Slot { view, height, time });
         Ok((header, Body::decode(&body)?))
@@ -164,16 +167,37 @@ impl Leader {
     /// Upgrades to the rules under which the state lists the validators.
     pub(super) fn upgrade(&mut self, validators: &[Identity]) -> Result<()> {
         self.chain.want_upgrade();
-        let (header, body) = self.propose(START)?;
+        let (header, body) = self.propose(START, Vec::new())?;
         self.chain.end_epoch(decided(header, body, validators));
         self.epoch = Epoch(1);
         self.commit(START).map(drop)
     }
 
-    fn propose(&mut self, time: BlockTime) -> Result<(Header, Bytes)> {
+    /// Finalizes a block that a node's consensus accepts too. A closing block ends the epoch.
+    pub(super) fn decide(
+        &mut self,
+        signers: &[Identity],
+        coins: Vec<CoinProof>,
+    ) -> Result<Decided> {
+        let (header, body) = self.propose(BlockTime(0), coins)?;
+        let mut decided = decided(header, body, signers);
+        decided.block.justification = std::mem::take(&mut self.justification);
+        if let Some(closing) = decided.as_end() {
+            self.chain.end_epoch(decided.clone());
+            self.epoch = closing.epoch;
+        } else {
+            let Header { view, height, time, .. } = header;
+            (self.tip, self.slot) = (header.hash(), Slot { view, height, time });
+            self.justification.parent = Some(decided.notarization.clone());
+            self.chain.finalize(&self.tip);
+        }
+        Ok(decided)
+    }
+
+    fn propose(&mut self, time: BlockTime, coins: Vec<CoinProof>) -> Result<(Header, Bytes)> {
         let (view, height) = (self.slot.view.next(), self.slot.height.next());
         let time = time.max(self.slot.time.plus_millis(1));
-        let built = self.chain.build(&self.tip, Slot { view, height, time }, Vec::new(), false);
+        let built = self.chain.build(&self.tip, Slot { view, height, time }, coins, false);
         let (body, commitments) = built.context("the chain has lost its tip")?;
         let header = Header {
             network: self.chain.network(),
@@ -184,7 +208,7 @@ impl Leader {
             time,
             body: Header::body_hash(&body),
             commitments,
-            justification: Justification::default().hash(),
+            justification: self.justification.hash(),
         };
         let checked = self.chain.check(&header, &body);
         checked.map_err(|why| anyhow::anyhow!("a leader rejects its own block: {why}"))?;

@@ -8,16 +8,24 @@
 mod admission;
 mod bans;
 mod chat;
+mod coins;
+mod deals;
 mod fixture;
 mod gossip;
 mod headers;
 mod keyring;
 mod light;
 mod links;
+mod members;
 mod mempool;
 mod neighbours;
 mod pacing;
+mod queries;
+mod relays;
+mod requests;
+mod script;
 mod sessions;
+mod snapshots;
 mod wires;
 
 use std::fmt::Debug;
@@ -29,12 +37,41 @@ type Test = (&'static str, fn(&mut Rng) -> Result<()>);
 
 /// The tests, in groups of similar CPU time. A run takes one group.
 const GROUPS: [&[Test]; 6] = [
-    &[("mempool", mempool::sparse), ("sleeping", pacing::sleeping), ("keyring", keyring::test)],
-    &[("full mempool", mempool::full)],
-    &[("heavy mempool", mempool::heavy), ("headers", headers::test), ("sessions", sessions::test)],
-    &[("allowances", pacing::allowances), ("bans", bans::test), ("gossip", gossip::test)],
-    &[("links", links::test), ("admission", admission::test), ("light node", light::test)],
-    &[("datagrams", links::datagrams), ("chat", chat::test), ("privacy", admission::private)],
+    &[
+        ("mempool", mempool::sparse),
+        ("sleeping", pacing::sleeping),
+        ("keyring", keyring::test),
+        ("coins", coins::test),
+    ],
+    &[("full mempool", mempool::full), ("deals", deals::test), ("relay", relays::relay)],
+    &[
+        ("heavy mempool", mempool::heavy),
+        ("headers", headers::test),
+        ("sessions", sessions::test),
+        ("download", snapshots::download),
+    ],
+    &[
+        ("allowances", pacing::allowances),
+        ("bans", bans::test),
+        ("gossip", gossip::test),
+        ("members", members::lists),
+        ("rotations", members::rotations),
+    ],
+    &[
+        ("links", links::test),
+        ("admission", admission::test),
+        ("light node", light::test),
+        ("snapshots", snapshots::creation),
+        ("circuits", relays::circuits),
+    ],
+    &[
+        ("datagrams", links::datagrams),
+        ("chat", chat::test),
+        ("privacy", admission::private),
+        ("requests", requests::test),
+        ("commands", requests::commands),
+        ("queries", queries::test),
+    ],
 ];
 
 /// Runs the group of tests that `seed` selects. Returns the first failure.

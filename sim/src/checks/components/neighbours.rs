@@ -6,12 +6,13 @@ use std::time::Duration;
 use anyhow::{Context as _, Result, anyhow};
 use bitcraps_protocol::chain::Genesis;
 use bitcraps_protocol::event::{
-    Action, CloseReason, Direction, Endpoint, Event, LinkId, LinkKind, Notice,
+    Action, CloseReason, Direction, Endpoint, Event, Fault, Label, LinkId, LinkKind, Notice,
+    Record, RecordKey,
 };
 use bitcraps_protocol::identity::NetworkId;
 use bitcraps_protocol::keyring::StoredKeys;
 use bitcraps_protocol::mesh::{self, Input, Mesh, Output};
-use bitcraps_protocol::node::{LightNode, LightOutput, Node, Setup};
+use bitcraps_protocol::node::{LightNode, LightOutput, Node, Relay, Setup};
 use bitcraps_protocol::rng::Rng;
 use bitcraps_protocol::session::{LocalIdentity, Outcome, Session};
 use bitcraps_protocol::simulation::{Packet, Simulation};
@@ -21,6 +22,7 @@ use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
 use super::fixture::{Identity, NETWORK, STAND_IN, START, WORK_BITS};
+use super::same;
 
 pub(super) const MTU: u32 = 65_535;
 /// The number of the packet that belongs to the membership protocol, which the tests ignore.
@@ -133,6 +135,25 @@ impl Machine for LightNode {
     }
 }
 
+impl Machine for Relay {
+    type Report = LightOutput;
+
+    fn give(&mut self, now: Time, event: Event) {
+        self.handle(now, event);
+    }
+
+    fn take(&mut self) -> Option<Result<Action, LightOutput>> {
+        Some(match self.poll_output()? {
+            LightOutput::Action(action) => Ok(action),
+            other => Err(other),
+        })
+    }
+
+    fn due(&self) -> Option<Time> {
+        self.deadline()
+    }
+}
+
 pub(super) fn mesh(own: &Identity, config: mesh::Config) -> Mesh {
     let identity = LocalIdentity::in_the_clear(own.address, NETWORK, WORK_BITS);
     Mesh::new(identity, Rng::new(own.peer().0), config)
@@ -154,6 +175,9 @@ pub(super) struct Rig<M: Machine> {
     pub(super) machine: M,
     pub(super) now: Time,
     pub(super) reports: Vec<M::Report>,
+    pub(super) journal: Vec<Record>,
+    /// The network keys that a full node has stored last.
+    pub(super) keys: Option<StoredKeys>,
     network: NetworkId,
     neighbours: BTreeMap<LinkId, Neighbour>,
     ping_at: Time,
@@ -172,7 +196,8 @@ pub(super) struct Neighbour {
 impl<M: Machine> Rig<M> {
     pub(super) fn new(machine: M, network: NetworkId) -> Self {
         let (now, neighbours) = (Time::ZERO, BTreeMap::new());
-        Self { machine, now, reports: Vec::new(), network, neighbours, ping_at: now }
+        let (reports, journal) = (Vec::new(), Vec::new());
+        Self { machine, now, reports, journal, keys: None, network, neighbours, ping_at: now }
     }
 
     /// Opens a link from an address of its own.
@@ -201,10 +226,11 @@ impl<M: Machine> Rig<M> {
     }
 
     pub(super) fn disconnect(&mut self, link: LinkId) -> Result<()> {
-        match self.neighbour(link).closed.replace(CloseReason::TimedOut) {
-            None => self.give(Event::LinkDown { link }),
-            Some(_) => Ok(()),
+        if self.closed(link).is_some() {
+            return Ok(());
         }
+        self.neighbour(link).closed = Some(CloseReason::TimedOut);
+        self.give(Event::LinkDown { link })
     }
 
     pub(super) fn neighbour(&mut self, link: LinkId) -> &mut Neighbour {
@@ -254,6 +280,28 @@ impl<M: Machine> Rig<M> {
         self.received(link).into_iter().filter_map(packet).collect()
     }
 
+    /// Like [`packets`](Self::packets), but returns only gossip.
+    pub(super) fn relayed(&mut self, link: LinkId) -> Vec<Packet> {
+        self.neighbour(link).inbox.retain(|it| matches!(it, Wire::Gossip { .. }));
+        self.packets(link)
+    }
+
+    /// Sends a request, and returns the responses.
+    pub(super) fn request(&mut self, link: LinkId, packet: &Packet) -> Result<Vec<Packet>> {
+        self.received(link);
+        self.unicast(link, packet).map(|()| self.packets(link))
+    }
+
+    /// Connects a new identity.
+    pub(super) fn join(&mut self, rng: &mut Rng) -> Result<LinkId> {
+        self.connect(&Identity::new(rng))
+    }
+
+    /// Requires that the machine has closed a link for `fault`.
+    pub(super) fn blames(&self, link: LinkId, fault: Fault, what: &str) -> Result<()> {
+        same(&format!("the link of {what}"), self.closed(link), Some(CloseReason::Fault(fault)))
+    }
+
     /// Completes the frames of a stalled link, and all later ones.
     pub(super) fn resume(&mut self, link: LinkId) -> Result<()> {
         let frames = self.neighbour(link).stalled.take().unwrap_or(0);
@@ -282,9 +330,16 @@ impl<M: Machine> Rig<M> {
             match output {
                 Ok(Action::Send { link, frame }) => self.carry(link, &frame)?,
                 Ok(Action::Close { link, reason }) => self.neighbour(link).closed = Some(reason),
-                Ok(Action::Persist { position, .. }) => {
+                Ok(Action::Persist { position, record }) => {
+                    self.journal.push(record);
                     self.machine.give(self.now, Event::Persisted { position });
                 }
+                Ok(Action::Load { key: key @ RecordKey::Block(height) }) => {
+                    let record = self.journal.iter().find(|it| it.label == Label::Block(height));
+                    let bytes = record.map(|it| it.bytes.clone());
+                    self.machine.give(self.now, Event::Loaded { key, bytes });
+                }
+                Ok(Action::KeepKeys(keys)) => self.keys = Some(StoredKeys::decode(&keys)?),
                 Ok(_) => {}
                 Err(report) => self.reports.push(report),
             }
@@ -292,7 +347,7 @@ impl<M: Machine> Rig<M> {
         Ok(result)
     }
 
-    fn give(&mut self, event: Event) -> Result<()> {
+    pub(super) fn give(&mut self, event: Event) -> Result<()> {
         self.call(|machine, now| machine.give(now, event))
     }
 

@@ -1,0 +1,290 @@
+//! Checks the member lists of a private network over several key rotations
+//! (`drivers/tokio/docs/hosting.md`), and how full and light nodes learn of a new key.
+
+use std::collections::BTreeSet;
+
+use anyhow::{Context as _, Result, ensure};
+use bitcraps_protocol::chain::Genesis;
+use bitcraps_protocol::event::{Action, Command, Event, Fault, LinkId, Notice, Position, Refusal};
+use bitcraps_protocol::identity::{Context, Epoch, PeerId};
+use bitcraps_protocol::keyring::{Endorsed, NetworkKey, NoRotation, StoredKeys};
+use bitcraps_protocol::mesh::Lane;
+use bitcraps_protocol::node::{LightOutput, LightSetup, Node, Setup};
+use bitcraps_protocol::rng::Rng;
+use bitcraps_protocol::simulation::{MemberKeys, Packet};
+use bitcraps_protocol::time::Time;
+use bitcraps_protocol::wire::encode;
+
+use super::fixture::{Identity, recode};
+use super::neighbours::{Machine, Rig};
+use super::script::{Script, ends, forged_ends, start, start_light};
+use super::snapshots::checkpoint;
+use super::{one_in, same};
+
+const GRACE_MS: u64 = 60_000;
+
+/// The only validator of a private network, and all identities by name.
+struct Club {
+    script: Script,
+    names: Vec<&'static str>,
+    rig: Rig<Node>,
+    rng: Rng,
+}
+
+pub(super) fn lists(rng: &mut Rng) -> Result<()> {
+    let (script, keys) = (Script::new(1, rng)?, StoredKeys::of(NetworkKey::first(rng)));
+    let mut rig = start(Setup { keys: keys.clone(), ..script.setup(0) }, &[])?;
+    rig.keys = Some(keys);
+    let names = vec!["host", "founder", "other", "rival"];
+    let mut club = Club { script, names, rig, rng: rng.fork("club") };
+
+    // A first transfer of the whole balance makes an account a ticket.
+    club.pay(&[
+        ("host", "ticket", 100),
+        ("ticket", "cheat", 100),
+        ("cheat", "alias", 5),
+        ("alias", "alias2", 1),
+    ])?;
+    club.pay(&[
+        ("cheat", "guest", 50),
+        ("host", "anna", 60),
+        ("host", "anna", 40),
+        ("anna", "bob", 99),
+    ])?;
+    club.pay(&[("host", "last", 10)])?;
+    let first = ["host", "founder", "other", "guest", "anna", "bob"];
+    club.rotate(&["cheat", "rival", "last"], &["guest"], &first).context("the first list")?;
+
+    club.pay(&[
+        ("bob", "next", 10),
+        ("host", "cheat", 1),
+        ("cheat", "alias3", 1),
+        ("rival", "alias4", 1),
+    ])?;
+    club.pay(&[("guest", "ticket2", 20), ("ticket2", "carl", 20), ("carl", "dora", 1)])?;
+    let second = [&first[..], &["next", "carl", "dora"]].concat();
+    club.restart(Position(0), 2)?;
+    club.rotate(&[], &[], &second).context("the second list")?;
+    club.rotate(&["cheat"], &[], &second).context("a repeated exclusion")?;
+
+    club.pay(&[("next", "newest", 1)])?;
+    let third = ["host", "founder", "other", "guest", "carl", "dora", "rival", "unfunded"];
+    club.restart(Position(0), 2)?;
+    club.rotate(&["anna"], &["rival", "unfunded"], &third)
+        .context("an exclusion with its guests")?;
+    club.pay(&[("dora", "carl", 1)])?;
+    club.rotate(&[], &[], &third).context("a member that has spent all its chips")?;
+
+    club.pay(&[("founder", "untraced", 5)])?;
+    club.rig.give(Event::SnapshotWanted)?;
+    club.pay(&[("host", "founder", 1)])?;
+    club.restart(checkpoint(&club.rig.journal)?, 1)?;
+    let command = Command::Rotate { without: Vec::new(), with: Vec::new() };
+    let refused = club.rig.call(|node, now| node.submit(now, command))?;
+    same(
+        "a rotation with undecided accounts",
+        refused,
+        Err(Refusal::NoRotation(NoRotation::Unsound)),
+    )
+}
+
+impl Club {
+    fn pay(&mut self, payments: &[(&'static str, &'static str, u64)]) -> Result<()> {
+        for &(from, to, chips) in payments {
+            let (from, to) = (self.identity(from), self.identity(to));
+            let nonce = self.rig.machine.state().account(&from.peer()).context("no account")?.nonce;
+            let signed = from.sign(self.script.genesis.network(), nonce.0 + 1, to.payment(chips));
+            let command = Command::Submit(signed.signed().clone());
+            let id = self.rig.call(|node, now| node.submit(now, command))??;
+            for _ in 0..100 {
+                if self.rig.machine.is_waiting(&id) {
+                    self.rig.wait_ms(10)?;
+                }
+            }
+            ensure!(!self.rig.machine.is_waiting(&id), "a payment does not become final");
+        }
+        Ok(())
+    }
+
+    fn rotate(
+        &mut self,
+        without: &[&'static str],
+        with: &[&'static str],
+        expected: &[&'static str],
+    ) -> Result<()> {
+        let command = Command::Rotate { without: self.peers(without), with: self.peers(with) };
+        self.rig.call(|node, now| node.submit(now, command))??;
+        let stored =
+            self.rig.keys.clone().and_then(|it| it.rotation).context("no key is stored")?;
+        let recipients = recipients(&stored);
+        let listed = self
+            .names
+            .iter()
+            .zip(&self.script.members)
+            .filter(|it| recipients.contains(&it.1.peer()));
+        same("the members", listed.map(|it| it.0).collect(), BTreeSet::from_iter(expected))
+    }
+
+    /// Restarts the validator once in `times`.
+    fn restart(&mut self, begins: Position, times: u64) -> Result<()> {
+        if one_in(&mut self.rng, times) {
+            let keys = self.rig.keys.clone().context("no key is stored")?;
+            self.rig = start(
+                Setup { keys: keys.clone(), begins, ..self.script.setup(0) },
+                &self.rig.journal,
+            )?;
+            self.rig.keys = Some(keys);
+        }
+        Ok(())
+    }
+
+    fn peers(&mut self, names: &[&'static str]) -> Vec<PeerId> {
+        names.iter().map(|name| self.identity(name).peer()).collect()
+    }
+
+    fn identity(&mut self, name: &'static str) -> Identity {
+        let at = self.names.iter().position(|it| *it == name).unwrap_or_else(|| {
+            self.names.push(name);
+            self.script.members.push(Identity::new(&mut self.rng));
+            self.names.len() - 1
+        });
+        self.script.members[at].clone()
+    }
+}
+
+/// The members that a rotation has a copy of the key for.
+fn recipients(rotation: &Endorsed) -> Vec<PeerId> {
+    type Copies = Vec<(PeerId, [u8; 32], [u8; 16])>;
+    let (_, _, copies, _): (u32, [u8; 32], Copies, Vec<(u16, [[u8; 32]; 2])>) = recode(rotation);
+    copies.into_iter().map(|(member, ..)| member).collect()
+}
+
+/// The keys of `own`, as if it were the only validator of `epoch`.
+pub(super) fn keys_of(
+    stored: &StoredKeys,
+    genesis: &Genesis,
+    own: &Identity,
+    epoch: u64,
+) -> MemberKeys {
+    let context = Context { network: genesis.network(), epoch: Epoch(epoch) };
+    MemberKeys::new(stored.clone(), own.keypair.clone(), context, &[own.peer()])
+}
+
+/// Seals a packet for a sender and a receiver, or else as gossip.
+pub(super) fn seal(
+    keys: &MemberKeys,
+    packet: &Packet,
+    ends: Option<(PeerId, PeerId)>,
+) -> Result<Packet> {
+    let lane = Lane::Control;
+    let envelope =
+        keys.seal(&encode(&(lane, ends)), &packet.encode()).context("there is no key")?;
+    Ok(Packet::Sealed { lane, envelope })
+}
+
+/// Decrypts a packet that is sealed for a sender and a receiver.
+pub(super) fn open(keys: &MemberKeys, packet: &Packet, ends: (PeerId, PeerId)) -> Option<Packet> {
+    let Packet::Sealed { lane, envelope } = packet else { return None };
+    Packet::decode(&keys.open(Time::ZERO, &encode(&(lane, Some(ends))), envelope)?).ok()
+}
+
+/// A node that was offline learns a key that later validators made, and passes it on to members.
+pub(super) fn rotations(rng: &mut Rng) -> Result<()> {
+    let (script, stored) = (Script::in_epoch_2(rng)?, StoredKeys::of(NetworkKey::first(rng)));
+    let [excluded, validator, own, member] = [0, 1, 2, 3].map(|at| &script.members[at]);
+    let [old, mut new] = [(); 2].map(|()| keys_of(&stored, &script.genesis, validator, 2));
+    let rotation =
+        new.propose(Time::ZERO, rng, &[validator, own, member].map(Identity::peer).into())?;
+    let rotation = Packet::Rotation(rotation);
+
+    for (at, notice) in [(2, Notice::KeyChanged { version: 1 }), (0, Notice::LeftOut)] {
+        let mut rig = start_light(LightSetup { keys: stored.clone(), ..script.light_setup(at) });
+        learn(&script, &mut rig, (at, &new), &rotation, rng).context("a light node")?;
+        let is_stored = |it: &LightOutput| matches!(it, LightOutput::Action(Action::KeepKeys(_)));
+        ensure!(rig.reports.iter().any(is_stored), "a light node does not store a rotation");
+        let is_it = |it: &LightOutput| matches!(it, LightOutput::Action(Action::Notify(of)) if *of == notice);
+        ensure!(rig.reports.iter().any(is_it), "a light node does not report {notice:?}");
+    }
+    let mut rig = start(Setup { keys: stored.clone(), ..script.setup(2) }, &[])?;
+    let link = learn(&script, &mut rig, (2, &new), &rotation, rng)?;
+    ensure!(rig.keys == Some(new.stored()), "it does not store the new key");
+    ensure!(
+        rig.reports.contains(&Notice::KeyChanged { version: 1 }),
+        "it does not report the new key"
+    );
+    let is_greeting =
+        |it: &Packet| open(&new, it, (own.peer(), validator.peer())) == Some(Packet::Hello);
+    ensure!(rig.packets(link).iter().any(is_greeting), "it does not prove that it has the new key");
+
+    let links = [rig.connect(member)?, rig.connect(excluded)?];
+    for (link, expected) in links.into_iter().zip([vec![rotation.clone()], vec![]]) {
+        ensure!(
+            rig.request(link, &Packet::AskRotation)? == expected,
+            "it serves the rotation to the wrong peer"
+        );
+    }
+    // The old key is accepted during the grace period. Then only members are sent the new one.
+    for (pause, is_late) in [(GRACE_MS - 1, false), (1, true)] {
+        rig.wait_ms(pause)?;
+        for (link, peer) in links.into_iter().zip([member.peer(), excluded.peer()]) {
+            let responses =
+                rig.request(link, &seal(&old, &Packet::AskGenesis, Some((peer, own.peer())))?)?;
+            let is_genesis = |it: &Packet| {
+                matches!(open(&new, it, (own.peer(), peer)), Some(Packet::Genesis(_)))
+            };
+            let outcome = (responses.iter().any(is_genesis), responses.contains(&rotation));
+            let expected = (!is_late, is_late && peer == member.peer());
+            same("a request with the old key is served, and gets the rotation", outcome, expected)?;
+        }
+    }
+    same(
+        "ends served to an excluded member",
+        rig.request(links[1], &Packet::AskEnds(Epoch(0)))?,
+        vec![],
+    )?;
+    rig.received(link);
+    rig.gossip(links[0], &seal(&old, &Packet::Hello, None)?)?;
+    ensure!(
+        rig.relayed(link) == [seal(&old, &rotation, None)?],
+        "gossip with the old key causes no reminder"
+    );
+
+    let ends = Some((member.peer(), own.peer()));
+    let nested = seal(&new, &seal(&new, &Packet::Hello, ends)?, ends)?;
+    rig.unicast(links[0], &nested)?;
+    rig.blames(links[0], Fault::Malformed, "nested seals")?;
+    rig.unicast(link, &seal(&new, &Packet::Hello, Some((validator.peer(), own.peer())))?)?;
+    rig.unicast(link, &seal(&new, &Packet::Hello, ends)?)?;
+    rig.blames(link, Fault::BadSignature, "a member's message for other ends")
+}
+
+/// Leads a node from a message with an unknown key to the rotation. Returns the validator's link.
+fn learn<M: Machine>(
+    script: &Script,
+    rig: &mut Rig<M>,
+    (own, keys): (usize, &MemberKeys),
+    rotation: &Packet,
+    rng: &mut Rng,
+) -> Result<LinkId> {
+    let validator = &script.members[1];
+    let link = rig.connect(validator)?;
+    let hello = seal(keys, &Packet::Hello, Some((validator.peer(), script.members[own].peer())))?;
+    same("responses to an unknown key", rig.request(link, &hello)?, vec![Packet::AskRotation])?;
+    let mut requests = 1;
+    for _ in 0..5 {
+        requests += rig.request(link, &hello)?.len();
+    }
+    ensure!(requests <= 4, "it requests the rotation {requests} times at once");
+    let mut responses = rig.request(link, rotation)?;
+    for (epoch, end) in (0..).map(Epoch).zip(&script.ends) {
+        same("requests for a rotation of a later epoch", responses, vec![Packet::AskEnds(epoch)])?;
+        for forgery in forged_ends(end, validator)? {
+            let liar = rig.join(rng)?;
+            rig.unicast(liar, &ends(&[forgery])?)?;
+            rig.blames(liar, Fault::BadCertificate, "a forged end")?;
+        }
+        rig.unicast(link, &ends(std::slice::from_ref(end))?)?;
+        responses = if epoch == Epoch(0) { rig.packets(link) } else { Vec::new() };
+    }
+    Ok(link)
+}
