@@ -1,6 +1,6 @@
 //! Hosted tables in whole networks: the last hand, its receipt, and muted players.
 
-use super::epochs::{await_epoch, change, command, peer};
+use super::epochs::{await_epoch, change, peer};
 use super::light::LIGHT;
 use super::*;
 use crate::chain::{Change, StateKey, TableAction, rules};
@@ -11,10 +11,11 @@ use crate::receipt::{Asked, Trust};
 const SECOND: Duration = Duration::from_secs(1);
 const MINUTE: Duration = Duration::from_secs(60);
 
-/// Upgrades a network of this many validators to the rules with hosted tables.
+/// Upgrades a network of this many validators to rules 2, and from there to rules 3.
 fn host_tables(world: &mut World, validators: usize) {
     for index in 0..validators {
-        command(world, index, Command::Upgrade).unwrap();
+        world.hosts[index].node.as_mut().unwrap().upgrade_to(world.now, rules::COUNCIL).unwrap();
+        world.perform_actions(index);
     }
     await_epoch(world, 1);
     let change = Change { rules: Some(rules::HOSTED), ..change(world, &[], &[]) };
