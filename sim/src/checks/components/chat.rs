@@ -47,7 +47,8 @@ pub(super) fn test(rng: &mut Rng) -> Result<()> {
     let lights = test.take_seats()?;
     test.lines(lights).context("table chat")?;
     test.rate_limits().context("rate limits")?;
-    direct(rng).context("direct messages")
+    direct(rng).context("direct messages")?;
+    forged_direct(rng).context("forged direct messages")
 }
 
 impl Test {
@@ -197,4 +198,51 @@ fn direct(rng: &mut Rng) -> Result<()> {
     let is_readable = wires.frames.iter().any(|it| it.windows(8).any(|it| it == b"a secret"));
     ensure!(!is_readable, "a relay can read a direct message");
     Ok(())
+}
+
+/// A node forwards a direct message only as its author signed it, and a forgery does not use up the
+/// message's sequence number.
+fn forged_direct(rng: &mut Rng) -> Result<()> {
+    let peers = Identity::cheap(3, rng);
+    let genesis = genesis(&peers, 1, |_| RICH)?;
+    let start = |at: usize| {
+        node(&genesis, &peers[at], StoredKeys::nothing(), Time::ZERO)
+            .map(|node| Rig::new(node, genesis.network()))
+    };
+    let (mut author, mut relay) = (start(1)?, start(2)?);
+    let letter = |rig: &mut Rig<Node>, link| {
+        rig.packets(link).into_iter().find(|it| matches!(it, Packet::Letter(_)))
+    };
+    let link = author.join(rng)?;
+    let say = Command::Say { room: Room::Peer(peers[0].peer()), words: Words::new("hello")? };
+    author.call(|node, now| node.submit(now, say))??;
+    let genuine = letter(&mut author, link).context("the author sends nothing")?;
+
+    let (witness, bytes) = (relay.join(rng)?, genuine.encode());
+    // The first two bytes are the packet's kind and the hop limit, which is not signed.
+    let drawn = [(); 3].map(|()| 2 + rng.below(bytes.len() as u64 - 2) as usize);
+    for at in drawn.into_iter().chain([bytes.len() - 1]) {
+        let mut changed = bytes.to_vec();
+        changed[at] ^= 1;
+        let Ok(forged) = Packet::decode(&changed) else { continue };
+        let source = relay.join(rng)?;
+        relay.unicast(source, &forged)?;
+        ensure!(letter(&mut relay, witness).is_none(), "it is forwarded with byte {at} changed");
+    }
+    let source = relay.join(rng)?;
+    relay.unicast(source, &genuine)?;
+    ensure!(letter(&mut relay, witness).is_some(), "the genuine message is not forwarded");
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn forged_direct_messages_are_not_forwarded() {
+        for seed in 0..50 {
+            forged_direct(&mut Rng::new([seed; 32])).unwrap();
+        }
+    }
 }
