@@ -155,7 +155,8 @@ impl Club {
 /// The members that a rotation has a copy of the key for.
 fn recipients(rotation: &Endorsed) -> Vec<PeerId> {
     type Copies = Vec<(PeerId, [u8; 32], [u8; 16])>;
-    let (_, _, copies, _): (u32, [u8; 32], Copies, Vec<(u16, [[u8; 32]; 2])>) = recode(rotation);
+    type Endorsements = Vec<(u16, [[u8; 32]; 2])>;
+    let (_, _, copies, _): (u32, [u8; 32], Copies, Endorsements) = recode(rotation);
     copies.into_iter().map(|(member, ..)| member).collect()
 }
 
