@@ -31,9 +31,9 @@ pub(crate) struct Epochs {
     /// Accusations to submit. At most one per validator of this epoch and the next.
     accusations: BTreeMap<PeerId, Accusation>,
     /// The validators of this epoch whose latest greeting was that of a release for rules 2.
-    pub(super) outdated: BTreeSet<PeerId>,
-    /// The rules version to which the operator wants to upgrade, until the network has it.
-    pub(super) requested_rules: Option<u32>,
+    outdated: BTreeSet<PeerId>,
+    /// The rules version to which the operator wants to upgrade.
+    requested_rules: Option<u32>,
 }
 
 impl Epochs {
@@ -47,6 +47,28 @@ impl Epochs {
             outdated: BTreeSet::new(),
             requested_rules: None,
         }
+    }
+
+    /// Records whether a validator runs a release without the newest rules.
+    pub(super) fn set_outdated(&mut self, peer: PeerId, is_outdated: bool) {
+        if is_outdated {
+            self.outdated.insert(peer);
+        } else {
+            self.outdated.remove(&peer);
+        }
+    }
+
+    pub(super) fn has_outdated(&self) -> bool {
+        !self.outdated.is_empty()
+    }
+
+    pub(super) const fn request_rules(&mut self, version: u32) {
+        self.requested_rules = Some(version);
+    }
+
+    /// The requested rules version; `None` once the `current` one has reached it.
+    pub(super) fn requested_rules(&self, current: u32) -> Option<u32> {
+        self.requested_rules.filter(|version| *version > current)
     }
 
     pub(crate) const fn current(&self) -> Epoch {

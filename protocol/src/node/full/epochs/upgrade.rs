@@ -62,7 +62,7 @@ impl Node {
             let operation = self.approval(version, |_| true).unwrap_or_else(|| proposal(version));
             id = self.submit_local(self.sign(operation)?)?;
         }
-        self.epochs.requested_rules = Some(version);
+        self.epochs.request_rules(version);
         Ok(id)
     }
 
@@ -70,13 +70,12 @@ impl Node {
     /// each make a proposal, and must then approve each other's.
     pub(crate) fn continue_upgrade(&mut self) {
         let (state, own) = (self.chain.state(), self.signer.peer());
-        self.epochs.requested_rules.take_if(|version| *version <= state.rules());
-        let Some(version) = self.epochs.requested_rules else { return };
+        let Some(version) = self.epochs.requested_rules(state.rules()) else { return };
         if !self.may_vote_on_upgrade() {
             return;
         }
         // Only the operator replaces its own proposal, or starts to leave a validator behind.
-        let may_propose = self.epochs.outdated.is_empty()
+        let may_propose = !self.epochs.has_outdated()
             && state.proposals().all(|(proposer, _)| proposer != own)
             && self.approval(version, |_| true).is_none();
         let approval = self.approval(version, |it| !it.approvals.contains(&own));
@@ -91,13 +90,9 @@ impl Node {
 
     /// Records the newest rules that a peer supports, according to its greeting.
     pub(super) fn on_supported_rules(&mut self, peer: PeerId, version: u32) {
-        if version >= rules::NEWEST {
-            self.epochs.outdated.remove(&peer);
-        } else if self.consensus.validators().index(&peer).is_some() {
-            self.epochs.outdated.insert(peer);
-        }
-        let supported =
-            if self.epochs.outdated.is_empty() { rules::NEWEST } else { rules::COUNCIL };
+        let is_validator = self.consensus.validators().index(&peer).is_some();
+        self.epochs.set_outdated(peer, is_validator && version < rules::NEWEST);
+        let supported = if self.epochs.has_outdated() { rules::COUNCIL } else { rules::NEWEST };
         self.chain.set_supported_rules(supported);
     }
 
