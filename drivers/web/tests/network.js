@@ -30,6 +30,8 @@ export async function ask(folder, words, input = '') {
   const said = { out: '', error: '' };
   child.stdout.on('data', (data) => (said.out += data));
   child.stderr.on('data', (data) => (said.error += data));
+  // A quick command can exit before this write, which then fails with EPIPE. The exit code decides.
+  child.stdin.on('error', () => {});
   child.stdin.end(input);
   const code = await new Promise((resolve) => child.once('close', resolve));
   if (code !== 0) throw new Error(`"bitcraps ${words.join(' ')}" has failed: ${said.error}${said.out}`);
