@@ -11,7 +11,4 @@ pub const COUNCIL: u32 = 2;
 pub const HOSTED: u32 = 3;
 
 /// The latest rules version that this release supports.
-///
-/// [`HOSTED`] is enabled only in this crate's unit tests, because the drivers and the simulator's
-/// oracle do not implement it yet.
-pub const NEWEST: u32 = if cfg!(test) { HOSTED } else { COUNCIL };
+pub const NEWEST: u32 = HOSTED;
