@@ -1,0 +1,67 @@
+//! Arguments of `host`.
+
+use clap::Args;
+
+use super::network::seconds;
+use super::node::NodeFlags;
+use super::table::HouseOptions;
+use super::words::{any_chips, chips};
+
+/// Appended to the help of `host`.
+pub(crate) const EXAMPLES: &str = "\
+Examples:
+  bitcraps host                                     # defaults: 8 players with 1,000 chips each
+  bitcraps host friday --buy-in 500 --min 5 --as anna
+  bitcraps host --approve --private --bots 2
+
+While it runs, type `help` for the host's commands. To play, open the link yourself, or run
+`bitcraps play` in another terminal. Run the same command next time: everybody keeps their chips.";
+
+#[derive(Debug, Args)]
+pub(crate) struct Host {
+    /// The name of the network and its table [default: the existing network's, or game night]
+    pub(crate) name: Option<String>,
+    /// Your own name as a player
+    #[arg(long = "as", value_name = "NAME")]
+    pub(crate) player: Option<String>,
+    /// Chips that each new player receives [default: as last time, or 1,000]
+    #[arg(long, value_name = "CHIPS", value_parser = any_chips)]
+    pub(crate) buy_in: Option<u64>,
+    /// Maximum number of new players, up to 128
+    #[arg(long, value_name = "N", default_value_t = 8)]
+    #[arg(value_parser = clap::value_parser!(u16).range(1..=128))]
+    pub(crate) players: u16,
+    /// Time after which the link admits no new players, such as 90m or 7d
+    #[arg(long, value_name = "TIME", default_value = "12h", value_parser = seconds)]
+    pub(crate) expires: u64,
+    /// Let players in only after you admit them
+    #[arg(long)]
+    pub(crate) approve: bool,
+    /// Invalidate the previous link; players who have joined stay
+    #[arg(long)]
+    pub(crate) new_link: bool,
+    /// Reset tonight's standings, even if the last night started less than 12 hours ago
+    #[arg(long)]
+    pub(crate) new_night: bool,
+    /// Chips in the table's bank at the start of a night [default: 100 buy-ins, at least 10,000,
+    /// and at most half of your chips]
+    #[arg(long, value_name = "CHIPS", value_parser = chips)]
+    pub(crate) bank: Option<u64>,
+    #[command(flatten)]
+    pub(crate) house: HouseOptions,
+    /// Number of bots at the table
+    #[arg(long, value_name = "N", default_value_t = 0)]
+    #[arg(value_parser = clap::value_parser!(u8).range(0..=8))]
+    pub(crate) bots: u8,
+    /// Make a new network private: only those with the link can read its traffic
+    #[arg(long)]
+    pub(crate) private: bool,
+    /// Open the link in your browser
+    #[arg(long)]
+    pub(crate) open: bool,
+    /// Do not print the QR code
+    #[arg(long)]
+    pub(crate) no_qr: bool,
+    #[command(flatten, next_help_heading = "Node options")]
+    pub(crate) flags: NodeFlags,
+}

@@ -1,0 +1,98 @@
+//! The bots of `host --bots`. Each has its own node and key, and is an ordinary member of the game.
+
+use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
+use std::time::Duration;
+
+use anyhow::Context as _;
+use bitcraps_host::api::OperationRequest;
+use bitcraps_tokio::client::Client;
+use bitcraps_tokio::config::{self, Flags, Layer};
+use bitcraps_tokio::data_dir::DataDir;
+use bitcraps_tokio::runtime::Running;
+use tokio::task::JoinSet;
+use tokio::time::sleep;
+
+use super::night::{Night, execute};
+use crate::cli::dev;
+use crate::cli::exit::{Usage, sentence};
+use crate::cli::output::aside;
+
+/// The directory of the bots' nodes, inside the host's.
+const DIRECTORY: &str = "bots";
+/// A bot with less than this fraction of a buy-in gets a re-buy at startup.
+const REBUY_DIVISOR: u64 = 10;
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
+
+/// Starts the bots in the background. They stop when the result is dropped.
+pub(super) async fn start(
+    running: &Running,
+    host: &Client,
+    night: &Night,
+    count: u8,
+) -> anyhow::Result<JoinSet<()>> {
+    let mut bots = JoinSet::new();
+    if count == 0 {
+        return Ok(bots);
+    }
+    let listen = running.listens_on().map(local_address);
+    let peer = listen.ok_or_else(|| Usage("bots need a node that listens; omit --listen off".into()))?;
+    let home = DataDir::new(running.data_dir());
+    let (table, buy_in) = (night.invitation.table, night.invitation.buy_in);
+    for number in 1..=count {
+        let data_dir = DataDir::new(&home.directory().join(DIRECTORY).join(number.to_string()));
+        data_dir.adopt(&home.genesis()?)?;
+        let keys = home.keys()?;
+        if !keys.keys.is_empty() {
+            data_dir.keep_keys(&keys.encode())?;
+        }
+        let (host, name) = (host.clone(), format!("bot-{number}"));
+        bots.spawn(async move {
+            if let Err(error) = play(&host, &data_dir, peer, &name, table, buy_in).await {
+                aside(&format!("warning: {name} has stopped: {}", sentence(&error)));
+            }
+        });
+    }
+    Ok(bots)
+}
+
+/// Runs one bot's node, and plays.
+async fn play(
+    host: &Client,
+    data_dir: &DataDir,
+    peer: SocketAddr,
+    name: &str,
+    table: u32,
+    buy_in: u64,
+) -> anyhow::Result<()> {
+    let off = || Some("off".to_owned());
+    let peers = Some(vec![peer.to_string()]);
+    let history = Some("light".to_owned());
+    let layer =
+        Layer { listen: off(), lan: off(), exchange: off(), peers, history, ..Layer::default() };
+    let flags = Flags { data_dir: Some(data_dir.directory().into()), layer, ..Flags::default() };
+    let node = Running::start(&config::load(flags, [])?.config, None, false).await?;
+    let (client, player) = (Client::new(data_dir.directory()), node.address().to_string());
+    let account = host.account(&player).await?;
+    if account.balance < buy_in.div_ceil(REBUY_DIVISOR).max(1) {
+        let grant = OperationRequest::Grant { player: player.clone(), amount: buy_in };
+        execute(&host.with_retries(u32::MAX), grant).await.context("cannot pay its buy-in")?;
+    }
+    let height = host.status().await?.height;
+    while client.status().await?.height < height {
+        sleep(POLL_INTERVAL).await;
+    }
+    if account.name.is_none() {
+        let rename = OperationRequest::SetName { name: name.to_owned() };
+        execute(&client.with_retries(u32::MAX), rename).await?;
+    }
+    dev::play_as_bot(client, table).await
+}
+
+/// Returns the address at which this machine reaches its own listener.
+fn local_address(mut address: SocketAddr) -> SocketAddr {
+    if address.ip().is_unspecified() {
+        let is_v4 = address.is_ipv4();
+        address.set_ip(if is_v4 { Ipv4Addr::LOCALHOST.into() } else { Ipv6Addr::LOCALHOST.into() });
+    }
+    address
+}

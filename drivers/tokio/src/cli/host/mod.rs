@@ -1,0 +1,162 @@
+//! `host`: a game night in one command. It creates or resumes the network, runs the node, starts
+//! the night, prints the group link, and then takes the host's commands from standard input.
+
+mod bots;
+mod console;
+mod news;
+mod night;
+
+use anyhow::bail;
+use bitcraps_host::api::{GroupInvitationView, TrustView};
+use bitcraps_protocol::chain::{Genesis, ValidatorCard};
+use bitcraps_protocol::craps::Chips;
+use bitcraps_protocol::identity::ProofOfWork;
+use bitcraps_protocol::keyring::NetworkKey;
+use bitcraps_protocol::wire::Text;
+use bitcraps_tokio::config::{Config, DEFAULT_WEB, Source};
+use bitcraps_tokio::data_dir::DataDir;
+use bitcraps_tokio::runtime::{Identity, Running};
+use serde::Serialize;
+
+use self::night::Night;
+use super::args::Host;
+use super::exit::Usage;
+use super::network::{entropy, now};
+use super::output::{aside, grouped, plain, qr};
+use super::session::Session;
+use super::{dev, invite, node, table};
+
+const DEFAULT_NAME: &str = "game night";
+/// The total supply of a new network, which starts in the host's account.
+const SUPPLY: Chips = Chips(100_000_000);
+
+/// The JSON form of the announcement.
+#[derive(Serialize)]
+struct Announcement<'a> {
+    hosting: &'a str,
+    night: u32,
+    /// The URL for browsers, or the ticket if the page is not served.
+    link: &'a str,
+    #[serde(flatten)]
+    invitation: &'a GroupInvitationView,
+    trust: Option<TrustView>,
+}
+
+pub(crate) async fn run(mut config: Config, host: Host, session: &Session) -> anyhow::Result<()> {
+    if config.light.value {
+        bail!(Usage("a host needs a full node: turn the setting `light` off".into()));
+    }
+    if config.web.source == Source::Default {
+        config.web.value = Some(DEFAULT_WEB.parse()?);
+    }
+    // Invalid options must not leave a new network behind.
+    let rules = table::house_rules(&host.house)?;
+    let data_dir = DataDir::new(&config.data_dir.value);
+    let name = network_name(&data_dir, &host)?;
+    let prepare = |identity: &Identity| {
+        if data_dir.has_genesis() {
+            return Ok(());
+        }
+        create_network(&data_dir, identity, &name, host.private)
+    };
+    let work = async |running: &Running| {
+        let night = Night::start(&session.client, &host, &name, rules).await?;
+        let _bots = bots::start(running, &session.client, &night, host.bots).await?;
+        let link = match running.page_url() {
+            Some(page) => format!("{page}#{}", night.invitation.ticket),
+            None => night.invitation.ticket.clone(),
+        };
+        let announce = async || announce(session, &host, running, &night, &link).await;
+        announce().await?;
+        if host.open && running.page_url().is_some() {
+            dev::open_in_browser(&link);
+        }
+        tokio::select! {
+            ended = news::report(session) => ended,
+            ended = console::run(session, announce) => ended,
+        }
+    };
+    node::serve_with(config, false, session.output, prepare, work).await
+}
+
+/// Returns the name of the existing network, or of the one to create.
+fn network_name(data_dir: &DataDir, host: &Host) -> anyhow::Result<String> {
+    let wanted = host.name.as_deref().map(str::trim).filter(|name| !name.is_empty());
+    if !data_dir.has_genesis() {
+        return Ok(wanted.unwrap_or(DEFAULT_NAME).to_owned());
+    }
+    let (name, directory) = (data_dir.genesis()?.name.to_string(), data_dir.directory().display());
+    if wanted.is_some_and(|wanted| wanted.to_lowercase() != name.to_lowercase()) {
+        bail!(Usage(format!(
+            "{directory} holds the network \"{}\": omit the name to host there, or choose another \
+             --data-dir for a new network",
+            plain(&name)
+        )));
+    }
+    if host.private && data_dir.keys()?.keys.is_empty() {
+        bail!(Usage(format!(
+            "the network in {directory} is not private, and that cannot change: omit --private, or \
+             choose another --data-dir for a new network"
+        )));
+    }
+    Ok(name)
+}
+
+/// Creates a network whose only validator is the host.
+fn create_network(
+    data_dir: &DataDir,
+    identity: &Identity,
+    name: &str,
+    is_private: bool,
+) -> anyhow::Result<()> {
+    let name = Text::new(name).map_err(|error| Usage(format!("the name is {error}")))?;
+    let cards = vec![ValidatorCard::new(&identity.keypair, identity.proof)];
+    let chips = vec![(identity.address(), SUPPLY)];
+    let genesis = Genesis::new(name, cards, chips, now(), ProofOfWork::DEFAULT_BITS);
+    let genesis = genesis.map_err(|refusal| Usage(refusal.to_string()))?;
+    // The key comes first, so that a crash cannot leave a public network behind.
+    if is_private {
+        data_dir.adopt_key(NetworkKey::first(&mut entropy()?))?;
+    }
+    Ok(data_dir.adopt(&genesis)?)
+}
+
+/// Prints the link with its terms, and the network's trust assumptions.
+async fn announce(
+    session: &Session,
+    host: &Host,
+    running: &Running,
+    night: &Night,
+    link: &str,
+) -> anyhow::Result<()> {
+    let status = session.client.status().await?;
+    let Night { invitation, number, is_new, bank, .. } = night;
+    if !host.no_qr && !session.output.json {
+        match qr::code(running.page_url(), &invitation.ticket) {
+            Ok(code) => aside(&code),
+            Err(error) => aside(&format!("warning: {error}")),
+        }
+    }
+    let trust = status.trust();
+    let view = Announcement { hosting: &status.name, night: *number, link, invitation, trust };
+    session.output.answer(&view, || {
+        let state = if *is_new { "begins" } else { "continues" };
+        let mut lines = vec![
+            format!(
+                "hosting \"{}\": night {number} {state} at table {}, with a bank of {} chips",
+                plain(view.hosting),
+                invitation.table,
+                grouped(*bank)
+            ),
+            format!("Send this link to the whole group:\n\n  {link}\n"),
+            invite::terms(invitation),
+        ];
+        if let Some(trust) = &view.trust {
+            lines.push(format!("{} {}", trust.dice, trust.availability));
+        }
+        lines.push("A friend with a laptop becomes a validator with `join LINK --validate`.".into());
+        lines.push("To play, open the link, or run in another terminal: bitcraps play".into());
+        lines.push("Type help for the host's commands. Ctrl-C stops; all chips are kept.".into());
+        lines.join("\n")
+    })
+}

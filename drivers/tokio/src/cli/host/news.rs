@@ -1,0 +1,73 @@
+//! Tells the host about arrivals, requests and the end of the night.
+
+use std::time::Duration;
+
+use bitcraps_host::api::GameView;
+use serde_json::json;
+use tokio::time::sleep;
+
+use crate::cli::session::Session;
+use crate::cli::standings::{self, Period};
+
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
+
+/// Prints the changes of the game of `host`. Returns only if printing fails.
+pub(super) async fn report(session: &Session, host: &str) -> anyhow::Result<()> {
+    let mut before = None;
+    loop {
+        // A node that stops ends the command; any other failure is temporary.
+        if let Ok(game) = session.client.game(host).await {
+            let lines = changes(before.as_ref(), &game);
+            if !lines.is_empty() {
+                session.output.answer(&json!({ "news": lines }), || lines.join("\n"))?;
+            }
+            before = Some(game);
+        }
+        sleep(POLL_INTERVAL).await;
+    }
+}
+
+/// Describes what has changed. Without `before`, lists only the open requests.
+fn changes(before: Option<&GameView>, now: &GameView) -> Vec<String> {
+    let mut lines = Vec::new();
+    if let Some(before) = before {
+        for row in now.overall.players.iter().filter(|row| !row.is_guest) {
+            let mut earlier = before.overall.players.iter().filter(|it| !it.is_guest);
+            match earlier.find(|it| it.player.peer == row.player.peer) {
+                None => lines.push(format!("{} has joined", row.player.called)),
+                Some(it) if it.player.called != row.player.called => {
+                    lines.push(format!("{} is now {}", it.player.called, row.player.called));
+                }
+                Some(_) => {}
+            }
+        }
+    }
+    // A request is repeated under a new label, because the old one no longer works.
+    for player in &now.waiting {
+        if before.is_none_or(|before| !before.waiting.contains(player)) {
+            let (label, word) = (&player.called, word(&player.called));
+            lines.push(format!("{label} asks to join; type: admit {word}, or: decline {word}"));
+        }
+    }
+    for player in &now.rebuys {
+        if before.is_none_or(|before| !before.rebuys.contains(player)) {
+            let (label, word) = (&player.called, word(&player.called));
+            lines.push(format!("{label} asks for a re-buy; type: rebuy {word}, or: decline {word}"));
+        }
+    }
+    if now.table_name.is_none() && before.is_some_and(|before| before.table_name.is_some()) {
+        lines.push(format!("the table has closed. {}", Period::Tonight.title(now)));
+        lines.extend(standings::lines(now, Period::Tonight));
+        lines.push("Type quit to stop. The same command starts the next night.".into());
+    }
+    lines
+}
+
+/// Quotes a label for the console, if necessary.
+fn word(label: &str) -> String {
+    if label.contains([' ', '"', '\'']) {
+        shlex::try_quote(label).map_or_else(|_| label.to_owned(), Into::into)
+    } else {
+        label.to_owned()
+    }
+}

@@ -1,0 +1,241 @@
+//! A game night with real processes, from an empty data directory. With `--nocapture`, the test
+//! prints its transcript.
+
+use std::path::{Path, PathBuf};
+use std::process::Stdio;
+use std::sync::{Arc, Mutex};
+
+use bitcraps_host::api::{GameView, OperationRequest, TableView};
+use bitcraps_tokio::client::Client;
+use tokio::io::{AsyncBufReadExt as _, AsyncRead, AsyncWriteExt as _, BufReader};
+use tokio::process::Child;
+
+use crate::cluster::{BITCRAPS, answer, command, fails, free_place, until};
+
+const BUY_IN: u64 = 500;
+const ROLLS: u64 = 30;
+
+/// A running `host` or `join`, with everything that it has printed.
+struct Terminal {
+    name: &'static str,
+    home: PathBuf,
+    client: Client,
+    process: Child,
+    printed: Arc<Mutex<String>>,
+}
+
+impl Terminal {
+    fn start(directory: &Path, name: &'static str, arguments: &[&str]) -> Self {
+        println!("{name}$ bitcraps {}", arguments.join(" "));
+        let home = directory.join(name);
+        let mut command = command(Path::new(BITCRAPS), &home, arguments);
+        command.args(["--lan", "off", "--log", "error"]);
+        command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
+        let mut process = command.spawn().unwrap();
+        let printed = Arc::default();
+        tokio::spawn(record(name, process.stdout.take().unwrap(), Arc::clone(&printed)));
+        tokio::spawn(record(name, process.stderr.take().unwrap(), Arc::clone(&printed)));
+        Self { name, client: Client::new(&home).with_retries(100), home, process, printed }
+    }
+
+    fn join(directory: &Path, name: &'static str, link: &str, extra: &[&str]) -> Self {
+        let listen = free_place();
+        let arguments = ["join", link, "--name", name, "--listen", &listen];
+        Self::start(directory, name, &[&arguments, extra].concat())
+    }
+
+    /// Waits for a line that contains `text`, and returns it.
+    async fn prints(&self, text: &str) -> String {
+        let find = |printed: &str| printed.lines().find(|it| it.contains(text)).map(str::to_owned);
+        until(&format!("{} prints {text}", self.name), async || find(&self.printed.lock().unwrap()))
+            .await
+    }
+
+    async fn link(&self) -> String {
+        self.prints("#ticket3").await.trim().to_owned()
+    }
+
+    async fn types(&mut self, line: &str) {
+        println!("{}> {line}", self.name);
+        let stdin = self.process.stdin.as_mut().unwrap();
+        stdin.write_all(format!("{line}\n").as_bytes()).await.unwrap();
+    }
+
+    async fn runs(&self, arguments: &[&str]) -> String {
+        let text = answer(&self.home, arguments).await;
+        println!("{}$ bitcraps {}\n{text}", self.name, arguments.join(" "));
+        text
+    }
+
+    async fn key(&self) -> String {
+        self.client.status().await.unwrap().peer
+    }
+
+    /// Waits until this node has the blocks that `other` has now.
+    async fn catches_up_with(&self, other: &Self) {
+        let goal = other.client.status().await.unwrap().height;
+        let is_there = async || (self.client.status().await.unwrap().height >= goal).then_some(());
+        until("a node catches up", is_there).await;
+    }
+}
+
+async fn record(name: &str, stream: impl AsyncRead + Unpin, printed: Arc<Mutex<String>>) {
+    let mut lines = BufReader::new(stream).lines();
+    while let Ok(Some(line)) = lines.next_line().await {
+        println!("{name}| {line}");
+        *printed.lock().unwrap() += &(line + "\n");
+    }
+}
+
+/// Plays one roll, in which `players` bet on the field. Returns `false` if the table has closed.
+async fn roll(table: u32, players: &[&Terminal]) -> bool {
+    let view = async |player: &Terminal| player.client.table(table).await.ok();
+    let Some(TableView { round, .. }) = view(players[0]).await else { return false };
+    for player in players {
+        player.catches_up_with(players[0]).await;
+        // A short betting window may have ended, and the table's last roll may have begun.
+        let bet = OperationRequest::Bet { table, round, bet: "field".into(), amount: 5 };
+        for operation in [bet, OperationRequest::Ready { table, round }] {
+            drop(player.client.carry_out(operation, |_| {}).await);
+        }
+    }
+    until("the roll is settled", async || {
+        let Some(now) = view(players[0]).await else { return Some(false) };
+        if now.round > round {
+            return Some(true);
+        }
+        for player in players {
+            if now.shooter == Some(player.key().await) && !now.rolling {
+                drop(player.client.carry_out(OperationRequest::Roll { table, round }, |_| {}).await);
+            }
+        }
+        None
+    })
+    .await
+}
+
+fn chips(game: &GameView) -> Vec<(String, u64, u64, i128)> {
+    let players = game.overall.players.iter().filter(|row| row.player.peer != game.host.peer);
+    players.map(|row| (row.player.called.clone(), row.bought_in, row.chips, row.net)).collect()
+}
+
+#[tokio::test]
+async fn five_friends_play_a_night_resume_it_and_take_over_as_validators() {
+    let temporary = tempfile::tempdir().unwrap();
+    let directory = temporary.path();
+    let rules = directory.join("quick.json");
+    std::fs::write(&rules, r#"{"window_ms": 0, "shooter_ms": 3000}"#).unwrap();
+    let (listen, web, buy_in) = (free_place(), free_place(), BUY_IN.to_string());
+    let mut arguments = vec!["host", "friday", "--as", "hanna", "--buy-in", &buy_in, "--no-qr"];
+    arguments.extend(["--players", "5", "--private", "--rules", rules.to_str().unwrap()]);
+    arguments.extend(["--listen", &listen, "--web", &web]);
+
+    let mut host = Terminal::start(directory, "hanna", &arguments);
+    let link = host.link().await;
+    host.prints("a leaked link costs at most 2,500 chips").await;
+    host.prints("the only validator, can know the dice").await;
+    let names = ["anna", "ben", "cleo", "dan", "eve"];
+    let [anna, ben, cleo, dan, mut eve] = names.map(|it| Terminal::join(directory, it, &link, &[]));
+    for friend in [&anna, &ben, &cleo, &dan, &eve] {
+        friend.prints("your name is").await;
+        friend.prints("the only validator, can know the dice").await;
+        friend.runs(&["sit", "1"]).await;
+    }
+    let own = host.key().await;
+    assert!(fails(&ben.home, &["game", "pause", "--table", "1"]).await.contains("own"));
+
+    // Eve goes home with one bet working and one called off.
+    eve.runs(&["bet", "1", "place", "6", "12"]).await;
+    let eve_key = eve.key().await;
+    eve.process.kill().await.unwrap();
+    for number in 1..=ROLLS {
+        let everybody = [&anna, &ben, &cleo, &dan];
+        assert!(roll(1, &everybody[..if number > 20 { 3 } else { 4 }]).await);
+        if number == 10 {
+            ben.runs(&["rebuy"]).await;
+            host.prints("ben asks for a re-buy; type: rebuy ben").await;
+            host.types("rebuy ben").await;
+        } else if number == 20 {
+            host.types("remove dan").await;
+            host.prints("removed dan").await;
+            dan.catches_up_with(&host).await;
+            assert!(fails(&dan.home, &["sit", "1"]).await.contains("removed"));
+        }
+    }
+    let table = anna.client.table(1).await.unwrap();
+    assert!(table.round >= ROLLS && table.shooter != Some(eve_key), "{table:?}");
+    host.types("last hand").await;
+    host.prints("called the last hand").await;
+    while roll(1, &[&anna, &ben, &cleo]).await {}
+    host.prints("the table has closed").await;
+
+    let night = host.client.game(&own).await.unwrap();
+    let net: i128 = night.tonight.players.iter().map(|row| row.net).sum();
+    assert_eq!((net + night.tonight.bank_net, night.tonight.others_net), (0, 0));
+    assert_eq!(chips(&night).len(), names.len());
+    for (name, bought_in, chips, net) in chips(&night) {
+        assert_eq!(bought_in, if name == "ben" { 2 * BUY_IN } else { BUY_IN }, "{name}");
+        assert_eq!(i128::from(chips), i128::from(bought_in) + net, "{name}");
+    }
+    host.types("quit").await;
+    assert!(host.process.wait().await.unwrap().success());
+    for mut friend in [anna, ben, cleo, dan] {
+        friend.process.kill().await.unwrap();
+    }
+
+    // Next week: the same command, the same link and the same chips.
+    let mut host = Terminal::start(directory, "hanna", &arguments);
+    assert_eq!(host.link().await, link);
+    host.prints("night 2 begins at table 2").await;
+    assert_eq!(chips(&host.client.game(&own).await.unwrap()), chips(&night));
+
+    let friends = ["anna", "ben", "cleo"].map(|it| Terminal::join(directory, it, &link, &["--validate"]));
+    host.prints("add all 3 applicants").await;
+    host.types("confirm --all").await;
+    for friend in &friends {
+        friend.prints("unless 3 of the 4 validators collude").await;
+        until("the validators are connected and have their shares", async || {
+            let status = friend.client.status().await.unwrap();
+            (status.peers.len() == 3 && status.dice.usable_shares == 4).then_some(())
+        })
+        .await;
+    }
+    assert_eq!(chips(&host.client.game(&own).await.unwrap()), chips(&night));
+    host.process.kill().await.unwrap();
+    println!("hanna's computer is off");
+    let [anna, ben, _] = &friends;
+    anna.runs(&["sit", "2"]).await;
+    ben.runs(&["sit", "2"]).await;
+    for _ in 0..3 {
+        assert!(roll(2, &[anna, ben]).await);
+    }
+    assert!(anna.runs(&["standings"]).await.contains("cleo"));
+}
+
+#[tokio::test]
+async fn a_restart_continues_the_night_with_its_bots_and_waiting_players() {
+    let temporary = tempfile::tempdir().unwrap();
+    let directory = temporary.path();
+    let (listen, web) = (free_place(), free_place());
+    let mut arguments = vec!["host", "--approve", "--bots", "1", "--min", "25"];
+    arguments.extend(["--betting-time", "1", "--listen", &listen, "--web", &web]);
+    let mut host = Terminal::start(directory, "host", &arguments);
+    let link = host.link().await;
+    host.prints("▀").await;
+    let anna = Terminal::join(directory, "anna", &link, &[]);
+    host.prints("anna asks to join").await;
+    let has_rolled = async || (!host.client.table(1).await.ok()?.history.is_empty()).then_some(());
+    until("the bot rolls", has_rolled).await;
+    host.process.kill().await.unwrap();
+
+    let other = fails(&host.home, &["host", "saturday"]).await;
+    assert!(other.contains("holds the network \"game night\""), "{other}");
+    let mut host = Terminal::start(directory, "host", &arguments);
+    host.prints("night 1 continues at table 1").await;
+    host.prints("anna asks to join").await;
+    host.types("admit ana").await;
+    host.prints("error:").await;
+    host.types("admit anna").await;
+    anna.prints("play with").await;
+    assert!(anna.runs(&["balance"]).await.contains("1,000"));
+}
