@@ -34,6 +34,7 @@ const RULES_3: &[&str] = &[
     "craps::Refusal::PauseUsedUp",
     "craps::Refusal::Paused",
     "craps::Refusal::Removed",
+    "craps::Refusal::TooMuchOff",
 ];
 
 /// The variants that fewer than one in 14 drawn runs trigger. A swarm may miss them by chance.

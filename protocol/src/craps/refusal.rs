@@ -205,6 +205,15 @@ pub enum Refusal {
     /// Pauses have held this round's bets for as long as they may.
     #[error("bets have waited an hour for this roll: pause again after it")]
     PauseUsedUp,
+    /// The player's bets that are called off would reserve too much of the bank.
+    #[error(
+        "your bets that are off may win at most {limit} in total, a tenth of the bank: take some \
+         down, or leave them on"
+    )]
+    TooMuchOff {
+        /// The maximum combined win, before vig.
+        limit: Chips,
+    },
 }
 
 impl From<RulesRefusal> for Refusal {

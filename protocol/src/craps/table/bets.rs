@@ -7,6 +7,9 @@ use super::super::terms::{Opens, Terms, Wager};
 use super::super::{Bet, Chips, Moment, Player, Refusal, Round};
 use super::{HandStage, Phase, Table, saturated};
 
+/// At a hosted table, one player's bets that are called off may win the bank divided by this.
+const OFF_LIMIT_DIVISOR: u64 = 10;
+
 /// Actions on bets.
 impl Table {
     /// The cost of adding `amount` to a bet: the amount plus any vig paid up front.
@@ -35,6 +38,7 @@ impl Table {
         self.seat(player)?;
         let wager = self.acceptable_wager(player, bet, amount)?;
         self.expect_cover(player, bet, wager)?;
+        self.expect_within_off_limit(player, bet, wager)?;
         if self.layout.is_empty() {
             self.phase = Phase::Betting { opened: at };
             self.turn = at.time;
@@ -62,7 +66,9 @@ impl Table {
             self.expect_welcome(player)?;
             self.seat(player)?;
         }
-        self.layout.put(player, bet, Wager { called: Some(on), ..wager });
+        let wager = Wager { called: Some(on), ..wager };
+        self.expect_within_off_limit(player, bet, wager)?;
+        self.layout.put(player, bet, wager);
         Ok(())
     }
 
@@ -197,6 +203,24 @@ impl Table {
     /// Checks that a bet may be called on and off.
     pub(in super::super) fn expect_callable(&self, bet: Bet) -> Result<(), Refusal> {
         if self.terms(bet).when_off.is_none() { Err(Refusal::AlwaysOn { bet }) } else { Ok(()) }
+    }
+
+    /// Checks the limit on bets that are called off, if `player` had `wager` on `bet`
+    /// (`docs/craps.md`, "Limit on bets called off").
+    pub(super) fn expect_within_off_limit(
+        &self,
+        player: Player,
+        bet: Bet,
+        wager: Wager,
+    ) -> Result<(), Refusal> {
+        if !self.is_hosted() || wager.called != Some(false) {
+            return Ok(());
+        }
+        let others = self.layout.bets_of(player).filter(|(other, _)| *other != bet);
+        let off = others.chain([(bet, wager)]).filter(|(_, wager)| wager.called == Some(false));
+        let total: u128 = off.map(|(bet, wager)| self.terms(bet).most(wager.stake)).sum();
+        let limit = Chips(self.bank.0 / OFF_LIMIT_DIVISOR);
+        if total > u128::from(limit.0) { Err(Refusal::TooMuchOff { limit }) } else { Ok(()) }
     }
 
     /// Checks that the bank could pay the worst case if `player` had `wager` on `bet`.

@@ -76,6 +76,7 @@ impl Table {
         let price = |amount| {
             let wager = self.acceptable_wager(player, bet, amount)?;
             self.expect_cover_beside(others.clone(), bet, wager)?;
+            self.expect_within_off_limit(player, bet, wager)?;
             self.price(player, bet, amount)
         };
         let standing = self.layout.wager(player, bet).unwrap_or_default().stake.0;

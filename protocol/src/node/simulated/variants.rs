@@ -81,6 +81,7 @@ variants! {
         OverMaximumPayoutOfAll, TooManyBets, BankCannotCover, NoSuchBet, MoreThanIsUp, ContractBet,
         AlwaysOn, Reserved, NoChips, NotTheShooter, NobodyElse, ShooterNeedsLineBet, BettingOpen,
         ShooterHasTime, NothingToRoll, NotTheOwner, BetsUp, Removed, Closing, Paused, PauseUsedUp,
+        TooMuchOff,
     }
     "RulesRefusal" = RulesRefusal {
         PlayerEdge, Limit, Table, Vig, Odds, WindowBlocks, WindowMillis, ShooterMillis, Seats, Bets,

@@ -225,6 +225,43 @@ fn a_bet_that_is_off_lapses_even_if_it_is_called_on_and_off_again() {
 }
 
 #[test]
+fn one_players_bets_that_are_off_reserve_at_most_a_tenth_of_the_bank() {
+    let mut game = Game::new();
+    game.table.draw(OWNER, Chips(BANK.0 - 1_009)).unwrap();
+    let (place, buy) = (bet("place:6"), bet("buy:4"));
+    let refused = Err(Refusal::TooMuchOff { limit: Chips(100) });
+    // A bet that is off only because of the come-out does not count.
+    game.bet(BERT, "place:8", 300);
+    assert_eq!(game.call(BERT, bet("place:8"), false), refused);
+    // These win 70 and, before the vig, 30.
+    game.bet(BERT, "place:6", 60);
+    game.bet(BERT, "buy:4", 16);
+    game.call(BERT, place, false).unwrap();
+    assert_eq!(game.call(BERT, buy, false), refused);
+    game.table.take_down(BERT, game.table.round(), buy, Some(Chips(6))).unwrap();
+    game.call(BERT, buy, false).unwrap();
+    assert_eq!(game.table.choice_of(BERT, buy, BANK).unwrap().maximum, Chips(5));
+    game.bet(BERT, "buy:4", 5);
+    let full = game.table.clone();
+    assert_eq!((game.try_bet(BERT, buy, 1), &game.table), (refused, &full));
+    let uncovered = game.try_bet(BERT, place, 600);
+    assert!(matches!(uncovered, Err(Refusal::BankCannotCover { .. })), "{uncovered:?}");
+
+    game.bet(ANNA, "place:6", 84);
+    game.call(ANNA, place, false).unwrap();
+
+    // A smaller bank prevents only further calls off.
+    game.table.draw(OWNER, Chips(310)).unwrap();
+    assert_eq!(game.call(BERT, place, false), Err(Refusal::TooMuchOff { limit: Chips(69) }));
+    game.bet(BERT, "place:8", 6);
+    game.call(BERT, buy, true).unwrap();
+    game.table.take_down(BERT, game.table.round(), place, Some(Chips(6))).unwrap();
+
+    game.table.hand.hosting = None;
+    game.table.set_working(BERT, game.table.round(), bet("place:8"), false).unwrap();
+}
+
+#[test]
 fn closing_returns_fair_bets_and_plays_out_contracts_and_dont_bets_at_once() {
     let mut game = Game::new();
     game.bet(BERT, "dont_pass", 10);
