@@ -345,44 +345,62 @@ proptest! {
         steps in prop::collection::vec(step(), 1..24),
         are_old: bool,
     ) {
-        let mut world = World::with_light(1000);
-        world.hosts[LIGHT].light.as_mut().unwrap().outbox.ignores_reactions = are_old;
-        let mut submissions = Vec::new();
-        for step in steps {
-            match step {
-                Step::Pay(amount) => {
-                    let operation = pay(&world, amount);
-                    submissions.push((world.command(Command::Operate(operation)), amount));
-                }
-                Step::Wait(millis) => {
-                    world.run_until(Duration::from_millis(millis), |_| false);
-                }
-                Step::Restart(index) => {
-                    world.kill(index);
-                    world.start(index);
-                }
-                Step::Pass => {
-                    world.run_until(10 * SECOND, |_| false);
-                }
+        check_payments(steps, are_old);
+    }
+}
+
+#[test]
+fn a_payment_is_done_before_a_restarted_full_node_has_its_block() {
+    use self::Step::{Pay, Restart, Wait};
+    let mut steps = Vec::from([1, 1, 14, 126, 131, 32].map(Pay));
+    steps.extend([Wait(132), Restart(1), Pay(103)]);
+    check_payments(steps, false);
+}
+
+/// Takes the steps, and compares the light node's reports with its balance on the chain.
+fn check_payments(steps: Vec<Step>, are_old: bool) {
+    let mut world = World::with_light(1000);
+    world.hosts[LIGHT].light.as_mut().unwrap().outbox.ignores_reactions = are_old;
+    let mut submissions = Vec::new();
+    for step in steps {
+        match step {
+            Step::Pay(amount) => {
+                let operation = pay(&world, amount);
+                submissions.push((world.command(Command::Operate(operation)), amount));
+            }
+            Step::Wait(millis) => {
+                world.run_until(Duration::from_millis(millis), |_| false);
+            }
+            Step::Restart(index) => {
+                world.kill(index);
+                world.start(index);
+            }
+            Step::Pass => {
+                world.run_until(10 * SECOND, |_| false);
             }
         }
-        let mut paid = 0;
-        for (submission, amount) in submissions {
-            let Ok(id) = world.answer(submission) else { continue };
-            let is_over = |world: &World| {
-                let notices = world.hosts[LIGHT].notices.iter();
-                notices.filter(|notice| match notice {
+    }
+    let mut paid = 0;
+    for (submission, amount) in submissions {
+        let Ok(id) = world.answer(submission) else { continue };
+        let is_over = |world: &World| {
+            let notices = world.hosts[LIGHT].notices.iter();
+            notices
+                .filter(|notice| match notice {
                     Notice::Done { id: of, .. } | Notice::Failed { id: of, .. } => *of == id,
                     _ => false,
-                }).count()
-            };
-            prop_assert!(world.run_until(MINUTE, |world| is_over(world) > 0), "{} ends", id);
-            prop_assert_eq!(is_over(&world), 1);
-            let done = |notice: &Notice| matches!(notice, Notice::Done { id: of, .. } if *of == id);
-            paid += if world.hosts[LIGHT].notices.iter().any(done) { amount } else { 0 };
-        }
-        prop_assert_eq!(world.chips(LIGHT), 1000 - paid);
+                })
+                .count()
+        };
+        assert!(world.run_until(MINUTE, |world| is_over(world) > 0), "{id} ends");
+        assert_eq!(is_over(&world), 1);
+        let done = |notice: &Notice| matches!(notice, Notice::Done { id: of, .. } if *of == id);
+        paid += if world.hosts[LIGHT].notices.iter().any(done) { amount } else { 0 };
     }
+    // A full node that has restarted can be behind the light node.
+    let height = world.hosts[LIGHT].light.as_ref().unwrap().follower().height();
+    assert!(world.run_until(MINUTE, |world| world.node(1).status().height >= height));
+    assert_eq!(world.chips(LIGHT), 1000 - paid);
 }
 
 #[test]
