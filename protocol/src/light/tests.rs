@@ -18,6 +18,8 @@ use crate::node::{LightOutput, NoProof, Packet, Status};
 use crate::receipt::model::{Net, TABLE, keypair};
 use crate::wire::Hash;
 
+mod peers;
+
 const STRANGER: u16 = 77;
 
 fn account(index: u16) -> Subject {

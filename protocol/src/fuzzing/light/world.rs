@@ -61,6 +61,8 @@ pub(crate) struct World {
     links: u64,
     /// What it has asked, oldest first.
     pub(crate) asked: VecDeque<(LinkId, Question)>,
+    /// The neighbours from which it has requested the network key.
+    pub(crate) key_requests: Vec<LinkId>,
     /// What it did but to send, since somebody looked.
     pub(crate) said: Vec<LightOutput>,
 }
@@ -69,8 +71,8 @@ impl World {
     pub(crate) fn new(genesis: Genesis, kept: Option<Bytes>) -> Self {
         let light = light_node(genesis.clone(), kept, Time::ZERO);
         let (asked, said) = (VecDeque::new(), Vec::new());
-        let neighbours = BTreeMap::new();
-        Self { now: Time::ZERO, genesis, light, neighbours, links: 0, asked, said }
+        let (neighbours, key_requests) = (BTreeMap::new(), Vec::new());
+        Self { now: Time::ZERO, genesis, light, neighbours, links: 0, asked, key_requests, said }
     }
 
     /// Another process begins, which remembers this.
@@ -193,11 +195,11 @@ impl World {
                         }
                         self.give(Event::Received { link, frame });
                     }
-                    mesh::Output::Deliver { message, .. } => {
-                        if let Ok(Packet::AskLight(question)) = Packet::decode(&message) {
-                            self.asked.push_back((link, question));
-                        }
-                    }
+                    mesh::Output::Deliver { message, .. } => match Packet::decode(&message) {
+                        Ok(Packet::AskLight(question)) => self.asked.push_back((link, question)),
+                        Ok(Packet::AskRotation) => self.key_requests.push(link),
+                        Ok(_) | Err(_) => {}
+                    },
                     mesh::Output::Dial { .. }
                     | mesh::Output::Close { .. }
                     | mesh::Output::PeerUp { .. }

@@ -74,8 +74,8 @@ pub struct LightNode {
     follower: Follower,
     genesis_root: Hash,
     peers: BTreeMap<LinkId, Peer>,
-    /// The peer that received the last periodic header request.
-    last_polled: LinkId,
+    /// The highest place that a peer has been given in the orders for requests.
+    last_turn: u64,
     poll_at: Time,
     poll_interval: Duration,
     queries: BTreeMap<QuestionId, Query>,
@@ -131,7 +131,7 @@ impl LightNode {
             follower,
             genesis_root,
             peers: BTreeMap::new(),
-            last_polled: LinkId(0),
+            last_turn: 0,
             poll_at: now,
             poll_interval: MIN_POLL_INTERVAL,
             queries: BTreeMap::new(),

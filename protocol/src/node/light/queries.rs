@@ -1,7 +1,8 @@
 //! Polls peers for headers, and answers queries with verified proofs.
 //!
-//! Header requests rotate among the peers, so that no single one can hold this node back. A query
-//! goes to the most reliable peer first and then to the others, until one proves an answer. A peer
+//! No single peer can hold this node back. Header requests go to the peers in turn. A query goes to
+//! one peer after another until one proves an answer, and a peer that does not moves to the back of
+//! that order. New peers start at the back of both orders, so reconnecting gains nothing. A peer
 //! that sends an invalid proof is disconnected.
 
 use alloc::collections::BTreeSet;
@@ -34,8 +35,12 @@ const MAX_QUERIES: usize = 64;
 /// A connected full node.
 #[derive(Debug, Default)]
 pub(super) struct Peer {
-    /// The number of requests that timed out.
-    failures: u32,
+    /// Its place in the order for queries; the lowest is asked first.
+    query_turn: u64,
+    /// Its place in the order for periodic header requests.
+    poll_turn: u64,
+    /// Whether requesting the network key from it again would be useless.
+    pub(super) was_asked_for_key: bool,
     /// Whether this node has announced to it that it reads bucket slices.
     sends_slices: bool,
     /// The outstanding header request: this node's height, and the time when it was sent.
@@ -99,10 +104,9 @@ impl LightNode {
         }
         self.poll_at = self.now + self.poll_interval;
         self.poll_interval = (self.poll_interval * 2).clamp(MIN_POLL_INTERVAL, MAX_POLL_INTERVAL);
-        let after = self.peers.range(LinkId(self.last_polled.0 + 1)..).map(|(link, _)| *link);
-        let next = after.chain(self.peers.keys().copied()).next();
-        if let Some(link) = next {
-            self.last_polled = link;
+        let turn = self.next_turn();
+        if let Some((&link, peer)) = self.peers.iter_mut().min_by_key(|(_, it)| it.poll_turn) {
+            peer.poll_turn = turn;
             self.request_headers(link);
         }
         true
@@ -111,13 +115,12 @@ impl LightNode {
     pub(super) fn request_headers(&mut self, link: LinkId) {
         let (above, now) = (self.follower.height(), self.now);
         let Some(peer) = self.peers.get_mut(&link) else { return };
-        if let Some((_, since)) = peer.request {
-            if now < since + REQUEST_TIMEOUT {
-                return;
-            }
-            peer.failures = peer.failures.saturating_add(1);
+        if peer.request.is_some_and(|(_, since)| now < since + REQUEST_TIMEOUT) {
+            return;
         }
-        peer.request = Some((above, now));
+        if peer.request.replace((above, now)).is_some() {
+            self.demote(link);
+        }
         self.unicast(link, &Packet::AskLight(Question { above, subject: Subject::Headers }));
     }
 
@@ -135,12 +138,14 @@ impl LightNode {
                 query.request = None;
                 query.tried.insert(link);
                 query.last_error = NoProof::TooSlow;
-                if let Some(peer) = self.peers.get_mut(&link) {
-                    peer.failures = peer.failures.saturating_add(1);
+                // The query's own timeout may have left this peer too little time.
+                if now >= until {
+                    self.demote(link);
                 }
             }
+            let Some(query) = self.queries.get_mut(&id) else { continue };
             let untried = self.peers.iter().filter(|(link, _)| !query.tried.contains(link));
-            let next = untried.min_by_key(|(_, it)| it.failures).map(|(link, _)| *link);
+            let next = untried.min_by_key(|(_, it)| it.query_turn).map(|(link, _)| *link);
             let is_over = now >= query.deadline;
             match next.filter(|_| !is_over) {
                 Some(link) => {
@@ -194,6 +199,7 @@ impl LightNode {
         if self.follower.epoch() != epoch {
             self.enter_epoch();
             self.keyring.begin_handover(self.now);
+            self.cancel_epoch_end();
         }
         if self.follower.lacks_end() {
             self.request_epoch_end();
@@ -215,6 +221,10 @@ impl LightNode {
 
     /// Answers a query with the proven response to its request.
     fn complete(&mut self, id: QuestionId, proven: &Proven) {
+        if matches!(proven, Proven::Entry(_, None)) && self.internal.get(&id).is_some_and(is_end) {
+            // This proves only that the epoch had not ended at this peer's height.
+            return self.retry_elsewhere(&[id], NoProof::Lack(Lack::Behind));
+        }
         let Some(query) = self.queries.get_mut(&id) else { return };
         let answer = match proven {
             Proven::Headers(header) if query.asked != query.subject => {
@@ -253,14 +263,34 @@ impl LightNode {
         }
     }
 
+    /// Drops the query for the end of an epoch that this node has left.
+    fn cancel_epoch_end(&mut self) {
+        self.queries.retain(|id, _| !self.internal.get(id).is_some_and(is_end));
+        self.internal.retain(|_, subject| !is_end(subject));
+    }
+
     /// Marks the last peer as unable to answer these queries.
     fn retry_elsewhere(&mut self, ids: &[QuestionId], last_error: NoProof) {
         for id in ids {
-            if let Some(query) = self.queries.get_mut(id) {
-                query.tried.extend(query.request.take().map(|(link, ..)| link));
-                query.last_error = last_error;
+            let Some(query) = self.queries.get_mut(id) else { continue };
+            query.last_error = last_error;
+            if let Some((link, ..)) = query.request.take() {
+                query.tried.insert(link);
+                self.demote(link);
             }
         }
+    }
+
+    /// Moves a peer to the back of the order for queries.
+    fn demote(&mut self, link: LinkId) {
+        let turn = self.next_turn();
+        self.peers.entry(link).and_modify(|peer| peer.query_turn = turn);
+    }
+
+    /// Returns a place behind all peers.
+    const fn next_turn(&mut self) -> u64 {
+        self.last_turn += 1;
+        self.last_turn
     }
 
     /// Reports the newest header, if it is above `before`.
@@ -279,6 +309,8 @@ impl LightNode {
 
     pub(super) fn answer(&mut self, question: QuestionId, answer: Result<Proven, NoProof>) {
         match self.internal.remove(&question) {
+            // Any peer can start this query, and its failure would delay the outbox's queries.
+            Some(subject) if is_end(&subject) => {}
             Some(subject) => self.outbox.on_proof(&subject, &answer),
             None => self.outputs.push_back(LightOutput::Answer { question, answer }),
         }
@@ -298,6 +330,12 @@ impl LightNode {
         self.queries.values().map(|it| it.deadline).chain(requests).chain(poll).min()
     }
 
+    /// Adds a peer behind all others.
+    pub(super) fn add_peer(&mut self, link: LinkId) {
+        let turn = self.next_turn();
+        self.peers.insert(link, Peer { query_turn: turn, poll_turn: turn, ..Peer::default() });
+    }
+
     /// Forgets a peer, so that its queries go to others.
     pub(super) fn remove_peer(&mut self, link: LinkId) {
         self.peers.remove(&link);
@@ -306,6 +344,10 @@ impl LightNode {
             query.request.take_if(|(target, ..)| *target == link);
         }
     }
+}
+
+const fn is_end(subject: &Subject) -> bool {
+    matches!(subject, Subject::Entry(StateKey::End(_)))
 }
 
 /// The subject to request for a query. A key of later rules is never sent, because a peer on an

@@ -3,7 +3,7 @@
 use bytes::Bytes;
 
 use super::LightNode;
-use super::queries::{MIN_POLL_INTERVAL, Peer};
+use super::queries::MIN_POLL_INTERVAL;
 use crate::consensus::{Decided, Message};
 use crate::event::{Action, Fault, LinkId, Notice};
 use crate::keyring::{Heard, NetworkKey};
@@ -20,7 +20,7 @@ impl LightNode {
                 [Some(action), suspicion].into_iter().flatten().for_each(|it| self.act(it));
             }
             FromMesh::Peer(FromPeer::Up { link, peer }) => {
-                self.peers.insert(link, Peer::default());
+                self.add_peer(link);
                 self.outbox.link_up(link);
                 self.messenger.handle(self.now, direct::Input::LinkUp { link, peer: peer.peer });
                 self.notify(Notice::PeerUp { peer: peer.peer, link });
@@ -54,8 +54,11 @@ impl LightNode {
         match unseal(&self.keyring, self.now, scope, message) {
             Unsealed::Open { message, .. } => self.on_message(link, &message),
             Unsealed::Foreign => {
-                // One request is enough: either the response has the key, or this node is excluded.
-                if !core::mem::replace(&mut self.saw_unknown_key, true) {
+                self.saw_unknown_key = true;
+                // One request per peer is enough: it sends the key, or this node is excluded.
+                if let Some(peer) = self.peers.get_mut(&link)
+                    && !core::mem::replace(&mut peer.was_asked_for_key, true)
+                {
                     self.unicast(link, &Packet::AskRotation);
                 }
             }
@@ -95,7 +98,9 @@ impl LightNode {
         match heard {
             Ok(Heard::Known | Heard::Pending) => {}
             Ok(heard @ (Heard::Changed | Heard::LeftOut)) => {
-                self.saw_unknown_key = heard == Heard::LeftOut;
+                let is_left_out = heard == Heard::LeftOut;
+                self.saw_unknown_key = is_left_out;
+                self.peers.values_mut().for_each(|peer| peer.was_asked_for_key = is_left_out);
                 let kept = self.keyring.kept().encode();
                 self.act(Action::KeepKeys(kept.into()));
                 let version = self.keyring.key().map_or(0, NetworkKey::version);

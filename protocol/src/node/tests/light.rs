@@ -499,6 +499,28 @@ fn a_light_node_plays_on_after_the_validators_have_changed() {
 }
 
 #[test]
+fn a_peer_that_is_stuck_in_an_earlier_epoch_does_not_hold_a_light_node_there() {
+    let mut world = World::with_light(100);
+    world.kill_light();
+    for index in 1..4 {
+        let link = world.hosts[0].links[&index];
+        world.cut(0, link);
+        world.deliver(0, Event::LinkDown { link });
+        epochs::command(&mut world, index, Command::Upgrade).unwrap();
+    }
+    let has_upgraded = |world: &World| (1..4).all(|it| world.node(it).state().meta().epoch.0 == 1);
+    assert!(world.run_until(MINUTE, has_upgraded));
+    assert_eq!(world.node(0).status().epoch, Epoch(0));
+    // Node 0 is the first peer, and proves with its last header that epoch 0 has no end.
+    world.start_light([8; 32]);
+    let follows = |world: &World| {
+        let tip = world.hosts[LIGHT].light.as_ref().unwrap().follower().tip();
+        tip.is_some_and(|tip| tip.epoch == Epoch(1))
+    };
+    assert!(world.run_until(MINUTE, follows));
+}
+
+#[test]
 fn a_light_node_trusts_no_epoch_before_that_of_its_ticket() {
     let mut world = World::with_light(100);
     world.kill_light();
