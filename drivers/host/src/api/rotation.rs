@@ -71,7 +71,7 @@ pub struct MemberView {
     /// The display name, or a key prefix.
     pub called: String,
     /// `validator`, `listed`, `added` or `invited`; otherwise `excluded`, `excluded_earlier`, `linked`,
-    /// `ticket` or `undecided`.
+    /// `ticket`, `unapproved` or `undecided`.
     pub reason: String,
     /// A human-readable form of the reason.
     pub explanation: String,
@@ -223,6 +223,9 @@ impl MemberView {
                 ("linked", format!("a guest or second key of {}", names.called(&to)))
             }
             Membership::Ticket => ("ticket", "the one-time key of a ticket".into()),
+            Membership::Unapproved(host) => {
+                ("unapproved", format!("asked to join, not approved by {}", names.called(&host)))
+            }
             _ => ("undecided", "undecided: this node lacks its history".into()),
         };
         Self {

@@ -3,7 +3,8 @@
 //! The list of the current key is carried over. Having an account does not make a key a member: a
 //! newcomer is added only if its first chips came from a member that stays. The chain cannot tell a
 //! guest from a second key, so excluding a member also excludes everybody that member brought in,
-//! unless they are named.
+//! unless they are named. A claim of a group invitation counts only once its host has approved it,
+//! if the invitation needs that.
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
@@ -29,6 +30,8 @@ pub struct Sponsors {
     origins: BTreeMap<PeerId, Origin>,
     /// The keys of `origins`, sponsors before the accounts that they funded.
     order: Vec<PeerId>,
+    /// The hosts whose latest invitation needs approval.
+    approvers: BTreeSet<PeerId>,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -40,6 +43,8 @@ struct Origin {
     /// The payee, if the account's first transaction passed on its whole balance, as a ticket's
     /// does.
     forwarded_to: Option<PeerId>,
+    /// Whether the account was created by a claim that `sponsor` has not approved.
+    is_unapproved: bool,
 }
 
 /// The operator's changes to the member list.
@@ -76,6 +81,8 @@ pub enum Membership {
     Ticket,
     /// This node lacks the history to tell, so the operator must decide.
     Undecided,
+    /// It has claimed an invitation of this host, who has not approved the claim.
+    Unapproved(PeerId),
 }
 
 /// A snapshot of everything that the next member list depends on.
@@ -101,9 +108,13 @@ impl Membership {
 impl Sponsors {
     /// Creates an empty index that continues from `state`, the state at `height`.
     pub fn starting_at(height: Height, state: &State) -> Self {
+        let approving = state.games().filter(|(_, game)| {
+            game.invitation.as_ref().is_some_and(|invitation| invitation.terms.needs_approval)
+        });
         Self {
             start: height,
             height,
+            approvers: approving.map(|(host, _)| host).collect(),
             untraced: state.accounts().map(|(peer, _)| peer).collect(),
             ..Self::default()
         }
@@ -123,17 +134,59 @@ impl Sponsors {
         let body = Body::of(&block.header, &block.body);
         for signed in body.iter().flat_map(|body| body.transactions.iter()) {
             let Ok(Transaction { sender, nonce, operation, .. }) = signed.read() else { continue };
-            if let Some(claim) = operation.as_claim() {
-                // The host sponsors whoever holds its link. No nonce of the host is involved.
-                self.note_transfer(claim.host, Nonce(0), sender.peer, Chips::ZERO);
-            } else if let Operation::Transfer { to, amount }
+            if let Operation::Transfer { to, amount }
             | Operation::Game(GameOperation::Grant { player: to, amount }) = operation
                 && to.peer != sender.peer
             {
                 self.note_transfer(sender.peer, nonce, to.peer, amount);
             }
+            if let Operation::Game(operation) = operation {
+                self.note_game(sender.peer, &operation);
+            }
         }
         true
+    }
+
+    fn note_game(&mut self, sender: PeerId, operation: &GameOperation) {
+        match operation {
+            GameOperation::Invite(terms) if terms.needs_approval => {
+                self.approvers.insert(sender);
+            }
+            GameOperation::Invite(_) => {
+                self.approvers.remove(&sender);
+            }
+            GameOperation::Claim(claim) => self.note_claim(claim.host, sender),
+            GameOperation::Admit { player } => self.note_approval(sender, *player),
+            GameOperation::Grant { player, .. } => self.note_approval(sender, player.peer),
+            GameOperation::StartNight { .. }
+            | GameOperation::Revoke
+            | GameOperation::RequestRebuy { .. }
+            | GameOperation::Decline { .. }
+            | GameOperation::Forget { .. }
+            | GameOperation::Apply { .. }
+            | GameOperation::RemoveApplicant { .. } => {}
+        }
+    }
+
+    fn note_claim(&mut self, host: PeerId, player: PeerId) {
+        let is_new = !self.origins.contains_key(&player);
+        // The host sponsors whoever holds its link. No nonce of the host is involved.
+        self.note_transfer(host, Nonce(0), player, Chips::ZERO);
+        if !self.approvers.contains(&host) {
+            self.note_approval(host, player);
+        } else if is_new {
+            self.origins.entry(player).and_modify(|origin| origin.is_unapproved = true);
+        }
+    }
+
+    /// Dates a waiting player from its approval, because a rotation may have left it out meanwhile.
+    fn note_approval(&mut self, host: PeerId, player: PeerId) {
+        if let Some(origin) = self.origins.get_mut(&player)
+            && origin.is_unapproved
+            && origin.sponsor == host
+        {
+            (origin.is_unapproved, origin.height) = (false, self.height);
+        }
     }
 
     fn note_transfer(&mut self, from: PeerId, nonce: Nonce, to: PeerId, amount: Chips) {
@@ -146,8 +199,13 @@ impl Sponsors {
         if let Some(origin) = self.origins.get_mut(&to) {
             origin.received = Chips(origin.received.0.saturating_add(amount.0));
         } else if !self.untraced.contains(&to) {
-            let origin =
-                Origin { sponsor: from, height: self.height, received: amount, forwarded_to: None };
+            let origin = Origin {
+                sponsor: from,
+                height: self.height,
+                received: amount,
+                forwarded_to: None,
+                is_unapproved: false,
+            };
             self.origins.insert(to, origin);
             self.order.push(to);
         }
@@ -208,6 +266,7 @@ impl Roster {
             changes,
             cutoff: self.listed_at.or_else(newest).unwrap_or(Height(0)),
             holders: self.holders(changes),
+            invited: self.invited(),
             plan: BTreeMap::new(),
         };
         let named = changes.with.iter().chain(&changes.without);
@@ -216,6 +275,14 @@ impl Roster {
             planner.plan.insert(*peer, planner.decide(peer));
         }
         planner.plan
+    }
+
+    /// The invited members of all games; `None` if no game has had an invitation.
+    fn invited(&self) -> Option<BTreeSet<PeerId>> {
+        let games = || self.state.games().map(|(_, game)| game);
+        let members = games().flat_map(|game| &game.members);
+        let invited = members.filter(|(_, member)| !member.is_guest).map(|(peer, _)| *peer);
+        games().any(|game| game.invitation.is_some()).then(|| invited.collect())
     }
 
     /// The keys through which excluded members received their first chips, each with that member.
@@ -243,6 +310,7 @@ struct Planner<'a> {
     /// Unlisted accounts up to this height were left out on purpose.
     cutoff: Height,
     holders: BTreeMap<PeerId, PeerId>,
+    invited: Option<BTreeSet<PeerId>>,
     plan: BTreeMap<PeerId, Membership>,
 }
 
@@ -268,12 +336,20 @@ impl Planner<'_> {
         let Roster { state, listed, founders, is_first_key, .. } = self.roster;
         let is_founder = founders.contains(peer);
         let redeemed = Account { nonce: Nonce(1), ..Account::default() };
+        let is_invited = self.invited.as_ref().is_some_and(|invited| invited.contains(peer));
+        // Without history, a player who has lost everything looks like an unapproved claim.
+        let may_be_unapproved = !is_founder
+            && !is_invited
+            && self.invited.is_some()
+            && state.account(peer).is_none_or(|account| account.balance == Chips::ZERO);
         // Without history, any redeemed ticket may be that of a member who is being excluded.
         let is_exempt = is_founder || self.is_vetted(peer) && self.changes.without.is_empty();
-        if !is_exempt && state.account(peer) == Some(redeemed) {
+        // A claim of a buy-in of zero leaves the same account as a redeemed ticket.
+        if !is_exempt && !is_invited && state.account(peer) == Some(redeemed) {
             Membership::Ticket
         } else if listed.contains(peer)
-            || *is_first_key && (is_founder || self.changes.without.is_empty())
+            || *is_first_key
+                && (is_founder || self.changes.without.is_empty() && !may_be_unapproved)
         {
             Membership::Listed
         } else if !listed.is_empty() && (is_founder || self.roster.sponsors.start <= self.cutoff) {
@@ -312,6 +388,9 @@ impl Planner<'_> {
             } else {
                 Membership::Listed
             };
+        }
+        if origin.is_unapproved {
+            return Membership::Unapproved(origin.sponsor);
         }
         let is_new = invited_at > self.cutoff;
         // Without a height in the key, only an unlisted ticket proves that an account is newer.

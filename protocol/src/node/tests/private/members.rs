@@ -1,6 +1,7 @@
 //! The member list across key rotations. Node 0 is the only validator.
 
 use super::*;
+use crate::chain::game::{Claim, GameOperation, InvitationTerms};
 use crate::journal::Entry;
 use crate::node::{MemberChanges, Membership, Sponsors};
 
@@ -152,4 +153,87 @@ fn a_ticket_that_was_listed_before_its_use_leaves_with_its_redeemer() {
         world.fund(HONEST, 0, 1);
         assert!(!world.holders_after(&[redeemer], &[]).contains(&HONEST), "{redeemer}");
     }
+}
+
+const ADMITTED: usize = 1;
+const GRANTED: usize = 2;
+const DECLINED: usize = 3;
+const WAITING: usize = 4;
+const FORGOTTEN: usize = 5;
+const LATE: usize = 6;
+
+impl World {
+    /// Node 0 hosts a game that needs approval. All but `LATE` have claimed a place.
+    fn game_night() -> Self {
+        let mut world = Self::stopped(1, 6, |one, other| one.min(other) == 0, true);
+        world.first_rules = crate::chain::rules::HOSTED;
+        world.hosts.iter_mut().for_each(|host| host.keys = key());
+        world.start_all(0..=LATE);
+        epochs::await_epoch(&mut world, 1);
+        world.open_table();
+        world.host(GameOperation::StartNight { table: TABLE, buy_in: Chips(0) });
+        world.invite(true);
+        (ADMITTED..LATE).for_each(|index| world.claim(index));
+        let player = |index| identity(index).0.peer();
+        world.host(GameOperation::Admit { player: player(ADMITTED) });
+        world.host(GameOperation::Grant { player: world.address(GRANTED), amount: Chips(0) });
+        world.host(GameOperation::Decline { player: player(DECLINED) });
+        world.host(GameOperation::Admit { player: player(FORGOTTEN) });
+        world.host(GameOperation::Forget { player: player(FORGOTTEN) });
+        world
+    }
+
+    fn host(&mut self, operation: GameOperation) {
+        let id = self.submit(0, operation.into()).unwrap();
+        assert!(self.run_until(MINUTE, |world| world.done(0, id).is_some()));
+        self.run_until(SECOND, |_| false);
+    }
+
+    fn invite(&mut self, needs_approval: bool) {
+        let (key, expires) = (identity(99).0.peer(), BlockTime(u64::MAX));
+        let terms = InvitationTerms { key, buy_in: Chips(0), places: 9, expires, needs_approval };
+        self.host(GameOperation::Invite(terms));
+    }
+
+    fn claim(&mut self, index: usize) {
+        let [host, player] = [0, index].map(|it| self.address(it).peer);
+        let claim = Claim::sign(&identity(99).0, self.genesis.network(), host, player);
+        self.execute(index, claim.into());
+    }
+
+    /// The other nodes whose membership in the next list satisfies `select`.
+    fn planned(&self, select: fn(Membership) -> bool) -> Vec<usize> {
+        let plan = self.node(0).roster().unwrap().plan(&MemberChanges::default());
+        let is_selected = |index| plan.get(&self.address(index).peer).copied().is_some_and(select);
+        (1..self.hosts.len()).filter(|index| is_selected(*index)).collect()
+    }
+}
+
+#[test]
+fn a_claim_makes_a_member_only_once_it_is_approved_or_named() {
+    let mut world = World::game_night();
+    world.fund(0, DECLINED, 1);
+    assert_eq!(world.holders_after(&[], &[]), [ADMITTED, GRANTED, FORGOTTEN]);
+    // An approval after the rotation counts for the next one.
+    world.host(GameOperation::Admit { player: world.address(WAITING).peer });
+    assert_eq!(world.planned(Membership::is_member), [ADMITTED, GRANTED, WAITING, FORGOTTEN]);
+    let all = [ADMITTED, GRANTED, DECLINED, WAITING, FORGOTTEN];
+    assert_eq!(world.holders_after(&[], &[DECLINED]), all);
+    assert_eq!(world.planned(Membership::is_member), all);
+}
+
+#[test]
+fn claims_need_approval_also_on_a_node_that_started_from_a_snapshot() {
+    let mut world = World::game_night();
+    // An account with one transaction and no chips would be left out as a redeemed ticket.
+    world.claim(DECLINED);
+    world.deliver(0, Event::SnapshotWanted);
+    world.fund(0, ADMITTED, 1);
+    world.restart_validator();
+    world.claim(LATE);
+    assert_eq!(world.planned(Membership::is_member), [ADMITTED, GRANTED]);
+    assert_eq!(world.planned(|it| it == Membership::Undecided), [DECLINED]);
+    world.invite(false);
+    world.claim(LATE);
+    assert_eq!(world.planned(Membership::is_member), [ADMITTED, GRANTED, LATE]);
 }
