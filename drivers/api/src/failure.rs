@@ -1,5 +1,6 @@
 //! API errors.
 
+use alloc::format;
 use alloc::string::{String, ToString as _};
 
 use core::time::Duration;
@@ -100,6 +101,10 @@ impl From<Refusal> for Failure {
             // The node chooses the nonces, so both mean that its account has too much pending.
             Refusal::Rejected(Rejection::NoRoom | Rejection::NonceTooFar) => {
                 return Self::new(Code::Refused, NETWORK_BUSY);
+            }
+            Refusal::Rejected(Rejection::OldRules) => {
+                let message = format!("{refusal}, with `bitcraps network upgrade`");
+                return Self::new(Code::Refused, message);
             }
             Refusal::Rejected(_) | Refusal::NotAtTable | Refusal::Muted => Code::Refused,
             Refusal::NotAuthentic | Refusal::ToOneself => Code::BadRequest,

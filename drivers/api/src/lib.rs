@@ -17,6 +17,7 @@ mod chat;
 pub mod endpoint;
 mod event;
 mod failure;
+mod game;
 pub mod house;
 mod life;
 mod odds;
@@ -50,6 +51,7 @@ pub use change::{
 pub use chat::{ChatRequest, ChatView, LineView, LinesView, lines, shown};
 pub use event::{EventLine, EventView, event};
 pub use failure::{Code, Failure};
+pub use game::{GameInvitationView, GameSummary, GameView, RankView, StandingsView, game, games};
 pub use life::{LifeState, LifeView, ReasonView};
 pub use odds::{OddsView, Share};
 pub use outcome::{Outcome, Outcomes};

@@ -1,6 +1,8 @@
 //! API responses of a light node, built from its neighbours' proofs. Each function takes `prove`,
 //! which sends a proof request immediately and returns a future of the result.
 
+mod games;
+
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 use core::future::Future;
@@ -14,6 +16,7 @@ use bitcraps_protocol::ledger::Account;
 use bitcraps_protocol::light::{Proven, Subject};
 use bitcraps_protocol::receipt::{self, Receipt};
 
+pub use self::games::{game, games};
 use crate::seat::{Sight, last_round, next, rolled_by};
 use crate::{
     AccountView, Code, Failure, HeaderView, RolledView, TableSummary, TableView, no_table, peer,
@@ -148,6 +151,9 @@ where
 /// Checks that the player may chat at the table. Full nodes silently drop other players' messages.
 pub fn may_speak(entry: &TableEntry, player: PeerId) -> Result<(), Failure> {
     let table: &Table = &entry.table;
+    if table.is_muted(Player(player.0)) || table.is_removed(Player(player.0)) {
+        return Err(Refusal::Muted.into());
+    }
     let is_seated = table.seats().iter().any(|seat| seat.player == Player(player.0));
     if entry.owner == player || is_seated { Ok(()) } else { Err(Refusal::NotAtTable.into()) }
 }

@@ -5,17 +5,18 @@ use alloc::format;
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
-use bitcraps_protocol::chain::{Operation, TableId};
+use bitcraps_protocol::chain::game::GameOperation;
+use bitcraps_protocol::chain::{Operation, TableAction, TableId};
 use bitcraps_protocol::craps::spoken::{self, SomeOdds, Typed};
 use bitcraps_protocol::craps::{Bet, Chips, Player, Round, Rules, Table};
 use bitcraps_protocol::event::Command;
-use bitcraps_protocol::identity::{Address, PeerId};
+use bitcraps_protocol::identity::{Address, PeerId, ProofOfWork};
 use bitcraps_protocol::wire::Text;
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize};
 
 use crate::house::House;
-use crate::{Code, Failure};
+use crate::{Code, Failure, peer};
 
 /// An operation for the node to sign with its key and submit to the chain.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -175,6 +176,102 @@ pub enum OperationRequest {
         /// The name.
         name: String,
     },
+    /// Unseats a player at this account's table until readmitted. Their bets are returned or
+    /// play out.
+    Remove {
+        /// The table id.
+        table: u32,
+        /// The player's address or public key.
+        player: String,
+    },
+    /// Lets a removed player sit again.
+    Readmit {
+        /// The table id.
+        table: u32,
+        /// The player's address or public key.
+        player: String,
+    },
+    /// Mutes a player in the chat of this account's table.
+    Mute {
+        /// The table id.
+        table: u32,
+        /// The player's address or public key.
+        player: String,
+    },
+    /// Lets a muted player chat again.
+    Unmute {
+        /// The table id.
+        table: u32,
+        /// The player's address or public key.
+        player: String,
+    },
+    /// Stops bets and rolls at this account's table.
+    Pause {
+        /// The table id.
+        table: u32,
+    },
+    /// Ends a pause.
+    Resume {
+        /// The table id.
+        table: u32,
+    },
+    /// Closes this account's table after the seven-out, or at once if no hand is under way.
+    LastHand {
+        /// The table id.
+        table: u32,
+    },
+    /// Cancels the last hand.
+    CancelLastHand {
+        /// The table id.
+        table: u32,
+    },
+    /// Starts a night of this account's game, which resets tonight's standings. The first night
+    /// creates the game.
+    StartNight {
+        /// The id of a table that this account owns.
+        table: u32,
+        /// The usual number of chips in a buy-in or re-buy.
+        #[serde(deserialize_with = "amount")]
+        #[cfg_attr(feature = "schema", schemars(with = "crate::schema::Amount"))]
+        buy_in: u64,
+    },
+    /// Revokes the group invitation of this account's game, and refunds its escrow.
+    Revoke {},
+    /// Admits a waiting player to this account's game. The invitation pays the buy-in.
+    Admit {
+        /// The player's address or public key.
+        player: String,
+    },
+    /// Asks a game's host for a re-buy.
+    RequestRebuy {
+        /// The host's address or public key.
+        host: String,
+    },
+    /// Withdraws the request for a re-buy.
+    WithdrawRebuy {
+        /// The host's address or public key.
+        host: String,
+    },
+    /// Pays a buy-in or re-buy from this account, and makes the player a member of its game.
+    Grant {
+        /// The player's address, or the public key of an existing account.
+        player: String,
+        /// The number of chips, which may be 0.
+        #[serde(deserialize_with = "amount")]
+        #[cfg_attr(feature = "schema", schemars(with = "crate::schema::Amount"))]
+        amount: u64,
+    },
+    /// Declines a player's request to join this account's game, or for a re-buy.
+    Decline {
+        /// The player's address or public key.
+        player: String,
+    },
+    /// Removes a member from the standings of this account's game. Its results count for the
+    /// others.
+    Forget {
+        /// The player's address or public key.
+        player: String,
+    },
 }
 
 impl OperationRequest {
@@ -239,6 +336,40 @@ impl OperationRequest {
                 })?;
                 Operation::SetName { name }
             }
+            Self::Remove { table, player } => {
+                manage(table, TableAction::Remove { player: peer(&player)? })
+            }
+            Self::Readmit { table, player } => {
+                manage(table, TableAction::Readmit { player: peer(&player)? })
+            }
+            Self::Mute { table, player } => {
+                manage(table, TableAction::Mute { player: peer(&player)?, muted: true })
+            }
+            Self::Unmute { table, player } => {
+                manage(table, TableAction::Mute { player: peer(&player)?, muted: false })
+            }
+            Self::Pause { table } => manage(table, TableAction::Pause { paused: true }),
+            Self::Resume { table } => manage(table, TableAction::Pause { paused: false }),
+            Self::LastHand { table } => manage(table, TableAction::LastHand { called: true }),
+            Self::CancelLastHand { table } => {
+                manage(table, TableAction::LastHand { called: false })
+            }
+            Self::StartNight { table, buy_in } => {
+                GameOperation::StartNight { table: TableId(table), buy_in: Chips(buy_in) }.into()
+            }
+            Self::Revoke {} => GameOperation::Revoke.into(),
+            Self::Admit { player } => GameOperation::Admit { player: peer(&player)? }.into(),
+            Self::RequestRebuy { host } => {
+                GameOperation::RequestRebuy { host: peer(&host)?, wanted: true }.into()
+            }
+            Self::WithdrawRebuy { host } => {
+                GameOperation::RequestRebuy { host: peer(&host)?, wanted: false }.into()
+            }
+            Self::Grant { player, amount } => {
+                GameOperation::Grant { player: grantee(&player)?, amount: Chips(amount) }.into()
+            }
+            Self::Decline { player } => GameOperation::Decline { player: peer(&player)? }.into(),
+            Self::Forget { player } => GameOperation::Forget { player: peer(&player)? }.into(),
         })
     }
 
@@ -293,9 +424,35 @@ impl OperationRequest {
             | Self::Draw { .. }
             | Self::Ready { .. }
             | Self::PassDice { .. }
-            | Self::SetName { .. } => None,
+            | Self::SetName { .. }
+            | Self::Remove { .. }
+            | Self::Readmit { .. }
+            | Self::Mute { .. }
+            | Self::Unmute { .. }
+            | Self::Pause { .. }
+            | Self::Resume { .. }
+            | Self::LastHand { .. }
+            | Self::CancelLastHand { .. }
+            | Self::StartNight { .. }
+            | Self::Revoke {}
+            | Self::Admit { .. }
+            | Self::RequestRebuy { .. }
+            | Self::WithdrawRebuy { .. }
+            | Self::Grant { .. }
+            | Self::Decline { .. }
+            | Self::Forget { .. } => None,
         }
     }
+}
+
+const fn manage(table: u32, action: TableAction) -> Operation {
+    Operation::Manage { table: TableId(table), action }
+}
+
+/// Parses an address or a public key. Only a new account needs the address's proof of work.
+fn grantee(id: &str) -> Result<Address, Failure> {
+    let without_proof = Address { peer: peer(id)?, proof: ProofOfWork::default() };
+    Ok(id.trim().parse().unwrap_or(without_proof))
 }
 
 fn parse_bet(text: &str) -> Result<Bet, Failure> {
@@ -339,7 +496,7 @@ impl RotationRequest {
     /// Validates the request and converts it to a node command.
     pub fn command(self) -> Result<Command, Failure> {
         let peers = |ids: Vec<String>| {
-            ids.iter().map(|id| super::peer(id)).collect::<Result<Vec<PeerId>, Failure>>()
+            ids.iter().map(|id| peer(id)).collect::<Result<Vec<PeerId>, Failure>>()
         };
         Ok(match self {
             Self::Make { without, with } => {

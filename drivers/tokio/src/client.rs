@@ -14,6 +14,7 @@ use bitcraps_host::api::{
     SOCKET_NAME, ShortPath, SnapshotView, StatusView, SupplyView, TableSummary, TableView,
     TransactionRequest, TransactionState, TransactionView,
 };
+use bitcraps_host::api::{GameSummary, GameView};
 use bytes::{Bytes, BytesMut};
 use http_body_util::{BodyExt as _, Full, LengthLimitError, Limited};
 use hyper::body::Incoming;
@@ -156,6 +157,16 @@ impl Client {
     /// Streams the hands played at a table, in the hand file format.
     pub async fn hands(&self, table: u32) -> Result<Lines, ClientError> {
         self.lines(&format!("/v1/tables/{table}/hands")).await
+    }
+
+    /// Lists the hosted games. Refused if the network's rules have no games.
+    pub async fn games(&self) -> Result<Vec<GameSummary>, ClientError> {
+        self.get("/v1/games").await
+    }
+
+    /// Returns the game of `host` (an address or key), with its requests and standings.
+    pub async fn game(&self, host: &str) -> Result<GameView, ClientError> {
+        self.get(&format!("/v1/games/{}", segment(host))).await
     }
 
     /// Returns the header of the latest final block.

@@ -86,7 +86,23 @@ impl Guest {
             | OperationRequest::CloseTable { .. }
             | OperationRequest::Fund { .. }
             | OperationRequest::Draw { .. }
-            | OperationRequest::SetName { .. } => {
+            | OperationRequest::SetName { .. }
+            | OperationRequest::Remove { .. }
+            | OperationRequest::Readmit { .. }
+            | OperationRequest::Mute { .. }
+            | OperationRequest::Unmute { .. }
+            | OperationRequest::Pause { .. }
+            | OperationRequest::Resume { .. }
+            | OperationRequest::LastHand { .. }
+            | OperationRequest::CancelLastHand { .. }
+            | OperationRequest::StartNight { .. }
+            | OperationRequest::Revoke {}
+            | OperationRequest::Admit { .. }
+            | OperationRequest::RequestRebuy { .. }
+            | OperationRequest::WithdrawRebuy { .. }
+            | OperationRequest::Grant { .. }
+            | OperationRequest::Decline { .. }
+            | OperationRequest::Forget { .. } => {
                 let message = format!("the plugin {:?} may play, and nothing else", self.name);
                 Err(Failure::new(Code::Forbidden, message))
             }
@@ -106,6 +122,8 @@ fn required_permission(route: &Route) -> Permission {
         | Route::Odds(_)
         | Route::Seat(..)
         | Route::Hands(_)
+        | Route::Games
+        | Route::Game(_)
         | Route::Receipt(..)
         | Route::History(_)
         | Route::Header

@@ -15,6 +15,7 @@ mod condition;
 mod connections;
 mod elsewhere;
 mod events;
+mod games;
 mod guest;
 mod hand_file;
 mod hands;
@@ -48,6 +49,7 @@ pub use bitcraps_api::{
     TransactionView, UnreachableView, VerdictView, account, changes, check, event, header, lines,
     peer, receipt, receipt_material, status, supply, table, tables,
 };
+pub use bitcraps_api::{GameInvitationView, GameSummary, GameView, RankView, StandingsView};
 pub use bitcraps_practice::hands::HandLine;
 pub use blocks::{BlockView, BlocksView, DiceKeyView, blocks, blocks_frame};
 pub use condition::condition;

@@ -46,7 +46,7 @@ const ERRORS: [(u16, &str, &str); 9] = [
         "Forbidden",
         "`forbidden`: `Host` or `Origin` is not allowed, or a plugin lacks a right.",
     ),
-    (404, "NotFound", "`not_found`: the table, roll, transaction or key does not exist."),
+    (404, "NotFound", "`not_found`: the table, game, roll, transaction or key does not exist."),
     (408, "TimedOut", "`timed_out`: the body was not received in time."),
     (409, "Conflict", "`refused` in the current state, or accepted and then `failed`."),
     (413, "TooLarge", "`too_large`: the body exceeds the size limit."),
@@ -162,6 +162,16 @@ fn describe_tables(api: &mut Description) {
         .returns::<ReceiptView>(200, "The receipt.");
 }
 
+fn describe_games(api: &mut Description) {
+    let found = "The games. A light node finds only those of its own account, of validators and of \
+                 the owners of open tables.";
+    api.get("/v1/games", "listGames", "List the hosted games")
+        .returns::<Vec<super::GameSummary>>(200, found);
+    api.get("/v1/games/{host}", "getGame", "Get a game with its requests and standings")
+        .account("path", "host", "The host.")
+        .returns::<super::GameView>(200, "The game.");
+}
+
 fn describe_transactions(api: &mut Description) {
     let pending = "The transaction is still pending.";
     api.post("/v1/transactions", "submitTransaction", "Sign and submit an operation")
@@ -228,6 +238,7 @@ impl Description {
         describe_node(&mut api);
         describe_chain(&mut api);
         describe_tables(&mut api);
+        describe_games(&mut api);
         describe_transactions(&mut api);
         describe_chat(&mut api);
         describe_membership(&mut api);

@@ -95,6 +95,10 @@ pub enum Route {
     Follow(Follow),
     /// `GET /v1/life`
     Life,
+    /// `GET /v1/games`
+    Games,
+    /// `GET /v1/games/{host}`
+    Game(PeerId),
 }
 
 impl Route {
@@ -120,6 +124,8 @@ impl Route {
             ["tables", id, "seat"] => (GET, seat(id, query)),
             ["tables", id, "hands"] => (GET, table(id).map(Self::Hands)),
             ["tables", id, "rolls", round, "receipt"] => (GET, receipt(id, round, query)),
+            ["games"] => (GET, Ok(Self::Games)),
+            ["games", host] => (GET, peer(host).map(Self::Game)),
             ["history"] => (GET, super::history::query(query).map(Self::History)),
             ["header"] => (GET, Ok(Self::Header)),
             ["blocks"] => (GET, blocks(query)),
@@ -180,6 +186,8 @@ impl Route {
             | Self::Odds(_)
             | Self::Seat(..)
             | Self::Hands(_)
+            | Self::Games
+            | Self::Game(_)
             | Self::Receipt(..)
             | Self::History(_)
             | Self::Header
@@ -335,6 +343,8 @@ mod tests {
             ),
             ("/v1/tables/7/chat", Route::Lines(Room::Table(TableId(7)))),
             (&format!("/v1/peers/{id}/chat"), Route::Lines(Room::Peer(PeerId([0x1f; 32])))),
+            ("/v1/games", Route::Games),
+            (&format!("/v1/games/{id}"), Route::Game(PeerId([0x1f; 32]))),
             ("/v1/header", Route::Header),
             ("/v1/history", Route::History(HistoryQuery::default())),
             ("/v1/blocks?from=12", Route::Blocks(Height(12))),

@@ -252,6 +252,8 @@ impl Service {
                 let material = super::receipt::find_material(handle, table, round).await?;
                 Answer::of(&elsewhere(move || super::receipt(material, player)).await?)
             }
+            Route::Games => Answer::of(&super::games::list(handle).await?),
+            Route::Game(host) => Answer::of(&super::games::find(handle, host).await?),
             Route::History(query) => Answer::of(&super::history::find(handle, query).await?),
             Route::Header => Answer::of(&ask::query(handle, super::header).await?),
             Route::Blocks(from) => {
@@ -333,6 +335,8 @@ impl Service {
             Route::Events => self.follow(Follow::default(), true).await?,
             Route::Follow(follow) => self.follow(follow, true).await?,
             Route::Life => Answer::lines(Lines::Events(self.hub.watch_life(&handle.life()))),
+            Route::Games => Answer::of(&super::games::list(handle).await?),
+            Route::Game(host) => Answer::of(&super::games::find(handle, host).await?),
             Route::Supply => return Err(light::refuses("add up all chips")),
             Route::Tables => Answer::of(&light::tables(handle).await?),
             Route::Submit => self.submit(None, parse(body)?, key, timeout).await?,

@@ -160,6 +160,12 @@ pub(super) fn seeds() -> Vec<Vec<u8>> {
         OperationRequest::Ready { table, round },
         OperationRequest::PassDice { table, round },
         OperationRequest::Roll { table, round },
+        OperationRequest::Mute { table, player: "0".repeat(64) },
+        OperationRequest::LastHand { table },
+        OperationRequest::StartNight { table, buy_in: 500 },
+        OperationRequest::Revoke {},
+        OperationRequest::RequestRebuy { host: "0".repeat(64) },
+        OperationRequest::Grant { player: "0".repeat(64), amount: 500 },
     ];
     let mut seeds: Vec<Vec<u8>> = Vec::new();
     for operation in operations {

@@ -170,6 +170,22 @@ fn validity(operation: &OperationRequest) -> String {
         | OperationRequest::Sit { .. }
         | OperationRequest::Stand { .. }
         | OperationRequest::Fund { .. }
+        | OperationRequest::Remove { .. }
+        | OperationRequest::Readmit { .. }
+        | OperationRequest::Mute { .. }
+        | OperationRequest::Unmute { .. }
+        | OperationRequest::Pause { .. }
+        | OperationRequest::Resume { .. }
+        | OperationRequest::LastHand { .. }
+        | OperationRequest::CancelLastHand { .. }
+        | OperationRequest::StartNight { .. }
+        | OperationRequest::Revoke {}
+        | OperationRequest::Admit { .. }
+        | OperationRequest::RequestRebuy { .. }
+        | OperationRequest::WithdrawRebuy { .. }
+        | OperationRequest::Grant { .. }
+        | OperationRequest::Decline { .. }
+        | OperationRequest::Forget { .. }
         | OperationRequest::SetName { .. }
         | OperationRequest::Draw { .. } => format!("for {blocks} blocks"),
     }

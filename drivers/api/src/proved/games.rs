@@ -1,0 +1,126 @@
+//! Hosted games on a light node. The entries of one response may be proved at different heights.
+
+use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::format;
+use alloc::string::String;
+use alloc::vec::Vec;
+use core::future::Future;
+
+use bitcraps_protocol::chain::{StateEntry, StateKey};
+use bitcraps_protocol::craps::Chips;
+use bitcraps_protocol::identity::PeerId;
+use bitcraps_protocol::light::{Proven, Subject};
+
+use super::{TABLE_BATCH, entry, tables};
+use crate::game::{Source, expect_games, no_game, person};
+use crate::{Failure, GameSummary, GameView, peer};
+
+/// Proved entries of the state.
+#[derive(Default)]
+struct Entries(BTreeMap<StateKey, StateEntry>);
+
+/// Fetches the games of `own`, of `candidates` and of the owners of open tables. Proofs cannot
+/// enumerate games, so others are not found.
+pub async fn games<F>(
+    prove: impl Fn(Subject) -> F,
+    own: PeerId,
+    candidates: Vec<PeerId>,
+) -> Result<Vec<GameSummary>, Failure>
+where
+    F: Future<Output = Result<Proven, Failure>>,
+{
+    check_rules(&prove).await?;
+    let mut hosts: BTreeSet<PeerId> = candidates.into_iter().chain([own]).collect();
+    for table in tables(&prove, false).await? {
+        hosts.insert(peer(&table.owner)?);
+    }
+    let mut entries = Entries::default();
+    entries.fetch(&prove, hosts.iter().copied().map(StateKey::Game).collect()).await?;
+    hosts.retain(|host| entries.0.contains_key(&StateKey::Game(*host)));
+    entries.fetch(&prove, hosts.iter().copied().map(StateKey::Name).collect()).await?;
+    let summary = |host: PeerId| {
+        let game = entries.0.get(&StateKey::Game(host))?.game()?;
+        Some(GameSummary::of(person(host, entries.called(&host)), game, own))
+    };
+    Ok(hosts.into_iter().filter_map(summary).collect())
+}
+
+/// Fetches a game, with proofs of its table and of each member's account and name.
+pub async fn game<F>(prove: impl Fn(Subject) -> F, host: PeerId) -> Result<GameView, Failure>
+where
+    F: Future<Output = Result<Proven, Failure>>,
+{
+    let (header, found) = entry(prove(Subject::Entry(StateKey::Game(host)))).await?;
+    let Some(StateEntry::Game(game)) = found else {
+        check_rules(&prove).await?;
+        return Err(no_game(host));
+    };
+    let table = match entry(prove(Subject::Entry(StateKey::Table(game.table)))).await?.1 {
+        Some(StateEntry::Table(table)) => Some(table),
+        _ => None,
+    };
+    let mut people: BTreeSet<PeerId> = game.members.keys().chain(game.waiting()).copied().collect();
+    if let Some(entry) = &table {
+        let listed = entry.table.removed().iter().chain(entry.table.muted());
+        people.extend(listed.map(|player| PeerId(player.0)));
+    }
+    let mut keys: Vec<StateKey> = people.into_iter().map(StateKey::Name).collect();
+    keys.extend(game.members.keys().copied().map(StateKey::Account));
+    let mut entries = Entries::default();
+    entries.fetch(&prove, keys).await?;
+    let source = Source {
+        host,
+        game: &game,
+        table: table.as_deref(),
+        now: header.time,
+        called: &|peer| entries.called(peer),
+        balance: &|peer| entries.balance(peer),
+    };
+    Ok(source.view())
+}
+
+async fn check_rules<F>(prove: impl Fn(Subject) -> F) -> Result<(), Failure>
+where
+    F: Future<Output = Result<Proven, Failure>>,
+{
+    match entry(prove(Subject::Entry(StateKey::Council))).await?.1 {
+        Some(StateEntry::Council(council)) => expect_games(council.rules),
+        _ => expect_games(1),
+    }
+}
+
+impl Entries {
+    async fn fetch<F>(
+        &mut self,
+        prove: impl Fn(Subject) -> F,
+        keys: Vec<StateKey>,
+    ) -> Result<(), Failure>
+    where
+        F: Future<Output = Result<Proven, Failure>>,
+    {
+        for batch in keys.chunks(TABLE_BATCH as usize) {
+            let responses: Vec<_> =
+                batch.iter().map(|key| (*key, prove(Subject::Entry(*key)))).collect();
+            for (key, response) in responses {
+                self.0.extend(entry(response).await?.1.map(|found| (key, found)));
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns a display name. It always has the key prefix, because a light node cannot prove
+    /// that a name is unique.
+    fn called(&self, peer: &PeerId) -> String {
+        match self.0.get(&StateKey::Name(*peer)) {
+            Some(StateEntry::Name(name)) => format!("{} ({})", &*name.name, peer.short()),
+            _ => peer.short(),
+        }
+    }
+
+    fn balance(&self, peer: &PeerId) -> Chips {
+        match self.0.get(&StateKey::Account(*peer)) {
+            Some(StateEntry::Account(account)) => account.balance,
+            _ => Chips::ZERO,
+        }
+    }
+}
