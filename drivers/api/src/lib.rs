@@ -19,6 +19,7 @@ mod event;
 mod failure;
 pub mod house;
 mod life;
+pub mod names;
 mod odds;
 mod outcome;
 pub mod phrase;
