@@ -20,6 +20,7 @@ mod failure;
 mod game;
 pub mod house;
 mod life;
+pub mod names;
 mod odds;
 mod outcome;
 pub mod phrase;
