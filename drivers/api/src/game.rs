@@ -11,13 +11,14 @@ use bitcraps_protocol::identity::PeerId;
 use bitcraps_protocol::time::BlockTime;
 use serde::{Deserialize, Serialize};
 
-use crate::{Code, Failure, Names, PersonView};
+use crate::names::Directory;
+use crate::{Code, Failure, PersonView};
 
 /// `GET /v1/games`: lists the games, as seen by the account `own`.
 pub fn games(state: &State, own: PeerId) -> Result<Vec<GameSummary>, Failure> {
     expect_games(state.rules())?;
-    let names = Names::of(state);
-    let summary = |(host, game)| GameSummary::of(person(host, names.called(&host)), game, own);
+    let names = Directory::of(state);
+    let summary = |(host, game)| GameSummary::of(person(host, names.label(&host)), game, own);
     Ok(state.games().map(summary).collect())
 }
 
@@ -25,13 +26,13 @@ pub fn games(state: &State, own: PeerId) -> Result<Vec<GameSummary>, Failure> {
 pub fn game(state: &State, host: PeerId, now: BlockTime) -> Result<GameView, Failure> {
     expect_games(state.rules())?;
     let game = state.game(&host).ok_or_else(|| no_game(host))?;
-    let names = Names::of(state);
+    let names = Directory::of(state);
     let source = Source {
         host,
         game,
         table: state.table(game.table),
         now,
-        called: &|peer| names.called(peer),
+        called: &|peer| names.label(peer),
         balance: &|peer| state.account(peer).unwrap_or_default().balance,
     };
     Ok(source.view())

@@ -1,8 +1,6 @@
 //! Hosted games on a light node. The entries of one response may be proved at different heights.
 
 use alloc::collections::{BTreeMap, BTreeSet};
-use alloc::format;
-use alloc::string::String;
 use alloc::vec::Vec;
 use core::future::Future;
 
@@ -13,6 +11,7 @@ use bitcraps_protocol::light::{Proven, Subject};
 
 use super::{TABLE_BATCH, entry, tables};
 use crate::game::{Source, expect_games, no_game, person};
+use crate::names::Directory;
 use crate::{Failure, GameSummary, GameView, peer};
 
 /// Proved entries of the state.
@@ -38,9 +37,10 @@ where
     entries.fetch(&prove, hosts.iter().copied().map(StateKey::Game).collect()).await?;
     hosts.retain(|host| entries.0.contains_key(&StateKey::Game(*host)));
     entries.fetch(&prove, hosts.iter().copied().map(StateKey::Name).collect()).await?;
+    let names = entries.directory(&hosts);
     let summary = |host: PeerId| {
         let game = entries.0.get(&StateKey::Game(host))?.game()?;
-        Some(GameSummary::of(person(host, entries.called(&host)), game, own))
+        Some(GameSummary::of(person(host, names.label(&host)), game, own))
     };
     Ok(hosts.into_iter().filter_map(summary).collect())
 }
@@ -64,16 +64,17 @@ where
         let listed = entry.table.removed().iter().chain(entry.table.muted());
         people.extend(listed.map(|player| PeerId(player.0)));
     }
-    let mut keys: Vec<StateKey> = people.into_iter().map(StateKey::Name).collect();
+    let mut keys: Vec<StateKey> = people.iter().copied().map(StateKey::Name).collect();
     keys.extend(game.members.keys().copied().map(StateKey::Account));
     let mut entries = Entries::default();
     entries.fetch(&prove, keys).await?;
+    let names = entries.directory(&people);
     let source = Source {
         host,
         game: &game,
         table: table.as_deref(),
         now: header.time,
-        called: &|peer| entries.called(peer),
+        called: &|peer| names.label(peer),
         balance: &|peer| entries.balance(peer),
     };
     Ok(source.view())
@@ -108,13 +109,12 @@ impl Entries {
         Ok(())
     }
 
-    /// Returns a display name. It always has the key prefix, because a light node cannot prove
-    /// that a name is unique.
-    fn called(&self, peer: &PeerId) -> String {
-        match self.0.get(&StateKey::Name(*peer)) {
-            Some(StateEntry::Name(name)) => format!("{} ({})", &*name.name, peer.short()),
-            _ => peer.short(),
-        }
+    /// Returns the labels of `people`, which are unique only among them.
+    fn directory(&self, people: &BTreeSet<PeerId>) -> Directory {
+        Directory::among(people.iter().map(|peer| match self.0.get(&StateKey::Name(*peer)) {
+            Some(StateEntry::Name(name)) => (*peer, &*name.name),
+            _ => (*peer, ""),
+        }))
     }
 
     fn balance(&self, peer: &PeerId) -> Chips {

@@ -209,7 +209,7 @@ fn to_csv(view: &HistoryView) -> anyhow::Result<Vec<u8>> {
 }
 
 /// Prefixes an apostrophe to text that a spreadsheet would evaluate as a formula.
-fn escape_formula(text: &str) -> String {
+pub(super) fn escape_formula(text: &str) -> String {
     let is_formula = text.starts_with(['=', '+', '-', '@', '\t', '\r', '\n']);
     if is_formula { format!("'{text}") } else { text.to_owned() }
 }

@@ -17,6 +17,7 @@ mod dev;
 mod doctor;
 mod events;
 mod exit;
+mod game;
 mod hand;
 mod health;
 mod history;
@@ -34,6 +35,7 @@ mod rotate;
 mod screen;
 mod session;
 mod shell;
+mod standings;
 mod status;
 mod store;
 mod supervisor;
@@ -137,6 +139,9 @@ async fn dispatch(command: Command, config: Config, output: Output) -> anyhow::R
         Command::Table(command) => table::run(&session, command).await,
         Command::Screen(arguments) => screen::run(session, arguments).await,
         Command::Play(command) => play::run(&session, command).await,
+        Command::Rebuy(arguments) => game::rebuy(&session, arguments).await,
+        Command::Standings(arguments) => standings::run(&session, arguments).await,
+        Command::Game(command) => game::run(&session, command).await,
         Command::History(arguments) => history::run(&session, arguments).await,
         Command::Chat(arguments) => chat::run(&session.client, arguments, output).await,
         Command::Odds(arguments) => odds::run(&arguments, output),

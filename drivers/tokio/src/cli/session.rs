@@ -83,7 +83,8 @@ impl Session {
         failure(view.transaction.state)
     }
 
-    async fn submit(
+    /// Submits a transaction and, unless `change` says otherwise, waits until it is final.
+    pub(crate) async fn submit(
         &self,
         operation: OperationRequest,
         change: Change,

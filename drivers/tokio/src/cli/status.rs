@@ -9,6 +9,10 @@ use super::session::Session;
 /// Prints the node's status, and fails if the node has halted.
 pub(crate) async fn run(session: &Session) -> anyhow::Result<()> {
     let condition = session.client.condition().await?;
+    let requests = match session.output.json {
+        true => String::new(),
+        false => super::game::pending_requests(&session.client, &condition.status.peer).await,
+    };
     session.output.answer(&condition, || {
         let mut status = condition.status.clone();
         status.waiting_for = absence::waiting_for(&condition);
@@ -17,6 +21,7 @@ pub(crate) async fn run(session: &Session) -> anyhow::Result<()> {
             text.push_str(&format!("cannot reach {peer}\n"));
         }
         text.push_str(&super::rotate::member_status(&condition));
+        text.push_str(&requests);
         for marked in &condition.marked {
             text.push_str(&format!("{}\n", words::mark(marked)));
         }

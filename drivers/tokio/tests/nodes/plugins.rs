@@ -144,6 +144,14 @@ async fn a_plugin_does_what_it_has_the_right_to_and_loses_no_more_than_its_budge
     assert_eq!(code(reader.lines_of(Some(table), None).await), Some(Code::Forbidden));
     assert_eq!(code(player.cancel().await), Some(Code::Forbidden));
     let to = cluster.members[0].address().await;
+    for tool in [
+        OperationRequest::StartNight { table, buy_in: 1 },
+        OperationRequest::Grant { player: to.clone(), amount: 1 },
+        OperationRequest::Remove { table, player: to.clone() },
+        OperationRequest::Pause { table },
+    ] {
+        assert_eq!(code(player.submit(tool, true).await), Some(Code::Forbidden));
+    }
     let transfer = OperationRequest::Transfer { to, amount: 1 };
     assert_eq!(code(player.submit(transfer, true).await), Some(Code::Forbidden));
 

@@ -113,7 +113,7 @@ help. q quits; you keep your seat and your bets.
 
 Without a terminal, or with --plain, events are printed one per line and commands are read from
 standard input. They are the `bitcraps` commands without the table: sit, bet pass 10, down place 6,
-roll, ready. Also: table, bets, say TEXT, help, quit.
+roll, ready. Also: table, bets, say TEXT, rebuy, standings, help, quit, and the `game` commands.
 
 NO_COLOR=1 disables colours. To play through a remote node, forward its api.sock into a local
 directory with ssh -L, and pass that directory as --data-dir.";

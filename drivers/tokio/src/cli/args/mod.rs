@@ -1,6 +1,7 @@
 //! Command-line definitions: commands, arguments, flags and help text.
 
 mod dev;
+pub(crate) mod game;
 mod help;
 mod history;
 mod network;
@@ -160,6 +161,14 @@ pub(crate) enum Command {
     Screen(Screen),
     #[command(flatten)]
     Play(Play),
+    /// Ask the game's host for more chips
+    Rebuy(game::Rebuy),
+    /// Show the game's buy-ins, chips and net results, for tonight and overall
+    #[command(after_help = game::STANDINGS_HELP)]
+    Standings(game::Standings),
+    /// Manage your game or table: admit, remove and mute players, pay re-buys, pause and end play
+    #[command(subcommand, after_help = game::EXAMPLES)]
+    Game(game::Game),
     /// Cancel your pending transactions, where still possible
     Cancel,
     /// Show your account history: bets, rolls, transfers and the net result of each session

@@ -11,7 +11,7 @@ use ratatui::text::{Line, Span};
 
 use super::model::{Game, Mode, Screen};
 use super::theme::{BOLD, FAINT, REVERSED, Theme, to_ascii, wrap, write, write_both};
-use super::{felt, help, side};
+use super::{felt, help, night, side};
 use crate::cli::output::{grouped, plain, seat, words};
 
 /// The minimum terminal size: 80×24, less one line for tmux's status bar.
@@ -32,6 +32,7 @@ pub(super) fn draw(screen: &Screen, theme: Theme, buffer: &mut Buffer) {
     } else {
         match (&screen.mode, &screen.game) {
             (Mode::Help { page }, game) => help::draw(*page, game.as_ref(), theme, buffer, area),
+            (Mode::Night(page), _) => night::draw::page(screen, page, theme, buffer, area),
             (_, Some(game)) => table(screen, game, theme, buffer, area),
             (mode, None) => {
                 let chosen = if let Mode::Tables { chosen } = mode { *chosen } else { 0 };
@@ -166,9 +167,11 @@ const fn pips(face: u8) -> [&'static str; 3] {
 
 /// Draws network problems and the outcome of the player's last request.
 fn notes(screen: &Screen, game: &Game, theme: Theme, buffer: &mut Buffer, area: Rect) {
+    let reminder = night::draw::reminder(screen, game);
     let network = match &screen.connection_error {
         Some(connection_error) => Some((seat::capital(connection_error), theme.bad())),
         None if !game.stall.is_empty() => Some((seat::capital(&game.stall), theme.bad())),
+        None if reminder.is_some() => reminder.map(|text| (text, theme.key())),
         None if game.seat.insecure_dealer => Some((format!("Dice: {}", words::INSECURE), FAINT)),
         None => None,
     };
@@ -216,7 +219,7 @@ fn keys(screen: &Screen, theme: Theme, buffer: &mut Buffer, area: Rect) {
             let shown = if amount.is_empty() { &all[..3] } else { &all };
             write(buffer, area, 1, &hints(theme, shown));
         }
-        Mode::Table | Mode::Tables { .. } | Mode::Help { .. } => {
+        Mode::Table | Mode::Tables { .. } | Mode::Help { .. } | Mode::Night(_) => {
             let chip = grouped(screen.chip);
             let mut first = vec![("+ -", format!("chip {chip}"))];
             if let Some(step) = screen.next_step() {
@@ -228,12 +231,13 @@ fn keys(screen: &Screen, theme: Theme, buffer: &mut Buffer, area: Rect) {
             let first: Vec<(&str, &str)> =
                 first.iter().map(|(key, what)| (*key, &**what)).collect();
             write(buffer, area, 0, &hints(theme, &first));
+            let [tools, standings] = night::draw::table_hints(screen);
             let second = [
                 ("b", "any bet"),
                 ("t", "chat"),
-                ("g", "pass the dice"),
+                tools.unwrap_or(("g", "pass the dice")),
                 ("S", "leave"),
-                ("m", "tables"),
+                standings.unwrap_or(("m", "tables")),
                 ("?", "help"),
                 ("q", "quit"),
             ];
@@ -242,7 +246,7 @@ fn keys(screen: &Screen, theme: Theme, buffer: &mut Buffer, area: Rect) {
     }
 }
 
-fn hints(theme: Theme, keys: &[(&str, &str)]) -> Line<'static> {
+pub(super) fn hints(theme: Theme, keys: &[(&str, &str)]) -> Line<'static> {
     let mut spans = Vec::new();
     for (key, what) in keys {
         spans.push(Span::styled((*key).to_owned(), theme.key()));

@@ -16,7 +16,7 @@ const KEY: u16 = 8;
 const NAME: u16 = 13;
 const PAYS: u16 = 9;
 
-const ALL_KEYS: [(&str, &str); 16] = [
+const ALL_KEYS: [(&str, &str); 18] = [
     ("Space", "take the next step: sit down, roll the dice, or signal ready"),
     ("+ -", "change the chip value; bets are rounded to the table's units"),
     ("p c f", "bet on pass, come or the field; P and C bet don't pass, don't come"),
@@ -28,6 +28,8 @@ const ALL_KEYS: [(&str, &str); 16] = [
     ("x w", "take a bet down; turn a bet on or off"),
     ("g", "pass the dice to the next player"),
     ("t", "send a chat message"),
+    ("r s", "ask the host for a re-buy, or withdraw that; show the standings"),
+    ("H", "host tools: answer requests, remove, mute, pause, last hand"),
     ("S", "leave the table; contract bets play out, the others come down"),
     ("m", "list all tables"),
     ("Ctrl-L", "redraw the screen"),
@@ -41,8 +43,8 @@ const GAME: [&str; 5] = [
     "The shooter then rolls until the point or a 7 comes up. Pass wins on the point. On a 7 it \
      loses, and the dice go to the next player.",
     "Odds behind a line bet pay true odds, with no house edge: they are the best bet on the table.",
-    "Each roll has a betting window, which ends early once all players with bets are ready. If the \
-     shooter does not roll in time, the house does.",
+    "Each roll has a betting window, which ends early once every seated player who is not away is \
+     ready. If the shooter does not roll in time, the house does.",
     "Nobody can choose or predict the dice, and anyone can verify a roll: bitcraps receipt.",
 ];
 

@@ -8,6 +8,7 @@ mod feed;
 mod felt;
 mod help;
 mod model;
+mod night;
 mod pick;
 mod plain;
 mod side;
@@ -69,6 +70,7 @@ struct App {
     screen: Screen,
     tty: Tty,
     feed: Feed,
+    night: night::feed::Feed,
     submitter: Submitter,
     /// The table being followed.
     table: Option<u32>,
@@ -106,6 +108,7 @@ impl App {
         Ok(Self {
             screen,
             feed: Feed::start(session.client.clone(), table),
+            night: night::feed::Feed::start(session.client.clone(), table),
             submitter: Submitter::new(session.client.clone()),
             tty: Tty::take(theme)?,
             table,
@@ -143,6 +146,10 @@ impl App {
                     self.apply(update);
                     None
                 }
+                Some(update) = self.night.next() => {
+                    self.screen.show_night(update.game, &update.own);
+                    None
+                }
                 Some(done) = self.submitter.next() => {
                     self.screen.done(done.id, &done.label, done.outcome);
                     None
@@ -167,6 +174,7 @@ impl App {
             Update::Tables(tables) => self.screen.list(tables),
             Update::Closed => {
                 self.visit(None);
+                self.screen.show_final_standings();
                 self.screen.show_error("this table has closed");
             }
             Update::Error(why) => self.screen.connection_error = Some(why),
@@ -184,7 +192,11 @@ impl App {
                 let payload = Payload::Say(ChatRequest::at(table, text));
                 self.submitter.act(Action { id, label: "your message".into(), payload });
             }
-            Request::Visit(table) => self.visit(table),
+            Request::Visit(table) => {
+                self.night = night::feed::Feed::start(self.session.client.clone(), table);
+                self.screen.night = night::Night::default();
+                self.visit(table);
+            }
             Request::Redraw => self.tty.redraw()?,
             Request::Suspend => self.tty.suspend()?,
             Request::Quit => return Ok(true),

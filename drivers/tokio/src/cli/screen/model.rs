@@ -6,6 +6,7 @@ use bitcraps_host::api::{
 use bitcraps_protocol::craps::{Bet, BetChoice};
 use crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
 
+use super::night::{Night, Page};
 use super::pick::{Item, Task};
 use crate::cli::output::{grouped, seat};
 
@@ -16,6 +17,7 @@ const MAX_TEXT_BYTES: usize = 512;
 pub(super) struct Screen {
     pub(super) tables: Vec<TableSummary>,
     pub(super) game: Option<Game>,
+    pub(super) night: Night,
     pub(super) mode: Mode,
     /// The stake that a key bets, before rounding to the table's unit and limits.
     pub(super) chip: u64,
@@ -56,6 +58,8 @@ pub(super) enum Mode {
     Chat { text: String },
     /// The help pages.
     Help { page: usize },
+    /// The standings or the owner's tools.
+    Night(Page),
 }
 
 /// A message in the status line.
@@ -113,6 +117,7 @@ impl Screen {
         Self {
             tables: Vec::new(),
             game: None,
+            night: Night::default(),
             mode: Mode::Tables { chosen: 0 },
             chip,
             notice: Notice::default(),
@@ -173,7 +178,10 @@ impl Screen {
                     }
                 }
             }
-            Err(why) => self.show_error(&format!("{label}: {why}")),
+            Err(why) => {
+                self.night.failed(id);
+                self.show_error(&format!("{label}: {why}"));
+            }
         }
     }
 
@@ -203,6 +211,7 @@ impl Screen {
             Mode::Tables { chosen } => self.press_in_list(key.code, chosen),
             Mode::Pick { task, text, chosen } => self.press_in_pick(key.code, task, &text, chosen),
             Mode::Chat { text } => self.press_in_chat(key.code, &text),
+            Mode::Night(page) => self.press_in_page(key.code, page),
             Mode::Help { page } => {
                 self.mode = match key.code {
                     KeyCode::Char(' ') | KeyCode::Down | KeyCode::Right | KeyCode::PageDown => {
@@ -237,7 +246,7 @@ impl Screen {
     }
 
     /// Returns the default mode.
-    const fn home(&self) -> Mode {
+    pub(super) const fn home(&self) -> Mode {
         if self.game.is_some() { Mode::Table } else { Mode::Tables { chosen: 0 } }
     }
 
@@ -258,6 +267,7 @@ impl Screen {
             'o' => return self.odds(false),
             'O' => return self.odds(true),
             'u' => return self.undo(),
+            's' | 'r' | 'H' => return self.press_night_key(letter),
             '+' | '=' => {
                 self.chip = CHIPS.into_iter().find(|it| *it > self.chip).unwrap_or(self.chip)
             }
@@ -470,7 +480,7 @@ impl Screen {
         None
     }
 
-    fn act(&mut self, label: &str, operation: OperationRequest) -> Option<Request> {
+    pub(super) fn act(&mut self, label: &str, operation: OperationRequest) -> Option<Request> {
         self.send(label.to_owned(), vec![operation])
     }
 

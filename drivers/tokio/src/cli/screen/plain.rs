@@ -10,6 +10,7 @@ use clap::{Parser as _, Subcommand as _};
 use tokio::signal::ctrl_c;
 use tokio::sync::mpsc::{Receiver, channel};
 
+use super::night;
 use super::pick::Task;
 use crate::cli::args::{Cli, Command};
 use crate::cli::exit::{Usage, sentence};
@@ -28,7 +29,15 @@ pass-dice             pass the dice to the next player
 table                 show the table
 bets, bets hard       list the open bets, and why the others are closed
 say TEXT              send a chat message
-quit                  quit; you keep your seat and your bets";
+rebuy                 ask the host for more chips; rebuy --cancel withdraws that
+standings, show       show the standings; show the game
+quit                  quit; you keep your seat and your bets
+For the table's owner (put a name with spaces in double quotes):
+admit anna, decline … answer a request to join; also: admit --all
+rebuy anna [CHIPS]    pay a re-buy
+remove anna, mute …   remove or mute a player; readmit and unmute undo that
+pause, resume         stop and continue play
+last-hand [--cancel]  close the table after the seven-out";
 
 /// Prints the table's events and executes commands until the input ends.
 pub(super) async fn run(
@@ -47,6 +56,7 @@ pub(super) async fn run(
     tokio::select! {
         watched = watch::run(session, table) => watched,
         typed = read_commands(session, table, &mut lines) => typed,
+        announced = night::plain::announce(session, table) => announced,
         interrupted = ctrl_c() => Ok(interrupted?),
     }
 }
@@ -125,6 +135,7 @@ async fn act(session: &Session, table: u32, line: &str) -> anyhow::Result<()> {
             wait_until_final(client, &roll.id).await?;
         }
         "say" => drop(client.chat(&ChatRequest::at(table, rest.trim().to_owned())).await?),
+        _ if night::plain::is_command(command) => night::plain::act(session, table, line).await?,
         _ => {
             let (command, rest) = if is_bare_bet(line) { ("bet", line) } else { (command, rest) };
             let table = table.to_string();

@@ -3,6 +3,8 @@
 //! `tests/screens/` has each snapshot as plain text and in colour (`cat NAME.ansi`). To update
 //! them: `BITCRAPS_DRAW=1 cargo test -p bitcraps-tokio --bin bitcraps screen::`.
 
+mod night;
+
 use std::fmt::Write as _;
 use std::path::Path;
 

@@ -1,0 +1,161 @@
+//! Arguments of `game`, `rebuy` and `standings`.
+
+use clap::{Args, Subcommand};
+
+use super::{Change, any_chips};
+
+/// Appended to the help of `game`.
+pub(super) const EXAMPLES: &str = "\
+Examples:
+  bitcraps game show                    the invitation and the open requests
+  bitcraps game admit --all             let in everybody who is waiting
+  bitcraps game rebuy anna              pay anna the usual buy-in
+  bitcraps game last-hand               close the table after the seven-out
+
+remove, readmit, mute, unmute, pause, resume and last-hand work at any table that you own, also
+without a game.";
+
+/// Appended to the help of `standings`.
+pub(super) const STANDINGS_HELP: &str = "\
+Net is the result of the bets decided at the game's table; with the bank's, it adds up to zero.
+Chips are a player's account plus their stakes on that table, so they also reflect transfers, other
+tables and earlier nights.";
+
+/// The host's tools.
+#[derive(Debug, Subcommand)]
+pub(crate) enum Game {
+    /// Show the game: its table, invitation and open requests
+    Show(Host),
+    /// Let a waiting player in; the invitation pays the buy-in
+    Admit {
+        /// The player's name, address or key
+        #[arg(required_unless_present = "all")]
+        player: Option<String>,
+        /// Admit all waiting players, oldest first
+        #[arg(long, conflicts_with_all = ["player", "idempotency_key"])]
+        all: bool,
+        #[command(flatten)]
+        change: Change,
+    },
+    /// Decline a player's request to join or for a re-buy
+    Decline(Member),
+    /// Pay a player a re-buy from your account, or a newcomer a buy-in
+    Rebuy {
+        /// The player's name, address or key; a newcomer's address
+        player: String,
+        /// Number of chips [default: the game's buy-in]
+        #[arg(value_parser = any_chips)]
+        chips: Option<u64>,
+        #[command(flatten)]
+        change: Change,
+    },
+    /// Remove a player from the table until you readmit them; their bets come down or play out
+    Remove(AtTable),
+    /// Let a removed player sit again
+    Readmit(AtTable),
+    /// Mute a player in the table's chat
+    Mute(AtTable),
+    /// Let a muted player chat again
+    Unmute(AtTable),
+    /// Stop bets and rolls
+    Pause(OwnTable),
+    /// Continue after a pause
+    Resume(OwnTable),
+    /// Close the table after the seven-out, or at once if no hand is under way
+    LastHand {
+        /// Cancel the last hand and play on
+        #[arg(long)]
+        cancel: bool,
+        #[command(flatten)]
+        at: OwnTable,
+    },
+    /// Revoke the group invitation and get its unused chips back
+    Revoke(Change),
+    /// Drop a member from the standings; they keep their chips and their seat
+    Forget(Member),
+}
+
+impl Game {
+    /// Returns the command's `--table` option, if it has one.
+    pub(crate) const fn table_mut(&mut self) -> Option<&mut Option<u32>> {
+        match self {
+            Self::Remove(AtTable { at, .. })
+            | Self::Readmit(AtTable { at, .. })
+            | Self::Mute(AtTable { at, .. })
+            | Self::Unmute(AtTable { at, .. })
+            | Self::Pause(at)
+            | Self::Resume(at)
+            | Self::LastHand { at, .. } => Some(&mut at.table),
+            Self::Show(_)
+            | Self::Admit { .. }
+            | Self::Decline(_)
+            | Self::Rebuy { .. }
+            | Self::Revoke(_)
+            | Self::Forget(_) => None,
+        }
+    }
+}
+
+/// Selects a game.
+#[derive(Debug, Default, Args)]
+pub(crate) struct Host {
+    /// The game's host: a name, address or key [default: your game, or the only one]
+    #[arg(long, value_name = "PLAYER")]
+    pub(crate) host: Option<String>,
+}
+
+/// A player in this account's game.
+#[derive(Debug, Args)]
+pub(crate) struct Member {
+    /// The player's name, address or key
+    pub(crate) player: String,
+    #[command(flatten)]
+    pub(crate) change: Change,
+}
+
+/// A table that this account owns.
+#[derive(Debug, Args)]
+pub(crate) struct OwnTable {
+    /// The table's number or name [default: your game's table, or the only one that you own]
+    #[arg(long)]
+    pub(crate) table: Option<u32>,
+    #[command(flatten)]
+    pub(crate) change: Change,
+}
+
+/// A player at a table that this account owns.
+#[derive(Debug, Args)]
+pub(crate) struct AtTable {
+    /// The player's name, address or key
+    pub(crate) player: String,
+    #[command(flatten)]
+    pub(crate) at: OwnTable,
+}
+
+/// Arguments of `rebuy`.
+#[derive(Debug, Args)]
+pub(crate) struct Rebuy {
+    /// Withdraw your request
+    #[arg(long)]
+    pub(crate) cancel: bool,
+    #[command(flatten)]
+    pub(crate) game: Host,
+    #[command(flatten)]
+    pub(crate) change: Change,
+}
+
+/// Arguments of `standings`.
+#[derive(Debug, Default, Args)]
+pub(crate) struct Standings {
+    /// Show only the current night
+    #[arg(long, conflicts_with = "overall")]
+    pub(crate) tonight: bool,
+    /// Show only the totals of all nights
+    #[arg(long)]
+    pub(crate) overall: bool,
+    /// Print CSV, for a spreadsheet
+    #[arg(long, conflicts_with = "json")]
+    pub(crate) csv: bool,
+    #[command(flatten)]
+    pub(crate) game: Host,
+}

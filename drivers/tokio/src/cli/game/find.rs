@@ -1,0 +1,141 @@
+//! Finds the game, table or player that a command refers to.
+
+use anyhow::{Context as _, bail};
+use bitcraps_host::api::{Code, GameSummary, GameView, peer};
+use bitcraps_tokio::client::{Client, ClientError};
+
+use crate::cli::exit::Usage;
+use crate::cli::output::plain;
+use crate::cli::output::words::short;
+
+/// The maximum number of hosts that an error lists.
+const LISTED_HOSTS: usize = 5;
+
+/// An account that the user has named.
+pub(super) struct Person {
+    pub(super) key: String,
+    pub(super) label: String,
+    pub(super) exists: bool,
+}
+
+/// Returns the game of `host`. The default is this account's own game, else the one that it is a
+/// member of, else the only one.
+pub(crate) async fn game(client: &Client, host: Option<&str>) -> anyhow::Result<GameView> {
+    if host.is_none()
+        && let Some(game) = own_game(client).await?
+    {
+        return Ok(game);
+    }
+    joined(client, host).await
+}
+
+/// Like [`game`], but prefers another host's game to this account's own.
+pub(super) async fn joined(client: &Client, host: Option<&str>) -> anyhow::Result<GameView> {
+    let host = match host {
+        Some(host) => client.account(host).await?.peer,
+        None => default_host(&client.games().await?, &client.status().await?.peer)?,
+    };
+    Ok(client.game(&host).await?)
+}
+
+/// Returns this account's own game.
+pub(super) async fn hosted(client: &Client) -> anyhow::Result<GameView> {
+    let game = own_game(client).await?;
+    game.context(
+        "only a game's host can do this, and you host none: start one with `bitcraps host`",
+    )
+}
+
+/// Returns the table for one of the owner's tools, and this account's game if it has one.
+pub(super) async fn own_table(
+    client: &Client,
+    table: Option<u32>,
+) -> anyhow::Result<(u32, Option<GameView>)> {
+    let game = own_game(client).await?;
+    let hosted = game.as_ref().filter(|game| game.table_name.is_some()).map(|game| game.table);
+    if let Some(table) = table.or(hosted) {
+        return Ok((table, game));
+    }
+    let (own, tables) = (client.status().await?.peer, client.tables().await?);
+    let owned: Vec<u32> = tables.iter().filter(|it| it.owner == own).map(|it| it.id).collect();
+    match owned[..] {
+        [table] => Ok((table, game)),
+        [] => bail!("only a table's owner can do this, and you own no open table: ask its host"),
+        _ => {
+            let owned = owned.iter().map(u32::to_string).collect::<Vec<_>>().join(" or ");
+            Err(Usage(format!("you own several tables: add --table {owned}")).into())
+        }
+    }
+}
+
+/// Resolves a name, address or key.
+pub(super) async fn person(
+    client: &Client,
+    game: Option<&GameView>,
+    typed: &str,
+) -> anyhow::Result<Person> {
+    let account = client.account(typed).await?;
+    let mut known = game.into_iter().flat_map(|game| {
+        let members = game.overall.players.iter().map(|row| &row.player);
+        members.chain(&game.waiting).chain(&game.removed).chain(&game.muted)
+    });
+    let label = match known.find(|person| person.peer == account.peer) {
+        Some(person) => person.called.clone(),
+        None if peer(typed).is_ok() => short(&account.peer).to_owned(),
+        None => plain(typed),
+    };
+    Ok(Person { key: account.peer, label, exists: account.exists })
+}
+
+async fn own_game(client: &Client) -> Result<Option<GameView>, ClientError> {
+    match client.game(&client.status().await?.peer).await {
+        Ok(game) => Ok(Some(game)),
+        Err(ClientError::Refused(failure)) if failure.code == Code::NotFound => Ok(None),
+        Err(error) => Err(error),
+    }
+}
+
+fn default_host(games: &[GameSummary], own: &str) -> anyhow::Result<String> {
+    let mut found: Vec<_> = games.iter().filter(|it| it.is_member && it.host.peer != own).collect();
+    if found.is_empty() {
+        found = games.iter().collect();
+    }
+    match found[..] {
+        [only] => Ok(only.host.peer.clone()),
+        [] => bail!("no game was found: name its host with --host, or run `bitcraps host`"),
+        _ => {
+            let hosts =
+                found.iter().take(LISTED_HOSTS).map(|game| format!("{:?}", game.host.called));
+            let (count, hosts) = (found.len(), hosts.collect::<Vec<_>>().join(" or "));
+            Err(Usage(format!("there are {count} games: add --host, such as {hosts}")).into())
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn default_game_is_the_joined_one_or_the_only_one() {
+        let found = |games: &[(&str, bool)]| {
+            let summary = |(host, is_member): &(&str, bool)| {
+                let host = json!({"peer": host, "called": host});
+                json!({"host": host, "table": 1, "night": 1, "buy_in": 5, "members": 2,
+                       "is_member": is_member})
+            };
+            let games: Vec<GameSummary> =
+                serde_json::from_value(games.iter().map(summary).collect()).unwrap();
+            default_host(&games, "me").unwrap_or_else(|error| error.to_string())
+        };
+        assert_eq!(found(&[("anna", false)]), "anna");
+        assert_eq!(found(&[("anna", false), ("bert", true), ("me", true)]), "bert");
+        assert_eq!(
+            found(&[("anna", true), ("bert", true), ("cleo", false)]),
+            "there are 2 games: add --host, such as \"anna\" or \"bert\""
+        );
+        assert!(found(&[]).starts_with("no game was found"));
+    }
+}

@@ -1,0 +1,109 @@
+//! A game as text: its state, its open requests, and the changes between two views of it.
+
+use bitcraps_host::api::{GameInvitationView, GameView};
+use jiff::Timestamp;
+use jiff::tz::TimeZone;
+
+use crate::cli::output::{grouped, plain};
+
+/// Describes a game. Its host also sees the commands that answer requests.
+pub(crate) fn game(game: &GameView, is_host: bool) -> String {
+    let state = match (game.closing, game.paused, game.last_hand) {
+        (true, ..) => ", closing",
+        (false, true, true) => ", paused, last hand",
+        (false, true, false) => ", paused",
+        (false, false, true) => ", last hand",
+        (false, false, false) => "",
+    };
+    let table = match &game.table_name {
+        Some(name) => format!("{} \"{}\"{state}", game.table, plain(name)),
+        None => format!("{}, closed", game.table),
+    };
+    [
+        line("host", &game.host.called),
+        line("night", &format!("{}, since {}", game.night, local_time(game.started_ms))),
+        line("table", &table),
+        line("buy-in", &format!("{} chips", grouped(game.buy_in))),
+        line("link", &game.invitation.as_ref().map_or("none".to_owned(), invitation)),
+        line("members", &list(game.overall.players.iter().map(|row| &row.player.called))),
+        line("removed", &list(game.removed.iter().map(|it| &it.called))),
+        line("muted", &list(game.muted.iter().map(|it| &it.called))),
+        requests(game, is_host),
+    ]
+    .concat()
+}
+
+/// Lists the open requests, one line for each kind.
+pub(crate) fn requests(game: &GameView, is_host: bool) -> String {
+    let kinds = [
+        ("waiting", &game.waiting, "to let them in: bitcraps game admit --all"),
+        ("re-buys", &game.rebuys, "to approve one: bitcraps game rebuy PLAYER"),
+    ];
+    let lines = kinds.map(|(label, players, hint)| {
+        let names = list(players.iter().map(|it| &it.called));
+        let has_hint = is_host && !names.is_empty();
+        line(label, &if has_hint { format!("{names}; {hint}") } else { names })
+    });
+    lines.concat()
+}
+
+/// Returns the sentences that tell the account `own` what has changed: new requests for the host,
+/// and the answer to its re-buy request for a player.
+pub(crate) fn news(before: Option<&GameView>, now: &GameView, own: &str) -> Vec<String> {
+    if now.host.peer == own {
+        let kinds = [
+            (&now.waiting, before.map(|game| &game.waiting), "to join"),
+            (&now.rebuys, before.map(|game| &game.rebuys), "for a re-buy"),
+        ];
+        let new = kinds.into_iter().flat_map(|(players, known, wish)| {
+            let known = known.map_or(&[][..], Vec::as_slice);
+            let new = players.iter().filter(move |it| known.iter().all(|old| old.peer != it.peer));
+            new.map(move |player| format!("Request from {} {wish}.", player.called))
+        });
+        return new.collect();
+    }
+    let Some(before) = before else { return Vec::new() };
+    match bought_in(now, own).saturating_sub(bought_in(before, own)) {
+        0 if wants_rebuy(before, own) && !wants_rebuy(now, own) => {
+            vec!["Your re-buy request was declined or withdrawn.".to_owned()]
+        }
+        0 => Vec::new(),
+        chips => vec![format!("You bought in for {} chips.", grouped(chips))],
+    }
+}
+
+/// Returns the total of a player's buy-ins on all nights.
+pub(crate) fn bought_in(game: &GameView, player: &str) -> u64 {
+    let row = game.overall.players.iter().find(|row| row.player.peer == player);
+    row.map_or(0, |row| row.bought_in)
+}
+
+pub(crate) fn wants_rebuy(game: &GameView, player: &str) -> bool {
+    game.rebuys.iter().any(|it| it.peer == player)
+}
+
+fn invitation(view: &GameInvitationView) -> String {
+    let places = format!("{} of {} places taken", view.taken, view.places);
+    if view.revoked {
+        return format!("revoked, {places}");
+    }
+    let expires = if view.expired { "expired" } else { "expires" };
+    let approval = if view.needs_approval { ", needs approval" } else { "" };
+    let (time, escrow) = (local_time(view.expires_ms), grouped(view.escrow));
+    format!("{places}{approval}, {expires} {time}, {escrow} chips set aside")
+}
+
+fn local_time(unix_ms: u64) -> String {
+    let time = i64::try_from(unix_ms).ok().and_then(|ms| Timestamp::from_millisecond(ms).ok());
+    let time = time.unwrap_or(Timestamp::MAX).to_zoned_datetime(TimeZone::system());
+    time.strftime("%F %H:%M").to_string()
+}
+
+fn list<'a>(labels: impl Iterator<Item = &'a String>) -> String {
+    labels.map(String::as_str).collect::<Vec<_>>().join(", ")
+}
+
+/// Formats a labelled line, or nothing if `value` is empty.
+fn line(label: &str, value: &str) -> String {
+    if value.is_empty() { String::new() } else { format!("{label:<9} {value}\n") }
+}

@@ -1,0 +1,69 @@
+//! Polls the game that is hosted at a table. It is separate from the table's feed, so that a slow
+//! or failed request does not delay the table.
+
+use std::time::Duration;
+
+use bitcraps_host::api::{Code, GameView};
+use bitcraps_tokio::client::{Client, ClientError};
+use tokio::sync::mpsc::{Receiver, Sender, channel};
+use tokio::task::JoinSet;
+use tokio::time::sleep;
+
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
+/// The additional interval per member on a light node, which needs two proofs for each.
+const LIGHT_INTERVAL_PER_MEMBER: Duration = Duration::from_millis(500);
+
+pub(in crate::cli::screen) struct Update {
+    /// The key of this node's account.
+    pub(in crate::cli::screen) own: String,
+    pub(in crate::cli::screen) game: Option<GameView>,
+}
+
+/// Follows a table's game until it is dropped, also after the table has closed.
+pub(in crate::cli::screen) struct Feed {
+    _task: JoinSet<()>,
+    updates: Receiver<Update>,
+}
+
+impl Feed {
+    /// Starts the feed. Without a table, it has no updates.
+    pub(in crate::cli::screen) fn start(client: Client, table: Option<u32>) -> Self {
+        let (sender, updates) = channel(1);
+        let mut task = JoinSet::new();
+        if let Some(table) = table {
+            task.spawn(async move {
+                // The table's feed reports connection errors.
+                while follow(&client, table, &sender).await.is_err() {
+                    sleep(POLL_INTERVAL).await;
+                }
+            });
+        }
+        Self { _task: task, updates }
+    }
+
+    /// Returns the next update. Cancel-safe.
+    pub(in crate::cli::screen) async fn next(&mut self) -> Option<Update> {
+        self.updates.recv().await
+    }
+}
+
+/// Sends updates until the receiver is dropped. Fails only before the first one.
+async fn follow(client: &Client, table: u32, updates: &Sender<Update>) -> Result<(), ClientError> {
+    let (status, owner) = (client.status().await?, client.table(table).await?.owner);
+    loop {
+        let game = match client.game(&owner).await {
+            Ok(game) => Some(game).filter(|game| game.table == table),
+            Err(ClientError::Refused(failure)) if failure.code == Code::NotFound => None,
+            Err(_) => {
+                sleep(POLL_INTERVAL).await;
+                continue;
+            }
+        };
+        let proved = game.as_ref().filter(|_| status.light);
+        let members = proved.map_or(0, |game| game.overall.players.len() as u32);
+        if updates.send(Update { own: status.peer.clone(), game }).await.is_err() {
+            return Ok(());
+        }
+        sleep(POLL_INTERVAL + LIGHT_INTERVAL_PER_MEMBER * members).await;
+    }
+}

@@ -1,0 +1,281 @@
+//! The game that is hosted at the table: re-buys, standings and the owner's tools.
+//!
+//! This file holds their state and keys. [`draw`] renders them, [`feed`] fetches the game, and
+//! [`plain`] offers the same in line mode.
+
+pub(super) mod draw;
+pub(super) mod feed;
+pub(super) mod plain;
+
+use bitcraps_host::api::{GameView, OperationRequest};
+use crossterm::event::KeyCode;
+
+use super::model::{Game, Mode, Request, Screen};
+use crate::cli::game::text::{bought_in, news, wants_rebuy};
+use crate::cli::output::grouped;
+use crate::cli::output::seat::who;
+use crate::cli::standings::{self, Period};
+
+const NO_GAME: &str = "no game is hosted at this table, so it has no standings or re-buys";
+
+#[derive(Clone, Debug, Default)]
+pub(super) struct Night {
+    pub(super) game: Option<GameView>,
+    /// Approved re-buys that `game` does not show yet. The chain would pay one twice.
+    granted: Vec<Granted>,
+}
+
+#[derive(Clone, Debug)]
+struct Granted {
+    request: u64,
+    player: String,
+    /// The player's buy-ins before it.
+    bought_in: u64,
+}
+
+/// A page that replaces the table.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum Page {
+    /// The standings, scrolled down by `first` rows.
+    Standings { period: Period, first: usize },
+    /// The owner's tools. The selection is a key, because new requests reorder the list.
+    Tools { chosen: Option<String>, is_confirming: bool },
+}
+
+/// A player in the owner's list.
+struct Row {
+    key: String,
+    label: String,
+    wish: Option<Wish>,
+    is_seated: bool,
+    is_muted: bool,
+    is_removed: bool,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Wish {
+    Join,
+    Rebuy,
+}
+
+impl Page {
+    pub(super) const STANDINGS: Self = Self::Standings { period: Period::Tonight, first: 0 };
+}
+
+impl Night {
+    /// Allows a re-buy to be approved again, because the request with this id has failed.
+    pub(super) fn failed(&mut self, request: u64) {
+        self.granted.retain(|granted| granted.request != request);
+    }
+
+    fn wish(&self, player: &str) -> Option<Wish> {
+        let game = self.game.as_ref()?;
+        if game.waiting.iter().any(|it| it.peer == player) {
+            return Some(Wish::Join);
+        }
+        let is_granted = self.granted.iter().any(|granted| granted.player == player);
+        (wants_rebuy(game, player) && !is_granted).then_some(Wish::Rebuy)
+    }
+}
+
+impl Game {
+    /// Whether this node's account owns the table, and the rules give it tools.
+    fn has_tools(&self) -> bool {
+        self.table.owner == self.seat.player && self.seat.hosting.is_some()
+    }
+}
+
+impl Screen {
+    /// Updates the hosted game, and announces what is new for the account `own`.
+    pub(super) fn show_night(&mut self, game: Option<GameView>, own: &str) {
+        if let Some(now) = &game {
+            let news = news(self.night.game.as_ref(), now, own).join(" ");
+            let is_away_from_tools = !matches!(self.mode, Mode::Night(Page::Tools { .. }));
+            match (news.is_empty(), now.host.peer == own && is_away_from_tools) {
+                (true, _) => {}
+                (false, true) => self.show_info(&format!("{news} Press H to answer.")),
+                (false, false) => self.show_info(&news),
+            }
+            self.night.granted.retain(|it| {
+                wants_rebuy(now, &it.player) && bought_in(now, &it.player) == it.bought_in
+            });
+        }
+        self.night.game = game;
+    }
+
+    /// Shows the standings after the table has closed, if it had a game.
+    pub(super) fn show_final_standings(&mut self) {
+        if self.night.game.is_some() {
+            self.mode = Mode::Night(Page::STANDINGS);
+        }
+    }
+
+    /// Handles the keys `s`, `r` and `H` at the table.
+    pub(super) fn press_night_key(&mut self, letter: char) -> Option<Request> {
+        let table = self.game.as_ref()?;
+        let (own, is_owner) = (table.seat.player.clone(), table.table.owner == table.seat.player);
+        let why_not = match (letter, &self.night.game) {
+            _ if table.seat.hosting.is_none() => {
+                "this needs newer rules: the validators must run bitcraps network upgrade"
+            }
+            ('H', _) if is_owner => {
+                let chosen = self.rows().into_iter().next().map(|row| row.key);
+                self.mode = Mode::Night(Page::Tools { chosen, is_confirming: false });
+                self.show_info("");
+                return None;
+            }
+            ('H', _) => "only the table's owner has the host's tools",
+            (_, None) => NO_GAME,
+            ('s', Some(_)) => {
+                self.mode = Mode::Night(Page::STANDINGS);
+                return None;
+            }
+            (_, Some(_)) if is_owner => "you host this game: press H to approve re-buys",
+            (_, Some(game)) => {
+                let host = game.host.peer.clone();
+                return if wants_rebuy(game, &own) {
+                    self.act("withdrawing your request", OperationRequest::WithdrawRebuy { host })
+                } else {
+                    self.act("asking for a re-buy", OperationRequest::RequestRebuy { host })
+                };
+            }
+        };
+        self.show_error(why_not);
+        None
+    }
+
+    pub(super) fn press_in_page(&mut self, code: KeyCode, page: Page) -> Option<Request> {
+        if matches!(code, KeyCode::Esc | KeyCode::Char('q')) {
+            self.mode = self.home();
+            return None;
+        }
+        match page {
+            Page::Standings { period, first } => {
+                let game = self.night.game.as_ref();
+                let rows = game.map_or(0, |game| standings::lines(game, period).len() - 1);
+                let (period, first) = match (code, period) {
+                    (KeyCode::Char(' '), Period::Tonight) => (Period::Overall, 0),
+                    (KeyCode::Char(' '), Period::Overall) => (Period::Tonight, 0),
+                    (KeyCode::Up | KeyCode::Char('k'), _) => (period, first.saturating_sub(1)),
+                    (KeyCode::Down | KeyCode::Char('j'), _) => {
+                        (period, (first + 1).min(rows.saturating_sub(1)))
+                    }
+                    _ => (period, first),
+                };
+                self.mode = Mode::Night(Page::Standings { period, first });
+                None
+            }
+            Page::Tools { chosen, is_confirming } => {
+                self.press_in_tools(code, chosen.as_deref(), is_confirming)
+            }
+        }
+    }
+
+    fn press_in_tools(
+        &mut self,
+        code: KeyCode,
+        chosen: Option<&str>,
+        was_confirming: bool,
+    ) -> Option<Request> {
+        let seat = &self.game.as_ref()?.seat;
+        let (table, hosting) = (seat.table, seat.hosting.as_ref()?);
+        let (is_paused, is_last_hand) = (hosting.paused, hosting.last_hand);
+        let rows = self.rows();
+        let at = rows.iter().position(|row| Some(row.key.as_str()) == chosen);
+        let at = match code {
+            KeyCode::Up | KeyCode::Char('k') => Some(at.map_or(0, |at| at.saturating_sub(1))),
+            KeyCode::Down | KeyCode::Char('j') => {
+                Some(at.map_or(0, |at| (at + 1).min(rows.len() - 1)))
+            }
+            _ => at,
+        };
+        let row = at.and_then(|at| rows.get(at));
+        let is_confirming = code == KeyCode::Char('l') && !is_last_hand && !was_confirming;
+        self.mode =
+            Mode::Night(Page::Tools { chosen: row.map(|it| it.key.clone()), is_confirming });
+        if was_confirming {
+            self.show_info("");
+        }
+        let KeyCode::Char(letter) = code else { return None };
+        match (letter, row) {
+            ('p', _) if is_paused => self.act("resuming", OperationRequest::Resume { table }),
+            ('p', _) => self.act("pausing", OperationRequest::Pause { table }),
+            ('l', _) if is_last_hand => {
+                self.act("cancelling the last hand", OperationRequest::CancelLastHand { table })
+            }
+            ('l', _) if is_confirming => {
+                self.show_info(
+                    "press l again to call the last hand. The table closes after the seven-out, \
+                     or at once if no hand is under way.",
+                );
+                None
+            }
+            ('l', _) => self.act("calling the last hand", OperationRequest::LastHand { table }),
+            ('a' | 'd' | 'r' | 'm', Some(row)) => self.use_tool(letter, table, row),
+            ('a' | 'd' | 'r' | 'm', None) => {
+                self.show_error("first choose a player with the arrow keys");
+                None
+            }
+            _ => None,
+        }
+    }
+
+    fn use_tool(&mut self, letter: char, table: u32, row: &Row) -> Option<Request> {
+        let player = row.key.clone();
+        let (verb, operation) = match (letter, row.wish) {
+            ('r', _) if row.is_removed => {
+                ("readmitting", OperationRequest::Readmit { table, player })
+            }
+            ('r', _) => ("removing", OperationRequest::Remove { table, player }),
+            ('m', _) if row.is_muted => ("unmuting", OperationRequest::Unmute { table, player }),
+            ('m', _) => ("muting", OperationRequest::Mute { table, player }),
+            ('a', Some(Wish::Join)) => ("admitting", OperationRequest::Admit { player }),
+            ('a', Some(Wish::Rebuy)) => return self.grant(row),
+            (_, Some(_)) => ("declining", OperationRequest::Decline { player }),
+            (_, None) => {
+                self.show_error(&format!("there is no request from {}", row.label));
+                return None;
+            }
+        };
+        self.act(&format!("{verb} {}", row.label), operation)
+    }
+
+    fn grant(&mut self, row: &Row) -> Option<Request> {
+        let game = self.night.game.as_ref()?;
+        let (player, amount, bought_in) = (row.key.clone(), game.buy_in, bought_in(game, &row.key));
+        let label = format!("paying {} {} chips", row.label, grouped(amount));
+        let request = self.act(&label, OperationRequest::Grant { player: player.clone(), amount });
+        if let Some(Request::Act { id, .. }) = &request {
+            self.night.granted.push(Granted { request: *id, player, bought_in });
+        }
+        request
+    }
+
+    /// Lists the other players, those with a request first.
+    fn rows(&self) -> Vec<Row> {
+        let Some(Game { table, seat, .. }) = &self.game else { return Vec::new() };
+        let Some(hosting) = &seat.hosting else { return Vec::new() };
+        let game = self.night.game.iter();
+        let asking = game.clone().flat_map(|game| game.waiting.iter().chain(&game.rebuys));
+        let members = game.flat_map(|game| game.overall.players.iter().map(|row| &row.player));
+        let known: Vec<_> = asking.clone().chain(members).collect();
+        let seated = table.seats.iter().map(|it| &it.player);
+        let keys = asking.map(|it| &it.peer).chain(seated.clone());
+        let mut rows: Vec<Row> = Vec::new();
+        for key in keys.chain(&hosting.muted).chain(&hosting.removed) {
+            if *key == seat.player || rows.iter().any(|row| row.key == *key) {
+                continue;
+            }
+            let person = known.iter().find(|it| it.peer == *key);
+            rows.push(Row {
+                key: key.clone(),
+                label: person.map_or_else(|| who(seat, key), |it| it.called.clone()),
+                wish: self.night.wish(key),
+                is_seated: seated.clone().any(|it| it == key),
+                is_muted: hosting.muted.contains(key),
+                is_removed: hosting.removed.contains(key),
+            });
+        }
+        rows
+    }
+}

@@ -1,0 +1,109 @@
+//! Re-buys, standings and the owner's tools in line mode.
+
+use clap::{Parser as _, Subcommand as _};
+
+use super::feed::{Feed, Update};
+use crate::cli::args::game::Game;
+use crate::cli::args::{Cli, Command};
+use crate::cli::exit::Usage;
+use crate::cli::game::text::news;
+use crate::cli::session::Session;
+use crate::cli::{game, standings};
+
+/// Prints new requests to the host, and the answers to a player's own.
+pub(in crate::cli::screen) async fn announce(session: &Session, table: u32) -> anyhow::Result<()> {
+    let (mut feed, mut before) = (Feed::start(session.client.clone(), Some(table)), None);
+    while let Some(Update { own, game }) = feed.next().await {
+        if let Some(now) = &game {
+            let news = news(before.as_ref(), now, &own);
+            news.iter().try_for_each(|line| session.output.words(line))?;
+            if !news.is_empty() && now.host.peer == own {
+                session
+                    .output
+                    .words("Answer with: admit PLAYER, rebuy PLAYER or decline PLAYER")?;
+            }
+        }
+        before = game;
+    }
+    Ok(())
+}
+
+/// Returns whether [`act`] handles the lines that start with `word`.
+pub(in crate::cli::screen) fn is_command(word: &str) -> bool {
+    matches!(word, "game" | "standings") || Game::has_subcommand(word)
+}
+
+/// Runs a command for this table and its game.
+pub(in crate::cli::screen) async fn act(
+    session: &Session,
+    table: u32,
+    line: &str,
+) -> anyhow::Result<()> {
+    let owner = async || session.client.table(table).await.map(|table| table.owner);
+    match parse(line)? {
+        Command::Standings(mut arguments) => {
+            arguments.game.host.get_or_insert(owner().await?);
+            standings::run(session, arguments).await
+        }
+        Command::Rebuy(mut arguments) => {
+            arguments.game.host.get_or_insert(owner().await?);
+            game::rebuy(session, arguments).await
+        }
+        Command::Game(mut command) => {
+            if let Some(chosen) = command.table_mut() {
+                chosen.get_or_insert(table);
+            }
+            if let Game::Show(chosen) = &mut command {
+                chosen.host.get_or_insert(owner().await?);
+            }
+            game::run(session, command).await
+        }
+        _ => unreachable!("`parse` starts every line with one of these commands"),
+    }
+}
+
+/// Parses a line in which the word `game` is optional. `rebuy` is the player's request, and
+/// `rebuy PLAYER` the host's payment.
+fn parse(line: &str) -> Result<Command, Usage> {
+    let words = split(line);
+    let start: &[&str] = match words[..] {
+        ["game" | "standings", ..] | ["rebuy"] => &["bitcraps"],
+        ["rebuy", next, ..] if next.starts_with("--") => &["bitcraps"],
+        _ => &["bitcraps", "game"],
+    };
+    Cli::try_parse_from(start.iter().chain(&words)).map(|cli| cli.command).map_err(|error| {
+        let text = error.to_string();
+        let why: Vec<&str> = text.lines().map(str::trim).take_while(|it| !it.is_empty()).collect();
+        let why = why.join(" ");
+        let why = why.strip_prefix("error: ").unwrap_or("the command is incomplete");
+        Usage(format!("{why}; type help for a list of commands"))
+    })
+}
+
+/// Splits a line at whitespace, except between double quotes.
+fn split(line: &str) -> Vec<&str> {
+    let parts = line.split('"').zip([false, true].into_iter().cycle());
+    let words = parts.flat_map(|(part, is_quoted)| match is_quoted {
+        true => vec![part],
+        false => part.split_whitespace().collect(),
+    });
+    words.collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn rebuy_is_a_payment_only_with_a_player() {
+        assert!(matches!(parse("rebuy"), Ok(Command::Rebuy(it)) if !it.cancel));
+        assert!(matches!(parse("rebuy --cancel"), Ok(Command::Rebuy(it)) if it.cancel));
+        for line in ["rebuy \"Anna Lee\" 1,000", "game rebuy \"Anna Lee\" 1000"] {
+            let Ok(Command::Game(Game::Rebuy { player, chips, .. })) = parse(line) else {
+                panic!("{line}")
+            };
+            assert_eq!((player.as_str(), chips), ("Anna Lee", Some(1000)));
+        }
+        assert!(parse("mute").unwrap_err().0.contains("<PLAYER>"));
+    }
+}

@@ -1,0 +1,125 @@
+//! Re-buys, standings and the owner's tools.
+
+use bitcraps_api::HostingView;
+use bitcraps_host::api::{GameView, OperationRequest};
+use bitcraps_protocol::identity::PeerId;
+use serde_json::{Value, json};
+
+use super::{ANNA, BERT, Fixture, Request, Screen, expect, press};
+
+const CLEO: PeerId = PeerId([0xc3; 32]);
+
+fn person(peer: PeerId) -> Value {
+    let names = [(ANNA, "anna"), (BERT, "bert"), (CLEO, "cleo")];
+    let (_, called) = names.iter().find(|(known, _)| *known == peer).unwrap();
+    json!({"peer": peer.to_string(), "called": called})
+}
+
+/// A game in which Bert has bought in for `bought_in`.
+fn game(host: PeerId, waiting: &[PeerId], rebuys: &[PeerId], bought_in: u64) -> Option<GameView> {
+    let people = |peers: &[PeerId]| peers.iter().copied().map(person).collect::<Value>();
+    let row = |rank: u64, peer, bought_in: u64, chips: u64, net: i64| {
+        json!({"rank": rank, "player": person(peer), "bought_in": bought_in, "chips": chips,
+               "on_table": 0, "net": net, "is_guest": false})
+    };
+    let players = [row(1, ANNA, 0, 1_120, 120), row(2, BERT, bought_in, bought_in - 480, -480)];
+    let standings =
+        json!({"players": players, "others_net": -15, "bank_net": 375, "bank_chips": 50_375});
+    let view = json!({
+        "host": person(host), "table": 1, "table_name": "kitchen", "paused": false,
+        "last_hand": false, "closing": false, "removed": [], "muted": [], "night": 2,
+        "started_ms": 0, "buy_in": 500, "invitation": null, "waiting": people(waiting),
+        "rebuys": people(rebuys), "tonight": standings, "overall": standings,
+    });
+    Some(serde_json::from_value(view).unwrap())
+}
+
+/// Anna's screen at a hosted table of `owner`.
+fn screen(owner: PeerId) -> Screen {
+    let mut table = Fixture::new().sit().game();
+    table.table.owner = owner.to_string();
+    table.seat.hosting = Some(HostingView::default());
+    let mut screen = Screen::new(10);
+    screen.show(table);
+    screen
+}
+
+fn show(screen: &mut Screen, game: Option<GameView>) {
+    screen.show_night(game, &ANNA.to_string());
+}
+
+fn sent(screen: &mut Screen, keys: &str) -> Vec<OperationRequest> {
+    match press(screen, keys) {
+        Some(Request::Act { operations, .. }) => operations,
+        None => Vec::new(),
+        Some(other) => panic!("{other:?}"),
+    }
+}
+
+#[test]
+fn requests_tools_and_standings_match_their_snapshots() {
+    let mut screen = screen(ANNA);
+    show(&mut screen, game(ANNA, &[CLEO], &[BERT], 500));
+    expect("requests", &screen);
+    press(&mut screen, "H");
+    expect("host", &screen);
+    press(&mut screen, "qs");
+    expect("standings", &screen);
+}
+
+#[test]
+fn new_request_does_not_move_the_selection() {
+    let mut screen = screen(ANNA);
+    show(&mut screen, game(ANNA, &[], &[BERT], 500));
+    press(&mut screen, "H");
+    show(&mut screen, game(ANNA, &[CLEO], &[BERT], 500));
+    assert_eq!(screen.notice.text, "Request from cleo to join.");
+    assert_eq!(sent(&mut screen, "d"), [OperationRequest::Decline { player: BERT.to_string() }]);
+    assert_eq!(sent(&mut screen, "ka"), [OperationRequest::Admit { player: CLEO.to_string() }]);
+    show(&mut screen, game(ANNA, &[], &[BERT], 500));
+    assert_eq!(sent(&mut screen, "r"), [], "the chosen player has left the list");
+}
+
+#[test]
+fn rebuy_is_paid_once_per_request() {
+    let mut screen = screen(ANNA);
+    let grant = [OperationRequest::Grant { player: BERT.to_string(), amount: 500 }];
+    show(&mut screen, game(ANNA, &[], &[BERT], 500));
+    let Some(Request::Act { id, .. }) = press(&mut screen, "Ha") else { panic!() };
+    screen.done(id, "paying", Err("too few chips".into()));
+    assert_eq!(sent(&mut screen, "a"), grant, "a failed payment can be repeated");
+    show(&mut screen, game(ANNA, &[], &[BERT], 500));
+    assert_eq!(sent(&mut screen, "a"), [], "the view is older than the payment");
+    show(&mut screen, game(ANNA, &[], &[BERT], 1_000));
+    assert_eq!(sent(&mut screen, "a"), grant, "this is a new request");
+}
+
+#[test]
+fn tools_toggle_and_work_without_a_game() {
+    let (mut screen, table, player) = (screen(ANNA), 1, || BERT.to_string());
+    assert_eq!(sent(&mut screen, "Hr"), [OperationRequest::Remove { table, player: player() }]);
+    assert_eq!(sent(&mut screen, "m"), [OperationRequest::Mute { table, player: player() }]);
+    assert_eq!(sent(&mut screen, "p"), [OperationRequest::Pause { table }]);
+    assert_eq!(sent(&mut screen, "ljl"), [], "another key ends the confirmation");
+    assert_eq!(sent(&mut screen, "l"), [OperationRequest::LastHand { table }]);
+    let hosting = screen.game.as_mut().unwrap().seat.hosting.as_mut().unwrap();
+    (hosting.paused, hosting.last_hand) = (true, true);
+    (hosting.muted, hosting.removed) = (vec![player()], vec![player()]);
+    assert_eq!(sent(&mut screen, "r"), [OperationRequest::Readmit { table, player: player() }]);
+    assert_eq!(sent(&mut screen, "m"), [OperationRequest::Unmute { table, player: player() }]);
+    assert_eq!(sent(&mut screen, "p"), [OperationRequest::Resume { table }]);
+    assert_eq!(sent(&mut screen, "l"), [OperationRequest::CancelLastHand { table }]);
+}
+
+#[test]
+fn player_can_ask_for_a_rebuy_but_has_no_tools() {
+    let (mut screen, host) = (screen(BERT), || BERT.to_string());
+    show(&mut screen, game(BERT, &[], &[], 500));
+    press(&mut screen, "H");
+    assert_eq!(screen.notice.text, "Only the table's owner has the host's tools");
+    assert_eq!(sent(&mut screen, "r"), [OperationRequest::RequestRebuy { host: host() }]);
+    show(&mut screen, game(BERT, &[], &[ANNA], 500));
+    assert_eq!(sent(&mut screen, "r"), [OperationRequest::WithdrawRebuy { host: host() }]);
+    show(&mut screen, game(BERT, &[], &[], 500));
+    assert_eq!(screen.notice.text, "Your re-buy request was declined or withdrawn.");
+}
