@@ -83,7 +83,8 @@ impl Session {
         failure(view.transaction.state)
     }
 
-    async fn submit(
+    /// Submits a transaction and, unless `change` says otherwise, waits until it is final.
+    pub(crate) async fn submit(
         &self,
         operation: OperationRequest,
         change: Change,
@@ -170,6 +171,22 @@ fn validity(operation: &OperationRequest) -> String {
         | OperationRequest::Sit { .. }
         | OperationRequest::Stand { .. }
         | OperationRequest::Fund { .. }
+        | OperationRequest::Remove { .. }
+        | OperationRequest::Readmit { .. }
+        | OperationRequest::Mute { .. }
+        | OperationRequest::Unmute { .. }
+        | OperationRequest::Pause { .. }
+        | OperationRequest::Resume { .. }
+        | OperationRequest::LastHand { .. }
+        | OperationRequest::CancelLastHand { .. }
+        | OperationRequest::StartNight { .. }
+        | OperationRequest::Revoke {}
+        | OperationRequest::Admit { .. }
+        | OperationRequest::RequestRebuy { .. }
+        | OperationRequest::WithdrawRebuy { .. }
+        | OperationRequest::Grant { .. }
+        | OperationRequest::Decline { .. }
+        | OperationRequest::Forget { .. }
         | OperationRequest::SetName { .. }
         | OperationRequest::Draw { .. } => format!("for {blocks} blocks"),
     }
