@@ -17,6 +17,7 @@ mod chat;
 pub mod endpoint;
 mod event;
 mod failure;
+pub mod group;
 pub mod house;
 mod life;
 mod odds;

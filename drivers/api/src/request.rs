@@ -307,7 +307,9 @@ fn amount<'de, D: Deserializer<'de>>(deserializer: D) -> Result<u64, D::Error> {
     Chips::deserialize(deserializer).map(|Chips(number)| number)
 }
 
-fn optional_amount<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<u64>, D::Error> {
+pub(crate) fn optional_amount<'de, D: Deserializer<'de>>(
+    deserializer: D,
+) -> Result<Option<u64>, D::Error> {
     let chips = Option::<Chips>::deserialize(deserializer)?;
     Ok(chips.map(|Chips(number)| number))
 }

@@ -1,6 +1,6 @@
 //! Tickets: invitations encoded as one copyable string. A ticket contains the network id, node
 //! addresses, and optionally a table, the key of a private network, and a one-time key that holds
-//! chips.
+//! chips or the secret of a group invitation.
 //!
 //! Anyone who has the ticket can claim the chips, so treat it like cash. The nodes at its
 //! addresses need not be trusted: their responses are verified against the network id.
@@ -9,12 +9,13 @@ use core::fmt;
 use core::str::FromStr;
 
 use bitcraps_protocol::block::{Height, Milestone};
+use bitcraps_protocol::chain::game::Claim;
 use bitcraps_protocol::chain::{Nonce, Operation, TableId, Transaction, VerifiedTransaction};
 use bitcraps_protocol::craps::Chips;
-use bitcraps_protocol::identity::{Address, Keypair, NetworkId, ProofOfWork};
+use bitcraps_protocol::identity::{Address, Keypair, NetworkId, PeerId, ProofOfWork};
 use bitcraps_protocol::keyring::NetworkKey;
 use bitcraps_protocol::ledger::Account;
-use bitcraps_protocol::wire::{BadText, List, Text, armor, encode, limits, read_armored};
+use bitcraps_protocol::wire::{BadText, Hash, List, Text, armor, encode, limits, read_armored};
 use serde::{Deserialize, Serialize};
 
 use crate::endpoint::is_endpoint;
@@ -29,6 +30,9 @@ const TICKET_BYTES: usize = 1024;
 const MILESTONE_PREFIX: &str = "ticket2";
 /// The maximum size of a ticket plus an epoch number and a hash.
 const MILESTONE_TICKET_BYTES: usize = TICKET_BYTES + 10 + 32;
+const GROUP_PREFIX: &str = "ticket3";
+/// The maximum size of a ticket plus an optional milestone and a [`GroupPass`].
+const GROUP_TICKET_BYTES: usize = MILESTONE_TICKET_BYTES + 1 + 32 + 16;
 /// The number of blocks for which a voucher payment is valid. A retry signs a new payment.
 const EXPIRES_AFTER: u64 = 1000;
 
@@ -60,6 +64,43 @@ pub struct Invitation {
     pub ticket: Ticket,
     /// The epoch boundary that the recipient's chain must contain.
     pub milestone: Option<Milestone>,
+}
+
+/// An invitation for a whole group to a hosted game. Displays as `ticket3…`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct GroupTicket {
+    /// The invitation to the network.
+    pub invitation: Invitation,
+    /// The right to claim a place in the game.
+    pub pass: GroupPass,
+}
+
+/// The secret with which each player of a group claims a place in a hosted game.
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct GroupPass {
+    /// The game's host.
+    pub host: PeerId,
+    /// The source of the invitation's key. 128 bits match Ed25519's security level, and keep the QR
+    /// code small.
+    pub secret: [u8; 16],
+}
+
+impl GroupPass {
+    /// Returns the invitation's key.
+    pub fn keypair(&self) -> Keypair {
+        Keypair::from_seed(Hash::of("bitcraps 2026 group invitation key", self).0)
+    }
+
+    /// Returns the operation by which `player` claims a place.
+    pub fn claim(&self, network: NetworkId, player: PeerId) -> Operation {
+        Claim::sign(&self.keypair(), network, self.host, player).into()
+    }
+}
+
+impl fmt::Debug for GroupPass {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(formatter, "GroupPass({})", self.host.short())
+    }
 }
 
 /// A one-time key whose account holds chips.
@@ -146,7 +187,12 @@ impl fmt::Display for Invitation {
 impl FromStr for Invitation {
     type Err = BadText;
 
+    /// Parses a ticket of any version and discards its pass; [`GroupTicket`] retains it.
     fn from_str(text: &str) -> Result<Self, BadText> {
+        match text.parse::<GroupTicket>() {
+            Err(BadText::Prefix(_)) => {}
+            group => return group.map(|group| group.invitation),
+        }
         let text = strip_url(text);
         match read_armored(MILESTONE_PREFIX, text, MILESTONE_TICKET_BYTES) {
             Ok((ticket, milestone)) => {
@@ -158,6 +204,23 @@ impl FromStr for Invitation {
             }
             Err(error) => Err(error),
         }
+    }
+}
+
+impl fmt::Display for GroupTicket {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { invitation: Invitation { ticket, milestone }, pass } = self;
+        formatter.write_str(&armor(GROUP_PREFIX, &encode(&(ticket, milestone, pass))))
+    }
+}
+
+impl FromStr for GroupTicket {
+    type Err = BadText;
+
+    fn from_str(text: &str) -> Result<Self, BadText> {
+        let (ticket, milestone, pass) =
+            read_armored(GROUP_PREFIX, strip_url(text), GROUP_TICKET_BYTES)?;
+        Ok(Self { invitation: Invitation { ticket: Ticket::check(ticket)?, milestone }, pass })
     }
 }
 
@@ -173,7 +236,6 @@ mod tests {
 
     use bitcraps_protocol::identity::Epoch;
     use bitcraps_protocol::rng::Rng;
-    use bitcraps_protocol::wire::Hash;
     use proptest::prelude::*;
 
     use super::*;
@@ -218,6 +280,23 @@ mod tests {
         assert_eq!(with_milestone().to_string().parse(), Ok(ticket()));
         assert_eq!("craps1".parse::<Invitation>(), Err(BadText::Prefix("ticket1")));
         assert_eq!(ticket().to_string(), with_milestone().ticket.to_string());
+    }
+
+    #[test]
+    fn group_ticket_parses_as_every_kind_of_ticket() {
+        let pass = GroupPass { host: PeerId([5; 32]), secret: [171; 16] };
+        assert_eq!(format!("{pass:?}"), "GroupPass(05050505)");
+        for invitation in [Invitation { milestone: None, ..with_milestone() }, with_milestone()] {
+            let group = GroupTicket { invitation: invitation.clone(), pass: pass.clone() };
+            let link = format!("HTTP://192.0.2.1:7713/#{}", group.to_string().to_uppercase());
+            assert_eq!(link.parse(), Ok(group));
+            assert_eq!(link.parse(), Ok(ticket()));
+            let cut = link[..link.len() - 20].parse::<Invitation>();
+            assert!(matches!(cut, Err(BadText::Incomplete { .. })), "{cut:?}");
+            let single = invitation.to_string().parse::<GroupTicket>();
+            assert_eq!(single, Err(BadText::Prefix("ticket3")));
+            assert_eq!(link.parse(), Ok(invitation));
+        }
     }
 
     proptest! {

@@ -8,11 +8,12 @@ use std::time::Duration;
 
 use bitcraps_host::api::{
     AccountView, BlocksView, ChangeRequest, ChangesView, ChatRequest, ChatView, ConditionView,
-    EventLine, EventView, Failure, FailureBody, HeaderView, HealthView, HistoryQuery, HistoryView,
-    IdempotencyKey, InvitationRequest, InvitationView, LinesView, NewKeyRequest, NewKeyView,
-    OddsView, OperationRequest, PlayedView, PlayerView, ReceiptView, RotationRequest, RotationView,
-    SOCKET_NAME, ShortPath, SnapshotView, StatusView, SupplyView, TableSummary, TableView,
-    TransactionRequest, TransactionState, TransactionView,
+    EventLine, EventView, Failure, FailureBody, GroupInvitationRequest, GroupInvitationView,
+    HeaderView, HealthView, HistoryQuery, HistoryView, IdempotencyKey, InvitationRequest,
+    InvitationView, LinesView, NewKeyRequest, NewKeyView, OddsView, OperationRequest, PlayedView,
+    PlayerView, ReceiptView, RotationRequest, RotationView, SOCKET_NAME, ShortPath, SnapshotView,
+    StatusView, SupplyView, TableSummary, TableView, TransactionRequest, TransactionState,
+    TransactionView,
 };
 use bytes::{Bytes, BytesMut};
 use http_body_util::{BodyExt as _, Full, LengthLimitError, Limited};
@@ -213,6 +214,14 @@ impl Client {
     /// Creates a ticket.
     pub async fn invite(&self, request: &InvitationRequest) -> Result<InvitationView, ClientError> {
         self.post("/v1/invitations", request).await
+    }
+
+    /// Creates or renews the group invitation to the node's game, and waits until it is final.
+    pub async fn invite_group(
+        &self,
+        request: &GroupInvitationRequest,
+    ) -> Result<GroupInvitationView, ClientError> {
+        self.post("/v1/group-invitations", request).await
     }
 
     /// Proposes a new key for a private network, or approves another validator's proposal.

@@ -108,6 +108,7 @@ impl Connection {
                 | Route::Transaction { wait: true, .. }
                 | Route::Cancel
                 | Route::Invite
+                | Route::InviteGroup
                 | Route::Change
         );
         if streams && !has_room(Activity::Streaming) {

@@ -117,6 +117,7 @@ fn required_permission(route: &Route) -> Permission {
         | Route::Life => Permission::Read,
         Route::Say | Route::Lines(_) => Permission::Chat,
         Route::Submit => Permission::Play,
+        Route::InviteGroup => Permission::Owner,
         Route::Cancel | Route::Invite | Route::Rotate | Route::Change | Route::Snapshot => {
             Permission::Owner
         }

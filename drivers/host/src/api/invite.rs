@@ -79,6 +79,26 @@ impl Inviter {
             let message = "a relay has no use for chips or a table: invite it without them";
             return Err(Failure::new(Code::BadRequest, message));
         }
+        let (mut invitation, addresses) = self.ticket(handle, table, relay).await?;
+        let bits = invitation.ticket.work_bits;
+        let mut payment = None;
+        if chips > 0 {
+            let voucher = elsewhere(move || make_voucher(bits, chips).map_err(internal)).await?;
+            let to = voucher.address();
+            invitation.ticket.voucher = Some(voucher);
+            record(&self.record, &invitation).map_err(internal)?;
+            payment = Some(Operation::Transfer { to, amount: Chips(chips) });
+        }
+        Ok((InvitationView { ticket: invitation.to_string(), chips, hints: addresses }, payment))
+    }
+
+    /// Creates a ticket without chips, and returns it with its addresses.
+    pub(super) async fn ticket(
+        &self,
+        handle: &Handle,
+        table: Option<TableId>,
+        relay: bool,
+    ) -> Result<(Invitation, Vec<String>), Failure> {
         let (network, name, bits, key, milestone) = ask::query(handle, move |node| {
             if let Some(table) = table {
                 super::table(node.state(), table)?;
@@ -103,16 +123,7 @@ impl Inviter {
             key,
             work_bits: bits,
         };
-        let mut invitation = Invitation { ticket, milestone };
-        let mut payment = None;
-        if chips > 0 {
-            let voucher = elsewhere(move || make_voucher(bits, chips).map_err(internal)).await?;
-            let to = voucher.address();
-            invitation.ticket.voucher = Some(voucher);
-            record(&self.record, &invitation).map_err(internal)?;
-            payment = Some(Operation::Transfer { to, amount: Chips(chips) });
-        }
-        Ok((InvitationView { ticket: invitation.to_string(), chips, hints: addresses }, payment))
+        Ok((Invitation { ticket, milestone }, addresses))
     }
 }
 

@@ -15,6 +15,7 @@ mod condition;
 mod connections;
 mod elsewhere;
 mod events;
+mod group_link;
 mod guest;
 mod hand_file;
 mod hands;
@@ -37,6 +38,7 @@ mod submitter;
 mod table_name;
 
 pub use answer::{Answer, Body, FailureBody, Lines};
+pub use bitcraps_api::group::{GroupInvitationRequest, GroupInvitationView};
 pub use bitcraps_api::{
     AccountView, AwayView, BanView, BetView, ChangeRequest, ChangesView, ChatRequest, ChatView,
     ClosedView, Code, ConditionView, DecidedView, DiceView, EventLine, EventView, FailedView,

@@ -203,6 +203,13 @@ fn describe_membership(api: &mut Description) {
         .idempotent()
         .body::<InvitationRequest>()
         .returns::<InvitationView>(200, "The invitation.");
+    api.post(
+        "/v1/group-invitations",
+        "inviteGroup",
+        "Create or renew the link to this node's game",
+    )
+    .body::<super::GroupInvitationRequest>()
+    .returns::<super::GroupInvitationView>(200, "The invitation, once it is final.");
     let keys = json!({ "anyOf": [api.schema::<NewKeyView>(), api.schema::<RotationView>()] });
     api.post("/v1/rotations", "rotateKey", "Propose or approve a new key for a private network")
         .body::<rotation::Request>()

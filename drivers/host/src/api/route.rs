@@ -95,6 +95,8 @@ pub enum Route {
     Follow(Follow),
     /// `GET /v1/life`
     Life,
+    /// `POST /v1/group-invitations`
+    InviteGroup,
 }
 
 impl Route {
@@ -130,6 +132,7 @@ impl Route {
             ["tables", id, "chat"] => (GET, table(id).map(|id| Self::Lines(Room::Table(id)))),
             ["peers", id, "chat"] => (GET, peer(id).map(|id| Self::Lines(Room::Peer(id)))),
             ["invitations"] => (POST, Ok(Self::Invite)),
+            ["group-invitations"] => (POST, Ok(Self::InviteGroup)),
             ["rotations"] => (POST, Ok(Self::Rotate)),
             ["changes"] if method == POST => (POST, Ok(Self::Change)),
             ["changes"] if method == GET => (GET, Ok(Self::Changes)),
@@ -170,6 +173,7 @@ impl Route {
     pub fn takes_body(&self, content_type: Option<&str>) -> Result<bool, Failure> {
         match self {
             Self::Submit | Self::Say | Self::Invite | Self::Rotate | Self::Change => {}
+            Self::InviteGroup => {}
             Self::Status
             | Self::Metrics
             | Self::Health(_)
@@ -353,6 +357,7 @@ mod tests {
         assert_eq!(route(POST, "/v1/transactions"), Ok(Route::Submit));
         assert_eq!(route(POST, "/v1/cancellations"), Ok(Route::Cancel));
         assert_eq!(route(POST, "/v1/invitations"), Ok(Route::Invite));
+        assert_eq!(route(POST, "/v1/group-invitations"), Ok(Route::InviteGroup));
         assert_eq!(route(POST, "/v1/chat"), Ok(Route::Say));
         assert_eq!(route(POST, "/v1/snapshots"), Ok(Route::Snapshot));
         let refused = Route::of("DELETE", "/v1/transactions").err();

@@ -1,5 +1,6 @@
 //! Handles the API requests of one running node, with runtime-independent futures.
 
+mod group;
 mod guests;
 mod spending;
 
@@ -18,6 +19,7 @@ use serde::de::DeserializeOwned;
 
 use super::answer::{Answer, Body, FailureBody, Lines, json};
 use super::elsewhere::elsewhere;
+use super::group_link::GroupLink;
 use super::guest::Guest;
 use super::hand_file::HandFile;
 use super::hub::{Hub, Timeout};
@@ -43,6 +45,7 @@ pub struct Service {
     handle: Handle,
     hub: StdArc<Hub>,
     inviter: Inviter,
+    group_link: GroupLink,
     submitter: Submitter,
     auditor: Auditor,
     odds: StdArc<OddsMemory>,
@@ -66,6 +69,7 @@ impl Service {
             handle,
             hub,
             inviter: Inviter::new(data_dir, hints),
+            group_link: GroupLink::new(data_dir),
             auditor,
             odds: StdArc::default(),
             is_light: status.light,
@@ -272,6 +276,7 @@ impl Service {
                 Answer::of(&ask::query(handle, move |node| super::lines(node, room)).await?)
             }
             Route::Invite => self.invite(parse(body)?, key, timeout).await?,
+            Route::InviteGroup => Answer::of(&self.invite_group(parse(body)?, timeout).await?),
             Route::Rotate => super::rotation::answer(handle, parse(body)?, &self.inviter).await?,
             Route::Changes => Answer::of(&ask::query(handle, super::changes).await?),
             Route::Change => {
@@ -349,7 +354,7 @@ impl Service {
             Route::Hands(_) => return Err(light::refuses("export hands")),
             Route::Blocks(_) => return Err(light::refuses("show blocks")),
             Route::History(_) => return Err(light::refuses("keep history")),
-            Route::Invite => return Err(light::refuses("invite")),
+            Route::Invite | Route::InviteGroup => return Err(light::refuses("invite")),
             Route::Rotate => return Err(light::refuses("change the network's key")),
             Route::Changes | Route::Change => return Err(light::refuses("change validators")),
             Route::Snapshot => return Err(light::refuses("make snapshots")),

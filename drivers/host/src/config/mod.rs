@@ -21,6 +21,7 @@ use std::path::PathBuf;
 
 use bitcraps_protocol::mesh;
 
+pub use self::parse::seconds as parse_duration;
 pub use layer::Flags;
 pub use load::{Choice, Loaded, Problems, explain, load};
 pub use options::{History, Options, RelayOptions};

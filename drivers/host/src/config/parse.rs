@@ -49,7 +49,7 @@ pub(super) fn duration_or_off(text: &str) -> Result<Option<Duration>, &'static s
 }
 
 /// Parses a duration in seconds or with a unit: `90`, `30m`, `12h`, `7d`.
-fn seconds(text: &str) -> Option<Duration> {
+pub fn seconds(text: &str) -> Option<Duration> {
     let units = [("s", 1), ("m", 60), ("h", 60 * 60), ("d", 24 * 60 * 60)];
     let unit = units
         .iter()

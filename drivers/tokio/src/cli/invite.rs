@@ -1,6 +1,8 @@
 //! `invite`: creates tickets.
 
-use bitcraps_host::api::{InvitationRequest, InvitationView};
+use bitcraps_host::api::{GroupInvitationRequest, GroupInvitationView, InvitationRequest};
+use jiff::Timestamp;
+use jiff::tz::TimeZone;
 use serde::Serialize;
 
 use super::args::Invite;
@@ -9,19 +11,26 @@ use super::output::{aside, grouped, qr};
 use super::session::Session;
 
 #[derive(Serialize)]
-struct Invited {
+struct Invited<'a, T> {
     #[serde(flatten)]
-    invitation: InvitationView,
+    invitation: &'a T,
     #[serde(skip_serializing_if = "Option::is_none")]
-    link: Option<String>,
+    link: Option<&'a str>,
 }
 
 /// Prints a ticket or a link that contains it, optionally with a QR code.
 pub(crate) async fn run(session: &Session, invite: Invite) -> anyhow::Result<()> {
-    let Invite { chips, table, relay, link, qr, idempotency_key } = invite;
+    let Invite { chips, table, relay, link, qr, .. } = invite;
     let page = if link { Some(page(session).await?) } else { None };
+    if invite.group {
+        let invitation = session.client.invite_group(&group_request(&invite)).await?;
+        aside(&terms(&invitation));
+        return print(session, &invitation, &invitation.ticket, page, qr);
+    }
+    let chips = chips.unwrap_or(0);
     let request = InvitationRequest { chips, table, relay };
-    let invitation = session.client.with_idempotency_key(idempotency_key).invite(&request).await?;
+    let client = session.client.with_idempotency_key(invite.idempotency_key);
+    let invitation = client.invite(&request).await?;
     if chips > 0 {
         let how = if link { "the browser that opens it first" } else { "bitcraps join TICKET" };
         aside(&format!(
@@ -29,15 +38,7 @@ pub(crate) async fn run(session: &Session, invite: Invite) -> anyhow::Result<()>
             grouped(chips)
         ));
     }
-    if qr {
-        aside(&qr::code(page.as_deref(), &invitation.ticket)?);
-    }
-    // Browsers do not send the fragment, so no server or proxy sees the ticket.
-    let link = page.map(|page| format!("{page}#{}", invitation.ticket));
-    let invited = Invited { invitation, link };
-    session.output.answer(&invited, || {
-        invited.link.clone().unwrap_or_else(|| invited.invitation.ticket.clone())
-    })
+    print(session, &invitation, &invitation.ticket, page, qr)
 }
 
 async fn page(session: &Session) -> anyhow::Result<String> {
@@ -45,4 +46,50 @@ async fn page(session: &Session) -> anyhow::Result<String> {
     let missing = "this node does not serve the web page; start it with --web, or set `web` in \
                    bitcraps.toml";
     Ok(web.ok_or_else(|| Usage(missing.into()))?)
+}
+
+fn group_request(invite: &Invite) -> GroupInvitationRequest {
+    let default = GroupInvitationRequest::default();
+    GroupInvitationRequest {
+        buy_in: invite.chips,
+        places: invite.players.unwrap_or(default.places),
+        expires_in_seconds: invite.expires.unwrap_or(default.expires_in_seconds),
+        needs_approval: invite.approve,
+        new_link: invite.new_link,
+        table: invite.table,
+    }
+}
+
+/// Describes a group invitation's terms and budget.
+pub(crate) fn terms(invitation: &GroupInvitationView) -> String {
+    let GroupInvitationView { table, buy_in, places, budget, expires_ms, .. } = *invitation;
+    let expires =
+        i64::try_from(expires_ms).ok().and_then(|ms| Timestamp::from_millisecond(ms).ok());
+    let expires = expires.unwrap_or(Timestamp::MAX).to_zoned(TimeZone::system());
+    format!(
+        "{} link admits up to {places} new {} to table {table} until {}{}\n\
+         each gets {} chips once; a leaked link costs at most {} chips",
+        if invitation.is_new_link { "this new" } else { "the renewed" },
+        if places == 1 { "player" } else { "players" },
+        expires.strftime("%Y-%m-%d %H:%M"),
+        if invitation.needs_approval { ", with your approval" } else { "" },
+        grouped(buy_in),
+        grouped(budget)
+    )
+}
+
+fn print(
+    session: &Session,
+    invitation: &impl Serialize,
+    ticket: &str,
+    page: Option<String>,
+    with_qr: bool,
+) -> anyhow::Result<()> {
+    if with_qr {
+        aside(&qr::code(page.as_deref(), ticket)?);
+    }
+    // Browsers do not send the fragment, so no server or proxy sees the ticket.
+    let link = page.map(|page| format!("{page}#{ticket}"));
+    let link = link.as_deref();
+    session.output.answer(&Invited { invitation, link }, || link.unwrap_or(ticket).to_owned())
 }

@@ -91,9 +91,10 @@ pub(crate) struct NewNetwork {
 
 #[derive(Debug, Args)]
 pub(crate) struct Invite {
-    /// Chips to attach from this node's account; whoever redeems the ticket first gets them
-    #[arg(long, default_value_t = 0, value_parser = any_chips)]
-    pub(crate) chips: u64,
+    /// Chips to attach from this node's account; whoever redeems the ticket first gets them. With
+    /// --group, each player's buy-in [default: 0, or the game's buy-in]
+    #[arg(long, value_parser = any_chips)]
+    pub(crate) chips: Option<u64>,
     /// The table to invite to, by number or name
     #[arg(long)]
     pub(crate) table: Option<u32>,
@@ -109,4 +110,27 @@ pub(crate) struct Invite {
     /// Idempotency key: requests that repeat it within 24 hours are executed only once
     #[arg(long, value_name = "KEY")]
     pub(crate) idempotency_key: Option<IdempotencyKey>,
+    /// Create one ticket for a whole group, or renew it: each player gets the buy-in once. Starts a
+    /// game at --table if you host none
+    #[arg(long, conflicts_with_all = ["relay", "idempotency_key"])]
+    pub(crate) group: bool,
+    /// Maximum number of new players, up to 128 [default: 8]
+    #[arg(long, value_name = "N", requires = "group")]
+    #[arg(value_parser = clap::value_parser!(u16).range(1..=128))]
+    pub(crate) players: Option<u16>,
+    /// Time after which the group ticket admits no new players, such as 90m or 7d [default: 12h]
+    #[arg(long, value_name = "TIME", requires = "group", value_parser = seconds)]
+    pub(crate) expires: Option<u64>,
+    /// Let players in only after you admit them with `bitcraps game admit`
+    #[arg(long, requires = "group")]
+    pub(crate) approve: bool,
+    /// Invalidate the current group ticket instead of renewing it
+    #[arg(long, requires = "group")]
+    pub(crate) new_link: bool,
+}
+
+/// Parses a duration such as `12h` to seconds.
+pub(super) fn seconds(text: &str) -> Result<u64, &'static str> {
+    let duration = bitcraps_host::config::parse_duration(text);
+    duration.map(|it| it.as_secs()).ok_or("expected a duration such as 90m, 12h or 7d")
 }

@@ -1,0 +1,226 @@
+//! Group invitations: the request that creates one, and the steps by which a player claims a place
+//! (`protocol/docs/games.md`). Drivers read the game, submit the claim and show the result.
+
+use alloc::string::String;
+use alloc::vec::Vec;
+use core::fmt;
+
+use bitcraps_protocol::block::{Header, Height};
+use bitcraps_protocol::chain::game::{Game, GameRejection, InvitationTerms, claim_outcome};
+use bitcraps_protocol::identity::PeerId;
+use serde::{Deserialize, Serialize};
+
+use crate::request::optional_amount;
+use crate::ticket::GroupPass;
+
+/// A request to create or renew the invitation to this node's game.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[serde(default, deny_unknown_fields)]
+pub struct GroupInvitationRequest {
+    /// The chips that each new member receives. Defaults to the game's buy-in.
+    #[serde(deserialize_with = "optional_amount")]
+    #[cfg_attr(feature = "schema", schemars(with = "Option<crate::schema::Amount>"))]
+    pub buy_in: Option<u64>,
+    /// The maximum number of new members, from 1 to 128.
+    pub places: u16,
+    /// The time for which the link admits new members, in seconds.
+    pub expires_in_seconds: u64,
+    /// Whether the host must admit each player.
+    pub needs_approval: bool,
+    /// Whether to invalidate the current link. Otherwise it is reused, unless it was revoked.
+    pub new_link: bool,
+    /// The game's table. If the node hosts no game yet, one is started there.
+    pub table: Option<u32>,
+}
+
+impl Default for GroupInvitationRequest {
+    fn default() -> Self {
+        Self {
+            buy_in: None,
+            places: 8,
+            expires_in_seconds: 12 * 60 * 60,
+            needs_approval: false,
+            new_link: false,
+            table: None,
+        }
+    }
+}
+
+/// A group invitation.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[non_exhaustive]
+pub struct GroupInvitationView {
+    /// The ticket. Anyone who has it can claim a place.
+    pub ticket: String,
+    /// The game's table.
+    pub table: u32,
+    /// The chips that each new member receives.
+    pub buy_in: u64,
+    /// The maximum number of new members.
+    pub places: u16,
+    /// The chips set aside for all places: the most that a leaked link can cost.
+    pub budget: u64,
+    /// The time from which claims are rejected, in Unix milliseconds.
+    pub expires_ms: u64,
+    /// Whether the host must admit each player.
+    pub needs_approval: bool,
+    /// Whether this is a new link. If so, earlier links no longer admit new members.
+    pub is_new_link: bool,
+    /// The node addresses in the ticket.
+    pub hints: Vec<String>,
+}
+
+impl GroupInvitationView {
+    /// Describes the invitation with these terms.
+    pub fn new(
+        ticket: String,
+        table: u32,
+        terms: InvitationTerms,
+        is_new_link: bool,
+        hints: Vec<String>,
+    ) -> Self {
+        let InvitationTerms { key: _, buy_in, places, expires, needs_approval } = terms;
+        Self {
+            ticket,
+            table,
+            buy_in: buy_in.0,
+            places,
+            budget: buy_in.0.saturating_mul(places.into()),
+            expires_ms: expires.as_millis(),
+            needs_approval,
+            is_new_link,
+            hints,
+        }
+    }
+}
+
+/// The state of a player's claim. Only `Waiting` is followed by another one.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(tag = "state", rename_all = "snake_case")]
+pub enum ClaimState {
+    /// The player became a member.
+    Joined {
+        /// The buy-in that it received.
+        amount: u64,
+        /// The game's table.
+        table: u32,
+    },
+    /// The player was already a member, and receives nothing.
+    Member {
+        /// The game's table.
+        table: u32,
+    },
+    /// The player waits for the host's approval.
+    Waiting,
+    /// The host declined the player.
+    Declined,
+    /// The invitation has expired.
+    Expired,
+    /// The invitation or the game has no place left.
+    Full,
+    /// Too many players are waiting for approval.
+    TooManyWaiting,
+    /// The host revoked the invitation.
+    Revoked,
+    /// The host replaced the link, or no longer has a game.
+    Replaced,
+}
+
+impl ClaimState {
+    /// Whether the player is in the game.
+    pub const fn is_member(self) -> bool {
+        matches!(self, Self::Joined { .. } | Self::Member { .. })
+    }
+}
+
+impl fmt::Display for ClaimState {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.write_str(match self {
+            Self::Joined { amount: 0, .. } => "you are in the game",
+            Self::Joined { amount, .. } => {
+                return write!(formatter, "you are in the game, with a buy-in of {amount} chips");
+            }
+            Self::Member { .. } => "welcome back: you are already in this game",
+            Self::Waiting => "waiting for the host to let you in",
+            Self::Declined => "the host declined your request to join",
+            Self::Expired => "this link has expired: ask the host to renew it",
+            Self::Full => "this game is full: ask the host for more places",
+            Self::TooManyWaiting => "too many players are waiting to join: try again later",
+            Self::Revoked => "the host has revoked this link: ask for a new one",
+            Self::Replaced => "this link is no longer valid: ask the host for the current one",
+        })
+    }
+}
+
+/// Decides a player's next step from successive states of the host's game.
+#[derive(Clone, Debug)]
+pub struct Claimant {
+    key: PeerId,
+    player: PeerId,
+    /// The terms of the invitation that is known to have accepted a claim of this player.
+    accepted_by: Option<InvitationTerms>,
+    /// The terms at the last [`Step::Claim`].
+    claimed: Option<InvitationTerms>,
+    /// States below this height are outdated.
+    height: Height,
+}
+
+/// The next step of a [`Claimant`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Step {
+    /// Submit [`GroupPass::claim`], and call [`Claimant::finalized`] if it succeeds.
+    Claim,
+    /// Read the game again: this state is outdated.
+    Retry,
+    /// Show this state.
+    Report(ClaimState),
+}
+
+impl Claimant {
+    /// Starts the claim of `player`, or resumes one from an earlier run.
+    pub fn new(pass: &GroupPass, player: PeerId) -> Self {
+        let key = pass.keypair().peer();
+        Self { key, player, accepted_by: None, claimed: None, height: Height(0) }
+    }
+
+    /// Records that the claim was executed in the block at `height`.
+    pub fn finalized(&mut self, height: Height) {
+        self.accepted_by = self.claimed;
+        self.height = self.height.max(height);
+    }
+
+    /// Returns the next step, given the host's game after the block with this header.
+    pub fn step(&mut self, header: &Header, game: Option<&Game>) -> Step {
+        if header.height < self.height {
+            return Step::Retry;
+        }
+        self.height = header.height;
+        let Some(game) = game else { return Step::Report(ClaimState::Replaced) };
+        let (table, terms) = (game.table.0, game.invitation.as_ref().map(|it| it.terms));
+        // A player who waits under a newer link must not be turned away for opening an older one.
+        if game.waiting().contains(&self.player) {
+            self.accepted_by = terms;
+            return Step::Report(ClaimState::Waiting);
+        }
+        Step::Report(match claim_outcome(Some(game), &self.key, &self.player, header.time) {
+            Err(GameRejection::AlreadyMember) if self.accepted_by.is_some() => {
+                let amount = game.members.get(&self.player).map_or(0, |it| it.bought_overall.0);
+                ClaimState::Joined { amount, table }
+            }
+            Err(GameRejection::AlreadyMember) => ClaimState::Member { table },
+            Err(GameRejection::Revoked) => ClaimState::Revoked,
+            // Renewing an invitation also empties the waiting list, but changes the terms.
+            _ if terms.is_some() && self.accepted_by == terms => ClaimState::Declined,
+            Ok(_) => {
+                self.claimed = terms;
+                return Step::Claim;
+            }
+            Err(GameRejection::Expired) => ClaimState::Expired,
+            Err(GameRejection::Full | GameRejection::TooManyMembers) => ClaimState::Full,
+            Err(GameRejection::TooManyWaiting) => ClaimState::TooManyWaiting,
+            Err(_) => ClaimState::Replaced,
+        })
+    }
+}
