@@ -65,7 +65,7 @@ pub(crate) fn terms(invitation: &GroupInvitationView) -> String {
     let GroupInvitationView { table, buy_in, places, budget, expires_ms, .. } = *invitation;
     let expires =
         i64::try_from(expires_ms).ok().and_then(|ms| Timestamp::from_millisecond(ms).ok());
-    let expires = expires.unwrap_or(Timestamp::MAX).to_zoned(TimeZone::system());
+    let expires = expires.unwrap_or(Timestamp::MAX).to_zoned_datetime(TimeZone::system());
     format!(
         "{} link admits up to {places} new {} to table {table} until {}{}\n\
          each gets {} chips once; a leaked link costs at most {} chips",
