@@ -66,12 +66,25 @@
  * @property {string} name
  * @property {number | null} table The table to invite to.
  * @property {number | null} chips
- * @property {Promise<Claim>} claim The result of claiming its chips.
+ * @property {boolean} group Whether it is a group ticket.
+ * @property {Promise<Claim>} claim The result of claiming its chips, or the first state of a group
+ *   ticket's claim.
  */
 
 /**
  * @typedef {{state: 'none'} | {state: 'received' | 'received_before', amount: number}
- *   | {state: 'taken_before'}} Claim
+ *   | {state: 'taken_before'} | {state: 'joined', amount: number, table: number}
+ *   | {state: 'member', table: number} | {state: 'waiting'}
+ *   | {state: 'declined' | 'expired' | 'full' | 'too_many_waiting' | 'revoked' | 'replaced'}} Claim
+ */
+
+/**
+ * The player's membership in a hosted game.
+ *
+ * @typedef {object} Membership
+ * @property {string} host The host's key.
+ * @property {number} buy_in The game's usual buy-in.
+ * @property {boolean} wants_rebuy Whether the player's request for a re-buy is pending.
  */
 
 export {};

@@ -13,6 +13,9 @@ use serde::{Deserialize, Serialize};
 use crate::request::optional_amount;
 use crate::ticket::GroupPass;
 
+/// The number of consecutive refusals of a claim that the game allows, after which a driver gives up.
+pub const MAX_REFUSALS: u32 = 20;
+
 /// A request to create or renew the invitation to this node's game.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]

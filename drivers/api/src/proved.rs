@@ -8,6 +8,7 @@ use alloc::vec::Vec;
 use core::future::Future;
 
 use bitcraps_protocol::block::Header;
+use bitcraps_protocol::chain::game::Game;
 use bitcraps_protocol::chain::{StateEntry, StateKey, TableEntry, TableId};
 use bitcraps_protocol::craps::{Player, RollResult, Round, Table};
 use bitcraps_protocol::event::Refusal;
@@ -104,6 +105,21 @@ where
         (header, Some(StateEntry::Table(entry))) => Ok((header, entry)),
         (_, Some(_)) => Err(unexpected_proof()),
         (_, None) => Err(no_table(id)),
+    }
+}
+
+/// Fetches the game of `host`, if it has one, and the header of the block at which it was proved.
+pub async fn game_entry<F>(
+    prove: impl Fn(Subject) -> F,
+    host: PeerId,
+) -> Result<(Header, Option<Game>), Failure>
+where
+    F: Future<Output = Result<Proven, Failure>>,
+{
+    match entry(prove(Subject::Entry(StateKey::Game(host)))).await? {
+        (header, Some(StateEntry::Game(game))) => Ok((header, Some(*game))),
+        (_, Some(_)) => Err(unexpected_proof()),
+        (header, None) => Ok((header, None)),
     }
 }
 

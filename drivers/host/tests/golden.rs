@@ -10,7 +10,7 @@ use std::path::Path;
 use bitcraps_host::api::ReceiptView;
 use bitcraps_host::audit;
 use bitcraps_host::backup::{self, Directory, HEADER_BYTES, Header, Records};
-use bitcraps_host::ticket::Ticket;
+use bitcraps_host::ticket::{GroupTicket, Ticket};
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::chain::{Genesis, TableId};
 use bitcraps_protocol::identity::{Address, Keypair};
@@ -37,6 +37,19 @@ const TICKETS: [&str; 4] = [
     "ticket1evstp7zd27gyvms22ep5xjc6ltwpvg2c43nj4m2udjnlmmhlcu3amy3fnrwgc4qbb4ytenzogaxdalrrhi2don\
      zsgeaaaaaqnk5oy6y",
 ];
+
+/// A group ticket of a private network, with a milestone.
+const GROUP_TICKET: &str = "GOLDEN_TICKET";
+
+#[test]
+fn group_ticket_reads_back_with_the_same_key() {
+    let group: GroupTicket = GROUP_TICKET.parse().unwrap();
+    assert_eq!(group.to_string(), GROUP_TICKET);
+    let (ticket, epoch) = (group.invitation.ticket, group.invitation.milestone.unwrap().epoch);
+    assert_eq!((&*ticket.name, ticket.key.is_some(), epoch.0), ("GOLDEN_NAME", true, 1));
+    assert_eq!(group.pass.host.to_string(), "GOLDEN_HOST");
+    assert_eq!(group.pass.keypair().peer().to_string(), "GOLDEN_KEY");
+}
 
 #[test]
 fn a_ticket_reads_back() {

@@ -139,7 +139,24 @@ async fn play(running: &Running, config: &Config) -> anyhow::Result<()> {
         print_stderr("the chips of the invitation have not arrived yet; still waiting for them");
         take_chips(running).await;
     }
+    if let Err(error) = join_game(running).await {
+        print_stderr(&format!("cannot join the game: {error}; restart the node to try again"));
+    }
     std::future::pending().await
+}
+
+/// Resumes the claim of a group ticket that `bitcraps join` stored.
+async fn join_game(running: &Running) -> anyhow::Result<()> {
+    let Some(mut claim) = running.group_claim()? else { return Ok(()) };
+    let sleep = |duration| async move {
+        Timer::after(duration).await;
+    };
+    while let Some(state) = claim.next(sleep).await? {
+        if let Err(error) = print(&state.to_string()) {
+            tracing::debug!(%error, "cannot write to standard output");
+        }
+    }
+    Ok(())
 }
 
 async fn take_chips(running: &Running) {

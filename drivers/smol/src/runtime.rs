@@ -11,6 +11,7 @@ use bitcraps_host::config::Config;
 use bitcraps_host::data_dir::{DataDir, DataDirError};
 use bitcraps_host::identity::Passphrase;
 use bitcraps_host::lan::Lan;
+use bitcraps_host::launch::group::GroupClaim;
 use bitcraps_host::launch::{LaunchError, Launched};
 use bitcraps_host::net::tcp::{Addresses, Limits, TcpConfig};
 use bitcraps_host::redeem::{Chips, Claim, TakeError, claim, take_chips};
@@ -129,6 +130,12 @@ impl Running {
     pub async fn claim_chips(&self) -> Result<Claim, TakeError> {
         claim(&self.data_dir, &self.handle, self.transports.api.service.hub(), self.address, sleep)
             .await
+    }
+
+    /// Returns the claim of the group ticket that this node joined with, unless it has a final
+    /// result.
+    pub fn group_claim(&self) -> Result<Option<GroupClaim>, DataDirError> {
+        GroupClaim::stored(&self.data_dir, &self.handle, &self.transports.api.service)
     }
 
     /// Waits until the node exits, which it does on its own only after a failure.

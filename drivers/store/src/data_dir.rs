@@ -5,7 +5,7 @@ use std::io::{self, Read as _};
 use std::path::{Path, PathBuf};
 
 use bitcraps_api::endpoint::is_endpoint;
-use bitcraps_api::ticket::{HINTS, Invitation, Ticket};
+use bitcraps_api::ticket::{GroupPass, GroupTicket, HINTS, Invitation, Ticket};
 use bitcraps_protocol::block::Milestone;
 use bitcraps_protocol::chain::{Genesis, GenesisRefusal};
 use bitcraps_protocol::identity::{Epoch, NetworkId, PeerId};
@@ -19,6 +19,7 @@ pub const AUDIT_DIRECTORY: &str = "audit";
 const GENESIS: &str = "genesis";
 const PEERS: &str = "peers";
 const TICKET: &str = "ticket";
+const GROUP_TICKET: &str = "group-ticket";
 const KEYS: &str = "network-keys";
 const RECEIVED: &str = "received";
 const MILESTONE: &str = "milestone";
@@ -316,6 +317,22 @@ impl DataDir {
         self.write(MILESTONE, format!("{} {closing}\n", epoch.0).as_bytes())
     }
 
+    /// Stores an accepted group invitation. Its pass replaces any earlier one.
+    pub fn accept_group(&self, ticket: &GroupTicket) -> Result<(), DataDirError> {
+        self.accept_invitation(&ticket.invitation)?;
+        self.write(GROUP_TICKET, ticket.to_string().as_bytes())
+    }
+
+    /// Returns the pass of the accepted group invitation, unless its claim has a final result.
+    pub fn group_pass(&self) -> Result<Option<GroupPass>, DataDirError> {
+        Ok(self.read(GROUP_TICKET)?.and_then(|text| Some(text.parse::<GroupTicket>().ok()?.pass)))
+    }
+
+    /// Removes the stored group invitation.
+    pub fn remove_group_pass(&self) -> Result<(), DataDirError> {
+        self.remove(GROUP_TICKET)
+    }
+
     /// Returns the start of the newest invitation's epoch, or `None` for epoch 0.
     pub fn milestone(&self) -> Result<Option<Milestone>, DataDirError> {
         let Some(text) = self.read(MILESTONE)? else { return Ok(None) };
@@ -340,7 +357,11 @@ impl DataDir {
 
     /// Removes the stored ticket once its chips are claimed.
     pub fn ticket_is_used(&self) -> Result<(), DataDirError> {
-        let path = self.path.join(TICKET);
+        self.remove(TICKET)
+    }
+
+    fn remove(&self, name: &str) -> Result<(), DataDirError> {
+        let path = self.path.join(name);
         files::ignore_missing(std::fs::remove_file(&path))
             .map_err(|source| DataDirError::Io { path, source })
     }

@@ -10,6 +10,7 @@ import { byId, h, put, redraw, tabs, tell } from './dom.js';
 import { BOARDS, inOrder, placeOf } from './bets.js';
 import { Felt } from './felt.js';
 import { Game, reason } from './game.js';
+import { Group } from './group.js';
 import { Menu } from './menu.js';
 import { PageNode } from './node.js';
 import { Proof } from './proof.js';
@@ -26,6 +27,9 @@ const FELT_UNITS = 920;
 
 /** The table that the address names. */
 const named = () => Number(/[#&]table=(\d+)/.exec(location.hash)?.[1]) || null;
+
+/** Whether the address contains a ticket. */
+const hasTicket = () => /ticket\d/i.test(location.href);
 
 /** What the table's rules add to a place. @param {string} bet @param {object | undefined} rules */
 function noteOn(bet, rules) {
@@ -59,6 +63,7 @@ class Page {
     this.game = new Game(node);
     this.book = new Book(node.condition.network, node.key.peer);
     this.slip = new Slip(byId('slip'), this.game);
+    this.group = new Group(byId('group'), this.game);
     this.proof = new Proof(this.game);
     const prove = (/** @type {number} */ round) => {
       this.#chooseSide('proof');
@@ -125,7 +130,8 @@ class Page {
     }, 250);
     // A phone that slept has missed events: read everything again.
     document.addEventListener('visibilitychange', () => !document.hidden && void game.refresh());
-    window.addEventListener('hashchange', () => void game.visit(named()));
+    // Opening a link in a tab that already shows the page changes only the fragment.
+    window.addEventListener('hashchange', () => (/ticket\d/i.test(location.hash) ? location.reload() : void game.visit(named())));
   }
 
   /** @param {import('../types.js').RollResult} roll @param {boolean} isNew */
@@ -248,15 +254,35 @@ async function main() {
   const progress = byId('progress');
   tell(progress, text.start.opening);
   const slow = setTimeout(() => tell(progress, text.start.slow), 10_000);
-  const ticket = /ticket\d/i.test(location.href) ? location.href : null;
+  const ticket = hasTicket() ? location.href : null;
   const node = await PageNode.open({ ticket });
   clearTimeout(slow);
   const page = new Page(node);
   const { invitation } = node;
   const table = named() ?? invitation?.table ?? null;
-  if (invitation) void claim(page, invitation);
+  const opened = Promise.resolve(table ?? only(node)).then((id) => page.game.visit(id));
+  if (invitation?.group) void join(page, invitation, opened);
+  else if (invitation) void claim(page, invitation);
   else if (!node.key.isKept) page.say({ words: text.key.notKept, isBad: true });
-  await page.game.visit(table ?? (await only(node)));
+  await opened;
+}
+
+/**
+ * Claims a place with a group link, and goes to the game's table. Until the player is in the game, the
+ * ticket stays in the address, so that a reload resumes the claim.
+ *
+ * @param {Page} page
+ * @param {import('../types.js').Invitation} invitation
+ * @param {Promise<void>} opened The first visit, which must not override this one.
+ */
+async function join(page, invitation, opened) {
+  const joined = await page.group.join(invitation.claim);
+  if (!joined) return;
+  const { isKept } = page.node.key;
+  page.say({ words: isKept ? joined.words : `${joined.words} ${text.key.notKept}`, isBad: !isKept });
+  history.replaceState(null, '', `${location.pathname}#table=${joined.table}`);
+  await opened;
+  await page.game.visit(joined.table);
 }
 
 /** The one table that is open, if there is just one. @param {PageNode} node */
@@ -279,7 +305,7 @@ async function claim(page, { chips: amount, claim: claimed }) {
   }
   // A link that is copied from the address bar must not carry the used ticket on.
   const { id } = page.game;
-  if (/ticket\d/i.test(location.href)) history.replaceState(null, '', id === null ? location.pathname : `${location.pathname}#table=${id}`);
+  if (hasTicket()) history.replaceState(null, '', id === null ? location.pathname : `${location.pathname}#table=${id}`);
 }
 
 main().catch((error) => stop(text.start.failed, reason(error)));

@@ -389,6 +389,21 @@ export class PageNode extends EventTarget {
     await this.#ask({ ask: 'say', table: id, text });
   }
 
+  /** Returns the current state of the group link's claim. @returns {Promise<import('../types.js').Claim>} */
+  async claim() {
+    return this.#ask({ ask: 'claim' });
+  }
+
+  /** @param {number} id A table. @returns {Promise<import('../types.js').Membership | null>} */
+  async membership(id) {
+    return this.#ask({ ask: 'membership', id });
+  }
+
+  /** Whether the player has set a name. @returns {Promise<boolean>} */
+  async hasName() {
+    return this.#ask({ ask: 'has_name' });
+  }
+
   /** Ends the link and all waiting. */
   close() {
     this.#halt('the page was closed');

@@ -59,6 +59,28 @@ export const text = {
     failed: 'The invitation’s chips did not arrive: {why}',
   },
 
+  group: {
+    joining: 'Joining the game…',
+    joined: 'You are in the game, with a buy-in of {n} chips.',
+    member: 'Welcome back. You are already in this game.',
+    waiting: 'Waiting for the host to let you in. Keep this page open.',
+    refused: /** @type {Record<string, string>} */ ({
+      declined: 'The host declined your request to join.',
+      expired: 'This link has expired. Ask the host to renew it, then reload.',
+      full: 'This game is full. Ask the host for more places, then reload.',
+      too_many_waiting: 'Too many players are waiting to join. Reload later.',
+      revoked: 'The host has revoked this link. Ask for a new one.',
+      replaced: 'This link is no longer valid. Ask the host for the current one.',
+    }),
+    failed: 'Cannot join the game: {why}',
+    name: 'Your name',
+    save: 'Save',
+    later: 'Not now',
+    named: 'Your name is saved.',
+    rebuy: 'Ask for a re-buy',
+    requested: 'You asked for a re-buy. Waiting for the host.',
+  },
+
   lobby: {
     title: 'Tables',
     none: 'No table is open. Open one (menu, “Your tables”), or wait here until somebody does.',
@@ -313,6 +335,8 @@ export const text = {
     close_table: 'Closing the table',
     transfer: 'Sending chips',
     say: 'Message',
+    set_name: 'Saving your name',
+    request_rebuy: 'Asking for a re-buy',
   }),
 
   tabs: { rolls: 'Rolls', talk: 'Talk', people: 'Players', proof: 'Proof' },

@@ -20,6 +20,7 @@ mod abi;
 mod assets;
 mod bridge;
 mod condition;
+mod group;
 mod joining;
 mod page;
 mod question;

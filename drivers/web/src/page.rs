@@ -33,6 +33,7 @@ use serde_json::{Value, json};
 
 use crate::bridge::{Bridge, Request, Slot};
 use crate::condition::Condition;
+use crate::group::GroupClaim;
 use crate::joining::{Joining, Next};
 use crate::question::{Question, RequestContext};
 use crate::setup::{Setup, Start, bad};
@@ -127,6 +128,7 @@ pub struct Page {
     /// The page's address. It is shared because requests can start before its proof of work is
     /// found.
     address: Rc<Cell<Address>>,
+    group: Option<Rc<GroupClaim>>,
     /// The last wall clock reading, and the time at which it was taken.
     clock: Option<(u64, Time)>,
     /// Whether the server sent an invalid proof or signature.
@@ -159,7 +161,9 @@ impl Page {
         if let Some(known) = &start.genesis {
             genesis.set(known.clone()).expect("it is new");
         }
+        let claim = |pass| Rc::new(GroupClaim::new(pass, start.network, address.peer));
         let mut page = Self {
+            group: start.pass.as_ref().map(claim),
             rng: Rng::new(start.entropy),
             start,
             now,
@@ -176,6 +180,10 @@ impl Page {
             submissions: BTreeMap::new(),
             outputs: VecDeque::new(),
         };
+        // The script removes a used ticket from the URL, so a reload needs the network key stored.
+        if page.start.ticket.as_ref().is_some_and(|ticket| ticket.key.is_some()) {
+            page.keep("keys", json!(hex(&page.start.keys.encode())));
+        }
         if page.has_proof_of_work() {
             page.start_node();
         }
@@ -236,6 +244,7 @@ impl Page {
             bridge: self.bridge.clone(),
             address: self.address.clone(),
             ticket: self.start.ticket.clone(),
+            group: self.group.clone(),
             genesis: self.genesis.clone(),
         };
         self.tasks.push((number, Box::pin(context.answer(question))));
@@ -305,6 +314,7 @@ impl Page {
             "name": name.to_string(),
             "table": table.map(|table| table.0),
             "chips": voucher.as_ref().map(|voucher| voucher.amount.0),
+            "group": self.group.is_some(),
             "voucher": voucher.as_ref().map(|voucher| voucher.address().peer.to_string()),
         })
     }

@@ -21,6 +21,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use crate::bridge::Bridge;
+use crate::group::{self, GroupClaim};
 use crate::voucher;
 
 /// The number of retries for a receipt that is not available yet, and the delay between them.
@@ -75,8 +76,16 @@ pub enum Question {
         /// One line.
         text: String,
     },
-    /// Claims the ticket's chips.
+    /// Claims the ticket's chips, or a place with a group ticket. Repeat it while the claim waits
+    /// for the host's approval.
     Claim,
+    /// The player's membership in the game at a table, if any.
+    Membership {
+        /// The table.
+        id: u32,
+    },
+    /// Whether the player has set a name.
+    HasName,
 }
 
 #[derive(Serialize)]
@@ -91,6 +100,7 @@ pub(crate) struct RequestContext {
     pub(crate) bridge: Bridge,
     pub(crate) address: Rc<Cell<Address>>,
     pub(crate) ticket: Option<Ticket>,
+    pub(crate) group: Option<Rc<GroupClaim>>,
     pub(crate) genesis: Rc<OnceCell<Genesis>>,
 }
 
@@ -110,6 +120,8 @@ impl Question {
             | Self::Odds { .. }
             | Self::Account { .. }
             | Self::Receipt { .. }
+            | Self::Membership { .. }
+            | Self::HasName
             | Self::Claim => Ok(()),
         }
     }
@@ -155,7 +167,14 @@ impl RequestContext {
                 let id = bridge.submit(chat_command(table, text)?, None).await?;
                 json(&id.to_string())
             }
+            Question::Membership { id } => {
+                json(&group::membership(bridge, TableId(id), own).await?)
+            }
+            Question::HasName => json(&group::has_name(bridge, own).await?),
             Question::Claim => {
+                if let Some(group) = &self.group {
+                    return json(&group.advance(bridge).await?);
+                }
                 let network = self.genesis.get().map(Genesis::network);
                 let network = network.or(self.ticket.as_ref().map(|ticket| ticket.network));
                 let network = network.ok_or_else(Failure::halted)?;

@@ -5,7 +5,7 @@ use alloc::format;
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
-use bitcraps_api::ticket::{Invitation, Ticket};
+use bitcraps_api::ticket::{GroupPass, GroupTicket, Invitation, Ticket};
 use bitcraps_api::{Code, Failure, unhex};
 use bitcraps_protocol::block::Milestone;
 use bitcraps_protocol::chain::Genesis;
@@ -57,6 +57,7 @@ pub(crate) struct Start {
     pub(crate) entropy: [u8; 32],
     pub(crate) proof: Option<ProofOfWork>,
     pub(crate) ticket: Option<Ticket>,
+    pub(crate) pass: Option<GroupPass>,
     /// The start of the epoch in which the ticket was created.
     pub(crate) milestone: Option<Milestone>,
     pub(crate) network: NetworkId,
@@ -72,6 +73,7 @@ impl Setup {
     pub(crate) fn check(self) -> Result<Start, Failure> {
         let invitation = self.ticket.as_deref().map(str::parse::<Invitation>).transpose();
         let invitation = invitation.map_err(|error| bad(&format!("the ticket {error}")))?;
+        let group = self.ticket.as_deref().and_then(|text| text.parse::<GroupTicket>().ok());
         let milestone = invitation.as_ref().and_then(|it| it.milestone);
         let ticket = invitation.map(|it| it.ticket);
         let (network, name, work_bits) = match (&ticket, &self.server) {
@@ -112,6 +114,7 @@ impl Setup {
             entropy: bytes32(&self.entropy)?,
             proof: self.proof.map(ProofOfWork),
             ticket,
+            pass: group.map(|group| group.pass),
             milestone,
             network,
             name,

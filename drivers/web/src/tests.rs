@@ -1,5 +1,7 @@
 //! Tests a page against a single validator, on simulated time.
 
+mod group;
+
 use std::collections::VecDeque;
 
 use bitcraps_api::Failure;

@@ -98,6 +98,10 @@ export class PageNode extends EventTarget {
     return this.answers.chat?.lines ?? [];
   }
 
+  async membership() {
+    return this.answers.membership ?? null;
+  }
+
   async say() {}
 
   close() {}

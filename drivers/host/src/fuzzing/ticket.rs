@@ -1,11 +1,13 @@
 //! The fuzz target `ticket`: ticket payloads with a valid checksum.
 
 use bitcraps_api::endpoint::is_endpoint;
-use bitcraps_api::ticket::{HINT_BYTES, HINTS, Invitation, Ticket, Voucher};
+use bitcraps_api::ticket::{
+    GroupPass, GroupTicket, HINT_BYTES, HINTS, Invitation, Ticket, Voucher,
+};
 use bitcraps_protocol::block::{Height, Milestone};
 use bitcraps_protocol::chain::{Operation, TableId};
 use bitcraps_protocol::craps::Chips;
-use bitcraps_protocol::identity::{Epoch, ProofOfWork};
+use bitcraps_protocol::identity::{Epoch, PeerId, ProofOfWork};
 use bitcraps_protocol::keyring::NetworkKey;
 use bitcraps_protocol::ledger::Account;
 use bitcraps_protocol::rng::Rng;
@@ -13,7 +15,7 @@ use bitcraps_protocol::wire::{BadText, Hash, List, Text, armor, encode};
 
 use super::assert_printable;
 
-const PREFIXES: [&str; 2] = ["ticket1", "ticket2"];
+const PREFIXES: [&str; 3] = ["ticket1", "ticket2", "ticket3"];
 /// Twice the content of the longest ticket.
 const CONTENT_BYTES: usize = 2_048;
 
@@ -31,7 +33,10 @@ pub fn ticket(bytes: &[u8]) {
         Ok(invitation) => invitation,
         Err(error) => return assert_eq!(error, BadText::Content, "{text}"),
     };
-    assert_eq!(invitation.to_string(), text, "a ticket has one encoding");
+    let group = text.parse::<GroupTicket>().ok();
+    assert_eq!(group.is_some(), prefix == "ticket3", "{text}");
+    let encoded = group.map_or_else(|| invitation.to_string(), |group| group.to_string());
+    assert_eq!(encoded, text, "a ticket has one encoding");
     let (start, end) = text.split_at(usize::from(*version) % 32 + prefix.len());
     for pasted in [
         text.to_uppercase(),
@@ -59,7 +64,7 @@ fn check(ticket: &Ticket) {
     assert!(payment.signed().clone().verify(ticket.network).is_ok(), "{ticket:?} cannot pay");
 }
 
-/// Tickets of both versions, with and without their optional parts.
+/// Tickets of all versions, with and without their optional parts.
 pub(super) fn seeds() -> Vec<Vec<u8>> {
     let hints = ["192.0.2.1:7711", "[2001:db8::1]:1", "craps.example:65535"];
     let hints = hints.map(|hint| Text::new(hint).expect("a short address"));
@@ -74,8 +79,14 @@ pub(super) fn seeds() -> Vec<Vec<u8>> {
     };
     let bare = Ticket { table: None, voucher: None, key: None, ..full.clone() };
     let milestone = Milestone { epoch: Epoch(300), closing: Hash([4; 32]) };
+    let pass = GroupPass { host: PeerId([5; 32]), secret: [6; 16] };
     let versions = |it: Ticket| {
-        [[vec![0], encode(&it)].concat(), [vec![1], encode(&(it, milestone))].concat()]
+        [
+            [vec![0], encode(&it)].concat(),
+            [vec![1], encode(&(&it, milestone))].concat(),
+            [vec![2], encode(&(&it, Some(milestone), &pass))].concat(),
+            [vec![2], encode(&(&it, None::<Milestone>, &pass))].concat(),
+        ]
     };
     [full, bare].into_iter().flat_map(versions).collect()
 }

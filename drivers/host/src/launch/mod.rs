@@ -1,6 +1,7 @@
 //! Starts a node from its data directory and settings, before any transport is connected.
 
 pub mod exit;
+pub mod group;
 pub mod redeem;
 
 use std::net::SocketAddr;

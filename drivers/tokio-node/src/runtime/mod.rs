@@ -17,6 +17,7 @@ use bitcraps_host::data_dir::{DataDir, DataDirError};
 pub use bitcraps_host::identity::Passphrase;
 use bitcraps_host::lan::Lan;
 pub use bitcraps_host::launch::LaunchError;
+pub use bitcraps_host::launch::group::{ClaimState, GroupClaim};
 use bitcraps_host::launch::{Launched, mesh_policy};
 use bitcraps_host::net::tcp::{Addresses, Limits, TcpConfig};
 pub use bitcraps_host::redeem::{Chips, Claim, TakeError};
@@ -333,6 +334,12 @@ impl Running {
     pub async fn claim_chips(&self) -> Result<Claim, TakeError> {
         let hub = self.services.api.service().hub();
         claim(&self.data_dir, self.handle(), hub, self.address, sleep).await
+    }
+
+    /// Returns the claim of the group ticket that this node joined with, unless it has a final
+    /// result.
+    pub fn group_claim(&self) -> Result<Option<GroupClaim>, DataDirError> {
+        GroupClaim::stored(&self.data_dir, self.handle(), self.services.api.service())
     }
 
     /// Waits until the node exits, and returns its exit status.

@@ -141,5 +141,6 @@ mod tests {
         let text = "join ticket1pgmkhq7, \"ticket2abc\"; a ticket or tickets, ticket1";
         let clean = "join ticket…, \"ticket…\"; a ticket or tickets, ticket…";
         assert_eq!(redact_tickets(text), clean);
+        assert_eq!(redact_tickets("http://pi/#ticket3a7bc end"), "http://pi/#ticket… end");
     }
 }

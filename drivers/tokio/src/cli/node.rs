@@ -1,5 +1,6 @@
 //! `node`, `join` and `relay`: run a node until it receives a signal.
 
+use std::pin::pin;
 use std::time::Duration;
 
 use anyhow::Context as _;
@@ -8,13 +9,14 @@ use bitcraps_tokio::config::Config;
 use bitcraps_tokio::data_dir::{DataDir, read_genesis};
 use bitcraps_tokio::fetch::fetch_genesis;
 use bitcraps_tokio::runtime::{Claim, Running};
-use bitcraps_tokio::ticket::{Invitation, Ticket};
+use bitcraps_tokio::ticket::{GroupTicket, Invitation, Ticket};
 use bitcraps_tokio::web::fingerprint;
 use serde::Serialize;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::time::timeout;
 
 use super::args::{Join, NodeArgs};
+use super::arrival::Arrival;
 use super::exit::{Stopped, Usage};
 use super::output::words::short;
 use super::output::{Output, aside, grouped};
@@ -54,10 +56,15 @@ pub(crate) async fn run(config: Config, arguments: NodeArgs, output: Output) -> 
     if let Some(path) = &arguments.network_key {
         data_dir.adopt_key_in(path)?;
     }
-    serve(config, arguments.accept_lost_journal, output).await
+    serve(config, arguments.accept_lost_journal, None, output).await
 }
 
-pub(crate) async fn join(config: Config, arguments: Join, output: Output) -> anyhow::Result<()> {
+pub(crate) async fn join(
+    config: Config,
+    arguments: Join,
+    name: Option<String>,
+    output: Output,
+) -> anyhow::Result<()> {
     let invitation = read(&arguments)?;
     let ticket = &invitation.ticket;
     let data_dir = DataDir::new(&config.data_dir.value);
@@ -70,14 +77,17 @@ pub(crate) async fn join(config: Config, arguments: Join, output: Output) -> any
             .context("cannot fetch the network's genesis from the nodes in the ticket")?;
         data_dir.adopt(&genesis)?;
     }
-    data_dir.accept_invitation(&invitation)?;
+    match arguments.ticket.parse::<GroupTicket>() {
+        Ok(group) => data_dir.accept_group(&group)?,
+        Err(_) => data_dir.accept_invitation(&invitation)?,
+    }
     if let Some(table) = ticket.table {
         output.words(&format!(
             "you are invited to table {0}; play there with: bitcraps play {0}",
             table.0
         ))?;
     }
-    serve(config, false, output).await
+    serve(config, false, name, output).await
 }
 
 fn read(arguments: &Join) -> Result<Invitation, Usage> {
@@ -97,7 +107,8 @@ pub(crate) async fn relay(
             format!("{directory} belongs to a node; choose another --data-dir for the relay");
         return Err(Usage(text).into());
     }
-    if ticket.key.is_some() || ticket.voucher.is_some() {
+    let is_for_group = arguments.ticket.parse::<GroupTicket>().is_ok();
+    if ticket.key.is_some() || ticket.voucher.is_some() || is_for_group {
         aside(
             "warning: this ticket is for a member; the relay uses neither its key nor its chips. \
              Create a relay ticket with: bitcraps invite --relay",
@@ -130,6 +141,7 @@ pub(crate) async fn relay(
 async fn serve(
     mut config: Config,
     accept_lost_journal: bool,
+    name: Option<String>,
     output: Output,
 ) -> anyhow::Result<()> {
     let mut signals = Signals::new()?;
@@ -153,7 +165,7 @@ async fn serve(
         () = signals.recv() => return Ok(output.words("stopping")?),
     };
     let played = tokio::select! {
-        played = play(&running, output) => played,
+        played = play(&running, name, output) => played,
         () = supervisor::watch(running.handle().clone()) => Ok(()),
         exit = running.ended() => Err(Stopped::check(exit).err().map_or_else(
             || anyhow::anyhow!("the node has stopped"), Into::into)),
@@ -181,13 +193,21 @@ async fn stop(running: Running) -> anyhow::Result<()> {
 }
 
 /// Redeems the ticket's chips, reports ready, and then waits forever.
-async fn play(running: &Running, output: Output) -> anyhow::Result<()> {
-    let chips = timeout(REDEEM_TIMEOUT, take_chips(running, output)).await;
-    print_ready(running, output)?;
-    if chips.is_err() {
-        aside("the ticket's chips have not arrived yet; still trying");
+async fn play(running: &Running, name: Option<String>, output: Output) -> anyhow::Result<()> {
+    let mut arrival = pin!(async {
         take_chips(running, output).await;
-    }
+        Arrival::begin(running, name, output).await
+    });
+    let in_time = timeout(REDEEM_TIMEOUT, &mut arrival).await;
+    print_ready(running, output)?;
+    let arrival = match in_time {
+        Ok(arrival) => arrival,
+        Err(_) => {
+            aside("the ticket's chips have not arrived yet; still trying");
+            arrival.await
+        }
+    };
+    arrival.finish().await;
     std::future::pending().await
 }
 

@@ -20,6 +20,7 @@ mod export;
 #[cfg(feature = "s3")]
 mod fault;
 mod first_minute;
+mod group;
 mod hands;
 mod history;
 mod hostile;

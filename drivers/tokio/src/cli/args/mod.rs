@@ -57,7 +57,7 @@ impl Cli {
     pub(crate) fn flags(&self) -> Flags {
         let layer = match &self.command {
             Command::Node(arguments) => arguments.flags.layer(),
-            Command::Join(arguments) | Command::Relay(arguments) => arguments.flags.layer(),
+            Command::Join { join, .. } | Command::Relay(join) => join.flags.layer(),
             _ => Layer::default(),
         };
         let without_data_dir = matches!(
@@ -105,7 +105,13 @@ pub(crate) enum Command {
     /// Run a local test network with bot players
     Dev(Dev),
     /// Join a network with a ticket: run a node and redeem the ticket's chips
-    Join(Join),
+    Join {
+        #[command(flatten)]
+        join: Join,
+        /// The name that the host and the other players see; it is set once the account exists
+        #[arg(long, value_parser = node::player_name)]
+        name: Option<String>,
+    },
     /// Run a node
     Node(NodeArgs),
     /// Show node and network status, and anything that blocks progress

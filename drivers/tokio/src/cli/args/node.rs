@@ -2,6 +2,7 @@
 
 use std::path::PathBuf;
 
+use bitcraps_host::api::{Failure, OperationRequest};
 use bitcraps_tokio::backup::UNFINISHED_HOURS;
 use bitcraps_tokio::config::Layer;
 use clap::{Args, Subcommand};
@@ -169,6 +170,11 @@ pub(crate) struct Join {
     pub(crate) ticket: TicketText,
     #[command(flatten)]
     pub(crate) flags: NodeFlags,
+}
+
+/// Checks a name before the node starts.
+pub(super) fn player_name(name: &str) -> Result<String, Failure> {
+    OperationRequest::SetName { name: name.to_owned() }.operation().map(|_| name.to_owned())
 }
 
 #[derive(Debug, Subcommand)]

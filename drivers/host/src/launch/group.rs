@@ -1,0 +1,139 @@
+//! Claims a place with the group invitation that was accepted in the data directory.
+//!
+//! The invitation stays stored until the claim has a final result, so a restart resumes it. The
+//! chain pays each player once, however often it claims.
+
+use std::pin::pin;
+use std::time::Duration;
+
+pub use bitcraps_api::group::ClaimState;
+use bitcraps_api::group::{Claimant, MAX_REFUSALS, Step};
+use bitcraps_api::proved;
+use bitcraps_api::ticket::GroupPass;
+use bitcraps_protocol::block::Header;
+use bitcraps_protocol::chain::TransactionId;
+use bitcraps_protocol::chain::game::Game;
+use bitcraps_protocol::event::Command;
+use bitcraps_protocol::node::Node;
+use bitcraps_store::data_dir::{DataDir, DataDirError};
+
+use super::redeem::TakeError;
+use crate::api::{Code, Failure, Hub, Outcome, Probe, Service, ask};
+use crate::runtime::Handle;
+use crate::sys::sync::StdArc;
+
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
+/// The poll interval while the player waits for the host's approval.
+const WAITING_INTERVAL: Duration = Duration::from_secs(1);
+/// The timeout for a claim to become final, after which the game is read again.
+const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(10);
+/// The number of consecutive polls that must agree before a player is turned away. A node that is
+/// still catching up sees earlier invitations, or none.
+const CONFIRMATIONS: u32 = 10;
+
+/// A node's claim of a place in a hosted game.
+pub struct GroupClaim {
+    data_dir: DataDir,
+    handle: Handle,
+    hub: StdArc<Hub>,
+    pass: GroupPass,
+    claimant: Claimant,
+    submitted: Option<TransactionId>,
+    reported: Option<ClaimState>,
+}
+
+impl GroupClaim {
+    /// Returns the claim of the group invitation stored in `data_dir`, if there is one.
+    pub fn stored(
+        data_dir: &DataDir,
+        handle: &Handle,
+        service: &Service,
+    ) -> Result<Option<Self>, DataDirError> {
+        Ok(data_dir.group_pass()?.map(|pass| Self {
+            data_dir: data_dir.clone(),
+            handle: handle.clone(),
+            hub: service.hub().clone(),
+            claimant: Claimant::new(&pass, handle.status().peer),
+            pass,
+            submitted: None,
+            reported: None,
+        }))
+    }
+
+    /// Submits the claim if necessary, and waits for its next state. Returns `None` after the final
+    /// one. `sleep` is the async runtime's timer.
+    pub async fn next<S: Future<Output = ()> + Send>(
+        &mut self,
+        sleep: impl Fn(Duration) -> S,
+    ) -> Result<Option<ClaimState>, TakeError> {
+        if self.reported.is_some_and(|state| state != ClaimState::Waiting) {
+            return Ok(None);
+        }
+        let (mut confirmations, mut refusals) = (0, 0);
+        let state = loop {
+            let step = self.step().await?;
+            let mut pause = POLL_INTERVAL;
+            let confirmed = std::mem::take(&mut confirmations);
+            match step {
+                Step::Retry => {}
+                Step::Claim => match self.submit(sleep(ATTEMPT_TIMEOUT)).await {
+                    Ok(()) => refusals = 0,
+                    Err(failure) if failure.retry_after().is_some() => pause = WAITING_INTERVAL,
+                    // The game may just have changed, which the next poll shows.
+                    Err(_) if refusals < MAX_REFUSALS => refusals += 1,
+                    Err(failure) => return Err(failure.into()),
+                },
+                Step::Report(state) if self.reported == Some(state) => pause = WAITING_INTERVAL,
+                Step::Report(state) if state.is_member() || state == ClaimState::Waiting => {
+                    break state;
+                }
+                Step::Report(state) if confirmed == CONFIRMATIONS => break state,
+                Step::Report(_) if self.is_caught_up() => confirmations = confirmed + 1,
+                Step::Report(_) => {}
+            }
+            sleep(pause).await;
+        };
+        if state != ClaimState::Waiting {
+            self.data_dir.remove_group_pass()?;
+        }
+        self.reported = Some(state);
+        Ok(self.reported)
+    }
+
+    async fn step(&mut self) -> Result<Step, Failure> {
+        let (header, game) = match self.game().await {
+            Ok(found) => found,
+            // A light node has no peer to request proofs from yet.
+            Err(failure) if failure.code == Code::Busy => return Ok(Step::Retry),
+            Err(failure) => return Err(failure),
+        };
+        if let Some(Outcome::Final { height, .. }) = self.submitted.map(|id| self.hub.outcome(id)) {
+            self.submitted = None;
+            self.claimant.finalized(height);
+        }
+        Ok(self.claimant.step(&header, game.as_ref()))
+    }
+
+    async fn game(&self) -> Result<(Header, Option<Game>), Failure> {
+        let (handle, host) = (&self.handle, self.pass.host);
+        if handle.status().light {
+            return proved::game_entry(|subject| ask::prove(handle, subject), host).await;
+        }
+        let read = move |node: &Node| (*node.header(), node.state().game(&host).cloned());
+        ask::query(handle, read).await
+    }
+
+    async fn submit(&mut self, timeout: impl Future<Output = ()> + Send) -> Result<(), Failure> {
+        let status = self.handle.status();
+        let claim = Command::Operate(self.pass.claim(status.network, status.peer));
+        let id = ask::submit(&self.handle, claim).await?;
+        self.hub.expect(id, None);
+        self.submitted = Some(id);
+        self.hub.settled(id, pin!(timeout)).await;
+        Ok(())
+    }
+
+    fn is_caught_up(&self) -> bool {
+        !self.handle.status().peers.is_empty() && Probe::Ready.examine(Some(&self.handle)).ok
+    }
+}

@@ -1,0 +1,96 @@
+//! Claims a place with the page's group ticket, and reads the player's membership in a game.
+
+use alloc::string::{String, ToString as _};
+use core::cell::RefCell;
+use core::time::Duration;
+
+use bitcraps_api::group::{ClaimState, Claimant, MAX_REFUSALS, Step};
+use bitcraps_api::ticket::GroupPass;
+use bitcraps_api::{Code, Failure, Outcome, proved};
+use bitcraps_protocol::chain::{Operation, StateEntry, StateKey, TableId};
+use bitcraps_protocol::event::Command;
+use bitcraps_protocol::identity::{NetworkId, PeerId};
+use bitcraps_protocol::light::{Proven, Subject};
+use serde::Serialize;
+
+use crate::bridge::Bridge;
+
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
+
+/// The page's claim. It outlives a request, so that a later one can tell a decline from a claim
+/// that was never made.
+#[derive(Debug)]
+pub(crate) struct GroupClaim {
+    host: PeerId,
+    operation: Operation,
+    claimant: RefCell<Claimant>,
+}
+
+/// The player's membership in the game at a table.
+#[derive(Serialize)]
+pub(crate) struct Membership {
+    host: String,
+    buy_in: u64,
+    wants_rebuy: bool,
+}
+
+impl GroupClaim {
+    pub(crate) fn new(pass: &GroupPass, network: NetworkId, player: PeerId) -> Self {
+        let claimant = RefCell::new(Claimant::new(pass, player));
+        Self { host: pass.host, operation: pass.claim(network, player), claimant }
+    }
+
+    /// Submits the claim if necessary, and returns its current state.
+    pub(crate) async fn advance(&self, bridge: &Bridge) -> Result<ClaimState, Failure> {
+        let mut refusals = 0;
+        loop {
+            let step = match proved::game_entry(|it| bridge.prove(it), self.host).await {
+                Ok((header, game)) => self.claimant.borrow_mut().step(&header, game.as_ref()),
+                Err(failure) if failure.code == Code::Busy => Step::Retry,
+                Err(failure) => return Err(failure),
+            };
+            match step {
+                Step::Report(state) => return Ok(state),
+                Step::Retry => {}
+                Step::Claim => match self.submit(bridge).await {
+                    Ok(()) => refusals = 0,
+                    Err(failure) if failure.retry_after().is_some() => {}
+                    // The game may just have changed, which the next poll shows.
+                    Err(_) if refusals < MAX_REFUSALS => refusals += 1,
+                    Err(failure) => return Err(failure),
+                },
+            }
+            bridge.sleep(POLL_INTERVAL).await;
+        }
+    }
+
+    async fn submit(&self, bridge: &Bridge) -> Result<(), Failure> {
+        let id = bridge.submit(Command::Operate(self.operation.clone()), None).await?;
+        if let Outcome::Final { height, .. } = bridge.settled(id).await {
+            self.claimant.borrow_mut().finalized(height);
+            bridge.changed();
+        }
+        Ok(())
+    }
+}
+
+/// Returns the membership of `player` in the game at a table, unless it is the host or no member.
+pub(crate) async fn membership(
+    bridge: &Bridge,
+    table: TableId,
+    player: PeerId,
+) -> Result<Option<Membership>, Failure> {
+    let prove = |subject| bridge.prove(subject);
+    let host = proved::table_entry(prove, table).await?.1.owner;
+    let game = proved::game_entry(prove, host).await?.1;
+    Ok(game.filter(|game| game.table == table && host != player).and_then(|game| {
+        let wants_rebuy = game.members.get(&player)?.wants_rebuy;
+        Some(Membership { host: host.to_string(), buy_in: game.buy_in.0, wants_rebuy })
+    }))
+}
+
+/// Whether `player` has set a name.
+pub(crate) async fn has_name(bridge: &Bridge, player: PeerId) -> Result<bool, Failure> {
+    let proven = bridge.prove(Subject::Entry(StateKey::Name(player))).await?;
+    Ok(matches!(proven, Proven::Entry(_, Some(entry)) if matches!(*entry, StateEntry::Name(_))))
+}

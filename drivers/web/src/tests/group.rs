@@ -1,0 +1,116 @@
+//! Tests of group links. The validator is the host.
+
+use bitcraps_api::ticket::{GroupPass, GroupTicket};
+use bitcraps_protocol::chain::game::{GameOperation, InvitationTerms};
+use bitcraps_protocol::identity::PeerId;
+use bitcraps_protocol::keyring::{NetworkKey, StoredKeys};
+use bitcraps_protocol::rng::Rng;
+
+use super::*;
+
+const HOUR_MS: u64 = 3_600_000;
+
+fn pass(secret: u8) -> GroupPass {
+    GroupPass { host: validator().0.peer(), secret: [secret; 16] }
+}
+
+fn player(seed: u8) -> PeerId {
+    Keypair::from_seed([seed; 32]).peer()
+}
+
+impl World {
+    fn hosted() -> Self {
+        let mut world = Self::new();
+        world.host(GameOperation::StartNight { table: TableId(1), buy_in: Chips(CHIPS) });
+        world
+    }
+
+    /// Finalizes an operation of the host, and waits until the page's cached proofs are stale.
+    fn host(&mut self, operation: GameOperation) {
+        self.node.submit(self.now, Command::Operate(operation.into())).unwrap();
+        let later = self.now + core::time::Duration::from_secs(2);
+        self.run_until(|world| world.node.withdrawals().is_empty() && world.now >= later);
+    }
+
+    /// Invites one player for `lifetime_ms`.
+    fn invite(&mut self, secret: u8, lifetime_ms: u64, needs_approval: bool) {
+        let key = pass(secret).keypair().peer();
+        let expires = START.plus_millis(self.now.as_micros() / 1000 + lifetime_ms);
+        let terms =
+            InvitationTerms { key, buy_in: Chips(CHIPS), places: 1, expires, needs_approval };
+        self.host(GameOperation::Invite(terms));
+    }
+
+    /// Opens the first link in a new page with the key of `seed`, and returns its claim's state.
+    fn open(&mut self, seed: u8) -> Value {
+        let ticket = Ticket { table: None, voucher: None, ..ticket(self.node.genesis()) };
+        let setup = setup(&ticket);
+        let link =
+            GroupTicket { invitation: Invitation { ticket, milestone: None }, pass: pass(1) };
+        let (seed, ticket) = (bitcraps_api::hex(&[seed; 32]), Some(link.to_string()));
+        let entropy = format!("{:064x}", self.links);
+        self.run_until(|world| world.events.is_empty());
+        if let Some(link) = self.link.take() {
+            self.node.handle(self.now, Event::LinkDown { link });
+        }
+        self.page = Page::new(Setup { seed, entropy, ticket, ..setup }, self.now).unwrap();
+        let unix_ms = START.0 + self.now.as_micros() / 1000;
+        self.page.handle(self.now, Happened::Clock { unix_ms });
+        self.claim()
+    }
+
+    fn claim(&mut self) -> Value {
+        self.ask(json!({"ask": "claim"})).unwrap()
+    }
+}
+
+#[test]
+fn group_link_pays_once_and_reports_each_refusal() {
+    let mut world = World::hosted();
+    world.invite(1, HOUR_MS, false);
+    assert_eq!(world.open(10), json!({"state": "joined", "amount": CHIPS, "table": 1}));
+    assert_eq!(world.open(10), json!({"state": "member", "table": 1}));
+    assert_eq!(world.seat()["balance"], CHIPS);
+
+    let (host, membership) = (pass(1).host.to_string(), json!({"ask": "membership", "id": 1}));
+    assert_eq!(world.submit(json!({"type": "request_rebuy", "host": host}))["state"], "final");
+    let expected = json!({"host": host, "buy_in": CHIPS, "wants_rebuy": true});
+    assert_eq!(world.ask(membership.clone()), Ok(expected));
+
+    assert_eq!(world.open(11), json!({"state": "full"}));
+    assert_eq!(world.ask(membership), Ok(Value::Null));
+    world.invite(1, 1_000, false);
+    assert_eq!(world.claim(), json!({"state": "expired"}));
+    world.host(GameOperation::Revoke);
+    assert_eq!(world.claim(), json!({"state": "revoked"}));
+    world.invite(2, HOUR_MS, false);
+    assert_eq!(world.claim(), json!({"state": "replaced"}));
+}
+
+#[test]
+fn waiting_player_survives_a_reload_and_a_renewal_and_learns_the_answer() {
+    let (mut world, waiting) = (World::hosted(), json!({"state": "waiting"}));
+    world.invite(1, HOUR_MS, true);
+    assert_eq!(world.open(10), waiting);
+    assert_eq!(world.ask(json!({"ask": "has_name"})), Ok(json!(false)));
+    assert_eq!(world.submit(json!({"type": "set_name", "name": "Anna"}))["state"], "final");
+    assert_eq!(world.ask(json!({"ask": "has_name"})), Ok(json!(true)));
+    world.host(GameOperation::Decline { player: player(10) });
+    assert_eq!(world.claim(), json!({"state": "declined"}));
+
+    assert_eq!(world.open(11), waiting);
+    assert_eq!(world.open(11), waiting);
+    world.invite(1, HOUR_MS, true);
+    assert_eq!(world.claim(), waiting);
+    world.host(GameOperation::Admit { player: player(11) });
+    assert_eq!(world.claim(), json!({"state": "joined", "amount": CHIPS, "table": 1}));
+}
+
+#[test]
+fn network_key_of_a_ticket_is_stored_for_a_reload() {
+    let key = NetworkKey::first(&mut Rng::new([1; 32]));
+    let ticket = Ticket { key: Some(key.clone()), ..ticket(&validator().2) };
+    let mut page = Page::new(setup(&ticket), Time::ZERO).unwrap();
+    let value = json!(bitcraps_api::hex(&StoredKeys::nothing().with(key).encode()));
+    assert_eq!(page.poll(), Some(Output::Keep { name: "keys", value }));
+}
