@@ -21,6 +21,7 @@ mod export;
 mod fault;
 mod first_minute;
 mod game;
+mod group;
 mod hands;
 mod history;
 mod hostile;
