@@ -23,11 +23,13 @@
  * @property {number} validators
  * @property {number} quorum The number of validators that must sign a block.
  * @property {boolean} insecure_dealer Whether one dealer could know every roll in advance.
+ * @property {Trust | null} [trust] Absent until the genesis has arrived.
  * @property {string} waiting_for A description of what the node is waiting for, or empty.
  * @property {string | null} halted The reason why the node halted: a quorum signed conflicting
  *   blocks, or the page was opened in another tab. Only a reload recovers from it.
  */
 
+/** @typedef {import('./api.js').TrustView} Trust */
 /** @typedef {import('./api.js').TableSummary} TableSummary */
 /** @typedef {import('./api.js').TableView} TableView */
 /** @typedef {import('./api.js').BetChoice} BetChoice */
@@ -46,6 +48,7 @@
  * @property {{step: string, found: string}[]} passed The steps that passed, in order.
  * @property {{step: string, why: string} | null} failed The step that failed.
  * @property {Shown | null} shows The verified contents.
+ * @property {Trust | null} [trust] The trust assumptions at the time of the roll.
  */
 
 /**

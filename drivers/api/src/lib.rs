@@ -34,6 +34,7 @@ mod status;
 mod table;
 pub mod ticket;
 mod transaction;
+mod trust;
 mod verdict;
 
 use alloc::format;
@@ -66,6 +67,7 @@ pub use status::{
 };
 pub use table::{BetView, SeatView, TableSummary, TableView, no_table, table, tables};
 pub use transaction::{TransactionState, TransactionView};
+pub use trust::{TrustView, TrustedVerdict};
 pub use verdict::{FailedView, VerdictView, check};
 
 /// Encodes bytes as lowercase hex.

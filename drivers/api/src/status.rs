@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::change::MarkView;
 use crate::life::LifeView;
+use crate::trust::TrustView;
 
 /// Converts the core's status to its JSON form.
 pub fn status(status: &Status) -> StatusView {
@@ -60,6 +61,9 @@ pub struct ConditionView {
     /// The public keys on the member list of a private network's current key, if the node has it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub members: Option<Vec<String>>,
+    /// The parties that could know the dice in advance or stop play; `None` on a relay.
+    #[serde(default)]
+    pub trust: Option<TrustView>,
 }
 
 /// The status of a plugin process.
@@ -308,6 +312,7 @@ impl ConditionView {
     /// Combines the core's status with the unreachable peers and disconnected validators.
     pub fn new(status: StatusView, unreachable: Vec<UnreachableView>, away: Vec<AwayView>) -> Self {
         Self {
+            trust: status.trust(),
             status,
             unreachable,
             away,

@@ -11,7 +11,7 @@ use crate::ReceiptView;
 /// The result of verifying a receipt.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct VerdictView {
-    /// Whether the receipt is valid, which proves that the roll was fair.
+    /// Whether the receipt is valid, which proves that the dice and payouts follow the rules.
     pub holds: bool,
     /// The verification steps that passed, in order.
     pub passed: Vec<Passed>,

@@ -228,7 +228,7 @@ export class Menu {
     ].filter(([, value]) => value);
     this.#show(about.title, () => [
       h('p', {}, about.what), h('dl', {}, ...facts.flatMap(([term, value]) => [h('dt', {}, term), h('dd', {}, value)])),
-      now.insecure_dealer && h('p', { class: 'warning' }, text.proof.dealer),
+      now.trust ? h('p', { class: now.trust.parties === 1 ? 'warning' : '' }, `${now.trust.dice} ${now.trust.availability}`) : null,
     ]);
   }
 }

@@ -54,6 +54,7 @@ function steps({ passed, failed }) {
 
 export class Proof {
   element = h('div', { class: 'proof' });
+  #trust = h('p', {});
   #result = h('div', { class: 'verdict', role: 'status' });
   #last = h('button', { type: 'button', onclick: () => void this.checkLast() }, text.proof.last);
 
@@ -75,7 +76,14 @@ export class Proof {
       const [dropped] = event.dataTransfer?.files ?? [];
       if (dropped) void this.#read(dropped);
     });
-    put(this.element, h('p', {}, text.proof.intro), this.#last, this.#result, drop);
+    put(this.element, this.#trust, h('p', {}, text.proof.intro), this.#last, this.#result, drop);
+  }
+
+  /** Shows who could know the dice in advance, which changes with the validators. */
+  show() {
+    const { trust } = this.game.node.condition;
+    tell(this.#trust, trust?.dice ?? '');
+    this.#trust.classList.toggle('warning', trust?.parties === 1);
   }
 
   async checkLast() {
@@ -122,7 +130,7 @@ export class Proof {
       h('p', { class: holds ? 'holds' : 'fails' }, shows && diceIcon(shows.dice, 26), h('strong', {}, says)),
       steps(verdict),
       ...(shows ? facts(shows, this.game.seat?.player ?? '') : []),
-      this.game.seat?.insecure_dealer && h('p', { class: 'warning' }, text.proof.dealer),
+      verdict.trust && verdict.trust.dice !== this.#trust.textContent ? h('p', {}, say(text.proof.then, { trust: verdict.trust.dice })) : null,
       more ?? null);
   }
 }

@@ -349,7 +349,7 @@ export const text = {
   },
 
   proof: {
-    intro: 'Nobody can choose or predict the dice. Each roll leaves a receipt, and this device checks it.',
+    intro: 'Each roll leaves a receipt, and this device checks it.',
     last: 'Check the last roll',
     none: 'There is no roll to check yet.',
     checking: 'Checking roll {n}…',
@@ -386,7 +386,7 @@ export const text = {
     house: 'The house threw the dice.',
     by: 'Thrown by {who}.',
     when: 'Block {height}, {time}.',
-    dealer: 'One dealer made the dice key of this network and could know every roll in advance. Play for fun.',
+    then: 'At the time of this roll: {trust}',
   },
 
   menu: {

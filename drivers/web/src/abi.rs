@@ -238,7 +238,7 @@ pub extern "C" fn seed() -> u32 {
 pub extern "C" fn check() -> u32 {
     let instance = instance();
     let input = core::mem::take(&mut instance.input);
-    let verdict = instance.page().and_then(|page| page.check(&input));
+    let verdict = instance.page().and_then(|page| page.check_with_trust(&input));
     instance.answer(verdict)
 }
 

@@ -2,9 +2,9 @@
 
 use alloc::string::{String, ToString as _};
 
-use bitcraps_api::StatusView;
+use bitcraps_api::{StatusView, TrustView};
 use bitcraps_protocol::node::Status;
-use serde::Serialize;
+use serde::{Serialize, Serializer};
 
 use crate::setup::Start;
 
@@ -26,7 +26,7 @@ pub struct Condition {
 #[expect(clippy::large_enum_variant, reason = "only one value exists")]
 pub enum Known {
     /// The light node's status.
-    Node(StatusView),
+    Node(#[serde(serialize_with = "with_trust")] StatusView),
     /// The status before the genesis has arrived.
     Newcomer(Newcomer),
 }
@@ -70,4 +70,15 @@ impl Condition {
         });
         Self { online: false, deceived: false, known }
     }
+}
+
+/// Serializes the status with the key `trust`, as in `GET /v1/status`.
+fn with_trust<S: Serializer>(status: &StatusView, serializer: S) -> Result<S::Ok, S::Error> {
+    #[derive(Serialize)]
+    struct WithTrust<'a> {
+        #[serde(flatten)]
+        status: &'a StatusView,
+        trust: Option<TrustView>,
+    }
+    WithTrust { status, trust: status.trust() }.serialize(serializer)
 }

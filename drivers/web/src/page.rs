@@ -14,7 +14,7 @@ use core::task::{Context, Poll, Waker};
 use core::time::Duration;
 
 use bitcraps_api::ticket::Ticket;
-use bitcraps_api::{Code, EventView, Failure, VerdictView, check, hex, phrase};
+use bitcraps_api::{Code, EventView, Failure, TrustedVerdict, VerdictView, check, hex, phrase};
 use bitcraps_protocol::chain::{Genesis, TableId};
 use bitcraps_protocol::chat::Room;
 use bitcraps_protocol::event::{
@@ -316,6 +316,11 @@ impl Page {
             Failure::new(Code::Busy, "the network's genesis has not arrived yet; try again")
         })?;
         Ok(check(receipt, Trust::Genesis(genesis), &Asked::default()))
+    }
+
+    /// Like [`check`](Self::check), with the trust assumptions of the roll.
+    pub fn check_with_trust(&self, receipt: &[u8]) -> Result<TrustedVerdict, Failure> {
+        Ok(TrustedVerdict::new(self.check(receipt)?, self.genesis.get()))
     }
 
     /// Returns the recovery phrase of the page's key.

@@ -10,7 +10,7 @@ use core::time::Duration;
 use bitcraps_api::ticket::Ticket;
 use bitcraps_api::{
     ChatRequest, Code, Failure, OddsView, OperationRequest, Outcome, PlayedView, TransactionView,
-    VerdictView, check, proved,
+    TrustedVerdict, check, proved,
 };
 use bitcraps_protocol::chain::{Genesis, TableId};
 use bitcraps_protocol::craps::{Bet, Player, Round};
@@ -81,7 +81,7 @@ pub enum Question {
 
 #[derive(Serialize)]
 struct CheckedReceipt {
-    verdict: VerdictView,
+    verdict: TrustedVerdict,
     /// The binary receipt, hex-encoded.
     receipt: String,
 }
@@ -147,6 +147,7 @@ impl RequestContext {
                 let bytes = self.receipt(TableId(table), Round(round)).await?.encode();
                 let genesis = self.genesis.get().ok_or_else(Failure::halted)?;
                 let verdict = check(&bytes, Trust::Genesis(genesis), &Asked::default());
+                let verdict = TrustedVerdict::new(verdict, Some(genesis));
                 json(&CheckedReceipt { verdict, receipt: bitcraps_api::hex(&bytes) })
             }
             Question::Submit { operation } => json(&self.submit(operation).await?),

@@ -48,6 +48,7 @@ pub use bitcraps_api::{
     TransactionView, UnreachableView, VerdictView, account, changes, check, event, header, lines,
     peer, receipt, receipt_material, status, supply, table, tables,
 };
+pub use bitcraps_api::{TrustView, TrustedVerdict};
 pub use bitcraps_practice::hands::HandLine;
 pub use blocks::{BlockView, BlocksView, DiceKeyView, blocks, blocks_frame};
 pub use condition::condition;

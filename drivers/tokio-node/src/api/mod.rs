@@ -28,7 +28,7 @@ pub use bitcraps_host::api::{
     PlayedView, PlayerView, PrivateView, ReceiptView, RelayView, ResultView, RolledView,
     RotationRequest, RotationView, SeatView, SessionView, Share, SnapshotView, StandingView,
     StatusView, SupplyView, TableSummary, TableView, TransactionRequest, TransactionState,
-    TransactionView, UnreachableView,
+    TransactionView, TrustView, UnreachableView,
 };
 use bitcraps_host::api::{Guest, SOCKET_NAME, Service};
 use bitcraps_host::audit::Auditor;

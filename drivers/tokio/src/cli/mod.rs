@@ -38,6 +38,7 @@ mod status;
 mod store;
 mod supervisor;
 mod table;
+mod validators;
 
 use std::collections::BTreeMap;
 use std::process::ExitCode;
@@ -140,7 +141,7 @@ async fn dispatch(command: Command, config: Config, output: Output) -> anyhow::R
         Command::History(arguments) => history::run(&session, arguments).await,
         Command::Chat(arguments) => chat::run(&session.client, arguments, output).await,
         Command::Odds(arguments) => odds::run(&arguments, output),
-        Command::Receipt(arguments) => receipt::write(&session, arguments).await,
+        Command::Receipt(arguments) => receipt::write(&data_dir, &session, arguments).await,
         Command::Verify(arguments) => receipt::verify(&data_dir, arguments, output),
         Command::Hand(command) => hand::run(&session, command).await,
         Command::Invite(arguments) => invite::run(&session, arguments).await,

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use anyhow::Context as _;
+use bitcraps_host::api::TrustView;
 use bitcraps_host::launch::choose_port;
 use bitcraps_tokio::config::Config;
 use bitcraps_tokio::data_dir::{DataDir, read_genesis};
@@ -18,7 +19,7 @@ use super::args::{Join, NodeArgs};
 use super::exit::{Stopped, Usage};
 use super::output::words::short;
 use super::output::{Output, aside, grouped};
-use super::{key, supervisor};
+use super::{key, supervisor, validators};
 
 /// How long startup waits for the ticket's chips before reporting ready.
 const REDEEM_TIMEOUT: Duration = Duration::from_secs(30);
@@ -44,6 +45,9 @@ struct Ready {
     #[serde(skip_serializing_if = "Option::is_none")]
     web_hash: Option<String>,
     data_dir: String,
+    /// Absent until the node has reached its ticket's epoch.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    trust: Option<TrustView>,
 }
 
 pub(crate) async fn run(config: Config, arguments: NodeArgs, output: Output) -> anyhow::Result<()> {
@@ -183,12 +187,12 @@ async fn stop(running: Running) -> anyhow::Result<()> {
 /// Redeems the ticket's chips, reports ready, and then waits forever.
 async fn play(running: &Running, output: Output) -> anyhow::Result<()> {
     let chips = timeout(REDEEM_TIMEOUT, take_chips(running, output)).await;
-    print_ready(running, output)?;
+    let trust = print_ready(running, output)?;
     if chips.is_err() {
         aside("the ticket's chips have not arrived yet; still trying");
         take_chips(running, output).await;
     }
-    std::future::pending().await
+    match validators::report(running, trust, output).await {}
 }
 
 async fn take_chips(running: &Running, output: Output) {
@@ -208,7 +212,8 @@ async fn take_chips(running: &Running, output: Output) {
     }
 }
 
-fn print_ready(running: &Running, output: Output) -> anyhow::Result<()> {
+/// Reports that the node is ready, and returns the trust assumptions that it printed.
+fn print_ready(running: &Running, output: Output) -> anyhow::Result<Option<TrustView>> {
     let status = running.handle().status();
     let ready = Ready {
         ready: true,
@@ -222,6 +227,7 @@ fn print_ready(running: &Running, output: Output) -> anyhow::Result<()> {
         web: running.page_url().map(Into::into),
         web_hash: running.page_url().map(|_| fingerprint()),
         data_dir: running.data_dir().display().to_string(),
+        trust: validators::trust(running),
     };
     if let Some(reason) = status.abstains {
         aside(&format!("this validator is not voting: {reason}"));
@@ -249,14 +255,17 @@ fn print_ready(running: &Running, output: Output) -> anyhow::Result<()> {
         let api = ready.api.as_ref().map_or(String::new(), |api| format!(", API on {api}"));
         let monitor = ready.monitor.as_ref();
         let monitor = monitor.map_or(String::new(), |address| format!(", health on {address}"));
+        let trust = ready.trust.as_ref();
+        let trust = trust.map_or(String::new(), |it| format!("\n{}", validators::sentences(it)));
         format!(
-            "ready: {} on \"{}\" ({}), {role}{listen}{bluetooth}{api}{monitor}, data in {}{page}",
+            "ready: {} on \"{}\" ({}), {role}{listen}{bluetooth}{api}{monitor}, data in {}{page}{trust}",
             short(&status.peer.to_string()),
             ready.name,
             short(&ready.network),
             ready.data_dir
         )
-    })
+    })?;
+    Ok(ready.trust)
 }
 
 /// Receives SIGINT and SIGTERM from the moment it is created.

@@ -5,7 +5,7 @@ use std::io::Read as _;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
-use bitcraps_host::api::{self, FailedView, ReceiptView, VerdictView, check};
+use bitcraps_host::api::{self, FailedView, ReceiptView, TrustView, TrustedVerdict, check};
 use bitcraps_host::saved_text::decoded;
 use bitcraps_protocol::block::Header;
 use bitcraps_protocol::chain::TableId;
@@ -17,7 +17,7 @@ use bitcraps_tokio::data_dir::{DataDir, read_genesis, write_whole};
 use super::args::{self, Roll};
 use super::exit::{No, Usage};
 use super::output::words::{dice_text, short};
-use super::output::{Output, grouped};
+use super::output::{Output, aside, grouped};
 use super::session::Session;
 
 /// The size limit for input files. The JSON form has two hexadecimal digits for each byte of the
@@ -25,7 +25,11 @@ use super::session::Session;
 const FILE_BYTES: usize = 4 * (RECEIPT_BYTES + ENDS_BYTES);
 const HEADER_BYTES: usize = 1024;
 
-pub(crate) async fn write(session: &Session, arguments: args::Receipt) -> anyhow::Result<()> {
+pub(crate) async fn write(
+    data_dir: &DataDir,
+    session: &Session,
+    arguments: args::Receipt,
+) -> anyhow::Result<()> {
     let Session { client, output } = session;
     let args::Receipt { roll: Roll { table, round }, player, anybody, out } = arguments;
     let player = match player {
@@ -41,9 +45,14 @@ pub(crate) async fn write(session: &Session, arguments: args::Receipt) -> anyhow
     if let Some(out) = &out {
         save(&view, out)?;
     }
+    let trust = trust_line(TrustView::of_receipt(&view, data_dir.genesis().ok().as_ref()).as_ref());
+    if output.json {
+        // The JSON is the receipt's file format, whose verifiers reject unknown keys.
+        aside(trust.trim_end());
+    }
     output.answer(&view, || {
         let path = out.map(|out| out.display().to_string()).unwrap_or_default();
-        format!("{}written to {path}; verify it with: bitcraps verify {path}", words(&view))
+        format!("{}{trust}written to {path}; verify it with: bitcraps verify {path}", words(&view))
     })
 }
 
@@ -78,9 +87,10 @@ pub(crate) fn verify(
         player,
     };
     let bytes = read(&file)?;
-    let verdict = check(&bytes, trust, &asked);
-    output.answer(&verdict, || verdict_words(&verdict))?;
-    match verdict.failed {
+    let genesis = if let Trust::Genesis(genesis) = trust { Some(genesis) } else { None };
+    let result = TrustedVerdict::new(check(&bytes, trust, &asked), genesis);
+    output.answer(&result, || verdict_words(&result))?;
+    match result.verdict.failed {
         None => Ok(()),
         Some(FailedView { step, why }) => Err(No(format!("{step}: {why}")).into()),
     }
@@ -132,7 +142,7 @@ fn header_digits(text: &str) -> Option<String> {
     (is_hex && digits.len() > 64).then_some(digits)
 }
 
-fn verdict_words(verdict: &VerdictView) -> String {
+fn verdict_words(TrustedVerdict { verdict, trust, .. }: &TrustedVerdict) -> String {
     let mut text = String::new();
     let mut line = |sign: &str, step: &str, found: &str| {
         writeln!(text, "{sign:<4} {step:<11} {found}").expect("writing to a string cannot fail");
@@ -144,7 +154,11 @@ fn verdict_words(verdict: &VerdictView) -> String {
         line("NO", step, why);
     }
     let shows = verdict.shows.as_ref().map(words).unwrap_or_default();
-    format!("{text}{shows}")
+    format!("{text}{shows}{}", trust_line(trust.as_ref()))
+}
+
+fn trust_line(trust: Option<&TrustView>) -> String {
+    trust.map_or(String::new(), |trust| format!("At the time of this roll: {}\n", trust.dice))
 }
 
 fn words(view: &ReceiptView) -> String {

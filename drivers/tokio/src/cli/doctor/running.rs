@@ -29,6 +29,9 @@ pub(super) async fn checks(client: &Client, condition: &ConditionView) -> Vec<Ch
     if condition.status.validators > 0 {
         checks.push(check("quorum", quorum(condition)));
     }
+    if let Some(trust) = condition.status.trust() {
+        checks.push(check("trust", Ok(format!("{} {}", trust.dice, trust.availability))));
+    }
     if let Some(failure) = &condition.build_failure {
         let next = "report this bug; restart the node if transactions stay pending";
         checks.push(check("proposals", Err((failure.clone(), next))));

@@ -73,6 +73,10 @@ pub(crate) fn status(view: &StatusView) -> String {
     line(&mut text, "height", &tip);
     let dice = if view.insecure_dealer { INSECURE.to_owned() } else { view.dice.state.clone() };
     line(&mut text, "dice", &dice);
+    if let Some(trust) = view.trust() {
+        line(&mut text, "trust", &trust.dice);
+        line(&mut text, "", &trust.availability);
+    }
     let linked = view.peers.iter().filter(|peer| peer.path != Path::Relayed).count();
     line(&mut text, "peers", &linked.to_string());
     for it in &view.peers {

@@ -170,6 +170,10 @@ fn notes(screen: &Screen, game: &Game, theme: Theme, buffer: &mut Buffer, area: 
         Some(connection_error) => Some((seat::capital(connection_error), theme.bad())),
         None if !game.stall.is_empty() => Some((seat::capital(&game.stall), theme.bad())),
         None if game.seat.insecure_dealer => Some((format!("Dice: {}", words::INSECURE), FAINT)),
+        // A notice may need all lines.
+        None if screen.notice.text.is_empty() => {
+            game.condition.trust.as_ref().map(|trust| (trust.dice.clone(), FAINT))
+        }
         None => None,
     };
     let notice = &screen.notice;

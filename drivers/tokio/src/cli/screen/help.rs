@@ -43,7 +43,7 @@ const GAME: [&str; 5] = [
     "Odds behind a line bet pay true odds, with no house edge: they are the best bet on the table.",
     "Each roll has a betting window, which ends early once all players with bets are ready. If the \
      shooter does not roll in time, the house does.",
-    "Nobody can choose or predict the dice, and anyone can verify a roll: bitcraps receipt.",
+    "Anyone can verify a roll: bitcraps receipt.",
 ];
 
 /// Draws a page; page numbers wrap around.
@@ -69,6 +69,9 @@ pub(super) fn draw(
             let mut row = 0;
             for paragraph in GAME {
                 row += 1 + wrap(buffer, text, row, paragraph, Style::new(), 5);
+            }
+            if let Some(trust) = game.and_then(|game| game.condition.trust.as_ref()) {
+                wrap(buffer, text, row - 1, &trust.dice, Style::new(), 2);
             }
         }
         _ => bets(game, theme, buffer, text),

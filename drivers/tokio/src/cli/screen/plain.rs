@@ -41,6 +41,9 @@ pub(super) async fn run(
         Some(table) => table,
         None => choose(session, tables, &mut lines).await?,
     };
+    if let Some(trust) = session.client.status().await?.trust() {
+        aside(&trust.dice);
+    }
     if io::stdin().is_terminal() {
         aside("Type help for a list of commands.");
     }
