@@ -1,5 +1,7 @@
 //! The validator set, the rules version, and proposals to change them.
 
+pub(crate) mod applicants;
+
 use alloc::boxed::Box;
 use alloc::collections::BTreeMap;
 use alloc::format;
@@ -15,6 +17,7 @@ use bitcraps_protocol::node::{Marked, Node};
 use bitcraps_protocol::wire::List;
 use serde::{Deserialize, Serialize};
 
+use self::applicants::{ApplicantView, ApplicationView, Applications};
 use crate::{Code, Failure, peer};
 
 /// A request to propose or approve a change of the validator set or the rules version.
@@ -40,8 +43,36 @@ pub enum ChangeRequest {
         #[serde(default)]
         proposer: Option<String>,
     },
-    /// Votes to upgrade from rules version 1. Takes effect once enough validators have voted.
+    /// Votes to upgrade to the newest rules. Takes effect once enough validators have voted.
     Upgrade {},
+    /// Withdraws this node's approval of a proposal, or its own proposal. Requires rules 3.
+    Withdraw {
+        /// The proposer's name, address or public key. Optional if this node has approved only one
+        /// proposal.
+        #[serde(default)]
+        proposer: Option<String>,
+    },
+    /// Applies to become a validator. The node then approves any change that adds it, removes
+    /// nobody and keeps the rules. Requires rules 3.
+    Apply {
+        /// Whether to withdraw the application instead.
+        #[serde(default)]
+        withdraw: bool,
+    },
+    /// Proposes adding applicants as validators, or approves the matching proposal.
+    Confirm {
+        /// The applicants, by name, address or public key.
+        #[serde(default)]
+        applicants: Vec<String>,
+        /// Whether to confirm all applicants instead.
+        #[serde(default)]
+        all: bool,
+    },
+    /// Removes an application, and withdraws this validator's approvals of it.
+    Decline {
+        /// The applicant's name, address or public key.
+        applicant: String,
+    },
 }
 
 /// The validator set, the rules version and pending changes.
@@ -66,6 +97,12 @@ pub struct ChangesView {
     /// Validators with proven misbehaviour. The next change removes them.
     #[serde(default)]
     pub marked: Vec<MarkView>,
+    /// The players who have applied to become validators, oldest first.
+    #[serde(default)]
+    pub applicants: Vec<ApplicantView>,
+    /// This node's own application, or the outcome of its last one since it started.
+    #[serde(default)]
+    pub application: Option<ApplicationView>,
 }
 
 /// A validator with proven misbehaviour.
@@ -194,11 +231,19 @@ impl<'a> Names<'a> {
 }
 
 impl ChangeRequest {
-    /// Converts the request to a node command, resolving names against `state`.
+    /// Converts the request to a node command, resolving names against `state`. Fails for
+    /// requests that depend on their sender; those are served by [`Applications`].
     pub fn command(self, state: &State) -> Result<Command, Failure> {
         let council = || state.council().ok_or_else(upgrade_required);
         let operation = match self {
             Self::Upgrade {} => return Ok(Command::Upgrade),
+            Self::Withdraw { .. }
+            | Self::Apply { .. }
+            | Self::Confirm { .. }
+            | Self::Decline { .. } => {
+                let message = "this request is not a single command: send it to POST /v1/changes";
+                return Err(Failure::new(Code::BadRequest, message));
+            }
             Self::Propose { add, remove, rules } => {
                 let (names, present) = (Names::of(state), council()?.peers().collect::<Vec<_>>());
                 let leave = remove.iter().map(|who| names.find(who, &present));
@@ -260,6 +305,8 @@ pub fn changes(node: &Node) -> ChangesView {
         validators: names.people(&validators),
         proposals: proposals.collect(),
         preparing,
+        applicants: Applications::of(node).views(&names),
+        application: None,
         marked: node.standing().marked.iter().map(MarkView::of).collect(),
     }
 }

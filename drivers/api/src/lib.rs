@@ -46,6 +46,9 @@ use bitcraps_protocol::identity::{Address, PeerId};
 use bitcraps_protocol::wire::Hash;
 
 pub use account::{AccountView, SupplyView, account, supply};
+pub use change::applicants::{
+    ApplicantView, ApplicationStage, ApplicationView, Applications, Goal,
+};
 pub use change::{
     ChangeRequest, ChangesView, MarkView, Names, PersonView, PreparationView, ProposalView, changes,
 };

@@ -9,6 +9,7 @@
 //! their OpenAPI description.
 
 mod answer;
+mod application;
 pub(crate) mod ask;
 mod blocks;
 mod condition;
@@ -37,6 +38,7 @@ mod submitter;
 mod table_name;
 
 pub use answer::{Answer, Body, FailureBody, Lines};
+pub use application::apply_on_start;
 pub use bitcraps_api::{
     AccountView, AwayView, BanView, BetView, ChangeRequest, ChangesView, ChatRequest, ChatView,
     ClosedView, Code, ConditionView, DecidedView, DiceView, EventLine, EventView, FailedView,
@@ -48,7 +50,9 @@ pub use bitcraps_api::{
     TransactionView, UnreachableView, VerdictView, account, changes, check, event, header, lines,
     peer, receipt, receipt_material, status, supply, table, tables,
 };
-pub use bitcraps_api::{TrustView, TrustedVerdict};
+pub use bitcraps_api::{
+    ApplicantView, ApplicationStage, ApplicationView, ProposalView, TrustView, TrustedVerdict,
+};
 pub use bitcraps_practice::hands::HandLine;
 pub use blocks::{BlockView, BlocksView, DiceKeyView, blocks, blocks_frame};
 pub use condition::condition;

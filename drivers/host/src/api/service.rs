@@ -1,5 +1,6 @@
 //! Handles the API requests of one running node, with runtime-independent futures.
 
+mod changes;
 mod guests;
 mod spending;
 
@@ -14,9 +15,11 @@ use bitcraps_protocol::chain::{TableId, TransactionId};
 use bitcraps_protocol::craps::Player;
 use bitcraps_protocol::event::Command;
 use bitcraps_protocol::node::{LightNode, Node, Status};
+use bitcraps_store::data_dir::DataDir;
 use serde::de::DeserializeOwned;
 
 use super::answer::{Answer, Body, FailureBody, Lines, json};
+use super::application::Application;
 use super::elsewhere::elsewhere;
 use super::guest::Guest;
 use super::hand_file::HandFile;
@@ -27,9 +30,9 @@ use super::route::{GET, Route};
 use super::stream::{EventStream, Snapshot};
 use super::submitter::Submitter;
 use super::{
-    ChangeRequest, ChatRequest, ChatView, Code, ConditionView, EventId, Failure, Follow,
-    IdempotencyKey, OperationRequest, Outcome, PlayedView, PluginView, RolledView, SnapshotView,
-    TransactionView, ask, light,
+    ChatRequest, ChatView, Code, ConditionView, EventId, Failure, Follow, IdempotencyKey,
+    OperationRequest, Outcome, PlayedView, PluginView, RolledView, SnapshotView, TransactionView,
+    ask, light,
 };
 use crate::observe::audit::Auditor;
 use crate::runtime::Handle;
@@ -46,6 +49,7 @@ pub struct Service {
     submitter: Submitter,
     auditor: Auditor,
     odds: StdArc<OddsMemory>,
+    application: StdArc<Mutex<Application>>,
     is_light: bool,
     is_relay: bool,
     page: OnceLock<String>,
@@ -68,6 +72,7 @@ impl Service {
             inviter: Inviter::new(data_dir, hints),
             auditor,
             odds: StdArc::default(),
+            application: StdArc::new(Mutex::new(Application::load(DataDir::new(data_dir)))),
             is_light: status.light,
             is_relay: status.relay.is_some(),
             page: OnceLock::new(),
@@ -158,9 +163,11 @@ impl Service {
         self.auditor.refused(&format!("{method} {path}"), code, &error.message);
     }
 
-    /// Publishes the lifecycle state if it has changed. The driver calls this every second.
+    /// Publishes the lifecycle state if it has changed, and advances this node's application to
+    /// validate. The driver calls this every second.
     pub fn look(&self) {
         self.hub.note_life(&self.handle.life());
+        Application::advance(&self.application, &self.handle);
     }
 
     /// Ends the streams of events. All other requests end with the node.
@@ -273,28 +280,8 @@ impl Service {
             }
             Route::Invite => self.invite(parse(body)?, key, timeout).await?,
             Route::Rotate => super::rotation::answer(handle, parse(body)?, &self.inviter).await?,
-            Route::Changes => Answer::of(&ask::query(handle, super::changes).await?),
-            Route::Change => {
-                let request: ChangeRequest = parse(body)?;
-                let is_upgrade = request == ChangeRequest::Upgrade {};
-                let command = move |node: &Node| {
-                    // Other validators may already have completed the upgrade.
-                    let is_done = is_upgrade && node.state().council().is_some();
-                    (!is_done).then(|| request.command(node.state())).transpose()
-                };
-                let Some(command) = ask::query(handle, command).await?? else {
-                    return Ok(Answer::of(&ask::query(handle, super::changes).await?));
-                };
-                let is_final = matches!(command, Command::Operate(_));
-                let id = ask::submit(handle, command).await?;
-                if is_final {
-                    self.hub.expect(id, None);
-                    if let Outcome::Failed { reason } = self.outcome(id, true, timeout).await {
-                        return Err(Failure::new(Code::Failed, reason));
-                    }
-                }
-                Answer::of(&ask::query(handle, super::changes).await?)
-            }
+            Route::Changes => Answer::of(&self.changes().await?),
+            Route::Change => Answer::of(&self.change(parse(body)?, timeout).await?),
             Route::Snapshot => {
                 let status = handle.status();
                 handle.make_snapshot();

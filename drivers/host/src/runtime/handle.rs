@@ -4,6 +4,7 @@ use std::ops::ControlFlow;
 use std::time::Duration;
 
 use bitcraps_protocol::block::Height;
+use bitcraps_protocol::chain::ValidatorCard;
 use bitcraps_protocol::event::{Command, CommandId, Event, Notice, Refusal};
 use bitcraps_protocol::light::{Proven, Subject};
 use bitcraps_protocol::node::{LightNode, NoProof, Node, NotTaken, Standing, Status};
@@ -37,15 +38,25 @@ pub struct Handle {
     status: Arc<StatusCell>,
     history: Option<StdArc<History>>,
     metrics: StdArc<Metrics>,
+    card: Option<StdArc<ValidatorCard>>,
 }
 
 impl Handle {
     pub(crate) fn new(inbox: Arc<Shared>, status: Arc<StatusCell>) -> Self {
-        Self { inbox, status, history: None, metrics: StdArc::new(Metrics::new()) }
+        Self { inbox, status, history: None, card: None, metrics: StdArc::new(Metrics::new()) }
     }
 
     pub(crate) fn with_history(self, history: Option<StdArc<History>>) -> Self {
         Self { history, ..self }
+    }
+
+    pub(crate) fn with_card(self, card: ValidatorCard) -> Self {
+        Self { card: Some(StdArc::new(card)), ..self }
+    }
+
+    /// Returns the node's validator card, which only a full node has.
+    pub(crate) fn card(&self) -> Option<ValidatorCard> {
+        self.card.as_deref().copied()
     }
 
     /// Returns the history index, which only a full node has.

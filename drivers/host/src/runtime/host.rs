@@ -4,7 +4,7 @@ use std::io;
 use std::path::Path;
 use std::thread::{self, JoinHandle};
 
-use bitcraps_protocol::chain::Genesis;
+use bitcraps_protocol::chain::{Genesis, ValidatorCard};
 use bitcraps_protocol::identity::PeerId;
 use bitcraps_protocol::node::{
     CannotStart, LightNode, LightSetup, Node, Past, Relay, RelaySetup, Setup,
@@ -121,6 +121,7 @@ impl Host {
         let keys = data_dir.keys()?;
         let validators = validators(&genesis);
         let chain = genesis.clone();
+        let card = ValidatorCard::new(&keypair, proof);
         let setup = Setup { genesis, keypair, proof, seed, config, past, begins, keys };
         let node = Node::new(setup, clock.now(), recovery.by_ref());
         // If the journal is damaged, that is why the node refuses it: report the damage first.
@@ -132,7 +133,9 @@ impl Host {
         let machine = Machine::Full(Box::new(node));
         let history = Indexer::start(data_dir.directory(), chain).map_err(StartError::Thread)?;
         let kept = Some((journal, history));
-        Self::run(machine, validators, kept, opened, clock, data_dir, lock)
+        let mut host = Self::run(machine, validators, kept, opened, clock, data_dir, lock)?;
+        host.handle = host.handle().with_card(card);
+        Ok(host)
     }
 
     fn start_light(options: Options) -> Result<Self, StartError> {

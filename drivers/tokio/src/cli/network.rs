@@ -1,9 +1,10 @@
 //! `network …`: creates a network, prints its latest header, and changes its validators and key.
 
 use std::path::PathBuf;
+use std::time::Duration;
 
 use anyhow::Context as _;
-use bitcraps_host::api::{ChangeRequest, ChangesView, NewKeyRequest};
+use bitcraps_host::api::{ChangeRequest, ChangesView, NewKeyRequest, StatusView};
 use bitcraps_protocol::chain::{Genesis, ValidatorCard};
 use bitcraps_protocol::craps::Chips;
 use bitcraps_protocol::identity::ProofOfWork;
@@ -11,14 +12,20 @@ use bitcraps_protocol::keyring::NetworkKey;
 use bitcraps_protocol::rng::Rng;
 use bitcraps_protocol::time::BlockTime;
 use bitcraps_protocol::wire::Text;
+use bitcraps_tokio::client::Client;
 use bitcraps_tokio::data_dir::{DataDir, write_whole};
 use serde::Serialize;
+use tokio::time::{Instant, sleep};
 
-use super::args::{Network, NewNetwork};
+use super::args::{Confirm, Network, NewNetwork};
 use super::exit::Usage;
 use super::output::{Output, aside, words};
-use super::rotate;
 use super::session::Session;
+use super::{rotate, validators};
+
+/// The longest wait for an approved change to take effect.
+const CHANGE_TIMEOUT: Duration = Duration::from_secs(20);
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 pub(crate) async fn run(
     data_dir: &DataDir,
@@ -38,23 +45,29 @@ pub(crate) async fn run(
             rotate::propose(session, request, yes).await
         }
         Network::Endorse { rotation } => rotate::endorse(session, rotation).await,
-        Network::Changes => {
-            let view = session.client.changes().await?;
-            session.output.answer(&view, || describe(&view))
-        }
+        Network::Changes => show(session, &session.client.changes().await?).await,
         Network::Change { add, remove, rules } => {
             change(session, ChangeRequest::Propose { add, remove, rules }).await
         }
         Network::Approve { proposer } => change(session, ChangeRequest::Approve { proposer }).await,
+        Network::Withdraw { proposer } => {
+            change(session, ChangeRequest::Withdraw { proposer }).await
+        }
+        Network::Apply { withdraw } => change(session, ChangeRequest::Apply { withdraw }).await,
+        Network::Confirm(arguments) => confirm(session, arguments).await,
+        Network::Decline { applicant } => {
+            change(session, ChangeRequest::Decline { applicant }).await
+        }
         Network::Upgrade => {
             let view = session.client.change(&ChangeRequest::Upgrade {}).await?;
+            if view.rules >= view.known_rules {
+                return show(session, &view).await;
+            }
             session.output.answer(&view, || {
-                if view.rules > 1 {
-                    return describe(&view);
-                }
                 format!(
-                    "this node voted to upgrade the rules; the upgrade takes effect once {} of {} \
+                    "this node voted to upgrade to rules {}; the upgrade takes effect once {} of {} \
                      validators have voted",
+                    view.known_rules,
                     view.approvals_needed,
                     view.validators.len()
                 )
@@ -63,13 +76,55 @@ pub(crate) async fn run(
     }
 }
 
-/// Proposes or approves a change, and prints the resulting state.
-async fn change(session: &Session, request: ChangeRequest) -> anyhow::Result<()> {
-    let view = session.client.change(&request).await?;
-    session.output.answer(&view, || describe(&view))
+/// Confirms applicants. If no other validator's approval is missing, waits for the change to take
+/// effect, so that the next confirmation starts from the new validator set.
+pub(crate) async fn confirm(session: &Session, arguments: Confirm) -> anyhow::Result<()> {
+    let Confirm { applicants, all } = arguments;
+    let client = &session.client;
+    wait_while(client, client.changes().await?, |view| view.preparing.is_some()).await?;
+    let view = client.change(&ChangeRequest::Confirm { applicants, all }).await?;
+    let is_under_way = |view: &ChangesView| {
+        view.preparing.is_some() || view.proposals.iter().any(|it| it.approvals_missing == 0)
+    };
+    show(session, &wait_while(client, view, is_under_way).await?).await
 }
 
-fn describe(view: &ChangesView) -> String {
+/// Polls the changes while `condition` holds, for at most [`CHANGE_TIMEOUT`].
+async fn wait_while(
+    client: &Client,
+    mut view: ChangesView,
+    condition: impl Fn(&ChangesView) -> bool,
+) -> anyhow::Result<ChangesView> {
+    let deadline = Instant::now() + CHANGE_TIMEOUT;
+    if condition(&view) {
+        aside("waiting for the new validators' nodes…");
+    }
+    while condition(&view) && Instant::now() < deadline {
+        sleep(POLL_INTERVAL).await;
+        view = client.changes().await?;
+    }
+    Ok(view)
+}
+
+/// Sends a request, and prints the resulting state.
+async fn change(session: &Session, request: ChangeRequest) -> anyhow::Result<()> {
+    show(session, &session.client.change(&request).await?).await
+}
+
+async fn show(session: &Session, view: &ChangesView) -> anyhow::Result<()> {
+    let status = session.client.status().await?;
+    session.output.answer(view, || describe(view, &status))
+}
+
+/// Lists the applicants, with this node's next step as an applicant or a validator.
+pub(crate) fn applicants(view: &ChangesView, own: &str) -> Vec<String> {
+    let called: Vec<&str> = view.applicants.iter().map(|it| it.called.as_str()).collect();
+    let list = (!called.is_empty()).then(|| format!("applicants: {}", called.join(", ")));
+    let application = view.application.iter().map(|it| it.state.clone());
+    list.into_iter().chain(application).chain(validators::decisions(view, own)).collect()
+}
+
+fn describe(view: &ChangesView, status: &StatusView) -> String {
     let called: Vec<&str> = view.validators.iter().map(|it| it.called.as_str()).collect();
     let mut lines = vec![format!(
         "{} validators, {} approvals needed: {}",
@@ -77,14 +132,8 @@ fn describe(view: &ChangesView) -> String {
         view.approvals_needed,
         called.join(", ")
     )];
-    if view.rules < view.known_rules {
-        let how = match view.rules {
-            1 => "bitcraps network upgrade".to_owned(),
-            _ => format!("bitcraps network change --rules {}", view.known_rules),
-        };
-        let (rules, known) = (view.rules, view.known_rules);
-        lines.push(format!("rules {rules}; this version supports rules {known}: {how}"));
-    }
+    lines.extend(status.trust().as_ref().map(validators::sentences));
+    lines.extend(validators::upgrade(view));
     if let Some(preparing) = &view.preparing {
         let next: Vec<&str> = preparing.validators.iter().map(|it| it.called.as_str()).collect();
         lines.push(format!("next: {}; {}", next.join(", "), preparing.state));
@@ -92,6 +141,7 @@ fn describe(view: &ChangesView) -> String {
     for proposal in &view.proposals {
         lines.push(format!("proposed by {}: {}", proposal.proposer.called, proposal.state));
     }
+    lines.extend(applicants(view, &status.peer));
     lines.extend(view.marked.iter().map(words::mark));
     if let [first, ..] = &view.marked[..]
         && called.len() > 1

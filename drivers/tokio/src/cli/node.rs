@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use anyhow::Context as _;
-use bitcraps_host::api::TrustView;
+use bitcraps_host::api::{TrustView, apply_on_start};
 use bitcraps_host::launch::choose_port;
 use bitcraps_tokio::config::Config;
 use bitcraps_tokio::data_dir::{DataDir, read_genesis};
@@ -61,7 +61,15 @@ pub(crate) async fn run(config: Config, arguments: NodeArgs, output: Output) -> 
     serve(config, arguments.accept_lost_journal, output).await
 }
 
-pub(crate) async fn join(config: Config, arguments: Join, output: Output) -> anyhow::Result<()> {
+pub(crate) async fn join(
+    config: Config,
+    arguments: Join,
+    validate: bool,
+    output: Output,
+) -> anyhow::Result<()> {
+    if validate {
+        validators::check_settings(&config)?;
+    }
     let invitation = read(&arguments)?;
     let ticket = &invitation.ticket;
     let data_dir = DataDir::new(&config.data_dir.value);
@@ -80,6 +88,9 @@ pub(crate) async fn join(config: Config, arguments: Join, output: Output) -> any
             "you are invited to table {0}; play there with: bitcraps play {0}",
             table.0
         ))?;
+    }
+    if validate {
+        apply_on_start(&data_dir)?;
     }
     serve(config, false, output).await
 }

@@ -1,15 +1,35 @@
 //! `status`: the state of the node and its network.
 
-use bitcraps_host::api::ReasonView;
+use bitcraps_host::api::{ApplicantView, ApplicationView, ConditionView, ReasonView};
+use serde::Serialize;
 
 use super::exit::Stopped;
 use super::output::{absence, words};
 use super::session::Session;
+use super::{network, validators};
+
+#[derive(Serialize)]
+struct View<'a> {
+    #[serde(flatten)]
+    condition: &'a ConditionView,
+    applicants: &'a [ApplicantView],
+    application: Option<&'a ApplicationView>,
+    /// The rules version to which the validators can upgrade.
+    upgrade: Option<u32>,
+}
 
 /// Prints the node's status, and fails if the node has halted.
 pub(crate) async fn run(session: &Session) -> anyhow::Result<()> {
     let condition = session.client.condition().await?;
-    session.output.answer(&condition, || {
+    let changes = validators::try_changes(&session.client).await;
+    let changes = changes.as_ref();
+    let view = View {
+        condition: &condition,
+        applicants: changes.map_or(&[], |it| &it.applicants),
+        application: changes.and_then(|it| it.application.as_ref()),
+        upgrade: changes.filter(|it| it.rules < it.known_rules).map(|it| it.known_rules),
+    };
+    session.output.answer(&view, || {
         let mut status = condition.status.clone();
         status.waiting_for = absence::waiting_for(&condition);
         let mut text = words::status(&status);
@@ -17,6 +37,12 @@ pub(crate) async fn run(session: &Session) -> anyhow::Result<()> {
             text.push_str(&format!("cannot reach {peer}\n"));
         }
         text.push_str(&super::rotate::member_status(&condition));
+        if let Some(changes) = changes {
+            let applicants = network::applicants(changes, &status.peer);
+            for line in applicants.into_iter().chain(validators::upgrade(changes)) {
+                text.push_str(&format!("{line}\n"));
+            }
+        }
         for marked in &condition.marked {
             text.push_str(&format!("{}\n", words::mark(marked)));
         }

@@ -43,6 +43,7 @@ mod seat;
 mod smol;
 mod support;
 mod terminal;
+mod validate;
 mod walkthrough;
 mod web;
 mod words;

@@ -45,10 +45,10 @@ Examples:
   bitcraps network approve";
 
 pub(super) const UPGRADE_HELP: &str = "\
-Networks created by version 0.1.0 have fixed protocol rules. Upgrading lets validators join and
-leave, and lets players set names. It takes effect once the operators of enough validators have run
-this command; run it again if the node restarts before then. Update the program on all nodes first:
-older versions halt.";
+A network keeps its protocol rules until its validators upgrade them. Rules 2 add names and changes
+of validators; rules 3 add hosted games and `join --validate`. The upgrade takes effect once the
+operators of enough validators have run this command; run it again if the node restarts before
+then. Update the program on all nodes first: older versions halt.";
 
 pub(super) const SEAL_HELP: &str = "\
 Prompts for the passphrase unless it is set with --new-passphrase-file, BITCRAPS_PASSPHRASE_FILE or

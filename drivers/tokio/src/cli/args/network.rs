@@ -39,7 +39,7 @@ pub(crate) enum Network {
         /// The proposal's id, 64 hexadecimal digits
         rotation: String,
     },
-    /// Show the validators and the changes that await approval
+    /// Show the validators, the applicants and the changes that await approval
     Changes,
     /// Propose adding or removing validators (validators only)
     #[command(after_help = CHANGE_HELP)]
@@ -59,9 +59,37 @@ pub(crate) enum Network {
         /// The proposer; optional if there is only one proposal
         proposer: Option<String>,
     },
-    /// Vote to upgrade from rules 1, under which validators cannot change (validators only)
+    /// Withdraw this node's approval of a change, or its own proposal
+    Withdraw {
+        /// The proposer; optional if this node has approved only one proposal
+        proposer: Option<String>,
+    },
+    /// Apply to make this node a validator
+    Apply {
+        /// Withdraw the application
+        #[arg(long)]
+        withdraw: bool,
+    },
+    /// Agree that applicants become validators (validators only)
+    Confirm(Confirm),
+    /// Remove an application to become a validator (validators only)
+    Decline {
+        /// The applicant: a name, an address, a key or a key prefix
+        applicant: String,
+    },
+    /// Vote to upgrade to the newest protocol rules (validators only)
     #[command(after_help = UPGRADE_HELP)]
     Upgrade,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct Confirm {
+    /// The applicants: names, addresses, keys or key prefixes; see `network changes`
+    #[arg(value_name = "NAME", required_unless_present = "all")]
+    pub(crate) applicants: Vec<String>,
+    /// Confirm all applicants. Any player with a chip can apply, so check the list first
+    #[arg(long, conflicts_with = "applicants")]
+    pub(crate) all: bool,
 }
 
 #[derive(Debug, Args)]

@@ -7,7 +7,7 @@ use bitcraps_tokio::client::Client;
 
 use super::super::output::absence;
 use super::{Finding, check};
-use crate::cli::metrics;
+use crate::cli::{metrics, validators};
 
 /// The maximum offset from the validators' agreed time, in seconds.
 const MAX_CLOCK_OFFSET_SECS: f64 = 10.0;
@@ -30,7 +30,12 @@ pub(super) async fn checks(client: &Client, condition: &ConditionView) -> Vec<Ch
         checks.push(check("quorum", quorum(condition)));
     }
     if let Some(trust) = condition.status.trust() {
-        checks.push(check("trust", Ok(format!("{} {}", trust.dice, trust.availability))));
+        checks.push(check("trust", Ok(validators::sentences(&trust))));
+    }
+    if let Some(upgrade) =
+        validators::try_changes(client).await.as_ref().and_then(validators::upgrade)
+    {
+        checks.push(check("rules", Ok(upgrade)));
     }
     if let Some(failure) = &condition.build_failure {
         let next = "report this bug; restart the node if transactions stay pending";

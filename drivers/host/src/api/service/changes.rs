@@ -1,0 +1,144 @@
+//! `GET /v1/changes` and `POST /v1/changes`: the validator set, applicants and upgrades.
+
+use bitcraps_api::{Applications, ChangeRequest, ChangesView, Goal};
+use bitcraps_protocol::chain::rules;
+use bitcraps_protocol::event::Command;
+use bitcraps_protocol::node::Node;
+
+use super::super::application::Phase;
+use super::super::hub::Timeout;
+use super::super::{ask, changes};
+use super::{Code, Failure, Outcome, Service};
+use crate::sys::sync::lock;
+
+/// The maximum number of transactions for one request.
+const MAX_STEPS: usize = 16;
+
+impl Service {
+    pub(super) async fn changes(&self) -> Result<ChangesView, Failure> {
+        let application = self.application.clone();
+        let view = move |node: &Node| {
+            let mut view = changes(node);
+            view.application = lock(&application).view(node);
+            view
+        };
+        ask::query(&self.handle, view).await
+    }
+
+    pub(super) async fn change(
+        &self,
+        request: ChangeRequest,
+        timeout: Timeout<'_>,
+    ) -> Result<ChangesView, Failure> {
+        match request {
+            ChangeRequest::Propose { .. } | ChangeRequest::Approve { .. } => {
+                let command = move |node: &Node| request.command(node.state());
+                self.execute(ask::query(&self.handle, command).await??, timeout).await?;
+            }
+            ChangeRequest::Upgrade {} => self.upgrade(timeout).await?,
+            ChangeRequest::Withdraw { proposer } => {
+                if lock(&self.application).is_wanted() {
+                    let message = "an applicant's node would approve again; withdraw the \
+                                   application instead: bitcraps network apply --withdraw";
+                    return Err(Failure::new(Code::Refused, message));
+                }
+                let operation =
+                    self.inspect(move |it| it.withdrawal(proposer.as_deref())).await??;
+                self.execute(Command::Operate(operation), timeout).await?;
+            }
+            ChangeRequest::Apply { withdraw: false } => {
+                self.inspect(|it| it.may_apply()).await??;
+                let card = self.handle.card().ok_or_else(Failure::halted)?;
+                self.pursue(Goal::Apply(Box::new(card)), timeout).await?;
+                self.request(Phase::New)?;
+            }
+            ChangeRequest::Apply { withdraw: true } => {
+                let own = self.handle.status().peer;
+                let (goal, is_listed) =
+                    self.inspect(move |it| (it.remove(own), it.has(&own))).await?;
+                let goal = goal?;
+                if !is_listed && !lock(&self.application).is_wanted() {
+                    return Err(Failure::new(Code::NotFound, "this node has not applied"));
+                }
+                self.request(Phase::Ending)?;
+                self.pursue(goal, timeout).await?;
+            }
+            ChangeRequest::Confirm { applicants, all } => {
+                let goal = self.inspect(move |it| it.confirm(&applicants, all)).await??;
+                self.pursue(goal, timeout).await?;
+            }
+            ChangeRequest::Decline { applicant } => {
+                let goal = self.inspect(move |it| it.decline(&applicant)).await??;
+                self.pursue(goal, timeout).await?;
+            }
+        }
+        self.changes().await
+    }
+
+    async fn upgrade(&self, timeout: Timeout<'_>) -> Result<(), Failure> {
+        let is_done = |node: &Node| node.state().rules() >= rules::NEWEST;
+        let id = match ask::submit(&self.handle, Command::Upgrade).await {
+            Ok(id) => id,
+            // Other validators may already have completed the upgrade.
+            Err(_) if ask::query(&self.handle, is_done).await? => return Ok(()),
+            Err(failure) => return Err(failure),
+        };
+        // Under rules 1, or while a change is being prepared, the id belongs to no transaction.
+        let is_pending = move |node: &Node| node.withdrawals().iter().any(|(it, _)| *it == id);
+        if ask::query(&self.handle, is_pending).await? {
+            self.hub.expect(id, None);
+        }
+        match self.hub.settled(id, timeout).await {
+            Outcome::Failed { reason } if !ask::query(&self.handle, is_done).await? => {
+                Err(Failure::new(Code::Failed, reason))
+            }
+            Outcome::Failed { .. }
+            | Outcome::Final { .. }
+            | Outcome::Waiting
+            | Outcome::Unknown => Ok(()),
+        }
+    }
+
+    /// Sends transactions until this node has done its part of `goal`, or the wait times out.
+    async fn pursue(&self, goal: Goal, mut timeout: Timeout<'_>) -> Result<(), Failure> {
+        let mut failed = None;
+        for _ in 0..MAX_STEPS {
+            let goal = goal.clone();
+            let Some(operation) = self.inspect(move |it| it.next(&goal)).await? else {
+                return Ok(());
+            };
+            // A failure counts only if the step is still needed: another node may have raced it.
+            if let Some((_, failure)) = failed.take().filter(|(last, _)| *last == operation) {
+                return Err(failure);
+            }
+            match self.execute(Command::Operate(operation.clone()), timeout.as_mut()).await {
+                Ok(Outcome::Waiting) => return Ok(()),
+                Ok(_) => {}
+                Err(failure) => failed = Some((operation, failure)),
+            }
+        }
+        Err(Failure::new(Code::Busy, "the proposals keep changing: repeat the request"))
+    }
+
+    /// Submits a transaction and waits for its outcome.
+    async fn execute(&self, command: Command, timeout: Timeout<'_>) -> Result<Outcome, Failure> {
+        let id = ask::submit(&self.handle, command).await?;
+        self.hub.expect(id, None);
+        match self.hub.settled(id, timeout).await {
+            Outcome::Failed { reason } => Err(Failure::new(Code::Failed, reason)),
+            outcome => Ok(outcome),
+        }
+    }
+
+    async fn inspect<T: Send + 'static>(
+        &self,
+        read: impl FnOnce(&Applications<'_>) -> T + Send + 'static,
+    ) -> Result<T, Failure> {
+        ask::query(&self.handle, |node| read(&Applications::of(node))).await
+    }
+
+    fn request(&self, phase: Phase) -> Result<(), Failure> {
+        let stored = lock(&self.application).request(phase);
+        stored.map_err(|error| Failure::new(Code::Failed, error.to_string()))
+    }
+}
