@@ -38,6 +38,7 @@ mod status;
 mod table;
 pub mod ticket;
 mod transaction;
+mod trust;
 mod verdict;
 
 use alloc::format;
@@ -48,6 +49,9 @@ use bitcraps_protocol::identity::{Address, PeerId};
 use bitcraps_protocol::wire::Hash;
 
 pub use account::{AccountView, SupplyView, account, supply};
+pub use change::applicants::{
+    ApplicantView, ApplicationStage, ApplicationView, Applications, Goal,
+};
 pub use change::{
     ChangeRequest, ChangesView, MarkView, Names, PersonView, PreparationView, ProposalView, changes,
 };
@@ -72,6 +76,7 @@ pub use status::{
 };
 pub use table::{BetView, SeatView, TableSummary, TableView, no_table, table, tables};
 pub use transaction::{TransactionState, TransactionView};
+pub use trust::{TrustView, TrustedVerdict};
 pub use verdict::{FailedView, VerdictView, check};
 
 /// Encodes bytes as lowercase hex.

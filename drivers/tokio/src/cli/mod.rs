@@ -41,6 +41,7 @@ mod status;
 mod store;
 mod supervisor;
 mod table;
+mod validators;
 
 use std::collections::BTreeMap;
 use std::process::ExitCode;
@@ -124,7 +125,9 @@ async fn dispatch(command: Command, config: Config, output: Output) -> anyhow::R
     match command {
         Command::Dev(arguments) => dev::run(arguments, output).await,
         Command::Node(arguments) => node::run(config, arguments, output).await,
-        Command::Join { join, name } => node::join(config, join, name, output).await,
+        Command::Join { join, name, validate } => {
+            node::join(config, join, name, validate, output).await
+        }
         Command::Relay(arguments) => node::relay(config, arguments, output).await,
         Command::Nearby { seconds } => nearby::run(seconds, output).await,
         Command::Status => status::run(&session).await,
@@ -146,7 +149,7 @@ async fn dispatch(command: Command, config: Config, output: Output) -> anyhow::R
         Command::History(arguments) => history::run(&session, arguments).await,
         Command::Chat(arguments) => chat::run(&session.client, arguments, output).await,
         Command::Odds(arguments) => odds::run(&arguments, output),
-        Command::Receipt(arguments) => receipt::write(&session, arguments).await,
+        Command::Receipt(arguments) => receipt::write(&data_dir, &session, arguments).await,
         Command::Verify(arguments) => receipt::verify(&data_dir, arguments, output),
         Command::Hand(command) => hand::run(&session, command).await,
         Command::Invite(arguments) => invite::run(&session, arguments).await,

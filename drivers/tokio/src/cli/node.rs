@@ -4,6 +4,7 @@ use std::pin::pin;
 use std::time::Duration;
 
 use anyhow::Context as _;
+use bitcraps_host::api::{TrustView, apply_on_start};
 use bitcraps_host::launch::choose_port;
 use bitcraps_tokio::config::Config;
 use bitcraps_tokio::data_dir::{DataDir, read_genesis};
@@ -20,7 +21,7 @@ use super::arrival::Arrival;
 use super::exit::{Stopped, Usage};
 use super::output::words::short;
 use super::output::{Output, aside, grouped};
-use super::{key, supervisor};
+use super::{key, supervisor, validators};
 
 /// How long startup waits for the ticket's chips before reporting ready.
 const REDEEM_TIMEOUT: Duration = Duration::from_secs(30);
@@ -46,6 +47,9 @@ struct Ready {
     #[serde(skip_serializing_if = "Option::is_none")]
     web_hash: Option<String>,
     data_dir: String,
+    /// Absent until the node has reached its ticket's epoch.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    trust: Option<TrustView>,
 }
 
 pub(crate) async fn run(config: Config, arguments: NodeArgs, output: Output) -> anyhow::Result<()> {
@@ -63,8 +67,12 @@ pub(crate) async fn join(
     config: Config,
     arguments: Join,
     name: Option<String>,
+    validate: bool,
     output: Output,
 ) -> anyhow::Result<()> {
+    if validate {
+        validators::check_settings(&config)?;
+    }
     let invitation = read(&arguments)?;
     let ticket = &invitation.ticket;
     let data_dir = DataDir::new(&config.data_dir.value);
@@ -86,6 +94,9 @@ pub(crate) async fn join(
             "you are invited to table {0}; play there with: bitcraps play {0}",
             table.0
         ))?;
+    }
+    if validate {
+        apply_on_start(&data_dir)?;
     }
     serve(config, false, name, output).await
 }
@@ -199,7 +210,7 @@ async fn play(running: &Running, name: Option<String>, output: Output) -> anyhow
         Arrival::begin(running, name, output).await
     });
     let in_time = timeout(REDEEM_TIMEOUT, &mut arrival).await;
-    print_ready(running, output)?;
+    let trust = print_ready(running, output)?;
     let arrival = match in_time {
         Ok(arrival) => arrival,
         Err(_) => {
@@ -207,8 +218,8 @@ async fn play(running: &Running, name: Option<String>, output: Output) -> anyhow
             arrival.await
         }
     };
-    arrival.finish().await;
-    std::future::pending().await
+    let ((), never) = tokio::join!(arrival.finish(), validators::report(running, trust, output));
+    match never {}
 }
 
 async fn take_chips(running: &Running, output: Output) {
@@ -228,7 +239,8 @@ async fn take_chips(running: &Running, output: Output) {
     }
 }
 
-fn print_ready(running: &Running, output: Output) -> anyhow::Result<()> {
+/// Reports that the node is ready, and returns the trust assumptions that it printed.
+fn print_ready(running: &Running, output: Output) -> anyhow::Result<Option<TrustView>> {
     let status = running.handle().status();
     let ready = Ready {
         ready: true,
@@ -242,6 +254,7 @@ fn print_ready(running: &Running, output: Output) -> anyhow::Result<()> {
         web: running.page_url().map(Into::into),
         web_hash: running.page_url().map(|_| fingerprint()),
         data_dir: running.data_dir().display().to_string(),
+        trust: validators::trust(running),
     };
     if let Some(reason) = status.abstains {
         aside(&format!("this validator is not voting: {reason}"));
@@ -269,14 +282,17 @@ fn print_ready(running: &Running, output: Output) -> anyhow::Result<()> {
         let api = ready.api.as_ref().map_or(String::new(), |api| format!(", API on {api}"));
         let monitor = ready.monitor.as_ref();
         let monitor = monitor.map_or(String::new(), |address| format!(", health on {address}"));
+        let trust = ready.trust.as_ref();
+        let trust = trust.map_or(String::new(), |it| format!("\n{}", validators::sentences(it)));
         format!(
-            "ready: {} on \"{}\" ({}), {role}{listen}{bluetooth}{api}{monitor}, data in {}{page}",
+            "ready: {} on \"{}\" ({}), {role}{listen}{bluetooth}{api}{monitor}, data in {}{page}{trust}",
             short(&status.peer.to_string()),
             ready.name,
             short(&ready.network),
             ready.data_dir
         )
-    })
+    })?;
+    Ok(ready.trust)
 }
 
 /// Receives SIGINT and SIGTERM from the moment it is created.

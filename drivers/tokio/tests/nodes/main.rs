@@ -45,6 +45,7 @@ mod seat;
 mod smol;
 mod support;
 mod terminal;
+mod validate;
 mod walkthrough;
 mod web;
 mod words;

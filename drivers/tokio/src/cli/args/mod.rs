@@ -22,7 +22,7 @@ use help::{
 
 pub(crate) use dev::{Dev, Fault};
 pub(crate) use history::History;
-pub(crate) use network::{Invite, Network, NewNetwork};
+pub(crate) use network::{Confirm, Invite, Network, NewNetwork};
 pub(crate) use node::{
     Audit, Backup, BackupTarget, Join, Key, NewPassphrase, NodeArgs, Settings, Store,
 };
@@ -112,6 +112,9 @@ pub(crate) enum Command {
         /// The name that the host and the other players see; it is set once the account exists
         #[arg(long, value_parser = node::player_name)]
         name: Option<String>,
+        /// Apply to become a validator; the current validators confirm with `network confirm`
+        #[arg(long)]
+        validate: bool,
     },
     /// Run a node
     Node(NodeArgs),

@@ -173,6 +173,10 @@ fn notes(screen: &Screen, game: &Game, theme: Theme, buffer: &mut Buffer, area: 
         None if !game.stall.is_empty() => Some((seat::capital(&game.stall), theme.bad())),
         None if reminder.is_some() => reminder.map(|text| (text, theme.key())),
         None if game.seat.insecure_dealer => Some((format!("Dice: {}", words::INSECURE), FAINT)),
+        // A notice may need all lines.
+        None if screen.notice.text.is_empty() => {
+            game.condition.trust.as_ref().map(|trust| (trust.dice.clone(), FAINT))
+        }
         None => None,
     };
     let notice = &screen.notice;
