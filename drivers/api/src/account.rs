@@ -8,12 +8,13 @@ use bitcraps_protocol::ledger::Account;
 use bitcraps_protocol::node::Node;
 use serde::{Deserialize, Serialize};
 
+use crate::names::{Directory, is_label};
 use crate::{Failure, peer};
 
 /// `GET /v1/accounts/{id}`: returns an account's balance, which is 0 if the account does not
-/// exist. `id` is an address or a hex public key.
+/// exist. `id` is an address, a hex public key or a [label](crate::names).
 pub fn account(state: &State, id: &str) -> Result<AccountView, Failure> {
-    let peer = peer(id)?;
+    let peer = if is_label(id) { Directory::of(state).resolve(id) } else { peer(id) }?;
     Ok(AccountView::of(peer, state.account(&peer)))
 }
 

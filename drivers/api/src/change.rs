@@ -1,7 +1,6 @@
 //! The validator set, the rules version, and proposals to change them.
 
 use alloc::boxed::Box;
-use alloc::collections::BTreeMap;
 use alloc::format;
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
@@ -15,6 +14,7 @@ use bitcraps_protocol::node::{Marked, Node};
 use bitcraps_protocol::wire::List;
 use serde::{Deserialize, Serialize};
 
+use crate::names::Directory;
 use crate::{Code, Failure, peer};
 
 /// A request to propose or approve a change of the validator set or the rules version.
@@ -86,8 +86,8 @@ pub struct MarkView {
 pub struct PersonView {
     /// The public key.
     pub peer: String,
-    /// The display name: the chosen name, followed by a key prefix if it is ambiguous, or only the
-    /// key prefix if there is no name.
+    /// The label: the chosen name, followed by `#` and a key prefix if it could be mistaken, or
+    /// only a key prefix if there is no name.
     pub called: String,
 }
 
@@ -134,27 +134,18 @@ pub struct PreparationView {
 /// Resolves public keys to display names and back.
 pub struct Names<'a> {
     state: &'a State,
-    /// The number of accounts with each name.
-    counts: BTreeMap<&'a str, usize>,
+    directory: Directory,
 }
 
 impl<'a> Names<'a> {
     /// Indexes the names in `state`.
     pub fn of(state: &'a State) -> Self {
-        let mut counts = BTreeMap::new();
-        for (_, name) in state.names() {
-            *counts.entry(&*name.name).or_default() += 1;
-        }
-        Self { state, counts }
+        Self { state, directory: Directory::of(state) }
     }
 
-    /// Returns the display name of `peer`.
+    /// Returns the [label](crate::names) of `peer`.
     pub fn called(&self, peer: &PeerId) -> String {
-        match self.state.name(peer) {
-            Some(name) if self.counts.get(&*name.name) == Some(&1) => name.name.to_string(),
-            Some(name) => format!("{} ({})", &*name.name, peer.short()),
-            None => peer.short(),
-        }
+        self.directory.label(peer)
     }
 
     fn person(&self, peer: &PeerId) -> PersonView {
@@ -171,10 +162,14 @@ impl<'a> Names<'a> {
         if let Ok(found) = peer(who) {
             return Ok(found);
         }
+        // A name only has to be unique among the candidates, so an outsider cannot take it away.
+        let name = |peer: &PeerId| (*peer, self.state.name(peer).map_or("", |it| &*it.name));
+        let named = Directory::among(among.iter().map(name)).namesakes(who);
+        let labelled = self.directory.resolve(who).ok();
         let matches = |peer: &&PeerId| {
-            let name = self.state.name(peer).map(|name| name.name.to_string());
-            name.is_some_and(|name| name == who)
-                || self.called(peer) == who
+            named.contains(peer)
+                || labelled == Some(**peer)
+                || who == format!("{} ({})", name(peer).1, peer.short())
                 || (who.len() >= 4 && peer.to_string().starts_with(&who.to_lowercase()))
         };
         let found: Vec<&PeerId> = among.iter().filter(matches).collect();
@@ -186,7 +181,8 @@ impl<'a> Names<'a> {
                 Err(Failure::new(Code::BadRequest, message))
             }
             [..] => {
-                let message = format!("{who:?} is ambiguous: use the first digits of the key");
+                let labels: Vec<String> = found.iter().map(|peer| self.called(peer)).collect();
+                let message = format!("{who:?} is ambiguous: use {}", labels.join(" or "));
                 Err(Failure::new(Code::BadRequest, message))
             }
         }

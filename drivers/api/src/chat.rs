@@ -20,7 +20,7 @@ pub struct ChatRequest {
     /// The table id. Exactly one of `table` and `peer` is required.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub table: Option<u32>,
-    /// The recipient's address or hex public key.
+    /// The recipient's address, hex public key or, on a full node, name.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub peer: Option<String>,
     /// A single line of at most 512 bytes.

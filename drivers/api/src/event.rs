@@ -25,6 +25,10 @@ pub struct EventLine {
     /// The cursor for resuming after this event. Absent from `missed` events.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub event_id: Option<String>,
+    /// The label of the player that the event is about: its `from`, or else its `peer` or `to`.
+    /// Absent if it is the first eight digits of the key.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub label: Option<String>,
 }
 
 /// A node event.

@@ -13,6 +13,8 @@
 
 mod index;
 mod spelling;
+#[cfg(test)]
+mod tests;
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::format;
@@ -123,6 +125,15 @@ impl Directory {
             },
         };
         Err(Failure::new(Code::BadRequest, message))
+    }
+
+    /// Returns the accounts whose names resemble `name`, provided that one of them has that name.
+    pub(crate) fn namesakes(&self, name: &str) -> Vec<PeerId> {
+        let typed = Spelling::of(name);
+        let is_same = |peer: &PeerId| {
+            self.index.spelling(peer).is_some_and(|it| caseless(&it.text) == caseless(&typed.text))
+        };
+        Some(self.candidates(&typed, "")).filter(|it| it.iter().any(is_same)).unwrap_or_default()
     }
 
     /// Returns the first accounts with a look-alike of `name`, unless it is empty, and a key that

@@ -2,6 +2,7 @@
 //! which sends a proof request immediately and returns a future of the result.
 
 use alloc::boxed::Box;
+use alloc::string::String;
 use alloc::vec::Vec;
 use core::future::Future;
 
@@ -46,6 +47,24 @@ where
         (header, None) => Ok((header, None)),
         (header, Some(StateEntry::Account(account))) => Ok((header, Some(account))),
         (_, Some(_)) => Err(unexpected_proof()),
+    }
+}
+
+/// Fetches an account's name, which is empty if it has none. Sends the request immediately.
+pub fn name<F>(
+    prove: impl FnOnce(Subject) -> F,
+    peer: PeerId,
+) -> impl Future<Output = Result<String, Failure>>
+where
+    F: Future<Output = Result<Proven, Failure>>,
+{
+    let response = prove(Subject::Entry(StateKey::Name(peer)));
+    async {
+        match entry(response).await?.1 {
+            None => Ok(String::new()),
+            Some(StateEntry::Name(name)) => Ok(String::from(&*name.name)),
+            Some(_) => Err(unexpected_proof()),
+        }
     }
 }
 

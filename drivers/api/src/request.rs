@@ -55,7 +55,7 @@ pub struct InvitationRequest {
 pub enum OperationRequest {
     /// Pays another account.
     Transfer {
-        /// The recipient's address.
+        /// The recipient's address or, on a full node, name.
         to: String,
         /// The number of chips.
         #[serde(deserialize_with = "amount")]
@@ -172,7 +172,7 @@ pub enum OperationRequest {
     },
     /// Sets the player's display name.
     SetName {
-        /// The name.
+        /// The name. An empty one removes it.
         name: String,
     },
 }

@@ -64,9 +64,13 @@ pub struct PlayerView {
     pub last_roll: Option<RollResult>,
     /// Whether a single dealer generated the dice key and could therefore predict every roll.
     pub insecure_dealer: bool,
-    /// The names of seated players who have set one, by public key. Empty on a light node.
+    /// The names of seated players who have set one, by public key. Empty on a light node. Names
+    /// need not be unique, so display `labels` instead.
     #[serde(default)]
     pub names: BTreeMap<String, String>,
+    /// The labels of the owner, the seated players and recent chat authors, by public key.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub labels: BTreeMap<String, String>,
 }
 
 /// One of the player's bets on the table.
@@ -221,6 +225,7 @@ impl Sight {
             last_roll,
             insecure_dealer,
             names: names.into_iter().map(|(peer, name)| (peer.to_string(), name)).collect(),
+            labels: BTreeMap::new(),
         }
     }
 }

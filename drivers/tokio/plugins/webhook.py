@@ -38,7 +38,13 @@ def get(path):
 
 def seats():
     tables = [get(f"/v1/tables/{table['id']}") for table in get("/v1/tables") if table["seats"]]
-    return {(table["id"], seat["player"][:8]) for table in tables for seat in table.get("seats", [])}
+    return {(table["id"], seat["player"]) for table in tables for seat in table.get("seats", [])}
+
+
+def label(key):
+    """Returns a player's label, without the characters that chat services turn into mentions."""
+    text = get(f"/v1/labels?keys={key}").get(key, key[:8])
+    return text.translate(str.maketrans("@<>", "＠‹›"))
 
 
 def post(message):
@@ -60,7 +66,7 @@ for line in sys.stdin:
     elif event.get("transactions"):
         now = seats()
         for table, player in sorted(now - known):
-            post(f"{player} has sat down at table {table}")
+            post(f"{label(player)} has sat down at table {table}")
         known = now
     elif kind in ALERTS:
         post(ALERTS[kind].format(**event))

@@ -6,13 +6,14 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use bitcraps_host::api::names::Labels;
 use bitcraps_host::api::{
     AccountView, BlocksView, ChangeRequest, ChangesView, ChatRequest, ChatView, ConditionView,
     EventLine, EventView, Failure, FailureBody, HeaderView, HealthView, HistoryQuery, HistoryView,
-    IdempotencyKey, InvitationRequest, InvitationView, LinesView, NewKeyRequest, NewKeyView,
-    OddsView, OperationRequest, PlayedView, PlayerView, ReceiptView, RotationRequest, RotationView,
-    SOCKET_NAME, ShortPath, SnapshotView, StatusView, SupplyView, TableSummary, TableView,
-    TransactionRequest, TransactionState, TransactionView,
+    IdempotencyKey, InvitationRequest, InvitationView, LABEL_KEYS, LinesView, NewKeyRequest,
+    NewKeyView, OddsView, OperationRequest, PlayedView, PlayerView, ReceiptView, RotationRequest,
+    RotationView, SOCKET_NAME, ShortPath, SnapshotView, StatusView, SupplyView, TableSummary,
+    TableView, TransactionRequest, TransactionState, TransactionView,
 };
 use bytes::{Bytes, BytesMut};
 use http_body_util::{BodyExt as _, Full, LengthLimitError, Limited};
@@ -21,6 +22,7 @@ use hyper::client::conn::http1;
 use hyper::header::{CONTENT_TYPE, HOST};
 use hyper::{Method, Request, Response};
 use hyper_util::rt::TokioIo;
+use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use tokio::net::UnixStream;
@@ -125,7 +127,18 @@ impl Client {
         self.get("/v1/supply").await
     }
 
-    /// Returns an account by its address or key.
+    /// Returns the labels of the accounts with these addresses or keys, by key.
+    pub async fn labels(&self, keys: &[&str]) -> Result<Labels, ClientError> {
+        let mut labels = Labels::new();
+        for keys in keys.chunks(LABEL_KEYS) {
+            let keys: Vec<String> = keys.iter().map(|key| segment(key)).collect();
+            labels
+                .extend(self.get::<Labels>(&format!("/v1/labels?keys={}", keys.join(","))).await?);
+        }
+        Ok(labels)
+    }
+
+    /// Returns an account by its address, key or, on a full node, name.
     pub async fn account(&self, id: &str) -> Result<AccountView, ClientError> {
         self.get(&format!("/v1/accounts/{}", segment(id))).await
     }
@@ -411,10 +424,9 @@ fn event_id(text: &str) -> String {
     text.chars().map(|c| if c.is_ascii_alphanumeric() || c == '-' { c } else { '_' }).collect()
 }
 
-/// Sanitizes an id for use as a path segment. Valid ids are unchanged; anything else becomes an
-/// unknown id instead of a different path.
+/// Percent-encodes an id or name for use in a path or query.
 fn segment(text: &str) -> String {
-    text.chars().map(|c| if c.is_ascii_alphanumeric() { c } else { '_' }).collect()
+    utf8_percent_encode(text, NON_ALPHANUMERIC).to_string()
 }
 
 async fn collect(response: Response<Incoming>) -> Result<Bytes, ClientError> {

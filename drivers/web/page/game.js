@@ -8,6 +8,7 @@
 
 import { Refused } from './node.js';
 import { nameOf } from './bets.js';
+import { learn } from './names.js';
 import { chips, say, text } from './text.js';
 
 /** @typedef {import('./node.js').PageNode} PageNode */
@@ -157,6 +158,13 @@ export class Game extends EventTarget {
     if (seat.round !== this.#thrownRound) this.thrown = null;
     this.#made = this.#made.filter((made) => made.round === seat.round);
     this.#notice(seat);
+    const authors = this.node.chat(id).map((line) => line.from);
+    void this.#learnNames([table.owner, ...table.seats.map(({ player }) => player), ...authors]);
+  }
+
+  /** Fetches names in the background, so that they do not delay the table. @param {string[]} keys */
+  async #learnNames(keys) {
+    if (await learn([...new Set(keys)], (key) => this.node.nameOf(key))) this.#changed();
   }
 
   /** @param {unknown} error */

@@ -337,6 +337,16 @@ export class PageNode extends EventTarget {
   }
 
   /**
+   * The name that an account has chosen, or an empty string. Names are not unique.
+   *
+   * @param {string} id An address or a key.
+   * @returns {Promise<string>}
+   */
+  async nameOf(id) {
+    return this.#ask({ ask: 'name', id });
+  }
+
+  /**
    * Signs an operation and sends it. Throws {@link Refused} at once if it makes no sense, and rejects
    * if it is refused. The outcome of a roll comes when its bets are paid. What was on its way and can
    * no longer become final resolves, with its `reason`.

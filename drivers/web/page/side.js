@@ -90,7 +90,7 @@ export class Talk {
     if (id === null || !seat) return;
     const lines = node.chat(id);
     const isAtEnd = this.#log.scrollTop + this.#log.clientHeight >= this.#log.scrollHeight - 8;
-    redraw(this.#lines, lines, () =>
+    redraw(this.#lines, [lines, lines.map((line) => who(line.from, seat.player))], () =>
       lines.length
         ? lines.map((line) => h('li', {}, h('b', {}, who(line.from, seat.player)), ' ', h('time', {}, clock(line.at_ms)), h('span', {}, line.text)))
         : [h('li', { class: 'quiet' }, text.talk.none)]);
@@ -134,13 +134,13 @@ export class People {
         player === table.shooter && people.dice, player === table.owner && people.owner,
         ready && people.ready, leaving && people.leaving, say(people.bets, { n: chips(on(player)) }),
       ];
-      return { player, notes: notes.filter(Boolean).join(' · ') };
+      return { player, label: who(player, ''), notes: notes.filter(Boolean).join(' · ') };
     });
     const isShooter = seat.shooter === seat.player;
     redraw(this.element, [players, seat.seated, isShooter, seat.round], () => [
       players.length === 0 && h('p', {}, people.none),
-      h('ul', {}, ...players.map(({ player, notes }) =>
-        h('li', { class: player === table.shooter ? 'shooter' : '' }, h('b', {}, player === seat.player ? text.You : who(player, '')), h('span', { class: 'quiet' }, notes)))),
+      h('ul', {}, ...players.map(({ player, label, notes }) =>
+        h('li', { class: player === table.shooter ? 'shooter' : '' }, h('b', {}, player === seat.player ? text.You : label), h('span', { class: 'quiet' }, notes)))),
       h('div', { class: 'row' },
         isShooter && h('button', { id: 'pass-dice', type: 'button', onclick: () => void this.game.act({ type: 'pass_dice', table: seat.table, round: seat.round }, text.did.passed) }, people.passDice),
         seat.seated && h('button', { id: 'stand', type: 'button', onclick: () => void this.game.act({ type: 'stand', table: seat.table }, text.did.stand) }, people.stand)),

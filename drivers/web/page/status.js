@@ -6,6 +6,7 @@
  */
 
 import { nameOf } from './bets.js';
+import { label } from './names.js';
 import { h, put, s, tell } from './dom.js';
 import { die } from './pieces.js';
 import { chips, duration, say, text } from './text.js';
@@ -19,7 +20,7 @@ const STUCK_MS = 5000;
 /** A player as others see them. @param {string | null} key @param {string} own */
 export function who(key, own) {
   if (key === own) return text.you;
-  return say(text.player, { id: (key ?? '').slice(0, 6) });
+  return label(key ?? '');
 }
 
 /** The seconds of a time span that began when the seat was read. @param {Game} game @param {number | null} ms */

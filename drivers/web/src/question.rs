@@ -77,6 +77,11 @@ pub enum Question {
     },
     /// Claims the ticket's chips.
     Claim,
+    /// The name that an account has chosen, or an empty string.
+    Name {
+        /// An address or a key.
+        id: String,
+    },
 }
 
 #[derive(Serialize)]
@@ -109,6 +114,7 @@ impl Question {
             | Self::Seat { .. }
             | Self::Odds { .. }
             | Self::Account { .. }
+            | Self::Name { .. }
             | Self::Receipt { .. }
             | Self::Claim => Ok(()),
         }
@@ -143,6 +149,7 @@ impl RequestContext {
                 json(&odds)
             }
             Question::Account { id } => json(&proved::account(prove, &id).await?),
+            Question::Name { id } => json(&proved::name(prove, bitcraps_api::peer(&id)?).await?),
             Question::Receipt { table, round } => {
                 let bytes = self.receipt(TableId(table), Round(round)).await?.encode();
                 let genesis = self.genesis.get().ok_or_else(Failure::halted)?;

@@ -28,7 +28,7 @@ const RESERVED: [&str; 13] = [
 /// The start of every address.
 pub(super) const ADDRESS_PREFIX: &str = "craps1";
 /// Punctuation that programs print next to a name, and symbols that resemble `#`.
-const SEPARATORS: &str = "#:()♯⌗⋕⧣⩨";
+const SEPARATORS: &str = "#:,()♯⌗⋕⧣⩨";
 
 /// A name, prepared for display and comparison.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -37,6 +37,8 @@ pub(super) struct Spelling {
     pub(super) text: String,
     /// One or two skeletons. Names that share one can be mistaken for each other.
     pub(super) skeletons: Vec<String>,
+    /// Whether the name has separators, which `text` shows as underscores.
+    has_separators: bool,
 }
 
 impl Spelling {
@@ -47,7 +49,7 @@ impl Spelling {
         let mut skeletons = Vec::from([skeleton(&text), skeleton(&caseless(&text))]);
         skeletons.dedup();
         skeletons.retain(|_| !text.is_empty());
-        Self { text, skeletons }
+        Self { has_separators: text != visible(name), text, skeletons }
     }
 
     /// Whether the name can be shown without a suffix if no other name resembles it.
@@ -57,7 +59,9 @@ impl Spelling {
                 || it.starts_with(&skeleton(ADDRESS_PREFIX))
                 || self.resembles_key(it)
         };
-        has_ordinary_characters(&self.text) && !self.skeletons.iter().any(is_reserved)
+        !self.has_separators
+            && has_ordinary_characters(&self.text)
+            && !self.skeletons.iter().any(is_reserved)
     }
 
     fn resembles_key(&self, skeleton: &str) -> bool {

@@ -8,7 +8,7 @@ use std::task::{Context, Poll, Waker};
 
 use bitcraps_api::event;
 use bitcraps_protocol::event::Notice;
-use bitcraps_protocol::identity::NetworkId;
+use bitcraps_protocol::identity::{NetworkId, PeerId};
 use bytes::Bytes;
 
 use super::answer::json;
@@ -121,6 +121,8 @@ pub(super) struct Event {
     before: ChainPosition,
     pub(super) after: ChainPosition,
     pub(super) is_chat: bool,
+    /// The player whose label readers add to the event.
+    pub(super) player: Option<PeerId>,
 }
 
 pub(super) enum Polled {
@@ -167,7 +169,14 @@ impl Events {
             notice,
             Notice::Said { .. } | Notice::Delivered { .. } | Notice::Undelivered { .. }
         );
-        buffer.events.push_back(Event { json, before, after, is_chat });
+        let player = match notice {
+            Notice::Said { line, .. } => Some(line.from),
+            Notice::PeerUp { peer, .. } | Notice::PeerDown { peer } => Some(*peer),
+            Notice::Delivered { to, .. } | Notice::Undelivered { to, .. } => Some(*to),
+            Notice::Misbehaved { peer, .. } | Notice::Suspicious { peer, .. } => *peer,
+            _ => None,
+        };
+        buffer.events.push_back(Event { json, before, after, is_chat, player });
         while buffer.events.len() > EVENTS || buffer.bytes > BYTES {
             let Some(oldest) = buffer.events.pop_front() else { break };
             buffer.bytes -= oldest.json.len();

@@ -114,7 +114,9 @@ fn required_permission(route: &Route) -> Permission {
         | Route::Changes
         | Route::Events
         | Route::Follow(_)
+        | Route::Labels(_)
         | Route::Life => Permission::Read,
+        Route::ByName(route, _) => required_permission(route),
         Route::Say | Route::Lines(_) => Permission::Chat,
         Route::Submit => Permission::Play,
         Route::Cancel | Route::Invite | Route::Rotate | Route::Change | Route::Snapshot => {

@@ -12,6 +12,7 @@ use bitcraps_protocol::ledger::Account;
 use bitcraps_protocol::node::Node;
 
 use super::elsewhere::elsewhere;
+use super::labels::Labeller;
 use super::{
     AccountView, ChatView, Code, Failure, HeaderView, OperationRequest, PlayerView, ReceiptView,
     RolledView, TableSummary, TableView, ask,
@@ -78,6 +79,7 @@ pub(super) async fn table(handle: &Handle, id: TableId) -> Result<TableView, Fai
 /// Fetches a player's view of a table, with the last roll's result if a neighbour can prove it.
 pub(super) async fn seat(
     handle: &Handle,
+    labeller: &Labeller,
     id: TableId,
     player: Option<PeerId>,
 ) -> Result<PlayerView, Failure> {
@@ -86,7 +88,10 @@ pub(super) async fn seat(
     let prove = |subject| ask::prove(handle, subject);
     let (sight, last) = proved::seat(prove, id, player, insecure_dealer).await?;
     let sight = sight.with_clock(crate::sys::clock::unix_ms());
-    elsewhere(move || Ok(sight.view(last))).await
+    let labels = labeller.at_table(id, &sight.entry).await?;
+    let mut view = elsewhere(move || Ok(sight.view(last))).await?;
+    view.labels = labels;
+    Ok(view)
 }
 
 pub(super) async fn receipt(

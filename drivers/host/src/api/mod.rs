@@ -22,6 +22,7 @@ mod history;
 mod hub;
 mod idempotency;
 mod invite;
+mod labels;
 mod light;
 mod monitor;
 mod odds_memory;
@@ -37,6 +38,7 @@ mod submitter;
 mod table_name;
 
 pub use answer::{Answer, Body, FailureBody, Lines};
+pub use bitcraps_api::names;
 pub use bitcraps_api::{
     AccountView, AwayView, BanView, BetView, ChangeRequest, ChangesView, ChatRequest, ChatView,
     ClosedView, Code, ConditionView, DecidedView, DiceView, EventLine, EventView, FailedView,
@@ -62,6 +64,7 @@ pub use history::{
 pub use hub::Hub;
 pub use idempotency::IdempotencyKey;
 pub use invite::InvitationView;
+pub use labels::LABEL_KEYS;
 pub(crate) use light::latest_account;
 pub use monitor::monitor;
 pub use rotation::{MemberView, NewKeyRequest, NewKeyView};

@@ -117,6 +117,16 @@ fn describe_chain(api: &mut Description) {
         .returns::<AccountView>(200, "The account, with a balance of 0 if it does not exist.");
     api.get("/v1/supply", "getSupply", "Get the distribution of the chip supply")
         .returns::<SupplyView>(200, "The supply after the latest finalized block.");
+    let keys =
+        format!("Up to {} public keys or addresses, separated by commas.", super::LABEL_KEYS);
+    api.get("/v1/labels", "getLabels", "Get the labels of accounts")
+        .parameter("query", "keys", &keys, json!({ "type": "string" }))
+        .content(
+            200,
+            "The labels, by public key.",
+            JSON,
+            json!({ "type": "object", "additionalProperties": { "type": "string" } }),
+        );
     let last = format!("The number of latest entries; {HISTORY_LAST} by default without `since`.");
     api.get("/v1/history", "getHistory", "Get an account's history")
         .account("query", "player", "The account; this node's by default.")
@@ -313,7 +323,8 @@ impl Operation<'_> {
     }
 
     fn account(self, location: &str, name: &str, description: &str) -> Self {
-        let description = format!("{description} An address (`craps1…`) or a hex public key.");
+        let description =
+            format!("{description} A name or label, an address (`craps1…`) or a hex public key.");
         self.parameter(location, name, &description, json!({ "type": "string", "examples": [KEY] }))
     }
 

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use bitcraps_api::Names;
+use bitcraps_api::names::Directory;
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::chain::{Chain, Genesis};
 use bitcraps_protocol::event::{Command, Label, Position, Refusal};
@@ -30,9 +31,9 @@ const MAX_SHOWN: usize = 4 * MEMBERS;
 #[serde(default, deny_unknown_fields)]
 #[non_exhaustive]
 pub struct NewKeyRequest {
-    /// The members to exclude, together with those they invited, by address or public key.
+    /// The members to exclude, together with those they invited, by name, address or public key.
     pub without: Vec<String>,
-    /// The addresses or public keys to always include.
+    /// The names, addresses or public keys to always include.
     pub with: Vec<String>,
     /// Only return the member list.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
@@ -107,10 +108,15 @@ async fn make(
     request: NewKeyRequest,
     inviter: &Inviter,
 ) -> Result<NewKeyView, Failure> {
-    let peers = |ids: &[String]| ids.iter().map(|id| super::peer(id)).collect::<Result<_, _>>();
+    let peers = |ids: Vec<String>| {
+        ask::query(handle, move |node| {
+            let directory = Directory::of(node.state());
+            ids.iter().map(|id| directory.resolve(id)).collect::<Result<_, _>>()
+        })
+    };
     let mut changes = MemberChanges::default();
-    changes.without = peers(&request.without)?;
-    changes.with = peers(&request.with)?;
+    changes.without = peers(request.without).await??;
+    changes.with = peers(request.with).await??;
     changes.tickets = inviter.ticket_keys()?;
     let roster = traced_roster(handle, inviter.data_dir()).await?;
     let (mut view, plan) = elsewhere(move || {

@@ -7,9 +7,10 @@ use bitcraps_protocol::chain::{TableId, TransactionId};
 use bitcraps_protocol::chat::Room;
 use bitcraps_protocol::craps::Round;
 use bitcraps_protocol::identity::PeerId;
+use percent_encoding::percent_decode_str;
 
 use super::answer::Answer;
-use super::{Code, Failure, Follow, HistoryQuery, Probe, peer};
+use super::{Code, Failure, Follow, HistoryQuery, LABEL_KEYS, Probe, names, peer};
 
 /// The maximum number of streams, and of long waits, per listener; see
 /// [`Connections`](super::Connections).
@@ -95,6 +96,10 @@ pub enum Route {
     Follow(Follow),
     /// `GET /v1/life`
     Life,
+    /// `GET /v1/labels?keys=…`
+    Labels(Vec<PeerId>),
+    /// A request whose player is given by this name, which the node has yet to resolve.
+    ByName(Box<Self>, String),
 }
 
 impl Route {
@@ -113,14 +118,15 @@ impl Route {
             ["metrics"] => (GET, Ok(Self::Metrics)),
             ["health", probe] => (GET, Probe::named(probe).map(Self::Health).ok_or_else(no_path)),
             ["supply"] => (GET, Ok(Self::Supply)),
-            ["accounts", id] => (GET, Ok(Self::Account(id.to_owned()))),
+            ["accounts", id] => (GET, Ok(Self::Account(decoded(id)))),
+            ["labels"] => (GET, labels(query)),
             ["tables"] => (GET, Ok(Self::Tables)),
             ["tables", id] => (GET, table(id).map(Self::Table)),
             ["tables", id, "odds"] => (GET, table(id).map(Self::Odds)),
             ["tables", id, "seat"] => (GET, seat(id, query)),
             ["tables", id, "hands"] => (GET, table(id).map(Self::Hands)),
             ["tables", id, "rolls", round, "receipt"] => (GET, receipt(id, round, query)),
-            ["history"] => (GET, super::history::query(query).map(Self::History)),
+            ["history"] => (GET, history(query)),
             ["header"] => (GET, Ok(Self::Header)),
             ["blocks"] => (GET, blocks(query)),
             ["transactions"] => (POST, Ok(Self::Submit)),
@@ -128,7 +134,7 @@ impl Route {
             ["cancellations"] => (POST, Ok(Self::Cancel)),
             ["chat"] => (POST, Ok(Self::Say)),
             ["tables", id, "chat"] => (GET, table(id).map(|id| Self::Lines(Room::Table(id)))),
-            ["peers", id, "chat"] => (GET, peer(id).map(|id| Self::Lines(Room::Peer(id)))),
+            ["peers", id, "chat"] => (GET, peer_chat(id)),
             ["invitations"] => (POST, Ok(Self::Invite)),
             ["rotations"] => (POST, Ok(Self::Rotate)),
             ["changes"] if method == POST => (POST, Ok(Self::Change)),
@@ -142,6 +148,17 @@ impl Route {
             _ => return Err(no_path().into()),
         };
         if method == allowed { Ok(route?) } else { Err(wrong_method(allowed)) }
+    }
+
+    /// Sets the player of a route that has one.
+    pub(super) fn for_player(self, player: PeerId) -> Self {
+        match self {
+            Self::Seat(table, _) => Self::Seat(table, Some(player)),
+            Self::Receipt(table, round, _) => Self::Receipt(table, round, Some(player)),
+            Self::History(query) => Self::History(HistoryQuery { player: Some(player), ..query }),
+            Self::Lines(_) => Self::Lines(Room::Peer(player)),
+            other => other,
+        }
     }
 
     /// Applies the `Accept` and `Last-Event-ID` headers, which only affect event streams.
@@ -191,6 +208,8 @@ impl Route {
             | Self::Snapshot
             | Self::Events
             | Self::Follow(_)
+            | Self::Labels(_)
+            | Self::ByName(..)
             | Self::Life => return Ok(false),
         }
         let essence = content_type.and_then(|value| value.split(';').next()).map(str::trim);
@@ -242,15 +261,51 @@ fn table(id: &str) -> Result<TableId, Failure> {
 }
 
 fn seat(id: &str, query: &str) -> Result<Route, Failure> {
-    let table = table(id)?;
-    Ok(Route::Seat(table, only(query, "player")?.map(peer).transpose()?))
+    with_player(Route::Seat(table(id)?, None), only(query, "player")?)
 }
 
 fn receipt(id: &str, round: &str, query: &str) -> Result<Route, Failure> {
     let table = table(id)?;
     let number = round.parse().map_err(|_| bad(format!("{round:?} is not a round number")));
-    let player = only(query, "player")?.map(peer).transpose()?;
-    Ok(Route::Receipt(table, Round(number?), player))
+    with_player(Route::Receipt(table, Round(number?), None), only(query, "player")?)
+}
+
+fn history(query: &str) -> Result<Route, Failure> {
+    let (players, rest): (Vec<_>, Vec<_>) =
+        query.split('&').partition(|pair| pair.starts_with("player="));
+    if let [player] = players[..] {
+        let route = Route::History(super::history::query(&rest.join("&"))?);
+        return with_player(route, only(player, "player")?);
+    }
+    super::history::query(query).map(Route::History)
+}
+
+fn peer_chat(id: &str) -> Result<Route, Failure> {
+    // The placeholder is replaced. In a path, a plus sign is not a space.
+    with_player(Route::Lines(Room::Peer(PeerId([0; 32]))), Some(&id.replace('+', "%2B")))
+}
+
+/// Adds the player from a query value to `route`.
+fn with_player(route: Route, player: Option<&str>) -> Result<Route, Failure> {
+    let Some(player) = player else { return Ok(route) };
+    let player = decoded(&player.replace('+', " "));
+    if names::is_label(&player) {
+        return Ok(Route::ByName(Box::new(route), player));
+    }
+    Ok(route.for_player(peer(&player)?))
+}
+
+fn labels(query: &str) -> Result<Route, Failure> {
+    let keys = decoded(only(query, "keys")?.unwrap_or_default());
+    let keys: Vec<_> = keys.split_terminator(',').map(peer).collect::<Result<_, _>>()?;
+    if keys.len() > LABEL_KEYS {
+        return Err(bad(format!("request at most {LABEL_KEYS} keys at a time")));
+    }
+    Ok(Route::Labels(keys))
+}
+
+fn decoded(text: &str) -> String {
+    percent_decode_str(text).decode_utf8_lossy().into_owned()
 }
 
 fn blocks(query: &str) -> Result<Route, Failure> {
@@ -319,6 +374,11 @@ mod tests {
             ("/v1/metrics", Route::Metrics),
             ("/v1/supply", Route::Supply),
             ("/v1/accounts/me", Route::Account("me".into())),
+            ("/v1/accounts/Zo%C3%AB%231f1f", Route::Account("Zoë#1f1f".into())),
+            (
+                "/v1/tables/7/seat?player=anna+b",
+                Route::ByName(Box::new(Route::Seat(TableId(7), None)), "anna b".into()),
+            ),
             ("/v1/tables", Route::Tables),
             ("/v1/tables/7", Route::Table(TableId(7))),
             ("/v1/tables/7/odds", Route::Odds(TableId(7))),
@@ -375,8 +435,8 @@ mod tests {
             "/v1/tables/%ff",
             "/v1/tables/",
             "/v1/tables/1/rolls/x/receipt",
-            "/v1/tables/1/seat?player=me",
-            "/v1/tables/1/rolls/1/receipt?player=me",
+            "/v1/tables/1/seat?player=craps1me",
+            "/v1/tables/1/rolls/1/receipt?player=craps1me",
             "/v1/tables/1/rolls/1/receipt?plyer=me",
             "/v1/blocks",
             "/v1/blocks?from=-1",

@@ -22,14 +22,15 @@ use super::guest::Guest;
 use super::hand_file::HandFile;
 use super::hub::{Hub, Timeout};
 use super::invite::Inviter;
+use super::labels::Labeller;
 use super::odds_memory::OddsMemory;
 use super::route::{GET, Route};
 use super::stream::{EventStream, Snapshot};
 use super::submitter::Submitter;
 use super::{
-    ChangeRequest, ChatRequest, ChatView, Code, ConditionView, EventId, Failure, Follow,
-    IdempotencyKey, OperationRequest, Outcome, PlayedView, PluginView, RolledView, SnapshotView,
-    TransactionView, ask, light,
+    ChangeRequest, ChatView, Code, ConditionView, EventId, Failure, Follow, IdempotencyKey,
+    OperationRequest, Outcome, PlayedView, PluginView, RolledView, SnapshotView, TransactionView,
+    ask, light,
 };
 use crate::observe::audit::Auditor;
 use crate::runtime::Handle;
@@ -44,6 +45,7 @@ pub struct Service {
     hub: StdArc<Hub>,
     inviter: Inviter,
     submitter: Submitter,
+    labeller: Labeller,
     auditor: Auditor,
     odds: StdArc<OddsMemory>,
     is_light: bool,
@@ -63,6 +65,7 @@ impl Service {
         handle.subscribe(Hub::listener(&hub));
         Self {
             submitter: Submitter::start(handle.clone(), hub.clone(), data_dir),
+            labeller: Labeller::new(handle.clone()),
             handle,
             hub,
             inviter: Inviter::new(data_dir, hints),
@@ -199,6 +202,7 @@ impl Service {
         key: Option<&IdempotencyKey>,
         timeout: Timeout<'_>,
     ) -> Result<Answer, Failure> {
+        let route = if self.is_relay { route } else { self.labeller.route(route).await? };
         self.admit_chat(&route)?;
         if self.is_light {
             return self.dispatch_light(route, body, key, timeout).await;
@@ -228,6 +232,8 @@ impl Service {
                 let find = move |node: &Node| super::account(node.state(), &id);
                 Answer::of(&ask::query(handle, find).await??)
             }
+            Route::Labels(keys) => Answer::of(&self.labeller.labels(keys).await?),
+            Route::ByName(..) => return Err(nested_name()),
             Route::Tables => {
                 Answer::of(&ask::query(handle, |node| super::tables(node.state())).await?)
             }
@@ -242,8 +248,11 @@ impl Service {
                 };
                 let (sight, thrown) = ask::query(handle, find).await??;
                 let player = sight.player;
+                let labels = self.labeller.at_table(id, &sight.entry).await?;
                 let view = move || Ok(sight.view(thrown.map(|it| seat::result(it, player))));
-                Answer::of(&elsewhere(view).await?)
+                let mut view = elsewhere(view).await?;
+                view.labels = labels;
+                Answer::of(&view)
             }
             Route::Hands(id) => {
                 Answer::lines(Lines::Hands(Box::new(HandFile::of(handle, id).await?)))
@@ -264,7 +273,7 @@ impl Service {
             Route::Transaction { id, wait } => self.transaction(id, wait, timeout).await?,
             Route::Cancel => Answer::of(&self.cancel(timeout).await?),
             Route::Say => {
-                let (room, words) = parse::<ChatRequest>(body)?.said()?;
+                let (room, words) = self.labeller.chat(parse(body)?).await?.said()?;
                 let id = ask::submit(handle, Command::Say { room, words }).await?;
                 Answer::of(&ChatView { id: id.to_string() })
             }
@@ -319,13 +328,20 @@ impl Service {
             Route::Status => Answer::of(&self.condition()),
             Route::Metrics => Answer::metrics(handle.metrics()),
             Route::Health(probe) => Answer::of(&probe.examine(Some(handle))),
-            Route::Account(id) => Answer::of(&light::account(handle, &id).await?),
+            Route::Account(id) => {
+                let key = self.labeller.resolve(&id).await?.to_string();
+                Answer::of(&light::account(handle, &key).await?)
+            }
+            Route::Labels(keys) => Answer::of(&self.labeller.labels(keys).await?),
+            Route::ByName(..) => return Err(nested_name()),
             Route::Table(id) => Answer::of(&light::table(handle, id).await?),
             Route::Odds(id) => {
                 let (rules, odds) = (light::table(handle, id).await?.rules, self.odds.clone());
                 Answer::json(200, elsewhere(move || Ok(odds.of(rules))).await?)
             }
-            Route::Seat(id, player) => Answer::of(&light::seat(handle, id, player).await?),
+            Route::Seat(id, player) => {
+                Answer::of(&light::seat(handle, &self.labeller, id, player).await?)
+            }
             Route::Receipt(table, round, player) => {
                 Answer::of(&light::receipt(handle, table, round, player).await?)
             }
@@ -339,7 +355,7 @@ impl Service {
             Route::Transaction { id, wait } => self.transaction(id, wait, timeout).await?,
             Route::Cancel => Answer::of(&self.cancel(timeout).await?),
             Route::Say => {
-                let (room, words) = parse::<ChatRequest>(body)?.said()?;
+                let (room, words) = self.labeller.chat(parse(body)?).await?.said()?;
                 Answer::of(&light::say(handle, room, words).await?)
             }
             Route::Lines(room) => {
@@ -361,6 +377,7 @@ impl Service {
         let (events, history) = (self.hub.events(), self.handle.history());
         let hears_chat = hears_chat && !self.is_chat_disabled.load(Ordering::Relaxed);
         let (mut stream, wants_snapshot) = EventStream::new(events, follow, history, hears_chat)?;
+        stream.label_with(self.labeller.clone());
         if wants_snapshot {
             let (snapshot, at) = self.snapshot().await?;
             stream.begin_with(&snapshot, at);
@@ -481,6 +498,11 @@ impl Service {
         let (thrown, player, balance) = ask::query(&self.handle, find).await.ok()??;
         elsewhere(move || Ok(seat::rolled(thrown, player, balance))).await.ok()
     }
+}
+
+/// Returns the error for a [`Route::ByName`] inside another, which [`Route::of`] never creates.
+fn nested_name() -> Failure {
+    Failure::new(Code::BadRequest, "a request can name only one player")
 }
 
 fn parse<T: DeserializeOwned>(body: &[u8]) -> Result<T, Failure> {

@@ -13,6 +13,7 @@ use serde::Serialize;
 use super::answer::json;
 use super::elsewhere::elsewhere;
 use super::events::{After, ChainPosition, EventId, Events, Follow, Polled};
+use super::labels::Labeller;
 use super::{Code, Failure, StatusView, TableSummary};
 use crate::sys::sync::StdArc;
 
@@ -39,6 +40,7 @@ pub struct EventStream {
     ready: VecDeque<Bytes>,
     server_sent: bool,
     hears_chat: bool,
+    labeller: Option<Labeller>,
 }
 
 /// A gap in the event stream.
@@ -89,7 +91,13 @@ impl EventStream {
             ready: VecDeque::new(),
             server_sent: false,
             hears_chat,
+            labeller: None,
         }
+    }
+
+    /// Adds a `label` to the events that are about a player.
+    pub(super) fn label_with(&mut self, labeller: Labeller) {
+        self.labeller = Some(labeller);
     }
 
     /// Creates the stream that `follow` requests. With `history`, it replays missed blocks. Also
@@ -166,7 +174,14 @@ impl EventStream {
                     self.next = first;
                     return Some(self.format_event(&missed, None));
                 }
-                Polled::Event(event) => {
+                Polled::Event(mut event) => {
+                    // Awaited before the cursor advances, so that cancellation loses no event.
+                    if let (Some(labeller), Some(player)) = (&self.labeller, event.player)
+                        && let Some(label) = labeller.of_event(player).await
+                        && let Some(fields) = event.json.strip_suffix(b"}")
+                    {
+                        event.json = [fields, b",\"label\":", &json(&label), b"}"].concat().into();
+                    }
                     self.next += 1;
                     // After a crash, the node may finalize a block again that was already emitted.
                     if event.is_of_chain() && event.after <= self.position {

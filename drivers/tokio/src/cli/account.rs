@@ -1,9 +1,14 @@
-//! `balance` and `transfer`.
+//! `balance`, `transfer` and `name`.
 
-use bitcraps_host::api::OperationRequest;
+use anyhow::bail;
+use bitcraps_host::api::{OperationRequest, names, peer};
+use bitcraps_protocol::chain::rules;
+use bitcraps_protocol::identity::{Address, ProofOfWork};
 
 use super::args::Change;
-use super::output::grouped;
+use super::exit::Usage;
+use super::labels::label;
+use super::output::{aside, grouped};
 use super::session::Session;
 
 pub(crate) async fn balance(session: &Session, address: Option<String>) -> anyhow::Result<()> {
@@ -20,9 +25,55 @@ pub(crate) async fn balance(session: &Session, address: Option<String>) -> anyho
 
 pub(crate) async fn transfer(
     session: &Session,
-    address: String,
+    to: String,
     amount: u64,
     change: Change,
 ) -> anyhow::Result<()> {
-    session.change(OperationRequest::Transfer { to: address, amount }, change).await
+    // A retry must repeat the name, whose owner may have changed since the node paid it.
+    if !names::is_label(&to) || change.idempotency_key.is_some() {
+        return session.change(OperationRequest::Transfer { to, amount }, change).await;
+    }
+    let peer = peer(&session.client.account(&to).await?.peer)?;
+    let (label, short) = (label(&session.client, &peer.to_string()).await, peer.short());
+    let recipient = if label.starts_with(&short) { label } else { format!("{label} ({short})") };
+    // The account exists, and only a new account needs a proof of work.
+    let to = Address { peer, proof: ProofOfWork(0) }.to_string();
+    let done = format!("{} chips to {recipient}: ", grouped(amount));
+    session.change_as(OperationRequest::Transfer { to, amount }, change, &done).await
+}
+
+/// Sets the player's name, or removes it if `name` is `None`.
+pub(crate) async fn name(
+    session: &Session,
+    name: Option<String>,
+    change: Change,
+) -> anyhow::Result<()> {
+    if name.as_deref() == Some("") {
+        bail!(Usage("the name is empty; to remove your name, run: bitcraps name --clear".into()));
+    }
+    let (name, is_awaited) = (name.unwrap_or_default(), !change.no_wait);
+    let chosen = names::visible(&name);
+    let changed = session.change(OperationRequest::SetName { name }, change).await;
+    if changed.is_err() && session.client.changes().await.is_ok_and(|it| it.rules == 2) {
+        aside(&format!(
+            "this network allows one change of name a day; with rules {} there is no limit (see: \
+             bitcraps network changes)",
+            rules::HOSTED
+        ));
+    }
+    changed?;
+    if !is_awaited || chosen.is_empty() {
+        return Ok(());
+    }
+    // The name is set even if this query fails.
+    let Ok(status) = session.client.status().await else { return Ok(()) };
+    let label = label(&session.client, &status.peer).await;
+    // A light node may still have the previous name in its cache.
+    if label.contains('#') && (!status.light || label.starts_with(&chosen)) {
+        aside(&format!(
+            "warning: players see you as {label}, because this name resembles another player's, \
+             is reserved or has unusual characters; to change it, run: bitcraps name NAME"
+        ));
+    }
+    Ok(())
 }

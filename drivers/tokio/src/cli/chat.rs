@@ -7,7 +7,8 @@ use tokio::signal::ctrl_c;
 
 use super::args::Chat;
 use super::exit::Stopped;
-use super::output::{Output, aside, words};
+use super::labels::Labels;
+use super::output::{Output, aside, plain};
 
 /// A conversation: at a table or with one peer.
 enum Room {
@@ -23,16 +24,16 @@ pub(crate) async fn run(client: &Client, chat: Chat, output: Output) -> anyhow::
         Err(_) if peer(&room).is_ok() => Room::Peer(room),
         Err(_) => match table_named(&client.tables().await.unwrap_or_default(), &room) {
             Ok(table) => Room::Table(table),
-            Err(_) => Room::Peer(room),
+            // Resolved once, so that the conversation stays with one account.
+            Err(_) => Room::Peer(client.account(&room).await?.peer),
         },
     };
     let own = client.status().await?.peer;
     // Subscribe before sending, so that no event is missed.
     let mut events = client.events().await?;
     if text.is_empty() || follow {
-        for line in client.lines_of(room.table(), room.peer()).await?.lines {
-            show(&line, &own, output)?;
-        }
+        show(client, &client.lines_of(room.table(), room.peer()).await?.lines, &own, output)
+            .await?;
     }
     if !text.is_empty() {
         let (table, peer) = (room.table(), room.peer().map(Into::into));
@@ -66,9 +67,17 @@ impl Room {
     }
 }
 
-fn show(line: &LineView, own: &str, output: Output) -> anyhow::Result<()> {
-    let from = if line.from == own { "you" } else { words::short(&line.from) };
-    output.answer(line, || format!("{from}: {}", line.text))
+async fn show(
+    client: &Client,
+    lines: &[LineView],
+    own: &str,
+    output: Output,
+) -> anyhow::Result<()> {
+    let labels = Labels::fetch(client, lines.iter().map(|line| &line.from)).await;
+    lines.iter().try_for_each(|line| {
+        let from = if line.from == own { "you" } else { labels.of(&line.from) };
+        output.answer(line, || format!("{from}: {}", plain(&line.text)))
+    })
 }
 
 /// Waits until a message to a peer is delivered or times out.
@@ -105,7 +114,7 @@ async fn follow(
     while let Some(event) = events.next().await? {
         if let EventView::Said { table, peer, from, at_ms, text } = event {
             if table == room.table() && peer == account {
-                show(&LineView { from, at_ms, text }, own, output)?;
+                show(client, &[LineView { from, at_ms, text }], own, output).await?;
             }
         } else if let EventView::Undelivered { to, .. } = event {
             if Some(to) == account {

@@ -12,7 +12,8 @@ use jiff::{Span, Timestamp, ZonedDateTime};
 
 use super::args;
 use super::exit::Usage;
-use super::output::words::{dice_text, short};
+use super::labels::Labels;
+use super::output::words::dice_text;
 use super::output::{aside, grouped, signed};
 use super::session::Session;
 
@@ -24,6 +25,12 @@ const COLUMNS: [&str; 14] = [
 pub(crate) async fn run(session: &Session, arguments: args::History) -> anyhow::Result<()> {
     let args::History { table, last, since, player, csv } = arguments;
     let since = since.map(|input| parse_time(&input, &ZonedDateTime::now())).transpose()?;
+    let player = match player {
+        Some(name) if api::names::is_label(&name) => {
+            Some(session.client.account(&name).await?.peer)
+        }
+        other => other,
+    };
     let player = player.map(|player| api::peer(&player)).transpose();
     let query = HistoryQuery {
         table,
@@ -43,7 +50,9 @@ pub(crate) async fn run(session: &Session, arguments: args::History) -> anyhow::
         out.write_all(&to_csv(&view)?)?;
         return Ok(out.flush()?);
     }
-    session.output.answer(&view, || words(&view, &TimeZone::system()))
+    let entries = view.bank.iter().chain([&view.account]).flat_map(|ledger| &ledger.entries);
+    let labels = Labels::fetch(&session.client, entries.flat_map(|entry| &entry.peer)).await;
+    session.output.answer(&view, || words(&view, &labels, &TimeZone::system()))
 }
 
 /// Parses a date, a date and time, or a duration before `now` into Unix milliseconds.
@@ -73,7 +82,7 @@ fn time(unix_ms: u64) -> Timestamp {
 }
 
 /// Formats the history as text: entries first, then sessions.
-fn words(view: &HistoryView, zone: &TimeZone) -> String {
+fn words(view: &HistoryView, labels: &Labels, zone: &TimeZone) -> String {
     let mut text = String::new();
     let mut line = |line: &str| {
         writeln!(text, "{line}").expect("writing to a string cannot fail");
@@ -86,7 +95,7 @@ fn words(view: &HistoryView, zone: &TimeZone) -> String {
         }
         for entry in &ledger.entries {
             let (change, balance) = (signed(entry.change), grouped(entry.balance));
-            let describe = describe(entry);
+            let describe = describe(entry, labels);
             line(&format!("  {}  {change:>10}  {balance:>12}  {describe}", at(entry.time_ms)));
         }
         if ledger.entries.is_empty() {
@@ -130,9 +139,9 @@ fn table_label(table: Option<u32>, name: Option<&str>) -> String {
     }
 }
 
-fn describe(entry: &EntryView) -> String {
+fn describe(entry: &EntryView, labels: &Labels) -> String {
     let table_label = table_label(entry.table, entry.name.as_deref());
-    let peer = entry.peer.as_deref().map(short).unwrap_or_default();
+    let peer = entry.peer.as_deref().map(|key| labels.of(key)).unwrap_or_default();
     let bet = entry.bet.as_deref().unwrap_or_default();
     let round = entry.round.unwrap_or_default();
     match entry.event.as_str() {

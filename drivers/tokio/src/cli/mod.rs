@@ -22,6 +22,7 @@ mod health;
 mod history;
 mod invite;
 mod key;
+mod labels;
 mod metrics;
 mod nearby;
 mod network;
@@ -42,7 +43,7 @@ mod table;
 use std::collections::BTreeMap;
 use std::process::ExitCode;
 
-use bitcraps_host::api::{OperationRequest, table_named};
+use bitcraps_host::api::table_named;
 use bitcraps_host::log;
 use bitcraps_tokio::client::Client;
 use bitcraps_tokio::config::{self, Config, Loaded};
@@ -131,9 +132,7 @@ async fn dispatch(command: Command, config: Config, output: Output) -> anyhow::R
         Command::Transfer { address, amount, change } => {
             account::transfer(&session, address, amount, change).await
         }
-        Command::Name { name, change } => {
-            session.change(OperationRequest::SetName { name }, change).await
-        }
+        Command::Name { name, clear: _, change } => account::name(&session, name, change).await,
         Command::Table(command) => table::run(&session, command).await,
         Command::Screen(arguments) => screen::run(session, arguments).await,
         Command::Play(command) => play::run(&session, command).await,

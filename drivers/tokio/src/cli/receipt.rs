@@ -16,7 +16,8 @@ use bitcraps_tokio::data_dir::{DataDir, read_genesis, write_whole};
 
 use super::args::{self, Roll};
 use super::exit::{No, Usage};
-use super::output::words::{dice_text, short};
+use super::labels::Labels;
+use super::output::words::dice_text;
 use super::output::{Output, grouped};
 use super::session::Session;
 
@@ -41,9 +42,13 @@ pub(crate) async fn write(session: &Session, arguments: args::Receipt) -> anyhow
     if let Some(out) = &out {
         save(&view, out)?;
     }
+    let labels = Labels::fetch(client, view.bets.iter().map(|bet| &bet.player)).await;
     output.answer(&view, || {
         let path = out.map(|out| out.display().to_string()).unwrap_or_default();
-        format!("{}written to {path}; verify it with: bitcraps verify {path}", words(&view))
+        format!(
+            "{}written to {path}; verify it with: bitcraps verify {path}",
+            words(&view, &labels)
+        )
     })
 }
 
@@ -143,11 +148,12 @@ fn verdict_words(verdict: &VerdictView) -> String {
     if let Some(FailedView { step, why }) = &verdict.failed {
         line("NO", step, why);
     }
-    let shows = verdict.shows.as_ref().map(words).unwrap_or_default();
+    let shows =
+        verdict.shows.as_ref().map(|view| words(view, &Labels::default())).unwrap_or_default();
     format!("{text}{shows}")
 }
 
-fn words(view: &ReceiptView) -> String {
+fn words(view: &ReceiptView, labels: &Labels) -> String {
     let mut text = format!(
         "roll {} of table {} \"{}\": {}\n",
         view.round,
@@ -161,7 +167,7 @@ fn words(view: &ReceiptView) -> String {
         writeln!(
             text,
             "  {} {} {}: {}, credited {}{stays}",
-            short(&bet.player),
+            labels.of(&bet.player),
             bet.bet,
             grouped(bet.stake),
             result.trim_matches('"'),

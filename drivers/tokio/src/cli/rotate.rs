@@ -4,6 +4,7 @@ use std::io::{self, IsTerminal as _};
 
 use bitcraps_host::api::{ConditionView, MemberView, NewKeyRequest, NewKeyView, RotationRequest};
 
+use super::labels::Labels;
 use super::output::{aside, words};
 use super::session::Session;
 
@@ -42,11 +43,11 @@ pub(crate) async fn endorse(session: &Session, id: String) -> anyhow::Result<()>
 }
 
 /// Formats the member list for `status`, and how each proposed key would change it.
-pub(crate) fn member_status(condition: &ConditionView) -> String {
+pub(crate) fn member_status(condition: &ConditionView, labels: &Labels) -> String {
     let Some(members) = &condition.members else { return String::new() };
     let difference = |these: &[String], those: &[String]| {
         let keys: Vec<_> =
-            these.iter().filter(|it| !those.contains(it)).map(|it| words::short(it)).collect();
+            these.iter().filter(|it| !those.contains(it)).map(|it| labels.of(it)).collect();
         if keys.is_empty() { "nobody".to_owned() } else { keys.join(", ") }
     };
     let mut text = format!("the network key was issued to {}\n", difference(members, &[]));

@@ -12,6 +12,7 @@ use tokio::time::{Instant, sleep_until};
 
 use super::args::{Change, Round};
 use super::exit::Interrupted;
+use super::labels::Labels;
 use super::output::{Output, absence, aside, grouped, seat, words};
 
 /// The interval between checks for a stalled network while a transaction is pending.
@@ -47,8 +48,19 @@ impl Session {
         operation: OperationRequest,
         change: Change,
     ) -> anyhow::Result<()> {
+        self.change_as(operation, change, "").await
+    }
+
+    /// As [`change`](Self::change), and prints `done` before the outcome if it is final.
+    pub(crate) async fn change_as(
+        &self,
+        operation: OperationRequest,
+        change: Change,
+        done: &str,
+    ) -> anyhow::Result<()> {
         let view = self.submit(operation, change).await?.transaction;
-        self.output.answer(&view, || words::transaction(&view))?;
+        let done = if matches!(view.state, TransactionState::Final { .. }) { done } else { "" };
+        self.output.answer(&view, || format!("{done}{}", words::transaction(&view)))?;
         failure(view.state)
     }
 
@@ -72,8 +84,11 @@ impl Session {
             on_table: seat.on_table,
             betting_left_ms: seat.betting_left_ms,
         });
+        let shooter =
+            view.roll.iter().flat_map(|it| it.shooter.iter().filter(|next| **next != it.player));
+        let labels = Labels::fetch(&self.client, shooter.collect::<Vec<_>>()).await;
         self.output.answer(&Played { view: &view, standing }, || match (&view.roll, &seat) {
-            (Some(roll), _) => seat::after_roll(roll),
+            (Some(roll), _) => seat::after_roll(roll, &labels),
             (None, Some(seat)) => {
                 let outcome = words::transaction(&view.transaction);
                 format!("{done}{outcome}. {}", seat::standing(seat))
@@ -121,7 +136,7 @@ impl Session {
             // The caller's wait for the transaction reports an unreachable node.
             let Ok(condition) = self.client.condition().await else { continue };
             let before = height.replace(condition.status.height);
-            let sentence = absence::waiting_for(&condition);
+            let sentence = absence::waiting_for_whom(&self.client, &condition).await;
             if before == height && !sentence.is_empty() && sentence != reported {
                 aside(&sentence);
                 reported = sentence;

@@ -31,6 +31,7 @@ mod light;
 mod limits;
 mod mesh;
 mod missing;
+mod names;
 mod operate;
 mod outside;
 mod plugins;

@@ -66,7 +66,10 @@ impl Service {
         let follow = Follow { after: after.map(After::Event), ..Follow::default() };
         let events = self.hub.events();
         let stream = EventStream::new(events, follow, None, hears_chat);
-        stream.map_or_else(|_| EventStream::from_now_on(events, hears_chat), |(stream, _)| stream)
+        let mut stream = stream
+            .map_or_else(|_| EventStream::from_now_on(events, hears_chat), |(stream, _)| stream);
+        stream.label_with(self.labeller.clone());
+        stream
     }
 
     /// Reserves chips of a plugin's budget for a bet.

@@ -22,6 +22,8 @@ impl Service {
         let key = key.map(|key| key.of(guest.map(Guest::name), &operation));
         let prepare = async {
             self.admit_game(&operation).await?;
+            // Resolved after the idempotency check, so a retry cannot pay a name's next owner.
+            let operation = self.labeller.operation(operation).await?;
             let operation = self.with_odds_named(operation).await?.operation()?;
             let mut reserved = None;
             if let (Some(guest), Operation::Bet { table, bet, amount, .. }) = (guest, &operation) {

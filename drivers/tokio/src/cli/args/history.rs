@@ -24,7 +24,7 @@ pub(crate) struct History {
     /// Show all entries since a date, a date and time, or a duration ago, such as 3h or 2d
     #[arg(long, value_name = "WHEN")]
     pub(crate) since: Option<String>,
-    /// The account to show: an address or key [default: this node's account]
+    /// The account to show: a name, address or key [default: this node's account]
     #[arg(long, value_name = "ADDRESS")]
     pub(crate) player: Option<String>,
     /// Print CSV, for a spreadsheet

@@ -132,12 +132,12 @@ pub(crate) enum Command {
     },
     /// Show an account's balance
     Balance {
-        /// An address or key [default: this node's account]
+        /// A name, address or key [default: this node's account]
         address: Option<String>,
     },
     /// Send chips to another account
     Transfer {
-        /// The recipient's address, which starts with craps1
+        /// The recipient's name, or their address, which starts with craps1
         address: String,
         /// Number of chips
         #[arg(value_parser = chips)]
@@ -145,10 +145,14 @@ pub(crate) enum Command {
         #[command(flatten)]
         change: Change,
     },
-    /// Set the name that other players see; it can be changed once a day
+    /// Set the name that other players see; run it again to correct a typo
     Name {
         /// The new name
-        name: String,
+        #[arg(required_unless_present = "clear")]
+        name: Option<String>,
+        /// Remove your name
+        #[arg(long, conflicts_with = "name")]
+        clear: bool,
         #[command(flatten)]
         change: Change,
     },
@@ -219,7 +223,7 @@ pub(crate) enum Command {
 /// Arguments of `chat`.
 #[derive(Debug, Args)]
 pub(crate) struct Chat {
-    /// A table's number or name, or a peer's address or key
+    /// A table's number or name, or a player's name, address or key
     #[arg(value_name = "TABLE|PEER")]
     pub(crate) room: String,
     /// The message to send [default: none; show recent messages]

@@ -18,10 +18,10 @@ pub(crate) enum Network {
     /// Propose a new key for a private network (validators only)
     #[command(after_help = ROTATE_HELP)]
     Rotate {
-        /// Exclude this member (an address or key); validators cannot be excluded
+        /// Exclude this member (a name, address or key); validators cannot be excluded
         #[arg(long, value_name = "MEMBER")]
         without: Vec<String>,
-        /// Add or keep this member (an address or key)
+        /// Add or keep this member (a name, address or key)
         #[arg(long, value_name = "MEMBER")]
         with: Vec<String>,
         /// Show the member list without proposing a key

@@ -35,7 +35,7 @@ pub(crate) struct Receipt {
     /// The table's number or name, a colon and the roll's number, such as 1:17
     #[arg(value_name = "TABLE:ROLL")]
     pub(crate) roll: Roll,
-    /// The player whose bets to prove: an address or key [default: this node's account]
+    /// The player whose bets to prove: a name, address or key [default: this node's account]
     #[arg(long, value_name = "ADDRESS", conflicts_with = "anybody")]
     pub(crate) player: Option<String>,
     /// Prove the bets of all players

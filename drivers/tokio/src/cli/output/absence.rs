@@ -1,9 +1,10 @@
 //! Describes unreachable peers and validators.
 
 use bitcraps_host::api::{AwayView, ConditionView, UnreachableView};
+use bitcraps_tokio::client::Client;
 use jiff::{Timestamp, ZonedDateTime};
 
-use super::words::short;
+use crate::cli::labels::Labels;
 
 /// Formats one line per unreachable peer.
 pub(crate) fn unreachable(view: &ConditionView) -> Vec<String> {
@@ -17,10 +18,16 @@ pub(crate) fn unreachable(view: &ConditionView) -> Vec<String> {
 /// Describes what blocks progress: the unreachable validators if there is no quorum, otherwise the
 /// node's own explanation.
 pub(crate) fn waiting_for(view: &ConditionView) -> String {
-    sentence(view, &ZonedDateTime::now())
+    sentence(view, &Labels::default(), &ZonedDateTime::now())
 }
 
-fn sentence(view: &ConditionView, now: &ZonedDateTime) -> String {
+/// As [`waiting_for`], with the validators' labels in place of their keys.
+pub(crate) async fn waiting_for_whom(client: &Client, view: &ConditionView) -> String {
+    let away: Vec<_> = view.away.iter().map(|away| &away.peer).collect();
+    sentence(view, &Labels::fetch(client, away).await, &ZonedDateTime::now())
+}
+
+fn sentence(view: &ConditionView, labels: &Labels, now: &ZonedDateTime) -> String {
     let status = &view.status;
     let here = usize::from(status.validators).saturating_sub(view.away.len());
     let needed = usize::from(status.quorum).saturating_sub(here);
@@ -31,7 +38,11 @@ fn sentence(view: &ConditionView, now: &ZonedDateTime) -> String {
         return status.waiting_for.clone();
     }
     let name = |away: &AwayView| {
-        format!("{} (not reachable since {})", short(&away.peer), local_time(away.since_ms, now))
+        format!(
+            "{} (not reachable since {})",
+            labels.of(&away.peer),
+            local_time(away.since_ms, now)
+        )
     };
     let names: Vec<String> = view.away.iter().map(name).collect();
     let any = if needed < names.len() { format!("{needed} of: ") } else { String::new() };
@@ -75,13 +86,17 @@ mod tests {
         let now = Timestamp::from_second(1_800_000_000).unwrap().to_zoned_datetime(TimeZone::UTC);
         let (at, yesterday) = (1_799_999_000_000, 1_799_900_000_000);
         let (anna, bert) = ((1, "aaaaaaaa11", at), (2, "bbbbbbbb22", yesterday));
-        assert_eq!(sentence(&condition(3, &[anna]), &now), "votes", "three are enough");
         assert_eq!(
-            sentence(&condition(4, &[anna]), &now),
+            sentence(&condition(3, &[anna]), &Labels::default(), &now),
+            "votes",
+            "three are enough"
+        );
+        assert_eq!(
+            sentence(&condition(4, &[anna]), &Labels::default(), &now),
             "Waiting for aaaaaaaa (not reachable since 07:43). Your chips are safe."
         );
         assert_eq!(
-            sentence(&condition(3, &[anna, bert]), &now),
+            sentence(&condition(3, &[anna, bert]), &Labels::default(), &now),
             "Waiting for 1 of: aaaaaaaa (not reachable since 07:43), bbbbbbbb (not reachable since \
              04:13 on 14 January 2027). Your chips are safe."
         );

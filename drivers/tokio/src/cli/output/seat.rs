@@ -5,6 +5,7 @@ use bitcraps_protocol::craps::{Bet, BetChoice, BetResult, Call, Chips, Dice, Out
 
 use super::words::{INSECURE, ROLLS, seat_line, short};
 use super::{grouped, plain};
+use crate::cli::labels::Labels;
 
 /// The width of a standard terminal.
 const COLUMNS: usize = 80;
@@ -57,10 +58,10 @@ pub(crate) fn rolled(result: &RollResult) -> String {
 }
 
 /// Formats the output of `roll`: the result, the balance, and the next shooter if that changed.
-pub(crate) fn after_roll(view: &RolledView) -> String {
+pub(crate) fn after_roll(view: &RolledView, labels: &Labels) -> String {
     let text = format!("{} Balance {}.", rolled(&view.result), grouped(view.balance));
     match &view.shooter {
-        Some(next) if *next != view.player => format!("{text} Dice to {}.", short(next)),
+        Some(next) if *next != view.player => format!("{text} Dice to {}.", labels.of(next)),
         Some(_) | None => text,
     }
 }
@@ -96,12 +97,15 @@ pub(crate) fn time(view: &PlayerView, roll: &str) -> String {
     }
 }
 
-/// Returns a player's display name: "you", their name, or a prefix of their key.
+/// Returns a player's display name: "you" or their label.
 pub(crate) fn who(view: &PlayerView, key: &str) -> String {
     if key == view.player {
         return "you".into();
     }
-    view.names.get(key).map_or_else(|| short(key).to_owned(), |name| plain(name))
+    view.labels
+        .get(key)
+        .or_else(|| view.names.get(key))
+        .map_or_else(|| short(key).to_owned(), |name| plain(name))
 }
 
 /// Formats the player's view of the table for an 80×24 screen, less `reserved_lines`.

@@ -7,7 +7,8 @@ use bitcraps_host::api::{
     TransactionState, TransactionView,
 };
 
-use super::grouped;
+use super::{grouped, plain};
+use crate::cli::labels::Labels;
 
 pub(super) const ROLLS: usize = 12;
 
@@ -35,7 +36,7 @@ pub(crate) fn plugin(view: &PluginView) -> String {
     text
 }
 
-pub(crate) fn status(view: &StatusView) -> String {
+pub(crate) fn status(view: &StatusView, labels: &Labels) -> String {
     let mut text = String::new();
     let role = match view.validator {
         Some(index) => format!("validator {index} of {} (zero-based)", view.validators),
@@ -51,7 +52,7 @@ pub(crate) fn status(view: &StatusView) -> String {
             format!("{} messages, {} dropped over the rate limit", relay.carried, relay.refused);
         line(&mut text, "relayed", &relayed);
         line(&mut text, "peers", &view.peers.len().to_string());
-        view.peers.iter().for_each(|it| line(&mut text, "", &peer(it)));
+        view.peers.iter().for_each(|it| line(&mut text, "", &peer(it, labels)));
         if !view.waiting_for.is_empty() {
             line(&mut text, "waiting", &view.waiting_for);
         }
@@ -76,13 +77,13 @@ pub(crate) fn status(view: &StatusView) -> String {
     let linked = view.peers.iter().filter(|peer| peer.path != Path::Relayed).count();
     line(&mut text, "peers", &linked.to_string());
     for it in &view.peers {
-        line(&mut text, "", &peer(it));
+        line(&mut text, "", &peer(it, labels));
     }
     if let Some(private) = &view.private {
         line(&mut text, "private", &format!("network key {}", private.version));
         for it in &private.pending {
             let (by, needed) = (it.endorsed_by.len(), private.endorsements_needed);
-            let members = it.members.iter().map(|member| short(member)).collect::<Vec<_>>();
+            let members = it.members.iter().map(|member| labels.of(member)).collect::<Vec<_>>();
             line(&mut text, "proposed", &format!("network key {}", it.id));
             line(&mut text, "", &format!("approved by {by} of the {needed} validators required"));
             line(&mut text, "", &format!("for {}", members.join(", ")));
@@ -110,7 +111,7 @@ pub(crate) fn status(view: &StatusView) -> String {
 }
 
 /// Formats a peer with its transport and round-trip time.
-fn peer(view: &PeerView) -> String {
+fn peer(view: &PeerView, labels: &Labels) -> String {
     let role = view.validator.map_or(String::new(), |index| format!(", validator {index}"));
     let way = match view.path {
         Path::Tcp => format!("at {}, tcp", view.endpoint),
@@ -124,7 +125,7 @@ fn peer(view: &PeerView) -> String {
         0 => String::new(),
         points => format!(", {points} penalty points (banned at 100)"),
     };
-    format!("{} {way}{time}{role}{points}", short(&view.peer))
+    format!("{} {way}{time}{role}{points}", labels.of(&view.peer))
 }
 
 pub(crate) fn tables(tables: &[TableSummary]) -> String {
@@ -215,7 +216,7 @@ pub(crate) fn dice_text([first, second]: [u8; 2]) -> String {
 }
 
 pub(crate) fn mark(marked: &MarkView) -> String {
-    format!("marked: {} {}", marked.validator.called, marked.what)
+    format!("marked: {} {}", plain(&marked.validator.called), marked.what)
 }
 
 /// Returns the first eight digits of a key or hash.

@@ -102,7 +102,7 @@ async fn follow(
             since = Instant::now();
         }
         if since.elapsed() > STALL_THRESHOLD {
-            game.stall = absence::waiting_for(&game.condition);
+            game.stall = absence::waiting_for_whom(client, &game.condition).await;
         }
         let _ = update.send(Update::Table(Box::new(game))).await;
         let quiet = tokio::time::Instant::now() + MIN_REFRESH_INTERVAL;

@@ -11,6 +11,7 @@ use super::felt::{brief, more_bets, short};
 use super::model::{Game, Screen, bet_name};
 use super::pick::{Task, help};
 use super::theme::{BOLD, FAINT, REVERSED, Theme, wrap, wrap_lines, write, write_both};
+use crate::cli::labels::fit;
 use crate::cli::output::plain;
 use crate::cli::output::seat::who;
 
@@ -64,12 +65,13 @@ fn players(game: &Game, theme: Theme, buffer: &mut Buffer, area: Rect) -> u16 {
             (false, false) => "",
         };
         let style = if player.player == seat.player { BOLD } else { Style::new() };
+        let right = if chips > 0 { format!("●{}", short(chips)) } else { String::new() };
+        let width = usize::from(area.width).saturating_sub(right.chars().count() + 2);
         let left = vec![
             Span::styled(if has_dice { "▶" } else { " " }, theme.key()),
-            Span::styled(who(seat, &player.player), style),
+            Span::styled(fit(&who(seat, &player.player), &player.player, width), style),
             Span::styled(state, FAINT),
         ];
-        let right = if chips > 0 { format!("●{}", short(chips)) } else { String::new() };
         write_both(buffer, area, row, left.into(), &Span::styled(right, theme.chips()).into());
         row += 1;
         if area.height >= DETAIL_HEIGHT && chips > 0 && player.player != seat.player {

@@ -50,7 +50,7 @@ async fn expect_own(session: &Session, table: u32) -> anyhow::Result<()> {
     if owner == session.client.status().await?.peer {
         return Ok(());
     }
-    let owner = words::short(&owner);
+    let owner = super::labels::label(&session.client, &owner).await;
     bail!(Usage(format!(
         "the bank of table {table} belongs to {owner}, who would keep the chips; to give them \
          away, add --gift"

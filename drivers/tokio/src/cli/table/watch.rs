@@ -95,6 +95,10 @@ impl<'s> Watch<'s> {
                 if table == self.id =>
             {
                 let line = LineView { from: from.clone(), at_ms, text: text.clone() };
+                // The author may have changed their name since the table last changed.
+                if let Ok(seat) = self.session.client.seat(self.id, None).await {
+                    self.seat.labels = seat.labels;
+                }
                 self.push_chat(&line);
                 match output.is_screen() {
                     true => self.draw()?,

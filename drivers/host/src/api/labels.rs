@@ -1,0 +1,177 @@
+//! Players' labels on a running node, and the resolution of names in requests.
+//!
+//! A full node knows every name. A light node fetches a proof for each player that it shows, so it
+//! can tell those players apart, but cannot know whether a name is unique in the network.
+
+use std::collections::BTreeMap;
+use std::time::{Duration, Instant};
+
+use bitcraps_api::names::{self, Directory, Labels};
+use bitcraps_api::proved;
+use bitcraps_protocol::chain::{TableEntry, TableId};
+use bitcraps_protocol::chat::Room;
+use bitcraps_protocol::identity::{Address, PeerId, ProofOfWork};
+use bitcraps_protocol::node::{LightNode, Node};
+
+use super::{ChatRequest, Code, Failure, OperationRequest, Route, ask, peer};
+use crate::runtime::Handle;
+use crate::sys::sync::{Mutex, StdArc, lock};
+
+/// The maximum number of keys in `GET /v1/labels`.
+pub const LABEL_KEYS: usize = 50;
+/// The number of names that a light node caches. The one fetched longest ago is evicted.
+const CACHED_NAMES: usize = 256;
+/// The time after which a light node fetches a name again.
+const NAME_LIFETIME: Duration = Duration::from_secs(10);
+/// The number of concurrent proof requests; below the light node's limit on pending requests.
+const PROOF_BATCH: usize = 8;
+
+/// Looks up labels and names on one node.
+#[derive(Clone)]
+pub(super) struct Labeller {
+    handle: Handle,
+    is_light: bool,
+    /// A light node's proved names, empty for none, with the time of the latest request.
+    proved: StdArc<Mutex<BTreeMap<PeerId, (Instant, String)>>>,
+}
+
+impl Labeller {
+    pub(super) fn new(handle: Handle) -> Self {
+        Self { is_light: handle.status().light, handle, proved: StdArc::default() }
+    }
+
+    pub(super) async fn labels(&self, peers: Vec<PeerId>) -> Result<Labels, Failure> {
+        if self.is_light {
+            self.fetch(&peers).await;
+            return Ok(self.cached().labels(peers));
+        }
+        ask::query(&self.handle, |node| Directory::of(node.state()).labels(peers)).await
+    }
+
+    /// Returns the label for an event, unless it is just the short key. A light node uses only its
+    /// cache, so that a slow neighbour does not delay events.
+    pub(super) async fn of_event(&self, peer: PeerId) -> Option<String> {
+        let label = if self.is_light {
+            self.cached().label(&peer)
+        } else {
+            let find = move |node: &Node| Directory::of(node.state()).label(&peer);
+            ask::query(&self.handle, find).await.ok()?
+        };
+        Some(label).filter(|label| *label != peer.short())
+    }
+
+    /// Returns the labels of a table's owner, players and recent chat authors.
+    pub(super) async fn at_table(
+        &self,
+        id: TableId,
+        entry: &TableEntry,
+    ) -> Result<Labels, Failure> {
+        let room = Room::Table(id);
+        let mut peers: Vec<PeerId> = if self.is_light {
+            let authors = move |node: &LightNode| node.lines(room).map(|it| it.from).collect();
+            ask::query_light(&self.handle, authors).await?
+        } else {
+            let authors = move |node: &Node| node.lines(room).map(|it| it.from).collect();
+            ask::query(&self.handle, authors).await?
+        };
+        peers.extend(players(entry));
+        peers.sort_unstable();
+        peers.dedup();
+        self.labels(peers).await
+    }
+
+    /// Resolves an address, a public key or, on a full node, a label.
+    pub(super) async fn resolve(&self, who: &str) -> Result<PeerId, Failure> {
+        if !names::is_label(who) {
+            return peer(who);
+        }
+        if self.is_light {
+            let message = format!(
+                "{who:?} is not an address, and a light node cannot check that a name is unique: \
+                 ask the player for their address, which starts with craps1"
+            );
+            return Err(Failure::new(Code::BadRequest, message));
+        }
+        let who = who.to_owned();
+        ask::query(&self.handle, move |node| Directory::of(node.state()).resolve(&who)).await?
+    }
+
+    /// Replaces the name in a [`Route::ByName`] with its account. For a table's views, a light
+    /// node looks among the table's players.
+    pub(super) async fn route(&self, route: Route) -> Result<Route, Failure> {
+        let Route::ByName(route, who) = route else { return Ok(route) };
+        let player = match *route {
+            Route::Seat(id, _) | Route::Receipt(id, ..) if self.is_light => {
+                let prove = |subject| ask::prove(&self.handle, subject);
+                let players: Vec<_> = players(&proved::table_entry(prove, id).await?.1).collect();
+                self.fetch(&players).await;
+                self.cached().resolve(&who)?
+            }
+            _ => self.resolve(&who).await?,
+        };
+        Ok(route.for_player(player))
+    }
+
+    /// Replaces the label of a message's recipient with a public key.
+    pub(super) async fn chat(&self, mut request: ChatRequest) -> Result<ChatRequest, Failure> {
+        if let (None, Some(who)) = (request.table, &mut request.peer) {
+            *who = self.resolve(who).await?.to_string();
+        }
+        Ok(request)
+    }
+
+    /// Replaces the recipient's label with an address, and refuses an invisible name.
+    pub(super) async fn operation(
+        &self,
+        mut operation: OperationRequest,
+    ) -> Result<OperationRequest, Failure> {
+        if let OperationRequest::Transfer { to, .. } = &mut operation
+            && names::is_label(to)
+        {
+            // An account with a label exists, and only a new account needs a proof of work.
+            *to = Address { peer: self.resolve(to).await?, proof: ProofOfWork(0) }.to_string();
+        }
+        if let OperationRequest::SetName { name } = &operation
+            && !name.is_empty()
+            && names::visible(name).is_empty()
+        {
+            let message = "the name has only spaces or invisible characters: choose a visible one";
+            return Err(Failure::new(Code::BadRequest, message));
+        }
+        Ok(operation)
+    }
+
+    /// Fetches the names that a light node lacks or has had for too long. If a neighbour cannot
+    /// prove one, the cached name stays.
+    async fn fetch(&self, peers: &[PeerId]) {
+        let is_due = |peer: &PeerId| {
+            lock(&self.proved).get(peer).is_none_or(|(at, _)| at.elapsed() > NAME_LIFETIME)
+        };
+        let due: Vec<PeerId> = peers.iter().copied().filter(is_due).collect();
+        for batch in due.chunks(PROOF_BATCH) {
+            let request = |peer: &PeerId| {
+                (*peer, proved::name(|subject| ask::prove(&self.handle, subject), *peer))
+            };
+            for (peer, response) in batch.iter().map(request).collect::<Vec<_>>() {
+                let name = response.await.ok();
+                let mut cache = lock(&self.proved);
+                let old = cache.remove(&peer).map(|(_, name)| name);
+                if cache.len() >= CACHED_NAMES
+                    && let Some((oldest, _)) = cache.iter().min_by_key(|(_, (at, _))| *at)
+                {
+                    let oldest = *oldest;
+                    cache.remove(&oldest);
+                }
+                cache.insert(peer, (Instant::now(), name.or(old).unwrap_or_default()));
+            }
+        }
+    }
+
+    fn cached(&self) -> Directory {
+        Directory::among(lock(&self.proved).iter().map(|(peer, (_, name))| (*peer, name.as_str())))
+    }
+}
+
+fn players(entry: &TableEntry) -> impl Iterator<Item = PeerId> + '_ {
+    entry.table.seats().iter().map(|seat| PeerId(seat.player.0)).chain([entry.owner])
+}

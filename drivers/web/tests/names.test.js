@@ -1,0 +1,26 @@
+// @ts-check
+/** Labels of players on the page. Needs no browser. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import { label, learn } from '../page/names.js';
+
+test('no two players look the same, and nobody passes for you', async () => {
+  const players = [
+    ['a1', 'bert', 'bert'],
+    ['a2', 'Zoë', 'Zoë'],
+    ['b00001', 'anna', 'anna#b00001'],
+    ['b00002', 'An\u200bna ', 'Anna#b00002'],
+    ['b3', 'b\u0435rt', 'b\u0435rt#b300'],
+    ['c1', 'Y0u', 'Y0u#c100'],
+    ['c2', 'anna#b00001', 'anna_b00001#c200'],
+    ['c3', 'player d00000', 'player d00000#c300'],
+    ['d0000001', '\u3164', 'player d0000001'],
+    ['d0000002', '', 'player d0000002'],
+  ];
+  const names = new Map(players.map(([digits = '', name = '']) => [digits.padEnd(64, '0'), name]));
+  const keys = [...names.keys()];
+  assert.equal(await learn(keys, (key) => Promise.resolve(names.get(key) ?? '')), true);
+  assert.deepEqual(keys.map(label), players.map(([, , shown]) => shown));
+});
