@@ -64,7 +64,8 @@ pub struct PlayerView {
     pub last_roll: Option<RollResult>,
     /// Whether a single dealer generated the dice key and could therefore predict every roll.
     pub insecure_dealer: bool,
-    /// The names of seated players who have set one, by public key. Empty on a light node.
+    /// The names of seated players who have set one, by public key. Empty on a light node. Names
+    /// need not be unique, so display `labels` instead.
     #[serde(default)]
     pub names: BTreeMap<String, String>,
     /// Whether the player is seated but away. Any action at the table brings them back, including
@@ -74,6 +75,9 @@ pub struct PlayerView {
     /// The table's state under rules 3; absent under earlier rules.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub hosting: Option<HostingView>,
+    /// The labels of the owner, the seated players and recent chat authors, by public key.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub labels: BTreeMap<String, String>,
 }
 
 /// One of the player's bets on the table.
@@ -230,6 +234,7 @@ impl Sight {
             away: entry.table.is_away(Player(player.0)),
             hosting: HostingView::of(&entry.table),
             names: names.into_iter().map(|(peer, name)| (peer.to_string(), name)).collect(),
+            labels: BTreeMap::new(),
         }
     }
 }

@@ -6,6 +6,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use bitcraps_host::api::names::Labels;
 use bitcraps_host::api::{
     AccountView, BlocksView, ChangeRequest, ChangesView, ChatRequest, ChatView, ConditionView,
     EventLine, EventView, Failure, FailureBody, GroupInvitationRequest, GroupInvitationView,
@@ -15,7 +16,7 @@ use bitcraps_host::api::{
     StatusView, SupplyView, TableSummary, TableView, TransactionRequest, TransactionState,
     TransactionView,
 };
-use bitcraps_host::api::{GameSummary, GameView};
+use bitcraps_host::api::{GameSummary, GameView, LABEL_KEYS};
 use bytes::{Bytes, BytesMut};
 use http_body_util::{BodyExt as _, Full, LengthLimitError, Limited};
 use hyper::body::Incoming;
@@ -23,6 +24,7 @@ use hyper::client::conn::http1;
 use hyper::header::{CONTENT_TYPE, HOST};
 use hyper::{Method, Request, Response};
 use hyper_util::rt::TokioIo;
+use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use tokio::net::UnixStream;
@@ -127,7 +129,18 @@ impl Client {
         self.get("/v1/supply").await
     }
 
-    /// Returns an account by its address or key.
+    /// Returns the labels of the accounts with these addresses or keys, by key.
+    pub async fn labels(&self, keys: &[&str]) -> Result<Labels, ClientError> {
+        let mut labels = Labels::new();
+        for keys in keys.chunks(LABEL_KEYS) {
+            let keys: Vec<String> = keys.iter().map(|key| segment(key)).collect();
+            labels
+                .extend(self.get::<Labels>(&format!("/v1/labels?keys={}", keys.join(","))).await?);
+        }
+        Ok(labels)
+    }
+
+    /// Returns an account by its address, key or, on a full node, name.
     pub async fn account(&self, id: &str) -> Result<AccountView, ClientError> {
         self.get(&format!("/v1/accounts/{}", segment(id))).await
     }
@@ -431,10 +444,9 @@ fn event_id(text: &str) -> String {
     text.chars().map(|c| if c.is_ascii_alphanumeric() || c == '-' { c } else { '_' }).collect()
 }
 
-/// Sanitizes an id for use as a path segment. Valid ids are unchanged; anything else becomes an
-/// unknown id instead of a different path.
+/// Percent-encodes an id or name for use in a path or query.
 fn segment(text: &str) -> String {
-    text.chars().map(|c| if c.is_ascii_alphanumeric() { c } else { '_' }).collect()
+    utf8_percent_encode(text, NON_ALPHANUMERIC).to_string()
 }
 
 async fn collect(response: Response<Incoming>) -> Result<Bytes, ClientError> {

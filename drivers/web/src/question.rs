@@ -86,6 +86,11 @@ pub enum Question {
     },
     /// Whether the player has set a name.
     HasName,
+    /// The name that an account has chosen, or an empty string.
+    Name {
+        /// An address or a key.
+        id: String,
+    },
 }
 
 #[derive(Serialize)]
@@ -119,6 +124,7 @@ impl Question {
             | Self::Seat { .. }
             | Self::Odds { .. }
             | Self::Account { .. }
+            | Self::Name { .. }
             | Self::Receipt { .. }
             | Self::Membership { .. }
             | Self::HasName
@@ -155,6 +161,7 @@ impl RequestContext {
                 json(&odds)
             }
             Question::Account { id } => json(&proved::account(prove, &id).await?),
+            Question::Name { id } => json(&proved::name(prove, bitcraps_api::peer(&id)?).await?),
             Question::Receipt { table, round } => {
                 let bytes = self.receipt(TableId(table), Round(round)).await?.encode();
                 let genesis = self.genesis.get().ok_or_else(Failure::halted)?;

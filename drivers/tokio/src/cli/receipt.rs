@@ -16,7 +16,8 @@ use bitcraps_tokio::data_dir::{DataDir, read_genesis, write_whole};
 
 use super::args::{self, Roll};
 use super::exit::{No, Usage};
-use super::output::words::{dice_text, short};
+use super::labels::Labels;
+use super::output::words::dice_text;
 use super::output::{Output, aside, grouped};
 use super::session::Session;
 
@@ -50,9 +51,11 @@ pub(crate) async fn write(
         // The JSON is the receipt's file format, whose verifiers reject unknown keys.
         aside(trust.trim_end());
     }
+    let labels = Labels::fetch(client, view.bets.iter().map(|bet| &bet.player)).await;
     output.answer(&view, || {
         let path = out.map(|out| out.display().to_string()).unwrap_or_default();
-        format!("{}{trust}written to {path}; verify it with: bitcraps verify {path}", words(&view))
+        let words = words(&view, &labels);
+        format!("{words}{trust}written to {path}; verify it with: bitcraps verify {path}")
     })
 }
 
@@ -153,7 +156,7 @@ fn verdict_words(TrustedVerdict { verdict, trust, .. }: &TrustedVerdict) -> Stri
     if let Some(FailedView { step, why }) = &verdict.failed {
         line("NO", step, why);
     }
-    let shows = verdict.shows.as_ref().map(words).unwrap_or_default();
+    let shows = verdict.shows.as_ref().map(|view| words(view, &Labels::default())).unwrap_or_default();
     format!("{text}{shows}{}", trust_line(trust.as_ref()))
 }
 
@@ -161,7 +164,7 @@ fn trust_line(trust: Option<&TrustView>) -> String {
     trust.map_or(String::new(), |trust| format!("At the time of this roll: {}\n", trust.dice))
 }
 
-fn words(view: &ReceiptView) -> String {
+fn words(view: &ReceiptView, labels: &Labels) -> String {
     let mut text = format!(
         "roll {} of table {} \"{}\": {}\n",
         view.round,
@@ -175,7 +178,7 @@ fn words(view: &ReceiptView) -> String {
         writeln!(
             text,
             "  {} {} {}: {}, credited {}{stays}",
-            short(&bet.player),
+            labels.of(&bet.player),
             bet.bet,
             grouped(bet.stake),
             result.trim_matches('"'),

@@ -4,6 +4,7 @@ use bitcraps_host::api::{ApplicantView, ApplicationView, ConditionView, ReasonVi
 use serde::Serialize;
 
 use super::exit::Stopped;
+use super::labels::Labels;
 use super::output::{absence, words};
 use super::session::Session;
 use super::{network, validators};
@@ -33,14 +34,19 @@ pub(crate) async fn run(session: &Session) -> anyhow::Result<()> {
         application: changes.and_then(|it| it.application.as_ref()),
         upgrade: changes.filter(|it| it.rules < it.known_rules).map(|it| it.known_rules),
     };
+    let (peers, private) = (&condition.status.peers, &condition.status.private);
+    let proposed = private.iter().flat_map(|it| &it.pending).flat_map(|key| &key.members);
+    let keys = peers.iter().map(|it| &it.peer).chain(condition.members.iter().flatten());
+    let labels = Labels::fetch(&session.client, keys.chain(proposed)).await;
+    let waiting_for = absence::waiting_for_whom(&session.client, &condition).await;
     session.output.answer(&view, || {
         let mut status = condition.status.clone();
-        status.waiting_for = absence::waiting_for(&condition);
-        let mut text = words::status(&status);
+        status.waiting_for = waiting_for;
+        let mut text = words::status(&status, &labels);
         for peer in absence::unreachable(&condition) {
             text.push_str(&format!("cannot reach {peer}\n"));
         }
-        text.push_str(&super::rotate::member_status(&condition));
+        text.push_str(&super::rotate::member_status(&condition, &labels));
         text.push_str(&requests);
         if let Some(changes) = changes {
             let applicants = network::applicants(changes, &status.peer);
