@@ -76,5 +76,6 @@ def append_entries(block, since):
 newest = append_entries(last_block(), 0)
 for line in sys.stdin:
     event = json.loads(line)
-    if event["type"] in ("settled", "missed") or event.get("transactions"):
+    # A table can return a bet or a bank in a block without transactions.
+    if event["type"] in ("finalized", "missed"):
         newest = append_entries(*newest)

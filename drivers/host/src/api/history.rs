@@ -78,7 +78,8 @@ pub struct EntryView {
     /// The block time, in Unix milliseconds.
     pub time_ms: u64,
     /// The kind of entry: `carried`, `sit`, `stand`, `bet`, `down`, `roll`, `sent`, `received`,
-    /// `opened`, `closed`, `funded` or `drew`.
+    /// `opened`, `closed`, `funded`, `drew`, `returned`, `unseated`, `escrowed`, `refunded`,
+    /// `bought_in` or `granted`.
     pub event: String,
     /// The change in balance.
     pub change: i128,
@@ -93,7 +94,7 @@ pub struct EntryView {
     /// The round at this table.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub round: Option<u64>,
-    /// The bet that was made or taken down, such as `place:6`.
+    /// The bet that was made, taken down or returned, such as `place:6`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub bet: Option<String>,
     /// The stake added to the bet, excluding commission.
@@ -311,6 +312,12 @@ impl EntryView {
             EntryKind::Closed => view("closed"),
             EntryKind::Funded { by } => with("funded", by),
             EntryKind::Drew => view("drew"),
+            EntryKind::Returned { bet } => Self { bet: Some(bet.to_string()), ..view("returned") },
+            EntryKind::Unseated => view("unseated"),
+            EntryKind::Escrowed => view("escrowed"),
+            EntryKind::Refunded => view("refunded"),
+            EntryKind::BoughtIn { host } => with("bought_in", host),
+            EntryKind::Granted { to } => with("granted", to),
         }
     }
 }

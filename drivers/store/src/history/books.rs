@@ -3,18 +3,22 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use bitcraps_protocol::block::Height;
-use bitcraps_protocol::chain::{Body, Effects, Operation, Slot, State, TableId};
-use bitcraps_protocol::craps::{Chips, Player, RollResult, Settlement};
+use bitcraps_protocol::chain::game::{Movement, MovementKind};
+use bitcraps_protocol::chain::{
+    Body, Cause, Effects, Operation, Slot, State, TableEffect, TableId, rules,
+};
+use bitcraps_protocol::craps::{Chips, Player, RollResult, Settlement, TableEvent};
 use bitcraps_protocol::event::Position;
 use bitcraps_protocol::identity::PeerId;
 use bitcraps_protocol::wire::encode;
 use redb::{ReadableTable as _, ReadableTableMetadata as _, Table, WriteTransaction};
 
 use super::HistoryError;
+use super::activity::{Activity, ActivityKind};
 use super::entry::{Book, Entry, EntryKind, Owner, Session};
 use super::replay::Executed;
 use super::store::{
-    AT_TABLES, BOOKS, CHECKPOINTS, Coverage, ENTRIES, ROLLS, SEATS, SESSIONS, stored,
+    ACTIVITY, AT_TABLES, BOOKS, CHECKPOINTS, Coverage, ENTRIES, ROLLS, SEATS, SESSIONS, stored,
 };
 
 pub(super) struct BatchWriter<'t> {
@@ -25,6 +29,7 @@ pub(super) struct BatchWriter<'t> {
     seats: Table<'t, (u32, u32), u64>,
     rolls: Table<'t, (u32, u64), u64>,
     checkpoints: Table<'t, u64, u64>,
+    activity: Table<'t, u64, &'static [u8]>,
     /// The books touched by this batch, written back when it finishes.
     open: BTreeMap<Owner, Book>,
     facts: Option<Coverage>,
@@ -65,6 +70,7 @@ impl<'t> BatchWriter<'t> {
             seats: writing.open_table(SEATS)?,
             rolls: writing.open_table(ROLLS)?,
             checkpoints: writing.open_table(CHECKPOINTS)?,
+            activity: writing.open_table(ACTIVITY)?,
             open: BTreeMap::new(),
             facts: None,
         })
@@ -118,6 +124,9 @@ impl<'t> BatchWriter<'t> {
         for id in closed {
             self.carry(at, Owner::Bank(id.0), id.0, Chips::ZERO, missing)?;
         }
+        if missing.is_some() {
+            self.log(at, vec![Activity::new(ActivityKind::Missed)])?;
+        }
         self.carry_seats(at, state)
     }
 
@@ -168,34 +177,128 @@ impl<'t> BatchWriter<'t> {
         let body = Body::of(header, &decided.block.body);
         let body = body.ok_or(HistoryError::Journal("a final block has no body".into()))?;
         let at = Stamp { height: header.height.0, time: header.time.as_millis() };
-        let mut at_tables = BTreeSet::new();
-        for ((id, ..), (settlement, bank)) in effects.settled.iter().zip(&effects.settlements) {
+        let is_hosted = state.council().is_some_and(|it| it.rules >= rules::HOSTED);
+        let (mut at_tables, mut log) = (BTreeSet::new(), Vec::new());
+        let settlements = effects.settled.iter().zip(&effects.settlements);
+        for (index, ((id, ..), (settlement, bank))) in settlements.enumerate() {
             let rules = rules.get(id).ok_or(HistoryError::Damaged("a table has no rules"))?;
             let results = RollResult::all(settlement, rules);
             at_tables.extend(settlement.left.iter().map(|player| (*id, PeerId(player.0))));
             at_tables.extend(results.iter().map(|(player, _)| (*id, PeerId(player.0))));
             self.roll(at, *id, settlement, results, *bank)?;
+            self.table_effects(at, caused_by(effects, Cause::Settlement(index)), &mut log)?;
         }
         let Effects { executed, balances, rolled, .. } = effects;
-        for (signed, ((_, sender, opened), balance)) in
-            body.transactions.iter().zip(executed.iter().zip(balances))
-        {
+        let transactions = body.transactions.iter().zip(executed.iter().zip(balances));
+        for (index, (signed, ((_, sender, opened), balance))) in transactions.enumerate() {
             let transaction = signed.read();
             let transaction = transaction.map_err(|_| {
                 HistoryError::Journal("a final transaction cannot be decoded".into())
             })?;
-            let change = difference(self.book(Owner::Account(*sender))?.balance, *balance);
             let operation = &transaction.operation;
+            let caused = caused_by(effects, Cause::Transaction(index));
+            let movements = moved_by(effects, index);
+            for movement in movements {
+                self.movement(at, movement)?;
+            }
+            // The balance already includes the chips that the table's upkeep then returned.
+            let change = difference(self.book(Owner::Account(*sender))?.balance, *balance)
+                - credited_to(*sender, caused);
             at_tables.extend(operation.place().map(|(id, _)| (id, *sender)));
-            self.operation(at, *sender, operation, *opened, change)?;
+            // A hosted table winds down, and reports its closing as an effect.
+            if !(is_hosted && matches!(operation, Operation::CloseTable { .. })) {
+                self.operation(at, *sender, operation, *opened, change)?;
+            }
+            if is_hosted {
+                log.extend(Activity::of_operation(*sender, operation, movements, state));
+            }
+            self.table_effects(at, caused, &mut log)?;
         }
+        self.table_effects(at, caused_by(effects, Cause::Time), &mut log)?;
         for (id, round) in rolled {
             self.rolls.insert((id.0, round.0), at.height)?;
         }
+        let released =
+            |it: &&Activity| matches!(it.kind, ActivityKind::Unseated | ActivityKind::Returned);
+        at_tables.extend(
+            log.iter().filter(released).filter_map(|it| Some((TableId(it.table?), it.player?))),
+        );
         for (id, player) in at_tables {
             self.follow_seat(at, id, player, state)?;
         }
+        self.log(at, log)
+    }
+
+    fn log(&mut self, at: Stamp, log: Vec<Activity>) -> Result<(), HistoryError> {
+        if !log.is_empty() {
+            self.activity.insert(at.height, &*encode(&(at.time, log)))?;
+        }
         Ok(())
+    }
+
+    /// Records the steps that hosted tables took by themselves, and appends them to `log`.
+    fn table_effects(
+        &mut self,
+        at: Stamp,
+        effects: &[TableEffect],
+        log: &mut Vec<Activity>,
+    ) -> Result<(), HistoryError> {
+        for effect in effects {
+            let (table, account) =
+                (effect.table.0, |player: Player| Owner::Account(PeerId(player.0)));
+            match effect.event {
+                TableEvent::Returned { player, bet, chips } => {
+                    let what = EntryKind::Returned { bet };
+                    self.note(at, account(player), table, chips.0.into(), what)?;
+                }
+                TableEvent::Unseated { player, .. } => {
+                    self.note(at, account(player), table, 0, EntryKind::Unseated)?;
+                }
+                TableEvent::Closed { owner, bank } => {
+                    self.close(at, table, PeerId(owner.0), bank.0.into())?;
+                }
+                TableEvent::Away { .. }
+                | TableEvent::Back { .. }
+                | TableEvent::Resumed
+                | TableEvent::LastHandOver
+                | TableEvent::Abandoned => {}
+            }
+            log.push(Activity::of_effect(effect));
+        }
+        Ok(())
+    }
+
+    /// Returns a closed table's bank to its owner, and ends the sessions there.
+    fn close(
+        &mut self,
+        at: Stamp,
+        table: u32,
+        owner: PeerId,
+        bank: i128,
+    ) -> Result<(), HistoryError> {
+        self.note(at, Owner::Bank(table), table, -bank, EntryKind::Closed)?;
+        self.note(at, Owner::Account(owner), table, bank, EntryKind::Closed)?;
+        let mut seats = Vec::new();
+        for seat in self.seats.range((table, 0)..=(table, u32::MAX))? {
+            seats.push(seat?.0.value());
+        }
+        seats.into_iter().try_for_each(|seat| self.leave(at, seat))
+    }
+
+    /// Records the chips that a game operation moved.
+    fn movement(&mut self, at: Stamp, movement: &Movement) -> Result<(), HistoryError> {
+        let Movement { host, kind, amount, .. } = *movement;
+        let amount = i128::from(amount.0);
+        let mut note = |peer, change, what| self.note(at, Owner::Account(peer), 0, change, what);
+        match kind {
+            MovementKind::Escrow => note(host, -amount, EntryKind::Escrowed),
+            MovementKind::Refund => note(host, amount, EntryKind::Refunded),
+            MovementKind::BuyIn(player) => note(player, amount, EntryKind::BoughtIn { host }),
+            MovementKind::Grant(player) => {
+                note(host, -amount, EntryKind::Granted { to: player })?;
+                note(player, amount, EntryKind::BoughtIn { host })
+            }
+        }
     }
 
     /// Records a roll's payouts and its effect on the bank.
@@ -264,14 +367,7 @@ impl<'t> BatchWriter<'t> {
                 self.note(at, Owner::Bank(table), table, -change, EntryKind::Opened)?;
                 self.note(at, own, table, change, EntryKind::Opened)
             }
-            Operation::CloseTable { table } => {
-                with_bank(table.0, EntryKind::Closed)?;
-                let mut seats = Vec::new();
-                for seat in self.seats.range((table.0, 0)..=(table.0, u32::MAX))? {
-                    seats.push(seat?.0.value());
-                }
-                seats.into_iter().try_for_each(|seat| self.leave(at, seat))
-            }
+            Operation::CloseTable { table } => self.close(at, table.0, sender, change),
             Operation::Fund { table, .. } => with_bank(table.0, EntryKind::Funded { by: sender }),
             // A draw during a roll is applied with the settlement.
             Operation::Draw { .. } if change == 0 => Ok(()),
@@ -299,11 +395,10 @@ impl<'t> BatchWriter<'t> {
             | Operation::Propose { .. }
             | Operation::Approve { .. }
             | Operation::SetName { .. }
-            | Operation::Accuse { .. } => Ok(()),
-            // Rules 3 are not enabled, so no block contains these.
-            Operation::Game(_) | Operation::Manage { .. } | Operation::WithdrawApproval { .. } => {
-                Ok(())
-            }
+            | Operation::Accuse { .. }
+            | Operation::WithdrawApproval { .. } => Ok(()),
+            // Their chips are in the block's movements and table effects.
+            Operation::Game(_) | Operation::Manage { .. } => Ok(()),
         }
     }
 
@@ -430,6 +525,36 @@ impl<'t> BatchWriter<'t> {
         }
         self.leave(at, seat)
     }
+}
+
+/// Returns the table effects with this cause. They are ordered by cause.
+fn caused_by(effects: &Effects, cause: Cause) -> &[TableEffect] {
+    let later = &effects.tables[effects.tables.partition_point(|it| it.cause < cause)..];
+    &later[..later.partition_point(|it| it.cause == cause)]
+}
+
+/// Returns the movements of the transaction with this index. They are ordered by transaction.
+fn moved_by(effects: &Effects, index: usize) -> &[Movement] {
+    let all = &effects.movements;
+    let later = &all[all.partition_point(|it| it.transaction < index)..];
+    &later[..later.partition_point(|it| it.transaction == index)]
+}
+
+/// Returns the chips that `effects` credited to an account.
+fn credited_to(peer: PeerId, effects: &[TableEffect]) -> i128 {
+    let credit = |effect: &TableEffect| match effect.event {
+        TableEvent::Returned { player, chips, .. }
+        | TableEvent::Closed { owner: player, bank: chips } => {
+            (player.0 == peer.0).then_some(i128::from(chips.0))
+        }
+        TableEvent::Away { .. }
+        | TableEvent::Back { .. }
+        | TableEvent::Unseated { .. }
+        | TableEvent::Resumed
+        | TableEvent::LastHandOver
+        | TableEvent::Abandoned => None,
+    };
+    effects.iter().filter_map(credit).sum()
 }
 
 /// Returns a player's total stakes at a table.

@@ -73,6 +73,18 @@ pub enum EntryKind {
     Funded { by: PeerId },
     /// The owner withdrew chips from the bank.
     Drew,
+    /// The table returned a bet without deciding it.
+    Returned { bet: Bet },
+    /// The player lost the seat.
+    Unseated,
+    /// The host set chips aside for an invitation.
+    Escrowed,
+    /// An invitation's unused chips went back to the host.
+    Refunded,
+    /// The player received a buy-in or re-buy in the game of `host`.
+    BoughtIn { host: PeerId },
+    /// The host paid a buy-in or re-buy from the account.
+    Granted { to: PeerId },
 }
 
 impl EntryKind {
@@ -83,14 +95,20 @@ impl EntryKind {
             | Self::Left
             | Self::Bet { .. }
             | Self::TookDown { .. }
-            | Self::Rolled { .. } => true,
+            | Self::Rolled { .. }
+            | Self::Returned { .. }
+            | Self::Unseated => true,
             Self::Carried { .. }
             | Self::Sent { .. }
             | Self::Received { .. }
             | Self::Opened
             | Self::Closed
             | Self::Funded { .. }
-            | Self::Drew => false,
+            | Self::Drew
+            | Self::Escrowed
+            | Self::Refunded
+            | Self::BoughtIn { .. }
+            | Self::Granted { .. } => false,
         }
     }
 }

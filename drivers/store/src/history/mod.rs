@@ -1,4 +1,4 @@
-//! An index of the effects of final blocks on accounts, table banks and rolls.
+//! An index of the effects of final blocks on accounts, table banks, rolls and games.
 //!
 //! A background thread tails the journal, re-executes the blocks (`replay`), and writes their
 //! effects (`books`) to a database in the data directory (`store`), so indexing never delays the
@@ -6,6 +6,7 @@
 //! as the journal has them. The effect of missing blocks is recorded as one sum per account, so
 //! that an account's entries always add up to its balance.
 
+mod activity;
 mod books;
 mod entry;
 mod error;
@@ -31,6 +32,7 @@ use futures_channel::oneshot;
 use redb::ReadableTable as _;
 
 use crate::journal::{self, Follower};
+pub use activity::{Activity, ActivityKind, ActivityPage};
 pub use entry::{Book, Entry, EntryKind, Owner, Session};
 pub use error::HistoryError;
 pub use pages::{Page, Scope};

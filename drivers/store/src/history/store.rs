@@ -43,6 +43,9 @@ pub(super) const SEATS: TableDefinition<'_, (u32, u32), u64> = TableDefinition::
 pub(super) const ROLLS: TableDefinition<'_, (u32, u64), u64> = TableDefinition::new("rolls");
 /// The positions in the journal at which a replay can begin, by height.
 pub(super) const CHECKPOINTS: TableDefinition<'_, u64, u64> = TableDefinition::new("checkpoints");
+/// A block's time and its [`Activity`](super::Activity), by height. Files of 0.2.0 and earlier lack
+/// this table, and their blocks have no such events.
+pub(super) const ACTIVITY: TableDefinition<'_, u64, &[u8]> = TableDefinition::new("activity");
 
 /// The range of blocks that the history covers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

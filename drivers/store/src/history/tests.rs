@@ -4,7 +4,10 @@
 use std::collections::BTreeMap;
 use std::fs;
 
-use bitcraps_protocol::chain::{Operation, TableId, Transaction, ValidatorCard};
+use bitcraps_protocol::chain::game::{Claim, GameOperation, InvitationTerms};
+use bitcraps_protocol::chain::{
+    Operation, TableAction, TableId, Transaction, ValidatorCard, rules,
+};
 use bitcraps_protocol::craps::{Bet, Chips, Phase, Round, Rules};
 use bitcraps_protocol::event::{Action, Command, Event, Notice};
 use bitcraps_protocol::identity::{Address, Keypair, PeerId, ProofOfWork};
@@ -382,4 +385,108 @@ fn every_roll_in_retained_blocks_has_a_receipt() {
     }
     let none = history.material(TABLE, Round(9999)).unwrap().unwrap_err();
     assert!(matches!(none, NoBlocks::NoRoll { newest: Some(_) }), "{none:?}");
+}
+
+#[test]
+fn history_accounts_for_every_movement_of_a_hosted_game() {
+    use ActivityKind::*;
+    let mut world = World::new();
+    world.until(|node| node.state().council().is_some_and(|it| it.rules >= rules::HOSTED));
+    world.until(|node| node.state().meta().dice_key.is_some());
+    world.open_table();
+    let peers: Vec<PeerId> = world.keys.iter().map(Keypair::peer).collect();
+    let (host, table, link) = (peers[0], TABLE, Keypair::from_seed([99; 32]));
+    let act = |world: &mut World, player: usize, operation: Operation| {
+        assert!(world.submit(player, operation.clone()), "{operation:?}");
+        world.calm();
+    };
+    let invite = |needs_approval| {
+        let (key, buy_in, expires) = (link.peer(), Chips(100), BlockTime(2 * START));
+        GameOperation::Invite(InvitationTerms { key, buy_in, places: 3, expires, needs_approval })
+    };
+    let network = world.genesis.network();
+    let claim =
+        |player: usize| GameOperation::Claim(Claim::sign(&link, network, host, peers[player]));
+    let grant = GameOperation::Grant { player: address(&world.keys[1]), amount: Chips(40) };
+    for (player, operation) in [
+        (0, GameOperation::StartNight { table, buy_in: Chips(100) }),
+        (0, invite(false)),
+        (1, claim(1)),
+        (0, invite(true)),
+        (2, claim(2)),
+        (0, GameOperation::Admit { player: peers[2] }),
+        (1, GameOperation::RequestRebuy { host, wanted: true }),
+        (0, grant),
+        (0, GameOperation::Revoke),
+    ] {
+        act(&mut world, player, operation.into());
+    }
+    let bet = |world: &mut World, player, bet, amount| {
+        let round = world.node.state().table(table).unwrap().table.round();
+        act(world, player, Operation::Bet { table, round, bet, amount: Chips(amount) });
+    };
+    for player in 0..3 {
+        act(&mut world, player, Operation::Sit { table });
+    }
+    while world.node.state().table(table).unwrap().table.point().is_none() {
+        bet(&mut world, 0, Bet::Pass, 10);
+        world.roll();
+    }
+    let round = world.node.state().table(table).unwrap().table.round().0;
+    for player in 0..3 {
+        bet(&mut world, player, Bet::Field, 5 + player as u64);
+    }
+    let action = TableAction::Remove { player: peers[1] };
+    act(&mut world, 0, Operation::Manage { table, action });
+    // It returns the sender's own field bet. The pass bet plays out, and its settlement closes.
+    act(&mut world, 0, Operation::CloseTable { table });
+    world.until(|node| node.state().table(table).is_none());
+    // An empty table closes within the transaction.
+    world.open_table();
+    act(&mut world, 0, Operation::CloseTable { table: TableId(2) });
+
+    let keeper = world.keep();
+    let history = keeper.history();
+    world.adds_up(&history);
+    for table in [1, 2] {
+        assert_eq!(all(&history, Owner::Bank(table)).book.unwrap().balance, Chips::ZERO);
+    }
+    let page = all(&history, Owner::Account(peers[1]));
+    let entries: Vec<_> = page.entries[1..].iter().map(|it| (it.what.clone(), it.change)).collect();
+    let bought_in = EntryKind::BoughtIn { host };
+    let expected = [
+        (bought_in.clone(), 100),
+        (bought_in, 40),
+        (EntryKind::Sat, 0),
+        (EntryKind::Bet { round, bet: Bet::Field, amount: Chips(6) }, -6),
+        (EntryKind::Unseated, 0),
+        (EntryKind::Returned { bet: Bet::Field }, 6),
+    ];
+    assert_eq!(entries, expected);
+    assert!(matches!(page.sessions[..], [Session { change: 0, ended: Some(_), .. }]));
+
+    let log = history.activity(0, usize::MAX).unwrap().events;
+    let of_game = log.iter().filter(|(.., it)| it.host.is_some());
+    let of_game: Vec<_> = of_game.map(|(.., it)| (it.kind, it.chips.map(|it| it.0))).collect();
+    let expected = [
+        (NightStarted, None),
+        (Invited, Some(300)),
+        (Joined, Some(100)),
+        (Invited, Some(300)),
+        (Waiting, None),
+        (Joined, Some(100)),
+        (RebuyRequested, None),
+        (Granted, Some(40)),
+        (Revoked, Some(200)),
+    ];
+    assert_eq!(of_game, expected);
+    let at_table = log.iter().filter(|(.., it)| it.host.is_none()).map(|(.., it)| it.kind);
+    let expected = [
+        Removed, Unseated, Returned, Closing, Unseated, Returned, Unseated, Returned, Closed,
+        Closing, Closed,
+    ];
+    assert_eq!(at_table.collect::<Vec<_>>(), expected);
+    let first = history.activity(0, 1).unwrap();
+    let rest = history.activity(first.height, usize::MAX).unwrap();
+    assert_eq!((first.events.len(), [first.events, rest.events].concat()), (1, log));
 }

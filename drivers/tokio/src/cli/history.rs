@@ -161,6 +161,12 @@ fn describe(entry: &EntryView) -> String {
         "closed" => format!("closed {table_label}"),
         "funded" => format!("added to the bank of {table_label} by {peer}"),
         "drew" => format!("withdrawn from the bank of {table_label}"),
+        "returned" => format!("{bet} was returned by {table_label}"),
+        "unseated" => format!("lost the seat at {table_label}"),
+        "escrowed" => "set aside for an invitation".to_owned(),
+        "refunded" => "unused chips of an invitation".to_owned(),
+        "bought_in" => format!("buy-in from {peer}"),
+        "granted" => format!("buy-in paid to {peer}"),
         other => format!("{other} {table_label}"),
     }
 }
