@@ -5,11 +5,12 @@ use std::collections::VecDeque;
 use bitcraps_practice::hands;
 use bitcraps_protocol::beacon::DiceKey;
 use bitcraps_protocol::block::Height;
-use bitcraps_protocol::chain::TableId;
+use bitcraps_protocol::chain::{TableId, rules};
 use bitcraps_protocol::identity::Epoch;
 use bytes::Bytes;
 
 use super::answer::{FailureBody, json_line};
+use super::elsewhere::elsewhere;
 use super::{Code, Failure, HandLine, Hands, ask};
 use crate::runtime::Handle;
 
@@ -28,22 +29,26 @@ pub struct HandFile {
 impl HandFile {
     /// Starts exporting the hands of `table`, which may be closed.
     pub(super) async fn of(handle: &Handle, table: TableId) -> Result<Self, Failure> {
-        let known = ask::query(handle, move |node| {
-            table > TableId(0) && table < node.state().meta().next_table
+        let find = ask::query(handle, move |node| {
+            let is_known = table > TableId(0) && table < node.state().meta().next_table;
+            let is_hosted = node.state().council().is_some_and(|it| it.rules >= rules::HOSTED);
+            (is_known, node.header().height, is_hosted.then(|| node.genesis().clone()))
         });
-        if !known.await? {
+        let (is_known, end, genesis) = find.await?;
+        if !is_known {
             let message = format!("there has never been a table {}", table.0);
             return Err(Failure::new(Code::NotFound, message));
         }
         Ok(Self {
             handle: handle.clone(),
-            hands: Some(Hands::new(table)),
+            hands: Some(genesis.map_or(Hands::new(table), |it| Hands::executing(table, &it))),
             height: Height(0),
-            end: handle.status().height,
+            end,
             lines: VecDeque::new(),
         })
     }
 
+    /// Returns the next line. Not cancel-safe.
     pub(super) async fn next(&mut self) -> Option<Bytes> {
         while self.lines.is_empty() && self.hands.is_some() {
             if let Err(error) = self.advance().await {
@@ -59,7 +64,7 @@ impl HandFile {
         if let Some(hands) = self.hands.take_if(|_| self.height >= self.end) {
             self.lines.extend(hands.finish().into_iter().map(format_line));
         }
-        let Some(hands) = &mut self.hands else { return Ok(()) };
+        let Some(mut hands) = self.hands.take() else { return Ok(()) };
         let next = self.height.next();
         let blocks = ask::blocks(&self.handle, next).await?;
         if blocks.first().is_none_or(|(first, _)| *first != next) {
@@ -70,13 +75,19 @@ impl HandFile {
             node.state().dice_keys().map(|(epoch, key)| (epoch, key.clone())).collect()
         });
         let keys: Vec<(Epoch, DiceKey)> = keys.await?;
-        for (at, block) in blocks {
-            if at != self.height.next() || self.height >= self.end {
-                break;
+        let (mut height, end) = (self.height, self.end);
+        let apply = move || {
+            let mut lines = VecDeque::new();
+            for (at, block) in blocks {
+                if at != height.next() || height >= end {
+                    break;
+                }
+                height = at;
+                lines.extend(hands.block(&block, &keys)?.into_iter().map(format_line));
             }
-            self.height = at;
-            self.lines.extend(hands.block(&block, &keys)?.into_iter().map(format_line));
-        }
+            Ok((Some(hands), height, lines))
+        };
+        (self.hands, self.height, self.lines) = elsewhere(apply).await?;
         Ok(())
     }
 }

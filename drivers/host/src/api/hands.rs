@@ -1,19 +1,19 @@
 //! Exports the hands of a table as a script that anybody can replay. They are derived from all
-//! final blocks since genesis, by applying the blocks to a copy of the table.
+//! final blocks since genesis. Each exported action is also played offline, so that a script that
+//! would not replay is an error.
 //!
 //! A hand ends with a seven-out that leaves no bet on the table. While bets stay up the hand goes
 //! on, so that each hand can be replayed from an empty table. A player's other chips do not
-//! influence a settlement, so every player begins with [`BANKROLL`].
+//! influence a settlement, so every player begins with [`BANKROLL`]. A bet that a hosted table
+//! returns or calls on appears as its player's own action.
 
 use bitcraps_practice::hands::HandLine;
 use bitcraps_protocol::beacon::{CoinProof, DiceKey};
-use bitcraps_protocol::block::Header;
-use bitcraps_protocol::chain::{Body, Operation, TableId};
+use bitcraps_protocol::block::{Header, View};
+use bitcraps_protocol::chain::{Body, Cause, Chain, Effects, Genesis, Operation, TableId};
 use bitcraps_protocol::consensus::Decided;
-use bitcraps_protocol::craps::hand::{Action, Name, Op, Step};
-use bitcraps_protocol::craps::{
-    Chips, Dice, Moment, Phase, Player, Refusal, RollTicket, Round, Table,
-};
+use bitcraps_protocol::craps::hand::{Action, Hand, Name, Op, Step, Verdict};
+use bitcraps_protocol::craps::{Bet, Chips, Dice, Player, Round, Rules, Settlement, TableEvent};
 use bitcraps_protocol::identity::{Epoch, PeerId};
 use bitcraps_protocol::journal::Entry;
 
@@ -30,30 +30,45 @@ const ACTIONS: usize = 256;
 #[derive(Debug)]
 pub struct Hands {
     id: TableId,
-    /// How many tables the chain has opened so far.
+    /// The number of tables that the chain has opened so far.
     opened: u32,
-    game: Option<Table>,
-    /// If the next step begins a hand: its first roll, and the bank.
-    begins: Option<(Round, Chips)>,
+    /// Executes the blocks. Only that reveals the steps that a hosted table takes by itself.
+    chain: Option<Box<Chain>>,
+    script: Option<Script>,
+}
+
+/// The script of an open table, and the offline hand that plays it.
+#[derive(Debug)]
+struct Script {
+    id: TableId,
+    hand: Hand,
+    round: Round,
+    /// The bank, if the next step begins a hand.
+    begins: Option<Chips>,
     /// The actions since the last step.
     actions: Vec<Action>,
-    /// Chips that were put into the bank while the dice were rolling.
-    queued: Chips,
+    roll: Option<Roll>,
     lines: Vec<HandLine>,
 }
 
+/// A roll in progress, with the deposits and withdrawals that wait for its settlement.
+#[derive(Debug)]
+struct Roll {
+    view: View,
+    queued: Chips,
+    asked: Chips,
+}
+
 impl Hands {
-    /// Starts deriving the hands of `table`, which may be closed.
+    /// Starts deriving the hands of `table`, which may be closed, from a chain under rules 1 and 2.
+    /// Later rules need [`Hands::executing`].
     pub const fn new(table: TableId) -> Self {
-        Self {
-            id: table,
-            opened: 0,
-            game: None,
-            begins: None,
-            actions: Vec::new(),
-            queued: Chips::ZERO,
-            lines: Vec::new(),
-        }
+        Self { id: table, opened: 0, chain: None, script: None }
+    }
+
+    /// Like [`Hands::new`], for any rules. It is slower, because it executes every block.
+    pub fn executing(table: TableId, genesis: &Genesis) -> Self {
+        Self { chain: Some(Box::new(Chain::new(genesis))), ..Self::new(table) }
     }
 
     /// Applies the next block, given as its journal record, and returns the lines that it
@@ -69,24 +84,127 @@ impl Hands {
         let body = Body::of(&block.header, &block.body);
         let body = body.ok_or_else(|| broken("a block has no body"))?;
         let header = &block.header;
-        for proof in body.coins.iter() {
-            self.coin(proof, header, keys)?;
+        let effects = match &mut self.chain {
+            Some(chain) => {
+                chain.replay(header, &block.body).map_err(broken)?;
+                chain.finalize(&header.hash()).effects
+            }
+            None => Effects::default(),
+        };
+        if let Some(script) = &mut self.script {
+            match effects.settled.iter().position(|(table, ..)| *table == self.id) {
+                Some(index) => {
+                    let (Settlement { dice, drawn, .. }, _) = effects.settlements[index];
+                    script.settle(dice, Some(drawn))?;
+                    script.take_down_returned(&effects, Cause::Settlement(index))?;
+                }
+                None => body.coins.iter().try_for_each(|proof| script.coin(proof, header, keys))?,
+            }
         }
-        for signed in body.transactions.iter() {
+        for (index, signed) in body.transactions.iter().enumerate() {
             let transaction = signed.read().map_err(broken)?;
-            self.operation(transaction.sender.peer, &transaction.operation, header)
-                .map_err(broken)?;
+            self.operation(transaction.sender.peer, &transaction.operation, header.view)?;
+            if let Some(script) = &mut self.script {
+                script.take_down_returned(&effects, Cause::Transaction(index))?;
+            }
         }
+        let Some(script) = &mut self.script else { return Ok(Vec::new()) };
         if body.rolls.contains(&self.id) {
-            self.roll(None, header).map_err(broken)?;
+            script.throw(header.view);
         }
-        Ok(std::mem::take(&mut self.lines))
+        script.take_down_returned(&effects, Cause::Time)?;
+        // The table calls bets on without an event.
+        if let Some(entry) = self.chain.as_ref().and_then(|chain| chain.state().table(self.id)) {
+            for (player, bet, _) in entry.table.bets() {
+                let is_working = entry.table.is_working(player, bet);
+                if is_working != script.hand.table().is_working(player, bet) {
+                    script.call(player, bet, is_working == Some(true))?;
+                }
+            }
+        }
+        Ok(std::mem::take(&mut script.lines))
     }
 
     /// Returns the actions since the last roll. Call it after the last block.
-    pub fn finish(mut self) -> Vec<HandLine> {
-        self.flush(None);
-        self.lines
+    pub fn finish(self) -> Vec<HandLine> {
+        let Some(mut script) = self.script else { return Vec::new() };
+        script.flush(None);
+        script.lines
+    }
+
+    fn operation(
+        &mut self,
+        sender: PeerId,
+        operation: &Operation,
+        view: View,
+    ) -> Result<(), Failure> {
+        if let Operation::OpenTable { rules, bank, .. } = operation {
+            self.opened += 1;
+            if self.opened == self.id.0 {
+                self.script = Some(Script::new(self.id, rules.clone(), *bank)?);
+            }
+        }
+        match (&mut self.script, operation.place()) {
+            (Some(script), Some((table, _))) if table == self.id => {
+                script.operation(Player(sender.0), operation, view)
+            }
+            _ => Ok(()),
+        }
+    }
+}
+
+impl Script {
+    fn new(id: TableId, rules: Rules, bank: Chips) -> Result<Self, Failure> {
+        let hand = Hand::new(rules, BANKROLL, bank).map_err(broken)?;
+        let (actions, lines) = (Vec::new(), Vec::new());
+        Ok(Self { id, hand, round: Round(1), begins: Some(bank), actions, roll: None, lines })
+    }
+
+    fn operation(&mut self, who: Player, operation: &Operation, view: View) -> Result<(), Failure> {
+        let has_bets = self.has_bets(who);
+        match (operation, &mut self.roll) {
+            (Operation::Stand { .. }, _) if has_bets => {
+                self.play(own(who, Action::plain(Op::Stand)))?;
+            }
+            (Operation::Bet { bet, amount, .. }, _) => {
+                self.free_a_seat_for(who)?;
+                self.play(own(
+                    who,
+                    Action { amount: Some(*amount), ..Action::with(Op::Bet, *bet) },
+                ))?;
+            }
+            (Operation::TakeDown { bet, amount, .. }, _) => {
+                self.play(own(who, Action { amount: *amount, ..Action::with(Op::Down, *bet) }))?;
+            }
+            (Operation::SetWorking { bet, on, .. }, _) => self.call(who, *bet, *on)?,
+            (Operation::Roll { .. }, _) => self.throw(view),
+            (Operation::Fund { amount, .. }, Some(roll)) => roll.queued.0 += amount.0,
+            (Operation::Draw { amount, .. }, Some(roll)) => roll.asked.0 += amount.0,
+            (Operation::Fund { amount, .. }, None) => self.move_chips(Op::Fund, *amount)?,
+            (Operation::Draw { amount, .. }, None) => self.move_chips(Op::Draw, *amount)?,
+            (
+                Operation::Transfer { .. }
+                | Operation::OpenTable { .. }
+                | Operation::CloseTable { .. }
+                | Operation::Sit { .. }
+                | Operation::Stand { .. }
+                | Operation::Ready { .. }
+                | Operation::PassDice { .. }
+                | Operation::Propose { .. }
+                | Operation::Approve { .. }
+                | Operation::SetName { .. }
+                | Operation::Accuse { .. }
+                | Operation::Game(_)
+                | Operation::Manage { .. }
+                | Operation::WithdrawApproval { .. },
+                _,
+            ) => {}
+        }
+        Ok(())
+    }
+
+    const fn throw(&mut self, view: View) {
+        self.roll = Some(Roll { view, queued: Chips::ZERO, asked: Chips::ZERO });
     }
 
     /// Settles the roll that waits for this coin, if there is one.
@@ -96,10 +214,8 @@ impl Hands {
         header: &Header,
         keys: &[(Epoch, DiceKey)],
     ) -> Result<(), Failure> {
-        let Some(game) = &mut self.game else { return Ok(()) };
-        match game.phase() {
-            Phase::Rolling { ticket } if ticket.view == proof.view => {}
-            Phase::Rolling { .. } | Phase::Betting { .. } => return Ok(()),
+        if self.roll.as_ref().is_none_or(|roll| roll.view != proof.view) {
+            return Ok(());
         }
         // The chain accepted the proof, and only one key verifies it.
         let coin = keys
@@ -107,121 +223,91 @@ impl Hands {
             .rev()
             .find_map(|(epoch, key)| proof.verify(key, header.network, *epoch).ok());
         let coin = coin.ok_or_else(|| broken("a coin has no key"))?;
-        let round = game.round();
-        let dice = Dice::from_bytes(coin.dice_bytes(self.id.0, round.0));
-        let settlement = game.settle(dice, moment(header));
-        let (is_bare, bank) = (game.bets().next().is_none(), game.bank());
+        self.settle(Dice::from_bytes(coin.dice_bytes(self.id.0, self.round.0)), None)
+    }
+
+    /// Settles the roll in progress. `drawn` is the owner's deferred withdrawal, if it is known.
+    fn settle(&mut self, dice: Dice, drawn: Option<Chips>) -> Result<(), Failure> {
+        let roll = self.roll.take().ok_or_else(|| broken("a settlement has no roll"))?;
         self.flush(Some(dice));
-        let queued = std::mem::take(&mut self.queued);
-        if settlement.seven_out && is_bare {
-            self.begins = Some((round.next(), bank));
-            return Ok(());
+        let seven_out = self.hand.roll(dice).seven_out;
+        self.round = self.round.next();
+        self.move_chips(Op::Fund, roll.queued)?;
+        let drawn = drawn.unwrap_or_else(|| roll.asked.min(self.hand.table().drawable()));
+        self.move_chips(Op::Draw, drawn)?;
+        let table = self.hand.table();
+        // No hand can begin with an empty bank.
+        if seven_out && table.bets().next().is_none() && table.bank() > Chips::ZERO {
+            // The new hand's bank includes the two actions above.
+            self.actions.clear();
+            self.begins = Some(table.bank());
+            self.hand = Hand::new(table.rules().clone(), BANKROLL, table.bank()).map_err(broken)?;
         }
-        for (op, amount) in [(Op::Fund, queued), (Op::Draw, settlement.drawn)] {
-            if amount > Chips::ZERO {
-                self.note(Action { amount: Some(amount), ..Action::plain(op) });
+        Ok(())
+    }
+
+    fn take_down_returned(&mut self, effects: &Effects, cause: Cause) -> Result<(), Failure> {
+        for effect in &effects.tables {
+            // Odds may already have come down with their flat bet.
+            if let TableEvent::Returned { player, bet, .. } = effect.event
+                && (effect.table, effect.cause) == (self.id, cause)
+                && self.hand.table().is_working(player, bet).is_some()
+            {
+                self.play(own(player, Action::with(Op::Down, bet)))?;
             }
         }
         Ok(())
     }
 
-    fn operation(
-        &mut self,
-        sender: PeerId,
-        operation: &Operation,
-        header: &Header,
-    ) -> Result<(), Refusal> {
-        let at = moment(header);
-        let who = Player(sender.0);
-        let own = |action: Action| Action { player: Some(Name::from(who)), ..action };
-        if let Operation::OpenTable { rules, bank, .. } = operation {
-            self.opened += 1;
-            if self.opened == self.id.0 {
-                self.game = Some(Table::open(rules.clone(), who, *bank, at)?);
-                self.begins = Some((Round(1), *bank));
-            }
+    /// Offline, players keep their seats until they stand. If all are taken, one without bets goes.
+    fn free_a_seat_for(&mut self, who: Player) -> Result<(), Failure> {
+        let table = self.hand.table();
+        let seated = || table.seats().iter().map(|seat| seat.player);
+        let is_full = table.seats().len() >= usize::from(table.rules().max_seats);
+        if !is_full || seated().any(|player| player == who) {
             return Ok(());
         }
-        let is_here = operation.place().is_some_and(|(table, _)| table == self.id);
-        let Some(game) = self.game.as_mut().filter(|_| is_here) else { return Ok(()) };
-        let is_rolling = matches!(game.phase(), Phase::Rolling { .. });
-        match operation {
-            Operation::Transfer { .. }
-            | Operation::OpenTable { .. }
-            | Operation::Propose { .. }
-            | Operation::Approve { .. }
-            | Operation::SetName { .. }
-            | Operation::Accuse { .. } => {}
-            // Rules 3 are not enabled, so no block contains these.
-            Operation::Game(_) | Operation::Manage { .. } | Operation::WithdrawApproval { .. } => {}
-            Operation::CloseTable { .. } => {
-                self.flush(None);
-                self.game = None;
-            }
-            Operation::Sit { .. } => game.sit(who)?,
-            Operation::Stand { .. } => {
-                let has_bets = game.bets().any(|(player, ..)| player == who);
-                game.stand(who, at)?;
-                if has_bets {
-                    self.note(own(Action::plain(Op::Stand)));
-                }
-            }
-            Operation::Bet { round, bet, amount, .. } => {
-                game.bet(who, *round, *bet, *amount, at)?;
-                let action = Action { amount: Some(*amount), ..Action::with(Op::Bet, *bet) };
-                self.note(own(action));
-            }
-            Operation::TakeDown { round, bet, amount, .. } => {
-                game.take_down(who, *round, *bet, *amount)?;
-                self.note(own(Action { amount: *amount, ..Action::with(Op::Down, *bet) }));
-            }
-            Operation::SetWorking { round, bet, on, .. } => {
-                game.set_working(who, *round, *bet, *on)?;
-                let op = if *on { Op::On } else { Op::Off };
-                self.note(own(Action::with(op, *bet)));
-            }
-            Operation::Ready { round, .. } => game.ready(who, *round)?,
-            Operation::PassDice { round, .. } => game.pass_dice(who, *round, at)?,
-            Operation::Roll { .. } => self.roll(Some(who), header)?,
-            Operation::Fund { amount, .. } => {
-                game.fund(*amount)?;
-                if is_rolling {
-                    self.queued.0 += amount.0;
-                } else {
-                    self.note(Action { amount: Some(*amount), ..Action::plain(Op::Fund) });
-                }
-            }
-            Operation::Draw { amount, .. } => {
-                game.draw(who, *amount)?;
-                if !is_rolling {
-                    self.note(Action { amount: Some(*amount), ..Action::plain(Op::Draw) });
-                }
+        let idle = seated().find(|player| !self.has_bets(*player));
+        idle.map_or(Ok(()), |idle| self.play(own(idle, Action::plain(Op::Stand))))
+    }
+
+    fn has_bets(&self, who: Player) -> bool {
+        self.hand.table().bets().any(|(player, ..)| player == who)
+    }
+
+    fn call(&mut self, who: Player, bet: Bet, on: bool) -> Result<(), Failure> {
+        self.play(own(who, Action::with(if on { Op::On } else { Op::Off }, bet)))
+    }
+
+    fn move_chips(&mut self, op: Op, amount: Chips) -> Result<(), Failure> {
+        if amount == Chips::ZERO {
+            return Ok(());
+        }
+        self.play(Action { amount: Some(amount), ..Action::plain(op) })
+    }
+
+    fn play(&mut self, action: Action) -> Result<(), Failure> {
+        let played = self.hand.step(&Step { actions: vec![action], dice: None });
+        for done in played.map_err(|bad| broken(bad.reason))?.actions {
+            if let Verdict::Refused(why) = done.result {
+                return Err(broken(why));
             }
         }
-        Ok(())
-    }
-
-    fn roll(&mut self, by: Option<Player>, header: &Header) -> Result<(), Refusal> {
-        let Some(game) = &mut self.game else { return Ok(()) };
-        let ticket = RollTicket { view: header.view, ..RollTicket::default() };
-        game.roll(by, game.round(), moment(header), ticket)
-    }
-
-    fn note(&mut self, action: Action) {
-        self.actions.push(action);
         if self.actions.len() >= ACTIONS {
             self.flush(None);
         }
+        self.actions.push(action);
+        Ok(())
     }
 
     /// Emits a step with the collected actions and the dice.
     fn flush(&mut self, dice: Option<Dice>) {
-        let Some(game) = &self.game else { return };
         if self.actions.is_empty() && dice.is_none() {
             return;
         }
-        if let Some((round, bank)) = self.begins.take() {
-            let (table, rules) = (self.id, Box::new(game.rules().clone()));
+        if let Some(bank) = self.begins.take() {
+            let (table, round) = (self.id, self.round);
+            let rules = Box::new(self.hand.table().rules().clone());
             self.lines.push(HandLine::Begins { table, round, rules, bankroll: BANKROLL, bank });
         }
         let actions = std::mem::take(&mut self.actions);
@@ -229,8 +315,8 @@ impl Hands {
     }
 }
 
-const fn moment(header: &Header) -> Moment {
-    Moment { height: header.height, time: header.time }
+fn own(who: Player, action: Action) -> Action {
+    Action { player: Some(Name::from(who)), ..action }
 }
 
 fn broken(what: impl std::fmt::Display) -> Failure {
