@@ -28,8 +28,8 @@
  *   blocks, or the page was opened in another tab. Only a reload recovers from it.
  */
 
-/** @typedef {import('./api.js').TableSummary} TableSummary */
-/** @typedef {import('./api.js').TableView} TableView */
+/** @typedef {import('./api.js').HostedSummary} TableSummary */
+/** @typedef {import('./api.js').HostedTable} TableView */
 /** @typedef {import('./api.js').BetChoice} BetChoice */
 /** @typedef {import('./api.js').RollResult} RollResult */
 /** @typedef {import('./api.js').PlayerView} PlayerView */

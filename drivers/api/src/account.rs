@@ -20,14 +20,19 @@ pub fn account(state: &State, id: &str) -> Result<AccountView, Failure> {
 /// `GET /v1/supply`: returns the distribution of the chip supply.
 pub fn supply(node: &Node) -> SupplyView {
     let (state, status) = (node.state(), node.status());
+    let balances: u64 = state.accounts().map(|(_, account)| account.balance.0).sum();
     SupplyView {
         height: status.height.0,
         state_root: status.state_root.to_string(),
         supply: state.supply().0,
-        accounts: state.accounts().map(|(_, account)| account.balance.0).sum(),
+        accounts: balances + escrow(state),
         tables: state.tables().map(|(_, entry)| entry.table.held().0).sum(),
         conserved: state.conserved(),
     }
+}
+
+fn escrow(state: &State) -> u64 {
+    state.games().map(|(_, game)| game.escrow().0).sum()
 }
 
 /// An account's balance and nonce.
@@ -57,12 +62,32 @@ pub struct SupplyView {
     pub state_root: String,
     /// The chips created in genesis.
     pub supply: u64,
-    /// Chips in accounts.
+    /// Chips in accounts, including those that hosts have set aside for invitations.
     pub accounts: u64,
     /// Chips on tables: banks and bets.
     pub tables: u64,
     /// Whether `accounts` and `tables` add up to `supply`.
     pub conserved: bool,
+}
+
+/// The distribution of the chip supply, with the chips in escrow.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[non_exhaustive]
+pub struct EscrowedSupply {
+    /// The distribution.
+    #[serde(flatten)]
+    pub supply: SupplyView,
+    /// The part of `accounts` that hosts have set aside for invitations.
+    #[serde(default)]
+    pub escrow: u64,
+}
+
+impl EscrowedSupply {
+    /// Adds up the chips in the node's state.
+    pub fn of(node: &Node) -> Self {
+        Self { supply: supply(node), escrow: escrow(node.state()) }
+    }
 }
 
 impl AccountView {

@@ -17,6 +17,7 @@ mod chat;
 pub mod endpoint;
 mod event;
 mod failure;
+mod hosting;
 pub mod house;
 mod life;
 mod odds;
@@ -43,13 +44,14 @@ use alloc::vec::Vec;
 use bitcraps_protocol::identity::{Address, PeerId};
 use bitcraps_protocol::wire::Hash;
 
-pub use account::{AccountView, SupplyView, account, supply};
+pub use account::{AccountView, EscrowedSupply, SupplyView, account, supply};
 pub use change::{
     ChangeRequest, ChangesView, MarkView, Names, PersonView, PreparationView, ProposalView, changes,
 };
 pub use chat::{ChatRequest, ChatView, LineView, LinesView, lines, shown};
 pub use event::{EventLine, EventView, event};
 pub use failure::{Code, Failure};
+pub use hosting::{HostedSummary, HostedTable, HostingView};
 pub use life::{LifeState, LifeView, ReasonView};
 pub use odds::{OddsView, Share};
 pub use outcome::{Outcome, Outcomes};

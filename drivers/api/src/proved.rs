@@ -16,7 +16,8 @@ use bitcraps_protocol::receipt::{self, Receipt};
 
 use crate::seat::{Sight, last_round, next, rolled_by};
 use crate::{
-    AccountView, Code, Failure, HeaderView, RolledView, TableSummary, TableView, no_table, peer,
+    AccountView, Code, Failure, HeaderView, HostedSummary, RolledView, TableSummary, TableView,
+    no_table, peer,
 };
 
 /// The number of most recent table ids that are searched for open tables.
@@ -57,6 +58,18 @@ pub async fn tables<F>(
 where
     F: Future<Output = Result<Proven, Failure>>,
 {
+    let tables = hosted_tables(prove, insecure_dealer).await?;
+    Ok(tables.into_iter().map(|table| table.summary).collect())
+}
+
+/// Like [`tables`], with each table's state under rules 3.
+pub async fn hosted_tables<F>(
+    prove: impl Fn(Subject) -> F,
+    insecure_dealer: bool,
+) -> Result<Vec<HostedSummary>, Failure>
+where
+    F: Future<Output = Result<Proven, Failure>>,
+{
     let Some(StateEntry::Meta(meta)) = entry(prove(Subject::Entry(StateKey::Meta))).await?.1 else {
         return Err(unexpected_proof());
     };
@@ -68,7 +81,7 @@ where
         let responses: Vec<_> = (first..next).rev().map(request).collect();
         for (id, response) in responses {
             if let Some(StateEntry::Table(entry)) = entry(response).await?.1 {
-                tables.push(TableSummary::of(id, &entry, insecure_dealer));
+                tables.push(HostedSummary::of(id, &entry, insecure_dealer));
             }
         }
         next = first;

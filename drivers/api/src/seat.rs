@@ -18,7 +18,7 @@ use bitcraps_protocol::time::BlockTime;
 use serde::{Deserialize, Serialize};
 
 use crate::table::{name, no_table};
-use crate::{Failure, TransactionView};
+use crate::{Failure, HostingView, TransactionView};
 
 /// The maximum lag of the latest block time on an idle network: two block intervals plus a margin.
 const BLOCK_TIME_LAG_MS: u64 = 25_000;
@@ -67,6 +67,13 @@ pub struct PlayerView {
     /// The names of seated players who have set one, by public key. Empty on a light node.
     #[serde(default)]
     pub names: BTreeMap<String, String>,
+    /// Whether the player is seated but away. Any action at the table brings them back, including
+    /// sitting down again.
+    #[serde(default)]
+    pub away: bool,
+    /// The table's state under rules 3; absent under earlier rules.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub hosting: Option<HostingView>,
 }
 
 /// One of the player's bets on the table.
@@ -220,6 +227,8 @@ impl Sight {
             choices: view.choices,
             last_roll,
             insecure_dealer,
+            away: entry.table.is_away(Player(player.0)),
+            hosting: HostingView::of(&entry.table),
             names: names.into_iter().map(|(peer, name)| (peer.to_string(), name)).collect(),
         }
     }

@@ -1,4 +1,5 @@
-//! A plugin that plays a betting strategy at a table until its bankroll is lost.
+//! A plugin that plays a betting strategy at a table until its bankroll is lost or the table
+//! closes.
 //!
 //! ```toml
 //! [[plugin]]
@@ -54,7 +55,8 @@ async fn play(node: &Client, table: u32, strategy: &Strategy, bankroll: u64) -> 
         let left = (bankroll + seat.balance).saturating_sub(initial);
         let next = match strategy.next(&seat) {
             _ if seat.rolling => None,
-            _ if !seat.seated => Some(OperationRequest::Sit { table }),
+            _ if seat.hosting.as_ref().is_some_and(|it| it.paused || it.closing) => None,
+            _ if !seat.seated || seat.away => Some(OperationRequest::Sit { table }),
             Some((bet, amount)) if amount.0 <= left => {
                 Some(OperationRequest::Bet { table, round, bet: bet.to_string(), amount: amount.0 })
             }
@@ -66,7 +68,8 @@ async fn play(node: &Client, table: u32, strategy: &Strategy, bankroll: u64) -> 
             _ if has_bets && seat.cannot_roll.is_none() => {
                 Some(OperationRequest::Roll { table, round })
             }
-            _ if has_bets && ready_for != Some(round) => {
+            // A hosted table also waits for players without bets.
+            _ if (has_bets || seat.hosting.is_some()) && ready_for != Some(round) => {
                 ready_for = Some(round);
                 Some(OperationRequest::Ready { table, round })
             }
@@ -84,6 +87,10 @@ async fn play(node: &Client, table: u32, strategy: &Strategy, bankroll: u64) -> 
             // The action was rejected, or it is another player's turn.
             let _ = timeout(POLL_INTERVAL, events.next()).await;
         }
-        seat = node.seat(table, None).await?;
+        seat = match node.seat(table, None).await {
+            // The table has closed.
+            Err(ClientError::Refused(why)) if why.code == Code::NotFound => return Ok(()),
+            seat => seat?,
+        };
     }
 }

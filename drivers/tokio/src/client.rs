@@ -14,6 +14,7 @@ use bitcraps_host::api::{
     SOCKET_NAME, ShortPath, SnapshotView, StatusView, SupplyView, TableSummary, TableView,
     TransactionRequest, TransactionState, TransactionView,
 };
+use bitcraps_host::api::{ActivityView, HostedSummary, HostedTable};
 use bytes::{Bytes, BytesMut};
 use http_body_util::{BodyExt as _, Full, LengthLimitError, Limited};
 use hyper::body::Incoming;
@@ -138,6 +139,21 @@ impl Client {
     /// Returns a table with its seats, bets and recent rolls.
     pub async fn table(&self, table: u32) -> Result<TableView, ClientError> {
         self.get(&format!("/v1/tables/{table}")).await
+    }
+
+    /// Like [`tables`](Self::tables), with each table's state under rules 3.
+    pub async fn hosted_tables(&self) -> Result<Vec<HostedSummary>, ClientError> {
+        self.get("/v1/tables").await
+    }
+
+    /// Like [`table`](Self::table), with the table's state under rules 3.
+    pub async fn hosted_table(&self, table: u32) -> Result<HostedTable, ClientError> {
+        self.get(&format!("/v1/tables/{table}")).await
+    }
+
+    /// Returns one page of the events at hosted tables and in games, after the block at `after`.
+    pub async fn activity(&self, after: u64) -> Result<ActivityView, ClientError> {
+        self.get(&format!("/v1/activity?after={after}")).await
     }
 
     /// Returns a table from the point of view of `player` (an address or key), which defaults to

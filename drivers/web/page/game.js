@@ -30,6 +30,16 @@ const LIST_MS = 2000;
 /** @param {unknown} error */
 export const reason = (error) => (error instanceof Error ? error.message : String(error));
 
+/** The bets that came down between two views without being decided. @param {PlayerView} before @param {PlayerView} now */
+function undecided(before, now) {
+  const roll = now.round === before.round ? null : now.last_roll;
+  // A roll that the page has not seen may have decided them.
+  if (now.round !== before.round && roll?.round !== before.round) return [];
+  const decided = (roll?.bets ?? []).filter(({ stays }) => !stays);
+  const known = new Set([...[...now.bets, ...decided].map(({ bet }) => bet), ...(roll?.moved ?? []).map(({ from }) => from)]);
+  return before.bets.filter(({ bet }) => !known.has(bet));
+}
+
 /**
  * Its events:
  * * `change`: something may look different.
@@ -152,6 +162,7 @@ export class Game extends EventTarget {
     }
     const [table, seat] = await Promise.all([this.node.table(id), this.node.seat(id)]);
     if (id !== this.#id) return;
+    if (this.seat) this.#tellChanges(this.seat, seat);
     [this.table, this.seat, this.readAt, this.balance] = [table, seat, performance.now(), seat.balance];
     for (const choice of seat.choices) this.pays.set(choice.bet, choice.pays);
     if (seat.round !== this.#thrownRound) this.thrown = null;
@@ -169,6 +180,24 @@ export class Game extends EventTarget {
       void this.refresh();
     }
     // Anything else passes: `condition` says what the node waits for, and it tells when it has changed.
+  }
+
+  /** Announces the steps that a hosted table took for this player. @param {PlayerView} before @param {PlayerView} now */
+  #tellChanges(before, now) {
+    const { hosting, player } = now;
+    if (!hosting || this.doing.has('stand') || this.doing.has('take_down')) return;
+    const isRemoved = hosting.removed.includes(player);
+    const isAbsent = before.away && !now.seated && !hosting.closing && !isRemoved;
+    const returned = undecided(before, now).filter((up) => isAbsent || isRemoved || hosting.closing || !up.working);
+    const bets = returned.map(({ bet, amount }) => `${nameOf(bet)} ${chips(amount)}`).join(', ');
+    const sentences = [
+      now.away && !before.away && text.waits.away,
+      isAbsent && text.did.unseated,
+      isRemoved && !before.hosting?.removed.includes(player) && text.waits.removed,
+      hosting.muted.includes(player) && !before.hosting?.muted.includes(player) && text.did.muted,
+      bets && say(text.did.returned, { bets }),
+    ].filter(Boolean);
+    if (sentences.length) this.#tell(sentences.join(' '), true);
   }
 
   /** Tells of a roll that has been settled since the last look. @param {PlayerView} seat */
@@ -270,10 +299,10 @@ export class Game extends EventTarget {
     return this.seat?.bets.find((up) => up.bet === bet)?.amount ?? 0;
   }
 
-  /** Takes a seat, if the player has none. @returns {Promise<boolean>} */
+  /** Takes a seat, if the player has none or is away. @returns {Promise<boolean>} */
   async sit() {
-    if (!this.seat || this.seat.seated) return Boolean(this.seat);
-    const done = await this.act({ type: 'sit', table: this.seat.table }, text.did.sit);
+    if (!this.seat || (this.seat.seated && !this.seat.away)) return Boolean(this.seat);
+    const done = await this.act({ type: 'sit', table: this.seat.table }, this.seat.away ? text.did.back : text.did.sit);
     return done !== null;
   }
 
@@ -290,7 +319,8 @@ export class Game extends EventTarget {
    * @param {number | string} amount A text is read by the node.
    */
   async bet(bet, amount) {
-    if (!(await this.sit()) || !this.seat) return;
+    // A bet brings back a player who is away.
+    if (!(this.seat?.seated || (await this.sit())) || !this.seat) return;
     const { table, round } = this.seat;
     const size = Number(amount) || 0;
     const sent = { bet, target: this.up(bet) + this.sent(bet) + size };

@@ -196,7 +196,8 @@ class Page {
         const facts = [
           table.point ? say(lobby.point, { n: table.point }) : lobby.comeOut,
           table.seats ? say(lobby.seats, { n: table.seats }) : lobby.nobody, say(lobby.bank, { n: chips(table.bank) }),
-        ];
+          table.paused && lobby.paused, table.last_hand && lobby.lastHand, table.closing && lobby.closing,
+        ].filter(Boolean);
         return h('li', {}, h('a', { id: `table-${table.id}`, href: `#table=${table.id}` }, h('b', {}, table.name), h('span', {}, facts.join(' · '))));
       })),
     ]);

@@ -132,15 +132,19 @@ export class People {
     const players = table.seats.map(({ player, ready, leaving }) => {
       const notes = [
         player === table.shooter && people.dice, player === table.owner && people.owner,
-        ready && people.ready, leaving && people.leaving, say(people.bets, { n: chips(on(player)) }),
+        ready && people.ready, leaving && people.leaving,
+        seat.hosting?.away.includes(player) && people.away, seat.hosting?.muted.includes(player) && people.muted,
+        say(people.bets, { n: chips(on(player)) }),
       ];
       return { player, notes: notes.filter(Boolean).join(' · ') };
     });
     const isShooter = seat.shooter === seat.player;
-    redraw(this.element, [players, seat.seated, isShooter, seat.round], () => [
+    const drawable = table.owner === seat.player && seat.hosting ? say(people.drawable, { n: chips(seat.hosting.drawable) }) : '';
+    redraw(this.element, [players, drawable, seat.seated, isShooter, seat.round], () => [
       players.length === 0 && h('p', {}, people.none),
       h('ul', {}, ...players.map(({ player, notes }) =>
         h('li', { class: player === table.shooter ? 'shooter' : '' }, h('b', {}, player === seat.player ? text.You : who(player, '')), h('span', { class: 'quiet' }, notes)))),
+      drawable !== '' && h('p', { class: 'quiet' }, drawable),
       h('div', { class: 'row' },
         isShooter && h('button', { id: 'pass-dice', type: 'button', onclick: () => void this.game.act({ type: 'pass_dice', table: seat.table, round: seat.round }, text.did.passed) }, people.passDice),
         seat.seated && h('button', { id: 'stand', type: 'button', onclick: () => void this.game.act({ type: 'stand', table: seat.table }, text.did.stand) }, people.stand)),

@@ -121,7 +121,7 @@ export class Slip {
     const { seat } = this.game;
     if (!seat) return;
     const { table, round } = seat;
-    if (!seat.seated) void this.game.sit();
+    if (!seat.seated || seat.away) void this.game.sit();
     else if (seat.shooter === seat.player) void this.game.act({ type: 'roll', table, round });
     else void this.game.act({ type: 'ready', table, round }, text.did.ready);
   }
@@ -167,11 +167,11 @@ export class Slip {
     name(this.#again, bets && say(text.slip.againWhat, { bets }));
     const isShooter = seat.shooter === seat.player;
     const isReady = table.seats.some(({ player, ready }) => ready && player === seat.player);
-    const [label, canGo] = !seat.seated
-      ? [text.slip.sit, !game.doing.has('sit')]
+    const [label, canGo] = !seat.seated || seat.away
+      ? [seat.away ? text.slip.back : text.slip.sit, !game.doing.has('sit')]
       : isShooter
         ? [text.slip.roll, !seat.cannot_roll && !seat.rolling && !game.doing.has('roll')]
-        : [isReady ? text.slip.isReady : text.slip.ready, !isReady && !seat.rolling && seat.on_table > 0];
+        : [isReady ? text.slip.isReady : text.slip.ready, !isReady && !seat.rolling && (Boolean(seat.hosting) || seat.on_table > 0)];
     tell(this.#go, label);
     off(this.#go, !canGo);
   }

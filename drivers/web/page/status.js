@@ -28,27 +28,48 @@ const left = (game, ms) =>
 
 /** What everybody waits for, in one sentence. @param {Game} game */
 export function waitsFor(game) {
+  const sentence = nextStep(game);
+  return game.seat?.hosting?.last_hand ? `${text.waits.lastHand} ${sentence}` : sentence;
+}
+
+/** The players who must be ready before the shooter can roll early. @param {Game} game */
+function awaited({ seat, table }) {
+  if (seat?.hosting) return seat.hosting.waiting_for;
+  const bettors = new Set(table?.bets.map((bet) => bet.player));
+  const late = table?.seats.filter(({ player, ready }) => !ready && player !== seat?.shooter && bettors.has(player));
+  return (late ?? []).map(({ player }) => player);
+}
+
+/** @param {Game} game */
+function nextStep(game) {
   const { seat, table } = game;
   const { waits } = text;
   if (game.isOffline) return game.node.condition.deceived ? waits.honest : waits.offline;
   if (!seat || !table) return text.start.opening;
+  if (seat.hosting?.closing) return waits.closing;
+  if (seat.hosting?.removed.includes(seat.player)) return waits.removed;
   if (seat.rolling || game.thrown) return waits.rolling;
-  if (game.doing.has('roll')) return waits.sent;
+  if (seat.hosting?.paused) return waits.paused;
+  if (seat.away) return waits.away;
+  const betting = left(game, seat.betting_left_ms);
+  const late = awaited(game);
+  const [first] = late;
+  if (game.doing.has('roll')) {
+    if (!betting || !first) return waits.sent;
+    const others = late.length === 1 ? who(first, seat.player) : say(waits.others, { n: late.length });
+    return say(waits.sentEarly, { who: others, time: duration(betting) });
+  }
   const isShooter = seat.shooter === seat.player;
   if (!seat.seated && !seat.balance && !seat.on_table) return waits.noChips;
   if (!seat.shooter) return waits.noShooter;
   if (!table.bets.length) return isShooter ? waits.youBet : seat.seated ? waits.firstBet : waits.sit;
-  const betting = left(game, seat.betting_left_ms);
   const house = duration(left(game, seat.house_throws_in_ms));
   if (isShooter && seat.cannot_roll) return capital(seat.cannot_roll);
   if (betting > 0) {
     const time = duration(betting);
-    const bettors = new Set(table.bets.map((bet) => bet.player));
-    const late = table.seats.filter(({ player, ready }) => !ready && player !== seat.shooter && bettors.has(player));
     if (isShooter && !late.length) return waits.youRollNow;
     if (isShooter) return say(waits.bettingYouRoll, { time });
-    const [first] = late;
-    if (late.length === 1 && first) return say(waits.bettingReadyOne, { time, who: who(first.player, seat.player) }).replace('you is', 'you are');
+    if (late.length === 1 && first) return say(waits.bettingReadyOne, { time, who: who(first, seat.player) }).replace('you is', 'you are');
     if (late.length) return say(waits.bettingReady, { time, who: say(waits.others, { n: late.length }) });
     return say(waits.betting, { time });
   }

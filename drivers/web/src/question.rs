@@ -126,7 +126,7 @@ impl RequestContext {
         let prove = |subject| bridge.prove(subject);
         let dealt = self.genesis.get().is_some_and(Genesis::is_insecure);
         match question {
-            Question::Tables => json(&proved::tables(prove, dealt).await?),
+            Question::Tables => json(&proved::hosted_tables(prove, dealt).await?),
             Question::Table { id } => json(&proved::table(prove, TableId(id), dealt).await?),
             Question::Seat { id } => {
                 let (sight, last) = proved::seat(prove, TableId(id), own, dealt).await?;

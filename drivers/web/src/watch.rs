@@ -4,7 +4,7 @@ use alloc::boxed::Box;
 use core::time::Duration;
 
 use bitcraps_api::seat::{last_round, next};
-use bitcraps_api::{EventView, proved};
+use bitcraps_api::{Code, EventView, proved};
 use bitcraps_protocol::chain::{TableEntry, TableId};
 use bitcraps_protocol::craps::{Player, Round};
 use bitcraps_protocol::identity::PeerId;
@@ -27,7 +27,12 @@ pub(crate) async fn watch(bridge: Bridge, id: TableId, player: PeerId) {
     let (mut pause, mut account_at) = (MIN_POLL_INTERVAL, bridge.now());
     loop {
         let mut has_changed = false;
-        if let Ok((header, entry)) = proved::table_entry(prove, id).await {
+        let found = proved::table_entry(prove, id).await;
+        if found.as_ref().is_err_and(|failure| failure.code == Code::NotFound) {
+            // The table has closed.
+            has_changed = known.take().is_some();
+        }
+        if let Ok((header, entry)) = found {
             let at = next(header.height, header.time);
             let may = |by| entry.table.roll_refusal(by, at).is_none();
             let may_roll_now = Some((may(Some(Player(player.0))), may(None)));

@@ -108,6 +108,7 @@ fn required_permission(route: &Route) -> Permission {
         | Route::Hands(_)
         | Route::Receipt(..)
         | Route::History(_)
+        | Route::Activity(_)
         | Route::Header
         | Route::Blocks(_)
         | Route::Transaction { .. }

@@ -13,8 +13,8 @@ use bitcraps_protocol::node::Node;
 
 use super::elsewhere::elsewhere;
 use super::{
-    AccountView, ChatView, Code, Failure, HeaderView, OperationRequest, PlayerView, ReceiptView,
-    RolledView, TableSummary, TableView, ask,
+    AccountView, ChatView, Code, Failure, HeaderView, HostedSummary, HostedTable, OperationRequest,
+    PlayerView, ReceiptView, RolledView, ask,
 };
 use crate::runtime::Handle;
 
@@ -37,9 +37,9 @@ pub(crate) async fn latest_account(
 }
 
 /// Fetches the open tables, with a proof for each.
-pub(super) async fn tables(handle: &Handle) -> Result<Vec<TableSummary>, Failure> {
+pub(super) async fn tables(handle: &Handle) -> Result<Vec<HostedSummary>, Failure> {
     let insecure_dealer = handle.status().insecure_dealer;
-    proved::tables(|subject| ask::prove(handle, subject), insecure_dealer).await
+    proved::hosted_tables(|subject| ask::prove(handle, subject), insecure_dealer).await
 }
 
 /// Fetches this player's result of a settled roll, if a neighbour can prove it.
@@ -70,9 +70,10 @@ pub(super) async fn say(handle: &Handle, room: Room, words: Words) -> Result<Cha
 }
 
 /// Fetches a proved table with its seats and bets.
-pub(super) async fn table(handle: &Handle, id: TableId) -> Result<TableView, Failure> {
+pub(super) async fn table(handle: &Handle, id: TableId) -> Result<HostedTable, Failure> {
     let insecure_dealer = handle.status().insecure_dealer;
-    proved::table(|subject| ask::prove(handle, subject), id, insecure_dealer).await
+    let (_, entry) = proved::table_entry(|subject| ask::prove(handle, subject), id).await?;
+    Ok(HostedTable::of(id, &entry, insecure_dealer))
 }
 
 /// Fetches a player's view of a table, with the last roll's result if a neighbour can prove it.

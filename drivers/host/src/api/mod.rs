@@ -8,6 +8,7 @@
 //! chips and heights are numbers, and times are Unix milliseconds. `GET /v1/openapi.json` serves
 //! their OpenAPI description.
 
+mod activity;
 mod answer;
 pub(crate) mod ask;
 mod blocks;
@@ -36,6 +37,7 @@ mod stream;
 mod submitter;
 mod table_name;
 
+pub use activity::{ActivityEvent, ActivityView};
 pub use answer::{Answer, Body, FailureBody, Lines};
 pub use bitcraps_api::{
     AccountView, AwayView, BanView, BetView, ChangeRequest, ChangesView, ChatRequest, ChatView,
@@ -48,6 +50,7 @@ pub use bitcraps_api::{
     TransactionView, UnreachableView, VerdictView, account, changes, check, event, header, lines,
     peer, receipt, receipt_material, status, supply, table, tables,
 };
+pub use bitcraps_api::{EscrowedSupply, HostedSummary, HostedTable, HostingView};
 pub use bitcraps_practice::hands::HandLine;
 pub use blocks::{BlockView, BlocksView, DiceKeyView, blocks, blocks_frame};
 pub use condition::condition;

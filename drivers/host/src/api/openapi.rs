@@ -17,7 +17,7 @@ use super::{
     ConditionView, EventLine, FailureBody, HISTORY_ENTRIES, HISTORY_LAST, HeaderView, HealthView,
     HistoryView, InvitationRequest, InvitationView, LifeView, LinesView, NewKeyView, OddsView,
     PAGE_BLOCKS, PlayedView, PlayerView, ReceiptView, RotationView, Route, SnapshotView,
-    SupplyView, TableSummary, TableView, TransactionRequest, TransactionView, rotation,
+    TransactionRequest, TransactionView, rotation,
 };
 
 const REGENERATE: &str = "BITCRAPS_UPDATE_OPENAPI=1 cargo test -p bitcraps-host --lib openapi";
@@ -116,7 +116,7 @@ fn describe_chain(api: &mut Description) {
         .account("path", "account", "The account.")
         .returns::<AccountView>(200, "The account, with a balance of 0 if it does not exist.");
     api.get("/v1/supply", "getSupply", "Get the distribution of the chip supply")
-        .returns::<SupplyView>(200, "The supply after the latest finalized block.");
+        .returns::<super::EscrowedSupply>(200, "The supply after the latest finalized block.");
     let last = format!("The number of latest entries; {HISTORY_LAST} by default without `since`.");
     api.get("/v1/history", "getHistory", "Get an account's history")
         .account("query", "player", "The account; this node's by default.")
@@ -124,6 +124,10 @@ fn describe_chain(api: &mut Description) {
         .parameter("query", "last", &last, integer(1, HISTORY_ENTRIES as u64))
         .parameter("query", "since", "Only entries from this time on.", integer(0, u64::MAX))
         .returns::<HistoryView>(200, "The history.");
+    let page = format!("Whole blocks, up to about {} events.", super::activity::PAGE_EVENTS);
+    api.get("/v1/activity", "getActivity", "List the events at hosted tables and in games")
+        .parameter("query", "after", "Only blocks after this height.", integer(0, u64::MAX))
+        .returns::<super::ActivityView>(200, &page);
     api.get("/v1/header", "getHeader", "Get the latest block header")
         .returns::<HeaderView>(200, "The header of the latest finalized block.");
     let blocks = api
@@ -135,10 +139,10 @@ fn describe_chain(api: &mut Description) {
 
 fn describe_tables(api: &mut Description) {
     api.get("/v1/tables", "listTables", "List the open tables")
-        .returns::<Vec<TableSummary>>(200, "The open tables.");
+        .returns::<Vec<super::HostedSummary>>(200, "The open tables.");
     api.get("/v1/tables/{table}", "getTable", "Get a table")
         .table()
-        .returns::<TableView>(200, "The table.");
+        .returns::<super::HostedTable>(200, "The table.");
     api.get("/v1/tables/{table}/odds", "getOdds", "Get the limits and odds of a table's bets")
         .table()
         .returns::<Vec<OddsView>>(200, "One entry per bet that the table offers.");

@@ -95,6 +95,8 @@ pub enum Route {
     Follow(Follow),
     /// `GET /v1/life`
     Life,
+    /// `GET /v1/activity?after=…`
+    Activity(u64),
 }
 
 impl Route {
@@ -121,6 +123,7 @@ impl Route {
             ["tables", id, "hands"] => (GET, table(id).map(Self::Hands)),
             ["tables", id, "rolls", round, "receipt"] => (GET, receipt(id, round, query)),
             ["history"] => (GET, super::history::query(query).map(Self::History)),
+            ["activity"] => (GET, activity(query)),
             ["header"] => (GET, Ok(Self::Header)),
             ["blocks"] => (GET, blocks(query)),
             ["transactions"] => (POST, Ok(Self::Submit)),
@@ -182,6 +185,7 @@ impl Route {
             | Self::Hands(_)
             | Self::Receipt(..)
             | Self::History(_)
+            | Self::Activity(_)
             | Self::Header
             | Self::Lines(_)
             | Self::Blocks(_)
@@ -276,6 +280,12 @@ fn events(query: &str) -> Result<Route, Failure> {
     Ok(if follow == Follow::default() { Route::Events } else { Route::Follow(follow) })
 }
 
+fn activity(query: &str) -> Result<Route, Failure> {
+    let after = only(query, "after")?.unwrap_or("0");
+    let invalid = |_| bad(format!("after must be a block height, not {after:?}"));
+    after.parse().map(Route::Activity).map_err(invalid)
+}
+
 fn transaction(id: &str, query: &str) -> Result<Route, Failure> {
     let wait = match only(query, "wait")? {
         None | Some("false") => false,
@@ -318,6 +328,7 @@ mod tests {
             ("/v1/status?whatever", Route::Status),
             ("/v1/metrics", Route::Metrics),
             ("/v1/supply", Route::Supply),
+            ("/v1/activity?after=7", Route::Activity(7)),
             ("/v1/accounts/me", Route::Account("me".into())),
             ("/v1/tables", Route::Tables),
             ("/v1/tables/7", Route::Table(TableId(7))),

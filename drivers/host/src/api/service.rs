@@ -223,17 +223,15 @@ impl Service {
             Route::Status => Answer::of(&self.condition()),
             Route::Metrics => Answer::metrics(handle.metrics()),
             Route::Health(probe) => Answer::of(&probe.examine(Some(handle))),
-            Route::Supply => Answer::of(&ask::query(handle, super::supply).await?),
+            Route::Supply => Answer::of(&ask::query(handle, super::EscrowedSupply::of).await?),
             Route::Account(id) => {
                 let find = move |node: &Node| super::account(node.state(), &id);
                 Answer::of(&ask::query(handle, find).await??)
             }
-            Route::Tables => {
-                Answer::of(&ask::query(handle, |node| super::tables(node.state())).await?)
-            }
+            Route::Tables => Answer::of(&ask::query(handle, hosted_tables).await?),
             Route::Table(id) => Answer::of(&self.table(id).await?),
             Route::Odds(id) => {
-                let (rules, odds) = (self.table(id).await?.rules, self.odds.clone());
+                let (rules, odds) = (self.table(id).await?.table.rules, self.odds.clone());
                 Answer::json(200, elsewhere(move || Ok(odds.of(rules))).await?)
             }
             Route::Seat(id, player) => {
@@ -253,6 +251,7 @@ impl Service {
                 Answer::of(&elsewhere(move || super::receipt(material, player)).await?)
             }
             Route::History(query) => Answer::of(&super::history::find(handle, query).await?),
+            Route::Activity(after) => Answer::of(&super::activity::find(handle, after).await?),
             Route::Header => Answer::of(&ask::query(handle, super::header).await?),
             Route::Blocks(from) => {
                 let records = ask::blocks(handle, from).await?;
@@ -322,7 +321,8 @@ impl Service {
             Route::Account(id) => Answer::of(&light::account(handle, &id).await?),
             Route::Table(id) => Answer::of(&light::table(handle, id).await?),
             Route::Odds(id) => {
-                let (rules, odds) = (light::table(handle, id).await?.rules, self.odds.clone());
+                let (rules, odds) =
+                    (light::table(handle, id).await?.table.rules, self.odds.clone());
                 Answer::json(200, elsewhere(move || Ok(odds.of(rules))).await?)
             }
             Route::Seat(id, player) => Answer::of(&light::seat(handle, id, player).await?),
@@ -348,7 +348,7 @@ impl Service {
             }
             Route::Hands(_) => return Err(light::refuses("export hands")),
             Route::Blocks(_) => return Err(light::refuses("show blocks")),
-            Route::History(_) => return Err(light::refuses("keep history")),
+            Route::History(_) | Route::Activity(_) => return Err(light::refuses("keep history")),
             Route::Invite => return Err(light::refuses("invite")),
             Route::Rotate => return Err(light::refuses("change the network's key")),
             Route::Changes | Route::Change => return Err(light::refuses("change validators")),
@@ -385,8 +385,12 @@ impl Service {
         ask::query(&self.handle, find).await
     }
 
-    async fn table(&self, id: TableId) -> Result<super::TableView, Failure> {
-        ask::query(&self.handle, move |node| super::table(node.state(), id)).await?
+    async fn table(&self, id: TableId) -> Result<super::HostedTable, Failure> {
+        let find = move |node: &Node| {
+            let entry = node.state().table(id).ok_or_else(|| no_table(id))?;
+            Ok(super::HostedTable::of(id, entry, node.state().is_dealt()))
+        };
+        ask::query(&self.handle, find).await?
     }
 
     /// Resolves odds without their flat bet against the table's bets.
@@ -481,6 +485,11 @@ impl Service {
         let (thrown, player, balance) = ask::query(&self.handle, find).await.ok()??;
         elsewhere(move || Ok(seat::rolled(thrown, player, balance))).await.ok()
     }
+}
+
+fn hosted_tables(node: &Node) -> Vec<super::HostedSummary> {
+    let (state, is_dealt) = (node.state(), node.state().is_dealt());
+    state.tables().map(|(id, entry)| super::HostedSummary::of(id, entry, is_dealt)).collect()
 }
 
 fn parse<T: DeserializeOwned>(body: &[u8]) -> Result<T, Failure> {

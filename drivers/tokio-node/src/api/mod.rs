@@ -30,6 +30,9 @@ pub use bitcraps_host::api::{
     StatusView, SupplyView, TableSummary, TableView, TransactionRequest, TransactionState,
     TransactionView, UnreachableView,
 };
+pub use bitcraps_host::api::{
+    ActivityEvent, ActivityView, EscrowedSupply, HostedSummary, HostedTable, HostingView,
+};
 use bitcraps_host::api::{Guest, SOCKET_NAME, Service};
 use bitcraps_host::audit::Auditor;
 use tokio::net::UnixListener;

@@ -3,7 +3,7 @@
 use bitcraps_host::api::OperationRequest;
 
 use super::args::{BetName, Call, PartialStake, Play, RoundAction, Seating, Stake};
-use super::output::{grouped, seat};
+use super::output::{aside, grouped, hosting, seat};
 use super::session::Session;
 
 pub(crate) async fn run(session: &Session, command: Play) -> anyhow::Result<()> {
@@ -32,6 +32,7 @@ pub(crate) async fn run(session: &Session, command: Play) -> anyhow::Result<()> 
         }
         Play::Roll(RoundAction { table, round, change }) => {
             let round = session.round(table, round).await?;
+            announce_wait(session, table).await;
             (table, OperationRequest::Roll { table, round }, change)
         }
         Play::PassDice(RoundAction { table, round, change }) => {
@@ -40,6 +41,21 @@ pub(crate) async fn run(session: &Session, command: Play) -> anyhow::Result<()> 
         }
     };
     session.play(table, operation, change, &done).await
+}
+
+/// Tells the shooter whom the roll will wait for, if anybody.
+pub(crate) async fn announce_wait(session: &Session, table: u32) {
+    // The table is cheaper to read than the seat. The roll itself reports any error.
+    let Ok(table) = session.client.hosted_table(table).await else { return };
+    if table.hosting.is_none_or(|hosting| hosting.waiting_for.is_empty()) {
+        return;
+    }
+    let Ok(view) = session.client.seat(table.table.id, None).await else { return };
+    if let (None, Some(ms @ 1..), Some(players)) =
+        (&view.cannot_roll, view.betting_left_ms, hosting::awaited(&view))
+    {
+        aside(&format!("Waiting for {players} to be ready, for {} s at most.", ms.div_ceil(1000)));
+    }
 }
 
 async fn turn(session: &Session, call: Call, on: bool) -> anyhow::Result<()> {

@@ -4,7 +4,9 @@ use std::convert::Infallible;
 use std::time::Duration;
 
 use anyhow::Context as _;
-use bitcraps_host::api::{Code, Failure, OperationRequest, PlayedView, TransactionState};
+use bitcraps_host::api::{
+    Code, Failure, OperationRequest, PlayedView, TransactionState, TransactionView,
+};
 use bitcraps_protocol::node::EXPIRES_AFTER_BLOCKS;
 use bitcraps_tokio::client::{Client, ClientError};
 use serde::Serialize;
@@ -47,7 +49,11 @@ impl Session {
         operation: OperationRequest,
         change: Change,
     ) -> anyhow::Result<()> {
-        let view = self.submit(operation, change).await?.transaction;
+        self.report(self.submit(operation, change).await?.transaction)
+    }
+
+    /// Prints a transaction's outcome, and fails if the transaction did.
+    pub(crate) fn report(&self, view: TransactionView) -> anyhow::Result<()> {
         self.output.answer(&view, || words::transaction(&view))?;
         failure(view.state)
     }
@@ -83,7 +89,8 @@ impl Session {
         failure(view.transaction.state)
     }
 
-    async fn submit(
+    /// Submits a transaction and, unless `change` says otherwise, waits for its outcome.
+    pub(crate) async fn submit(
         &self,
         operation: OperationRequest,
         change: Change,
@@ -113,7 +120,7 @@ impl Session {
     }
 
     /// Prints why the network is not producing blocks, each time the reason changes.
-    async fn report_stalls(&self) -> Infallible {
+    pub(crate) async fn report_stalls(&self) -> Infallible {
         let (mut reported, mut height, mut next) = (String::new(), None, Instant::now());
         loop {
             next += STALL_CHECK_INTERVAL;

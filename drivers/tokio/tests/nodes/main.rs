@@ -10,6 +10,7 @@ mod api;
 #[cfg(feature = "s3")]
 mod bucket;
 mod chat;
+mod closing;
 mod cluster;
 mod disk;
 mod doctor;

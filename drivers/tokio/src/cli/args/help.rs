@@ -84,6 +84,8 @@ The bank belongs to the table's owner. Anyone else must pass --gift and does not
 Chips added during a roll count from the next roll.";
 
 pub(super) const DRAW_HELP: &str = "\
+The bank keeps enough to pay the current bets and the odds that players may still take.
+
 During a roll it is not yet known how many chips will be free, so the withdrawal happens after the
 roll and is limited to the chips that are free then.";
 

@@ -7,7 +7,7 @@ use super::{BetName, Change, PartialStake, Round, Stake};
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum Play {
-    /// Take a seat at a table
+    /// Take a seat at a table, or come back after being marked away
     Sit(Seating),
     /// Leave a table: your bets come down, except contract bets, which play out
     Stand(Seating),

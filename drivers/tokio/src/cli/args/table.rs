@@ -215,7 +215,7 @@ pub(crate) enum Table {
         /// The table's number or name
         table: u32,
     },
-    /// Close your table once it has no open bets; its bank returns to you
+    /// Close your table: bets are returned or play out, and then the bank returns to you
     Close {
         /// The table's number or name
         table: u32,

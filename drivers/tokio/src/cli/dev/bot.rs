@@ -14,6 +14,7 @@ use tokio::time::{sleep, timeout};
 use super::humans::Humans;
 use super::measure::Shared;
 use crate::cli::events::non_table_event;
+use crate::cli::table::find;
 
 /// The polling interval while there are no events.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
@@ -59,7 +60,7 @@ impl Bot {
     async fn act(&mut self, turn: &mut Turn) -> Result<(), ClientError> {
         let table = self.table;
         // A player's node may still be catching up.
-        let Some(view) = find_table(&self.client, table).await? else { return Ok(()) };
+        let Some(view) = self.playable_table().await? else { return Ok(()) };
         let is_seated = view.seats.iter().any(|seat| seat.player == turn.own && !seat.leaving);
         if view.rolling {
             return Ok(());
@@ -92,13 +93,20 @@ impl Bot {
         Ok(())
     }
 
+    /// Returns the table without the seats of players who are away, or `None` while it takes no
+    /// bets. A bot that is away thus sits down again, and none waits for an absent human.
+    async fn playable_table(&self) -> Result<Option<TableView>, ClientError> {
+        let Some(found) = find(&self.client, self.table).await? else { return Ok(None) };
+        let (mut view, hosting) = (found.table, found.hosting.unwrap_or_default());
+        view.seats.retain(|seat| !hosting.away.contains(&seat.player));
+        Ok((!hosting.paused && !hosting.closing).then_some(view))
+    }
+
     /// Rolls the dice once all other players are ready.
     async fn shoot(&self, turn: &Turn, round: u64) -> Result<(), ClientError> {
-        let view = self.client.table(self.table).await?;
-        let waits = view.seats.iter().any(|seat| {
-            let has_bets = view.bets.iter().any(|bet| bet.player == seat.player);
-            seat.player != turn.own && !seat.ready && !seat.leaving && has_bets
-        });
+        let Some(view) = self.playable_table().await? else { return Ok(()) };
+        let waits =
+            view.seats.iter().any(|seat| seat.player != turn.own && !seat.ready && !seat.leaving);
         // The table waits for players who are not ready only until the betting window ends, in
         // agreed time, which tracks the wall clock.
         let is_open = view.window_ends_ms.is_some_and(|end| end > unix_ms());
@@ -156,11 +164,7 @@ pub(super) async fn find_table(
     client: &Client,
     table: u32,
 ) -> Result<Option<TableView>, ClientError> {
-    match client.table(table).await {
-        Ok(view) => Ok(Some(view)),
-        Err(ClientError::Refused(failure)) if failure.code == Code::NotFound => Ok(None),
-        Err(error) => Err(error),
-    }
+    Ok(find(client, table).await?.map(|found| found.table))
 }
 
 /// Waits for an event that may change the table, or for the polling interval.

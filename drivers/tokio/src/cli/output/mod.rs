@@ -1,6 +1,7 @@
 //! Command output: text or JSON on standard output, notices on standard error.
 
 pub(crate) mod absence;
+pub(crate) mod hosting;
 pub(crate) mod qr;
 pub(crate) mod seat;
 pub(crate) mod words;

@@ -4,7 +4,7 @@ use bitcraps_host::api::{PlayerView, RolledView, SeatView, TableView};
 use bitcraps_protocol::craps::{Bet, BetChoice, BetResult, Call, Chips, Dice, Outcome, RollResult};
 
 use super::words::{INSECURE, ROLLS, seat_line, short};
-use super::{grouped, plain};
+use super::{grouped, hosting, plain};
 
 /// The width of a standard terminal.
 const COLUMNS: usize = 80;
@@ -68,7 +68,7 @@ pub(crate) fn after_roll(view: &RolledView) -> String {
 /// Formats a player's position: `You have 34 on the table and 876 off it. 12 s left to bet.`
 pub(crate) fn standing(view: &PlayerView) -> String {
     let (on, off) = (grouped(view.on_table), grouped(view.balance));
-    let next = capital(&time(view, &roll(view)));
+    let next = capital(&time(view, &roll(view), &sit(view)));
     // No full stop after a command, so that it can be copied to the end of the line.
     let stop = if next.contains(": bitcraps ") { "" } else { "." };
     format!("You have {on} on the table and {off} off it. {next}{stop}")
@@ -79,13 +79,28 @@ fn roll(view: &PlayerView) -> String {
     format!("bitcraps roll {}", view.table)
 }
 
-/// Describes what the table is waiting for; `roll` is the command or key that rolls the dice.
-pub(crate) fn time(view: &PlayerView, roll: &str) -> String {
+/// Returns the command that takes a seat.
+pub(crate) fn sit(view: &PlayerView) -> String {
+    format!("bitcraps sit {}", view.table)
+}
+
+/// Describes what the table is waiting for. `roll` and `sit` are the commands or keys that roll the
+/// dice and take a seat.
+pub(crate) fn time(view: &PlayerView, roll: &str, sit: &str) -> String {
+    let text = hosting::obstacle(view, sit).unwrap_or_else(|| next_step(view, roll));
+    let is_last_hand = view.hosting.as_ref().is_some_and(|hosting| hosting.last_hand);
+    if is_last_hand { format!("last hand; {text}") } else { text }
+}
+
+fn next_step(view: &PlayerView, roll: &str) -> String {
     let seconds = |ms: u64| ms.div_ceil(1000);
     let has_dice = view.shooter.as_ref() == Some(&view.player);
     match (view.betting_left_ms, view.house_throws_in_ms, &view.cannot_roll) {
         _ if view.rolling => "the dice are in the air".to_owned(),
-        (Some(ms @ 1..), ..) => format!("{} s left to bet", seconds(ms)),
+        (Some(ms @ 1..), ..) => match hosting::awaited(view) {
+            Some(players) => format!("{} s left to bet; not ready: {players}", seconds(ms)),
+            None => format!("{} s left to bet", seconds(ms)),
+        },
         (.., Some(why)) if has_dice => why.clone(),
         (.., None) if has_dice => format!("the dice are yours: {roll}"),
         (_, None, _) => "place your bets".to_owned(),
@@ -120,14 +135,17 @@ pub(crate) fn screen(
     let mut add =
         |label: &str, text: &str, max_lines| lines.extend(paragraph(label, text, max_lines));
     add("table", &format!("{} \"{}\"", table.id, table.name), 1);
-    add("roll", &format!("{}, {puck}; {}", table.round, time(view, &roll(view))), 2);
-    let bank = format!(
+    add("roll", &format!("{}, {puck}; {}", table.round, time(view, &roll(view), &sit(view))), 2);
+    let mut bank = format!(
         "{}, owned by {}, {} reserved for bets",
         grouped(table.bank),
         whose(&table.owner),
         grouped(table.reserved)
     );
-    add("bank", &bank, 1);
+    if let Some(hosting) = view.hosting.as_ref().filter(|_| table.owner == view.player) {
+        bank += &format!("; you can draw {}", grouped(hosting.drawable));
+    }
+    add("bank", &bank, 2);
     if table.insecure_dealer {
         add("dice", INSECURE, 2);
     }
@@ -161,7 +179,11 @@ pub(crate) fn screen(
 
 /// Returns each seat's player key and a line with their bets.
 pub(crate) fn seats(table: &TableView, view: &PlayerView) -> Vec<(String, String)> {
-    let line = |seat: &SeatView| seat_line(table, seat, &who(view, &seat.player));
+    let line = |seat: &SeatView| {
+        let labels = hosting::labels(view, &seat.player);
+        let labels: String = labels.into_iter().flat_map(|label| [", ", label]).collect();
+        seat_line(table, seat, &(who(view, &seat.player) + &labels))
+    };
     table.seats.iter().map(|seat| (seat.player.clone(), line(seat))).collect()
 }
 

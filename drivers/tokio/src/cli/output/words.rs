@@ -3,11 +3,11 @@
 use std::fmt::Write as _;
 
 use bitcraps_host::api::{
-    MarkView, Path, PeerView, PluginView, SeatView, StatusView, TableSummary, TableView,
+    HostedSummary, MarkView, Path, PeerView, PluginView, SeatView, StatusView, TableView,
     TransactionState, TransactionView,
 };
 
-use super::grouped;
+use super::{grouped, hosting};
 
 pub(super) const ROLLS: usize = 12;
 
@@ -127,14 +127,16 @@ fn peer(view: &PeerView) -> String {
     format!("{} {way}{time}{role}{points}", short(&view.peer))
 }
 
-pub(crate) fn tables(tables: &[TableSummary]) -> String {
+pub(crate) fn tables(tables: &[HostedSummary]) -> String {
     if tables.is_empty() {
         return "no open tables; open one with: bitcraps table open NAME BANK".into();
     }
-    let lines = tables.iter().map(|table| {
+    let lines = tables.iter().map(|hosted| {
+        let table = &hosted.summary;
+        let state = hosting::state(hosted).map_or(String::new(), |state| format!("  ({state})"));
         let puck = table.point.map_or("come-out".into(), |point| format!("point {point}"));
         format!(
-            "{:>4}  {:<20} bank {:>12}  {} seated  roll {}  {puck}",
+            "{:>4}  {:<20} bank {:>12}  {} seated  roll {}  {puck}{state}",
             table.id,
             table.name,
             grouped(table.bank),
@@ -142,7 +144,7 @@ pub(crate) fn tables(tables: &[TableSummary]) -> String {
             table.round,
         )
     });
-    let warning = tables.iter().any(|table| table.insecure_dealer);
+    let warning = tables.iter().any(|table| table.summary.insecure_dealer);
     let warning = warning.then(|| format!("dice are {INSECURE}"));
     lines.chain(warning).collect::<Vec<_>>().join("\n")
 }

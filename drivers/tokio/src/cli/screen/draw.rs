@@ -120,7 +120,7 @@ fn news(game: &Game, theme: Theme, buffer: &mut Buffer, area: Rect) {
     let text = Rect { x: area.x + indent, width: area.width - indent - 1, ..area };
     let lines = wrap(buffer, text, u16::from(is_tall), &call, style, if is_tall { 2 } else { 1 });
     let row = if is_tall { 1 + lines } else { lines };
-    let waits = seat::capital(&seat::time(&seat, "press the space bar"));
+    let waits = seat::capital(&seat::time(&seat, "press the space bar", "press the space bar"));
     write_both(buffer, text, row, Line::from(waits), &time_bar(game, theme));
 }
 

@@ -3,7 +3,7 @@
 use std::convert::Infallible;
 use std::time::{Duration, Instant};
 
-use bitcraps_host::api::{ChatRequest, Code, EventView, OperationRequest, TableSummary};
+use bitcraps_host::api::{ChatRequest, Code, EventView, HostedSummary, OperationRequest};
 use bitcraps_tokio::client::{Client, ClientError, Events};
 use tokio::sync::mpsc::{
     Receiver, Sender, UnboundedReceiver, UnboundedSender, channel, unbounded_channel,
@@ -28,7 +28,7 @@ const STALL_THRESHOLD: Duration = Duration::from_secs(5);
 #[derive(Debug)]
 pub(super) enum Update {
     Table(Box<Game>),
-    Tables(Vec<TableSummary>),
+    Tables(Vec<HostedSummary>),
     Closed,
     /// A request failed; the feed retries.
     Error(String),
@@ -77,7 +77,7 @@ impl Feed {
 
 async fn list(client: &Client, update: &Sender<Update>) -> Result<Infallible, ClientError> {
     loop {
-        let tables = client.tables().await?;
+        let tables = client.hosted_tables().await?;
         // Sending fails only while this task is being aborted.
         let _ = update.send(Update::Tables(tables)).await;
         sleep(RETRY_INTERVAL).await;
@@ -227,7 +227,8 @@ async fn submit_all(
         }
         if let OperationRequest::Sit { table } = operation {
             // The screen may have been stale when the key was pressed.
-            if !client.seat(table, None).await?.seated {
+            let seat = client.seat(table, None).await?;
+            if !seat.seated || seat.away {
                 let id = client.submit(operation, false).await?.id;
                 wait_until_final(client, &id).await?;
             }

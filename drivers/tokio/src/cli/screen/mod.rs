@@ -19,7 +19,7 @@ mod theme;
 use std::io::{self, IsTerminal as _};
 use std::time::{Duration, Instant};
 
-use bitcraps_host::api::{ChatRequest, TableSummary};
+use bitcraps_host::api::{ChatRequest, HostedSummary};
 use crossterm::event::{Event, EventStream, KeyEventKind};
 use futures_util::StreamExt as _;
 use tokio::signal::unix::{Signal, SignalKind, signal};
@@ -38,10 +38,10 @@ const TICK: Duration = Duration::from_millis(250);
 const INITIAL_CHIP: u64 = 10;
 
 pub(crate) async fn run(session: Session, arguments: args::Screen) -> anyhow::Result<()> {
-    let tables = session.client.tables().await?;
+    let tables = session.client.hosted_tables().await?;
     let table = match (arguments.table, &tables[..]) {
         (Some(table), _) => Some(table),
-        (None, [only]) => Some(only.id),
+        (None, [only]) => Some(only.summary.id),
         (None, []) => anyhow::bail!(words::tables(&[])),
         (None, _) => None,
     };
@@ -98,7 +98,7 @@ impl App {
     fn start(
         session: Session,
         table: Option<u32>,
-        tables: Vec<TableSummary>,
+        tables: Vec<HostedSummary>,
         theme: Theme,
     ) -> io::Result<Self> {
         let mut screen = Screen::new(INITIAL_CHIP);
@@ -167,7 +167,7 @@ impl App {
             Update::Tables(tables) => self.screen.list(tables),
             Update::Closed => {
                 self.visit(None);
-                self.screen.show_error("this table has closed");
+                self.screen.show_error("this table has closed; any bets were decided or returned");
             }
             Update::Error(why) => self.screen.connection_error = Some(why),
         }

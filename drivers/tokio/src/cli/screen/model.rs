@@ -1,20 +1,20 @@
 //! The screen's state and key handling. Does no I/O.
 
 use bitcraps_host::api::{
-    ConditionView, LineView, OperationRequest, PlayerView, TableSummary, TableView,
+    ConditionView, HostedSummary, LineView, OperationRequest, PlayerView, TableView,
 };
 use bitcraps_protocol::craps::{Bet, BetChoice};
 use crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
 
 use super::pick::{Item, Task};
-use crate::cli::output::{grouped, seat};
+use crate::cli::output::{grouped, hosting, seat};
 
 const CHIPS: [u64; 8] = [1, 5, 10, 25, 100, 500, 1000, 5000];
 const MAX_TEXT_BYTES: usize = 512;
 
 #[derive(Clone, Debug)]
 pub(super) struct Screen {
-    pub(super) tables: Vec<TableSummary>,
+    pub(super) tables: Vec<HostedSummary>,
     pub(super) game: Option<Game>,
     pub(super) mode: Mode,
     /// The stake that a key bets, before rounding to the table's unit and limits.
@@ -129,11 +129,17 @@ impl Screen {
         }
         self.placed.retain(|placed| placed.round == game.seat.round);
         self.connection_error = None;
+        let before = self.game.as_ref().filter(|before| before.seat.table == game.seat.table);
+        let changes =
+            before.map(|it| hosting::changes(&it.seat, &game.seat, "press the space bar"));
+        if let Some(changes) = changes.filter(|changes| !changes.is_empty()) {
+            self.show_info(&changes.join(" "));
+        }
         self.game = Some(game);
     }
 
     /// Updates the list of open tables.
-    pub(super) fn list(&mut self, tables: Vec<TableSummary>) {
+    pub(super) fn list(&mut self, tables: Vec<HostedSummary>) {
         self.connection_error = None;
         self.tables = tables;
         if let Mode::Tables { chosen } = &mut self.mode {
@@ -294,7 +300,7 @@ impl Screen {
             KeyCode::Up | KeyCode::Char('k') => chosen.saturating_sub(1),
             KeyCode::Down | KeyCode::Char('j') => (chosen + 1).min(last),
             KeyCode::Enter | KeyCode::Char(' ') => {
-                return self.tables.get(chosen).map(|table| Request::Visit(Some(table.id)));
+                return self.tables.get(chosen).map(|table| Request::Visit(Some(table.summary.id)));
             }
             KeyCode::Char('q') | KeyCode::Esc => return Some(Request::Quit),
             KeyCode::Char('?') => {
@@ -445,6 +451,9 @@ impl Screen {
         if !seat.seated {
             return step("sit down", "your seat", OperationRequest::Sit { table });
         }
+        if seat.away {
+            return step("I'm back", "coming back", OperationRequest::Sit { table });
+        }
         if seat.rolling {
             return None;
         }
@@ -453,7 +462,8 @@ impl Screen {
             return step("roll the dice", "your roll", roll).filter(|_| seat.cannot_roll.is_none());
         }
         let ready = OperationRequest::Ready { table, round };
-        let can_agree = !seat.bets.is_empty() && !is_ready;
+        // A hosted table also waits for players without bets.
+        let can_agree = (seat.hosting.is_some() || !seat.bets.is_empty()) && !is_ready;
         step("ready to roll", "ready", ready).filter(|_| can_agree)
     }
 

@@ -4,7 +4,7 @@ use std::future::pending;
 use std::io::{self, BufRead as _, IsTerminal as _};
 use std::thread;
 
-use bitcraps_host::api::{ChatRequest, OperationRequest, TableSummary, table_named};
+use bitcraps_host::api::{ChatRequest, HostedSummary, OperationRequest, table_named};
 use bitcraps_protocol::craps::spoken;
 use clap::{Parser as _, Subcommand as _};
 use tokio::signal::ctrl_c;
@@ -19,7 +19,7 @@ use crate::cli::session::{Session, wait_until_final};
 use crate::cli::table::watch;
 
 const HELP: &str = "\
-sit, stand            take or leave a seat
+sit, stand            take or leave a seat; sit also ends being away
 bet pass 10           place a bet; also: pass 10
 down place 6          take a bet down
 on place 6, off …     turn a bet on or off
@@ -34,7 +34,7 @@ quit                  quit; you keep your seat and your bets";
 pub(super) async fn run(
     session: &Session,
     table: Option<u32>,
-    tables: &[TableSummary],
+    tables: &[HostedSummary],
 ) -> anyhow::Result<()> {
     let mut lines = lines();
     let table = match table {
@@ -66,7 +66,7 @@ fn lines() -> Receiver<String> {
 
 async fn choose(
     session: &Session,
-    tables: &[TableSummary],
+    tables: &[HostedSummary],
     lines: &mut Receiver<String>,
 ) -> anyhow::Result<u32> {
     session.output.words(&words::tables(tables))?;
@@ -76,7 +76,10 @@ async fn choose(
     };
     match line.trim().parse() {
         Ok(number) => Ok(number),
-        Err(_) => Ok(table_named(tables, line.trim()).map_err(Usage)?),
+        Err(_) => {
+            let tables: Vec<_> = tables.iter().map(|table| table.summary.clone()).collect();
+            Ok(table_named(&tables, line.trim()).map_err(Usage)?)
+        }
     }
 }
 
@@ -121,6 +124,7 @@ async fn act(session: &Session, table: u32, line: &str) -> anyhow::Result<()> {
         // The table watcher prints the result.
         "roll" => {
             let round = client.table(table).await?.round;
+            play::announce_wait(session, table).await;
             let roll = client.submit(OperationRequest::Roll { table, round }, false).await?;
             wait_until_final(client, &roll.id).await?;
         }

@@ -11,8 +11,8 @@ use super::felt::{brief, more_bets, short};
 use super::model::{Game, Screen, bet_name};
 use super::pick::{Task, help};
 use super::theme::{BOLD, FAINT, REVERSED, Theme, wrap, wrap_lines, write, write_both};
-use crate::cli::output::plain;
 use crate::cli::output::seat::who;
+use crate::cli::output::{hosting, plain};
 
 /// The maximum number of players listed; the rest are counted.
 const MAX_PLAYERS: usize = 6;
@@ -58,11 +58,13 @@ fn players(game: &Game, theme: Theme, buffer: &mut Buffer, area: Rect) -> u16 {
         let has_dice = table.shooter.as_ref() == Some(&player.player);
         let bets = table.bets.iter().filter(|bet| bet.player == player.player);
         let chips: u64 = bets.map(|bet| bet.amount).sum();
-        let state = match (player.leaving, player.ready) {
-            (true, _) => " leaving",
-            (false, true) => " ready",
-            (false, false) => "",
-        };
+        let mut labels = hosting::labels(seat, &player.player);
+        labels.extend(if player.leaving {
+            Some("leaving")
+        } else {
+            player.ready.then_some("ready")
+        });
+        let state: String = labels.into_iter().flat_map(|label| [" ", label]).collect();
         let style = if player.player == seat.player { BOLD } else { Style::new() };
         let left = vec![
             Span::styled(if has_dice { "▶" } else { " " }, theme.key()),

@@ -243,7 +243,7 @@ fn every_phase_of_a_hand_matches_its_snapshot() {
 
 #[test]
 fn a_table_is_chosen_from_a_list() {
-    let open = |id, name: &str| TableSummary {
+    let summary = |id, name: &str| TableSummary {
         id,
         name: name.into(),
         owner: OWNER.to_string(),
@@ -253,6 +253,7 @@ fn a_table_is_chosen_from_a_list() {
         point: (id == 2).then_some(6),
         insecure_dealer: false,
     };
+    let open = |id, name| serde_json::from_value(serde_json::json!(summary(id, name))).unwrap();
     let mut screen = Screen::new(10);
     screen.list(vec![open(1, "kitchen"), open(2, "garden")]);
     screen.press(KeyEvent::new(KeyCode::Down, KeyModifiers::NONE));

@@ -1,18 +1,20 @@
 //! `table …`: opens, funds, shows, watches and closes tables.
 
+mod close;
 mod open;
 mod stats;
 pub(super) mod watch;
 
 use anyhow::bail;
-use bitcraps_host::api::{OddsView, OperationRequest, PlayerView, TableView};
+use bitcraps_host::api::{Code, HostedTable, OddsView, OperationRequest, PlayerView};
+use bitcraps_tokio::client::{Client, ClientError};
 use serde::Serialize;
 use tokio::signal::ctrl_c;
 
-use super::args::Table;
+use super::args::{Change, Table};
 use super::exit::Usage;
 use super::odds;
-use super::output::{seat, words};
+use super::output::{aside, grouped, seat, words};
 use super::session::Session;
 
 pub(crate) async fn run(session: &Session, command: Table) -> anyhow::Result<()> {
@@ -34,14 +36,44 @@ pub(crate) async fn run(session: &Session, command: Table) -> anyhow::Result<()>
             }
             session.change(OperationRequest::Fund { table, amount }, change).await
         }
-        Table::Draw { table, amount, change } => {
-            session.change(OperationRequest::Draw { table, amount }, change).await
-        }
+        Table::Draw { table, amount, change } => draw(session, table, amount, change).await,
         Table::Stats { table } => stats::run(&session.client, table, session.output).await,
-        Table::Close { table, change } => {
-            session.change(OperationRequest::CloseTable { table }, change).await
-        }
+        Table::Close { table, change } => close::run(session, table, change).await,
     }
+}
+
+/// Returns a table, or `None` if it is not open on this node.
+pub(super) async fn find(client: &Client, table: u32) -> Result<Option<HostedTable>, ClientError> {
+    unless_closed(client.hosted_table(table).await)
+}
+
+/// Converts the error for a table that is not open to `None`.
+fn unless_closed<T>(response: Result<T, ClientError>) -> Result<Option<T>, ClientError> {
+    match response {
+        Err(ClientError::Refused(failure)) if failure.code == Code::NotFound => Ok(None),
+        response => response.map(Some),
+    }
+}
+
+/// Withdraws chips from a bank, and explains the limit if the amount exceeds it.
+async fn draw(session: &Session, table: u32, amount: u64, change: Change) -> anyhow::Result<()> {
+    let drawn = session.change(OperationRequest::Draw { table, amount }, change).await;
+    if drawn.is_err()
+        && !session.output.json
+        && let Ok(HostedTable { table, hosting: Some(hosting), .. }) =
+            session.client.hosted_table(table).await
+        && amount > hosting.drawable
+        && session.client.status().await.is_ok_and(|status| status.peer == table.owner)
+    {
+        aside(&format!(
+            "The bank has {}. It keeps {} to pay the current bets and the odds that players may \
+             still take, and never less than one chip. To get all of it: bitcraps table close {}",
+            grouped(table.bank),
+            grouped(table.bank - hosting.drawable),
+            table.id
+        ));
+    }
+    drawn
 }
 
 /// Fails if someone else owns the bank, because they would keep the chips.
@@ -58,7 +90,7 @@ async fn expect_own(session: &Session, table: u32) -> anyhow::Result<()> {
 }
 
 async fn list(session: &Session) -> anyhow::Result<()> {
-    let tables = session.client.tables().await?;
+    let tables = session.client.hosted_tables().await?;
     session.output.answer(&tables, || words::tables(&tables))?;
     // Scripts rely on this exit code: a light node's list may be incomplete.
     if session.client.status().await?.light {
@@ -70,18 +102,18 @@ async fn list(session: &Session) -> anyhow::Result<()> {
 #[derive(Serialize)]
 struct ShowView {
     #[serde(flatten)]
-    table: TableView,
+    table: HostedTable,
     seat: PlayerView,
     odds: Vec<OddsView>,
 }
 
 async fn show(session: &Session, table: u32) -> anyhow::Result<()> {
     let Session { client, output } = session;
-    let (view, seat) = (client.table(table).await?, client.seat(table, None).await?);
+    let (view, seat) = (client.hosted_table(table).await?, client.seat(table, None).await?);
     if output.json {
         let odds = client.odds(table).await?;
         return output.answer(&ShowView { table: view, seat, odds }, String::new);
     }
     let waiting_for = client.status().await?.waiting_for;
-    Ok(output.words(&seat::screen(&view, &seat, &waiting_for, 0))?)
+    Ok(output.words(&seat::screen(&view.table, &seat, &waiting_for, 0))?)
 }

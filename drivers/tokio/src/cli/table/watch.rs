@@ -3,13 +3,15 @@
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
 
-use bitcraps_host::api::{EventView, LineView, PlayerView, StatusView, TableView};
+use bitcraps_host::api::{Code, EventView, Failure, HostedTable, LineView, PlayerView, StatusView};
+use bitcraps_tokio::client::ClientError;
 use serde_json::json;
 use tokio::time::{MissedTickBehavior, interval};
 
+use super::{find, unless_closed};
 use crate::cli::events::non_table_event;
 use crate::cli::exit::Stopped;
-use crate::cli::output::{plain, seat};
+use crate::cli::output::{grouped, hosting, plain, seat, words};
 use crate::cli::session::Session;
 
 const CHAT_LINES: usize = 4;
@@ -18,19 +20,21 @@ const TICK: Duration = Duration::from_millis(250);
 struct Watch<'s> {
     session: &'s Session,
     id: u32,
-    table: TableView,
+    view: HostedTable,
     seat: PlayerView,
-    /// When `table` was fetched.
+    /// When `view` was fetched.
     at: Instant,
     waiting_for: String,
-    /// A light node does not know how many transactions a block has.
-    is_light: bool,
     chat: VecDeque<String>,
     /// The last output, to skip identical updates.
     shown: String,
+    /// The latest changes that concern the player, for the screen.
+    news: String,
+    /// The latest roll, which may be the one that closes the table.
+    thrown: Option<(u64, [u8; 2])>,
 }
 
-/// Shows the table, then every roll and change, until the node stops.
+/// Shows the table, then every roll and change, until the table closes or the node stops.
 pub(crate) async fn run(session: &Session, table: u32) -> anyhow::Result<()> {
     let mut events = session.client.events().await?;
     let mut watch = Watch::start(session, table).await?;
@@ -54,18 +58,19 @@ pub(crate) async fn run(session: &Session, table: u32) -> anyhow::Result<()> {
 impl<'s> Watch<'s> {
     async fn start(session: &'s Session, id: u32) -> anyhow::Result<Self> {
         let client = &session.client;
-        let (table, seat) = (client.table(id).await?, client.seat(id, None).await?);
-        let StatusView { waiting_for, light: is_light, .. } = client.status().await?;
+        let (view, seat) = (client.hosted_table(id).await?, client.seat(id, None).await?);
+        let StatusView { waiting_for, .. } = client.status().await?;
         let mut watch = Self {
             session,
             id,
-            table,
+            view,
             seat,
             at: Instant::now(),
             waiting_for,
-            is_light,
             chat: VecDeque::new(),
             shown: String::new(),
+            news: String::new(),
+            thrown: None,
         };
         if session.output.is_screen() {
             let lines =
@@ -75,7 +80,7 @@ impl<'s> Watch<'s> {
         } else if session.output.json {
             watch.print_json()?;
         } else {
-            session.output.words(&seat::screen(&watch.table, &watch.seat, "", 0))?;
+            session.output.words(&seat::screen(&watch.view.table, &watch.seat, "", 0))?;
         }
         Ok(watch)
     }
@@ -86,11 +91,14 @@ impl<'s> Watch<'s> {
             EventView::Rolled { table, .. } if table == self.id && output.json => {
                 output.answer(&event, String::new)?;
             }
+            EventView::Rolled { table, round, dice, .. } if table == self.id => {
+                self.thrown = Some((round, dice));
+            }
             EventView::Settled { table, .. } if table != self.id => {}
-            EventView::Settled { .. }
-            | EventView::Finalized { transactions: 1.., .. }
-            | EventView::Missed { .. } => self.refresh().await?,
-            EventView::Finalized { transactions: 0, .. } if self.is_light => self.refresh().await?,
+            // A hosted table can also change in a block without transactions.
+            EventView::Settled { .. } | EventView::Finalized { .. } | EventView::Missed { .. } => {
+                self.refresh().await?;
+            }
             EventView::Said { table: Some(table), ref from, at_ms, ref text, .. }
                 if table == self.id =>
             {
@@ -104,10 +112,7 @@ impl<'s> Watch<'s> {
                 }
             }
             EventView::Halted { reason } => return Err(Stopped::halted(reason).into()),
-            EventView::Rolled { .. }
-            | EventView::Finalized { transactions: 0, .. }
-            | non_table_event!()
-            | EventView::Said { .. } => {}
+            EventView::Rolled { .. } | non_table_event!() | EventView::Said { .. } => {}
         }
         Ok(())
     }
@@ -115,21 +120,29 @@ impl<'s> Watch<'s> {
     /// Fetches the table and shows what has changed.
     async fn refresh(&mut self) -> anyhow::Result<()> {
         let Session { client, output } = self.session;
-        let table = client.table(self.id).await?;
-        if table == self.table {
+        let Some(view) = find(client, self.id).await? else { return self.finish().await };
+        if view == self.view {
             return Ok(());
         }
-        let before = std::mem::replace(&mut self.table, table);
-        self.seat = client.seat(self.id, None).await?;
+        let Some(seat) = unless_closed(client.seat(self.id, None).await)? else {
+            return self.finish().await;
+        };
+        let before = std::mem::replace(&mut self.view, view).table;
+        let seat_before = std::mem::replace(&mut self.seat, seat);
+        let changes = hosting::changes(&seat_before, &self.seat, &seat::sit(&self.seat));
         self.at = Instant::now();
         if output.is_screen() {
+            let is_here = |seat: &PlayerView| seat.seated && !seat.away;
+            if !changes.is_empty() || is_here(&self.seat) && !is_here(&seat_before) {
+                self.news = changes.join(" ");
+            }
             self.waiting_for = client.status().await?.waiting_for;
             return self.draw();
         }
         if output.json {
             return self.print_json();
         }
-        if self.table.round > before.round
+        if self.view.table.round > before.round
             && let Some(last) = &self.seat.last_roll
         {
             output.words(&format!("roll {}: {}", last.round, seat::rolled(last)))?;
@@ -137,15 +150,33 @@ impl<'s> Watch<'s> {
                 output.words(&seat::standing(&self.seat))?;
             }
         }
-        let seats = seat::seats(&before, &self.seat);
-        for (player, seat) in seat::seats(&self.table, &self.seat) {
+        let seats = seat::seats(&before, &seat_before);
+        for (player, seat) in seat::seats(&self.view.table, &self.seat) {
             // In line mode, the player's own commands have already printed their results.
             let is_known = output.plain && player == self.seat.player;
             if !is_known && !seats.contains(&(player, seat.clone())) {
                 output.words(&seat)?;
             }
         }
-        Ok(())
+        Ok(changes.iter().try_for_each(|change| output.words(change))?)
+    }
+
+    /// Reports that the table has closed.
+    async fn finish(&self) -> anyhow::Result<()> {
+        let Session { client, output } = self.session;
+        if let Some((round, dice)) =
+            self.thrown.filter(|(round, _)| *round >= self.view.table.round)
+        {
+            output.words(&format!("roll {round}: {}", words::dice_text(dice)))?;
+        }
+        if !output.json && self.seat.on_table > 0 {
+            // The table is gone, so only the account still shows the outcome.
+            let balance = grouped(client.account(&self.seat.player).await?.balance);
+            output.words(&format!("Your bets were decided or returned. Balance {balance}."))?;
+        }
+        let id = self.id;
+        Err(ClientError::from(Failure::new(Code::NotFound, format!("table {id} has closed")))
+            .into())
     }
 
     fn push_chat(&mut self, line: &LineView) {
@@ -163,7 +194,11 @@ impl<'s> Watch<'s> {
         for left in [&mut seat.betting_left_ms, &mut seat.house_throws_in_ms] {
             *left = left.map(|left| left.saturating_sub(since));
         }
-        let mut text = seat::screen(&self.table, &seat, &self.waiting_for, self.chat.len());
+        let news =
+            if self.news.is_empty() { vec![] } else { seat::paragraph("note", &self.news, 2) };
+        let reserved = self.chat.len() + news.len();
+        let mut text = seat::screen(&self.view.table, &seat, &self.waiting_for, reserved);
+        text.extend(news.iter().flat_map(|line| ["\n", line]));
         for (index, line) in self.chat.iter().enumerate() {
             let label = if index == 0 { "chat" } else { "" };
             text.push('\n');
@@ -177,9 +212,9 @@ impl<'s> Watch<'s> {
     }
 
     fn print_json(&mut self) -> anyhow::Result<()> {
-        let text = json!(self.table).to_string();
+        let text = json!(self.view).to_string();
         if text != self.shown {
-            self.session.output.answer(&self.table, String::new)?;
+            self.session.output.answer(&self.view, String::new)?;
             self.shown = text;
         }
         Ok(())
