@@ -30,8 +30,8 @@
  */
 
 /** @typedef {import('./api.js').TrustView} Trust */
-/** @typedef {import('./api.js').TableSummary} TableSummary */
-/** @typedef {import('./api.js').TableView} TableView */
+/** @typedef {import('./api.js').HostedSummary} TableSummary */
+/** @typedef {import('./api.js').HostedTable} TableView */
 /** @typedef {import('./api.js').BetChoice} BetChoice */
 /** @typedef {import('./api.js').RollResult} RollResult */
 /** @typedef {import('./api.js').PlayerView} PlayerView */

@@ -48,7 +48,7 @@ use alloc::vec::Vec;
 use bitcraps_protocol::identity::{Address, PeerId};
 use bitcraps_protocol::wire::Hash;
 
-pub use account::{AccountView, SupplyView, account, supply};
+pub use account::{AccountView, EscrowedSupply, SupplyView, account, supply};
 pub use change::applicants::{
     ApplicantView, ApplicationStage, ApplicationView, Applications, Goal,
 };

@@ -126,6 +126,7 @@ fn required_permission(route: &Route) -> Permission {
         | Route::Game(_)
         | Route::Receipt(..)
         | Route::History(_)
+        | Route::Activity(_)
         | Route::Header
         | Route::Blocks(_)
         | Route::Transaction { .. }

@@ -8,6 +8,7 @@
 //! chips and heights are numbers, and times are Unix milliseconds. `GET /v1/openapi.json` serves
 //! their OpenAPI description.
 
+mod activity;
 mod answer;
 mod application;
 pub(crate) mod ask;
@@ -40,6 +41,7 @@ mod stream;
 mod submitter;
 mod table_name;
 
+pub use activity::{ActivityEvent, ActivityView};
 pub use answer::{Answer, Body, FailureBody, Lines};
 pub use bitcraps_api::group::{GroupInvitationRequest, GroupInvitationView};
 pub use application::apply_on_start;
@@ -59,6 +61,7 @@ pub use bitcraps_api::{GameInvitationView, GameSummary, GameView, RankView, Stan
 pub use bitcraps_api::{
     ApplicantView, ApplicationStage, ApplicationView, ProposalView, TrustView, TrustedVerdict,
 };
+pub use bitcraps_api::{EscrowedSupply, HostedSummary, HostedTable, HostingView};
 pub use bitcraps_practice::hands::HandLine;
 pub use blocks::{BlockView, BlocksView, DiceKeyView, blocks, blocks_frame};
 pub use condition::condition;

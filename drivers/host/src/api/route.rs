@@ -106,6 +106,8 @@ pub enum Route {
     Labels(Vec<PeerId>),
     /// A request whose player is given by this name, which the node has yet to resolve.
     ByName(Box<Self>, String),
+    /// `GET /v1/activity?after=…`
+    Activity(u64),
 }
 
 impl Route {
@@ -135,6 +137,7 @@ impl Route {
             ["games"] => (GET, Ok(Self::Games)),
             ["games", host] => (GET, peer(host).map(Self::Game)),
             ["history"] => (GET, history(query)),
+            ["activity"] => (GET, activity(query)),
             ["header"] => (GET, Ok(Self::Header)),
             ["blocks"] => (GET, blocks(query)),
             ["transactions"] => (POST, Ok(Self::Submit)),
@@ -211,6 +214,7 @@ impl Route {
             | Self::Game(_)
             | Self::Receipt(..)
             | Self::History(_)
+            | Self::Activity(_)
             | Self::Header
             | Self::Lines(_)
             | Self::Blocks(_)
@@ -343,6 +347,12 @@ fn events(query: &str) -> Result<Route, Failure> {
     Ok(if follow == Follow::default() { Route::Events } else { Route::Follow(follow) })
 }
 
+fn activity(query: &str) -> Result<Route, Failure> {
+    let after = only(query, "after")?.unwrap_or("0");
+    let invalid = |_| bad(format!("after must be a block height, not {after:?}"));
+    after.parse().map(Route::Activity).map_err(invalid)
+}
+
 fn transaction(id: &str, query: &str) -> Result<Route, Failure> {
     let wait = match only(query, "wait")? {
         None | Some("false") => false,
@@ -385,6 +395,7 @@ mod tests {
             ("/v1/status?whatever", Route::Status),
             ("/v1/metrics", Route::Metrics),
             ("/v1/supply", Route::Supply),
+            ("/v1/activity?after=7", Route::Activity(7)),
             ("/v1/accounts/me", Route::Account("me".into())),
             ("/v1/accounts/Zo%C3%AB%231f1f", Route::Account("Zoë#1f1f".into())),
             (

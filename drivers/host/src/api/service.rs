@@ -238,19 +238,17 @@ impl Service {
             Route::Status => Answer::of(&self.condition()),
             Route::Metrics => Answer::metrics(handle.metrics()),
             Route::Health(probe) => Answer::of(&probe.examine(Some(handle))),
-            Route::Supply => Answer::of(&ask::query(handle, super::supply).await?),
+            Route::Supply => Answer::of(&ask::query(handle, super::EscrowedSupply::of).await?),
             Route::Account(id) => {
                 let find = move |node: &Node| super::account(node.state(), &id);
                 Answer::of(&ask::query(handle, find).await??)
             }
             Route::Labels(keys) => Answer::of(&self.labeller.labels(keys).await?),
             Route::ByName(..) => return Err(nested_name()),
-            Route::Tables => {
-                Answer::of(&ask::query(handle, |node| super::tables(node.state())).await?)
-            }
+            Route::Tables => Answer::of(&ask::query(handle, hosted_tables).await?),
             Route::Table(id) => Answer::of(&self.table(id).await?),
             Route::Odds(id) => {
-                let (rules, odds) = (self.table(id).await?.rules, self.odds.clone());
+                let (rules, odds) = (self.table(id).await?.table.rules, self.odds.clone());
                 Answer::json(200, elsewhere(move || Ok(odds.of(rules))).await?)
             }
             Route::Seat(id, player) => {
@@ -275,6 +273,7 @@ impl Service {
             Route::Games => Answer::of(&super::games::list(handle).await?),
             Route::Game(host) => Answer::of(&super::games::find(handle, host).await?),
             Route::History(query) => Answer::of(&super::history::find(handle, query).await?),
+            Route::Activity(after) => Answer::of(&super::activity::find(handle, after).await?),
             Route::Header => Answer::of(&ask::query(handle, super::header).await?),
             Route::Blocks(from) => {
                 let records = ask::blocks(handle, from).await?;
@@ -330,7 +329,8 @@ impl Service {
             Route::ByName(..) => return Err(nested_name()),
             Route::Table(id) => Answer::of(&light::table(handle, id).await?),
             Route::Odds(id) => {
-                let (rules, odds) = (light::table(handle, id).await?.rules, self.odds.clone());
+                let (rules, odds) =
+                    (light::table(handle, id).await?.table.rules, self.odds.clone());
                 Answer::json(200, elsewhere(move || Ok(odds.of(rules))).await?)
             }
             Route::Seat(id, player) => {
@@ -360,7 +360,7 @@ impl Service {
             }
             Route::Hands(_) => return Err(light::refuses("export hands")),
             Route::Blocks(_) => return Err(light::refuses("show blocks")),
-            Route::History(_) => return Err(light::refuses("keep history")),
+            Route::History(_) | Route::Activity(_) => return Err(light::refuses("keep history")),
             Route::Invite | Route::InviteGroup => return Err(light::refuses("invite")),
             Route::Rotate => return Err(light::refuses("change the network's key")),
             Route::Changes | Route::Change => return Err(light::refuses("change validators")),
@@ -398,8 +398,12 @@ impl Service {
         ask::query(&self.handle, find).await
     }
 
-    async fn table(&self, id: TableId) -> Result<super::TableView, Failure> {
-        ask::query(&self.handle, move |node| super::table(node.state(), id)).await?
+    async fn table(&self, id: TableId) -> Result<super::HostedTable, Failure> {
+        let find = move |node: &Node| {
+            let entry = node.state().table(id).ok_or_else(|| no_table(id))?;
+            Ok(super::HostedTable::of(id, entry, node.state().is_dealt()))
+        };
+        ask::query(&self.handle, find).await?
     }
 
     /// Resolves odds without their flat bet against the table's bets.
@@ -499,6 +503,11 @@ impl Service {
 /// Returns the error for a [`Route::ByName`] inside another, which [`Route::of`] never creates.
 fn nested_name() -> Failure {
     Failure::new(Code::BadRequest, "a request can name only one player")
+}
+
+fn hosted_tables(node: &Node) -> Vec<super::HostedSummary> {
+    let (state, is_dealt) = (node.state(), node.state().is_dealt());
+    state.tables().map(|(id, entry)| super::HostedSummary::of(id, entry, is_dealt)).collect()
 }
 
 fn parse<T: DeserializeOwned>(body: &[u8]) -> Result<T, Failure> {

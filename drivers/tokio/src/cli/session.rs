@@ -4,7 +4,9 @@ use std::convert::Infallible;
 use std::time::Duration;
 
 use anyhow::Context as _;
-use bitcraps_host::api::{Code, Failure, OperationRequest, PlayedView, TransactionState};
+use bitcraps_host::api::{
+    Code, Failure, OperationRequest, PlayedView, TransactionState, TransactionView,
+};
 use bitcraps_protocol::node::EXPIRES_AFTER_BLOCKS;
 use bitcraps_tokio::client::{Client, ClientError};
 use serde::Serialize;
@@ -58,7 +60,11 @@ impl Session {
         change: Change,
         done: &str,
     ) -> anyhow::Result<()> {
-        let view = self.submit(operation, change).await?.transaction;
+        self.report(self.submit(operation, change).await?.transaction, done)
+    }
+
+    /// Prints a transaction's outcome, after `done` if it is final. Fails if the transaction did.
+    pub(crate) fn report(&self, view: TransactionView, done: &str) -> anyhow::Result<()> {
         let done = if matches!(view.state, TransactionState::Final { .. }) { done } else { "" };
         self.output.answer(&view, || format!("{done}{}", words::transaction(&view)))?;
         failure(view.state)
@@ -98,7 +104,7 @@ impl Session {
         failure(view.transaction.state)
     }
 
-    /// Submits a transaction and, unless `change` says otherwise, waits until it is final.
+    /// Submits a transaction and, unless `change` says otherwise, waits for its outcome.
     pub(crate) async fn submit(
         &self,
         operation: OperationRequest,
@@ -129,7 +135,7 @@ impl Session {
     }
 
     /// Prints why the network is not producing blocks, each time the reason changes.
-    async fn report_stalls(&self) -> Infallible {
+    pub(crate) async fn report_stalls(&self) -> Infallible {
         let (mut reported, mut height, mut next) = (String::new(), None, Instant::now());
         loop {
             next += STALL_CHECK_INTERVAL;
