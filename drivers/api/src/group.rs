@@ -33,6 +33,9 @@ pub struct GroupInvitationRequest {
     pub needs_approval: bool,
     /// Whether to invalidate the current link. Otherwise it is reused, unless it was revoked.
     pub new_link: bool,
+    /// Whether to leave the current invitation as it is, with its expiry, free places and waiting
+    /// players, provided that it is still valid and has these terms.
+    pub keep_current: bool,
     /// The game's table. If the node hosts no game yet, one is started there.
     pub table: Option<u32>,
 }
@@ -45,6 +48,7 @@ impl Default for GroupInvitationRequest {
             expires_in_seconds: 12 * 60 * 60,
             needs_approval: false,
             new_link: false,
+            keep_current: false,
             table: None,
         }
     }

@@ -16,7 +16,9 @@ use bitcraps_host::api::{
     StatusView, SupplyView, TableSummary, TableView, TransactionRequest, TransactionState,
     TransactionView,
 };
-use bitcraps_host::api::{ActivityView, GameSummary, GameView, HostedSummary, HostedTable, LABEL_KEYS};
+use bitcraps_host::api::{
+    ActivityView, GameSummary, GameView, HostedSummary, HostedTable, LABEL_KEYS,
+};
 use bytes::{Bytes, BytesMut};
 use http_body_util::{BodyExt as _, Full, LengthLimitError, Limited};
 use hyper::body::Incoming;

@@ -43,8 +43,8 @@ mod table_name;
 
 pub use activity::{ActivityEvent, ActivityView};
 pub use answer::{Answer, Body, FailureBody, Lines};
-pub use bitcraps_api::group::{GroupInvitationRequest, GroupInvitationView};
 pub use application::apply_on_start;
+pub use bitcraps_api::group::{GroupInvitationRequest, GroupInvitationView};
 pub use bitcraps_api::names;
 pub use bitcraps_api::{
     AccountView, AwayView, BanView, BetView, ChangeRequest, ChangesView, ChatRequest, ChatView,
@@ -57,11 +57,11 @@ pub use bitcraps_api::{
     TransactionView, UnreachableView, VerdictView, account, changes, check, event, header, lines,
     peer, receipt, receipt_material, status, supply, table, tables,
 };
-pub use bitcraps_api::{GameInvitationView, GameSummary, GameView, RankView, StandingsView};
 pub use bitcraps_api::{
     ApplicantView, ApplicationStage, ApplicationView, ProposalView, TrustView, TrustedVerdict,
 };
 pub use bitcraps_api::{EscrowedSupply, HostedSummary, HostedTable, HostingView};
+pub use bitcraps_api::{GameInvitationView, GameSummary, GameView, RankView, StandingsView};
 pub use bitcraps_practice::hands::HandLine;
 pub use blocks::{BlockView, BlocksView, DiceKeyView, blocks, blocks_frame};
 pub use condition::condition;

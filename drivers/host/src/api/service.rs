@@ -33,9 +33,8 @@ use super::route::{GET, Route};
 use super::stream::{EventStream, Snapshot};
 use super::submitter::Submitter;
 use super::{
-    ChatView, Code, ConditionView, EventId, Failure, Follow, IdempotencyKey,
-    OperationRequest, Outcome, PlayedView, PluginView, RolledView, SnapshotView, TransactionView,
-    ask, light,
+    ChatView, Code, ConditionView, EventId, Failure, Follow, IdempotencyKey, OperationRequest,
+    Outcome, PlayedView, PluginView, RolledView, SnapshotView, TransactionView, ask, light,
 };
 use crate::observe::audit::Auditor;
 use crate::runtime::Handle;

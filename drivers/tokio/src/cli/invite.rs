@@ -69,7 +69,7 @@ pub(crate) fn terms(invitation: &GroupInvitationView) -> String {
     format!(
         "{} link admits up to {places} new {} to table {table} until {}{}\n\
          each gets {} chips once; a leaked link costs at most {} chips",
-        if invitation.is_new_link { "this new" } else { "the renewed" },
+        if invitation.is_new_link { "this new" } else { "the" },
         if places == 1 { "player" } else { "players" },
         expires.strftime("%Y-%m-%d %H:%M"),
         if invitation.needs_approval { ", with your approval" } else { "" },

@@ -22,6 +22,7 @@ mod game;
 mod hand;
 mod health;
 mod history;
+mod host;
 mod invite;
 mod key;
 mod labels;
@@ -58,8 +59,8 @@ use self::exit::Usage;
 use self::output::{Output, aside};
 use self::session::Session;
 
-/// The default log level of `dev`, which reports on its nodes itself.
-const DEV_LOG: &str = "warn";
+/// The default log level of `dev` and `host`, which report on their nodes themselves.
+const QUIET_LOG: &str = "warn";
 
 pub(crate) fn main() -> ExitCode {
     let names = TableNames::default();
@@ -90,8 +91,8 @@ fn run(cli: Cli, tables: &[String], output: Output) -> anyhow::Result<()> {
     for warning in &warnings {
         aside(&format!("warning: {warning}"));
     }
-    let is_dev = matches!(cli.command, Command::Dev(_));
-    log::start(&config, if is_dev { Some(DEV_LOG) } else { None });
+    let is_quiet = matches!(cli.command, Command::Dev(_) | Command::Host(_));
+    log::start(&config, is_quiet.then_some(QUIET_LOG));
     let runtime = start_runtime()?;
     let done = runtime.block_on(async {
         let command = if tables.is_empty() {
@@ -125,6 +126,7 @@ async fn dispatch(command: Command, config: Config, output: Output) -> anyhow::R
     let session = Session { client: Client::new(data_dir.directory()), output };
     match command {
         Command::Dev(arguments) => dev::run(arguments, output).await,
+        Command::Host(arguments) => host::run(config, arguments, &session).await,
         Command::Node(arguments) => node::run(config, arguments, output).await,
         Command::Join { join, name, validate } => {
             node::join(config, join, name, validate, output).await

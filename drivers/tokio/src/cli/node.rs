@@ -9,7 +9,7 @@ use bitcraps_host::launch::choose_port;
 use bitcraps_tokio::config::Config;
 use bitcraps_tokio::data_dir::{DataDir, read_genesis};
 use bitcraps_tokio::fetch::fetch_genesis;
-use bitcraps_tokio::runtime::{Claim, Running};
+use bitcraps_tokio::runtime::{Claim, Identity, Running};
 use bitcraps_tokio::ticket::{GroupTicket, Invitation, Ticket};
 use bitcraps_tokio::web::fingerprint;
 use serde::Serialize;
@@ -150,10 +150,23 @@ pub(crate) async fn relay(
 
 /// Runs the node until it receives a signal or halts.
 async fn serve(
-    mut config: Config,
+    config: Config,
     accept_lost_journal: bool,
     name: Option<String>,
     output: Output,
+) -> anyhow::Result<()> {
+    let work = async |running: &Running| play(running, name, output).await;
+    serve_with(config, accept_lost_journal, output, |_| Ok(()), work).await
+}
+
+/// Calls `prepare` with the identity, then runs the node until `work` ends, a signal arrives or the
+/// node halts.
+pub(crate) async fn serve_with(
+    mut config: Config,
+    accept_lost_journal: bool,
+    output: Output,
+    prepare: impl FnOnce(&Identity) -> anyhow::Result<()>,
+    work: impl AsyncFnOnce(&Running) -> anyhow::Result<()>,
 ) -> anyhow::Result<()> {
     let mut signals = Signals::new()?;
     let data_dir = DataDir::new(&config.data_dir.value);
@@ -170,13 +183,14 @@ async fn serve(
              chips. Set one with: bitcraps key seal",
         );
     }
+    prepare(&identity)?;
     // Replaying a long journal takes minutes, and can be interrupted at any time.
     let running = tokio::select! {
         running = Running::start(&config, passphrase, accept_lost_journal) => running?,
         () = signals.recv() => return Ok(output.words("stopping")?),
     };
     let played = tokio::select! {
-        played = play(&running, name, output) => played,
+        played = work(&running) => played,
         () = supervisor::watch(running.handle().clone()) => Ok(()),
         exit = running.ended() => Err(Stopped::check(exit).err().map_or_else(
             || anyhow::anyhow!("the node has stopped"), Into::into)),

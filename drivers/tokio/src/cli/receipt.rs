@@ -156,7 +156,8 @@ fn verdict_words(TrustedVerdict { verdict, trust, .. }: &TrustedVerdict) -> Stri
     if let Some(FailedView { step, why }) = &verdict.failed {
         line("NO", step, why);
     }
-    let shows = verdict.shows.as_ref().map(|view| words(view, &Labels::default())).unwrap_or_default();
+    let shows =
+        verdict.shows.as_ref().map(|view| words(view, &Labels::default())).unwrap_or_default();
     format!("{text}{shows}{}", trust_line(trust.as_ref()))
 }
 

@@ -1,8 +1,9 @@
-//! Shell integration: hints that can be pasted as commands, completions and man pages.
+//! Shell integration: hints that can be pasted as commands, the browser, completions and man pages.
 
 use std::borrow::Cow;
 use std::env;
 use std::path::{Path, PathBuf};
+use std::process::Stdio;
 use std::sync::OnceLock;
 
 use anyhow::Context as _;
@@ -10,7 +11,7 @@ use clap::CommandFactory as _;
 use clap_complete::Shell;
 
 use super::args::Cli;
-use super::output::Output;
+use super::output::{Output, aside};
 
 const NAME: &str = "bitcraps";
 
@@ -57,6 +58,16 @@ fn quoted(path: &Path) -> String {
     let text = path.to_string_lossy();
     // Paths have no NUL, the one thing that cannot be quoted.
     shlex::try_quote(&text).map_or_else(|_| text.to_string(), Cow::into_owned)
+}
+
+/// Opens a link in the default browser.
+pub(super) fn open_in_browser(link: &str) {
+    let program = if cfg!(target_os = "macos") { "open" } else { "xdg-open" };
+    let mut command = tokio::process::Command::new(program);
+    command.arg(link).stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
+    if let Err(error) = command.spawn() {
+        aside(&format!("cannot open a browser ({program}: {error}); open the link yourself"));
+    }
 }
 
 pub(super) fn completions(shell: Shell) {

@@ -35,6 +35,7 @@ mod limits;
 mod mesh;
 mod missing;
 mod names;
+mod night;
 mod operate;
 mod outside;
 mod plugins;

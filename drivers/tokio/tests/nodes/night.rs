@@ -106,7 +106,9 @@ async fn roll(table: u32, players: &[&Terminal]) -> bool {
         }
         for player in players {
             if now.shooter == Some(player.key().await) && !now.rolling {
-                drop(player.client.carry_out(OperationRequest::Roll { table, round }, |_| {}).await);
+                drop(
+                    player.client.carry_out(OperationRequest::Roll { table, round }, |_| {}).await,
+                );
             }
         }
         None
@@ -189,7 +191,8 @@ async fn five_friends_play_a_night_resume_it_and_take_over_as_validators() {
     host.prints("night 2 begins at table 2").await;
     assert_eq!(chips(&host.client.game(&own).await.unwrap()), chips(&night));
 
-    let friends = ["anna", "ben", "cleo"].map(|it| Terminal::join(directory, it, &link, &["--validate"]));
+    let friends =
+        ["anna", "ben", "cleo"].map(|it| Terminal::join(directory, it, &link, &["--validate"]));
     host.prints("add all 3 applicants").await;
     host.types("confirm --all").await;
     for friend in &friends {

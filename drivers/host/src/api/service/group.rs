@@ -32,14 +32,21 @@ impl Service {
         let current = game.and_then(|game| game.invitation);
         let pass = self.group_link.next_pass(status.peer, current.as_ref(), request.new_link)?;
         let now = BlockTime(unix_ms()).max(status.time);
-        let terms = InvitationTerms {
+        let mut terms = InvitationTerms {
             key: pass.keypair().peer(),
             buy_in,
             places: request.places,
             expires: now.plus_millis(request.expires_in_seconds * 1000),
             needs_approval: request.needs_approval,
         };
-        self.finalize(GameOperation::Invite(terms), timeout).await?;
+        let kept = current.as_ref().map(|current| current.terms).filter(|kept| {
+            let is_same = *kept == InvitationTerms { expires: kept.expires, ..terms };
+            request.keep_current && is_same && now < kept.expires
+        });
+        match kept {
+            Some(kept) => terms = kept,
+            None => self.finalize(GameOperation::Invite(terms), timeout).await?,
+        }
         // The ticket names no table, so it stays the same when the game moves to another one.
         let (invitation, hints) = self.inviter.ticket(&self.handle, None, false).await?;
         let ticket = GroupTicket { invitation, pass }.to_string();

@@ -7,6 +7,7 @@ use bitcraps_protocol::craps::{Bet, Rules};
 
 pub(super) const EXAMPLES: &str = "\
 Examples:
+  bitcraps host                         host a game night for friends
   bitcraps dev                          watch a test network with bots
   bitcraps join ticket…                 accept a friend's invitation
   bitcraps play                         play in the full-screen terminal UI

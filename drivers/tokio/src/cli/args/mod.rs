@@ -4,6 +4,7 @@ mod dev;
 pub(crate) mod game;
 mod help;
 mod history;
+mod host;
 mod network;
 mod node;
 mod play;
@@ -22,13 +23,14 @@ use help::{
 
 pub(crate) use dev::{Dev, Fault};
 pub(crate) use history::History;
+pub(crate) use host::Host;
 pub(crate) use network::{Confirm, Invite, Network, NewNetwork};
 pub(crate) use node::{
     Audit, Backup, BackupTarget, Join, Key, NewPassphrase, NodeArgs, Settings, Store,
 };
 pub(crate) use play::{Call, Play, RoundAction, Screen, Seating};
 pub(crate) use table::{
-    Hand, HandPlay, HandSimulate, Odds, OpenTable, Receipt, Roll, Table, Verify,
+    Hand, HandPlay, HandSimulate, HouseOptions, Odds, OpenTable, Receipt, Roll, Table, Verify,
 };
 pub(crate) use words::{BetName, PartialStake, Stake, TableNames, TicketText};
 use words::{any_chips, chips};
@@ -57,6 +59,7 @@ impl Cli {
     /// Returns the settings given on the command line.
     pub(crate) fn flags(&self) -> Flags {
         let layer = match &self.command {
+            Command::Host(arguments) => arguments.flags.layer(),
             Command::Node(arguments) => arguments.flags.layer(),
             Command::Join { join, .. } | Command::Relay(join) => join.flags.layer(),
             _ => Layer::default(),
@@ -103,6 +106,9 @@ pub(crate) struct Global {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
+    /// Host a game night: create or resume a network, open a table, and print one link for all
+    #[command(after_help = host::EXAMPLES)]
+    Host(Host),
     /// Run a local test network with bot players
     Dev(Dev),
     /// Join a network with a ticket: run a node and redeem the ticket's chips

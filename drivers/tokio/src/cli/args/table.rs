@@ -142,6 +142,15 @@ pub(crate) struct OpenTable {
     /// Initial chips in the table's bank
     #[arg(value_parser = chips)]
     pub(crate) bank: u64,
+    #[command(flatten)]
+    pub(crate) house: HouseOptions,
+    #[command(flatten)]
+    pub(crate) change: Change,
+}
+
+/// The options that set a table's rules.
+#[derive(Debug, Default, PartialEq, Eq, Args)]
+pub(crate) struct HouseOptions {
     /// Minimum stake for every bet [default: 1]
     #[arg(long, value_name = "CHIPS", value_parser = chips)]
     pub(crate) min: Option<u64>,
@@ -158,8 +167,6 @@ pub(crate) struct OpenTable {
     /// House rules: standard, crapless, or a file; other options override them [default: standard]
     #[arg(long, value_name = "PRESET|FILE")]
     pub(crate) rules: Option<PathBuf>,
-    #[command(flatten)]
-    pub(crate) change: Change,
 }
 
 #[derive(Debug, Subcommand)]

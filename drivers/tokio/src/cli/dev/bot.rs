@@ -205,7 +205,9 @@ fn choose(rng: &mut Rng, view: &TableView, own: &str) -> Vec<OperationRequest> {
     for _ in 0..rng.below(MAX_BETS) {
         bets.push(candidate(rng, view.point, &mine));
     }
-    let bets = bets.into_iter();
+    // A multiple of a stake is still a multiple of its unit.
+    let min = view.rules.limits.line.min.0.max(1);
+    let bets = bets.into_iter().map(|(bet, amount)| (bet, amount * min.div_ceil(amount)));
     let mut operations = bets
         .map(|(bet, amount)| OperationRequest::Bet { table, round, bet, amount })
         .collect::<Vec<_>>();

@@ -17,13 +17,17 @@ use std::io;
 use std::time::Duration;
 
 use anyhow::bail;
+use bitcraps_tokio::client::Client;
 use tokio::sync::watch;
 use tokio::time::sleep;
 
+use self::bot::Bot;
 use self::cluster::Cluster;
+use self::humans::Humans;
 use self::measure::Shared;
-use self::play::Game;
+use self::play::{Game, ROLL_DELAY};
 use crate::cli::args::Dev;
+use crate::cli::network::entropy;
 use crate::cli::node::Signals;
 use crate::cli::output::Output;
 
@@ -53,6 +57,14 @@ pub(crate) async fn run(arguments: Dev, output: Output) -> anyhow::Result<()> {
     output.answer(&report, || report.words())?;
     stopped?;
     if succeeded { Ok(()) } else { bail!(report.problems.join("; ")) }
+}
+
+/// Plays as a bot at a table with human players. Returns only if the node fails.
+pub(crate) async fn play_as_bot(client: Client, table: u32) -> anyhow::Result<()> {
+    let (humans, measurements) = (Humans::default(), Shared::default());
+    let bot = Bot { client, table, rng: entropy()?, humans, roll_delay: ROLL_DELAY, measurements };
+    let (_running, stop) = watch::channel(false);
+    Ok(bot.play(stop).await?)
 }
 
 /// Returns a flag that the first SIGINT or SIGTERM sets. A later one exits immediately.

@@ -3,7 +3,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
-use std::process::Stdio;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
@@ -29,14 +28,14 @@ use crate::cli::exit::sentence;
 use crate::cli::network::entropy;
 use crate::cli::output::{Output, aside, grouped, words};
 use crate::cli::receipt::{file_name, save};
-use crate::cli::shell::start;
+use crate::cli::shell::{open_in_browser, start};
 
 const BANK: u64 = 500_000;
 const TABLE_NAME: &str = "bots";
 /// The chips given to the user, and attached to each printed ticket.
 const PLAY_CHIPS: u64 = 1_000;
 /// The bots' delay before rolling when a user is watching.
-const ROLL_DELAY: Duration = Duration::from_secs(2);
+pub(super) const ROLL_DELAY: Duration = Duration::from_secs(2);
 /// The time without progress after which the run fails.
 pub(super) const STALL_TIMEOUT: Duration = Duration::from_secs(120);
 /// The interval between progress messages during dice key generation.
@@ -208,7 +207,7 @@ impl<'a> Game<'a> {
         let Some(page) = self.first().condition().await?.web else { return Ok(String::new()) };
         let link = format!("{page}#{}", self.ticket(table).await?);
         if self.arguments.open {
-            open(&link);
+            open_in_browser(&link);
         }
         Ok(format!("Play in a browser:\n  {link}\n"))
     }
@@ -496,15 +495,6 @@ impl Agreement {
     pub(super) fn verdict(&self) -> (u64, Vec<String>) {
         let blocks = self.lock();
         (blocks.compared, blocks.differences.clone())
-    }
-}
-
-fn open(link: &str) {
-    let program = if cfg!(target_os = "macos") { "open" } else { "xdg-open" };
-    let mut command = tokio::process::Command::new(program);
-    command.arg(link).stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
-    if let Err(error) = command.spawn() {
-        aside(&format!("cannot open a browser ({program}: {error}); open the link yourself"));
     }
 }
 

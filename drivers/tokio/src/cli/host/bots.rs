@@ -35,7 +35,8 @@ pub(super) async fn start(
         return Ok(bots);
     }
     let listen = running.listens_on().map(local_address);
-    let peer = listen.ok_or_else(|| Usage("bots need a node that listens; omit --listen off".into()))?;
+    let peer =
+        listen.ok_or_else(|| Usage("bots need a node that listens; omit --listen off".into()))?;
     let home = DataDir::new(running.data_dir());
     let (table, buy_in) = (night.invitation.table, night.invitation.buy_in);
     for number in 1..=count {

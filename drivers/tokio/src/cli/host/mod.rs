@@ -24,7 +24,7 @@ use super::exit::Usage;
 use super::network::{entropy, now};
 use super::output::{aside, grouped, plain, qr};
 use super::session::Session;
-use super::{dev, invite, node, table};
+use super::{invite, node, shell, table, validators};
 
 const DEFAULT_NAME: &str = "game night";
 /// The total supply of a new network, which starts in the host's account.
@@ -69,11 +69,13 @@ pub(crate) async fn run(mut config: Config, host: Host, session: &Session) -> an
         let announce = async || announce(session, &host, running, &night, &link).await;
         announce().await?;
         if host.open && running.page_url().is_some() {
-            dev::open_in_browser(&link);
+            shell::open_in_browser(&link);
         }
+        let (own, trust) = (running.address().peer.to_string(), validators::trust(running));
         tokio::select! {
-            ended = news::report(session) => ended,
-            ended = console::run(session, announce) => ended,
+            ended = news::report(session, &own) => ended,
+            ended = console::run(session, &data_dir, announce) => ended,
+            never = validators::report(running, trust, session.output) => match never {},
         }
     };
     node::serve_with(config, false, session.output, prepare, work).await
@@ -151,10 +153,9 @@ async fn announce(
             format!("Send this link to the whole group:\n\n  {link}\n"),
             invite::terms(invitation),
         ];
-        if let Some(trust) = &view.trust {
-            lines.push(format!("{} {}", trust.dice, trust.availability));
-        }
-        lines.push("A friend with a laptop becomes a validator with `join LINK --validate`.".into());
+        lines.extend(view.trust.as_ref().map(validators::sentences));
+        lines
+            .push("A friend with a laptop becomes a validator with `join LINK --validate`.".into());
         lines.push("To play, open the link, or run in another terminal: bitcraps play".into());
         lines.push("Type help for the host's commands. Ctrl-C stops; all chips are kept.".into());
         lines.join("\n")

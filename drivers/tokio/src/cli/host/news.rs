@@ -52,7 +52,8 @@ fn changes(before: Option<&GameView>, now: &GameView) -> Vec<String> {
     for player in &now.rebuys {
         if before.is_none_or(|before| !before.rebuys.contains(player)) {
             let (label, word) = (&player.called, word(&player.called));
-            lines.push(format!("{label} asks for a re-buy; type: rebuy {word}, or: decline {word}"));
+            lines
+                .push(format!("{label} asks for a re-buy; type: rebuy {word}, or: decline {word}"));
         }
     }
     if now.table_name.is_none() && before.is_some_and(|before| before.table_name.is_some()) {

@@ -14,7 +14,7 @@ use bitcraps_protocol::craps::Rules;
 use bitcraps_tokio::client::{Client, ClientError};
 use tokio::time::{Instant, sleep};
 
-use crate::cli::args::Host;
+use crate::cli::args::{Host, HouseOptions};
 use crate::cli::exit::Usage;
 use crate::cli::output::{absence, aside, grouped};
 
@@ -142,7 +142,7 @@ async fn without_other_rules(
     rules: &Rules,
 ) -> anyhow::Result<Option<TableView>> {
     let Some(table) = table else { return Ok(None) };
-    if !host.house.is_given() || table.rules == *rules {
+    if host.house == HouseOptions::default() || table.rules == *rules {
         return Ok(Some(table));
     }
     if !table.bets.is_empty() {

@@ -28,7 +28,7 @@ pub(super) async fn run(session: &Session, table: u32, change: Change) -> anyhow
     let close = OperationRequest::CloseTable { table };
     let transaction = session.submit(close, change).await?.transaction;
     let TransactionState::Final { height, .. } = transaction.state else {
-        return session.report(transaction);
+        return session.report(transaction, "");
     };
     if find(client, table).await?.is_some() {
         aside(&format!(

@@ -11,6 +11,7 @@ use bitcraps_tokio::client::{Client, ClientError};
 use serde::Serialize;
 use tokio::signal::ctrl_c;
 
+pub(crate) use self::open::house_rules;
 use super::args::{Change, Table};
 use super::exit::Usage;
 use super::odds;
