@@ -125,7 +125,6 @@ async fn host_manages_a_night_and_the_standings_add_up() {
     run(home, &["game", "remove", &key]).await;
     assert_refused(away, &["sit", number], "has removed you").await;
     let shown = run(away, &["game", "show"]).await;
-    println!("{text}\n{csv}\n{shown}");
     assert!(shown.contains(&format!("\nremoved   {label}")), "{shown}");
     run(home, &["game", "readmit", &key]).await;
     run(away, &["sit", number]).await;
@@ -136,11 +135,14 @@ async fn host_manages_a_night_and_the_standings_add_up() {
     // The next night starts from zero, and a forgotten member counts for the others.
     let table = host.open_patient_table(1_000).await;
     host.carry_out(OperationRequest::StartNight { table, buy_in: 500 }).await;
+    // The pass bet may have played out since the removal.
+    let bank_net = host.client.game(owner).await.unwrap().overall.bank_net;
+    assert!([-5, 0, 5].contains(&(bank_net + i128::from(net))), "{bank_net}, {net}");
     run(home, &["game", "forget", &key]).await;
     run(home, &["game", "last-hand", "--cancel"]).await;
     assert!(host.client.game(owner).await.unwrap().table_name.is_some());
     run(home, &["game", "last-hand"]).await;
     let game = host.client.game(owner).await.unwrap();
     assert_eq!((game.night, game.table_name, game.tonight.bank_net), (2, None, 0));
-    assert_eq!((game.overall.others_net, game.overall.bank_net), (net.into(), (-net).into()));
+    assert_eq!((game.overall.others_net, game.overall.bank_net), (-bank_net, bank_net));
 }
