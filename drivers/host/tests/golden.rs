@@ -39,16 +39,22 @@ const TICKETS: [&str; 4] = [
 ];
 
 /// A group ticket of a private network, with a milestone.
-const GROUP_TICKET: &str = "GOLDEN_TICKET";
+const GROUP_TICKET: &str = "ticket3evstp7zd27gyvms22ep5xjc6ltwpvg2c43nj4m2udjnlmmhlcu3amy3fnrwgc4qbb4ytenzogaxdalrrhi2don\
+     zsgeaaaaibambqgaydambqgaydambqgaydambqgaydambqgaydambqgaydambraaibaqcaibaeaqcaibaeaqcaibaeaqc\
+     aibaeaqcaibaeaqcaibaeaqcakbifaucqkbifaucqkbifaucqkbifaucqkbifaucqkbifaucqkbiaaebagbafaydqqcik\
+     bmga2dqpmfczfna";
 
 #[test]
 fn group_ticket_reads_back_with_the_same_key() {
     let group: GroupTicket = GROUP_TICKET.parse().unwrap();
     assert_eq!(group.to_string(), GROUP_TICKET);
     let (ticket, epoch) = (group.invitation.ticket, group.invitation.milestone.unwrap().epoch);
-    assert_eq!((&*ticket.name, ticket.key.is_some(), epoch.0), ("GOLDEN_NAME", true, 1));
-    assert_eq!(group.pass.host.to_string(), "GOLDEN_HOST");
-    assert_eq!(group.pass.keypair().peer().to_string(), "GOLDEN_KEY");
+    assert_eq!((&*ticket.name, ticket.key.is_some(), epoch.0), ("cellar", true, 1));
+    assert_eq!(group.pass.host.to_string(), "05".repeat(32));
+    assert_eq!(
+        group.pass.keypair().peer().to_string(),
+        "0991f99bedae32df51dfee8212794c44f1baabe376fdc42913171986c4a86577"
+    );
 }
 
 #[test]
