@@ -122,7 +122,7 @@ async fn dispatch(command: Command, config: Config, output: Output) -> anyhow::R
     match command {
         Command::Dev(arguments) => dev::run(arguments, output).await,
         Command::Node(arguments) => node::run(config, arguments, output).await,
-        Command::Join { join, validate } => node::join(config, join, validate, output).await,
+        Command::Join(arguments) => node::join(config, arguments, output).await,
         Command::Relay(arguments) => node::relay(config, arguments, output).await,
         Command::Nearby { seconds } => nearby::run(seconds, output).await,
         Command::Status => status::run(&session).await,

@@ -15,7 +15,7 @@ use serde::Serialize;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::time::timeout;
 
-use super::args::{Join, NodeArgs};
+use super::args::{Join, JoinAs, NodeArgs};
 use super::exit::{Stopped, Usage};
 use super::output::words::short;
 use super::output::{Output, aside, grouped};
@@ -63,8 +63,7 @@ pub(crate) async fn run(config: Config, arguments: NodeArgs, output: Output) -> 
 
 pub(crate) async fn join(
     config: Config,
-    arguments: Join,
-    validate: bool,
+    JoinAs { join: arguments, validate }: JoinAs,
     output: Output,
 ) -> anyhow::Result<()> {
     if validate {

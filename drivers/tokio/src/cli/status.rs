@@ -25,7 +25,7 @@ pub(crate) async fn run(session: &Session) -> anyhow::Result<()> {
     let changes = changes.as_ref();
     let view = View {
         condition: &condition,
-        applicants: changes.map_or(&[], |it| &it.applicants),
+        applicants: changes.map(|it| it.applicants.as_slice()).unwrap_or_default(),
         application: changes.and_then(|it| it.application.as_ref()),
         upgrade: changes.filter(|it| it.rules < it.known_rules).map(|it| it.known_rules),
     };

@@ -3,8 +3,7 @@
 use std::convert::Infallible;
 use std::time::Duration;
 
-use bitcraps_api::Applications;
-use bitcraps_host::api::{self, ChangesView, ProposalView, TrustView};
+use bitcraps_host::api::{self, Applications, ChangesView, ProposalView, TrustView};
 use bitcraps_tokio::client::Client;
 use bitcraps_tokio::config::Config;
 use bitcraps_tokio::data_dir::DataDir;

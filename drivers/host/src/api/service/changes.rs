@@ -1,7 +1,7 @@
 //! `GET /v1/changes` and `POST /v1/changes`: the validator set, applicants and upgrades.
 
 use bitcraps_api::{Applications, ChangeRequest, ChangesView, Goal};
-use bitcraps_protocol::chain::rules;
+use bitcraps_protocol::chain::{Operation, rules};
 use bitcraps_protocol::event::Command;
 use bitcraps_protocol::node::Node;
 
@@ -101,7 +101,7 @@ impl Service {
 
     /// Sends transactions until this node has done its part of `goal`, or the wait times out.
     async fn pursue(&self, goal: Goal, mut timeout: Timeout<'_>) -> Result<(), Failure> {
-        let mut failed = None;
+        let mut failed: Option<(Operation, Failure)> = None;
         for _ in 0..MAX_STEPS {
             let goal = goal.clone();
             let Some(operation) = self.inspect(move |it| it.next(&goal)).await? else {

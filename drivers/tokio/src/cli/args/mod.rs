@@ -23,7 +23,7 @@ pub(crate) use dev::{Dev, Fault};
 pub(crate) use history::History;
 pub(crate) use network::{Confirm, Invite, Network, NewNetwork};
 pub(crate) use node::{
-    Audit, Backup, BackupTarget, Join, Key, NewPassphrase, NodeArgs, Settings, Store,
+    Audit, Backup, BackupTarget, Join, JoinAs, Key, NewPassphrase, NodeArgs, Settings, Store,
 };
 pub(crate) use play::{Call, Play, RoundAction, Screen, Seating};
 pub(crate) use table::{
@@ -57,7 +57,7 @@ impl Cli {
     pub(crate) fn flags(&self) -> Flags {
         let layer = match &self.command {
             Command::Node(arguments) => arguments.flags.layer(),
-            Command::Join { join, .. } | Command::Relay(join) => join.flags.layer(),
+            Command::Join(JoinAs { join, .. }) | Command::Relay(join) => join.flags.layer(),
             _ => Layer::default(),
         };
         let without_data_dir = matches!(
@@ -105,13 +105,7 @@ pub(crate) enum Command {
     /// Run a local test network with bot players
     Dev(Dev),
     /// Join a network with a ticket: run a node and redeem the ticket's chips
-    Join {
-        #[command(flatten)]
-        join: Join,
-        /// Apply to become a validator; the current validators confirm with `network confirm`
-        #[arg(long)]
-        validate: bool,
-    },
+    Join(JoinAs),
     /// Run a node
     Node(NodeArgs),
     /// Show node and network status, and anything that blocks progress

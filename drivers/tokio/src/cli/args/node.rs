@@ -171,6 +171,15 @@ pub(crate) struct Join {
     pub(crate) flags: NodeFlags,
 }
 
+#[derive(Debug, Args)]
+pub(crate) struct JoinAs {
+    /// Apply to become a validator; the current validators confirm with `network confirm`
+    #[arg(long)]
+    pub(crate) validate: bool,
+    #[command(flatten)]
+    pub(crate) join: Join,
+}
+
 #[derive(Debug, Subcommand)]
 pub(crate) enum Key {
     /// Print this node's validator card, creating an identity if there is none
