@@ -8,6 +8,7 @@ use alloc::format;
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
+use bitcraps_protocol::beacon::threshold;
 use bitcraps_protocol::chain::{
     Change, Council, Operation, Preparation, Proposal, State, ValidatorCard, rules,
 };
@@ -285,7 +286,7 @@ impl ChangeRequest {
 
 /// `GET /v1/changes`: returns the validator set and pending changes.
 pub fn changes(node: &Node) -> ChangesView {
-    let (state, status, names) = (node.state(), node.status(), Names::of(node.state()));
+    let (state, names) = (node.state(), Names::of(node.state()));
     let founders = || node.genesis().validators.iter().map(|card| card.address.peer).collect();
     let council = state.council();
     let validators: Vec<PeerId> = council.map_or_else(founders, |it| it.peers().collect());
@@ -301,7 +302,8 @@ pub fn changes(node: &Node) -> ChangesView {
         rules: state.rules(),
         known_rules: rules::NEWEST,
         epoch: state.meta().epoch.0,
-        approvals_needed: status.quorum,
+        // Consensus enters the next epoch one block before the state does.
+        approvals_needed: threshold(validators.len()),
         validators: names.people(&validators),
         proposals: proposals.collect(),
         preparing,

@@ -85,8 +85,7 @@ impl Application {
     /// Updates the phase from the finalized state, and returns the next transaction.
     fn step(&mut self, node: &Node, card: ValidatorCard) -> Option<Operation> {
         let (applications, own) = (Applications::of(node), card.address.peer);
-        let is_pending = |sent| node.withdrawals().iter().any(|(id, _)| *id == sent);
-        if self.phase == Phase::Idle || self.sent.is_some_and(is_pending) {
+        if self.phase == Phase::Idle || self.is_pending(node) {
             return None;
         }
         if is_validator(node) {
@@ -127,6 +126,10 @@ impl Application {
         }
     }
 
+    fn is_pending(&self, node: &Node) -> bool {
+        self.sent.is_some_and(|sent| node.withdrawals().iter().any(|(id, _)| *id == sent))
+    }
+
     fn enter(&mut self, phase: Phase) {
         self.phase = phase;
         if let Err(error) = phase.write(&self.data_dir) {
@@ -135,8 +138,12 @@ impl Application {
     }
 
     /// Returns the progress of the application, or the outcome of the last one.
-    pub(super) fn view(&self, node: &Node) -> Option<ApplicationView> {
+    pub(super) fn view(&mut self, node: &Node) -> Option<ApplicationView> {
         let (applications, own) = (Applications::of(node), node.address().peer);
+        // Once an application has been reported as listed, its absence means that it was declined.
+        if self.phase == Phase::New && applications.has(&own) && !self.is_pending(node) {
+            self.enter(Phase::Listed(node.header().height.0));
+        }
         if !self.is_wanted() {
             let is_current =
                 |it: &ApplicationView| (it.stage == Stage::Validating) == is_validator(node);

@@ -51,7 +51,8 @@ pub use bitcraps_api::{
     peer, receipt, receipt_material, status, supply, table, tables,
 };
 pub use bitcraps_api::{
-    ApplicantView, ApplicationStage, ApplicationView, Applications, ProposalView, TrustView, TrustedVerdict,
+    ApplicantView, ApplicationStage, ApplicationView, Applications, ProposalView, TrustView,
+    TrustedVerdict,
 };
 pub use bitcraps_practice::hands::HandLine;
 pub use blocks::{BlockView, BlocksView, DiceKeyView, blocks, blocks_frame};

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::Context as _;
-use bitcraps_host::api::{ChangeRequest, ChangesView, NewKeyRequest, StatusView};
+use bitcraps_host::api::{ApplicationStage, ChangeRequest, ChangesView, NewKeyRequest, StatusView};
 use bitcraps_protocol::chain::{Genesis, ValidatorCard};
 use bitcraps_protocol::craps::Chips;
 use bitcraps_protocol::identity::ProofOfWork;
@@ -120,7 +120,8 @@ async fn show(session: &Session, view: &ChangesView) -> anyhow::Result<()> {
 pub(crate) fn applicants(view: &ChangesView, own: &str) -> Vec<String> {
     let called: Vec<&str> = view.applicants.iter().map(|it| it.called.as_str()).collect();
     let list = (!called.is_empty()).then(|| format!("applicants: {}", called.join(", ")));
-    let application = view.application.iter().map(|it| it.state.clone());
+    let application = view.application.iter().filter(|it| it.stage != ApplicationStage::Validating);
+    let application = application.map(|it| it.state.clone());
     list.into_iter().chain(application).chain(validators::decisions(view, own)).collect()
 }
 

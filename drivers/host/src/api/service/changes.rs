@@ -49,8 +49,13 @@ impl Service {
             ChangeRequest::Apply { withdraw: false } => {
                 self.inspect(|it| it.may_apply()).await??;
                 let card = self.handle.card().ok_or_else(Failure::halted)?;
-                self.pursue(Goal::Apply(Box::new(card)), timeout).await?;
+                // Recorded first, or an earlier withdrawal would remove the new application.
                 self.request(Phase::New)?;
+                let applied = self.pursue(Goal::Apply(Box::new(card)), timeout).await;
+                if applied.is_err() {
+                    self.request(Phase::Ending)?;
+                }
+                applied?;
             }
             ChangeRequest::Apply { withdraw: true } => {
                 let own = self.handle.status().peer;
