@@ -57,6 +57,7 @@ fn group_request(invite: &Invite) -> GroupInvitationRequest {
         needs_approval: invite.approve,
         new_link: invite.new_link,
         table: invite.table,
+        keep_current: false,
     }
 }
 

@@ -128,9 +128,7 @@ async fn dispatch(command: Command, config: Config, output: Output) -> anyhow::R
         Command::Dev(arguments) => dev::run(arguments, output).await,
         Command::Host(arguments) => host::run(config, arguments, &session).await,
         Command::Node(arguments) => node::run(config, arguments, output).await,
-        Command::Join { join, name, validate } => {
-            node::join(config, join, name, validate, output).await
-        }
+        Command::Join(arguments) => node::join(config, arguments, output).await,
         Command::Relay(arguments) => node::relay(config, arguments, output).await,
         Command::Nearby { seconds } => nearby::run(seconds, output).await,
         Command::Status => status::run(&session).await,

@@ -16,7 +16,7 @@ use serde::Serialize;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::time::timeout;
 
-use super::args::{Join, NodeArgs};
+use super::args::{Join, JoinAs, NodeArgs};
 use super::arrival::Arrival;
 use super::exit::{Stopped, Usage};
 use super::output::words::short;
@@ -65,9 +65,7 @@ pub(crate) async fn run(config: Config, arguments: NodeArgs, output: Output) -> 
 
 pub(crate) async fn join(
     config: Config,
-    arguments: Join,
-    name: Option<String>,
-    validate: bool,
+    JoinAs { join: arguments, name, validate }: JoinAs,
     output: Output,
 ) -> anyhow::Result<()> {
     if validate {

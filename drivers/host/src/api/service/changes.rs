@@ -1,7 +1,7 @@
 //! `GET /v1/changes` and `POST /v1/changes`: the validator set, applicants and upgrades.
 
 use bitcraps_api::{Applications, ChangeRequest, ChangesView, Goal};
-use bitcraps_protocol::chain::rules;
+use bitcraps_protocol::chain::{Operation, rules};
 use bitcraps_protocol::event::Command;
 use bitcraps_protocol::node::Node;
 
@@ -49,8 +49,13 @@ impl Service {
             ChangeRequest::Apply { withdraw: false } => {
                 self.inspect(|it| it.may_apply()).await??;
                 let card = self.handle.card().ok_or_else(Failure::halted)?;
-                self.pursue(Goal::Apply(Box::new(card)), timeout).await?;
+                // Recorded first, or an earlier withdrawal would remove the new application.
                 self.request(Phase::New)?;
+                let applied = self.pursue(Goal::Apply(Box::new(card)), timeout).await;
+                if applied.is_err() {
+                    self.request(Phase::Ending)?;
+                }
+                applied?;
             }
             ChangeRequest::Apply { withdraw: true } => {
                 let own = self.handle.status().peer;
@@ -101,7 +106,7 @@ impl Service {
 
     /// Sends transactions until this node has done its part of `goal`, or the wait times out.
     async fn pursue(&self, goal: Goal, mut timeout: Timeout<'_>) -> Result<(), Failure> {
-        let mut failed = None;
+        let mut failed: Option<(Operation, Failure)> = None;
         for _ in 0..MAX_STEPS {
             let goal = goal.clone();
             let Some(operation) = self.inspect(move |it| it.next(&goal)).await? else {

@@ -26,7 +26,7 @@ pub(crate) use history::History;
 pub(crate) use host::Host;
 pub(crate) use network::{Confirm, Invite, Network, NewNetwork};
 pub(crate) use node::{
-    Audit, Backup, BackupTarget, Join, Key, NewPassphrase, NodeArgs, Settings, Store,
+    Audit, Backup, BackupTarget, Join, JoinAs, Key, NewPassphrase, NodeArgs, Settings, Store,
 };
 pub(crate) use play::{Call, Play, RoundAction, Screen, Seating};
 pub(crate) use table::{
@@ -61,7 +61,7 @@ impl Cli {
         let layer = match &self.command {
             Command::Host(arguments) => arguments.flags.layer(),
             Command::Node(arguments) => arguments.flags.layer(),
-            Command::Join { join, .. } | Command::Relay(join) => join.flags.layer(),
+            Command::Join(JoinAs { join, .. }) | Command::Relay(join) => join.flags.layer(),
             _ => Layer::default(),
         };
         let without_data_dir = matches!(
@@ -112,16 +112,7 @@ pub(crate) enum Command {
     /// Run a local test network with bot players
     Dev(Dev),
     /// Join a network with a ticket: run a node and redeem the ticket's chips
-    Join {
-        #[command(flatten)]
-        join: Join,
-        /// The name that the host and the other players see; it is set once the account exists
-        #[arg(long, value_parser = node::player_name)]
-        name: Option<String>,
-        /// Apply to become a validator; the current validators confirm with `network confirm`
-        #[arg(long)]
-        validate: bool,
-    },
+    Join(JoinAs),
     /// Run a node
     Node(NodeArgs),
     /// Show node and network status, and anything that blocks progress

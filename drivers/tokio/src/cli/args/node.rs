@@ -173,8 +173,20 @@ pub(crate) struct Join {
 }
 
 /// Checks a name before the node starts.
-pub(super) fn player_name(name: &str) -> Result<String, Failure> {
+fn player_name(name: &str) -> Result<String, Failure> {
     OperationRequest::SetName { name: name.to_owned() }.operation().map(|_| name.to_owned())
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct JoinAs {
+    /// The name that the host and the other players see; it is set once the account exists
+    #[arg(long, value_parser = player_name)]
+    pub(crate) name: Option<String>,
+    /// Apply to become a validator; the current validators confirm with `network confirm`
+    #[arg(long)]
+    pub(crate) validate: bool,
+    #[command(flatten)]
+    pub(crate) join: Join,
 }
 
 #[derive(Debug, Subcommand)]

@@ -82,7 +82,7 @@ async fn play(
     while client.status().await?.height < height {
         sleep(POLL_INTERVAL).await;
     }
-    if account.name.is_none() {
+    if account.nonce == 0 {
         let rename = OperationRequest::SetName { name: name.to_owned() };
         execute(&client.with_retries(u32::MAX), rename).await?;
     }

@@ -195,7 +195,7 @@ async fn prepare_table(
         return opened.await?.context("the node did not report the new table");
     };
     if deposit > 0 {
-        execute(client, OperationRequest::Fund { table, amount: deposit, gift: false }).await?;
+        execute(client, OperationRequest::Fund { table, amount: deposit }).await?;
     }
     let game = game.filter(|game| game.table == table);
     if game.is_some_and(|game| game.last_hand) {
