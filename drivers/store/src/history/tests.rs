@@ -47,6 +47,10 @@ impl World {
     }
 
     fn called(name: &str) -> Self {
+        Self::with_rules(name, rules::FIRST)
+    }
+
+    fn with_rules(name: &str, version: u32) -> Self {
         let directory = tempfile::tempdir().unwrap();
         let keys: Vec<_> = (1..=PLAYERS).map(|it| Keypair::from_seed([it as u8; 32])).collect();
         let card = ValidatorCard::new(&keys[0], ProofOfWork(0));
@@ -54,7 +58,8 @@ impl World {
         let name = Text::new(name).unwrap();
         let genesis = Genesis::new(name, vec![card], funds, BlockTime(START), 0).unwrap();
         journal::prepare(&journal::directory(directory.path())).unwrap();
-        let (node, journal) = open(directory.path(), &genesis, &keys[0], None, Time::ZERO);
+        let (mut node, journal) = open(directory.path(), &genesis, &keys[0], None, Time::ZERO);
+        node.begin_with_rules(version);
         let (nonces, rng) = (BTreeMap::new(), Rng::new([9; 32]));
         let (now, rolls) = (Time::ZERO, Vec::new());
         let mut world = Self { directory, genesis, keys, nonces, node, journal, now, rng, rolls };
@@ -390,9 +395,8 @@ fn every_roll_in_retained_blocks_has_a_receipt() {
 #[test]
 fn history_accounts_for_every_movement_of_a_hosted_game() {
     use ActivityKind::*;
-    let mut world = World::new();
-    world.until(|node| node.state().council().is_some_and(|it| it.rules >= rules::HOSTED));
-    world.until(|node| node.state().meta().dice_key.is_some());
+    let mut world = World::with_rules("night", rules::HOSTED);
+    assert_eq!(world.node.state().rules(), rules::HOSTED);
     world.open_table();
     let peers: Vec<PeerId> = world.keys.iter().map(Keypair::peer).collect();
     let (host, table, link) = (peers[0], TABLE, Keypair::from_seed([99; 32]));
