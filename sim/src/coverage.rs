@@ -14,27 +14,13 @@ use crate::world::World;
 pub const UNREACHABLE: &[(&str, &str)] = &[
     ("Invalid::UnknownParent", "consensus executes a block's ancestors first"),
     ("Invalid::OutOfOrder", "consensus checks height, view and time before the chain does"),
+    ("Invalid::TooManySettlements", "no drawn workload has 65,000 bets in the air at once"),
     ("BadRecord::NoRoom", "a body with more records cannot be decoded"),
     ("BadRecord::Excluded", "no adversary deals again after a complaint has excluded it"),
     ("Refusal::MempoolFull", "no drawn workload has 640 executable transactions pending at once"),
     ("Refusal::TooManyLetters", "the rate limit of chat applies first in a burst"),
     ("Refusal::Halted", "a run ends when an honest node halts"),
     ("Fault::WrongIdentity", "no adversary completes a Noise handshake under another identity"),
-];
-
-/// The prefixes of the variants that only rules 3 produce. No run can enable these rules.
-const RULES_3: &[&str] = &[
-    "GameRejection::",
-    "Invalid::TooManySettlements",
-    "Refusal::Muted",
-    "Rejection::AlreadyPreparing",
-    "Rejection::Game",
-    "Rejection::NotApproved",
-    "craps::Refusal::Closing",
-    "craps::Refusal::PauseUsedUp",
-    "craps::Refusal::Paused",
-    "craps::Refusal::Removed",
-    "craps::Refusal::TooMuchOff",
 ];
 
 /// The variants that fewer than one in 14 drawn runs trigger. A swarm may miss them by chance.
@@ -90,12 +76,6 @@ pub(crate) fn collect(world: &mut World) {
     }
 }
 
-/// The variants of the rules that runs use.
-fn enabled_variants() -> Vec<&'static str> {
-    let is_enabled = |name: &&str| !RULES_3.iter().any(|prefix| name.starts_with(prefix));
-    counted_variants().into_iter().filter(is_enabled).collect()
-}
-
 /// Whether a counter of a run counts a variant.
 pub fn is_variant(counter: &str) -> bool {
     counter.contains("::")
@@ -104,7 +84,7 @@ pub fn is_variant(counter: &str) -> bool {
 /// Returns the variants that these counters lack, although runs can trigger them.
 pub fn missed(counters: &BTreeMap<String, u64>) -> Vec<&'static str> {
     let is_reachable = |name: &&str| UNREACHABLE.iter().all(|(listed, _)| listed != name);
-    let variants = enabled_variants().into_iter().filter(is_reachable);
+    let variants = counted_variants().into_iter().filter(is_reachable);
     variants.filter(|name| !counters.contains_key(*name)).collect()
 }
 
@@ -116,7 +96,7 @@ pub fn missed_common(counters: &BTreeMap<String, u64>) -> Vec<&'static str> {
 
 /// Returns summary lines that list the rejections and faults missing from these counters.
 pub fn summary(counters: &BTreeMap<String, u64>) -> Vec<String> {
-    let variants = enabled_variants();
+    let variants = counted_variants();
     let reached = variants.iter().filter(|name| counters.contains_key(**name)).count();
     let mut lines =
         vec![format!("rejections and faults: {reached} of {} triggered", variants.len())];
@@ -135,7 +115,7 @@ mod tests {
 
     #[test]
     fn only_variants_that_exist_are_listed_as_unreachable() {
-        let variants = enabled_variants();
+        let variants = counted_variants();
         assert!(variants.iter().all(|name| is_variant(name)));
         for name in UNREACHABLE.iter().map(|(name, _)| name).chain(RARE) {
             assert!(variants.contains(name), "{name}");
@@ -143,13 +123,8 @@ mod tests {
     }
 
     #[test]
-    fn variants_are_left_out_only_while_rules_3_are_disabled() {
-        assert_eq!(bitcraps_protocol::chain::rules::NEWEST, 2, "remove `RULES_3`");
-    }
-
-    #[test]
     fn the_summary_names_what_is_missing() {
-        let variants = enabled_variants();
+        let variants = counted_variants();
         let triggered = variants.iter().filter(|name| **name != "Fault::BadShare");
         let counters = triggered.map(|name| ((*name).to_owned(), 1)).collect();
         let (all, reached) = (variants.len(), variants.len() - 1);

@@ -1,5 +1,6 @@
 //! Draws the configuration of a run from its seed, as a swarm does.
 
+use bitcraps_protocol::chain::rules;
 use bitcraps_protocol::rng::Rng;
 
 use crate::adversary;
@@ -93,6 +94,7 @@ impl Config {
         base.views = base.views.map(|most| most.max(base.byzantine + base.hostile_players + 3));
         base.draw_quiet_hour(&mut root(seed).fork("drawn hour"));
         base.draw_slow_links(&mut root(seed).fork("drawn slow links"));
+        base.draw_rules(&mut root(seed).fork("drawn rules"));
         if root(seed).fork("drawn crowd").below(128) == 0 {
             return Self::crowded(seed);
         }
@@ -109,6 +111,24 @@ impl Config {
         (config.snapshot_blocks, config.blocks) = (64, 5);
         (config.faulty_ms, config.stabilises_ms, config.absent_ms) = (1_000, 1_000, 3_600_000);
         config
+    }
+
+    /// Draws the rules and their upgrade. It must be drawn after the duration and the attacks.
+    fn draw_rules(&mut self, rng: &mut Rng) {
+        let (start, upgrades) = match rng.below(20) {
+            // Leaving rules 1 takes a key generation, whose cost grows with the cube of the size.
+            5.. if self.nodes > SMALL_NODES => (rules::FIRST, false),
+            0..2 | 9..18 => (rules::NEWEST, false),
+            2 | 5 => (rules::FIRST, true),
+            3 | 6 => (rules::COUNCIL, true),
+            4 => (rules::COUNCIL, false),
+            _ => (rules::FIRST, false),
+        };
+        self.rules = Some(start);
+        self.upgrade_ms = upgrades.then(|| self.faulty_ms * (2 + rng.below(4)) / 10);
+        // A flood of new accounts would take the one place that a throttled block has for them.
+        let floods = self.strategies.iter().any(|name| name.ends_with("-flood"));
+        self.low_account_limits = self.hostile_players > 0 && !floods && rng.below(3) == 0;
     }
 
     /// Draws small frames and self-chosen links.
@@ -249,6 +269,11 @@ mod tests {
         assert!((150..250).contains(&count(|it| it.light > 0)));
         assert!(count(|it| it.relays > 0 && it.private) >= 20);
         assert!(count(|it| it.exclusions > 0) >= 20);
+        assert!(count(|it| it.rules == Some(3)) >= 280);
+        assert!(count(|it| it.rules == Some(1) && it.upgrade_ms.is_some()) >= 30);
+        assert!(count(|it| it.rules == Some(2) && it.upgrade_ms.is_some()) >= 30);
+        assert!(count(|it| it.final_rules() == 1) >= 30 && count(|it| it.final_rules() == 2) >= 30);
+        assert!(count(|it| it.low_account_limits) >= 20);
         assert!(count(|it| it.link.mtu <= 510) >= 20);
         assert!(count(|it| it.views.is_some()) >= 20);
         assert!(count(|it| it.absent_ms > 0 && it.changes > 1) >= 20);

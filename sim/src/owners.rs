@@ -1,12 +1,12 @@
-//! Simulated node owners. They upgrade the network to the rules that allow validator changes, and
-//! then change the validator set as people do with `bitcraps network`: one proposes, the others
-//! approve. Players join and leave the set.
+//! Simulated node owners. They upgrade the network's rules and change the validator set as people
+//! do with `bitcraps network`: one proposes, the others approve, and some withdraw an approval.
+//! Players join and leave the set.
 
 use std::collections::BTreeSet;
 
 use bitcraps_protocol::beacon::generation::MEMBERS;
 use bitcraps_protocol::block::{Closing, Height};
-use bitcraps_protocol::chain::{Change, Council, JOINING, Operation, State, ValidatorCard};
+use bitcraps_protocol::chain::{Change, Council, JOINING, Operation, State, ValidatorCard, rules};
 use bitcraps_protocol::consensus::Decided;
 use bitcraps_protocol::craps::Chips;
 use bitcraps_protocol::event::Command;
@@ -22,6 +22,10 @@ use crate::world::World;
 
 /// The owners' polling interval, in microseconds.
 const LOOK_EVERY_US: u64 = 50_000;
+
+/// The interval at which they repeat a request to leave rules 1, in microseconds. Otherwise a
+/// validator whose attempt has failed waits ten minutes.
+const REPEAT_US: u64 = 3_000_000;
 
 /// Attempts to draw a change without too many faulty validators, before it is left empty.
 const TRIES: usize = 16;
@@ -43,12 +47,15 @@ pub struct Owners {
     epoch: Epoch,
     /// The block that began the newest preparation in that epoch.
     since: Option<Height>,
-    /// Whether the network starts with the newest rules, as with a current release. Otherwise it
-    /// upgrades to them.
-    pub(crate) begins_newest: bool,
+    /// The rules with which honest nodes start the network.
+    pub(crate) first_rules: u32,
+    /// The newest rules of any sound node; 0 before the first epoch has ended.
+    rules: u32,
+    /// The rules that the network must reach.
+    final_rules: u32,
     wish: Option<Wish>,
-    /// The processes that were asked to leave the first rules, by node and life.
-    asked: BTreeSet<(usize, u32)>,
+    /// The requests to upgrade, by node, life, rules and occasion.
+    asked: BTreeSet<(usize, u32, u32, (Epoch, u64))>,
     /// The completed changes.
     pub changed: Vec<Changed>,
 }
@@ -80,14 +87,17 @@ pub struct Changed {
 impl Owners {
     pub(crate) fn new(config: &Config, rng: &Rng) -> Self {
         let mut rng = rng.fork("owners");
-        let begins_newest = config.changes > 0 && rng.below(2) == 0;
+        let has_council = config.changes > 0 && rng.below(2) == 0;
+        let first_rules =
+            config.rules.unwrap_or(if has_council { rules::COUNCIL } else { rules::FIRST });
+        let final_rules = config.final_rules();
         let (wanted, whims) = (usize::from(config.changes), config.changes.div_ceil(2));
-        Self { rng: Some(rng), wanted, whims, begins_newest, ..Self::default() }
+        Self { rng: Some(rng), wanted, whims, first_rules, final_rules, ..Self::default() }
     }
 
     /// Stops the owners from starting further changes.
     pub const fn rest(&mut self) {
-        self.wanted = 0;
+        (self.wanted, self.final_rules) = (0, rules::FIRST);
     }
 
     /// Ends the faults: the remaining changes exclude faulty and stopped nodes.
@@ -102,18 +112,29 @@ impl Owners {
         self.epoch
     }
 
-    /// Whether changes remain to be made.
+    /// Returns a value that grows with every upgrade from later rules than 1, and every change.
+    pub(crate) fn progress(&self) -> (usize, u32) {
+        (self.changed.len(), self.rules.max(rules::COUNCIL))
+    }
+
+    /// Whether an upgrade or changes remain to be made.
     pub fn waits(&self, world: &World) -> bool {
-        self.changed.len() < self.wanted && usize::from(world.config.nodes) <= MEMBERS
+        let must_upgrade = self.rules.max(rules::FIRST) < self.final_rules;
+        (must_upgrade || self.changed.len() < self.wanted)
+            && usize::from(world.config.nodes) <= MEMBERS
     }
 
     /// Records the changes that a new final state of a sound node shows.
     pub(crate) fn observe(&mut self, checks: &Checks, state: &State) {
         let (Some(council), epoch) = (state.council(), state.meta().epoch) else { return };
-        // Epoch 0 ends with the upgrade, which changes no validator.
-        let is_new = |end: &Closing| end.epoch > self.epoch.max(Epoch(1));
+        let is_new = |end: &Closing| end.epoch > self.epoch;
         let ends = state.ends().filter(|_| epoch > self.epoch).filter_map(Decided::as_end);
         for end in ends.filter(is_new).collect::<Vec<_>>() {
+            // An upgrade changes no validator.
+            if std::mem::replace(&mut self.rules, end.rules) != end.rules {
+                self.since = None;
+                continue;
+            }
             let (since, first) = (self.since.take().unwrap_or(end.height), end.height.next());
             let (time, bytes) = checks.span(since, first).unwrap_or_default();
             let validators = end.validators.len() as u16;
@@ -128,8 +149,9 @@ impl Owners {
 
     /// Describes what the change in progress is waiting for.
     pub fn missing(&self, world: &World) -> String {
-        let (Some(wish), Some(chief)) = (&self.wish, chief(world)) else {
-            return "the network has not left the first rules".to_owned();
+        let wish = self.wish.as_ref().filter(|_| self.rules >= self.final_rules);
+        let (Some(wish), Some(chief)) = (wish, chief(world)) else {
+            return format!("the network has not reached rules {}", self.final_rules);
         };
         let state = world.node(chief).expect("it runs").state();
         let place = |peer: &PeerId| place_of(world, peer);
@@ -163,9 +185,11 @@ impl Owners {
     fn look(&mut self, world: &mut World, rng: &mut Rng) {
         let Some(chief) = chief(world) else { return };
         let state = world.node(chief).expect("it runs").state();
-        let Some(council) = state.council().cloned() else {
-            return self.upgrade(world);
-        };
+        let due = self.due_rules(world);
+        if state.rules() < due {
+            return self.upgrade(world, due);
+        }
+        let Some(council) = state.council().cloned() else { return };
         let epoch = state.meta().epoch;
         if epoch < self.epoch {
             return;
@@ -188,6 +212,9 @@ impl Owners {
             let hash = change.hash();
             self.wish = Some(Wish { epoch, change, hash, has_begun: false });
         }
+        if council.rules >= rules::HOSTED && !is_finishing && rng.below(8) == 0 {
+            return withdraw(world, chief, rng);
+        }
         let Some(wish) = &mut self.wish else { return };
         if preparing == Some(wish.hash) {
             wish.has_begun = true;
@@ -203,15 +230,51 @@ impl Owners {
         }
     }
 
-    /// Asks every validator to leave the first rules, once per process.
-    fn upgrade(&mut self, world: &mut World) {
+    /// Returns the rules that the owners want by now.
+    fn due_rules(&self, world: &World) -> u32 {
+        let config = &world.config;
+        match (config.upgrade_ms, config.rules) {
+            (Some(ms), _) if !self.is_finishing && world.now.as_micros() < ms * 1_000 => {
+                if world.checks.tally.height > 0 { self.first_rules } else { rules::FIRST }
+            }
+            // Nodes start with these rules by themselves, unless a fault prevents it.
+            (None, Some(2..)) if world.checks.tally.height == 0 => rules::FIRST,
+            _ => self.final_rules,
+        }
+    }
+
+    /// Asks every validator to upgrade: once per process, and again after an attempt has failed.
+    fn upgrade(&mut self, world: &mut World, version: u32) {
+        // Configurations without these fields keep their meaning, for saved runs.
+        let repeats = world.config.rules.is_some() || world.config.upgrade_ms.is_some();
         for place in world.checks.validating().to_vec() {
-            let life = world.places[place].life;
-            if world.node(place).is_some() && self.asked.insert((place, life)) {
-                world.submit(place, Command::Upgrade);
+            let Some(state) = world.node(place).map(|node| node.state()) else { continue };
+            let attempt = match state.council() {
+                Some(council) if council.preparing.is_some() => continue,
+                Some(council) => council.next_version.into(),
+                None if repeats => world.now.as_micros() / REPEAT_US,
+                None => 0,
+            };
+            let (life, epoch) = (world.places[place].life, state.meta().epoch);
+            if self.asked.insert((place, life, version, (epoch, attempt))) {
+                world.upgrade(place, version);
             }
         }
     }
+}
+
+/// Lets a validator withdraw its approval of a proposal, whether or not it has given one.
+fn withdraw(world: &mut World, chief: usize, rng: &mut Rng) {
+    let proposals: Vec<_> = world.node(chief).expect("it runs").state().proposals().collect();
+    let Some((proposer, proposal)) = proposals.get(rng.below(proposals.len() as u64) as usize)
+    else {
+        return;
+    };
+    let operation =
+        Operation::WithdrawApproval { proposer: *proposer, change: proposal.change.hash() };
+    let validators = world.checks.validating();
+    let place = validators[rng.below(validators.len() as u64) as usize];
+    world.submit(place, Command::Operate(operation));
 }
 
 /// The running sound node that is furthest ahead.

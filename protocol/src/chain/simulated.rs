@@ -9,6 +9,7 @@ use super::{Body, Chain, Invalid, SignedTransaction, StateEntry, StateKey, Table
 use crate::beacon::CoinProof;
 use crate::beacon::generation::SignedRecord;
 use crate::block::{Commitments, Header};
+use crate::hooks::AccountLimits;
 use crate::time::BlockTime;
 
 /// A block that is executed one entry at a time. Its results are discarded.
@@ -67,6 +68,11 @@ impl Draft<'_> {
 }
 
 impl Chain {
+    /// Replaces the thresholds for empty accounts.
+    pub const fn set_account_limits(&mut self, limits: AccountLimits) {
+        self.terms.hooks.account_limits = limits;
+    }
+
     /// Begins to execute a block with this header. If `body` opens an epoch, its end is applied
     /// without verifying the votes. `None` if the parent is unknown or cannot be followed by that
     /// end.

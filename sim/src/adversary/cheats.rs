@@ -2,6 +2,7 @@
 //! caller tries each one on its own executor, which has the same bugs as those of the honest nodes.
 
 use bitcraps_protocol::block::Height;
+use bitcraps_protocol::chain::game::GameOperation;
 use bitcraps_protocol::chain::{
     Accusation, Change, Nonce, Operation, SignedTransaction, StateEntry, StateKey, TableId,
     Transaction, ValidatorCard,
@@ -16,6 +17,7 @@ use bitcraps_protocol::wire::{Hash, List, Text, encode, limits};
 
 use super::fields::{mutate, mutate_where};
 use super::forge::vote_of;
+use super::games::has_games;
 use super::mutants::sign_bytes;
 use super::{Hostile, pick};
 
@@ -39,10 +41,10 @@ pub(super) struct Actor {
 pub(super) struct Cheats {
     /// The node's own account, then its accomplice.
     pub(super) actors: [Actor; 2],
-    context: Context,
+    pub(super) context: Context,
     pub(super) proof_of_work_bits: u8,
     /// The cards of the other validators.
-    victims: Vec<ValidatorCard>,
+    pub(super) victims: Vec<ValidatorCard>,
     /// Recent votes of other validators, with their signers.
     votes: Vec<(PeerId, Vote)>,
     /// Recent transactions and key generation records.
@@ -150,8 +152,12 @@ impl Cheats {
     /// Whether a transaction creates an account. In a private network an account of unknown origin
     /// blocks key rotations until an operator decides about it, and simulated operators do not.
     pub(super) fn sponsors_stranger(&self, draft: &Draft<'_>, signed: &SignedTransaction) -> bool {
-        let Ok(Operation::Transfer { to, .. }) = signed.read().map(|it| it.operation) else {
-            return false;
+        let Ok(Transaction { sender, operation, .. }) = signed.read() else { return false };
+        let to = match operation {
+            Operation::Transfer { to, .. }
+            | Operation::Game(GameOperation::Grant { player: to, .. }) => to,
+            Operation::Game(GameOperation::Claim(_)) => sender,
+            _ => return false,
         };
         to.is_worth(self.proof_of_work_bits) && draft.entry(&StateKey::Account(to.peer)).is_none()
     }
@@ -180,6 +186,9 @@ impl Cheats {
         table: Option<TableId>,
         rng: &mut Rng,
     ) -> Option<Operation> {
+        if has_games(draft) && rng.below(4) == 0 {
+            return Some(self.in_game(draft, actor, rng));
+        }
         let balance = actor.account(draft).unwrap_or_default().balance;
         let too_much = Chips(balance.0 + 1);
         let has_council = draft.entry(&StateKey::Council).is_some();
@@ -308,7 +317,10 @@ impl Cheats {
                 let none = (victim.address.peer, Hash::default());
                 let (proposer, change) =
                     *pick(&proposals.collect::<Vec<_>>(), rng).unwrap_or(&none);
-                Operation::Approve { proposer, change }
+                match has_games(draft) && rng.below(3) == 0 {
+                    true => Operation::WithdrawApproval { proposer, change },
+                    false => Operation::Approve { proposer, change },
+                }
             }
             _ => self.accusation(actor, rng)?,
         })

@@ -18,6 +18,7 @@ mod fields;
 mod filling;
 mod flooding;
 mod forge;
+mod games;
 mod mutants;
 mod player;
 mod rules;
@@ -61,6 +62,8 @@ pub(crate) use draw::{access, draw};
 pub(crate) use fields::mutate;
 pub(crate) use flooding::{PAYING_PUPPETS, puppet};
 use forge::Forger;
+use games::Flood;
+pub(crate) use games::LOW_ACCOUNT_LIMITS;
 use mutants::Samples;
 use player::KnownDice;
 pub(crate) use player::play;
@@ -156,6 +159,8 @@ pub struct Hostile {
     works_at: Time,
     /// Number of transaction floods so far.
     floods: u64,
+    /// The list that its player floods under rules 3, and the number of moves that it has spent on it.
+    game_flood: Option<(Flood, u32)>,
     signatures: Signatures,
     is_private: bool,
     is_never_banned: bool,
@@ -249,6 +254,9 @@ impl Hostile {
             rounds: BTreeMap::new(),
             extensions: Extensions::default(),
             custom_rng: rng.fork("custom"),
+            game_flood: Flood::draw(simulation.account_limits, &mut rng.fork("game flood"))
+                .filter(|_| is_player && !is_private)
+                .map(|flood| (flood, 0)),
             rng,
             links: BTreeMap::new(),
             history: VecDeque::new(),
@@ -361,6 +369,18 @@ impl Hostile {
         decisions: &mut Decisions,
     ) -> Result<CommandId, Refusal> {
         let outcome = self.inner[0].submit(now, command);
+        self.settle(now, decisions);
+        outcome
+    }
+
+    /// Requests an upgrade; see [`Node::upgrade_to`].
+    pub(crate) fn upgrade_to(
+        &mut self,
+        now: Time,
+        version: u32,
+        decisions: &mut Decisions,
+    ) -> Result<CommandId, Refusal> {
+        let outcome = self.inner[0].upgrade_to(now, version);
         self.settle(now, decisions);
         outcome
     }

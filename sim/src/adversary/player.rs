@@ -12,6 +12,7 @@ use bitcraps_protocol::time::Time;
 use bitcraps_protocol::wire::limits;
 
 use super::cheats::Cheats;
+use super::games::{Flood, has_games};
 use super::{Hostile, pick};
 use crate::process::Process;
 use crate::world::World;
@@ -24,6 +25,9 @@ const ATTEMPTS: usize = 3;
 
 /// Borderline transactions that are tried in order to submit the illegal ones to an honest node.
 const SUBMISSIONS: usize = 10;
+
+/// Moves that one process spends on flooding a game.
+const FLOOD_MOVES: u32 = 8;
 
 /// Lines of chat at once: more than a node sends.
 const LINES: usize = 10;
@@ -88,6 +92,44 @@ impl Hostile {
         if self.is_silent {
             return None;
         }
+        let next = self.flood_move(rng).or_else(|| self.table_move(rng))?;
+        self.spread(&next.transactions, rng);
+        Some(next)
+    }
+
+    /// Continues a flood of a game, up to the first transaction that its own executor rejects.
+    fn flood_move(&mut self, rng: &mut Rng) -> Option<Move> {
+        let (flood, moves) = self.game_flood.filter(|(_, moves)| *moves < FLOOD_MOVES)?;
+        let cheats = self.cheats();
+        let mut draft = self.inner[0].next_draft().filter(has_games)?;
+        let own = &cheats.actors[0];
+        let used = own.account(&draft)?.nonce.0;
+        if !(used..used + limits::NONCE_GAP).contains(&self.nonce.0) {
+            self.nonce = Nonce(used);
+        }
+        let (mut transactions, mut illegal) = (Vec::new(), Vec::new());
+        for (sender, operation) in cheats.flood_game(flood, &draft, &self.signatures, rng) {
+            let mut transaction = sender.transaction(&draft, operation);
+            let is_own = sender.address == own.address;
+            if is_own {
+                transaction.nonce = Nonce(self.nonce.0 + 1);
+            }
+            let signed = cheats.sign(&sender, &transaction)?;
+            if draft.transaction(&signed).is_err() {
+                illegal.push(signed);
+                break;
+            }
+            self.nonce.0 += u64::from(is_own);
+            transactions.push(signed);
+        }
+        // A flood is over when its list is full. Empty accounts are removed, so that one goes on.
+        let is_over = transactions.is_empty() && flood != Flood::EmptyAccounts;
+        let is_idle = transactions.is_empty() && illegal.is_empty();
+        self.game_flood = (!is_over).then_some((flood, moves + u32::from(!is_idle)));
+        (!is_idle).then_some(Move { what: "hostile player flooded a game", transactions, illegal })
+    }
+
+    fn table_move(&mut self, rng: &mut Rng) -> Option<Move> {
         let cheats = self.cheats();
         let mut draft = self.inner[0].next_draft()?;
         let own = &cheats.actors[0];
@@ -116,7 +158,11 @@ impl Hostile {
             let signed = transaction.and_then(|it| cheats.distort(&draft, own, it, rng));
             illegal.extend(signed.filter(|signed| draft.transaction(signed).is_err()));
         }
-        for signed in &transactions {
+        Some(Move { what, transactions, illegal })
+    }
+
+    fn spread(&mut self, transactions: &[SignedTransaction], rng: &mut Rng) {
+        for signed in transactions {
             let network = self.forger.context.network;
             let is_authentic = signed.clone().verify_with(&self.signatures, network).is_ok();
             let attempt = Attempt::default();
@@ -130,7 +176,6 @@ impl Hostile {
             let outgoing = Outgoing::new(to, &Packet::Transaction(signed.clone()));
             self.waiting.insert((Time::ZERO, self.sequence), outgoing);
         }
-        Some(Move { what, transactions, illegal })
     }
 }
 

@@ -1,5 +1,5 @@
-//! Checks the ledger: at every node and after every block, balances and tables add up to the supply
-//! of chips, and all nodes have the same state at the same height.
+//! Checks the ledger: at every node and after every block, balances, tables and escrows add up to
+//! the supply of chips, and all nodes have the same state at the same height.
 
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::chain::{Genesis, State};
@@ -29,7 +29,10 @@ impl Ledger {
     pub(super) fn state(&mut self, height: Height, state: &State) -> Verdict {
         let accounts = state.accounts().map(|(_, account)| u128::from(account.balance.0));
         let tables = state.tables().map(|(_, entry)| u128::from(entry.table.held().0));
-        self.money(height, accounts.chain(tables).sum())?;
+        let invitations = state.games().filter_map(|(_, game)| game.invitation.as_ref());
+        let escrows = invitations.map(|invitation| u128::from(invitation.escrow.0));
+        self.money(height, accounts.chain(tables).chain(escrows).sum())?;
+        super::games::state(state)?;
         self.root(height, state.root())
     }
 

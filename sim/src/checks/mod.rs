@@ -10,6 +10,7 @@ mod dice;
 pub(crate) mod differential;
 mod evidence;
 mod forgeries;
+mod games;
 mod keys;
 mod ledger;
 mod pace;
@@ -28,7 +29,7 @@ use bitcraps_protocol::chain::{Genesis, PendingRoll, State, TableId};
 use bitcraps_protocol::craps::{Dice, Round};
 use bitcraps_protocol::event::{Command, CommandId, Fault, Notice, Suspicion};
 use bitcraps_protocol::identity::Epoch;
-use bitcraps_protocol::simulation::Signatures;
+use bitcraps_protocol::simulation::{AccountLimits, Signatures};
 use bitcraps_protocol::time::Time;
 use serde::{Deserialize, Serialize};
 
@@ -64,7 +65,8 @@ pub enum Check {
     VoteDiscipline,
     /// No vote is sent before it is durable.
     Durability,
-    /// The number of chips never changes.
+    /// The number of chips never changes, standings add up to zero, and an escrow covers exactly its
+    /// free places.
     Conservation,
     /// No nonce is used twice.
     DoubleSpend,
@@ -246,6 +248,11 @@ impl Checks {
             nullified: BTreeSet::new(),
             violation: None,
         }
+    }
+
+    /// Replaces the oracle's thresholds for empty accounts.
+    pub(crate) const fn set_account_limits(&mut self, limits: AccountLimits) {
+        self.oracle.set_account_limits(limits);
     }
 
     /// Returns the first violation, once.

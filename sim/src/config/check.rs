@@ -2,6 +2,7 @@
 
 use anyhow::{bail, ensure};
 use bitcraps_protocol::beacon::generation::MEMBERS;
+use bitcraps_protocol::chain::rules::{FIRST, NEWEST};
 
 use super::{Config, DiceKeySource, LONGEST_MS, MILLION};
 use crate::decision::{Decision, TimedFault};
@@ -50,6 +51,19 @@ impl Config {
         ensure!(
             self.dice_key == DiceKeySource::Dealer || usize::from(self.nodes) <= MEMBERS,
             "at most {MEMBERS} validators can make a dice key: use --dice-key dealer"
+        );
+        ensure!(
+            self.rules.is_none_or(|rules| (FIRST..=NEWEST).contains(&rules)),
+            "--rules must be {FIRST} to {NEWEST}"
+        );
+        ensure!(
+            self.upgrade_ms.is_none() || self.rules != Some(NEWEST),
+            "a network with rules {NEWEST} cannot upgrade: lower --rules"
+        );
+        ensure!(
+            usize::from(self.nodes) <= MEMBERS
+                || self.rules <= Some(FIRST) && self.upgrade_ms.is_none(),
+            "at most {MEMBERS} validators can leave rules {FIRST}: lower --nodes"
         );
         ensure!(self.faults.drift_ppm <= 500_000, "clocks may drift by at most 500000 ppm");
         ensure!(
@@ -114,6 +128,7 @@ impl Config {
         }
         for (name, ms) in [
             ("an absence (--absent)", self.absent_ms),
+            ("the time of the upgrade (--upgrade)", self.upgrade_ms.unwrap_or(0)),
             ("the fault phase (--until)", self.faulty_ms),
             ("the time between two actions (--every)", self.workload.every_ms),
             ("the delay of a frame", faults.delay_most_ms),
@@ -145,6 +160,9 @@ mod tests {
             (r#"{"faults": {"loss_ppm": 1000001}}"#, "use at most 1000000 ppm"),
             (r#"{"faults": {"delay_ppm": 2000000}}"#, "use at most 1000000 ppm"),
             (r#"{"players": 2, "light": 2, "hostile_players": 1}"#, "raise --players to 3"),
+            (r#"{"rules": 4}"#, "--rules must be 1 to 3"),
+            (r#"{"rules": 3, "upgrade_ms": 0}"#, "lower --rules"),
+            (r#"{"rules": 2, "nodes": 129}"#, "lower --nodes"),
             (r#"{"players": 2, "exclusions": 1}"#, "add --private"),
             (r#"{"workload": {"rolls": 1, "tables": 0}}"#, "raise --tables to at least 1"),
             (r#"{"faulty_ms": 18446744073709551615}"#, "must be at most a year"),

@@ -23,14 +23,15 @@ struct Start {
 }
 
 thread_local! {
-    static STARTS: [Start; 2] = [Start::playing(), Start::governing()];
+    static STARTS: [Start; 4] =
+        [Start::playing(), Start::governing(2), Start::hosting(), Start::governing(3)];
 }
 
 /// The bytes choose a network, and are then transactions, forged bodies and blocks. The core and the
 /// oracle must agree on what is legal, and on the effects, state and root of every block.
 pub fn transactions(bytes: &[u8]) {
     let mut choices = Choices::new(bytes);
-    if let Err(difference) = STARTS.with(|starts| play(&starts[choices.index(2)], &mut choices)) {
+    if let Err(difference) = STARTS.with(|starts| play(&starts[choices.index(4)], &mut choices)) {
         panic!("{difference}");
     }
 }
@@ -58,10 +59,17 @@ impl Start {
         Self::of(network, vec![secret.expect("the dealer is honest")])
     }
 
-    /// Four validators under rules 2.
-    fn governing() -> Self {
+    /// The same under rules 3, with a game and an invitation.
+    fn hosting() -> Self {
+        let mut network = Network::new(1);
+        let secret = network.start_night();
+        Self::of(network, vec![secret])
+    }
+
+    /// Four validators under these rules.
+    fn governing(rules: u32) -> Self {
         let mut network = Network::new(4);
-        network.upgrade();
+        network.upgrade(rules);
         Self::of(network, Vec::new())
     }
 

@@ -4,6 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use bitcraps_protocol::block::{Height, View};
+use bitcraps_protocol::chain::game::GameOperation;
 use bitcraps_protocol::chain::{Operation, Rejection, TableId, TransactionId};
 use bitcraps_protocol::craps::{Dice, Round};
 use bitcraps_protocol::event::{Command, CommandId, Notice};
@@ -39,6 +40,8 @@ struct Client {
     /// Accepted commands without a result, each with the hash of its operation.
     open: BTreeMap<CommandId, Option<Hash>>,
     ended: BTreeSet<CommandId>,
+    /// The commands that claim an invitation.
+    claims: BTreeSet<CommandId>,
     /// Blocks with transactions that it has reported during the current event.
     executed: Vec<Height>,
 }
@@ -112,12 +115,8 @@ impl Clients {
                 same("a command's id", &id, &hash_bytes("transaction", &unwrap_signed(signed).0))?;
                 None
             }
-            Command::Say { .. }
-            | Command::Rotate { .. }
-            | Command::Endorse { .. }
-            | Command::Upgrade => {
-                return Ok(());
-            }
+            Command::Upgrade => None,
+            Command::Say { .. } | Command::Rotate { .. } | Command::Endorse { .. } => return Ok(()),
         };
         // Signing the same operation with the same nonce again gives the same id.
         if self.failed.get(&id).is_some_and(|(by, _)| *by == place) {
@@ -125,7 +124,11 @@ impl Clients {
         }
         let client = self.nodes.entry(place).or_default();
         client.ended.remove(&id);
-        client.open.insert(id, operation);
+        // Under rules 1, an upgrade is no transaction and has no result.
+        client.open.extend((*command != Command::Upgrade).then_some((id, operation)));
+        if matches!(command, Command::Operate(Operation::Game(GameOperation::Claim(_)))) {
+            client.claims.insert(id);
+        }
         Ok(())
     }
 
@@ -155,6 +158,8 @@ impl Clients {
                 let is_definite = match rejection {
                     Rejection::Expired { .. } | Rejection::Withdrawn => true,
                     Rejection::NonceUsed { .. } => client.is_full && !client.has_skipped,
+                    // The host can make a claim valid again (`protocol/docs/games.md`, "Node policy").
+                    Rejection::Game(_) if client.claims.contains(id) => false,
                     // A light node repeats its neighbours' refusals, which nobody can prove.
                     // Whoever signs for itself may have sent a rival with the same nonce.
                     _ => client.is_full && !is_foreign,

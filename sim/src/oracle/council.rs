@@ -20,7 +20,7 @@ use super::{Illegal, keygen, require, rules};
 const MOST_VALIDATORS: usize = 128;
 const PROPOSAL_MS: u64 = 14 * 86_400_000;
 
-/// Proposals (C1 to C6).
+/// Proposals (C1 to C9).
 impl Model {
     pub(super) fn propose(&mut self, proposer: PeerId, change: &Change) -> Result<(), Illegal> {
         let present = self.present_council()?.rules;
@@ -50,11 +50,38 @@ impl Model {
         self.prepare_if_approved(proposer)
     }
 
+    /// C8.
+    pub(super) fn withdraw_approval(
+        &mut self,
+        sender: PeerId,
+        proposer: PeerId,
+        change: Hash,
+    ) -> Result<(), Illegal> {
+        require(self.features.fresh_approvals, "these rules have no withdrawals")?;
+        require(self.preparing().is_none_or(|it| it.change != change), "it is being prepared")?;
+        let proposal = self.proposals.get_mut(&proposer).ok_or("there is no such proposal")?;
+        require(hash("change", &proposal.change) == change, "the proposal is for another change")?;
+        if sender == proposer {
+            self.proposals.remove(&proposer);
+            return Ok(());
+        }
+        require(proposal.approvals.remove(&sender), "the sender has not approved it")
+    }
+
+    /// C7.
+    fn clear_approvals(&mut self, is_cleared: impl Fn(&PeerId, &Proposal) -> bool) {
+        for (proposer, proposal) in &mut self.proposals {
+            if self.features.fresh_approvals && is_cleared(proposer, proposal) {
+                proposal.approvals.clear();
+            }
+        }
+    }
+
     /// C6. Honest validators do not vote for such an approval, so no quorum does.
     fn revives(&self, proposal: &Proposal, sender: &PeerId) -> bool {
         let Some(preparing) = self.preparing() else { return false };
         let is_prepared = |it: &Proposal| hash("change", &it.change) == preparing.change;
-        if is_prepared(proposal) || !self.is_approved(proposal) {
+        if self.features.fresh_approvals || is_prepared(proposal) || !self.is_approved(proposal) {
             return false;
         }
         match self.proposals.get(&preparing.proposer) {
@@ -67,12 +94,16 @@ impl Model {
 
     /// C3, and V3 for a change that only removes marked validators.
     fn is_approved(&self, Proposal { change, approvals, .. }: &Proposal) -> bool {
+        let count = self.cards.len();
+        let most = if self.features.fresh_approvals { count - quorum(count) } else { count };
         let only_removes_marked = change.join.is_empty()
             && change.rules.is_none()
             && change.leave.iter().all(|peer| self.is_marked(peer))
             && self.preparing().is_none_or(|it| it.change == hash("change", change))
-            && self.cards_after(change).is_ok_and(|cards| cards.len() < self.cards.len());
-        let needed = if only_removes_marked { 1 } else { quorum(self.cards.len()) };
+            && self
+                .cards_after(change)
+                .is_ok_and(|it| it.len() < count && count - it.len() <= most);
+        let needed = if only_removes_marked { 1 } else { quorum(count) };
         approvals.iter().filter(|peer| self.validates(peer)).count() >= needed
             && change.join.iter().all(|card| approvals.contains(&card.address.peer))
     }
@@ -96,7 +127,7 @@ impl Model {
         Ok(if cards.is_empty() { vec![first] } else { cards })
     }
 
-    fn is_valid_card(&self, card: &ValidatorCard) -> bool {
+    pub(super) fn is_valid_card(&self, card: &ValidatorCard) -> bool {
         let (bytes, signature) = crypto::split_signature(card);
         let verifier = Verifier { network: Hash([0; 32]), stand_in: None };
         crypto::has_work(&card.address, self.work_bits)
@@ -107,7 +138,7 @@ impl Model {
         self.council.as_mut().filter(|_| self.features.council).ok_or("these rules have no council")
     }
 
-    fn validates(&self, peer: &PeerId) -> bool {
+    pub(super) fn validates(&self, peer: &PeerId) -> bool {
         self.cards.iter().any(|card| card.address.peer == *peer)
     }
 }
@@ -122,6 +153,7 @@ impl Model {
         }
         let cards = List::new(self.cards_after(&proposal.change)?).expect("they were counted");
         self.cancel_preparation();
+        self.clear_approvals(|by, _| *by != proposer);
         let (next, since) = (self.next_epoch(), self.slot.height);
         let council = self.present_council()?;
         let run = keygen::begin(next, council.next_version, &cards, since);
@@ -136,6 +168,8 @@ impl Model {
     pub(super) fn lapse_preparation(&mut self) {
         let until = self.preparing().map(|it| it.since.0 + 8 * (32 + it.cards.len() as u64));
         if until.is_some_and(|until| self.slot.height.0 > until) && !self.is_next_epoch_ready() {
+            let expired = self.preparing().map(|it| it.change);
+            self.clear_approvals(|_, it| Some(hash("change", &it.change)) == expired);
             self.cancel_preparation();
         }
     }
@@ -172,7 +206,12 @@ impl Model {
         let (rules, cards) = match self.preparing() {
             Some(preparing) if self.must_close() => (preparing.rules, preparing.cards.clone()),
             None if !self.features.council && self.pending.is_empty() => {
-                (2, List::new(self.cards.to_vec()).map_err(|_| "there are too many validators")?)
+                // The first change may name any later rules.
+                let rules = closing_of(&end).map_or(0, |it| it.rules).max(2);
+                (
+                    rules,
+                    List::new(self.cards.to_vec()).map_err(|_| "there are too many validators")?,
+                )
             }
             Some(_) | None => return Err("the epoch before it is not over"),
         };
@@ -198,7 +237,10 @@ impl Model {
         marks.retain(|peer, _| validators.contains(peer));
         self.council = Some(Council { rules, cards, preparing: None, next_version: 0, marks });
         self.proposals.clear();
-        validators.into_iter().for_each(|peer| _ = self.account(peer));
+        for peer in validators {
+            self.account(peer);
+            self.remove_application(&peer);
+        }
         self.ends.push(Arc::new(end));
         Ok(())
     }
@@ -206,9 +248,8 @@ impl Model {
     /// E2 and E3.
     fn check_end(&self, end: &Decided, expected: &Closing) -> Result<(), Illegal> {
         let (header, body) = (&end.block.header, &end.block.body);
-        let closing = body.strip_prefix(&[127, 0]).and_then(|it| decode(it, usize::MAX).ok());
         require(
-            closing.as_ref() == Some(expected),
+            closing_of(end).as_ref() == Some(expected),
             "its end names another block, rules or validators",
         )?;
         let is_intact = header.body == hash_bytes("block body", body)
@@ -223,7 +264,7 @@ impl Model {
         require(is_certified, "no quorum has certified its end")
     }
 
-    fn preparing(&self) -> Option<&Preparation> {
+    pub(super) fn preparing(&self) -> Option<&Preparation> {
         self.council.as_ref()?.preparing.as_ref()
     }
 
@@ -288,6 +329,10 @@ impl Model {
     fn is_marked(&self, peer: &PeerId) -> bool {
         self.council.as_ref().is_some_and(|council| council.marks.contains_key(peer))
     }
+}
+
+fn closing_of(end: &Decided) -> Option<Closing> {
+    decode(end.block.body.strip_prefix(&[127, 0])?, usize::MAX).ok()
 }
 
 /// Whether two statements of one validator contradict each other (rules S1 to S3 in

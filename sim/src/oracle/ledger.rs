@@ -3,6 +3,7 @@
 
 use std::sync::Arc;
 
+use bitcraps_protocol::chain::game::GameOperation;
 use bitcraps_protocol::chain::{Name, Operation, PendingRoll, TableId, Transaction};
 use bitcraps_protocol::craps::{Chips, Player, RollTicket, Round, Rules};
 use bitcraps_protocol::identity::{Address, PeerId};
@@ -10,28 +11,29 @@ use bitcraps_protocol::ledger::Account;
 use bitcraps_protocol::wire::Text;
 
 use super::craps::Table;
-use super::crypto::has_work;
 use super::model::{Model, OpenTable};
 use super::{Illegal, require};
 
 const NONCE_GAP: u64 = 64;
 const EXPIRY_BLOCKS: u64 = 100_000;
 const BLOCK_TRANSACTIONS_PER_ACCOUNT: usize = 64;
-const BLOCK_NEW_ACCOUNTS: usize = 64;
 const TABLES: usize = 4096;
 const TABLES_PER_ACCOUNT: u16 = 16;
 const PENDING_ROLLS: usize = 1024;
 const NAME_MS: u64 = 86_400_000;
 
 impl Model {
-    /// Executes a transaction. Returns the table that it opened.
+    /// Executes a transaction with this many signed bytes. Returns the table that it opened.
     pub(super) fn transaction(
         &mut self,
         transaction: &Transaction,
+        bytes: usize,
     ) -> Result<Option<TableId>, Illegal> {
-        let Transaction { sender, nonce, expires, operation } = transaction;
-        let (sender, height) = (sender.peer, self.slot.height.0);
-        let used = self.accounts.get(&sender).ok_or("the sender has no account")?.nonce.0;
+        let Transaction { sender: address, nonce, expires, operation } = transaction;
+        let (sender, height) = (address.peer, self.slot.height.0);
+        let is_claim = matches!(operation, Operation::Game(GameOperation::Claim(_)));
+        let used = self.accounts.get(&sender).map(|account| account.nonce.0);
+        let used = used.or(is_claim.then_some(0)).ok_or("the sender has no account")?;
         require(nonce.0 > used, "its nonce is used")?;
         require(nonce.0 - used <= NONCE_GAP, "its nonce is too far ahead")?;
         require(expires.0 >= height, "it has expired")?;
@@ -39,14 +41,19 @@ impl Model {
         let sent = self.effects.by_sender.entry(sender).or_default();
         *sent += 1;
         require(*sent <= BLOCK_TRANSACTIONS_PER_ACCOUNT, "its sender has too many in the block")?;
+        self.charge_transaction(operation, bytes)?;
 
         let next_table = self.next_table;
-        self.operate(sender, operation)?;
+        self.operate(address, operation)?;
         self.account(sender).nonce = *nonce;
         Ok((self.next_table != next_table).then_some(next_table))
     }
 
-    fn operate(&mut self, sender: PeerId, operation: &Operation) -> Result<(), Illegal> {
+    fn operate(&mut self, address: &Address, operation: &Operation) -> Result<(), Illegal> {
+        let sender = address.peer;
+        if let Operation::Sit { table } = *operation {
+            self.require_may_sit(table, &sender)?;
+        }
         let (at, player) = (self.moment(), Player(sender.0));
         let mut returned = Chips(0);
         match *operation {
@@ -90,9 +97,11 @@ impl Model {
             Operation::Accuse { validator, ref accusation } => {
                 self.accuse(validator, accusation)?
             }
-            Operation::Game(_) | Operation::Manage { .. } | Operation::WithdrawApproval { .. } => {
-                require(false, "it needs rules 3")?
+            Operation::Game(ref operation) => self.operate_game(address, operation)?,
+            Operation::WithdrawApproval { proposer, change } => {
+                self.withdraw_approval(sender, proposer, change)?
             }
+            Operation::Manage { .. } => require(false, "it needs rules 3")?,
         }
         self.credit(sender, returned);
         Ok(())
@@ -100,11 +109,7 @@ impl Model {
 
     fn transfer(&mut self, from: PeerId, to: &Address, amount: Chips) -> Result<(), Illegal> {
         require(amount.0 > 0, "it transfers nothing")?;
-        if !self.accounts.contains_key(&to.peer) {
-            require(has_work(to, self.work_bits), "the payee has too little proof of work")?;
-            self.effects.new_accounts += 1;
-            require(self.effects.new_accounts <= BLOCK_NEW_ACCOUNTS, "too many new accounts")?;
-        }
+        self.create_account(to)?;
         self.debit(from, amount)?;
         self.credit(to.peer, amount);
         Ok(())
@@ -148,9 +153,13 @@ impl Model {
 
     fn set_name(&mut self, peer: PeerId, name: &Text<64>) -> Result<(), Illegal> {
         require(self.features.names, "these rules have no names")?;
+        if self.features.free_names && name.is_empty() {
+            self.names.remove(&peer);
+            return Ok(());
+        }
         let since = self.slot.time;
         let is_free = self.names.get(&peer).is_none_or(|old| since.0 >= old.since.0 + NAME_MS);
-        require(is_free, "a name is kept for a day")?;
+        require(is_free || self.features.free_names, "a name is kept for a day")?;
         self.names.insert(peer, Name { name: name.clone(), since });
         Ok(())
     }
@@ -161,7 +170,7 @@ impl Model {
 
     /// An account to change; it is created if necessary.
     pub(super) fn account(&mut self, peer: PeerId) -> &mut Account {
-        self.effects.accounts.insert(peer);
+        self.effects.accounts.entry(peer).or_insert_with(|| self.accounts.get(&peer).copied());
         self.accounts.entry(peer).or_default()
     }
 
@@ -169,7 +178,7 @@ impl Model {
         self.account(peer).balance.0 += amount.0;
     }
 
-    fn debit(&mut self, peer: PeerId, amount: Chips) -> Result<(), Illegal> {
+    pub(super) fn debit(&mut self, peer: PeerId, amount: Chips) -> Result<(), Illegal> {
         let balance = &mut self.account(peer).balance.0;
         *balance = balance.checked_sub(amount.0).ok_or("it overdraws the account")?;
         Ok(())

@@ -5,14 +5,17 @@
 //! encoding, never the code that it judges.
 //!
 //! `model` executes a block, with `ledger` for transactions, `craps` for tables, `keygen` for dice
-//! keys and `council` for validators; `rules` lists the differences between rule versions.
+//! keys, `council` for validators, `games` for hosted games and `bounds` for the limits on work and
+//! empty accounts; `rules` lists the differences between rule versions.
 //! `headers` checks the linkage and time of blocks, `state` compares states and roots, and
 //! `clients` checks notices. `crypto` has hashes, signatures and coins.
 
+mod bounds;
 mod clients;
 mod council;
 mod craps;
 mod crypto;
+mod games;
 mod headers;
 mod keygen;
 mod ledger;
@@ -34,6 +37,7 @@ use bitcraps_protocol::craps::Chips;
 use bitcraps_protocol::event::{Command, CommandId, Notice};
 use bitcraps_protocol::identity::PeerId;
 use bitcraps_protocol::ledger::Account;
+use bitcraps_protocol::simulation::AccountLimits;
 
 use crate::checks::Check;
 use clients::Clients;
@@ -70,8 +74,8 @@ pub struct Oracle {
     candidates: BTreeMap<(Height, BlockHash), Block>,
     /// Final blocks above them that wait for their ancestors.
     ahead: BTreeMap<Height, BlockHash>,
-    /// Every version of every account.
-    history: BTreeMap<(PeerId, Height), Account>,
+    /// Every version of every account; `None` from its removal on.
+    history: BTreeMap<(PeerId, Height), Option<Account>>,
 }
 
 /// A final block.
@@ -104,7 +108,7 @@ impl Oracle {
     /// above [`height`](Self::height).
     pub fn account(&self, peer: &PeerId, height: Height) -> Option<Account> {
         let mut versions = self.history.range((*peer, Height(0))..=(*peer, height));
-        versions.next_back().map(|(_, account)| *account).filter(|_| height <= self.height())
+        versions.next_back().and_then(|(_, account)| *account).filter(|_| height <= self.height())
     }
 
     /// Whether a final block has this transaction.
@@ -133,7 +137,11 @@ impl Oracle {
     pub(crate) fn new(genesis: &Genesis, stand_in: Option<[u8; 32]>) -> Self {
         let model = Model::new(genesis, stand_in);
         Self {
-            history: model.accounts.iter().map(|(peer, it)| ((*peer, Height(0)), *it)).collect(),
+            history: model
+                .accounts
+                .iter()
+                .map(|(peer, it)| ((*peer, Height(0)), Some(*it)))
+                .collect(),
             model,
             comparison: Comparison::new(),
             compared: None,
@@ -142,6 +150,11 @@ impl Oracle {
             candidates: BTreeMap::new(),
             ahead: BTreeMap::new(),
         }
+    }
+
+    /// Replaces the thresholds for empty accounts.
+    pub(crate) const fn set_account_limits(&mut self, limits: AccountLimits) {
+        self.model.account_limits = limits;
     }
 
     pub(crate) const fn model(&self) -> &Model {
@@ -186,8 +199,10 @@ impl Oracle {
                 .and_then(|()| self.model.execute(&header, &block.body))
                 .map_err(|finding| (None, finding))?;
         self.blocks.push(Final { header, hash, transactions: effects.executed.len() as u32 });
-        let written =
-            effects.accounts.iter().map(|peer| ((*peer, height), self.model.accounts[peer]));
+        let written = effects
+            .accounts
+            .keys()
+            .map(|peer| ((*peer, height), self.model.accounts.get(peer).copied()));
         self.history.extend(written);
         let told = self.clients.block(&self.blocks, &effects);
         told.map_err(|(place, why)| (Some(place), (Check::Client, why)))?;

@@ -1,12 +1,13 @@
 //! The predicted state, and how a block changes it: the opening of an epoch, coins, records of the
 //! key generation, transactions, and rolls by the house, in this order.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
 use bitcraps_protocol::beacon::generation::{Deal, Generation};
 use bitcraps_protocol::beacon::{CoinProof, DiceKey};
 use bitcraps_protocol::block::{Header, Height, ValidatorIndex};
+use bitcraps_protocol::chain::game::{Applicant, Game};
 use bitcraps_protocol::chain::{
     Body, Council, Genesis, Item, Meta, Name, Operation, PendingRoll, Proposal, SignedTransaction,
     Slot, TableId, Transaction, TransactionId, ValidatorCard,
@@ -15,8 +16,10 @@ use bitcraps_protocol::consensus::Decided;
 use bitcraps_protocol::craps::{Chips, Dice, Moment};
 use bitcraps_protocol::identity::{Epoch, PeerId};
 use bitcraps_protocol::ledger::Account;
-use bitcraps_protocol::wire::{Hash, List, Text, decode};
+use bitcraps_protocol::simulation::AccountLimits;
+use bitcraps_protocol::wire::{Hash, List, Text, decode, encode};
 
+use super::bounds::{ACCOUNT_LIMITS, Work};
 use super::craps::Table;
 use super::crypto::{self, Verifier, hash, hash_bytes, merkle_root};
 use super::rules::{self, Features};
@@ -41,6 +44,11 @@ pub(crate) struct Model {
     /// The hash of the validators.
     pub(super) validators: Hash,
     pub(crate) accounts: BTreeMap<PeerId, Account>,
+    /// The queue of empty accounts, each with the height at which it was appended.
+    pub(super) empty: VecDeque<(PeerId, Height)>,
+    pub(crate) account_limits: AccountLimits,
+    pub(crate) games: BTreeMap<PeerId, Game>,
+    pub(crate) applicants: Vec<Applicant>,
     pub(super) names: BTreeMap<PeerId, Name>,
     pub(crate) tables: BTreeMap<TableId, OpenTable>,
     pub(crate) next_table: TableId,
@@ -70,8 +78,10 @@ pub(crate) struct Effects {
     pub(crate) executed: Vec<Executed>,
     pub(crate) rolled: Vec<PendingRoll>,
     pub(crate) settled: Vec<(PendingRoll, Dice)>,
-    /// The accounts that it wrote.
-    pub(super) accounts: BTreeSet<PeerId>,
+    /// The accounts that it wrote or removed, with their earlier values.
+    pub(super) accounts: BTreeMap<PeerId, Option<Account>>,
+    pub(crate) removed_accounts: usize,
+    pub(super) work: Work,
     pub(super) new_accounts: usize,
     pub(super) by_sender: BTreeMap<PeerId, usize>,
 }
@@ -102,6 +112,10 @@ impl Model {
             cards: genesis.validators.to_vec().into(),
             validators: hash("validators", &peers(&genesis.validators)),
             accounts: accounts.collect(),
+            empty: VecDeque::new(),
+            account_limits: ACCOUNT_LIMITS,
+            games: BTreeMap::new(),
+            applicants: Vec::new(),
             names: BTreeMap::new(),
             tables: BTreeMap::new(),
             next_table: TableId(1),
@@ -158,12 +172,15 @@ impl Model {
             self.signed_transaction(signed)?;
         }
         for table in body.rolls.iter() {
-            self.roll(*table, None).map_err(|why| {
-                (Check::Execution, format!("the house throws at table {}, but {why}", table.0))
-            })?;
+            self.charge_house_roll(*table).and_then(|()| self.roll(*table, None)).map_err(
+                |why| {
+                    (Check::Execution, format!("the house throws at table {}, but {why}", table.0))
+                },
+            )?;
         }
         self.advance_generations();
         self.lapse_preparation();
+        self.remove_empty_accounts();
         self.check_commitments(header, bytes, &body).map_err(|why| (Check::StateRoot, why))?;
         let dice_key = self.dice_key.map(|(_, hash)| hash).unwrap_or_default();
         same("its dice key", &header.commitments.dice_key, &dice_key)
@@ -190,6 +207,7 @@ impl Model {
     fn settle(&mut self, proof: &CoinProof) -> Result<(), &'static str> {
         let due: Vec<_> = self.pending.extract_if(.., |roll| roll.view == proof.view).collect();
         let first = due.first().ok_or("is recorded, but no roll waits for it")?;
+        self.charge_coin(&due)?;
         let key = &self.dice_keys[&(first.epoch, first.key_version)];
         require(proof.shares.len() == usize::from(key.threshold), "has not exactly K shares")?;
         let members = || proof.shares.iter().map(|(index, _)| usize::from(index.0));
@@ -222,7 +240,7 @@ impl Model {
         if self.accounts.get(&sender).is_some_and(|account| nonce <= account.nonce) {
             return Err((Check::DoubleSpend, format!("{sender:?} reuses nonce {}", nonce.0)));
         }
-        let opened = self.transaction(&transaction).map_err(|why| {
+        let opened = self.transaction(&transaction, bytes.len()).map_err(|why| {
             let operation = describe(&transaction.operation);
             (Check::Execution, format!("{operation} by {sender:?} is illegal: {why}"))
         })?;
@@ -233,7 +251,9 @@ impl Model {
 
     /// Whether a transaction would be legal as the only content of the next block.
     pub(crate) fn admits(&self, slot: Slot, transaction: &Transaction) -> Result<(), &'static str> {
-        Self { slot, ..self.clone() }.transaction(transaction).map(|_| ())
+        Self { slot, ..self.clone() }
+            .transaction(transaction, encode(transaction).len())
+            .map(|_| ())
     }
 
     pub(crate) fn validators(&self) -> Vec<PeerId> {

@@ -8,16 +8,40 @@ pub(super) struct Features {
     pub(super) council: bool,
     /// Whether players can choose names.
     pub(super) names: bool,
+    /// Whether names can be changed at any time, and removed.
+    pub(super) free_names: bool,
+    /// Whether approvals can be withdrawn and are cleared by preparations, and removing more than f
+    /// marked validators needs a quorum.
+    pub(super) fresh_approvals: bool,
+    /// Whether players can host games and apply to become validators.
+    pub(super) games: bool,
+    /// Whether the work of a block and the number of empty accounts are limited.
+    pub(super) bounds: bool,
 }
 
 /// The rules of epoch 0.
-pub(super) const FIRST: Features = Features { council: false, names: false };
+pub(super) const FIRST: Features = Features {
+    council: false,
+    names: false,
+    free_names: false,
+    fresh_approvals: false,
+    games: false,
+    bounds: false,
+};
 
 /// The features of the rules with this number; `None` if the oracle does not model them.
 pub(super) const fn features(rules: u32) -> Option<Features> {
     match rules {
         1 => Some(FIRST),
-        2 => Some(Features { council: true, names: true }),
+        2 => Some(Features { council: true, names: true, ..FIRST }),
+        3 => Some(Features {
+            council: true,
+            names: true,
+            free_names: true,
+            fresh_approvals: true,
+            games: true,
+            bounds: true,
+        }),
         _ => None,
     }
 }

@@ -5,8 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Debug;
 use std::sync::Arc;
 
-use bitcraps_protocol::chain::{State, StateEntry, StateKey, TableId};
+use bitcraps_protocol::chain::{EmptyAccount, EmptyAccounts, State, StateEntry, StateKey, TableId};
 use bitcraps_protocol::identity::Epoch;
+use bitcraps_protocol::time::BlockTime;
 use bitcraps_protocol::wire::Hash;
 
 use super::craps::Table;
@@ -62,6 +63,8 @@ impl Comparison {
         self.dice(model, state).map_err(found(Check::Dice))?;
         self.validators(model, state).map_err(found(Check::Validators))?;
         self.ledger(model, state).map_err(found(Check::Prediction))?;
+        self.games(model, state).map_err(found(Check::Prediction))?;
+        self.empty_accounts(model, state).map_err(found(Check::Prediction))?;
         let predicted = self.root();
         same("the node's root", &state.root(), &predicted).map_err(found(Check::StateRoot))?;
         same("the header's root", &root, &predicted).map_err(found(Check::StateRoot))
@@ -150,6 +153,38 @@ impl Comparison {
         for (peer, name) in &model.names {
             self.put(StateKey::Name(*peer), StateEntry::Name(name.clone()));
         }
+        Ok(())
+    }
+
+    fn games(&mut self, model: &Model, state: &State) -> Result<(), String> {
+        same_entries("a game", state.games(), model.games.iter().map(|(of, it)| (*of, it)))?;
+        for (host, game) in &model.games {
+            self.put(StateKey::Game(*host), StateEntry::Game(Box::new(game.clone())));
+        }
+        let actual = state.applicants();
+        let listed = actual.into_iter().flat_map(|it| it.current(BlockTime(0)));
+        same_entries("an applicant", listed, model.applicants.iter())?;
+        if let Some(applicants) = actual.filter(|_| !model.applicants.is_empty()) {
+            self.put(StateKey::Applicants, StateEntry::Applicants(applicants.clone()));
+        }
+        Ok(())
+    }
+
+    /// Only the root covers the links of the queue.
+    fn empty_accounts(&mut self, model: &Model, state: &State) -> Result<(), String> {
+        let at = |index: usize| model.empty.get(index).map(|(peer, _)| *peer);
+        for (index, &(peer, since)) in model.empty.iter().enumerate() {
+            let (older, newer) = (index.checked_sub(1).and_then(at), at(index + 1));
+            let entry = StateEntry::EmptyAccount(EmptyAccount { since, older, newer });
+            self.put(StateKey::EmptyAccount(peer), entry);
+        }
+        let queue = model.empty.back().map(|&(newest, _)| {
+            let count = model.empty.len() as u64;
+            StateEntry::EmptyAccounts(EmptyAccounts { count, oldest: at(0), newest: Some(newest) })
+        });
+        let actual = state.prove(&StateKey::EmptyAccounts).map(|(entry, _)| entry);
+        same("the queue of empty accounts", &actual, &queue.as_ref())?;
+        queue.into_iter().for_each(|entry| self.put(StateKey::EmptyAccounts, entry));
         Ok(())
     }
 

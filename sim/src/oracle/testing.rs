@@ -1,6 +1,9 @@
 //! A chain without consensus that an oracle follows, for tests and fuzz targets.
 
+use bitcraps_protocol::beacon::ShareSecret;
+use bitcraps_protocol::beacon::generation::{Participant, Step};
 use bitcraps_protocol::block::{Header, Height, Parent, ValidatorIndex};
+use bitcraps_protocol::chain::game::{GameOperation, InvitationTerms};
 use bitcraps_protocol::chain::{
     Chain, Genesis, Operation, Slot, TableId, Transaction, TransactionId, ValidatorCard,
 };
@@ -15,6 +18,7 @@ use bitcraps_protocol::wire::Text;
 
 use super::{Finding, Oracle};
 use crate::checks::differential::Actor;
+use crate::workload::games::link;
 
 const WORK_BITS: u8 = 1;
 
@@ -53,13 +57,51 @@ impl Network {
             0,
             Operation::Bet { table, round: Round(1), bet: Bet::Pass, amount: Chips(10) },
         );
-        let block = self.build(Epoch(0));
+        self.advance();
+    }
+
+    /// Starts a chain of one validator under rules 3, with a game and an invitation at the table of
+    /// [`open_table`](Self::open_table). Returns the validator's share of the dice key.
+    pub(crate) fn start_night(&mut self) -> ShareSecret {
+        self.upgrade(3);
+        let share = self.generate_dice_key();
+        self.open_table();
+        let (key, buy_in, expires) = (link(0).peer(), Chips(600), BlockTime(u64::MAX));
+        let terms = InvitationTerms { key, buy_in, places: 3, expires, needs_approval: false };
+        self.submit(0, GameOperation::StartNight { table: TableId(1), buy_in }.into());
+        self.submit(0, GameOperation::Invite(terms).into());
+        self.advance();
+        share
+    }
+
+    fn generate_dice_key(&mut self) -> ShareSecret {
+        let keypair = &self.actors[0].keypair;
+        let mut member = Participant::new(self.chain.network(), ValidatorIndex(0), keypair);
+        let mut share = None;
+        for _ in 0..16 {
+            let state = self.chain.state().clone();
+            if let Some(share) = share.take_if(|_| state.meta().dice_key.is_some()) {
+                return share;
+            }
+            let run = state.generation().expect("a new epoch generates its key");
+            match member.step(run, &|version, dealer| state.deal(version, dealer), |_| false) {
+                Step::Say(record) => self.chain.submit_record(record).expect("it is valid"),
+                Step::Share(_, secret) => share = Some(secret),
+                Step::Opened | Step::Idle => {}
+            }
+            self.advance();
+        }
+        panic!("one validator does not generate a dice key")
+    }
+
+    fn advance(&mut self) {
+        let block = self.build(self.oracle.model.epoch);
         self.finalize(&block);
     }
 
-    /// Ends epoch 0 of a chain without blocks, and opens epoch 1 under rules 2.
-    pub(crate) fn upgrade(&mut self) {
-        self.chain.want_newest_start();
+    /// Ends epoch 0 of a chain without blocks, and opens epoch 1 under these rules.
+    pub(crate) fn upgrade(&mut self, rules: u32) {
+        self.chain.want_start_with(rules);
         let block = self.build(Epoch(0));
         let (view, hash) = (block.header.view, block.hash());
         let votes = self.votes(Epoch(0), Statement::Finalize { view, block: hash });

@@ -159,7 +159,7 @@ fn a_state_that_does_not_follow_from_the_blocks_is_detected() {
     for (validators, operation, expected) in cases {
         let [mut honest, mut other] = [(); 2].map(|()| Network::new(validators));
         for network in [&mut honest, &mut other] {
-            if validators == 1 { network.open_table() } else { network.upgrade() }
+            if validators == 1 { network.open_table() } else { network.upgrade(2) }
         }
         other.submit(0, operation);
         for network in [&mut honest, &mut other] {

@@ -44,7 +44,7 @@ const AGAINST_CHANGES: [&str; 2] = ["misplaced-body", "early-deal"];
 const KEYS: &str = "seed profile nodes players light relays hostile-players byzantine strategy \
     flaw topology views latency datagram clear sealed stand-in private exclusions changes \
     gathers-from until rolls blocks crashes absent cuts loss loss-ppm rotten dice-key tables every \
-    timeline";
+    timeline rules upgrade";
 
 /// Options that describe a network.
 #[derive(Clone, Debug, Default, Args)]
@@ -119,6 +119,12 @@ pub struct Options {
     /// Number of validator changes; players join and leave the validator set
     #[arg(long)]
     pub changes: Option<u16>,
+    /// Rules version with which the network starts: 1, 2 or 3 [default: 1, or 2 for --changes]
+    #[arg(long, value_name = "VERSION")]
+    pub rules: Option<u32>,
+    /// Upgrade to the newest rules at this time, such as 2s
+    #[arg(long, value_name = "TIME", value_parser = units::duration)]
+    pub upgrade: Option<Duration>,
     /// Minimum number of validators at which the next leader gathers the votes [default: 64]
     #[arg(long, value_name = "VALIDATORS")]
     pub gathers_from: Option<u16>,
@@ -181,6 +187,7 @@ impl Options {
         };
         config.seed = seed;
         self.set_validators(&mut config)?;
+        self.set_rules(&mut config)?;
         self.set_players(&mut config);
         self.set_strategies(&mut config);
         self.set_links(&mut config)?;
@@ -236,6 +243,8 @@ impl Options {
             "private" => self.private |= switch(value)?,
             "exclusions" => fill(&mut self.exclusions, number(value)?),
             "changes" => fill(&mut self.changes, number(value)?),
+            "rules" => fill(&mut self.rules, number(value)?),
+            "upgrade" => fill(&mut self.upgrade, units::duration(value)?),
             "gathers-from" => fill(&mut self.gathers_from, number(value)?),
             "until" => fill(&mut self.until, units::duration(value)?),
             "rolls" => fill(&mut self.rolls, number(value)?),
@@ -311,6 +320,17 @@ impl Options {
             config.dice_key = self.dice_key.unwrap_or(DiceKeySource::Dealer);
             config.changes = self.changes.unwrap_or(0);
         }
+    }
+
+    /// Either option replaces both drawn values.
+    fn set_rules(&self, config: &mut Config) -> anyhow::Result<()> {
+        let is_chosen = self.rules.is_some() || self.upgrade.is_some();
+        if self.draw && (is_chosen || usize::from(config.nodes) > MEMBERS) {
+            (config.rules, config.upgrade_ms) = (None, None);
+        }
+        config.rules = self.rules.or(config.rules);
+        config.upgrade_ms = self.upgrade.map(millis).transpose()?.or(config.upgrade_ms);
+        Ok(())
     }
 
     fn set_players(&self, config: &mut Config) {
@@ -498,8 +518,9 @@ mod tests {
     fn flags_reach_the_configuration() {
         let config = config(
             "--light 2 --relays 1 --hostile-players 1 --exclusions 1 --absent 3s --tables 4 \
-             --every 20 --rolls 9 --until 2h",
+             --every 20 --rolls 9 --until 2h --rules 2 --upgrade 4s",
         );
+        assert_eq!((config.rules, config.upgrade_ms), (Some(2), Some(4_000)));
         let Config { players, light, relays, hostile_players, exclusions, .. } = config;
         assert_eq!([players, light, relays, hostile_players, exclusions], [4, 2, 1, 1, 1]);
         assert_eq!((config.private, config.absent_ms, config.faulty_ms), (true, 3_000, 7_200_000));
@@ -526,6 +547,8 @@ mod tests {
             assert_eq!(drawn("--byzantine 1 --rotten 2").faults.rotten, 2);
             assert!(drawn("--strategy censor").byzantine > 0);
             assert_eq!(drawn("--players 0").players, 0);
+            assert_eq!(drawn("--rules 2").final_rules(), 2);
+            assert_eq!(drawn("--upgrade 1s").final_rules(), 3);
             assert_eq!(drawn("--light 5").light, 5);
             assert_eq!(drawn("--nodes 200").nodes, 200);
         }

@@ -138,6 +138,8 @@ fn setup(config: &Config) -> Vec<String> {
         count(faults.cuts, "partition", "partitions"),
         count(faults.crashes, "crash", "crashes"),
         count(config.changes, "validator change", "validator changes"),
+        config.rules.map(|rules| format!("rules {rules}")),
+        config.upgrade_ms.map(|ms| format!("upgrade at {ms} ms")),
         (!config.timeline.is_empty()).then(|| "scripted faults".to_owned()),
         config.private.then(|| "private network".to_owned()),
         list("strategies", &config.strategies),

@@ -1,17 +1,19 @@
 //! Simulated honest players. Casual ones open tables, take seats, make bets of all kinds, roll, leave,
 //! transfer chips, and try to spend more than they have. [`Workload`] can add regulars, who keep the
-//! dice rolling, operations at the limits of the rules, and a crowd of accounts.
+//! dice rolling, operations at the limits of the rules, and a crowd of accounts. Under rules 3,
+//! players also host and join games.
 
 mod bets;
 mod crowd;
 mod edges;
+pub(crate) mod games;
 mod house;
 mod regulars;
 
 use std::time::Duration;
 
 use bitcraps_protocol::block::Height;
-use bitcraps_protocol::chain::{Operation, TableEntry, TableId};
+use bitcraps_protocol::chain::{Operation, TableEntry, TableId, rules};
 use bitcraps_protocol::chat::{Room, Words};
 use bitcraps_protocol::craps::{self, Bet, Chips, Phase, Round, Rules, Table};
 use bitcraps_protocol::event::Command;
@@ -115,6 +117,11 @@ impl Player {
         }
         if world.config.private && rng.fork("keys").below(12) == 0 {
             change_keys(world, place, &mut rng);
+            return wait;
+        }
+        let has_games = world.state_seen_by(place).is_some_and(|it| it.rules() >= rules::HOSTED);
+        if has_games && rng.fork("games").below(4) == 0 {
+            games::play(world, place, &mut rng);
             return wait;
         }
         if workload.varied && rng.fork("chat").below(24) == 0 {

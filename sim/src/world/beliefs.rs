@@ -14,7 +14,7 @@ use bitcraps_protocol::event::Notice;
 use super::World;
 use crate::checks::Check;
 
-/// Number of recent states whose accounts and tables are kept.
+/// Number of recent states whose accounts, tables and games are kept.
 const STATES: usize = 256;
 
 /// Something that a light node believes about the chain at some height.
@@ -34,7 +34,7 @@ pub(super) enum Belief {
 #[derive(Debug, Default)]
 pub(super) struct Beliefs {
     blocks: BTreeMap<Height, BlockHash>,
-    /// The accounts and tables after recent blocks.
+    /// The accounts, tables and games after recent blocks.
     entries: BTreeMap<Height, BTreeMap<StateKey, StateEntry>>,
     newest: Option<(Height, State)>,
     ahead: BTreeMap<Height, Vec<(usize, Belief)>>,
@@ -70,7 +70,10 @@ impl Beliefs {
             let tables = state.tables().map(|(id, entry)| {
                 (StateKey::Table(id), StateEntry::Table(Box::new(entry.clone())))
             });
-            state.accounts().map(account).chain(tables).collect()
+            let games = state.games().map(|(host, game)| {
+                (StateKey::Game(host), StateEntry::Game(Box::new(game.clone())))
+            });
+            state.accounts().map(account).chain(tables).chain(games).collect()
         });
         if self.entries.len() > STATES {
             self.entries.pop_first();

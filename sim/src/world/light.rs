@@ -78,6 +78,9 @@ impl World {
             (1, _, Command::Operate(Operation::Transfer { to, .. })) => {
                 Subject::Entry(StateKey::Account(to.peer))
             }
+            (1..5, Some((_, entry)), Command::Operate(Operation::Game(_))) => {
+                Subject::Entry(StateKey::Game(entry.owner))
+            }
             // Receipts are verified with real signatures only.
             (2, Some((table, entry)), _) if !self.config.stand_in => {
                 let round = Round(entry.table.round().0.saturating_sub(1));

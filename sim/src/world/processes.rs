@@ -75,9 +75,7 @@ impl World {
             Process::Hostile(Box::new(hostile))
         } else {
             let mut node = Node::simulated(setup(), &self.simulation, local, records)?;
-            if self.owners.begins_newest {
-                node.begin_with_newest_rules();
-            }
+            node.begin_with_rules(self.owners.first_rules);
             Process::Honest(Box::new(node))
         };
         let height = process.node().map(|node| node.status().height).unwrap_or_default();

@@ -149,16 +149,16 @@ fn require_progress(
     (liveness, result)
 }
 
-/// Requires that the remaining changes of the validators are made, each within as many blocks as
+/// Requires that the upgrade and the remaining changes are made, each within as many blocks as
 /// two preparations may take: the one that was under way may have failed. Members that are behind
 /// catch up by timers, so a fast chain also gets the time of a [`Deadline`].
 fn require_changes(world: &mut World, core: &BTreeSet<usize>) -> Result<(), Violation> {
-    let (mut start, mut made) = (world.checks.tally.height, world.owners.changed.len());
+    let (mut start, mut made) = (world.checks.tally.height, world.owners.progress());
     let mut catch_up = Deadline::new(world, core, 0);
     while world.owners.waits(world) {
         let height = world.checks.tally.height;
-        if world.owners.changed.len() > made {
-            (start, made) = (height, world.owners.changed.len());
+        if world.owners.progress() != made {
+            (start, made) = (height, world.owners.progress());
             catch_up = Deadline::new(world, core, 0);
         }
         let blocks = 2 * 8 * (KEY_PATIENCE_BLOCKS + world.checks.most_validators() as u64 + 1);

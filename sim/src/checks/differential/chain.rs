@@ -2,6 +2,8 @@
 //! and bodies, and the model follows the blocks that the core builds.
 
 mod preparation;
+#[cfg(test)]
+mod tests;
 
 use std::collections::BTreeMap;
 
@@ -9,6 +11,8 @@ use bitcraps_protocol::beacon::{CoinId, CoinProof, ShareSecret};
 use bitcraps_protocol::block::{
     BlockHash, Commitments, Header, Height, Parent, ValidatorIndex, View,
 };
+use bitcraps_protocol::chain::game::GameOperation;
+use bitcraps_protocol::chain::rules::HOSTED;
 use bitcraps_protocol::chain::{
     Accusation, Body, Chain, Change, Finalized, Genesis, Invalid, Nonce, Operation, Rejection,
     SignedTransaction, Slot, State, TableId, Transaction, TransactionId, ValidatorCard,
@@ -17,14 +21,19 @@ use bitcraps_protocol::chain::{
 use bitcraps_protocol::consensus::{Evidence, Statement};
 use bitcraps_protocol::craps::{Chips, Player};
 use bitcraps_protocol::identity::{Address, Context, Epoch, Keypair, PeerId, ProofOfWork};
+use bitcraps_protocol::simulation::AccountLimits;
 use bitcraps_protocol::time::BlockTime;
 use bitcraps_protocol::wire::{Hash, List, Text, decode, encode};
 
 use super::{Draws, actions, agree, rules};
-use crate::checks::Check;
+use crate::checks::{Check, games};
 use crate::oracle::{Comparison, Model, describe, same};
+use crate::workload::games::Lobby;
 
 const DAY_MS: u64 = 86_400_000;
+
+/// Thresholds for empty accounts that a few steps reach.
+const ACCOUNT_LIMITS: AccountLimits = AccountLimits { kept: 1, throttled: 2, idle_blocks: 3 };
 
 /// An identity that sends transactions.
 #[derive(Clone, Debug)]
@@ -68,7 +77,8 @@ impl<'a> ChainPair<'a> {
     ) -> Self {
         let mut chain = Chain::new(genesis);
         chain.adopt(tip, model.slot, state);
-        model.verifier.stand_in = None;
+        chain.set_account_limits(ACCOUNT_LIMITS);
+        (model.verifier.stand_in, model.account_limits) = (None, ACCOUNT_LIMITS);
         let (slot, work_bits) = (after(model.slot, 1), genesis.proof_of_work_bits);
         Self {
             chain,
@@ -125,7 +135,7 @@ impl<'a> ChainPair<'a> {
         let Finalized { effects: actual, dropped } = self.chain.finalize(&header.hash());
         let predicted = self.model.execute(&header, &body).map_err(|(_, why)| why)?;
         let compared = self.comparison.compare(&self.model, self.chain.state(), commitments.state);
-        compared.map_err(|(_, why)| why)?;
+        compared.and(games::state(self.chain.state())).map_err(|(_, why)| why)?;
 
         let executed =
             predicted.executed.iter().map(|it| (it.id, it.transaction.sender.peer, it.opened));
@@ -182,11 +192,12 @@ impl<'a> ChainPair<'a> {
     fn forge(&mut self, draws: &mut Draws<'_>) -> Result<(), String> {
         let transaction = self.transaction(draws);
         // An approval that only voting policy refuses (C6) is valid in a block.
-        if matches!(transaction.transaction().operation, Operation::Approve { .. }) {
+        let is_approval = matches!(transaction.transaction().operation, Operation::Approve { .. });
+        if is_approval && !self.has_games() {
             return Ok(());
         }
         let signed = transaction.signed().clone();
-        match draws.below(4) {
+        let judged = match draws.below(4) {
             0 => self.judge("a body", vec![signed], Vec::new()),
             1 => self.judge("a transaction twice", vec![signed.clone(), signed], Vec::new()),
             2 => self.judge("a forged signature", vec![with_broken_signature(&signed)], Vec::new()),
@@ -194,7 +205,8 @@ impl<'a> ChainPair<'a> {
                 let table = draws.any(self.model.tables.keys().copied());
                 self.judge("a roll by the house", Vec::new(), vec![table.unwrap_or(TableId(1))])
             }
-        }
+        };
+        judged.map(drop)
     }
 
     /// Compares the verdicts on a body that reaches a limit of a block, or exceeds it by one.
@@ -232,17 +244,17 @@ impl<'a> ChainPair<'a> {
             transaction.sign(&actor.keypair, self.chain.network()).signed().clone()
         };
         let transactions = (0..count).map(transaction).collect();
-        self.judge("a body at the limits", transactions, Vec::new())
+        self.judge("a body at the limits", transactions, Vec::new()).map(drop)
     }
 
     /// Compares the verdicts on a body's content. Its header has no valid state root, so the best
-    /// verdict is that only the commitments are wrong.
+    /// verdict is that only the commitments are wrong. Returns whether the content is valid.
     fn judge(
         &mut self,
         what: &str,
         transactions: Vec<SignedTransaction>,
         rolls: Vec<TableId>,
-    ) -> Result<(), String> {
+    ) -> Result<bool, String> {
         let (coins, key_generation) = (list(Vec::new()), list(Vec::new()));
         let body =
             Body { coins, key_generation, transactions: list(transactions), rolls: list(rolls) };
@@ -258,7 +270,7 @@ impl<'a> ChainPair<'a> {
             Ok(_) | Err((Check::StateRoot, _)) => Ok(()),
             Err((_, why)) => Err(why),
         };
-        agree(|| what.into(), actual, predicted).map(|_| ())
+        agree(|| what.into(), actual, predicted).map(|it| it.is_some())
     }
 
     fn header(&self, body: &[u8], commitments: Commitments) -> Header {
@@ -307,8 +319,11 @@ impl<'a> ChainPair<'a> {
     fn operation(&self, draws: &mut Draws<'_>) -> (&'a Actor, Operation) {
         let actor = self.actor(draws);
         let balance = self.model.accounts.get(&actor.address.peer).map_or(0, |it| it.balance.0);
+        if draws.rarely(if self.has_games() { 3 } else { 40 }) {
+            return self.in_game(draws);
+        }
         let amount = Chips(draws.pick(&[balance / 4, balance / 4, 1, 0, balance, balance + 1]));
-        let name = Text::new(draws.pick(&["ann", "bob"])).expect("it is short");
+        let name = Text::new(draws.pick(&["ann", "bob", ""])).expect("it is short");
         let table = draws.any(self.model.tables.iter());
         let kinds = if self.model.council.is_some() { 32 } else { 18 };
         let operation = match (draws.below(kinds), table) {
@@ -330,6 +345,7 @@ impl<'a> ChainPair<'a> {
                     (PeerId([draws.below(256) as u8; 32]), ProofOfWork(draws.below(4)));
                 Operation::Transfer { to: Address { peer, proof }, amount }
             }
+            (18, _) if self.has_games() => Operation::SetName { name },
             (16 | 18, _) => return (&self.actors[0], Operation::SetName { name }),
             (17 | 19, _) => Operation::Propose { change: Box::new(self.change(draws)) },
             (20..23, _) => self.accusation(draws),
@@ -337,12 +353,43 @@ impl<'a> ChainPair<'a> {
                 Some((proposer, proposal)) => {
                     let change =
                         if draws.rarely(12) { Hash::default() } else { proposal.change.hash() };
-                    Operation::Approve { proposer: *proposer, change }
+                    match draws.rarely(4) {
+                        true => Operation::WithdrawApproval { proposer: *proposer, change },
+                        false => Operation::Approve { proposer: *proposer, change },
+                    }
                 }
                 None => Operation::Propose { change: Box::new(self.change(draws)) },
             },
         };
         (actor, operation)
+    }
+
+    /// An operation on a game, often by a host. Some create empty accounts.
+    fn in_game(&self, draws: &mut Draws<'_>) -> (&'a Actor, Operation) {
+        let owners = self.model.tables.values().map(|it| PeerId(it.game.owner.0));
+        let host = draws.any(owners.clone().chain(self.model.games.keys().copied()));
+        let host = host.and_then(|it| self.actor_of(&it)).filter(|_| draws.rarely(2));
+        let actor = host.unwrap_or_else(|| self.actor(draws));
+        if host.is_some() && draws.rarely(5) {
+            let peer = PeerId([draws.below(8) as u8; 32]);
+            let player = Address { peer, proof: ProofOfWork(draws.below(4)) };
+            return (actor, GameOperation::Grant { player, amount: Chips(0) }.into());
+        }
+        let lobby = Lobby {
+            network: self.chain.network(),
+            now: self.slot.time,
+            keypair: &actor.keypair,
+            own: actor.address,
+            balance: self.model.accounts.get(&actor.address.peer).map_or(Chips(0), |it| it.balance),
+            people: self.actors.iter().map(|it| it.address).collect(),
+            games: self.model.games.iter().map(|(host, game)| (*host, game)).collect(),
+            tables: self.model.tables.keys().copied().zip(owners).collect(),
+        };
+        (actor, lobby.draw(draws).into())
+    }
+
+    fn has_games(&self) -> bool {
+        self.model.council.as_ref().is_some_and(|council| council.rules >= HOSTED)
     }
 
     fn change(&self, draws: &mut Draws<'_>) -> Change {
@@ -359,7 +406,7 @@ impl<'a> ChainPair<'a> {
         Change {
             leave: list(leave),
             join: list(join),
-            rules: draws.rarely(6).then(|| 1 + draws.below(3) as u32),
+            rules: draws.rarely(6).then(|| 1 + draws.below(4) as u32),
         }
     }
 

@@ -46,20 +46,20 @@ pub(super) struct Differential {
 }
 
 impl Draws<'_> {
-    fn below(&mut self, end: u64) -> u64 {
+    pub(crate) fn below(&mut self, end: u64) -> u64 {
         (self.0)(end)
     }
 
     /// True once in `times`.
-    fn rarely(&mut self, times: u64) -> bool {
+    pub(crate) fn rarely(&mut self, times: u64) -> bool {
         self.below(times) == times - 1
     }
 
-    fn pick<T: Copy>(&mut self, items: &[T]) -> T {
+    pub(crate) fn pick<T: Copy>(&mut self, items: &[T]) -> T {
         items[self.below(items.len() as u64) as usize]
     }
 
-    fn any<T>(&mut self, items: impl Iterator<Item = T>) -> Option<T> {
+    pub(crate) fn any<T>(&mut self, items: impl Iterator<Item = T>) -> Option<T> {
         let mut items: Vec<T> = items.collect();
         let count = items.len() as u64;
         (count > 0).then(|| items.swap_remove(self.below(count) as usize))

@@ -271,6 +271,10 @@ impl Table {
         before - stake - prepaid
     }
 
+    pub(crate) fn bet_count(&self) -> usize {
+        self.layout.len()
+    }
+
     pub(crate) fn bets_of(&self, player: Player) -> impl Iterator<Item = Bet> + '_ {
         let from_first = self.layout.range((player, Bet::Pass)..).map(|(key, _)| *key);
         from_first.take_while(move |(who, _)| *who == player).map(|(_, bet)| bet)
