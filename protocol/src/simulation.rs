@@ -5,8 +5,10 @@
 //! with and without it, no driver uses this module, and nothing in it is negotiated with peers.
 
 mod components;
+mod tables;
 
 pub use self::components::{MemberKeys, MempoolAccess};
+pub use self::tables::TableAccess;
 pub use crate::chain::simulated::Draft;
 pub use crate::consensus::twins;
 pub use crate::hooks::{

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::execute::{Execution, player};
 use super::{Rejection, TableId, rules};
-use crate::craps::{Chips, Table, TableEvent};
+use crate::craps::{Chips, Moment, Refusal, Table, TableEvent};
 use crate::identity::PeerId;
 
 /// The number of tables whose timers one block checks.
@@ -68,6 +68,20 @@ pub enum Cause {
     Time,
 }
 
+impl TableAction {
+    /// Records the action at a hosted table, whose upkeep carries it out.
+    pub(crate) fn apply(self, table: &mut Table, at: Moment) -> Result<(), Refusal> {
+        match self {
+            Self::Remove { player: peer } => table.set_removed(player(peer), true),
+            Self::Readmit { player: peer } => table.set_removed(player(peer), false),
+            Self::Mute { player: peer, muted } => table.set_muted(player(peer), muted),
+            Self::Pause { paused } => table.set_paused(paused, at)?,
+            Self::LastHand { called } => table.set_last_hand(called)?,
+        }
+        Ok(())
+    }
+}
+
 impl Execution<'_> {
     pub(super) fn hosts_tables(&self) -> bool {
         self.writes.council().is_some_and(|council| council.rules >= rules::HOSTED)
@@ -95,15 +109,7 @@ impl Execution<'_> {
         }
         self.expect_owner(sender, id)?;
         let at = self.moment();
-        let game = self.open_table(id);
-        match action {
-            TableAction::Remove { player: peer } => game.set_removed(player(peer), true),
-            TableAction::Readmit { player: peer } => game.set_removed(player(peer), false),
-            TableAction::Mute { player: peer, muted } => game.set_muted(player(peer), muted),
-            TableAction::Pause { paused } => game.set_paused(paused, at)?,
-            TableAction::LastHand { called } => game.set_last_hand(called)?,
-        }
-        Ok(())
+        Ok(action.apply(self.open_table(id), at)?)
     }
 
     pub(super) fn close(&mut self, sender: PeerId, id: TableId) -> Result<(), Rejection> {

@@ -8,18 +8,22 @@ use crate::checks::differential::{Draws, TablePair};
 const STEPS: usize = 256;
 
 /// The input selects house rules, a bank, player actions and dice. The core and the oracle must
-/// accept the same rules and actions, and agree on every price, payout and field of the table.
+/// accept the same rules and actions, and agree on every price, payout and field of the table. The
+/// last byte is the step at which the table is converted to rules 3.
 pub fn craps(bytes: &[u8]) {
-    if let Err(difference) = play(&mut Choices::new(bytes)) {
+    if let Err(difference) = play(&mut Choices::new(bytes), bytes.last().copied()) {
         panic!("{difference}");
     }
 }
 
-fn play(choices: &mut Choices<'_>) -> Result<(), String> {
+fn play(choices: &mut Choices<'_>, hosted_from: Option<u8>) -> Result<(), String> {
     let mut tables = TablePair::open(&mut Draws(&mut |end| choices.below(end)))?;
-    for _ in 0..STEPS {
+    for step in 0..STEPS {
         if choices.is_over() {
             break;
+        }
+        if hosted_from.map(usize::from) == Some(step) {
+            tables.host();
         }
         tables.step(&mut Draws(&mut |end| choices.below(end)))?;
     }

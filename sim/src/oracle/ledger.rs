@@ -54,11 +54,8 @@ impl Model {
             Operation::OpenTable { ref name, ref rules, bank } => {
                 self.open(sender, name, rules, bank)?
             }
-            Operation::CloseTable { table } => {
-                returned = self.table(table)?.close(player)?;
-                self.tables.remove(&table);
-                self.account(sender).tables -= 1;
-            }
+            Operation::CloseTable { table } => self.close_table(table, player)?,
+            Operation::Manage { table, action } => self.table(table)?.manage(player, action, at)?,
             Operation::Fund { table, amount } => {
                 self.debit(sender, amount)?;
                 self.table(table)?.fund(amount)?;
@@ -90,11 +87,12 @@ impl Model {
             Operation::Accuse { validator, ref accusation } => {
                 self.accuse(validator, accusation)?
             }
-            Operation::Game(_) | Operation::Manage { .. } | Operation::WithdrawApproval { .. } => {
+            Operation::Game(_) | Operation::WithdrawApproval { .. } => {
                 require(false, "it needs rules 3")?
             }
         }
         self.credit(sender, returned);
+        self.after_action(player, operation);
         Ok(())
     }
 
@@ -121,7 +119,11 @@ impl Model {
             self.accounts[&owner].tables < TABLES_PER_ACCOUNT && self.tables.len() < TABLES;
         require(has_room, "too many tables are open")?;
         self.debit(owner, bank)?;
-        let game = Arc::new(Table::open(rules, Player(owner.0), bank, self.moment())?);
+        let mut game = Table::open(rules, Player(owner.0), bank, self.moment())?;
+        if self.features.hosted {
+            game.host(self.moment());
+        }
+        let game = Arc::new(game);
         self.tables.insert(self.next_table, OpenTable { name: name.clone(), game });
         self.next_table.0 += 1;
         self.account(owner).tables += 1;

@@ -4,10 +4,10 @@
 //! It is written from `protocol/docs`. Of the core it uses only plain data types, accessors and the
 //! encoding, never the code that it judges.
 //!
-//! `model` executes a block, with `ledger` for transactions, `craps` for tables, `keygen` for dice
-//! keys and `council` for validators; `rules` lists the differences between rule versions.
-//! `headers` checks the linkage and time of blocks, `state` compares states and roots, and
-//! `clients` checks notices. `crypto` has hashes, signatures and coins.
+//! `model` executes a block, with `ledger` for transactions, `tables` and `craps` for tables,
+//! `keygen` for dice keys and `council` for validators; `rules` lists the differences between
+//! rule versions. `headers` checks the linkage and time of blocks, `state`
+//! compares states and roots, and `clients` checks notices. `crypto` has hashes, signatures and coins.
 
 mod clients;
 mod council;
@@ -19,6 +19,7 @@ mod ledger;
 mod model;
 mod rules;
 mod state;
+mod tables;
 #[cfg(any(test, feature = "fuzzing"))]
 pub(crate) mod testing;
 #[cfg(test)]
@@ -38,7 +39,7 @@ use bitcraps_protocol::ledger::Account;
 use crate::checks::Check;
 use clients::Clients;
 pub(crate) use council::contradict;
-pub(crate) use craps::{Table, standard_rules};
+pub(crate) use craps::{Settled, Table, standard_rules};
 pub(crate) use crypto::{Verifier, quorum};
 pub(crate) use headers::{highest, leaders, stated_times};
 pub(crate) use model::{Effects, Model, describe};

@@ -9,7 +9,7 @@ use bitcraps_protocol::beacon::{CoinProof, DiceKey};
 use bitcraps_protocol::block::{Header, Height, ValidatorIndex};
 use bitcraps_protocol::chain::{
     Body, Council, Genesis, Item, Meta, Name, Operation, PendingRoll, Proposal, SignedTransaction,
-    Slot, TableId, Transaction, TransactionId, ValidatorCard,
+    Slot, TableEffect, TableId, Transaction, TransactionId, ValidatorCard,
 };
 use bitcraps_protocol::consensus::Decided;
 use bitcraps_protocol::craps::{Chips, Dice, Moment};
@@ -70,6 +70,8 @@ pub(crate) struct Effects {
     pub(crate) executed: Vec<Executed>,
     pub(crate) rolled: Vec<PendingRoll>,
     pub(crate) settled: Vec<(PendingRoll, Dice)>,
+    /// The events at hosted tables, in order.
+    pub(crate) tables: Vec<TableEffect>,
     /// The accounts that it wrote.
     pub(super) accounts: BTreeSet<PeerId>,
     pub(super) new_accounts: usize,
@@ -139,12 +141,14 @@ impl Model {
             let (end, body) = decode(opening, BODY_BYTES).map_err(malformed)?;
             let opened = self.open_epoch(header, end);
             opened.map_err(|why| (Check::Validators, format!("it opens an epoch, but {why}")))?;
+            self.convert_tables();
             body
         } else if self.must_close() {
             return Err((Check::Validators, "its epoch is over".into()));
         } else {
             decode(bytes, BODY_BYTES).map_err(malformed)?
         };
+        let upkeep_group = self.upkeep_group();
         for proof in body.coins.iter() {
             let settled = self.settle(proof);
             settled
@@ -162,6 +166,7 @@ impl Model {
                 (Check::Execution, format!("the house throws at table {}, but {why}", table.0))
             })?;
         }
+        self.keep_up_tables(upkeep_group);
         self.advance_generations();
         self.lapse_preparation();
         self.check_commitments(header, bytes, &body).map_err(|why| (Check::StateRoot, why))?;
@@ -198,10 +203,8 @@ impl Model {
         let coin =
             crypto::coin(self.verifier.network, first, proof).ok_or("has a malformed share")?;
         for roll in due {
-            let (dice, at) = (crypto::dice(coin, &roll), self.moment());
-            for (player, payout) in self.table(roll.table)?.settle(dice, at).payouts {
-                self.credit(PeerId(player.0), payout);
-            }
+            let dice = crypto::dice(coin, &roll);
+            let _winnings = self.settle_table(roll.table, dice)?;
             self.effects.settled.push((roll, dice));
         }
         Ok(())

@@ -8,16 +8,18 @@ pub(super) struct Features {
     pub(super) council: bool,
     /// Whether players can choose names.
     pub(super) names: bool,
+    /// Whether tables are hosted.
+    pub(super) hosted: bool,
 }
 
 /// The rules of epoch 0.
-pub(super) const FIRST: Features = Features { council: false, names: false };
+pub(super) const FIRST: Features = Features { council: false, names: false, hosted: false };
 
 /// The features of the rules with this number; `None` if the oracle does not model them.
 pub(super) const fn features(rules: u32) -> Option<Features> {
     match rules {
         1 => Some(FIRST),
-        2 => Some(Features { council: true, names: true }),
+        2 => Some(Features { council: true, names: true, hosted: false }),
         _ => None,
     }
 }

@@ -2,7 +2,7 @@ use std::collections::BTreeSet;
 
 use bitcraps_protocol::block::View;
 use bitcraps_protocol::chain::{Body, Change, Nonce, Operation, Rejection, TableId, Transaction};
-use bitcraps_protocol::craps::{Bet, Dice, Outcome, Round, Rules};
+use bitcraps_protocol::craps::{Bet, Dice, Outcome, Round, Rules, TableEvent};
 use bitcraps_protocol::identity::Epoch;
 use bitcraps_protocol::rng::Rng;
 use bitcraps_protocol::wire::{Hash, List, Text};
@@ -74,6 +74,30 @@ fn the_model_settles_every_bet_like_the_core_under_drawn_house_rules() {
     let all: BTreeSet<_> =
         Bet::all().flat_map(|bet| [(kind(bet), true), (kind(bet), false)]).collect();
     assert_eq!(all.difference(&seen).collect::<Vec<_>>(), Vec::<&(String, bool)>::new());
+}
+
+#[test]
+fn the_model_keeps_up_hosted_tables_like_the_core() {
+    let mut seen = BTreeSet::new();
+    for seed in 0..40 {
+        let mut rng = Rng::new([seed; 32]);
+        let mut below = |end| rng.below(end);
+        let draws = &mut Draws(&mut below);
+        let mut tables = TablePair::open(draws).unwrap_or_else(|why| panic!("seed {seed}: {why}"));
+        for step in 0..2_000 {
+            if step == 3 * usize::from(seed) {
+                tables.host();
+            }
+            tables.step(draws).unwrap_or_else(|why| panic!("seed {seed}, step {step}: {why}"));
+        }
+        assert_eq!(tables.compare(), Ok(()), "seed {seed}");
+        seen.extend(tables.events.iter().map(|event| match event {
+            TableEvent::Unseated { why, .. } => format!("{why:?}"),
+            event => format!("{event:?}").chars().take_while(char::is_ascii_alphabetic).collect(),
+        }));
+    }
+    let all = "Abandoned Absent Away Back Closed Closing LastHandOver Removed Resumed Returned";
+    assert_eq!(Vec::from_iter(seen).join(" "), all);
 }
 
 #[test]

@@ -2,8 +2,9 @@
 
 use std::sync::LazyLock;
 
-use bitcraps_protocol::chain::{Operation, TableId};
+use bitcraps_protocol::chain::{Operation, TableAction, TableId};
 use bitcraps_protocol::craps::{Bet, Chips, Player, Round};
+use bitcraps_protocol::identity::PeerId;
 
 use super::Draws;
 use crate::oracle::Table;
@@ -33,8 +34,22 @@ pub(super) fn at_table(
     let bet = |draws: &mut Draws<'_>, player, bet| {
         (player, Operation::Bet { table, round, bet, amount: amount(draws, game, player, bet) })
     };
-    match draws.below(32) {
-        _ if game.shooter.is_none() && !is_odd => (anybody, Operation::Sit { table }),
+    let manage = |action| (owner, Operation::Manage { table, action });
+    match draws.below(if game.is_hosted() { 36 } else { 32 }) {
+        _ if game.is_paused() && draws.rarely(6) => manage(TableAction::Pause { paused: false }),
+        32 | 33 => manage(owner_action(draws, game, anybody)),
+        34 => {
+            let bet = draws.any(game.bets_of(player).filter(|bet| game.can_be_called(*bet)));
+            let bet = bet.unwrap_or(Bet::BigSix);
+            (player, Operation::SetWorking { table, round, bet, on: false })
+        }
+        35 => match draws.any(game.bets_of(player).filter(|bet| game.can_be_called(*bet))) {
+            Some(own) => bet(draws, player, own),
+            None => (player, Operation::Ready { table, round }),
+        },
+        _ if game.shooter.is_none() && !is_odd && !game.is_closing() => {
+            (anybody, Operation::Sit { table })
+        }
         0..3 if game.point.is_none() => {
             let line = draws.pick(&[Bet::Pass, Bet::DontPass]);
             bet(draws, shooter, line)
@@ -84,7 +99,21 @@ pub(super) fn at_table(
             (owner, Operation::Draw { table, amount })
         }
         _ if draws.rarely(4) => (owner, Operation::CloseTable { table }),
+        _ if is_odd => manage(TableAction::Pause { paused: true }),
         _ => (anybody, Operation::Sit { table }),
+    }
+}
+
+/// One of the owner's tools, aimed at `player` if it takes one.
+fn owner_action(draws: &mut Draws<'_>, game: &Table, player: Player) -> TableAction {
+    let (is_removed, player) = (game.is_removed(player), PeerId(player.0));
+    match draws.below(12) {
+        1.. if is_removed => TableAction::Readmit { player },
+        0 | 1 => TableAction::Remove { player },
+        2 => TableAction::Readmit { player },
+        3..5 => TableAction::Mute { player, muted: draws.rarely(2) },
+        5..9 => TableAction::Pause { paused: !draws.rarely(3) },
+        _ => TableAction::LastHand { called: draws.rarely(3) },
     }
 }
 

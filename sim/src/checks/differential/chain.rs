@@ -134,6 +134,7 @@ impl<'a> ChainPair<'a> {
         same("the list of balances", &actual.balances, &balances.collect())?;
         let settled = predicted.settled.iter().map(|(roll, dice)| (roll.table, roll.round, *dice));
         same("the list of settled rolls", &actual.settled, &settled.collect())?;
+        same("the list of table events", &actual.tables, &predicted.tables)?;
 
         let pause = match draws.below(6) {
             0..5 => draws.pick(&[1, 1_000, 3_000, 20_000, 60_000]),

@@ -30,7 +30,9 @@ const EPOCHS: u64 = 3;
 /// Epochs in whose first state a validator change is prepared too.
 const PREPARED_EPOCHS: u64 = 2;
 const CHAIN_STEPS: usize = 60;
-const TABLE_STEPS: usize = 600;
+const TABLE_STEPS: usize = 900;
+/// The steps after which the table is converted to rules 3.
+const UNHOSTED_STEPS: usize = 400;
 const ACTORS: usize = 10;
 
 /// A source of decisions: returns a number below its argument. Zero is always the ordinary choice.
@@ -107,7 +109,12 @@ impl Differential {
         }
 
         let mut tables = TablePair::open(draws)?;
-        (0..TABLE_STEPS).try_for_each(|_| tables.step(draws).map(drop))?;
+        for step in 0..TABLE_STEPS {
+            if step == UNHOSTED_STEPS {
+                tables.host();
+            }
+            tables.step(draws)?;
+        }
         tables.compare()
     }
 }

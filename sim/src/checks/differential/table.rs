@@ -1,12 +1,20 @@
-//! Runs a table of the core against its model, with drawn house rules and dice.
+//! Runs a table of the core against its model, with drawn house rules and dice. `hosted` adds the
+//! steps for rules 3.
+
+mod hosted;
+
+use std::collections::BTreeMap;
 
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::chain::{Operation, TableId};
-use bitcraps_protocol::craps::{self, Chips, Dice, Moment, Player, RollTicket, Round, Settlement};
+use bitcraps_protocol::craps::{
+    self, Chips, Dice, Moment, Player, RollTicket, Round, Settlement, TableEvent,
+};
+use bitcraps_protocol::simulation::TableAccess;
 use bitcraps_protocol::time::BlockTime;
 
 use super::{Draws, actions, agree, rules};
-use crate::oracle::{Table, describe, same};
+use crate::oracle::{Settled, Table, describe, same};
 
 const PLAYERS: [Player; 4] = [Player([1; 32]), Player([2; 32]), Player([3; 32]), Player([4; 32])];
 const OWNER: Player = PLAYERS[3];
@@ -19,6 +27,10 @@ pub(crate) struct TablePair {
     now: Moment,
     /// Whether sevens are rare and points are made often, so that long shots win.
     is_hot: bool,
+    /// The number of players who have vanished: the first ones.
+    absent: usize,
+    /// The events on which both have agreed.
+    pub(crate) events: Vec<TableEvent>,
 }
 
 impl TablePair {
@@ -34,13 +46,16 @@ impl TablePair {
         }
         let bank = Chips(draws.pick(&[100_000_000, 100_000_000, 50_000, 500, u64::MAX - 10_000]));
         let (actual, model) = open(rules::valid(draws), bank)?.ok_or("valid rules are refused")?;
-        Ok(Self { actual, model, now, is_hot: draws.rarely(2) })
+        Ok(Self { actual, model, now, is_hot: draws.rarely(2), absent: 0, events: Vec::new() })
     }
 
     /// Does one thing at both tables. Returns the settlement if that was to settle a roll.
     pub(crate) fn step(&mut self, draws: &mut Draws<'_>) -> Result<Option<Settlement>, String> {
         if self.model.opened().is_err() && !draws.rarely(4) {
             return self.settle(draws).map(Some);
+        }
+        if self.model.is_hosted() && draws.rarely(16) {
+            return self.hosted_step(draws).map(|()| None);
         }
         self.wait_and_act(draws).map(|()| None)
     }
@@ -80,10 +95,15 @@ impl TablePair {
     }
 
     fn act(&mut self, draws: &mut Draws<'_>) -> Result<(), String> {
-        let (player, operation) = actions::at_table(draws, TableId(1), &self.model, &PLAYERS);
+        let present = &PLAYERS[self.absent..];
+        let (player, operation) = actions::at_table(draws, TableId(1), &self.model, present);
+        self.operate(player, &operation)
+    }
+
+    fn operate(&mut self, player: Player, operation: &Operation) -> Result<(), String> {
         let Self { actual, model, now, .. } = self;
         let (now, none) = (*now, |()| Chips(0));
-        let (actual, predicted) = match operation {
+        let (actual, predicted) = match *operation {
             Operation::Roll { round, .. } => return self.roll(Some((player, round))),
             Operation::Bet { round, bet, amount, .. } => {
                 let price = actual.price(player, bet, amount);
@@ -114,13 +134,26 @@ impl TablePair {
             Operation::Draw { amount, .. } => {
                 (actual.draw(player, amount), model.draw(player, amount))
             }
+            Operation::Manage { action, .. } => {
+                let predicted = model.manage(player, action, now).map(none);
+                // The chain refuses these before it calls the table.
+                if player != OWNER || !actual.is_hosted() {
+                    return agree(|| describe(operation), Err::<(), _>(()), predicted).map(drop);
+                }
+                (TableAccess(actual).manage(action, now).map(none), predicted)
+            }
+            Operation::CloseTable { .. } if actual.is_hosted() && player == OWNER => {
+                TableAccess(actual).close();
+                (Ok(Chips(0)), model.request_close(player).map(none))
+            }
             Operation::CloseTable { .. } => (actual.clone().close(player), model.close(player)),
             _ => unreachable!("only operations at a table are drawn"),
         };
-        let Some((actual, predicted)) = agree(|| describe(&operation), actual, predicted)? else {
+        let Some((actual, predicted)) = agree(|| describe(operation), actual, predicted)? else {
             return Ok(());
         };
-        same(format_args!("the amount that {operation:?} moves"), &actual, &predicted)
+        same(format_args!("the amount that {operation:?} moves"), &actual, &predicted)?;
+        self.after_action(player).map_err(|why| format!("after {operation:?}, {why}"))
     }
 
     fn roll(&mut self, by: Option<(Player, Round)>) -> Result<(), String> {
@@ -132,15 +165,19 @@ impl TablePair {
         let who = if by.is_some() { "a roll by a player" } else { "a roll by the house" };
         agree(|| who.into(), actual, predicted)?;
         let must_throw = predicted.is_ok() && deadline.is_some();
-        by.map_or_else(|| same("whether the house must throw", &is_due, &must_throw), |_| Ok(()))
+        match by {
+            Some((player, _)) if predicted.is_ok() => self.after_action(player),
+            Some(_) => Ok(()),
+            None => same("whether the house must throw", &is_due, &must_throw),
+        }
     }
 
     fn settle(&mut self, draws: &mut Draws<'_>) -> Result<Settlement, String> {
         self.compare()?;
         let dice = self.dice(draws);
         self.now = Moment { height: self.now.height.next(), time: self.now.time.plus_millis(1) };
-        let (actual, predicted) =
-            (self.actual.settle(dice, self.now), self.model.settle(dice, self.now));
+        let (actual, actual_events) = TableAccess(&mut self.actual).settle(dice, self.now);
+        let Settled { settlement: predicted, events, winnings } = self.model.settle(dice, self.now);
         for (actual, predicted) in actual.resolved.iter().zip(&predicted.resolved) {
             let [actual, predicted] =
                 [actual, predicted].map(|it| (it.bet, it.stake, it.result, it.credited, it.stays));
@@ -151,6 +188,14 @@ impl TablePair {
             )?;
         }
         same("the settlement", &actual, &predicted)?;
+        let mut nets = BTreeMap::new();
+        for bet in &actual.resolved {
+            *nets.entry(bet.player).or_default() +=
+                bet.net(self.actual.rules(), actual.point_before);
+        }
+        same("the players' net winnings", &nets, &winnings.players)?;
+        same("the bank's net winnings", &-nets.values().sum::<i128>(), &winnings.bank)?;
+        self.follow(actual_events, &events).map_err(|why| format!("after {dice}, {why}"))?;
         Ok(actual)
     }
 

@@ -84,7 +84,7 @@ fn repeats(sides: &Sides) -> impl Iterator<Item = Repeat> {
     (2..=6).map(|on| *per(&sides.repeater, on)).chain(plus)
 }
 
-fn favours_player(entry: &Entry) -> bool {
+pub(super) fn favours_player(entry: &Entry) -> bool {
     match &entry.kind {
         Kind::Number { side, number, pay, .. } => pay.exceeds(true_odds(*side, *number)),
         Kind::Hard { number, pay } => pay.exceeds(Pay::new(ways(7) + ways(*number) - 1, 1)),

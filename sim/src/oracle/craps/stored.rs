@@ -7,6 +7,7 @@ use bitcraps_protocol::craps::{self, Bet, Dice, Phase, Player, Round, Seat};
 use bitcraps_protocol::wire::{decode, encode};
 use serde::{Deserialize, Serialize};
 
+use super::hosting::Hosting;
 use super::table::{Hand, Table};
 use crate::oracle::same;
 
@@ -18,7 +19,7 @@ struct StoredTable {
     round: Round,
     phase: Phase,
     point: Option<u8>,
-    hand: Hand,
+    hand: StoredHand,
     seats: Vec<Seat>,
     shooter: Option<Player>,
     turn: u64,
@@ -27,6 +28,15 @@ struct StoredTable {
     history: Vec<Dice>,
     added: u128,
     asked: u128,
+}
+
+/// The stage of the hand. Its last variant holds the state of a hosted table too.
+#[derive(Debug, PartialEq, Serialize, Deserialize)]
+enum StoredHand {
+    New,
+    AfterSeven,
+    Underway,
+    Hosted(Hand, Hosting),
 }
 
 #[derive(Serialize, Deserialize)]
@@ -51,7 +61,13 @@ impl Table {
         same("the phase", &stored.phase, &self.phase)?;
         same("the history", &stored.history, &self.history)?;
         same("the point", &stored.point, &self.point)?;
-        same("the stage of the hand", &stored.hand, &self.hand)?;
+        let hand = match (self.hosting.clone(), self.hand) {
+            (Some(hosting), hand) => StoredHand::Hosted(hand, hosting),
+            (None, Hand::New) => StoredHand::New,
+            (None, Hand::AfterSeven) => StoredHand::AfterSeven,
+            (None, Hand::Underway) => StoredHand::Underway,
+        };
+        same("the stage of the hand, with any hosting state", &stored.hand, &hand)?;
         same("the seating", &stored.seats, &self.seats)?;
         same("the shooter", &stored.shooter, &self.shooter)?;
         same("the start of the shooter's time", &stored.turn, &self.turn)?;

@@ -1,20 +1,23 @@
-//! One table: seats, shooter, time, layout and bank. A refused action changes nothing.
+//! One table: its state, bets and settlement. A refused action changes nothing.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use bitcraps_protocol::craps::{
-    Bet, Chips, Dice, Moment, Moved, Number, Outcome, Phase, Player, Resolved, RollTicket, Round,
-    Rules, Seat, Settlement, VigWhen,
+    Bet, Chips, Dice, Moment, Moved, Number, Outcome, Phase, Player, Resolved, Round, Rules, Seat,
+    Settlement, VigWhen,
 };
 use serde::{Deserialize, Serialize};
 
-use super::catalogue::{Kind, Opens, POINTS, Side, total};
+use super::catalogue::{Opens, POINTS, total};
+use super::hosting::{Hosting, Timer};
 use super::house::House;
-use super::wager::{Fate, Terms, Wager, returned};
+use super::wager::{Fate, Terms, Wager};
 use crate::oracle::{Illegal, require};
 
-const MOST_CHIPS: u128 = u64::MAX as u128;
+pub(super) const MOST_CHIPS: u128 = u64::MAX as u128;
+/// One player's bets that are called off can win at most this fraction of a hosted table's bank.
+const OFF_SHARE: u128 = 10;
 /// The rolls that a table remembers.
 const HISTORY: usize = 32;
 
@@ -38,6 +41,7 @@ pub(crate) struct Table {
     /// Chips added to the bank, and asked of it, while the dice are in the air.
     pub(super) added: u128,
     pub(super) asked: u128,
+    pub(super) hosting: Option<Hosting>,
 }
 
 /// The stage of the hand.
@@ -46,104 +50,6 @@ pub(super) enum Hand {
     New,
     AfterSeven,
     Underway,
-}
-
-/// The bank (`protocol/docs/craps.md`, "The bank").
-impl Table {
-    pub(crate) fn open(
-        rules: &Rules,
-        owner: Player,
-        bank: Chips,
-        at: Moment,
-    ) -> Result<Self, Illegal> {
-        require(bank.0 > 0, "the bank is empty")?;
-        Ok(Self {
-            house: Arc::new(House::new(rules)?),
-            owner,
-            bank: bank.0.into(),
-            round: Round(1),
-            phase: Phase::Betting { opened: at },
-            point: None,
-            hand: Hand::New,
-            seats: Vec::new(),
-            shooter: None,
-            turn: at.time.0,
-            house_throws: false,
-            layout: BTreeMap::new(),
-            history: Vec::new(),
-            added: 0,
-            asked: 0,
-        })
-    }
-
-    /// Returns the chips that closing the table would return to its owner.
-    pub(crate) fn close(&self, by: Player) -> Result<Chips, Illegal> {
-        require(by == self.owner, "it is somebody else's table")?;
-        self.opened()?;
-        require(self.layout.is_empty(), "bets are up")?;
-        Ok(chips(self.bank))
-    }
-
-    pub(crate) fn fund(&mut self, amount: Chips) -> Result<(), Illegal> {
-        let amount = u128::from(amount.0);
-        require(amount > 0 && self.held() + amount <= MOST_CHIPS, "the amount is out of bounds")?;
-        *if self.opened().is_ok() { &mut self.bank } else { &mut self.added } += amount;
-        Ok(())
-    }
-
-    /// Returns what is paid out now.
-    pub(crate) fn draw(&mut self, by: Player, amount: Chips) -> Result<Chips, Illegal> {
-        let wanted = u128::from(amount.0);
-        require(by == self.owner, "it is somebody else's table")?;
-        require(wanted > 0 && self.asked + wanted <= MOST_CHIPS, "the amount is out of bounds")?;
-        if self.opened().is_err() {
-            self.asked += wanted;
-            return Ok(Chips(0));
-        }
-        require(wanted <= self.free(), "the bank must keep its reserve")?;
-        self.bank -= wanted;
-        Ok(amount)
-    }
-
-    /// Returns the amount that the owner may withdraw.
-    pub(crate) fn free(&self) -> u128 {
-        self.bank.saturating_sub(self.reserve().max(1))
-    }
-
-    pub(super) fn reserve(&self) -> u128 {
-        let (mut next_roll, mut in_full) = ([0; 36], 0);
-        // Both sides of each number; 0 stands for the bets that have none yet.
-        let mut numbers = [[0; 2]; 13];
-        for ((_, bet), wager) in &self.layout {
-            let terms = self.terms(*bet);
-            match &terms.entry.kind {
-                Kind::OneRoll { shares, wins } => {
-                    for win in wins {
-                        let profit =
-                            returned(*shares, win, wager.stake).saturating_sub(wager.stake);
-                        let outcomes = (0..36).filter(|index| win.on.has_index(*index));
-                        outcomes.for_each(|index| next_roll[index] += profit);
-                    }
-                }
-                Kind::Line(side)
-                | Kind::Come(side)
-                | Kind::Flat { side, .. }
-                | Kind::Odds { side, .. } => {
-                    let number = terms.race().map_or(0, |(_, number, _)| usize::from(number));
-                    numbers[number][usize::from(*side == Side::Seven)] += terms.cost(wager);
-                }
-                Kind::Number { .. } | Kind::Hard { .. } | Kind::Several(_) => {
-                    in_full += terms.cost(wager)
-                }
-            }
-        }
-        let numbers: u128 = numbers.into_iter().map(|[one, other]| one.max(other)).sum();
-        next_roll.into_iter().max().unwrap_or(0) + numbers + in_full
-    }
-
-    pub(super) fn held(&self) -> u128 {
-        self.bank + self.added + self.layout.values().map(Wager::chips).sum::<u128>()
-    }
 }
 
 /// Bets (`protocol/docs/craps.md`, "Bets").
@@ -159,6 +65,7 @@ impl Table {
     ) -> Result<Chips, Illegal> {
         self.expect_round(round)?;
         self.seat(player)?;
+        require(!self.is_paused(), "the table is paused")?;
         let before = self.layout.get(&(player, bet)).cloned().unwrap_or_default();
         let stake = before.stake + u128::from(amount.0);
         require(self.is_open(bet), "the bet cannot be made now")?;
@@ -172,6 +79,10 @@ impl Table {
         require(price <= funds.0.into(), "the player cannot pay for it")?;
         require(self.held() + price <= MOST_CHIPS, "the table cannot hold so many chips")?;
 
+        if wager.is_called_off() {
+            self.check_off_total(player, bet, stake)?;
+        }
+
         let was_empty = self.layout.is_empty();
         let replaced = self.layout.insert((player, bet), wager);
         if self.reserve() > self.bank {
@@ -181,6 +92,7 @@ impl Table {
         }
         if was_empty {
             (self.phase, self.turn) = (Phase::Betting { opened: at }, at.time.0);
+            self.hosting.iter_mut().for_each(|hosting| hosting.play_timer = Timer(at));
         }
         Ok(chips(price))
     }
@@ -195,6 +107,11 @@ impl Table {
             Opens::AfterSeven => self.hand != Hand::Underway,
             Opens::Never => false,
         })
+    }
+
+    /// Whether a bet that the table offers can be called on and off.
+    pub(crate) fn can_be_called(&self, bet: Bet) -> bool {
+        self.house.bets[&bet].on_come_out.is_some()
     }
 
     fn check_limits(&self, player: Player, bet: Bet, stake: u128) -> Result<(), Illegal> {
@@ -225,10 +142,28 @@ impl Table {
         on: bool,
     ) -> Result<(), Illegal> {
         self.expect_round(round)?;
-        let wager = self.layout.get_mut(&(player, bet)).ok_or("there is no such bet")?;
-        require(self.house.bets[&bet].on_come_out.is_some(), "the bet always works")?;
-        wager.called = Some(on);
+        require(!self.is_hosted() || self.seat(player).is_ok(), "the player is not seated")?;
+        let stake = self.layout.get(&(player, bet)).ok_or("there is no such bet")?.stake;
+        require(self.can_be_called(bet), "the bet always works")?;
+        if !on {
+            self.check_off_total(player, bet, stake)?;
+        }
+        self.layout.entry((player, bet)).and_modify(|wager| wager.called = Some(on));
         Ok(())
+    }
+
+    /// "Limit on bets called off", if `bet` were off with this stake.
+    fn check_off_total(&self, player: Player, bet: Bet, stake: u128) -> Result<(), Illegal> {
+        let total = self.other_off_total(player, bet) + self.terms(bet).best(stake);
+        require(!self.is_hosted() || total <= self.bank / OFF_SHARE, "too much is called off")
+    }
+
+    /// The player's off total without `bet`.
+    fn other_off_total(&self, player: Player, bet: Bet) -> u128 {
+        let others = self.bets_of(player).filter(|it| *it != bet);
+        let wagers = others.map(|it| (it, &self.layout[&(player, it)]));
+        let off = wagers.filter(|(_, wager)| wager.is_called_off());
+        off.map(|(it, wager)| self.terms(it).best(wager.stake)).sum()
     }
 
     /// Returns what comes down, with the odds that the rest no longer carries.
@@ -260,7 +195,7 @@ impl Table {
     }
 
     /// Cuts a bet down to at most `stake`. Returns the chips that come down.
-    fn reduce(&mut self, player: Player, bet: Bet, stake: u128) -> u128 {
+    pub(super) fn reduce(&mut self, player: Player, bet: Bet, stake: u128) -> u128 {
         let wager = self.layout.remove(&(player, bet)).expect("the bet is up");
         let (before, stake) = (wager.chips(), stake.min(wager.stake));
         if stake == 0 {
@@ -289,7 +224,12 @@ impl Table {
             Some((flat, multiple)) => multiple.of(stake_on(flat)),
             None => u128::from(limit.max.0).min(winning(limit.max_win.0.into())),
         };
-        let covered = winning(self.bank.saturating_sub(self.reserve()));
+        let covered = if self.is_hosted() && self.can_be_called(bet) && stake > 0 {
+            let room = (self.bank / OFF_SHARE).saturating_sub(self.other_off_total(player, bet));
+            winning(room).saturating_sub(stake)
+        } else {
+            winning(self.bank.saturating_sub(self.reserve()))
+        };
         (unit, [limit.min.0.into(), stake, most.saturating_sub(stake), covered])
     }
 
@@ -302,137 +242,10 @@ impl Table {
     }
 }
 
-/// Seats and time (`protocol/docs/craps.md`, "Seats, time and the shooter").
-impl Table {
-    pub(crate) fn sit(&mut self, player: Player) -> Result<(), Illegal> {
-        if let Some(seat) = self.seats.iter_mut().find(|seat| seat.player == player) {
-            require(seat.leaving, "the player is seated already")?;
-            seat.leaving = false;
-        } else {
-            require(self.seats.len() < self.rules().max_seats.into(), "the table is full")?;
-            self.seats.push(Seat { player, ready: false, leaving: false });
-        }
-        self.shooter = self.shooter.or(Some(player));
-        Ok(())
-    }
-
-    /// Returns the chips of the bets that come down.
-    pub(crate) fn stand(&mut self, player: Player, at: Moment) -> Result<Chips, Illegal> {
-        self.opened()?;
-        let seat = self.seat(player)?;
-        let is_free = |bet: &Bet| !self.terms(*bet).is_contract(&self.layout[&(player, *bet)]);
-        let bets: Vec<Bet> = self.bets_of(player).filter(is_free).collect();
-        let down = bets.into_iter().map(|bet| self.reduce(player, bet, 0)).sum();
-        self.seats[seat] = Seat { player, ready: false, leaving: true };
-        if self.shooter == Some(player) {
-            (self.shooter, self.turn) = (self.next_shooter(), at.time.0);
-        }
-        self.free_seats();
-        Ok(chips(down))
-    }
-
-    pub(crate) fn ready(&mut self, (player, round): (Player, Round)) -> Result<(), Illegal> {
-        self.expect_round(round)?;
-        let seat = self.seat(player)?;
-        self.seats[seat].ready = true;
-        Ok(())
-    }
-
-    pub(crate) fn pass_dice(
-        &mut self,
-        (player, round): (Player, Round),
-        at: Moment,
-    ) -> Result<(), Illegal> {
-        self.expect_round(round)?;
-        require(self.shooter == Some(player), "the player is not the shooter")?;
-        require(self.next_shooter() != Some(player), "nobody else is seated")?;
-        (self.shooter, self.turn) = (self.next_shooter(), at.time.0);
-        Ok(())
-    }
-
-    /// Throws the dice for the shooter, or for the house if `by` is `None`.
-    pub(crate) fn roll(
-        &mut self,
-        by: Option<(Player, Round)>,
-        at: Moment,
-        ticket: RollTicket,
-    ) -> Result<(), Illegal> {
-        let opened = self.opened()?;
-        let may_be_early = match by {
-            Some((player, round)) => {
-                self.expect_round(round)?;
-                require(self.shooter == Some(player), "the player is not the shooter")?;
-                let has_line =
-                    self.bets_of(player).any(|it| matches!(it, Bet::Pass | Bet::DontPass));
-                let only_contracts = !self.layout.is_empty()
-                    && self.layout.iter().all(|((_, bet), it)| self.terms(*bet).is_contract(it));
-                let may_throw = self.point.is_some() || has_line || only_contracts;
-                require(may_throw, "the shooter has no line bet")?;
-                let has_bets = |seat: &&Seat| self.bets_of(seat.player).next().is_some();
-                let mut bettors = self.seats.iter().filter(has_bets);
-                bettors.all(|seat| seat.ready || seat.leaving || seat.player == player)
-            }
-            None => {
-                let timeout = self.timeout().ok_or("no bet is up")?;
-                require(at.time.0 >= timeout, "the shooter still has time")?;
-                self.shooter.is_none()
-            }
-        };
-        let is_closed = at.height.0 >= opened.height.0 + u64::from(self.rules().window_blocks)
-            && at.time.0 >= opened.time.0 + self.rules().window_ms;
-        require(may_be_early || is_closed, "betting is still open")?;
-        (self.phase, self.house_throws) = (Phase::Rolling { ticket }, by.is_none());
-        Ok(())
-    }
-
-    /// The block time from which the house may throw.
-    pub(crate) fn timeout(&self) -> Option<u64> {
-        let opened = self.opened().ok().filter(|_| !self.layout.is_empty())?.time.0;
-        let allowed = self.rules().shooter_ms;
-        Some(self.shooter.map_or(opened, |_| (self.turn + allowed).min(opened + 2 * allowed)))
-    }
-
-    /// The block time at which an honest leader makes the house throw.
-    pub(crate) fn deadline(&self) -> Option<u64> {
-        self.timeout().filter(|_| self.layout.values().any(|wager| wager.called != Some(false)))
-    }
-
-    pub(crate) const fn opened(&self) -> Result<Moment, Illegal> {
-        match self.phase {
-            Phase::Betting { opened } => Ok(opened),
-            Phase::Rolling { .. } => Err("the dice are in the air"),
-        }
-    }
-
-    fn expect_round(&self, round: Round) -> Result<(), Illegal> {
-        self.opened()?;
-        require(round == self.round, "it is for another round")
-    }
-
-    fn seat(&self, player: Player) -> Result<usize, Illegal> {
-        let is_seated = |seat: &Seat| seat.player == player && !seat.leaving;
-        self.seats.iter().position(is_seated).ok_or("the player is not seated")
-    }
-
-    fn next_shooter(&self) -> Option<Player> {
-        let shooter = self.seats.iter().position(|seat| Some(seat.player) == self.shooter)?;
-        let mut next = self.seats.iter().cycle().skip(shooter + 1).take(self.seats.len());
-        next.find(|seat| !seat.leaving).map(|seat| seat.player)
-    }
-
-    /// Frees the seats of players who left and have no bets. Returns those players.
-    fn free_seats(&mut self) -> Vec<Player> {
-        let left = self.seats.iter().filter(|seat| seat.leaving).map(|seat| seat.player);
-        let gone: Vec<Player> = left.filter(|it| self.bets_of(*it).next().is_none()).collect();
-        self.seats.retain(|seat| !gone.contains(&seat.player));
-        gone
-    }
-}
-
 /// Settlement (`protocol/docs/craps.md`, "Settlement").
 impl Table {
-    /// Settles the roll in the air, and opens the next round.
-    pub(crate) fn settle(&mut self, dice: Dice, at: Moment) -> Settlement {
+    /// Settles the roll in the air, and opens the next round, without any upkeep.
+    pub(super) fn settle_bets(&mut self, dice: Dice, at: Moment) -> Settlement {
         let (round, before, rolled) = (self.round, self.point, total(dice));
         let held = self.held() - self.added;
         let (mut resolved, moved) = self.decide_bets(dice);
@@ -528,6 +341,6 @@ impl Table {
     }
 }
 
-fn chips(amount: u128) -> Chips {
+pub(super) fn chips(amount: u128) -> Chips {
     Chips(u64::try_from(amount).expect("a table holds at most 2^64 - 1 chips"))
 }

@@ -41,6 +41,10 @@ impl Wager {
     pub(super) const fn chips(&self) -> u128 {
         self.stake + self.prepaid
     }
+
+    pub(super) fn is_called_off(&self) -> bool {
+        self.called == Some(false)
+    }
 }
 
 impl Terms<'_> {

@@ -1,0 +1,95 @@
+//! The steps that only a hosted table has: players vanish, timers expire, and lists overflow.
+
+use bitcraps_protocol::chain::{Operation, TableAction, TableId};
+use bitcraps_protocol::craps::{self, Chips, Player, TableEvent};
+use bitcraps_protocol::identity::PeerId;
+use bitcraps_protocol::simulation::TableAccess;
+
+use super::{Draws, OWNER, PLAYERS, TablePair};
+use crate::oracle::{Table, same};
+
+impl TablePair {
+    /// Converts both tables to rules 3.
+    pub(crate) fn host(&mut self) {
+        TableAccess(&mut self.actual).host(self.now);
+        self.model.host(self.now);
+    }
+
+    pub(super) fn hosted_step(&mut self, draws: &mut Draws<'_>) -> Result<(), String> {
+        match draws.below(200) {
+            0..130 => self.end_block(),
+            130..180 => self.skip_to_timer(draws),
+            180..199 => {
+                self.absent = draws.below(PLAYERS.len() as u64) as usize;
+                Ok(())
+            }
+            _ => self.fill_lists(draws),
+        }
+    }
+
+    pub(super) fn after_action(&mut self, player: Player) -> Result<(), String> {
+        if !self.actual.is_hosted() {
+            return Ok(());
+        }
+        let mut actual = Vec::from_iter(TableAccess(&mut self.actual).attend(player, self.now));
+        actual.extend(TableAccess(&mut self.actual).upkeep(self.now));
+        let predicted = self.model.after_action(player, self.now);
+        self.follow(actual, &predicted)
+    }
+
+    /// Compares the events of an upkeep. If the table is gone, opens another with the same rules.
+    pub(super) fn follow(
+        &mut self,
+        actual: Vec<TableEvent>,
+        predicted: &[TableEvent],
+    ) -> Result<(), String> {
+        same("the list of events", &actual[..], predicted)?;
+        if let Some(TableEvent::Closed { bank, .. }) = actual.last() {
+            let (rules, bank) = (self.model.rules().clone(), Chips(bank.0.max(500)));
+            self.model = Table::open(&rules, OWNER, bank, self.now)?;
+            self.actual = craps::Table::open(rules, OWNER, bank, self.now)
+                .map_err(|why| format!("the table cannot be opened again: {why}"))?;
+            self.host();
+        } else if !actual.is_empty() {
+            self.compare()?;
+        }
+        self.events.extend(actual);
+        Ok(())
+    }
+
+    fn end_block(&mut self) -> Result<(), String> {
+        let actual = TableAccess(&mut self.actual).upkeep(self.now);
+        let is_due = self.model.is_due(self.now);
+        let predicted = if is_due { self.model.upkeep(self.now) } else { Vec::new() };
+        self.follow(actual, &predicted).map_err(|why| format!("at the end of a block, {why}"))
+    }
+
+    /// Ends a block just before a timer expires, by a block or a millisecond, and one as it does.
+    fn skip_to_timer(&mut self, draws: &mut Draws<'_>) -> Result<(), String> {
+        let mut timers: Vec<_> = self.model.timers().collect();
+        timers.sort_by_key(|due| due.time);
+        timers.truncate(draws.pick(&[1, 1, 3, usize::MAX]));
+        let Some(due) = draws.any(timers.into_iter()) else { return Ok(()) };
+        for (blocks, millis) in [draws.pick(&[(1, 0), (0, 1)]), (0, 0)] {
+            self.now.height.0 = self.now.height.0.max(due.height.0 - blocks);
+            self.now.time.0 = self.now.time.0.max(due.time.0 - millis);
+            self.end_block()?;
+        }
+        Ok(())
+    }
+
+    /// Removes or mutes about as many strangers as a list holds, some of them twice.
+    fn fill_lists(&mut self, draws: &mut Draws<'_>) -> Result<(), String> {
+        let is_muting = draws.rarely(2);
+        for stranger in (100..163 + draws.below(3) as u8).chain([120]) {
+            let player = PeerId([stranger; 32]);
+            let action = if is_muting {
+                TableAction::Mute { player, muted: true }
+            } else {
+                TableAction::Remove { player }
+            };
+            self.operate(OWNER, &Operation::Manage { table: TableId(1), action })?;
+        }
+        self.compare()
+    }
+}
