@@ -53,6 +53,8 @@ pub struct Owners {
     rules: u32,
     /// The rules that the network must reach.
     final_rules: u32,
+    /// Whether an upgrade to rules 3 has found bets on a table, and is not counted yet.
+    has_upgraded_in_play: bool,
     wish: Option<Wish>,
     /// The requests to upgrade, by node, life, rules and occasion.
     asked: BTreeSet<(usize, u32, u32, (Epoch, u64))>,
@@ -132,6 +134,8 @@ impl Owners {
         for end in ends.filter(is_new).collect::<Vec<_>>() {
             // An upgrade changes no validator.
             if std::mem::replace(&mut self.rules, end.rules) != end.rules {
+                let has_bets = state.tables().any(|(_, it)| it.table.bets().next().is_some());
+                self.has_upgraded_in_play = has_bets && end.rules >= rules::HOSTED;
                 self.since = None;
                 continue;
             }
@@ -177,6 +181,9 @@ impl Owners {
     /// Runs the owners once. Returns the time until the next poll, in microseconds.
     pub(crate) fn act(&mut self, world: &mut World) -> u64 {
         let Some(mut rng) = self.rng.take() else { return LOOK_EVERY_US };
+        if std::mem::take(&mut self.has_upgraded_in_play) {
+            world.count("upgraded with bets up");
+        }
         self.look(world, &mut rng);
         self.rng = Some(rng);
         LOOK_EVERY_US

@@ -406,6 +406,9 @@ impl Checks {
                 Err(broken) => self.judge(now, place, Err(broken)),
             }
         }
+        if state.games().any(|(_, game)| game.bank.tonight != 0) {
+            self.reach("state with standings");
+        }
         if let Some(generation) = state.generation() {
             if state.meta().dice_key.is_none() {
                 self.reach("block final before there was a dice key");

@@ -271,6 +271,9 @@ impl Checks {
         for record in body.key_generation.iter().filter_map(adversary::read) {
             self.keys.record(record)?;
         }
+        if effects.removed_accounts > 0 {
+            self.reach("empty account removed");
+        }
         if !body.rolls.is_empty() {
             self.reach("the house threw the dice");
         }

@@ -1,16 +1,15 @@
 //! Hosted games: members, invitations, standings and applicants. Comments cite the rules of
 //! `protocol/docs/games.md`.
 
-use std::collections::BTreeMap;
-
 use bitcraps_protocol::chain::game::{
     Applicant, Claim, Game, GameOperation, Invitation, InvitationTerms, Member, Net,
 };
 use bitcraps_protocol::chain::{TableId, ValidatorCard};
-use bitcraps_protocol::craps::{Chips, Player};
+use bitcraps_protocol::craps::Chips;
 use bitcraps_protocol::identity::{Address, Epoch, PeerId};
 use bitcraps_protocol::time::BlockTime;
 
+use super::craps::Winnings;
 use super::model::Model;
 use super::{Illegal, require};
 
@@ -201,11 +200,10 @@ impl Model {
     pub(super) fn record_standings(
         &mut self,
         table: TableId,
-        players: &BTreeMap<Player, i128>,
-        bank: i128,
+        Winnings { players, bank }: &Winnings,
     ) {
         let Some(game) = self.host_at(table).and_then(|it| self.games.get_mut(&it)) else { return };
-        add(&mut game.bank, bank);
+        add(&mut game.bank, *bank);
         for (player, net) in players {
             let peer = PeerId(player.0);
             if game.members.values().filter(|it| it.is_guest).count() < GUESTS {

@@ -10,7 +10,7 @@ use bitcraps_protocol::block::{Header, Height, ValidatorIndex};
 use bitcraps_protocol::chain::game::{Applicant, Game};
 use bitcraps_protocol::chain::{
     Body, Council, Genesis, Item, Meta, Name, Operation, PendingRoll, Proposal, SignedTransaction,
-    Slot, TableId, Transaction, TransactionId, ValidatorCard,
+    Slot, TableEffect, TableId, Transaction, TransactionId, ValidatorCard,
 };
 use bitcraps_protocol::consensus::Decided;
 use bitcraps_protocol::craps::{Chips, Dice, Moment};
@@ -78,6 +78,8 @@ pub(crate) struct Effects {
     pub(crate) executed: Vec<Executed>,
     pub(crate) rolled: Vec<PendingRoll>,
     pub(crate) settled: Vec<(PendingRoll, Dice)>,
+    /// The events at hosted tables, in order.
+    pub(crate) tables: Vec<TableEffect>,
     /// The accounts that it wrote or removed, with their earlier values.
     pub(super) accounts: BTreeMap<PeerId, Option<Account>>,
     pub(crate) removed_accounts: usize,
@@ -153,12 +155,14 @@ impl Model {
             let (end, body) = decode(opening, BODY_BYTES).map_err(malformed)?;
             let opened = self.open_epoch(header, end);
             opened.map_err(|why| (Check::Validators, format!("it opens an epoch, but {why}")))?;
+            self.convert_tables();
             body
         } else if self.must_close() {
             return Err((Check::Validators, "its epoch is over".into()));
         } else {
             decode(bytes, BODY_BYTES).map_err(malformed)?
         };
+        let upkeep_group = self.upkeep_group();
         for proof in body.coins.iter() {
             let settled = self.settle(proof);
             settled
@@ -172,12 +176,12 @@ impl Model {
             self.signed_transaction(signed)?;
         }
         for table in body.rolls.iter() {
-            self.charge_house_roll(*table).and_then(|()| self.roll(*table, None)).map_err(
-                |why| {
-                    (Check::Execution, format!("the house throws at table {}, but {why}", table.0))
-                },
-            )?;
+            let rolled = self.charge_house_roll(*table).and_then(|()| self.roll(*table, None));
+            rolled.map_err(|why| {
+                (Check::Execution, format!("the house throws at table {}, but {why}", table.0))
+            })?;
         }
+        self.keep_up_tables(upkeep_group);
         self.advance_generations();
         self.lapse_preparation();
         self.remove_empty_accounts();
@@ -216,10 +220,9 @@ impl Model {
         let coin =
             crypto::coin(self.verifier.network, first, proof).ok_or("has a malformed share")?;
         for roll in due {
-            let (dice, at) = (crypto::dice(coin, &roll), self.moment());
-            for (player, payout) in self.table(roll.table)?.settle(dice, at).payouts {
-                self.credit(PeerId(player.0), payout);
-            }
+            let dice = crypto::dice(coin, &roll);
+            let winnings = self.settle_table(roll.table, dice)?;
+            self.record_standings(roll.table, &winnings);
             self.effects.settled.push((roll, dice));
         }
         Ok(())

@@ -8,6 +8,8 @@ pub(super) struct Features {
     pub(super) council: bool,
     /// Whether players can choose names.
     pub(super) names: bool,
+    /// Whether tables are hosted.
+    pub(super) hosted: bool,
     /// Whether names can be changed at any time, and removed.
     pub(super) free_names: bool,
     /// Whether approvals can be withdrawn and are cleared by preparations, and removing more than f
@@ -23,6 +25,7 @@ pub(super) struct Features {
 pub(super) const FIRST: Features = Features {
     council: false,
     names: false,
+    hosted: false,
     free_names: false,
     fresh_approvals: false,
     games: false,
@@ -37,6 +40,7 @@ pub(super) const fn features(rules: u32) -> Option<Features> {
         3 => Some(Features {
             council: true,
             names: true,
+            hosted: true,
             free_names: true,
             fresh_approvals: true,
             games: true,

@@ -137,6 +137,9 @@ impl World {
             Some((command, id)) => {
                 self.count("operation accepted");
                 self.count("light node's command accepted");
+                if matches!(&command, Command::Operate(it) if it.as_claim().is_some()) {
+                    self.count("light node claimed an invitation");
+                }
                 self.accepted(place, id, &command);
             }
             None => self.count("operation refused"),
