@@ -64,7 +64,7 @@ impl Model {
                 game.others.overall += net.overall;
                 Ok(())
             }
-            GameOperation::Apply { ref card } => self.apply(sender, card),
+            GameOperation::Apply { ref card } => self.apply_to_validate(sender, card),
             GameOperation::RemoveApplicant { applicant } => {
                 require(sender == applicant || self.validates(&sender), "it is no validator")?;
                 require(self.remove_application(&applicant), "there is no such application")
@@ -222,7 +222,7 @@ impl Model {
 
 /// Applicants (A1 to A4).
 impl Model {
-    fn apply(&mut self, sender: PeerId, card: &ValidatorCard) -> Result<(), Illegal> {
+    fn apply_to_validate(&mut self, sender: PeerId, card: &ValidatorCard) -> Result<(), Illegal> {
         require(card.address.peer == sender, "it is somebody else's card")?;
         require(!self.validates(&sender), "the sender is a validator")?;
         require(self.is_valid_card(card), "the card is invalid")?;
