@@ -345,44 +345,62 @@ proptest! {
         steps in prop::collection::vec(step(), 1..24),
         are_old: bool,
     ) {
-        let mut world = World::with_light(1000);
-        world.hosts[LIGHT].light.as_mut().unwrap().outbox.ignores_reactions = are_old;
-        let mut submissions = Vec::new();
-        for step in steps {
-            match step {
-                Step::Pay(amount) => {
-                    let operation = pay(&world, amount);
-                    submissions.push((world.command(Command::Operate(operation)), amount));
-                }
-                Step::Wait(millis) => {
-                    world.run_until(Duration::from_millis(millis), |_| false);
-                }
-                Step::Restart(index) => {
-                    world.kill(index);
-                    world.start(index);
-                }
-                Step::Pass => {
-                    world.run_until(10 * SECOND, |_| false);
-                }
+        check_payments(steps, are_old);
+    }
+}
+
+#[test]
+fn a_payment_is_done_before_a_restarted_full_node_has_its_block() {
+    use self::Step::{Pay, Restart, Wait};
+    let mut steps = Vec::from([1, 1, 14, 126, 131, 32].map(Pay));
+    steps.extend([Wait(132), Restart(1), Pay(103)]);
+    check_payments(steps, false);
+}
+
+/// Takes the steps, and compares the light node's reports with its balance on the chain.
+fn check_payments(steps: Vec<Step>, are_old: bool) {
+    let mut world = World::with_light(1000);
+    world.hosts[LIGHT].light.as_mut().unwrap().outbox.ignores_reactions = are_old;
+    let mut submissions = Vec::new();
+    for step in steps {
+        match step {
+            Step::Pay(amount) => {
+                let operation = pay(&world, amount);
+                submissions.push((world.command(Command::Operate(operation)), amount));
+            }
+            Step::Wait(millis) => {
+                world.run_until(Duration::from_millis(millis), |_| false);
+            }
+            Step::Restart(index) => {
+                world.kill(index);
+                world.start(index);
+            }
+            Step::Pass => {
+                world.run_until(10 * SECOND, |_| false);
             }
         }
-        let mut paid = 0;
-        for (submission, amount) in submissions {
-            let Ok(id) = world.answer(submission) else { continue };
-            let is_over = |world: &World| {
-                let notices = world.hosts[LIGHT].notices.iter();
-                notices.filter(|notice| match notice {
+    }
+    let mut paid = 0;
+    for (submission, amount) in submissions {
+        let Ok(id) = world.answer(submission) else { continue };
+        let is_over = |world: &World| {
+            let notices = world.hosts[LIGHT].notices.iter();
+            notices
+                .filter(|notice| match notice {
                     Notice::Done { id: of, .. } | Notice::Failed { id: of, .. } => *of == id,
                     _ => false,
-                }).count()
-            };
-            prop_assert!(world.run_until(MINUTE, |world| is_over(world) > 0), "{} ends", id);
-            prop_assert_eq!(is_over(&world), 1);
-            let done = |notice: &Notice| matches!(notice, Notice::Done { id: of, .. } if *of == id);
-            paid += if world.hosts[LIGHT].notices.iter().any(done) { amount } else { 0 };
-        }
-        prop_assert_eq!(world.chips(LIGHT), 1000 - paid);
+                })
+                .count()
+        };
+        assert!(world.run_until(MINUTE, |world| is_over(world) > 0), "{id} ends");
+        assert_eq!(is_over(&world), 1);
+        let done = |notice: &Notice| matches!(notice, Notice::Done { id: of, .. } if *of == id);
+        paid += if world.hosts[LIGHT].notices.iter().any(done) { amount } else { 0 };
     }
+    // A full node that has restarted can be behind the light node.
+    let height = world.hosts[LIGHT].light.as_ref().unwrap().follower().height();
+    assert!(world.run_until(MINUTE, |world| world.node(1).status().height >= height));
+    assert_eq!(world.chips(LIGHT), 1000 - paid);
 }
 
 #[test]
@@ -478,6 +496,28 @@ fn a_light_node_plays_on_after_the_validators_have_changed() {
     let mut bent = whole.clone();
     bent.ends.remove(0);
     assert!(bent.verify(trust, &Asked::default()).end.is_err());
+}
+
+#[test]
+fn a_peer_that_is_stuck_in_an_earlier_epoch_does_not_hold_a_light_node_there() {
+    let mut world = World::with_light(100);
+    world.kill_light();
+    for index in 1..4 {
+        let link = world.hosts[0].links[&index];
+        world.cut(0, link);
+        world.deliver(0, Event::LinkDown { link });
+        epochs::command(&mut world, index, Command::Upgrade).unwrap();
+    }
+    let has_upgraded = |world: &World| (1..4).all(|it| world.node(it).state().meta().epoch.0 == 1);
+    assert!(world.run_until(MINUTE, has_upgraded));
+    assert_eq!(world.node(0).status().epoch, Epoch(0));
+    // Node 0 is the first peer, and proves with its last header that epoch 0 has no end.
+    world.start_light([8; 32]);
+    let follows = |world: &World| {
+        let tip = world.hosts[LIGHT].light.as_ref().unwrap().follower().tip();
+        tip.is_some_and(|tip| tip.epoch == Epoch(1))
+    };
+    assert!(world.run_until(MINUTE, follows));
 }
 
 #[test]
