@@ -17,7 +17,7 @@ use bitcraps_protocol::wire::{Hash, List, Text, encode, limits};
 use super::fields::{mutate, mutate_where};
 use super::forge::vote_of;
 use super::mutants::sign_bytes;
-use super::{Hostile, pick};
+use super::{Hostile, pick, tables};
 
 /// Blocks after which an ordinary transaction of a cheat expires.
 const LIFETIME: u64 = 40;
@@ -232,6 +232,9 @@ impl Cheats {
     ) -> Option<Operation> {
         let (player, now) = (actor.player(), table.round().0);
         let round = Round(if rng.below(12) == 0 { now - 1 + 2 * rng.below(2) } else { now });
+        if table.is_hosted() && rng.below(4) == 0 {
+            return pick(&tables::operations((id, table), player, balance, rng), rng).cloned();
+        }
         let is_own = rng.below(6) > 0;
         let up: Vec<_> = table.bets().filter(|(of, ..)| (*of == player) == is_own).collect();
         let up = pick(&up, rng).copied();
@@ -244,7 +247,7 @@ impl Cheats {
                 Operation::Fund { table: id, amount }
             }
             (3 | 4, _) => {
-                let free = table.bank().0.saturating_sub(table.reserve().0.max(1));
+                let free = table.drawable().0;
                 Operation::Draw { table: id, amount: Chips(*pick(&[0, 1, free + 1], rng)?) }
             }
             (5, _) => Operation::Ready { table: id, round },

@@ -24,6 +24,7 @@ mod rules;
 mod scheme;
 mod spending;
 mod strategies;
+mod tables;
 #[cfg(test)]
 mod tests;
 mod twin_nodes;

@@ -146,6 +146,12 @@ fn choose(
         table.seats().iter().any(|seat| seat.player == own.player() && !seat.leaving)
     });
     let seated: Vec<_> = seated.collect();
+    if tables.iter().any(|(_, table)| table.is_hosted()) && rng.below(5) == 0 {
+        let choice = if seated.is_empty() || rng.below(3) == 0 { &tables } else { &seated };
+        let (table, balance) = (*pick(choice, rng)?, own.account(draft)?.balance);
+        let operations = super::tables::operations(table, own.player(), balance, rng);
+        return Some(("hostile player abused a hosted table", operations));
+    }
     for (table, game) in seated.iter().copied() {
         let (round, amount) = (game.round(), Chips(30));
         if matches!(game.phase(), Phase::Rolling { .. }) {

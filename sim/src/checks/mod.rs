@@ -4,6 +4,7 @@
 
 mod agreement;
 mod clocks;
+mod closing;
 pub(crate) mod components;
 pub(crate) mod conformance;
 mod dice;
@@ -38,6 +39,7 @@ use crate::world::Place;
 
 use agreement::Agreement;
 use clocks::Clocks;
+use closing::ClosingTables;
 use dice::DiceTable;
 use differential::Differential;
 use evidence::Evidences;
@@ -92,7 +94,7 @@ pub enum Check {
     /// No honest node halts.
     Halted,
     /// After the faults, blocks and transfers become final in time. No sound leader builds an
-    /// invalid block.
+    /// invalid block. A closing table is deleted.
     Liveness,
     /// Nothing panics.
     Panic,
@@ -176,6 +178,7 @@ pub struct Checks {
     oracle: Oracle,
     differential: Differential,
     clocks: Clocks,
+    closing: ClosingTables,
     forgeries: Forgeries,
     timeouts: Timeouts,
     /// Nodes whose state comes from a snapshot, and has not been compared entry by entry since.
@@ -236,6 +239,7 @@ impl Checks {
             oracle: Oracle::new(genesis, stand_in),
             differential: Differential::new(genesis, places),
             clocks: Clocks::new(places),
+            closing: ClosingTables::default(),
             forgeries: Forgeries::new(stand_in.is_none().then(|| genesis.clone())),
             timeouts: Timeouts::default(),
             loaded: BTreeSet::new(),
@@ -385,6 +389,7 @@ impl Checks {
         if let Some(sound) = marked.find(|peer| !self.terms.is_faulty(peer)) {
             return Err((Check::Accountability, format!("sound validator {sound:?} is marked")));
         }
+        self.closing.check(state.tables().map(|(id, entry)| (id, &entry.table)))?;
         self.forgeries.state(&self.oracle, state)?;
         self.differential.state(&self.oracle, state)
     }

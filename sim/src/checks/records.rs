@@ -271,6 +271,7 @@ impl Checks {
         for record in body.key_generation.iter().filter_map(adversary::read) {
             self.keys.record(record)?;
         }
+        effects.tables.iter().for_each(|it| self.reach(super::closing::counter(&it.event)));
         if !body.rolls.is_empty() {
             self.reach("the house threw the dice");
         }

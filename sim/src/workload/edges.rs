@@ -30,7 +30,7 @@ pub(super) fn operations(world: &World, place: usize, rng: &mut Rng) -> Option<V
     let (id, entry) = pick(&tables, rng);
     let table = &entry.table;
     let round = Round(table.round().0.saturating_add_signed(pick(&[0, 0, 0, 0, -1, 1], rng)));
-    let free = table.bank().0.saturating_sub(table.reserve().0.max(1));
+    let free = table.drawable().0;
     let mine: Vec<_> = table.bets().filter(|(of, ..)| of.0 == me.peer.0).collect();
     Some(match rng.below(12) {
         0 => vec![Operation::Fund { table: id, amount: Chips(rng.below(200)) }],

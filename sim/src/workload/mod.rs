@@ -1,10 +1,12 @@
 //! Simulated honest players. Casual ones open tables, take seats, make bets of all kinds, roll, leave,
 //! transfer chips, and try to spend more than they have. [`Workload`] can add regulars, who keep the
-//! dice rolling, operations at the limits of the rules, and a crowd of accounts.
+//! dice rolling, operations at the limits of the rules, and a crowd of accounts. At hosted tables,
+//! owners use their tools and players vanish.
 
 mod bets;
 mod crowd;
 mod edges;
+mod hosting;
 mod house;
 mod regulars;
 
@@ -25,6 +27,7 @@ use crate::world::World;
 use bets::Bets;
 use crowd::Crowd;
 pub use crowd::MAX_CROWD;
+use hosting::Absences;
 use regulars::Regulars;
 
 /// Simulated time without a roll after which a run stops waiting for [`Workload::rolls`].
@@ -51,6 +54,7 @@ pub struct Player {
     bets: Bets,
     regulars: Option<Regulars>,
     crowd: Crowd,
+    absences: Absences,
     asked: u32,
 }
 
@@ -104,13 +108,20 @@ impl Player {
         let has_regulars = workload.regulars || workload.rolls > 0;
         if has_regulars {
             let regulars = self.regulars.get_or_insert_with(|| Regulars::new(world));
-            regulars.play(world, &self.bets, &workload, &rng);
+            regulars.play(world, &self.bets, &self.absences, &workload, &rng);
         }
         if world.state_seen_by(place).is_none() {
             return wait;
         }
         if world.roles.byzantine.contains(&place) {
             adversary::play(world, place, &mut rng);
+            return wait;
+        }
+        if self.absences.has_vanished(world, place) {
+            return wait;
+        }
+        let hosts = workload.varied && rng.fork("hosts").below(4) == 0;
+        if hosts && hosting::play(world, place, &mut self.absences, &mut rng.fork("hosting")) {
             return wait;
         }
         if world.config.private && rng.fork("keys").below(12) == 0 {
@@ -143,7 +154,7 @@ impl Player {
     /// Lets a lively player act, or a shooter throw the dice.
     fn act(&self, world: &mut World, place: usize, workload: &Workload, rng: &mut Rng) {
         if rng.below(3) == 0 {
-            return throw(world, rng);
+            return throw(world, &self.absences, rng);
         }
         let is_player = !world.checks.validating().contains(&place);
         if is_player && rng.below(40) == 0 {
@@ -216,7 +227,8 @@ impl Player {
             }
             (kind, Some((id, entry))) => {
                 let table = &entry.table;
-                let seated = table.seats().iter().any(|seat| seat.player.0 == me.0);
+                let seated = table.seats().iter().any(|seat| seat.player.0 == me.0)
+                    && !table.is_away(craps::Player(me.0));
                 Some(at_table(kind, id, table, seated, entry.owner == me, &self.bets.all, rng))
             }
         }
@@ -294,7 +306,7 @@ fn ask(world: &mut World, place: usize, operation: Operation) {
 
 /// Lets the shooter of a random table throw the dice, after a line bet if one is needed, or let the
 /// time run out.
-fn throw(world: &mut World, rng: &mut Rng) {
+fn throw(world: &mut World, absences: &Absences, rng: &mut Rng) {
     let places = world.config.member_places();
     let looks = rng.below(places as u64) as usize;
     let Some(state) = world.state_seen_by(looks) else { return };
@@ -312,7 +324,8 @@ fn throw(world: &mut World, rng: &mut Rng) {
     let Some((table, round, shooter, needs_line)) = tables.get(nth).copied() else { return };
     let is_shooter = |place: &usize| world.address(*place).peer.0 == shooter.0;
     let Some(place) = (0..places).find(is_shooter) else { return };
-    if world.roles.byzantine.contains(&place) || rng.below(8) == 0 {
+    let is_missing = world.roles.byzantine.contains(&place) || absences.has_vanished(world, place);
+    if is_missing || rng.below(8) == 0 {
         return world.count("shooter let the time pass");
     }
     if needs_line {

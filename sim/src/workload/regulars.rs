@@ -9,12 +9,17 @@ use bitcraps_protocol::rng::Rng;
 use bitcraps_protocol::wire::Text;
 
 use super::bets::Bets;
+use super::hosting::Absences;
 use super::{ask, house, pick};
 use crate::config::Workload;
 use crate::world::World;
 
 /// About this many players bet in a round at a table, however many are seated.
 const BETTORS: u64 = 4;
+
+/// The most seats at a hosted table at which everybody gets ready. At a larger one, that would
+/// multiply the transactions of a round to save at most a block.
+const READY_SEATS: usize = 8;
 
 /// The honest players, and the rounds in which they have acted.
 #[derive(Debug)]
@@ -32,11 +37,18 @@ impl Regulars {
     }
 
     /// Lets every player act that is not waiting for a command.
-    pub(super) fn play(&mut self, world: &mut World, bets: &Bets, workload: &Workload, rng: &Rng) {
+    pub(super) fn play(
+        &mut self,
+        world: &mut World,
+        bets: &Bets,
+        absences: &Absences,
+        workload: &Workload,
+        rng: &Rng,
+    ) {
         let mut rng = rng.fork("regulars");
         for nth in 0..self.places.len() {
             let place = self.places[nth];
-            if world.is_waiting(place) {
+            if world.is_waiting(place) || absences.has_vanished(world, place) {
                 continue;
             }
             for operation in self.turn(world, nth, bets, workload, &mut rng) {
@@ -60,13 +72,19 @@ impl Regulars {
         let Some(account) = state.account(&me) else { return Vec::new() };
         let wanted = usize::from(workload.tables);
         let hosts = (nth..wanted).step_by(self.places.len()).count();
-        if usize::from(account.tables) < hosts && state.tables().count() < wanted {
+        let usable = state.tables().filter(|(_, entry)| is_usable(&entry.table, me)).count();
+        if usize::from(account.tables) < hosts && usable < wanted {
             return vec![open(account.balance, workload.varied, self.places.len() / wanted, rng)];
         }
         let Some((id, table)) = table_of(state, me, nth, wanted) else { return Vec::new() };
         let player = craps::Player(me.0);
         let Phase::Betting { .. } = table.phase() else { return Vec::new() };
         let round = table.round();
+        if table.is_paused() {
+            // Its owner may never resume.
+            let leaves = table.owner() != player && rng.below(20) == 0;
+            return Vec::from_iter(leaves.then_some(Operation::Stand { table: id }));
+        }
         if !is_seated(table, me) {
             let mut operations = vec![Operation::Sit { table: id }];
             if table.shooter().is_none() {
@@ -87,9 +105,11 @@ impl Regulars {
             let bet = |_| bets.at(id, table, player, workload.varied, rng);
             operations.extend((0..count).filter_map(bet));
         }
+        // At a hosted table, an early roll waits for players without bets too.
+        let is_awaited = is_new_round && table.is_hosted() && table.seats().len() <= READY_SEATS;
         if is_shooter {
             operations.extend(throw(id, table, player, rng));
-        } else if !operations.is_empty() && rng.below(2) == 0 {
+        } else if is_awaited || !operations.is_empty() && rng.below(2) == 0 {
             operations.push(Operation::Ready { table: id, round });
         }
         operations
@@ -114,10 +134,16 @@ fn table_of(state: &State, me: PeerId, nth: usize, wanted: usize) -> Option<(Tab
     let tables = || state.tables().map(|(id, entry)| (id, &entry.table));
     let has_room =
         |(_, table): &(TableId, &Table)| table.seats().len() < usize::from(table.rules().max_seats);
+    let usable = || tables().filter(|(_, table)| is_usable(table, me));
     tables()
         .find(|(_, table)| is_seated(table, me))
-        .or_else(|| tables().filter(has_room).find(|(_, table)| table.owner().0 == me.0))
-        .or_else(|| tables().nth(nth % wanted.max(1)).filter(has_room))
+        .or_else(|| usable().filter(has_room).find(|(_, table)| table.owner().0 == me.0))
+        .or_else(|| usable().nth(nth % wanted.max(1)).filter(has_room))
+}
+
+/// Whether the owner lets a player sit down and bet.
+fn is_usable(table: &Table, me: PeerId) -> bool {
+    !table.is_closing() && !table.is_paused() && !table.is_removed(craps::Player(me.0))
 }
 
 fn is_seated(table: &Table, me: PeerId) -> bool {

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use bitcraps_protocol::chain::{Operation, TableEntry, TableId};
 use bitcraps_protocol::chat::{Room, Words};
-use bitcraps_protocol::craps::Chips;
+use bitcraps_protocol::craps::{Chips, Player};
 use bitcraps_protocol::event::Command;
 use bitcraps_protocol::identity::PeerId;
 use bitcraps_protocol::node::Node;
@@ -103,17 +103,25 @@ fn speakers(world: &World, core: &BTreeSet<usize>) -> Vec<(usize, TableId)> {
     let table_of = |place: &usize| {
         let peer = world.address(*place).peer;
         let mut tables = world.node(*place)?.state().tables().map(|(id, _)| id);
-        let is_open = |id: &TableId| {
-            states().all(|state| state.table(*id).is_some_and(|entry| may_chat(entry, peer)))
-        };
+        let allows = |entry: &TableEntry| may_chat(entry, peer) && is_stable(world, entry);
+        let is_open = |id: &TableId| states().all(|state| state.table(*id).is_some_and(allows));
         Some((*place, tables.find(is_open)?))
     };
     core.iter().filter_map(table_of).take(SPEAKERS).collect()
 }
 
-/// Whether a player owns a table or has a seat there.
+/// Whether a table is not about to close, and has no hostile owner who can mute its players.
+fn is_stable(world: &World, entry: &TableEntry) -> bool {
+    let (table, owner) = (&entry.table, world.place_of_peer(&entry.owner));
+    let is_honest = owner.is_some_and(|place| !world.roles.byzantine.contains(&place));
+    !table.is_hosted() || is_honest && !table.is_closing() && !table.is_last_hand()
+}
+
+/// Whether a player owns a table or has a seat there, and is neither muted nor removed.
 pub(super) fn may_chat(entry: &TableEntry, peer: PeerId) -> bool {
-    entry.owner == peer || entry.table.seats().iter().any(|seat| seat.player.0 == peer.0)
+    let (table, player) = (&entry.table, Player(peer.0));
+    let belongs = entry.owner == peer || table.seats().iter().any(|seat| seat.player == player);
+    belongs && !table.is_muted(player) && !table.is_removed(player)
 }
 
 /// Requires that at least one of several transfers is final as fast as links and disks allow.

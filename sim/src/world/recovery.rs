@@ -50,6 +50,7 @@ fn require_rest(world: &mut World, mut core: BTreeSet<usize>) -> Result<(), Viol
     require_room(world, &core)?;
     world.is_playing = false;
     require_dice(world, &core)?;
+    require_closed(world, &core)?;
     require_light_nodes(world, &core)?;
     probes::run(world, &core)?;
     exclusion::run(world, &mut core)
@@ -268,6 +269,32 @@ fn require_dice(world: &mut World, core: &BTreeSet<usize>) -> Result<(), Violati
             Some(format!("node {place} has not settled round {} at table {}", round.0, table.0))
         })
     })
+}
+
+/// Requires that the tables that are closing are deleted, and that each of their rolls is settled in
+/// time. The checks limit the number of those rolls.
+fn require_closed(world: &mut World, core: &BTreeSet<usize>) -> Result<(), Violation> {
+    // As for other rolls, waiting costs too much CPU time.
+    if usize::from(world.config.nodes) > MANY_PLACES {
+        return Ok(());
+    }
+    let closing = |world: &World| {
+        let nodes = core.iter().filter_map(|place| world.node(*place));
+        let Some(front) = nodes.max_by_key(|node| node.header().height) else { return Vec::new() };
+        let (frozen, tables) = (frozen(front), front.state().tables());
+        let tables = tables.filter(|(id, entry)| entry.table.is_closing() && !frozen.contains(id));
+        tables.map(|(id, entry)| (id, entry.table.round())).collect()
+    };
+    for (table, _) in closing(world) {
+        world.count("table closing after recovery");
+        while let Some((_, round)) = closing(world).into_iter().find(|(id, _)| *id == table) {
+            Deadline::new(world, core, 0).wait(world, core, |world| {
+                let waits = closing(world).contains(&(table, round));
+                waits.then(|| format!("closing table {} is still in round {round}", table.0))
+            })?;
+        }
+    }
+    Ok(())
 }
 
 /// Returns the tables whose roll waits for a retired key. The validator that complained has no share of
