@@ -8,6 +8,9 @@ use bitcraps_protocol::simulation::TableAccess;
 use super::{Draws, OWNER, PLAYERS, TablePair};
 use crate::oracle::{Table, same};
 
+/// Values of `shooter_ms` on both sides of the minimum period and of a third of a day.
+const TURNS_MS: [u64; 5] = [1_000, 3_000, 60_000, 90_000, 30_000_000];
+
 impl TablePair {
     /// Converts both tables to rules 3.
     pub(crate) fn host(&mut self) {
@@ -37,7 +40,7 @@ impl TablePair {
         self.follow(actual, &predicted)
     }
 
-    /// Compares the events of an upkeep. If the table is gone, opens another with the same rules.
+    /// Compares the events of an upkeep. If the table is gone, opens another like it.
     pub(super) fn follow(
         &mut self,
         actual: Vec<TableEvent>,
@@ -45,7 +48,9 @@ impl TablePair {
     ) -> Result<(), String> {
         same("the list of events", &actual[..], predicted)?;
         if let Some(TableEvent::Closed { bank, .. }) = actual.last() {
-            let (rules, bank) = (self.model.rules().clone(), Chips(bank.0.max(500)));
+            let (mut rules, bank) = (self.model.rules().clone(), Chips(bank.0.max(500)));
+            let turn = TURNS_MS[self.events.len() % TURNS_MS.len()];
+            rules.shooter_ms = turn.max(rules.window_ms);
             self.model = Table::open(&rules, OWNER, bank, self.now)?;
             self.actual = craps::Table::open(rules, OWNER, bank, self.now)
                 .map_err(|why| format!("the table cannot be opened again: {why}"))?;
