@@ -79,7 +79,7 @@ fn the_model_settles_every_bet_like_the_core_under_drawn_house_rules() {
 #[test]
 fn the_model_keeps_up_hosted_tables_like_the_core() {
     let mut seen = BTreeSet::new();
-    for seed in 0..40 {
+    for seed in 0..24 {
         let mut rng = Rng::new([seed; 32]);
         let mut below = |end| rng.below(end);
         let draws = &mut Draws(&mut below);

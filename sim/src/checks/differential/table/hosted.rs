@@ -1,7 +1,7 @@
 //! The steps that only a hosted table has: players vanish, timers expire, and lists overflow.
 
 use bitcraps_protocol::chain::{Operation, TableAction, TableId};
-use bitcraps_protocol::craps::{self, Chips, Player, TableEvent};
+use bitcraps_protocol::craps::{self, Bar, Bet, Chips, Player, Ratio, Rules, TableEvent};
 use bitcraps_protocol::identity::PeerId;
 use bitcraps_protocol::simulation::TableAccess;
 
@@ -20,7 +20,8 @@ impl TablePair {
 
     pub(super) fn hosted_step(&mut self, draws: &mut Draws<'_>) -> Result<(), String> {
         match draws.below(200) {
-            0..130 => self.end_block(),
+            0..126 => self.end_block(),
+            126..130 => self.rush(draws),
             130..180 => self.skip_to_timer(draws),
             180..199 => {
                 self.absent = draws.below(PLAYERS.len() as u64) as usize;
@@ -51,6 +52,9 @@ impl TablePair {
             let (mut rules, bank) = (self.model.rules().clone(), Chips(bank.0.max(500)));
             let turn = TURNS_MS[self.events.len() % TURNS_MS.len()];
             rules.shooter_ms = turn.max(rules.window_ms);
+            if self.events.len().is_multiple_of(3) {
+                favour_players(&mut rules);
+            }
             self.model = Table::open(&rules, OWNER, bank, self.now)?;
             self.actual = craps::Table::open(rules, OWNER, bank, self.now)
                 .map_err(|why| format!("the table cannot be opened again: {why}"))?;
@@ -67,6 +71,23 @@ impl TablePair {
         let is_due = self.model.is_due(self.now);
         let predicted = if is_due { self.model.upkeep(self.now) } else { Vec::new() };
         self.follow(actual, &predicted).map_err(|why| format!("at the end of a block, {why}"))
+    }
+
+    /// Lets the shooters roll as fast as they may, so that roll counts are reached before timers.
+    fn rush(&mut self, draws: &mut Draws<'_>) -> Result<(), String> {
+        for _ in 0..draws.pick(&[12, 20]) {
+            let (Some(shooter), round) = (self.model.shooter, self.model.round) else { break };
+            let (table, amount) = (TableId(1), Chips(12));
+            self.operate(shooter, &Operation::Bet { table, round, bet: Bet::Pass, amount })?;
+            self.now.height.0 += u64::from(self.model.rules().window_blocks);
+            self.now.time.0 += self.model.rules().window_ms;
+            self.roll(Some((shooter, round)))?;
+            if self.model.opened().is_ok() {
+                break;
+            }
+            self.settle(draws)?;
+        }
+        self.skip_to_timer(draws)
     }
 
     /// Ends a block just before a timer expires, by a block or a millisecond, and one as it does.
@@ -97,4 +118,20 @@ impl TablePair {
         }
         self.compare()
     }
+}
+
+/// Makes many bets worth more than their chips, so that they must play out.
+fn favour_players(rules: &mut Rules) {
+    (rules.allow_player_edge, rules.bar) = (true, Bar::None);
+    let (place, against) = (&mut rules.place, &mut rules.place_to_lose);
+    let pays = [
+        &mut place.four_ten,
+        &mut place.five_nine,
+        &mut place.six_eight,
+        &mut against.four_ten,
+        &mut against.five_nine,
+        &mut against.six_eight,
+        &mut rules.big,
+    ];
+    pays.into_iter().for_each(|pay| *pay = Ratio::to(3, 1));
 }
