@@ -11,6 +11,7 @@ mod dice;
 pub(crate) mod differential;
 mod evidence;
 mod forgeries;
+mod games;
 mod keys;
 mod ledger;
 mod pace;
@@ -29,7 +30,7 @@ use bitcraps_protocol::chain::{Genesis, PendingRoll, State, TableId};
 use bitcraps_protocol::craps::{Dice, Round};
 use bitcraps_protocol::event::{Command, CommandId, Fault, Notice, Suspicion};
 use bitcraps_protocol::identity::Epoch;
-use bitcraps_protocol::simulation::Signatures;
+use bitcraps_protocol::simulation::{AccountLimits, Signatures};
 use bitcraps_protocol::time::Time;
 use serde::{Deserialize, Serialize};
 
@@ -66,7 +67,8 @@ pub enum Check {
     VoteDiscipline,
     /// No vote is sent before it is durable.
     Durability,
-    /// The number of chips never changes.
+    /// The number of chips never changes, standings add up to zero, and an escrow covers exactly its
+    /// free places.
     Conservation,
     /// No nonce is used twice.
     DoubleSpend,
@@ -252,6 +254,11 @@ impl Checks {
         }
     }
 
+    /// Replaces the oracle's thresholds for empty accounts.
+    pub(crate) const fn set_account_limits(&mut self, limits: AccountLimits) {
+        self.oracle.set_account_limits(limits);
+    }
+
     /// Returns the first violation, once.
     pub fn violation(&mut self) -> Option<Violation> {
         self.violation.take()
@@ -403,6 +410,9 @@ impl Checks {
                 Ok(news) => news.into_iter().for_each(|what| self.reach(what)),
                 Err(broken) => self.judge(now, place, Err(broken)),
             }
+        }
+        if state.games().any(|(_, game)| game.bank.tonight != 0) {
+            self.reach("state with standings");
         }
         if let Some(generation) = state.generation() {
             if state.meta().dice_key.is_none() {

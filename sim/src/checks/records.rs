@@ -272,6 +272,9 @@ impl Checks {
             self.keys.record(record)?;
         }
         effects.tables.iter().for_each(|it| self.reach(super::closing::counter(&it.event)));
+        if effects.removed_accounts > 0 {
+            self.reach("empty account removed");
+        }
         if !body.rolls.is_empty() {
             self.reach("the house threw the dice");
         }

@@ -10,16 +10,42 @@ pub(super) struct Features {
     pub(super) names: bool,
     /// Whether tables are hosted.
     pub(super) hosted: bool,
+    /// Whether names can be changed at any time, and removed.
+    pub(super) free_names: bool,
+    /// Whether approvals can be withdrawn and are cleared by preparations, and removing more than f
+    /// marked validators needs a quorum.
+    pub(super) fresh_approvals: bool,
+    /// Whether players can host games and apply to become validators.
+    pub(super) games: bool,
+    /// Whether the work of a block and the number of empty accounts are limited.
+    pub(super) bounds: bool,
 }
 
 /// The rules of epoch 0.
-pub(super) const FIRST: Features = Features { council: false, names: false, hosted: false };
+pub(super) const FIRST: Features = Features {
+    council: false,
+    names: false,
+    hosted: false,
+    free_names: false,
+    fresh_approvals: false,
+    games: false,
+    bounds: false,
+};
 
 /// The features of the rules with this number; `None` if the oracle does not model them.
 pub(super) const fn features(rules: u32) -> Option<Features> {
     match rules {
         1 => Some(FIRST),
-        2 => Some(Features { council: true, names: true, hosted: false }),
+        2 => Some(Features { council: true, names: true, ..FIRST }),
+        3 => Some(Features {
+            council: true,
+            names: true,
+            hosted: true,
+            free_names: true,
+            fresh_approvals: true,
+            games: true,
+            bounds: true,
+        }),
         _ => None,
     }
 }

@@ -1,11 +1,12 @@
 //! Simulated honest players. Casual ones open tables, take seats, make bets of all kinds, roll, leave,
 //! transfer chips, and try to spend more than they have. [`Workload`] can add regulars, who keep the
-//! dice rolling, operations at the limits of the rules, and a crowd of accounts. At hosted tables,
-//! owners use their tools and players vanish.
+//! dice rolling, operations at the limits of the rules, and a crowd of accounts. Under rules 3,
+//! players also host and join games, use a table owner's tools, and vanish from tables.
 
 mod bets;
 mod crowd;
 mod edges;
+pub(crate) mod games;
 mod hosting;
 mod house;
 mod regulars;
@@ -13,7 +14,7 @@ mod regulars;
 use std::time::Duration;
 
 use bitcraps_protocol::block::Height;
-use bitcraps_protocol::chain::{Operation, TableEntry, TableId};
+use bitcraps_protocol::chain::{Operation, TableEntry, TableId, rules};
 use bitcraps_protocol::chat::{Room, Words};
 use bitcraps_protocol::craps::{self, Bet, Chips, Phase, Round, Rules, Table};
 use bitcraps_protocol::event::Command;
@@ -126,6 +127,11 @@ impl Player {
         }
         if world.config.private && rng.fork("keys").below(12) == 0 {
             change_keys(world, place, &mut rng);
+            return wait;
+        }
+        let has_games = world.state_seen_by(place).is_some_and(|it| it.rules() >= rules::HOSTED);
+        if has_games && rng.fork("games").below(4) == 0 {
+            games::play(world, place, &mut rng);
             return wait;
         }
         if workload.varied && rng.fork("chat").below(24) == 0 {

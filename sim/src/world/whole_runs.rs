@@ -66,6 +66,33 @@ fn changes_are_made_even_if_the_faults_end_first() {
     assert_eq!(unmet(&report), ["validator change 3 of the 3 asked for"]);
 }
 
+#[test]
+fn a_game_night_is_played_with_light_nodes_and_a_hostile_player() {
+    let report = passed(|config| {
+        (config.players, config.light, config.hostile_players) = (4, 3, 1);
+        (config.rules, config.low_account_limits) = (Some(3), true);
+        (config.workload.every_ms, config.workload.tables, config.stand_in) = (20, 1, true);
+    });
+    let states =
+        ["light node claimed an invitation", "state with standings", "empty account removed"];
+    assert_reached(&report, &states);
+}
+
+#[test]
+fn networks_upgrade_from_rules_1_and_2_while_bets_are_up() {
+    for rules in [1, 2] {
+        let report = passed(|config| {
+            (config.rules, config.upgrade_ms, config.faulty_ms) = (Some(rules), Some(1_500), 2_000);
+            (config.workload.regulars, config.stand_in) = (true, true);
+        });
+        assert_reached(&report, &["upgraded with bets up"]);
+        assert_eq!(
+            (report.counters["epoch ended"], report.changed),
+            (4 * u64::from(rules), vec![])
+        );
+    }
+}
+
 fn unmet(report: &Report) -> Vec<String> {
     let (changes, exclusions) = (report.config.changes, report.config.exclusions);
     let requested = crate::verdict::Requested { changes, exclusions, ..Default::default() };
