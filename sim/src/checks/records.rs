@@ -271,6 +271,7 @@ impl Checks {
         for record in body.key_generation.iter().filter_map(adversary::read) {
             self.keys.record(record)?;
         }
+        effects.tables.iter().for_each(|it| self.reach(super::closing::counter(&it.event)));
         if effects.removed_accounts > 0 {
             self.reach("empty account removed");
         }
