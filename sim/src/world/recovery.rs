@@ -422,6 +422,9 @@ fn lasso(seen: &[u64]) -> String {
 
 #[cfg(test)]
 mod tests {
+    use bitcraps_protocol::chain::Operation;
+    use bitcraps_protocol::event::Command;
+
     use super::*;
 
     #[test]
@@ -432,6 +435,32 @@ mod tests {
         assert_eq!(choose_core(&config, &roles(0), &star), (0..6).collect());
         assert_eq!(choose_core(&config, &roles(4), &star), [0, 1, 2, 3, 5].into());
         assert_eq!(choose_core(&config, &Roles::default(), &star), [0, 1, 2, 3, 5].into());
+    }
+
+    #[test]
+    fn a_closing_table_that_does_not_roll_is_caught() {
+        let mut config = Config { rules: Some(3), stand_in: true, ..Config::default() };
+        (config.workload.regulars, config.workload.tables) = (true, 1);
+        let (world, id) = (&mut World::new(config, None), TableId(1));
+        let table = |world: &World| world.node(0).unwrap().state().table(id).cloned();
+        let run_until = |world: &mut World, holds: fn(&Table) -> bool| {
+            while !table(world).is_some_and(|entry| holds(&entry.table)) {
+                assert!(world.now.as_micros() < 5_000_000, "the table never gets there");
+                world.run_for(1_000).unwrap();
+            }
+        };
+        run_until(world, |table| table.point().is_some());
+        world.is_playing = false;
+        let owner = world.place_of_peer(&table(world).unwrap().owner).unwrap();
+        world.submit(owner, Command::Operate(Operation::CloseTable { table: id }));
+        run_until(world, Table::is_closing);
+
+        (1..4).for_each(|place| world.stop(place));
+        let violation = require_closed(world, &[0].into()).unwrap_err();
+        assert!(violation.message.contains("closing table 1 is still in round"), "{violation}");
+        (1..4).for_each(|place| world.start(place));
+        assert_eq!(require_closed(world, &(0..4).collect()), Ok(()));
+        assert_eq!(table(world), None);
     }
 
     #[test]

@@ -33,6 +33,37 @@ fn light_nodes_play_and_verify_proofs_across_crashes_and_epochs() {
 }
 
 #[test]
+fn owners_manage_hosted_tables_while_players_vanish_and_cheat() {
+    let report = passed(|config| {
+        (config.rules, config.players, config.hostile_players) = (Some(3), 2, 1);
+        (config.workload.varied, config.workload.regulars, config.stand_in) = (true, true, true);
+        (config.workload.every_ms, config.workload.tables) = (10, 2);
+    });
+    let states = [
+        "player vanished from a table",
+        "player marked away",
+        "bet returned",
+        "hosted table closed",
+        "hostile player abused a hosted table",
+    ];
+    assert_reached(&report, &states);
+}
+
+#[test]
+fn regulars_roll_as_often_at_hosted_tables_as_before() {
+    let [before, hosted] = [2, 3].map(|rules| {
+        let report = passed(|config| {
+            (config.rules, config.faulty_ms, config.stand_in) = (Some(rules), 1_500, true);
+            (config.workload.regulars, config.workload.lively) = (true, false);
+            (config.workload.every_ms, config.workload.tables) = (10, 1);
+            config.workload.mix = [1, 0, 0, 0, 0];
+        });
+        report.tally.rolls.iter().sum::<u64>()
+    });
+    assert!(before >= 10 && 10 * hosted >= 9 * before, "{hosted} rolls, {before} before");
+}
+
+#[test]
 fn light_nodes_work_with_stand_in_signatures() {
     let report = passed(|config| (config.players, config.light, config.stand_in) = (2, 2, true));
     assert_reached(&report, &["light node's command accepted"]);
