@@ -20,6 +20,7 @@ pub const UNREACHABLE: &[(&str, &str)] = &[
     ("Refusal::MempoolFull", "no drawn workload has 640 executable transactions pending at once"),
     ("Refusal::TooManyLetters", "the rate limit of chat applies first in a burst"),
     ("Refusal::Halted", "a run ends when an honest node halts"),
+    ("craps::Refusal::PauseUsedUp", "no drawn workload pauses one round for an hour"),
     ("Fault::WrongIdentity", "no adversary completes a Noise handshake under another identity"),
 ];
 
@@ -38,6 +39,9 @@ const RARE: &[&str] = &[
     "Fault::TooLittleWork",
     "Fault::Unsealed",
     "Fault::WrongNetwork",
+    "GameRejection::TooManyApplicants",
+    "GameRejection::TooManyMembers",
+    "GameRejection::TooManyWaiting",
     "Invalid::BadCoin",
     "Invalid::BadEnd",
     "Invalid::BadRecord",

@@ -16,7 +16,7 @@ pub const RUNS: u64 = 400;
 pub const RUNS_FOR_STRATEGIES: u64 = 1_000;
 
 /// The states, by their names in [`Report::counters`].
-pub const STATES: [&str; 52] = [
+pub const STATES: [&str; 56] = [
     // Views.
     "view skipped",
     "several views skipped at once",
@@ -71,6 +71,11 @@ pub const STATES: [&str; 52] = [
     "newcomer joined",
     "shooter let the time pass",
     "the house threw the dice",
+    // Rules 3.
+    "upgraded with bets up",
+    "state with standings",
+    "light node claimed an invitation",
+    "empty account removed",
     // Dice.
     "share given after finality",
     "block final before there was a dice key",
