@@ -4,12 +4,14 @@
 
 mod agreement;
 mod clocks;
+mod closing;
 pub(crate) mod components;
 pub(crate) mod conformance;
 mod dice;
 pub(crate) mod differential;
 mod evidence;
 mod forgeries;
+mod games;
 mod keys;
 mod ledger;
 mod pace;
@@ -28,7 +30,7 @@ use bitcraps_protocol::chain::{Genesis, PendingRoll, State, TableId};
 use bitcraps_protocol::craps::{Dice, Round};
 use bitcraps_protocol::event::{Command, CommandId, Fault, Notice, Suspicion};
 use bitcraps_protocol::identity::Epoch;
-use bitcraps_protocol::simulation::Signatures;
+use bitcraps_protocol::simulation::{AccountLimits, Signatures};
 use bitcraps_protocol::time::Time;
 use serde::{Deserialize, Serialize};
 
@@ -38,6 +40,7 @@ use crate::world::Place;
 
 use agreement::Agreement;
 use clocks::Clocks;
+use closing::ClosingTables;
 use dice::DiceTable;
 use differential::Differential;
 use evidence::Evidences;
@@ -64,7 +67,8 @@ pub enum Check {
     VoteDiscipline,
     /// No vote is sent before it is durable.
     Durability,
-    /// The number of chips never changes.
+    /// The number of chips never changes, standings add up to zero, and an escrow covers exactly its
+    /// free places.
     Conservation,
     /// No nonce is used twice.
     DoubleSpend,
@@ -92,7 +96,7 @@ pub enum Check {
     /// No honest node halts.
     Halted,
     /// After the faults, blocks and transfers become final in time. No sound leader builds an
-    /// invalid block.
+    /// invalid block. A closing table is deleted.
     Liveness,
     /// Nothing panics.
     Panic,
@@ -176,6 +180,7 @@ pub struct Checks {
     oracle: Oracle,
     differential: Differential,
     clocks: Clocks,
+    closing: ClosingTables,
     forgeries: Forgeries,
     timeouts: Timeouts,
     /// Nodes whose state comes from a snapshot, and has not been compared entry by entry since.
@@ -236,6 +241,7 @@ impl Checks {
             oracle: Oracle::new(genesis, stand_in),
             differential: Differential::new(genesis, places),
             clocks: Clocks::new(places),
+            closing: ClosingTables::default(),
             forgeries: Forgeries::new(stand_in.is_none().then(|| genesis.clone())),
             timeouts: Timeouts::default(),
             loaded: BTreeSet::new(),
@@ -246,6 +252,11 @@ impl Checks {
             nullified: BTreeSet::new(),
             violation: None,
         }
+    }
+
+    /// Replaces the oracle's thresholds for empty accounts.
+    pub(crate) const fn set_account_limits(&mut self, limits: AccountLimits) {
+        self.oracle.set_account_limits(limits);
     }
 
     /// Returns the first violation, once.
@@ -385,6 +396,7 @@ impl Checks {
         if let Some(sound) = marked.find(|peer| !self.terms.is_faulty(peer)) {
             return Err((Check::Accountability, format!("sound validator {sound:?} is marked")));
         }
+        self.closing.check(state.tables().map(|(id, entry)| (id, &entry.table)))?;
         self.forgeries.state(&self.oracle, state)?;
         self.differential.state(&self.oracle, state)
     }
@@ -398,6 +410,9 @@ impl Checks {
                 Ok(news) => news.into_iter().for_each(|what| self.reach(what)),
                 Err(broken) => self.judge(now, place, Err(broken)),
             }
+        }
+        if state.games().any(|(_, game)| game.bank.tonight != 0) {
+            self.reach("state with standings");
         }
         if let Some(generation) = state.generation() {
             if state.meta().dice_key.is_none() {

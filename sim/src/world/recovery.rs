@@ -50,6 +50,7 @@ fn require_rest(world: &mut World, mut core: BTreeSet<usize>) -> Result<(), Viol
     require_room(world, &core)?;
     world.is_playing = false;
     require_dice(world, &core)?;
+    require_closed(world, &core)?;
     require_light_nodes(world, &core)?;
     probes::run(world, &core)?;
     exclusion::run(world, &mut core)
@@ -149,16 +150,16 @@ fn require_progress(
     (liveness, result)
 }
 
-/// Requires that the remaining changes of the validators are made, each within as many blocks as
+/// Requires that the upgrade and the remaining changes are made, each within as many blocks as
 /// two preparations may take: the one that was under way may have failed. Members that are behind
 /// catch up by timers, so a fast chain also gets the time of a [`Deadline`].
 fn require_changes(world: &mut World, core: &BTreeSet<usize>) -> Result<(), Violation> {
-    let (mut start, mut made) = (world.checks.tally.height, world.owners.changed.len());
+    let (mut start, mut made) = (world.checks.tally.height, world.owners.progress());
     let mut catch_up = Deadline::new(world, core, 0);
     while world.owners.waits(world) {
         let height = world.checks.tally.height;
-        if world.owners.changed.len() > made {
-            (start, made) = (height, world.owners.changed.len());
+        if world.owners.progress() != made {
+            (start, made) = (height, world.owners.progress());
             catch_up = Deadline::new(world, core, 0);
         }
         let blocks = 2 * 8 * (KEY_PATIENCE_BLOCKS + world.checks.most_validators() as u64 + 1);
@@ -268,6 +269,32 @@ fn require_dice(world: &mut World, core: &BTreeSet<usize>) -> Result<(), Violati
             Some(format!("node {place} has not settled round {} at table {}", round.0, table.0))
         })
     })
+}
+
+/// Requires that the tables that are closing are deleted, and that each of their rolls is settled in
+/// time. The checks limit the number of those rolls.
+fn require_closed(world: &mut World, core: &BTreeSet<usize>) -> Result<(), Violation> {
+    // As for other rolls, waiting costs too much CPU time.
+    if usize::from(world.config.nodes) > MANY_PLACES {
+        return Ok(());
+    }
+    let closing = |world: &World| {
+        let nodes = core.iter().filter_map(|place| world.node(*place));
+        let Some(front) = nodes.max_by_key(|node| node.header().height) else { return Vec::new() };
+        let (frozen, tables) = (frozen(front), front.state().tables());
+        let tables = tables.filter(|(id, entry)| entry.table.is_closing() && !frozen.contains(id));
+        tables.map(|(id, entry)| (id, entry.table.round())).collect()
+    };
+    for (table, _) in closing(world) {
+        world.count("table closing after recovery");
+        while let Some((_, round)) = closing(world).into_iter().find(|(id, _)| *id == table) {
+            Deadline::new(world, core, 0).wait(world, core, |world| {
+                let waits = closing(world).contains(&(table, round));
+                waits.then(|| format!("closing table {} is still in round {round}", table.0))
+            })?;
+        }
+    }
+    Ok(())
 }
 
 /// Returns the tables whose roll waits for a retired key. The validator that complained has no share of
@@ -395,6 +422,9 @@ fn lasso(seen: &[u64]) -> String {
 
 #[cfg(test)]
 mod tests {
+    use bitcraps_protocol::chain::Operation;
+    use bitcraps_protocol::event::Command;
+
     use super::*;
 
     #[test]
@@ -405,6 +435,32 @@ mod tests {
         assert_eq!(choose_core(&config, &roles(0), &star), (0..6).collect());
         assert_eq!(choose_core(&config, &roles(4), &star), [0, 1, 2, 3, 5].into());
         assert_eq!(choose_core(&config, &Roles::default(), &star), [0, 1, 2, 3, 5].into());
+    }
+
+    #[test]
+    fn a_closing_table_that_does_not_roll_is_caught() {
+        let mut config = Config { rules: Some(3), stand_in: true, ..Config::default() };
+        (config.workload.regulars, config.workload.tables) = (true, 1);
+        let (world, id) = (&mut World::new(config, None), TableId(1));
+        let table = |world: &World| world.node(0).unwrap().state().table(id).cloned();
+        let run_until = |world: &mut World, holds: fn(&Table) -> bool| {
+            while !table(world).is_some_and(|entry| holds(&entry.table)) {
+                assert!(world.now.as_micros() < 5_000_000, "the table never gets there");
+                world.run_for(1_000).unwrap();
+            }
+        };
+        run_until(world, |table| table.point().is_some());
+        world.is_playing = false;
+        let owner = world.place_of_peer(&table(world).unwrap().owner).unwrap();
+        world.submit(owner, Command::Operate(Operation::CloseTable { table: id }));
+        run_until(world, Table::is_closing);
+
+        (1..4).for_each(|place| world.stop(place));
+        let violation = require_closed(world, &[0].into()).unwrap_err();
+        assert!(violation.message.contains("closing table 1 is still in round"), "{violation}");
+        (1..4).for_each(|place| world.start(place));
+        assert_eq!(require_closed(world, &(0..4).collect()), Ok(()));
+        assert_eq!(table(world), None);
     }
 
     #[test]

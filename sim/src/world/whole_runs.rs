@@ -33,6 +33,37 @@ fn light_nodes_play_and_verify_proofs_across_crashes_and_epochs() {
 }
 
 #[test]
+fn owners_manage_hosted_tables_while_players_vanish_and_cheat() {
+    let report = passed(|config| {
+        (config.rules, config.players, config.hostile_players) = (Some(3), 2, 1);
+        (config.workload.varied, config.workload.regulars, config.stand_in) = (true, true, true);
+        (config.workload.every_ms, config.workload.tables) = (10, 2);
+    });
+    let states = [
+        "player vanished from a table",
+        "player marked away",
+        "bet returned",
+        "hosted table closed",
+        "hostile player abused a hosted table",
+    ];
+    assert_reached(&report, &states);
+}
+
+#[test]
+fn regulars_roll_as_often_at_hosted_tables_as_before() {
+    let [before, hosted] = [2, 3].map(|rules| {
+        let report = passed(|config| {
+            (config.rules, config.faulty_ms, config.stand_in) = (Some(rules), 1_500, true);
+            (config.workload.regulars, config.workload.lively) = (true, false);
+            (config.workload.every_ms, config.workload.tables) = (10, 1);
+            config.workload.mix = [1, 0, 0, 0, 0];
+        });
+        report.tally.rolls.iter().sum::<u64>()
+    });
+    assert!(before >= 10 && 10 * hosted >= 9 * before, "{hosted} rolls, {before} before");
+}
+
+#[test]
 fn light_nodes_work_with_stand_in_signatures() {
     let report = passed(|config| (config.players, config.light, config.stand_in) = (2, 2, true));
     assert_reached(&report, &["light node's command accepted"]);
@@ -64,6 +95,33 @@ fn changes_are_made_even_if_the_faults_end_first() {
     assert_eq!(report.changed.len(), 3);
     report.changed.pop();
     assert_eq!(unmet(&report), ["validator change 3 of the 3 asked for"]);
+}
+
+#[test]
+fn a_game_night_is_played_with_light_nodes_and_a_hostile_player() {
+    let report = passed(|config| {
+        (config.players, config.light, config.hostile_players) = (4, 3, 1);
+        (config.rules, config.low_account_limits) = (Some(3), true);
+        (config.workload.every_ms, config.workload.tables, config.stand_in) = (20, 1, true);
+    });
+    let states =
+        ["light node claimed an invitation", "state with standings", "empty account removed"];
+    assert_reached(&report, &states);
+}
+
+#[test]
+fn networks_upgrade_from_rules_1_and_2_while_bets_are_up() {
+    for rules in [1, 2] {
+        let report = passed(|config| {
+            (config.rules, config.upgrade_ms, config.faulty_ms) = (Some(rules), Some(1_500), 2_000);
+            (config.workload.regulars, config.stand_in) = (true, true);
+        });
+        assert_reached(&report, &["upgraded with bets up"]);
+        assert_eq!(
+            (report.counters["epoch ended"], report.changed),
+            (4 * u64::from(rules), vec![])
+        );
+    }
 }
 
 fn unmet(report: &Report) -> Vec<String> {

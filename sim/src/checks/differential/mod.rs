@@ -30,7 +30,9 @@ const EPOCHS: u64 = 3;
 /// Epochs in whose first state a validator change is prepared too.
 const PREPARED_EPOCHS: u64 = 2;
 const CHAIN_STEPS: usize = 60;
-const TABLE_STEPS: usize = 600;
+const TABLE_STEPS: usize = 900;
+/// The steps after which the table is converted to rules 3.
+const UNHOSTED_STEPS: usize = 400;
 const ACTORS: usize = 10;
 
 /// A source of decisions: returns a number below its argument. Zero is always the ordinary choice.
@@ -46,20 +48,20 @@ pub(super) struct Differential {
 }
 
 impl Draws<'_> {
-    fn below(&mut self, end: u64) -> u64 {
+    pub(crate) fn below(&mut self, end: u64) -> u64 {
         (self.0)(end)
     }
 
     /// True once in `times`.
-    fn rarely(&mut self, times: u64) -> bool {
+    pub(crate) fn rarely(&mut self, times: u64) -> bool {
         self.below(times) == times - 1
     }
 
-    fn pick<T: Copy>(&mut self, items: &[T]) -> T {
+    pub(crate) fn pick<T: Copy>(&mut self, items: &[T]) -> T {
         items[self.below(items.len() as u64) as usize]
     }
 
-    fn any<T>(&mut self, items: impl Iterator<Item = T>) -> Option<T> {
+    pub(crate) fn any<T>(&mut self, items: impl Iterator<Item = T>) -> Option<T> {
         let mut items: Vec<T> = items.collect();
         let count = items.len() as u64;
         (count > 0).then(|| items.swap_remove(self.below(count) as usize))
@@ -107,7 +109,12 @@ impl Differential {
         }
 
         let mut tables = TablePair::open(draws)?;
-        (0..TABLE_STEPS).try_for_each(|_| tables.step(draws).map(drop))?;
+        for step in 0..TABLE_STEPS {
+            if step == UNHOSTED_STEPS {
+                tables.host();
+            }
+            tables.step(draws)?;
+        }
         tables.compare()
     }
 }
