@@ -65,9 +65,6 @@ pub enum ChangeRequest {
         /// The applicants, by name, address or public key.
         #[serde(default)]
         applicants: Vec<String>,
-        /// Whether to confirm all applicants instead.
-        #[serde(default)]
-        all: bool,
     },
     /// Removes an application, and withdraws this validator's approvals of it.
     Decline {
@@ -196,13 +193,25 @@ impl<'a> Names<'a> {
 
     /// Resolves an address or public key, or else a name or key prefix of a peer in `among`.
     fn find(&self, who: &str, among: &[PeerId]) -> Result<PeerId, Failure> {
+        self.search(who, among, true)
+    }
+
+    /// As [`find`](Self::find), but a name must be unique in the whole network. Anybody can become
+    /// an applicant, so the only applicant called anna need not be the one who is meant.
+    fn find_exactly(&self, who: &str, among: &[PeerId]) -> Result<PeerId, Failure> {
+        self.search(who, among, false)
+    }
+
+    fn search(&self, who: &str, among: &[PeerId], is_local: bool) -> Result<PeerId, Failure> {
         let who = who.trim();
         if let Ok(found) = peer(who) {
             return Ok(found);
         }
         // A name only has to be unique among the candidates, so an outsider cannot take it away.
         let name = |peer: &PeerId| (*peer, self.state.name(peer).map_or("", |it| &*it.name));
-        let named = Directory::among(among.iter().map(name)).namesakes(who);
+        let is_key = who.len() >= 8 && who.bytes().all(|it| it.is_ascii_hexdigit());
+        let candidates = among.iter().filter(|_| is_local && !is_key);
+        let named = Directory::among(candidates.map(name)).namesakes(who);
         let labelled = self.directory.resolve(who).ok();
         let matches = |peer: &&PeerId| {
             named.contains(peer)

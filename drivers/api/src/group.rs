@@ -33,8 +33,8 @@ pub struct GroupInvitationRequest {
     pub needs_approval: bool,
     /// Whether to invalidate the current link. Otherwise it is reused, unless it was revoked.
     pub new_link: bool,
-    /// Whether to leave the current invitation as it is, with its expiry, free places and waiting
-    /// players, provided that it is still valid and has these terms.
+    /// Whether to return the current invitation unchanged, even if it is full or has expired,
+    /// instead of applying these terms. Fails if it was revoked; `new_link` overrides it.
     pub keep_current: bool,
     /// The game's table. If the node hosts no game yet, one is started there.
     pub table: Option<u32>,

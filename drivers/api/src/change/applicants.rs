@@ -126,16 +126,18 @@ impl<'a> Applications<'a> {
         Ok(())
     }
 
-    /// Returns the goal of confirming the applicants `who`, or all of them.
-    pub fn confirm(&self, who: &[String], all: bool) -> Result<Goal, Failure> {
-        if who.is_empty() != all {
-            return Err(Failure::new(Code::BadRequest, "either name applicants, or confirm all"));
+    /// Returns the goal of confirming the applicants `who`. There is no way to confirm all of them,
+    /// because anybody could apply at the last moment.
+    pub fn confirm(&self, who: &[String]) -> Result<Goal, Failure> {
+        if who.is_empty() {
+            return Err(Failure::new(Code::BadRequest, "name at least one applicant"));
         }
         if self.own_council()?.preparing.is_some() {
-            let message = "another change is being prepared: confirm once it has taken effect";
+            let message = "another change is being prepared: confirm once it has taken effect. If a new \
+                           validator's node is offline, cancel it with \"bitcraps network change\"";
             return Err(Failure::new(Code::Busy, message));
         }
-        let mut peers = BTreeSet::from_iter(if all { self.peers()? } else { Vec::new() });
+        let mut peers = BTreeSet::new();
         for who in who {
             peers.insert(self.find(who)?);
         }
@@ -165,15 +167,22 @@ impl<'a> Applications<'a> {
     /// Returns the goal of declining the applicant `who`.
     pub fn decline(&self, who: &str) -> Result<Goal, Failure> {
         self.own_council()?;
-        self.remove(self.find(who)?)
+        // An applicant who has removed its application can still approve a proposal that adds it.
+        let approved = self.open().filter(|(_, it)| it.approvals.contains(&self.own));
+        let joiners = approved.flat_map(|(_, it)| it.change.join.iter().map(|it| it.address.peer));
+        let mut peers: Vec<PeerId> = joiners.filter(|peer| !self.has(peer)).collect();
+        peers.sort();
+        peers.dedup();
+        let joiner = Names::of(self.state).find_exactly(who, &peers).ok();
+        self.remove(joiner.filter(|it| peers.contains(it)).map_or_else(|| self.find(who), Ok)?)
     }
 
     /// Returns the goal of removing the application of `peer`.
     pub fn remove(&self, peer: PeerId) -> Result<Goal, Failure> {
         if self.state.council().is_some_and(|it| it.has(&peer)) || self.is_joining(&peer) {
             return Err(refused(&format!(
-                "too late: the change has been approved. Once it has taken effect, a validator can \
-                 run \"bitcraps network change --remove {}\"",
+                "too late: the change has been approved. Until it takes effect, the validators can \
+                 cancel it with \"bitcraps network change\"; afterwards, add \"--remove {}\"",
                 peer.short()
             )));
         }
@@ -324,7 +333,7 @@ impl<'a> Applications<'a> {
     }
 
     fn find(&self, who: &str) -> Result<PeerId, Failure> {
-        let peer = Names::of(self.state).find(who, &self.peers()?)?;
+        let peer = Names::of(self.state).find_exactly(who, &self.peers()?)?;
         let message =
             || format!("{} has not applied, or the application has expired", peer.short());
         if self.has(&peer) { Ok(peer) } else { Err(Failure::new(Code::NotFound, message())) }

@@ -43,8 +43,9 @@ pub(super) struct Spelling {
 
 impl Spelling {
     pub(super) fn of(name: &str) -> Self {
-        let text: String =
-            visible(name).chars().map(|it| if is_separator(it) { '_' } else { it }).collect();
+        // With a leading hyphen, a label would be taken for a command's option.
+        let shown = |(at, it)| if is_separator(it) || (at, it) == (0, '-') { '_' } else { it };
+        let text: String = visible(name).char_indices().map(shown).collect();
         // Capital Greek nu resembles N but its lower case resembles v, so both forms count.
         let mut skeletons = Vec::from([skeleton(&text), skeleton(&caseless(&text))]);
         skeletons.dedup();

@@ -147,3 +147,8 @@ fn updated_index_equals_a_new_one() {
         vec![(key("1"), None), (key("3"), Some("")), (key("4"), Some("carl")), (key("5"), None)]
     );
 }
+
+#[test]
+fn no_label_looks_like_an_option() {
+    assert_eq!(labels(&[("11", "--all"), ("22", "anna-lena")]), ["_-all#1100", "anna-lena"]);
+}

@@ -1,12 +1,10 @@
 //! `balance`, `transfer` and `name`.
 
-use anyhow::bail;
 use bitcraps_host::api::{OperationRequest, names, peer};
 use bitcraps_protocol::chain::rules;
 use bitcraps_protocol::identity::{Address, ProofOfWork};
 
 use super::args::Change;
-use super::exit::Usage;
 use super::labels::label;
 use super::output::{aside, grouped};
 use super::session::Session;
@@ -48,9 +46,6 @@ pub(crate) async fn name(
     name: Option<String>,
     change: Change,
 ) -> anyhow::Result<()> {
-    if name.as_deref() == Some("") {
-        bail!(Usage("the name is empty; to remove your name, run: bitcraps name --clear".into()));
-    }
     let (name, is_awaited) = (name.unwrap_or_default(), !change.no_wait);
     let chosen = names::visible(&name);
     let changed = session.change(OperationRequest::SetName { name }, change).await;

@@ -48,7 +48,7 @@ async fn page(session: &Session) -> anyhow::Result<String> {
     Ok(web.ok_or_else(|| Usage(missing.into()))?)
 }
 
-fn group_request(invite: &Invite) -> GroupInvitationRequest {
+pub(crate) fn group_request(invite: &Invite) -> GroupInvitationRequest {
     let default = GroupInvitationRequest::default();
     GroupInvitationRequest {
         buy_in: invite.chips,

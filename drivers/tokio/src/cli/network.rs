@@ -60,7 +60,8 @@ pub(crate) async fn run(
         }
         Network::Upgrade => {
             let view = session.client.change(&ChangeRequest::Upgrade {}).await?;
-            if view.rules >= view.known_rules {
+            if view.rules >= view.known_rules || session.client.status().await?.validator.is_none()
+            {
                 return show(session, &view).await;
             }
             session.output.answer(&view, || {
@@ -79,10 +80,10 @@ pub(crate) async fn run(
 /// Confirms applicants. If no other validator's approval is missing, waits for the change to take
 /// effect, so that the next confirmation starts from the new validator set.
 pub(crate) async fn confirm(session: &Session, arguments: Confirm) -> anyhow::Result<()> {
-    let Confirm { applicants, all } = arguments;
+    let Confirm { applicants } = arguments;
     let client = &session.client;
     wait_while(client, client.changes().await?, |view| view.preparing.is_some()).await?;
-    let view = client.change(&ChangeRequest::Confirm { applicants, all }).await?;
+    let view = client.change(&ChangeRequest::Confirm { applicants }).await?;
     let is_under_way = |view: &ChangesView| {
         view.preparing.is_some() || view.proposals.iter().any(|it| it.approvals_missing == 0)
     };

@@ -15,6 +15,9 @@ use super::exit::Usage;
 use super::output::words::short;
 use super::output::{Output, aside};
 
+/// A warning for both sides of an application, before it is confirmed.
+const FEW_VALIDATORS: &str = "with two or three validators, all must be online for play to continue, \
+                              and none can be removed without its own approval";
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Checks that a node with these settings can validate.
@@ -22,6 +25,7 @@ pub(crate) fn check_settings(config: &Config) -> Result<(), Usage> {
     if config.light.value {
         return Err(Usage("a light node cannot validate: remove --light or --validate".into()));
     }
+    aside(&format!("note: {FEW_VALIDATORS}"));
     if config.listen.value.is_none() {
         aside(
             "warning: `listen` is off, so other validators cannot connect to this one over TCP, \
@@ -106,8 +110,12 @@ pub(crate) fn decisions(view: &ChangesView, own: &str) -> Vec<String> {
         format!("{} wants to validate; agree with: bitcraps network confirm {key}", it.called)
     }));
     if !new.is_empty() && view.applicants.len() > 1 {
-        let count = view.applicants.len();
-        lines.push(format!("add all {count} applicants at once: bitcraps network confirm --all"));
+        let keys: Vec<_> = view.applicants.iter().map(|it| short(&it.peer)).collect();
+        let (count, keys) = (keys.len(), keys.join(" "));
+        lines.push(format!("add all {count} applicants at once: bitcraps network confirm {keys}"));
+    }
+    if !lines.is_empty() && view.validators.len() < 3 {
+        lines.push(FEW_VALIDATORS.into());
     }
     lines
 }

@@ -55,7 +55,6 @@ async fn names_are_accepted_and_printed_and_a_shared_one_is_never_paid() {
     assert_eq!(balance().await, CHIPS + 8);
 
     assert!(fails(home, &["name", "\u{200b} "]).await.contains("invisible"));
-    assert!(fails(home, &["name", ""]).await.contains("--clear"));
     answer(home, &["name", "--clear"]).await;
     assert_eq!(anna.client.seat(table, None).await.unwrap().labels[&key], "Bért B");
 }

@@ -146,7 +146,7 @@ async fn five_friends_play_a_night_resume_it_and_take_over_as_validators() {
     let own = host.key().await;
     assert!(fails(&ben.home, &["game", "pause", "--table", "1"]).await.contains("own"));
 
-    // Eve goes home with one bet working and one called off.
+    // Eve goes home with a bet up.
     eve.runs(&["bet", "1", "place", "6", "12"]).await;
     let eve_key = eve.key().await;
     eve.process.kill().await.unwrap();
@@ -194,7 +194,7 @@ async fn five_friends_play_a_night_resume_it_and_take_over_as_validators() {
     let friends =
         ["anna", "ben", "cleo"].map(|it| Terminal::join(directory, it, &link, &["--validate"]));
     host.prints("add all 3 applicants").await;
-    host.types("confirm --all").await;
+    host.types("confirm anna ben cleo").await;
     for friend in &friends {
         friend.prints("unless 3 of the 4 validators collude").await;
         until("the validators are connected and have their shares", async || {
@@ -236,9 +236,18 @@ async fn a_restart_continues_the_night_with_its_bots_and_waiting_players() {
     let mut host = Terminal::start(directory, "host", &arguments);
     host.prints("night 1 continues at table 1").await;
     host.prints("anna asks to join").await;
-    host.types("admit ana").await;
-    host.prints("error:").await;
+    host.types("rebuy anna").await;
+    host.prints("anna is not a member of your game").await;
     host.types("admit anna").await;
     anna.prints("play with").await;
     assert!(anna.runs(&["balance"]).await.contains("1,000"));
+
+    // A restart does not reopen a link that the host has closed.
+    host.types("revoke").await;
+    host.prints("revoked the invitation").await;
+    host.process.kill().await.unwrap();
+    let mut host = Terminal::start(directory, "host", &arguments);
+    host.prints("The link was revoked").await;
+    host.types("invite").await;
+    assert_ne!(host.link().await, link);
 }

@@ -45,6 +45,11 @@ async fn applicant_is_declined_withdraws_restarts_and_is_confirmed() {
     let listed = cluster.says(0, &["status"]).await;
     assert!(listed.contains(&format!("anna ({key}) wants to validate")), "{listed}");
     assert!(fails(&home, &["network", "confirm", "anna"]).await.contains("only a validator"));
+    // The only applicant with a name may be an impostor of a player who has not applied.
+    cluster.says(0, &["name", "anna"]).await;
+    let shared = fails(&host.data_dir, &["network", "confirm", "anna"]).await;
+    assert!(shared.contains("matches none of anna#"), "{shared}");
+    cluster.says(0, &["name", "--clear"]).await;
 
     cluster.says(0, &["network", "decline", "anna"]).await;
     assert!(reaches(&anna, ApplicationStage::Ended).await.contains("declined"));

@@ -68,8 +68,8 @@ impl Service {
                 self.request(Phase::Ending)?;
                 self.pursue(goal, timeout).await?;
             }
-            ChangeRequest::Confirm { applicants, all } => {
-                let goal = self.inspect(move |it| it.confirm(&applicants, all)).await??;
+            ChangeRequest::Confirm { applicants } => {
+                let goal = self.inspect(move |it| it.confirm(&applicants)).await??;
                 self.pursue(goal, timeout).await?;
             }
             ChangeRequest::Decline { applicant } => {
@@ -82,8 +82,13 @@ impl Service {
 
     async fn upgrade(&self, timeout: Timeout<'_>) -> Result<(), Failure> {
         let is_done = |node: &Node| node.state().rules() >= rules::NEWEST;
+        // In release 0.2.0, the request succeeds on any node of a network with rules 2.
+        let has_no_vote = |node: &Node| {
+            node.state().council().is_some_and(|council| !council.has(&node.address().peer))
+        };
         let id = match ask::submit(&self.handle, Command::Upgrade).await {
             Ok(id) => id,
+            Err(_) if ask::query(&self.handle, has_no_vote).await? => return Ok(()),
             // Other validators may already have completed the upgrade.
             Err(_) if ask::query(&self.handle, is_done).await? => return Ok(()),
             Err(failure) => return Err(failure),

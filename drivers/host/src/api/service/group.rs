@@ -31,6 +31,7 @@ impl Service {
         let status = self.handle.status();
         let current = game.and_then(|game| game.invitation);
         let pass = self.group_link.next_pass(status.peer, current.as_ref(), request.new_link)?;
+        let keeps = request.keep_current && !request.new_link;
         let now = BlockTime(unix_ms()).max(status.time);
         let mut terms = InvitationTerms {
             key: pass.keypair().peer(),
@@ -39,13 +40,13 @@ impl Service {
             expires: now.plus_millis(request.expires_in_seconds * 1000),
             needs_approval: request.needs_approval,
         };
-        let kept = current.as_ref().map(|current| current.terms).filter(|kept| {
-            let is_same = *kept == InvitationTerms { expires: kept.expires, ..terms };
-            request.keep_current && is_same && now < kept.expires
-        });
-        match kept {
-            Some(kept) => terms = kept,
-            None => self.finalize(GameOperation::Invite(terms), timeout).await?,
+        match &current {
+            Some(current) if keeps && current.terms.key == terms.key => terms = current.terms,
+            Some(_) if keeps => {
+                let message = "the link was revoked or its secret is lost: create a new one";
+                return Err(Failure::new(Code::NotFound, message));
+            }
+            _ => self.finalize(GameOperation::Invite(terms), timeout).await?,
         }
         // The ticket names no table, so it stays the same when the game moves to another one.
         let (invitation, hints) = self.inviter.ticket(&self.handle, None, false).await?;
@@ -111,7 +112,7 @@ fn table_and_buy_in(
     let message = match (game, request.table.map(TableId)) {
         (Some(game), Some(table)) if table != game.table => format!(
             "your game is at table {}: omit the table, or first start a night at table {} with \
-             `bitcraps game start`",
+             the operation `start_night`",
             game.table.0, table.0
         ),
         (Some(game), _) => return Ok((game.table, buy_in.unwrap_or(game.buy_in))),

@@ -49,7 +49,7 @@ pub(crate) enum Game {
         #[command(flatten)]
         change: Change,
     },
-    /// Remove a player from the table until you readmit them; their bets come down or play out
+    /// Remove a player from this table; their bets come down or play out
     Remove(AtTable),
     /// Let a removed player sit again
     Readmit(AtTable),

@@ -85,11 +85,8 @@ pub(crate) enum Network {
 #[derive(Debug, Args)]
 pub(crate) struct Confirm {
     /// The applicants: names, addresses, keys or key prefixes; see `network changes`
-    #[arg(value_name = "NAME", required_unless_present = "all")]
+    #[arg(value_name = "NAME", required = true)]
     pub(crate) applicants: Vec<String>,
-    /// Confirm all applicants. Any player with a chip can apply, so check the list first
-    #[arg(long, conflicts_with = "applicants")]
-    pub(crate) all: bool,
 }
 
 #[derive(Debug, Args)]
@@ -120,7 +117,7 @@ pub(crate) struct NewNetwork {
 #[derive(Debug, Args)]
 pub(crate) struct Invite {
     /// Chips to attach from this node's account; whoever redeems the ticket first gets them. With
-    /// --group, each player's buy-in [default: 0, or the game's buy-in]
+    /// --group, each player's buy-in, by default the game's [default: 0]
     #[arg(long, value_parser = any_chips)]
     pub(crate) chips: Option<u64>,
     /// The table to invite to, by number or name

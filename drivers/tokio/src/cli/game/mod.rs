@@ -6,7 +6,7 @@ pub(crate) mod text;
 use std::time::Duration;
 
 use anyhow::bail;
-use bitcraps_host::api::{OperationRequest, TransactionState, TransactionView};
+use bitcraps_host::api::{OperationRequest, TransactionState, TransactionView, peer};
 use bitcraps_protocol::identity::Address;
 use bitcraps_tokio::client::Client;
 use tokio::time::timeout;
@@ -151,6 +151,19 @@ async fn grant(
 ) -> anyhow::Result<(OperationRequest, String)> {
     let game = find::hosted(client).await?;
     let Person { key, label, exists } = find::person(client, Some(&game), &typed).await?;
+    // Anybody with the link can take a name, even without being admitted.
+    let is_member = game.overall.players.iter().any(|it| it.player.peer == key && !it.is_guest);
+    if !is_member && !game.rebuys.iter().any(|it| it.peer == key) && peer(&typed).is_err() {
+        bail!(
+            "{label} is not a member of your game: admit them if they are waiting, or give their \
+             address, which starts with craps1"
+        );
+    }
+    if let Some(chips) = chips
+        && client.account(&format!("{typed} {chips}")).await.is_ok()
+    {
+        bail!("a player is called \"{label} {chips}\": quote that name, or give a key instead");
+    }
     // Only an address has a checksum, and the proof of work that a new account needs.
     let player = match (typed.trim().parse::<Address>(), exists) {
         (Ok(_), _) => typed,

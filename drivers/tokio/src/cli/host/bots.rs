@@ -38,7 +38,7 @@ pub(super) async fn start(
     let peer =
         listen.ok_or_else(|| Usage("bots need a node that listens; omit --listen off".into()))?;
     let home = DataDir::new(running.data_dir());
-    let (table, buy_in) = (night.invitation.table, night.invitation.buy_in);
+    let Night { table, buy_in, .. } = *night;
     for number in 1..=count {
         let data_dir = DataDir::new(&home.directory().join(DIRECTORY).join(number.to_string()));
         data_dir.adopt(&home.genesis()?)?;

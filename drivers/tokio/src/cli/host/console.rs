@@ -9,11 +9,11 @@ use clap::{Parser, Subcommand};
 use tokio::sync::mpsc;
 
 use crate::cli::args::game::{Game, Standings};
-use crate::cli::args::{Confirm, Network};
+use crate::cli::args::{Confirm, Invite, Network};
 use crate::cli::exit::{self, Usage};
 use crate::cli::output::{aside, plain};
 use crate::cli::session::Session;
-use crate::cli::{game, network, standings, status};
+use crate::cli::{game, invite, network, standings, status};
 
 /// The maximum length of a line; the rest is read as another line.
 const LINE_BYTES: u64 = 4096;
@@ -35,6 +35,8 @@ enum Command {
     Confirm(Confirm),
     #[command(subcommand, hide = true)]
     Network(Network),
+    /// Renew the link or replace it, with other terms; see invite --help
+    Invite(Invite),
     /// Print the link again
     Link,
     /// Show the state of the node and the network
@@ -62,6 +64,16 @@ pub(super) async fn run(
             Some(Ok(Command::Standings(arguments))) => standings::run(session, arguments).await,
             Some(Ok(Command::Game(command))) => game::run(session, command).await,
             Some(Ok(Command::Confirm(arguments))) => network::confirm(session, arguments).await,
+            // A prompt would compete with this console for the input.
+            Some(Ok(Command::Network(Network::Rotate { dry_run: false, yes: false, .. }))) => {
+                Err(Usage("check the members with --dry-run, then add --yes".into()).into())
+            }
+            Some(Ok(Command::Invite(arguments))) => {
+                match session.client.invite_group(&invite::group_request(&arguments)).await {
+                    Ok(_) => print_link().await,
+                    Err(error) => Err(error.into()),
+                }
+            }
             Some(Ok(Command::Network(command))) => network::run(data_dir, session, command).await,
             Some(Ok(Command::Link)) => print_link().await,
             Some(Ok(Command::Status)) => status::run(session).await,
@@ -93,6 +105,8 @@ fn parse(line: &str) -> Option<Result<Command, clap::Error>> {
     words.first_mut()?.make_ascii_lowercase();
     if words[0] == "?" {
         words[0] = "help".into();
+    } else if words[0] == "invite" && !words.iter().any(|word| word == "--group") {
+        words.push("--group".into());
     } else if words[0] == "last" && words.get(1).is_some_and(|word| word == "hand") {
         words.splice(..2, ["last-hand".into()]);
     }

@@ -7,7 +7,7 @@ mod news;
 mod night;
 
 use anyhow::bail;
-use bitcraps_host::api::{GroupInvitationView, TrustView};
+use bitcraps_host::api::{GroupInvitationRequest, GroupInvitationView, TrustView};
 use bitcraps_protocol::chain::{Genesis, ValidatorCard};
 use bitcraps_protocol::craps::Chips;
 use bitcraps_protocol::identity::ProofOfWork;
@@ -32,13 +32,13 @@ const SUPPLY: Chips = Chips(100_000_000);
 
 /// The JSON form of the announcement.
 #[derive(Serialize)]
-struct Announcement<'a> {
-    hosting: &'a str,
+struct Announcement {
+    hosting: String,
     night: u32,
-    /// The URL for browsers, or the ticket if the page is not served.
-    link: &'a str,
+    /// The URL for browsers, or the ticket if the page is not served; `None` if it was revoked.
+    link: Option<String>,
     #[serde(flatten)]
-    invitation: &'a GroupInvitationView,
+    invitation: Option<GroupInvitationView>,
     trust: Option<TrustView>,
 }
 
@@ -62,15 +62,12 @@ pub(crate) async fn run(mut config: Config, host: Host, session: &Session) -> an
     let work = async |running: &Running| {
         let night = Night::start(&session.client, &host, &name, rules).await?;
         let _bots = bots::start(running, &session.client, &night, host.bots).await?;
-        let link = match running.page_url() {
-            Some(page) => format!("{page}#{}", night.invitation.ticket),
-            None => night.invitation.ticket.clone(),
-        };
-        let announce = async || announce(session, &host, running, &night, &link).await;
-        announce().await?;
-        if host.open && running.page_url().is_some() {
+        let announce = async || announce(session, running, night.is_new, !host.no_qr).await;
+        if let Some(link) = announce().await?.filter(|_| host.open && running.page_url().is_some())
+        {
             shell::open_in_browser(&link);
         }
+        let announce = async || announce().await.map(drop);
         let (own, trust) = (running.address().peer.to_string(), validators::trust(running));
         tokio::select! {
             ended = news::report(session, &own) => ended,
@@ -123,41 +120,55 @@ fn create_network(
     Ok(data_dir.adopt(&genesis)?)
 }
 
-/// Prints the link with its terms, and the network's trust assumptions.
+/// Prints the current link with its terms, and the network's trust assumptions. Returns the link,
+/// unless it was revoked.
 async fn announce(
     session: &Session,
-    host: &Host,
     running: &Running,
-    night: &Night,
-    link: &str,
-) -> anyhow::Result<()> {
-    let status = session.client.status().await?;
-    let Night { invitation, number, is_new, bank, .. } = night;
-    if !host.no_qr && !session.output.json {
-        match qr::code(running.page_url(), &invitation.ticket) {
-            Ok(code) => aside(&code),
-            Err(error) => aside(&format!("warning: {error}")),
-        }
+    is_new: bool,
+    with_qr: bool,
+) -> anyhow::Result<Option<String>> {
+    let (client, page) = (session.client.with_retries(night::RETRIES), running.page_url());
+    let status = client.status().await?;
+    let game = client.game(&status.peer).await?;
+    let request = GroupInvitationRequest { keep_current: true, ..Default::default() };
+    let invitation = night::found(client.invite_group(&request).await)?;
+    let link = invitation.as_ref().map(|it| match page {
+        Some(page) => format!("{page}#{}", it.ticket),
+        None => it.ticket.clone(),
+    });
+    if let Some(invitation) = invitation.as_ref().filter(|_| with_qr && !session.output.json) {
+        aside(&qr::code(page, &invitation.ticket).unwrap_or_else(|it| format!("warning: {it}")));
     }
-    let trust = status.trust();
-    let view = Announcement { hosting: &status.name, night: *number, link, invitation, trust };
+    let (hosting, trust) = (plain(&status.name), status.trust());
+    let view = Announcement { hosting, night: game.night, link, invitation, trust };
     session.output.answer(&view, || {
-        let state = if *is_new { "begins" } else { "continues" };
-        let mut lines = vec![
-            format!(
-                "hosting \"{}\": night {number} {state} at table {}, with a bank of {} chips",
-                plain(view.hosting),
-                invitation.table,
-                grouped(*bank)
-            ),
-            format!("Send this link to the whole group:\n\n  {link}\n"),
-            invite::terms(invitation),
-        ];
+        let mut lines = vec![format!(
+            "hosting \"{}\": night {} {} at table {}, with a bank of {} chips",
+            view.hosting,
+            game.night,
+            if is_new { "begins" } else { "continues" },
+            game.table,
+            grouped(game.tonight.bank_chips)
+        )];
+        if let Some((link, invitation)) = view.link.as_ref().zip(view.invitation.as_ref()) {
+            lines.push(format!("Send this link to the whole group:\n\n  {link}\n"));
+            lines.push(invite::terms(invitation));
+        }
+        let obstacle = game.invitation.as_ref().and_then(|it| match it {
+            _ if view.link.is_none() => Some("was revoked"),
+            it if it.expired => Some("has expired"),
+            it => (it.taken >= it.places).then_some("is full"),
+        });
+        lines.extend(
+            obstacle.map(|it| format!("The link {it}. To admit new players, type: invite")),
+        );
         lines.extend(view.trust.as_ref().map(validators::sentences));
         lines
             .push("A friend with a laptop becomes a validator with `join LINK --validate`.".into());
         lines.push("To play, open the link, or run in another terminal: bitcraps play".into());
         lines.push("Type help for the host's commands. Ctrl-C stops; all chips are kept.".into());
         lines.join("\n")
-    })
+    })?;
+    Ok(view.link)
 }

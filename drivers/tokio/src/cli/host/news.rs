@@ -2,10 +2,11 @@
 
 use std::time::Duration;
 
-use bitcraps_host::api::GameView;
+use bitcraps_host::api::{GameView, PersonView};
 use serde_json::json;
 use tokio::time::sleep;
 
+use crate::cli::output::words::short;
 use crate::cli::session::Session;
 use crate::cli::standings::{self, Period};
 
@@ -30,8 +31,10 @@ pub(super) async fn report(session: &Session, host: &str) -> anyhow::Result<()> 
 /// Describes what has changed. Without `before`, lists only the open requests.
 fn changes(before: Option<&GameView>, now: &GameView) -> Vec<String> {
     let mut lines = Vec::new();
+    // Otherwise a removed or muted player could fill the host's terminal.
+    let is_heard = |it: &PersonView| !now.removed.contains(it) && !now.muted.contains(it);
     if let Some(before) = before {
-        for row in now.overall.players.iter().filter(|row| !row.is_guest) {
+        for row in now.overall.players.iter().filter(|row| !row.is_guest && is_heard(&row.player)) {
             let mut earlier = before.overall.players.iter().filter(|it| !it.is_guest);
             match earlier.find(|it| it.player.peer == row.player.peer) {
                 None => lines.push(format!("{} has joined", row.player.called)),
@@ -43,15 +46,15 @@ fn changes(before: Option<&GameView>, now: &GameView) -> Vec<String> {
         }
     }
     // A request is repeated under a new label, because the old one no longer works.
-    for player in &now.waiting {
+    for player in now.waiting.iter().filter(|it| is_heard(it)) {
         if before.is_none_or(|before| !before.waiting.contains(player)) {
-            let (label, word) = (&player.called, word(&player.called));
+            let (label, word) = (&player.called, word(player));
             lines.push(format!("{label} asks to join; type: admit {word}, or: decline {word}"));
         }
     }
-    for player in &now.rebuys {
+    for player in now.rebuys.iter().filter(|it| is_heard(it)) {
         if before.is_none_or(|before| !before.rebuys.contains(player)) {
-            let (label, word) = (&player.called, word(&player.called));
+            let (label, word) = (&player.called, word(player));
             lines
                 .push(format!("{label} asks for a re-buy; type: rebuy {word}, or: decline {word}"));
         }
@@ -64,11 +67,8 @@ fn changes(before: Option<&GameView>, now: &GameView) -> Vec<String> {
     lines
 }
 
-/// Quotes a label for the console, if necessary.
-fn word(label: &str) -> String {
-    if label.contains([' ', '"', '\'']) {
-        shlex::try_quote(label).map_or_else(|_| label.to_owned(), Into::into)
-    } else {
-        label.to_owned()
-    }
+/// Returns a single word for a player: the label if it needs no quotes, or else the short key.
+fn word(player: &PersonView) -> &str {
+    let is_plain = player.called.chars().all(|it| it.is_alphanumeric() || "#_-.".contains(it));
+    if is_plain { &player.called } else { short(&player.peer) }
 }

@@ -5,8 +5,7 @@ use std::time::Duration;
 
 use anyhow::{Context as _, bail};
 use bitcraps_host::api::{
-    Code, GameView, GroupInvitationRequest, GroupInvitationView, OperationRequest, TableView,
-    TransactionState,
+    Code, GameView, GroupInvitationRequest, OperationRequest, TableView, TransactionState,
 };
 use bitcraps_host::clock::unix_ms;
 use bitcraps_protocol::chain::rules::{FIRST, HOSTED};
@@ -28,15 +27,14 @@ const POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// The interval between explanations of a delay.
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(5);
 /// The number of retries for a request that a starting node rejects as too early.
-const RETRIES: u32 = 60;
+pub(super) const RETRIES: u32 = 60;
 
 /// A night that is ready for players.
 pub(super) struct Night {
-    pub(super) number: u32,
+    pub(super) table: u32,
+    pub(super) buy_in: u64,
     /// Whether this run started it.
     pub(super) is_new: bool,
-    pub(super) bank: u64,
-    pub(super) invitation: GroupInvitationView,
 }
 
 impl Night {
@@ -74,18 +72,30 @@ impl Night {
         if is_new {
             execute(client, OperationRequest::StartNight { table, buy_in }).await?;
         }
-        let request = GroupInvitationRequest {
-            buy_in: Some(buy_in),
-            places: host.players,
-            expires_in_seconds: host.expires,
-            needs_approval: host.approve,
-            new_link: host.new_link,
-            table: Some(table),
-            keep_current: !is_new,
-        };
-        let invitation = client.invite_group(&request).await.context("cannot create the link")?;
-        let (number, bank) = (client.game(&own).await?.night, client.table(table).await?.bank);
-        Ok(Self { number, is_new, bank, invitation })
+        let previous = game.as_ref().and_then(|game| game.invitation.as_ref());
+        if is_new || host.new_link || previous.is_none() {
+            // A link that needs approval may have leaked.
+            let was_restricted = previous.is_some_and(|it| it.needs_approval && !it.revoked);
+            let request = GroupInvitationRequest {
+                buy_in: None,
+                places: host.players,
+                expires_in_seconds: host.expires,
+                needs_approval: host.approve || (was_restricted && !host.new_link),
+                new_link: host.new_link,
+                ..GroupInvitationRequest::default()
+            };
+            client.invite_group(&request).await.context("cannot create the link")?;
+        }
+        let game = client.game(&own).await?;
+        let has_terms = game.invitation.as_ref().is_some_and(|it| {
+            (it.buy_in, it.places) == (buy_in, host.players) && (it.needs_approval || !host.approve)
+        });
+        if !has_terms {
+            aside(
+                "warning: the night continues on its earlier terms; to apply yours, add --new-night",
+            );
+        }
+        Ok(Self { table, buy_in: game.buy_in, is_new })
     }
 }
 
@@ -222,7 +232,7 @@ pub(super) async fn execute(
 }
 
 /// Maps "not found" to `None`.
-fn found<T>(result: Result<T, ClientError>) -> Result<Option<T>, ClientError> {
+pub(super) fn found<T>(result: Result<T, ClientError>) -> Result<Option<T>, ClientError> {
     match result {
         Err(ClientError::Refused(failure)) if failure.code == Code::NotFound => Ok(None),
         result => result.map(Some),
