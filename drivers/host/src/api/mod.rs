@@ -62,7 +62,9 @@ pub use bitcraps_api::{
     TrustedVerdict,
 };
 pub use bitcraps_api::{EscrowedSupply, HostedSummary, HostedTable, HostingView};
-pub use bitcraps_api::{GameInvitationView, GameSummary, GameView, RankView, StandingsView};
+pub use bitcraps_api::{
+    GameInvitationView, GameSummary, GameView, PersonView, RankView, StandingsView,
+};
 pub use bitcraps_practice::hands::HandLine;
 pub use blocks::{BlockView, BlocksView, DiceKeyView, blocks, blocks_frame};
 pub use condition::condition;
