@@ -59,9 +59,11 @@ impl Arrival {
             return;
         };
         let words = || match state {
-            ClaimState::Joined { table, .. } | ClaimState::Member { table } => {
+            ClaimState::Joined { table, .. } => {
                 format!("{state}; play with: bitcraps play {table}")
             }
+            // A returning node may not have caught up with tonight's table yet.
+            ClaimState::Member { .. } => format!("{state}; play with: bitcraps play"),
             ClaimState::Waiting if self.name.is_none() => {
                 format!("{state}; show who you are with: bitcraps name NAME")
             }

@@ -87,14 +87,15 @@ async fn record(name: &str, stream: impl AsyncRead + Unpin, printed: Arc<Mutex<S
     }
 }
 
-/// Plays one roll, in which `players` bet on the field. Returns `false` if the table has closed.
+/// Plays one roll, in which each of `players` bets. Returns `false` if the table has closed.
 async fn roll(table: u32, players: &[&Terminal]) -> bool {
     let view = async |player: &Terminal| player.client.table(table).await.ok();
-    let Some(TableView { round, .. }) = view(players[0]).await else { return false };
+    let Some(TableView { round, point, .. }) = view(players[0]).await else { return false };
     for player in players {
         player.catches_up_with(players[0]).await;
         // A short betting window may have ended, and the table's last roll may have begun.
-        let bet = OperationRequest::Bet { table, round, bet: "field".into(), amount: 5 };
+        let bet = if point.is_some() { "field" } else { "pass" }.to_owned();
+        let bet = OperationRequest::Bet { table, round, bet, amount: 5 };
         for operation in [bet, OperationRequest::Ready { table, round }] {
             drop(player.client.carry_out(operation, |_| {}).await);
         }
