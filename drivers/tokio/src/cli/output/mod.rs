@@ -64,7 +64,8 @@ pub(crate) fn aside(text: &str) {
 
 fn print(text: &str) -> io::Result<()> {
     let mut out = io::stdout().lock();
-    writeln!(out, "{text}")?;
+    // A single write, because a reader may close the pipe after the first line, such as `ready:`.
+    out.write_all(format!("{text}\n").as_bytes())?;
     out.flush()
 }
 
