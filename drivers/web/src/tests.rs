@@ -89,7 +89,8 @@ impl World {
         let (keypair, proof, genesis) = validator();
         let page = Page::new(setup(&ticket(&genesis)), Time::ZERO).unwrap();
         let node_setup = NodeSetup::new(genesis, keypair, proof, [2; 32]);
-        let node = Node::new(node_setup, Time::ZERO, []).unwrap();
+        let mut node = Node::new(node_setup, Time::ZERO, []).unwrap();
+        node.begin_with_rules(bitcraps_protocol::chain::rules::NEWEST);
         let clocks = [
             To::Node(Event::WallClock { unix_ms: START.0 }),
             To::Page(Happened::Clock { unix_ms: START.0 }),
