@@ -102,6 +102,10 @@ export class PageNode extends EventTarget {
     return this.answers.membership ?? null;
   }
 
+  async nameOf() {
+    return '';
+  }
+
   async say() {}
 
   close() {}
