@@ -180,6 +180,8 @@ async fn five_friends_play_a_night_resume_it_and_take_over_as_validators() {
         assert_eq!(bought_in, if name == "ben" { 2 * BUY_IN } else { BUY_IN }, "{name}");
         assert_eq!(i128::from(chips), i128::from(bought_in) + net, "{name}");
     }
+    host.types("standings").await;
+    host.prints("Overall (1 night)").await;
     host.types("quit").await;
     assert!(host.process.wait().await.unwrap().success());
     for mut friend in [anna, ben, cleo, dan] {

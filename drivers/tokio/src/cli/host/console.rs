@@ -11,7 +11,7 @@ use tokio::sync::mpsc;
 use crate::cli::args::game::{Game, Standings};
 use crate::cli::args::{Confirm, Invite, Network};
 use crate::cli::exit::{self, Usage};
-use crate::cli::output::{aside, plain};
+use crate::cli::output::{Output, aside, plain};
 use crate::cli::session::Session;
 use crate::cli::{game, invite, network, standings, status};
 
@@ -19,8 +19,11 @@ use crate::cli::{game, invite, network, standings, status};
 const LINE_BYTES: u64 = 4096;
 
 #[derive(Debug, Parser)]
-#[command(multicall = true, help_template = "{subcommands}", max_term_width = 100)]
+#[command(name = "", no_binary_name = true, help_template = "{subcommands}", max_term_width = 100)]
 struct Line {
+    /// Print JSON instead of text
+    #[arg(long, global = true)]
+    json: bool,
     #[command(subcommand)]
     command: Command,
 }
@@ -54,7 +57,11 @@ pub(super) async fn run(
 ) -> anyhow::Result<()> {
     let mut lines = read_lines();
     while let Some(line) = lines.recv().await {
-        let result = match parse(&line) {
+        let line = parse(&line);
+        let json = session.output.json || matches!(line, Some(Ok(Line { json: true, .. })));
+        let output = Output { json, ..session.output };
+        let session = &Session { client: session.client.clone(), output };
+        let result = match line.map(|line| line.map(|line| line.command)) {
             None => continue,
             Some(Err(error)) if error.use_stderr() => Err(Usage(explain(&error)).into()),
             Some(Err(help)) => {
@@ -88,7 +95,7 @@ pub(super) async fn run(
 
 /// Parses a line, which may be a pasted hint such as `bitcraps game admit anna`. Returns `None` if
 /// it is blank.
-fn parse(line: &str) -> Option<Result<Command, clap::Error>> {
+fn parse(line: &str) -> Option<Result<Line, clap::Error>> {
     // Unlike a shell, keep the `#` of a label and the apostrophe of a name.
     let quoted = line.contains(['"', '\'']).then(|| shlex::split(line)).flatten();
     let words = quoted.unwrap_or_else(|| line.split_whitespace().map(Into::into).collect());
@@ -110,7 +117,7 @@ fn parse(line: &str) -> Option<Result<Command, clap::Error>> {
     } else if words[0] == "last" && words.get(1).is_some_and(|word| word == "hand") {
         words.splice(..2, ["last-hand".into()]);
     }
-    Some(Line::try_parse_from(words).map(|line| line.command))
+    Some(Line::try_parse_from(words))
 }
 
 /// Returns a usage error without clap's references to the program's own command line.
@@ -150,10 +157,15 @@ mod tests {
     use super::*;
 
     fn admitted(line: &str) -> Option<String> {
-        match parse(line)?.unwrap() {
+        match parse(line)?.unwrap().command {
             Command::Game(Game::Admit { player, .. }) => player,
             other => panic!("{line}: {other:?}"),
         }
+    }
+
+    #[test]
+    fn definitions_pass_clap_assertions() {
+        <Line as clap::CommandFactory>::command().debug_assert();
     }
 
     #[test]
@@ -171,7 +183,8 @@ mod tests {
         assert_eq!(admitted("admit anna#3f2a").as_deref(), Some("anna#3f2a"));
         assert_eq!(admitted("admit \"Anna B\"").as_deref(), Some("Anna B"));
         assert_eq!(admitted(" \n"), None);
-        assert!(matches!(parse("last hand"), Some(Ok(Command::Game(Game::LastHand { .. })))));
+        let last_hand = parse("last hand").unwrap().unwrap().command;
+        assert!(matches!(last_hand, Command::Game(Game::LastHand { .. })));
     }
 
     #[test]
