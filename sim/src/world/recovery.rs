@@ -168,7 +168,13 @@ fn require_changes(world: &mut World, core: &BTreeSet<usize>) -> Result<(), Viol
             if core.iter().filter_map(|place| world.node(*place)).any(|it| !frozen(it).is_empty()) {
                 return Ok(());
             }
-            if catch_up.has_passed(world) {
+            if catch_up.has_passed(world) && world.is_playing && world.config.snapshot_blocks > 0 {
+                // With frequent snapshots, a busy chain can outrun every download of a joining
+                // node, so that each preparation expires. Retry once without play.
+                world.is_playing = false;
+                world.count("play stopped for a validator change");
+                catch_up = Deadline::new(world, core, 0);
+            } else if catch_up.has_passed(world) {
                 let (blocks, missing) = (height - start, world.owners.missing(world));
                 let message = format!(
                     "after {blocks} blocks a change of the validators is not over: {missing}"
