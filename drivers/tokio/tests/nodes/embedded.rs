@@ -12,6 +12,7 @@ use bitcraps_tokio::client::Client;
 use bitcraps_tokio::config::{Config, Flags, Layer, load};
 use bitcraps_tokio::data_dir::DataDir;
 use bitcraps_tokio::runtime::{Exit, Identity, Running};
+use tokio::runtime::Builder;
 
 use crate::cluster::until;
 
@@ -66,11 +67,18 @@ async fn dropping_a_node_stops_it_and_frees_its_data_directory() {
     assert_eq!(next.stop().await, Exit::Stopped);
 }
 
-#[tokio::test]
-async fn a_start_that_nobody_waits_for_frees_the_data_directory_too() {
+#[test]
+fn a_start_that_nobody_waits_for_frees_the_data_directory_too() {
     let directory = tempfile::tempdir().unwrap();
     let config = alone(directory.path());
-    let abandoned = Running::start(&config, None, false);
-    assert!(tokio::time::timeout(Duration::ZERO, abandoned).await.is_err(), "it takes a while");
-    assert_eq!(start(&config).await.stop().await, Exit::Stopped);
+    let runtime = Builder::new_current_thread().enable_all().max_blocking_threads(1).build();
+    runtime.unwrap().block_on(async {
+        // While the only blocking thread is occupied, the start cannot finish.
+        let (release, released) = std::sync::mpsc::channel();
+        tokio::task::spawn_blocking(move || released.recv());
+        let abandoned = Running::start(&config, None, false);
+        assert!(tokio::time::timeout(Duration::ZERO, abandoned).await.is_err());
+        release.send(()).unwrap();
+        assert_eq!(start(&config).await.stop().await, Exit::Stopped);
+    });
 }
