@@ -5,12 +5,12 @@ mod members;
 use super::*;
 use crate::chain::{Nonce, Transaction};
 use crate::event::Fault;
-use crate::identity::PeerId;
+use crate::identity::{Epoch, PeerId};
 use crate::keyring::{NetworkKey, NoRotation};
 use crate::mesh::{self, Attempt, Lane, Rate};
-use crate::node::RelaySetup;
 use crate::node::common::mesh_io::{Delivery, FromPeer};
 use crate::node::common::packet::Packet;
+use crate::node::{RelaySetup, SnapshotConfig};
 use crate::wire::{decode, encode};
 
 const SECOND: Duration = Duration::from_secs(1);
@@ -240,6 +240,39 @@ fn a_node_behind_a_relay_catches_up_over_circuits() {
     catches_up(&mut world);
     let status = world.hosts[6].relay.as_ref().unwrap().status().relay.unwrap();
     assert_eq!((status.in_the_clear, status.refused), (0, 0));
+}
+
+#[test]
+fn a_node_behind_a_relay_takes_a_snapshot_of_a_later_epoch() {
+    let mut world = World::private(star);
+    world.config.snapshots =
+        SnapshotConfig { interval: 4, threshold: 4, ..SnapshotConfig::default() };
+    world.start_all(0..4);
+    world.start_relay(6);
+    epochs::upgrade(&mut world);
+    (0..4).for_each(|_| world.pay_players());
+    // No peer can serve the blocks of the first epoch.
+    let records = world.hosts.iter_mut().flat_map(|host| &mut host.journal);
+    records.filter(|it| matches!(it.label, Label::Block(_))).for_each(|it| it.label = Label::Plain);
+    world.start(4);
+    let has_followed = |world: &World| world.node(4).status().epoch == Epoch(1);
+    assert!(world.run_until(MINUTE, has_followed), "{}", world.why(4));
+}
+
+#[test]
+fn a_relay_gets_no_epoch_ends_by_asking_in_its_own_name_or_a_members() {
+    let mut world = World::private(star);
+    world.start_all(0..2);
+    world.start_relay(6);
+    world.run_until(SECOND, |_| false);
+    let (relay, member) = (world.hosts[0].links[&6], world.address(1).peer);
+    let (peer, message) = (world.address(6).peer, Packet::AskEnds(Epoch(0)).encode());
+    let node = world.hosts[0].node.as_mut().unwrap();
+    node.on_relayed(relay, member, message.clone());
+    let request = Delivery { link: relay, peer, message, gossip: None, key: None };
+    node.on_peer_event(FromPeer::Message(request));
+    node.handle(world.now, Event::Tick);
+    assert_eq!(node.poll(), None);
 }
 
 #[test]

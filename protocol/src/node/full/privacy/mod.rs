@@ -174,9 +174,11 @@ impl Node {
         }
     }
 
-    /// Whether a peer has proved its membership or is listed in the newest rotation.
+    /// Whether a peer has proved its membership or is listed in the newest rotation. A circuit
+    /// qualifies because it delivers only sealed requests, and its responses use the newest key.
     fn is_authorised(&self, link: LinkId) -> bool {
         self.privacy.is_member(link)
+            || self.circuits.route(link).is_some()
             || self.mesh.peer(link).is_some_and(|it| self.privacy.is_listed(it))
     }
 
