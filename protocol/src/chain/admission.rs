@@ -310,12 +310,19 @@ impl Chain {
     /// The pending transaction with the same nonce, if `new` may replace it. It may if the
     /// finalized state rejects only the pending one, so that an invalid transaction does not block
     /// its sender until it expires; or if `new` is a no-op that withdraws the pending one. A no-op
-    /// is never replaced, so this happens once per nonce.
+    /// is never withdrawn, so this happens once per nonce.
+    ///
+    /// A withdrawn transaction is reported as failed when the no-op or its replacement expires, so
+    /// neither may expire sooner.
     fn replaced(&self, new: &VerifiedTransaction, account: &Account) -> Replaced {
         let Transaction { sender, nonce, operation, .. } = new.transaction();
         let pending = self.mempool.at(&sender.peer, *nonce)?;
-        let is_withdrawn =
-            new.transaction().does_nothing() && !pending.transaction().does_nothing();
+        let lasts = new.transaction().expires >= pending.transaction().expires;
+        let is_no_op = pending.transaction().does_nothing();
+        if is_no_op && !lasts {
+            return None;
+        }
+        let is_withdrawn = new.transaction().does_nothing() && !is_no_op && lasts;
         let earlier =
             self.mempool.of(&sender.peer).take_while(|it| it.transaction().nonce < *nonce);
         if earlier.map(|it| weight(self.state(), it)).sum::<u64>() > CONFLICT_WEIGHT {

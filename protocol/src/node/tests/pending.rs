@@ -61,16 +61,42 @@ fn a_transaction_withdrawn_in_time_is_never_executed() {
     assert_eq!(balance(&world, 2), PAID);
 }
 
+/// Submits a transfer from node 0.
+fn transfer(
+    world: &mut World,
+    nonce: Nonce,
+    to: usize,
+    amount: Chips,
+    expires: Height,
+) -> Result<CommandId, Refusal> {
+    let operation = Operation::Transfer { to: world.address(to), amount };
+    let transaction = Transaction { sender: world.address(0), nonce, expires, operation };
+    let signed = transaction.sign(&world.hosts[0].keypair, world.genesis.network());
+    let node = world.hosts[0].node.as_mut().unwrap();
+    node.submit(world.now, Command::Submit(signed.signed().clone()))
+}
+
+#[test]
+fn a_withdrawal_is_neither_made_nor_replaced_by_a_transaction_that_expires_sooner() {
+    let mut world = World::new(2, 0);
+    let mut pay = |nonce, to, chips, expires| {
+        transfer(&mut world, Nonce(nonce), to, Chips(chips), Height(expires)).map(|_| ())
+    };
+    let used = Err(Refusal::Rejected(Rejection::NonceUsed { next: Nonce(4) }));
+    assert_eq!(pay(3, 1, 1, 1_000), Ok(()));
+    assert_eq!(pay(3, 0, 10_000, 999), used);
+    assert_eq!(pay(3, 0, 10_000, 1_000), Ok(()));
+    // The earlier payment makes the withdrawal invalid, so that it can be replaced.
+    assert_eq!(pay(2, 1, 100, 1_000), Ok(()));
+    assert_eq!(pay(3, 1, 2, 999), used);
+    assert_eq!(pay(3, 1, 2, 1_000), Ok(()));
+}
+
 #[test]
 fn every_command_in_a_series_of_withdrawals_gets_a_result() {
     let mut world = World::new(2, 0);
     let mut pay = |nonce, to, chips| {
-        let operation = Operation::Transfer { to: world.address(to), amount: Chips(chips) };
-        let (sender, nonce, expires) = (world.address(0), Nonce(nonce), Height(1_000));
-        let transaction = Transaction { sender, nonce, expires, operation };
-        let signed = transaction.sign(&world.hosts[0].keypair, world.genesis.network());
-        let node = world.hosts[0].node.as_mut().unwrap();
-        node.submit(world.now, Command::Submit(signed.signed().clone())).unwrap()
+        transfer(&mut world, Nonce(nonce), to, Chips(chips), Height(1_000)).unwrap()
     };
     let first = pay(3, 1, 1);
     // The earlier payment makes this withdrawal invalid, so that it can be replaced.

@@ -467,9 +467,10 @@ impl Sender {
         tried
     }
 
-    /// A valid transaction replaces an invalid one, and a no-op withdraws any other.
+    /// A valid transaction replaces an invalid one, and a no-op withdraws any other that it outlasts.
     fn replaces(&self, nonce: u64, old: &Entry, new: &Entry) -> bool {
-        let withdraws = new.kind == Kind::NoOp && old.kind != Kind::NoOp;
+        let withdraws =
+            new.kind == Kind::NoOp && old.kind != Kind::NoOp && new.expires >= old.expires;
         let earlier = || self.trial().take_while(|it| it.0 < nonce);
         if earlier().map(|(_, it, _)| it.weight).sum::<u64>() > CONFLICT_WEIGHT {
             return withdraws;
