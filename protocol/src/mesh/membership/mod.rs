@@ -5,7 +5,8 @@
 //! identities, so an address is only a hint. Only neighbours exchange samples of their address
 //! books, and a new node is announced over a short random walk. Validators link with all other
 //! validators while there is room. A validator that hears others but not a particular one dials
-//! it, so that two clusters of nodes with full views reconnect.
+//! it, so that two clusters of nodes with full views reconnect. A validator keeps one link for
+//! a node that is not a validator, so that validators cannot close themselves off.
 
 mod absentees;
 mod address_book;
@@ -47,6 +48,9 @@ const EXCHANGE: Duration = Duration::from_secs(15);
 const PROBATION: Duration = Duration::from_secs(2);
 /// How long a neighbour that needs its link keeps it without delivering anything new.
 const USE: Duration = Duration::from_secs(30);
+/// The lowest link limit at which a validator keeps a link for a non-validator. It needs two for
+/// the validators to stay connected.
+const RESERVES_FROM: usize = 3;
 /// The rate limit on contacts received from one link.
 const TOLD: Rate = Rate { burst: 64, per_second: 4 };
 
@@ -134,7 +138,7 @@ pub(super) struct Membership {
     linked: BTreeMap<PeerId, usize>,
     /// The `needs_link` flag last sent to neighbours.
     told_need: bool,
-    /// Whether this node has room for links to all validators.
+    /// Whether this node has room for links to all validators, and for its reserved link.
     has_room_for_all: bool,
     /// When the next probation may end.
     refuse_at: Option<Time>,
@@ -218,7 +222,9 @@ impl Membership {
             Input::Validators { peers } => {
                 // If there is room for all of them, no validator refuses another.
                 let is_one = peers.contains(&self.own);
-                self.has_room_for_all = is_one && peers.len() <= self.links_most + 1;
+                self.has_room_for_all = is_one
+                    && peers.len() + usize::from(self.links_most >= RESERVES_FROM)
+                        <= self.links_most + 1;
                 let hurry = if self.has_room_for_all { peers.clone() } else { BTreeSet::new() };
                 self.book.hurry(hurry);
                 self.absentees.elect(now, peers);
@@ -291,9 +297,18 @@ impl Membership {
         let is_sought = self.absentees.met(now, peer);
         let is_extra = !self.is_linked(peer) && self.peers() >= self.links_most;
         let wanted = self.is_validator() && self.absentees.is_validator(peer);
-        let replaces = is_extra
-            && wanted
-            && self.make_room(now, |it, there| is_sought || !it.absentees.is_validator(there.peer));
+        let takes_reserved =
+            || self.reserves() && !self.absentees.is_validator(peer) && self.non_validators() == 0;
+        let replaces = if !is_extra {
+            false
+        } else if takes_reserved() {
+            self.make_room(now, peer, |_, _| true)
+        } else {
+            wanted
+                && self.make_room(now, peer, |it, there| {
+                    is_sought || !it.absentees.is_validator(there.peer)
+                })
+        };
         let probation = (is_extra && !replaces).then(|| now + PROBATION);
         self.refuse_at = self.refuse_at.into_iter().chain(probation).min();
         let (reachable, told) = (Vec::new(), Bucket::new(now, TOLD));
@@ -309,14 +324,35 @@ impl Membership {
         self.look_around(now);
     }
 
-    /// Makes room for a link, if necessary by closing the one that `may_go` and has gone longest
+    /// Whether this node keeps a link for a non-validator.
+    fn reserves(&self) -> bool {
+        self.is_validator() && self.links_most >= RESERVES_FROM
+    }
+
+    /// The number of links to non-validators, except those on probation.
+    fn non_validators(&self) -> usize {
+        let settled = self.neighbours.values().filter(|it| it.probation.is_none());
+        settled.filter(|it| !self.absentees.is_validator(it.peer)).count()
+    }
+
+    /// Makes room for `peer`, if necessary by closing the link that `may_go` and has gone longest
     /// without delivering anything new. A peer that needs its link keeps it while it is useful;
     /// otherwise such peers would displace each other forever. Returns whether there is room.
-    fn make_room(&mut self, now: Time, may_go: impl Fn(&Self, &Neighbour) -> bool) -> bool {
+    fn make_room(
+        &mut self,
+        now: Time,
+        peer: PeerId,
+        may_go: impl Fn(&Self, &Neighbour) -> bool,
+    ) -> bool {
         if self.peers() < self.links_most {
             return true;
         }
-        let keeps = |it: &Neighbour| it.needs_link && now.since(it.useful) < USE;
+        let is_reserved =
+            self.reserves() && self.absentees.is_validator(peer) && self.non_validators() == 1;
+        let keeps = |it: &Neighbour| {
+            it.needs_link && now.since(it.useful) < USE
+                || is_reserved && !self.absentees.is_validator(it.peer)
+        };
         let neighbours = self.neighbours.iter().filter(|(_, it)| it.probation.is_none());
         let may_go = neighbours.filter(|(_, it)| !keeps(it) && may_go(self, it));
         let mut candidates: Vec<(Time, LinkId)> =
@@ -431,7 +467,7 @@ impl Membership {
         let may_go = |membership: &Self, it: &Neighbour| {
             it.peer != peer && !(keeps && membership.absentees.is_validator(it.peer))
         };
-        if on_probation && !(needs_link && self.make_room(now, may_go)) {
+        if on_probation && !(needs_link && self.make_room(now, peer, may_go)) {
             // Send it other addresses before refusing it.
             let sample = self.sample(link);
             self.outputs

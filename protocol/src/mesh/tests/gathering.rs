@@ -72,6 +72,22 @@ fn validators_are_all_linked_with_one_another() {
 }
 
 #[test]
+fn validators_that_could_fill_their_links_with_one_another_stay_linked_to_players() {
+    let config = Config { links: 5, wanted_links: 4, ..Config::default() };
+    let mut from_the_start = gather(10, 6, config.clone());
+    let mut after_a_change = gather(10, 4, config);
+    let peers: BTreeSet<_> = (0..6).map(|node| after_a_change.peer(node)).collect();
+    for node in 0..10 {
+        after_a_change.input(node, Input::Validators { peers: peers.clone() });
+    }
+    after_a_change.pass(Duration::from_secs(60));
+    for crowd in [&mut from_the_start, &mut after_a_change] {
+        assert_eq!(component(&crowd.neighbours(), 0, |_| true).len(), 10);
+        assert_hears_everything(crowd, &[0, 9]);
+    }
+}
+
+#[test]
 fn links_to_nodes_that_vanish_are_replaced() {
     let mut crowd = gather(40, 0, Config { links: 9, ..Config::default() });
     for node in (0..40).step_by(3) {
