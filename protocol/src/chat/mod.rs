@@ -35,6 +35,10 @@ const LINE_COSTS: u64 = 2;
 /// The time a rate-limited author must wait before the next message.
 pub const PAUSE: Duration = Duration::from_secs(LINE_COSTS / PER_AUTHOR.per_second);
 
+/// The silence after which an author's sequence number may jump. A jump puts earlier messages outside
+/// the receivers' replay windows, so they must have arrived.
+const JUMP_AFTER: Duration = Duration::from_secs(3);
+
 /// A chat channel.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Room {
@@ -87,6 +91,8 @@ pub(crate) struct Chat {
     /// The local player's rate limit.
     own: Bucket,
     next_number: Option<u64>,
+    /// The earliest time at which `next_number` may jump.
+    may_jump_at: Time,
 }
 
 impl SignedLine {
@@ -119,12 +125,21 @@ impl Chat {
             writers: Authors::new(PER_AUTHOR),
             own: Bucket::new(now, PER_AUTHOR),
             next_number: None,
+            may_jump_at: now,
         }
     }
 
     /// Seeds the sequence number from the wall clock, on the first call.
     pub(crate) fn wall_clock(&mut self, unix_ms: u64) {
         self.next_number.get_or_insert(unix_ms);
+    }
+
+    /// Raises the sequence number to the newest final block's time, so that it increases across a
+    /// restart even if the wall clock was set back.
+    pub(crate) fn catch_up(&mut self, now: Time, finalized: BlockTime) {
+        if now >= self.may_jump_at {
+            self.next_number = self.next_number.map(|number| number.max(finalized.0));
+        }
     }
 
     /// A room's messages, oldest first.
@@ -144,7 +159,8 @@ impl Chat {
         let (keypair, from, context) = speaker;
         let number = self.next_number.ok_or(TooMuch)?;
         self.pay(now)?;
-        self.next_number = Some(number + 1);
+        self.next_number = Some(number.saturating_add(1));
+        self.may_jump_at = now + JUMP_AFTER;
         let statement = Statement { table, from, number, words };
         let signature = keypair.sign(Domain::Chat, context, &encode(&statement));
         let line = self.note(Room::Table(table), from.peer, at, statement.words.clone());

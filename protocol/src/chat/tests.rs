@@ -92,3 +92,15 @@ fn history_is_bounded_in_lines_and_in_rooms() {
     assert_eq!(history.lines(Room::Table(TABLE)).count(), 0, "silent for longest");
     assert_eq!(history.rooms.len(), ROOMS);
 }
+
+#[test]
+fn lines_in_quick_succession_may_overtake_each_other_although_a_block_lies_between() {
+    let (mut one, mut other) = (chat(), chat());
+    let first = say(&mut one, Time::ZERO, "first").unwrap();
+    one.catch_up(Time::ZERO + PAUSE, BlockTime(9_000));
+    let second = say(&mut one, Time::ZERO + PAUSE, "second").unwrap();
+    for line in [second, first] {
+        judge(&mut other, &line, 7);
+    }
+    assert_eq!(heard(&other, Room::Table(TABLE)), ["second", "first"]);
+}

@@ -89,9 +89,11 @@ impl Messenger {
         &mut self,
         now: Time,
         at: BlockTime,
+        finalized: BlockTime,
         table: TableId,
         words: Words,
     ) -> Result<(SignedLine, Line), Refusal> {
+        self.chat.catch_up(now, finalized);
         let speaker = (self.signer.keypair(), self.signer.address(), &self.context());
         Ok(self.chat.say(now, at, speaker, table, words)?)
     }

@@ -26,7 +26,8 @@ impl Node {
                 return Err(Refusal::Muted);
             }
             Room::Table(table) if self.may_post(table, self.signer.peer()) => {
-                let (signed, line) = self.messenger.post(self.now, at, table, words)?;
+                let finalized = self.chain.finalized().1.time;
+                let (signed, line) = self.messenger.post(self.now, at, finalized, table, words)?;
                 let id = signed.id();
                 self.forward_to_light_nodes(&signed);
                 self.broadcast(&Packet::Chat(signed), Attempt::default());

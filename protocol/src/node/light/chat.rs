@@ -63,7 +63,8 @@ impl LightNode {
                 return Err(Refusal::Muted);
             }
             Room::Table(table) => {
-                let (signed, line) = self.messenger.post(self.now, at, table, words)?;
+                let finalized = self.finalized_time();
+                let (signed, line) = self.messenger.post(self.now, at, finalized, table, words)?;
                 let (id, packet) = (signed.id(), Packet::Chat(signed));
                 for link in self.peers.keys().copied().collect::<Vec<_>>() {
                     self.unicast(link, &packet);
@@ -107,11 +108,13 @@ impl LightNode {
         }
     }
 
+    fn finalized_time(&self) -> BlockTime {
+        self.follower.tip().map_or(self.follower.genesis().time, |tip| tip.time)
+    }
+
     /// Returns the wall clock, or the newest header's time if the driver has not supplied one.
     fn wall_clock(&self) -> BlockTime {
-        let Some((time, read_at)) = self.clock else {
-            return self.follower.tip().map_or(self.follower.genesis().time, |tip| tip.time);
-        };
+        let Some((time, read_at)) = self.clock else { return self.finalized_time() };
         time.plus_millis(u64::try_from(self.now.since(read_at).as_millis()).unwrap_or(u64::MAX))
     }
 }

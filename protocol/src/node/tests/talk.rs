@@ -97,3 +97,23 @@ fn only_seated_players_and_the_owner_can_post_at_a_table() {
     assert_eq!(world.say(3, room, "too much"), Err(Refusal::TooMuchTalk));
     assert_eq!(world.say(3, Room::Peer(world.peer(0)), "too"), Err(Refusal::TooMuchTalk));
 }
+
+#[test]
+fn an_author_is_heard_after_a_restart_with_the_clock_set_back() {
+    let (mut world, room) = (World::new(2, 0), Room::Table(TABLE));
+    world.open_table();
+    world.say(0, room, "before").unwrap();
+    world.run_until(SECOND, |_| false);
+    for _ in 0..2 {
+        world.execute(1, Operation::Transfer { to: world.address(0), amount: Chips(1) });
+    }
+    world.run_until(SECOND, |_| false);
+    world.kill(0);
+    world.has_clocks = false;
+    world.start(0);
+    world.deliver(0, Event::WallClock { unix_ms: START_MS - 3_600_000 });
+    world.run_until(SECOND, |_| false);
+    world.say(0, room, "after").unwrap();
+    world.run_until(SECOND, |_| false);
+    assert_eq!(world.lines_seen(1), [(room, 0, "before".into()), (room, 0, "after".into())]);
+}
