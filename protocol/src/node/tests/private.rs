@@ -249,14 +249,18 @@ fn a_node_behind_a_relay_takes_a_snapshot_of_a_later_epoch() {
         SnapshotConfig { interval: 4, threshold: 4, ..SnapshotConfig::default() };
     world.start_all(0..4);
     world.start_relay(6);
+    (0..4).for_each(|_| world.pay_players());
     epochs::upgrade(&mut world);
     (0..4).for_each(|_| world.pay_players());
-    // No peer can serve the blocks of the first epoch.
+    // Neither recent gossip nor a journal can supply the blocks of the first epoch.
+    world.run_until(MINUTE, |_| false);
     let records = world.hosts.iter_mut().flat_map(|host| &mut host.journal);
     records.filter(|it| matches!(it.label, Label::Block(_))).for_each(|it| it.label = Label::Plain);
     world.start(4);
-    let has_followed = |world: &World| world.node(4).status().epoch == Epoch(1);
+    let goal = world.node(0).status().height;
+    let has_followed = |world: &World| world.node(4).state().meta().epoch == Epoch(1);
     assert!(world.run_until(MINUTE, has_followed), "{}", world.why(4));
+    assert!(world.node(4).status().height.0 + 8 > goal.0);
 }
 
 #[test]
