@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use bitcraps_protocol::chain::{Operation, TableAction, TableId};
-use bitcraps_protocol::craps::{Player, Table};
+use bitcraps_protocol::craps::{Player, Round, Table};
 use bitcraps_protocol::identity::PeerId;
 use bitcraps_protocol::rng::Rng;
 use bitcraps_protocol::time::Time;
@@ -33,7 +33,10 @@ pub(super) fn play(
     rng: &mut Rng,
 ) -> bool {
     let tables = world.state_seen_by(place).into_iter().flat_map(|state| state.tables());
-    let tables: Vec<_> = tables.filter(|(_, entry)| entry.table.is_hosted()).collect();
+    // Closing, pausing or leaving a table before its first roll often leaves a run without any.
+    let includes_new = rng.below(8) == 0;
+    let suits = |table: &Table| table.is_hosted() && (includes_new || table.round() > Round(1));
+    let tables: Vec<_> = tables.filter(|(_, entry)| suits(&entry.table)).collect();
     if tables.is_empty() {
         return false;
     }

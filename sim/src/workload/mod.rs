@@ -131,8 +131,8 @@ impl Player {
         }
         let has_games = world.state_seen_by(place).is_some_and(|it| it.rules() >= rules::HOSTED);
         if has_games && rng.fork("games").below(4) == 0 {
-            games::play(world, place, &mut rng);
-            return wait;
+            // Does not use up the turn, or short runs would often end before their first roll.
+            games::play(world, place, &mut rng.fork("game"));
         }
         if workload.varied && rng.fork("chat").below(24) == 0 {
             chat(world, place, self.asked, &mut rng);
