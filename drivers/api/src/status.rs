@@ -64,6 +64,12 @@ pub struct ConditionView {
     /// The parties that could know the dice in advance or stop play; `None` on a relay.
     #[serde(default)]
     pub trust: Option<TrustView>,
+    /// The number of connected light nodes, including pages. They do not count against `links`.
+    #[serde(default)]
+    pub light_clients: u32,
+    /// The number of those to which this node pushes changes.
+    #[serde(default)]
+    pub subscribers: u32,
 }
 
 /// The status of a plugin process.
@@ -326,6 +332,8 @@ impl ConditionView {
             congested: false,
             paced: false,
             members: None,
+            light_clients: 0,
+            subscribers: 0,
         }
     }
 
@@ -346,6 +354,8 @@ impl ConditionView {
             build_failure,
             congested,
             paced,
+            light_clients: standing.light_clients,
+            subscribers: standing.subscribers,
             ..self
         }
     }

@@ -23,7 +23,7 @@ use bitcraps_protocol::event::{
 };
 use bitcraps_protocol::identity::{Address, Keypair, ProofOfWork};
 use bitcraps_protocol::ledger::Account;
-use bitcraps_protocol::light::Found;
+use bitcraps_protocol::light::{EntryProof, Found, PushMessage};
 use bitcraps_protocol::node::{Node, Setup};
 use bitcraps_protocol::simulation::{Outgoing, Packet, Simulation};
 use bitcraps_protocol::time::BlockTime;
@@ -144,8 +144,20 @@ impl World {
     }
 }
 
-/// Makes every account rich that a light node asks for.
+/// Makes every account rich that a light node asks for or is pushed.
 fn enrich(outgoing: &mut Outgoing) {
+    if let Some(Ok(PushMessage::Push(mut push))) = PushMessage::decode(&outgoing.message) {
+        let mut entries = push.entries.to_vec();
+        for proof in &mut entries {
+            if let EntryProof::Entry(entry, _) = proof
+                && let StateEntry::Account(account) = &mut **entry
+            {
+                *account = Account::holding(Chips(1_000_000));
+            }
+        }
+        push.entries = List::new(entries).expect("the length is unchanged");
+        outgoing.message = PushMessage::Push(push).encode();
+    }
     let Ok(Packet::Light(mut answer)) = outgoing.packet() else { return };
     if let Found::Entry(entry, _) = &mut answer.found
         && let StateEntry::Account(account) = &mut **entry

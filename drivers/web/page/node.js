@@ -288,8 +288,8 @@ export class PageNode extends EventTarget {
   }
 
   /**
-   * The table that the page shows. The node looks at it once a second, more often while something
-   * happens, and tells with `change` and `event` what that was. `null` for none.
+   * The table that the page shows. The server pushes its changes, and those of its game and of the
+   * player's account; `change` and `event` report them. `null` for none.
    *
    * @param {number | null} id
    */

@@ -1,19 +1,22 @@
 //! Connects the page's async tasks with its sans-IO node. A task requests a proof, submits a
 //! command or sleeps; [`Page`](crate::Page) executes the requests and polls all tasks after every
 //! event, so no wakers are needed. Everything runs on the page's single thread.
+//!
+//! Proofs of subscribed entries and of pushed receipts are served without network traffic.
 
 use alloc::boxed::Box;
-use alloc::collections::VecDeque;
+use alloc::collections::{BTreeMap, VecDeque};
 use alloc::rc::Rc;
+use alloc::vec::Vec;
 use core::cell::{Cell, RefCell};
 use core::future::{Future, poll_fn};
 use core::task::Poll;
 use core::time::Duration;
 
 use bitcraps_api::{EventView, Failure, Outcome, Outcomes};
-use bitcraps_protocol::block::Header;
+use bitcraps_protocol::block::{Header, Height};
 use bitcraps_protocol::chain::{StateEntry, StateKey, TableId, TransactionId};
-use bitcraps_protocol::craps::Round;
+use bitcraps_protocol::craps::{Round, Table};
 use bitcraps_protocol::event::{Command, CommandId, Notice};
 use bitcraps_protocol::light::{Proven, Subject};
 use bitcraps_protocol::node::NoProof;
@@ -26,7 +29,7 @@ const TIP_TTL: Duration = Duration::from_millis(200);
 /// The capacity of the state entry cache. The oldest entry is evicted.
 const CACHED_ENTRIES: usize = 16;
 /// The capacity of the receipt cache. The oldest receipt is evicted.
-const CACHED_RECEIPTS: usize = 8;
+const CACHED_RECEIPTS: usize = Table::HISTORY + 8;
 
 /// A one-shot cell for the response to a request.
 pub(crate) type Slot<T> = Rc<Cell<Option<T>>>;
@@ -34,6 +37,7 @@ pub(crate) type Slot<T> = Rc<Cell<Option<T>>>;
 pub(crate) enum Request {
     Proof(Subject, Slot<Result<Proven, NoProof>>),
     Command(Box<Command>, Slot<Result<CommandId, Failure>>),
+    Subscribe(Vec<StateKey>, Option<TableId>),
 }
 
 /// A shared handle to the requests, events and caches of one page.
@@ -54,26 +58,103 @@ struct Shared {
     tip: Option<(Header, Time)>,
     entries: VecDeque<(StateKey, Hash, Option<Box<StateEntry>>)>,
     receipts: VecDeque<(Subject, Proven)>,
+    /// The subscribed keys and table.
+    subscription: (Vec<StateKey>, Option<TableId>),
+    /// Whether the server keeps the subscription up to date.
+    is_subscribed: bool,
+    /// The header of the latest push, and the subscribed entries after its block.
+    pushed: Option<(Header, BTreeMap<StateKey, Option<Box<StateEntry>>>)>,
+    /// Counts pushed updates, and changes of [`Shared::is_pushed`].
+    pushes: u64,
+    /// The height of the newest header.
+    height: Height,
+    /// Pushed entries below this height are known to be outdated.
+    min_height: Height,
 }
 
 impl Bridge {
     /// Requests a proof from the neighbours, unless it is cached. The request is queued before the
-    /// future is polled.
+    /// future is polled. A push of the subject completes it too.
     pub(crate) fn prove(
         &self,
         subject: Subject,
     ) -> impl Future<Output = Result<Proven, Failure>> + use<> {
         let (bridge, slot) = (self.clone(), Slot::default());
         let mut shared = self.0.borrow_mut();
-        match shared.lookup(&subject) {
-            Some(known) => slot.set(Some(Ok(known))),
-            None => shared.requests.push_back(Request::Proof(subject, slot.clone())),
+        let mut known = shared.current(&subject).or_else(|| shared.recent(&subject));
+        if known.is_none() {
+            shared.requests.push_back(Request::Proof(subject, slot.clone()));
         }
-        async move {
-            let proven = filled(&slot).await?;
-            bridge.0.borrow_mut().cache(subject, &proven);
-            Ok(proven)
+        poll_fn(move |_| {
+            let mut shared = bridge.0.borrow_mut();
+            if let Some(known) = known.take() {
+                return Poll::Ready(Ok(known));
+            }
+            let answer = slot.take().map(|answer| answer.map_err(Failure::from));
+            if let Some(Ok(proven)) = &answer {
+                shared.cache(subject, proven);
+            }
+            shared.current(&subject).map(Ok).or(answer).map_or(Poll::Pending, Poll::Ready)
+        })
+    }
+
+    /// Replaces the subscription, if it differs.
+    pub(crate) fn subscribe(&self, keys: Vec<StateKey>, table: Option<TableId>) {
+        let mut shared = self.0.borrow_mut();
+        if (&shared.subscription.0, shared.subscription.1) != (&keys, table) {
+            (shared.subscription, shared.pushed) = ((keys.clone(), table), None);
+            shared.requests.push_back(Request::Subscribe(keys, table));
         }
+    }
+
+    /// Stores the pushed updates. `is_subscribed` is whether further ones can be expected. Returns
+    /// whether a task may be able to make progress.
+    pub(crate) fn note_pushes(&self, updates: Vec<(Subject, Proven)>, is_subscribed: bool) -> bool {
+        let mut shared = self.0.borrow_mut();
+        let has_news = !updates.is_empty() || shared.is_subscribed != is_subscribed;
+        shared.is_subscribed = is_subscribed;
+        shared.pushes += u64::from(has_news);
+        for update in updates {
+            match update {
+                (Subject::Entry(key), Proven::Entry(header, entry)) => {
+                    let pushed = shared.pushed.get_or_insert_with(|| (*header, BTreeMap::new()));
+                    pushed.0 = *header;
+                    pushed.1.insert(key, entry);
+                    shared.update_tip(&header);
+                }
+                (subject, proven) => shared.cache(subject, &proven),
+            }
+        }
+        has_news
+    }
+
+    /// Whether the subscribed entries are served from pushes.
+    pub(crate) fn is_pushed(&self) -> bool {
+        self.0.borrow().is_pushed()
+    }
+
+    /// Returns a number for [`next_push`](Self::next_push).
+    pub(crate) fn pushes(&self) -> u64 {
+        self.0.borrow().pushes
+    }
+
+    /// Waits for a push after [`pushes`](Self::pushes) returned `seen`, for the start or the end
+    /// of pushing, or until the given time.
+    pub(crate) async fn next_push(&self, seen: u64, until: Option<Time>) {
+        poll_fn(|_| {
+            let mut shared = self.0.borrow_mut();
+            if shared.pushes != seen || until.is_some_and(|until| until <= shared.now) {
+                return Poll::Ready(());
+            }
+            shared.wake_at = shared.wake_at.into_iter().chain(until).min();
+            Poll::Pending
+        })
+        .await;
+    }
+
+    /// Returns the height of the newest header that has arrived.
+    pub(crate) fn height(&self) -> Height {
+        self.0.borrow().height
     }
 
     /// Submits a command and returns its id once it is accepted. `roll` is the roll that it
@@ -139,12 +220,19 @@ impl Bridge {
         self.0.borrow_mut().requests.pop_front()
     }
 
-    /// Processes a notice. A finalized transaction invalidates older cached proofs, so that a task
-    /// that awaited it sees its effects.
+    /// Processes a notice. A finalized transaction or a settled roll invalidates older proofs, so
+    /// that a task that awaited it sees its effects.
     pub(crate) fn note(&self, notice: &Notice) {
         let mut shared = self.0.borrow_mut();
-        if let Notice::Done { height, .. } = notice {
-            shared.tip = shared.tip.filter(|(tip, _)| tip.height >= *height);
+        if let Notice::Finalized { height, .. } = *notice {
+            shared.height = height;
+        } else if let Notice::Done { height, .. } = *notice {
+            shared.invalidate_below(height);
+        } else if let Notice::Settled { table, round, .. } = *notice
+            && !shared.shows_settled(table, round)
+        {
+            let height = shared.height;
+            shared.invalidate_below(height);
         }
         shared.outcomes.note(notice);
     }
@@ -172,19 +260,49 @@ async fn filled<T>(slot: &Slot<T>) -> T {
 }
 
 impl Shared {
-    fn lookup(&self, subject: &Subject) -> Option<Proven> {
+    fn is_pushed(&self) -> bool {
+        let is_new = |(header, _): &(Header, _)| header.height >= self.min_height;
+        self.is_subscribed && self.pushed.as_ref().is_some_and(is_new)
+    }
+
+    fn invalidate_below(&mut self, height: Height) {
+        let was_pushed = self.is_pushed();
+        self.tip = self.tip.filter(|(tip, _)| tip.height >= height);
+        self.min_height = self.min_height.max(height);
+        self.pushes += u64::from(was_pushed != self.is_pushed());
+    }
+
+    fn pushed_entry(&self, key: &StateKey) -> Option<&Option<Box<StateEntry>>> {
+        self.pushed.as_ref()?.1.get(key)
+    }
+
+    /// Whether the pushed entry of a table is from after this roll.
+    fn shows_settled(&self, table: TableId, round: Round) -> bool {
+        let entry = self.pushed_entry(&StateKey::Table(table)).and_then(Option::as_deref);
+        matches!(entry, Some(StateEntry::Table(entry)) if entry.table.round() > round)
+    }
+
+    /// Returns a proof that is known to be up to date: a receipt, or a pushed entry.
+    fn current(&self, subject: &Subject) -> Option<Proven> {
         match subject {
             Subject::Headers => None,
             Subject::Receipt { .. } => {
                 self.receipts.iter().find(|(of, _)| of == subject).map(|(_, proven)| proven.clone())
             }
             Subject::Entry(key) => {
-                let (tip, _) = self.tip.as_ref().filter(|(_, at)| self.now < *at + TIP_TTL)?;
-                let root = tip.commitments.state;
-                let known = self.entries.iter().find(|(of, at, _)| (of, *at) == (key, root));
-                known.map(|(.., entry)| Proven::Entry(Box::new(*tip), entry.clone()))
+                let (header, entries) = self.pushed.as_ref().filter(|_| self.is_pushed())?;
+                entries.get(key).map(|entry| Proven::Entry(Box::new(*header), entry.clone()))
             }
         }
+    }
+
+    /// Returns an entry that was fetched for the latest header, while that counts as current.
+    fn recent(&self, subject: &Subject) -> Option<Proven> {
+        let Subject::Entry(key) = subject else { return None };
+        let (tip, _) = self.tip.as_ref().filter(|(_, at)| self.now < *at + TIP_TTL)?;
+        let root = tip.commitments.state;
+        let known = self.entries.iter().find(|(of, at, _)| (of, *at) == (key, root));
+        known.map(|(.., entry)| Proven::Entry(Box::new(*tip), entry.clone()))
     }
 
     fn cache(&mut self, subject: Subject, proven: &Proven) {
@@ -192,6 +310,10 @@ impl Shared {
             (_, Proven::Headers(header)) => self.update_tip(header),
             (Subject::Entry(key), Proven::Entry(header, entry)) => {
                 self.update_tip(header);
+                // The page must not go back from this entry to an older one that was pushed.
+                if self.subscription.0.contains(&key) && self.pushed_entry(&key) != Some(entry) {
+                    self.invalidate_below(header.height);
+                }
                 self.entries.retain(|(of, ..)| *of != key);
                 if self.entries.len() == CACHED_ENTRIES {
                     self.entries.pop_front();
@@ -199,6 +321,7 @@ impl Shared {
                 self.entries.push_back((key, header.commitments.state, entry.clone()));
             }
             (Subject::Receipt { .. }, Proven::Receipt(..)) => {
+                self.receipts.retain(|(of, _)| *of != subject);
                 if self.receipts.len() == CACHED_RECEIPTS {
                     self.receipts.pop_front();
                 }
@@ -209,7 +332,8 @@ impl Shared {
     }
 
     fn update_tip(&mut self, header: &Header) {
-        if self.tip.as_ref().is_none_or(|(tip, _)| tip.height <= header.height) {
+        let least = self.tip.map_or(self.min_height, |(tip, _)| tip.height);
+        if header.height >= least {
             self.tip = Some((*header, self.now));
         }
     }

@@ -28,6 +28,7 @@ use bitcraps_protocol::node::{
 use bitcraps_protocol::receipt::{Asked, Trust};
 use bitcraps_protocol::rng::Rng;
 use bitcraps_protocol::time::Time;
+use bitcraps_protocol::wire::List;
 use bytes::Bytes;
 use serde_json::{Value, json};
 
@@ -133,6 +134,8 @@ pub struct Page {
     clock: Option<(u64, Time)>,
     /// Whether the server sent an invalid proof or signature.
     is_deceived: bool,
+    /// Whether the page subscribes to the followed table.
+    wants_pushes: bool,
     bridge: Bridge,
     tasks: Vec<(u32, Task<Result<Value, Failure>>)>,
     watched: Option<(TableId, Task<()>)>,
@@ -172,6 +175,7 @@ impl Page {
             address: Rc::new(Cell::new(address)),
             clock: None,
             is_deceived: false,
+            wants_pushes: true,
             bridge: Bridge::default(),
             tasks: Vec::new(),
             watched: None,
@@ -188,6 +192,13 @@ impl Page {
             page.start_node();
         }
         Ok(page)
+    }
+
+    /// Makes a new page poll, as it does with a server that cannot push. For comparisons.
+    #[must_use]
+    pub const fn without_pushes(mut self) -> Self {
+        self.wants_pushes = false;
+        self
     }
 
     /// Handles an event. `now` must not be earlier than in the previous call.
@@ -256,6 +267,7 @@ impl Page {
     pub fn follow(&mut self, now: Time, table: Option<TableId>) {
         self.now = now;
         if self.watched.as_ref().map(|(id, _)| *id) != table {
+            self.bridge.subscribe(Vec::new(), None);
             self.watched = table.map(|id| {
                 let task: Task<()> =
                     Box::pin(watch(self.bridge.clone(), id, self.start.keypair.peer()));
@@ -382,6 +394,8 @@ impl Page {
     /// Runs the tasks and the node until neither can make progress.
     fn run_until_idle(&mut self) {
         self.bridge.advance(self.now, self.unix_ms());
+        // First, so that no task reads a proof that the last event has outdated.
+        self.poll_stage();
         loop {
             self.poll_tasks();
             let has_forwarded = self.forward_requests();
@@ -428,6 +442,11 @@ impl Page {
                     Ok(id) => drop(self.submissions.insert(id, slot)),
                     Err(refusal) => slot.set(Some(Err(refusal.into()))),
                 },
+                Request::Subscribe(keys, table) if self.wants_pushes => {
+                    let keys = List::new(keys).expect("`watch` has at most three keys");
+                    node.subscribe(self.now, keys, table);
+                }
+                Request::Subscribe(..) => {}
             }
         }
         has_forwarded
@@ -450,6 +469,8 @@ impl Page {
                 }
             }
             Stage::Following(node) => {
+                let updates = core::iter::from_fn(|| node.poll_update()).collect();
+                may_progress = self.bridge.note_pushes(updates, node.is_subscribed());
                 let outputs: Vec<_> = core::iter::from_fn(|| node.poll_output()).collect();
                 for output in outputs {
                     may_progress |= self.on_node(output);
@@ -523,7 +544,7 @@ impl Page {
                 if !is_watched {
                     self.outputs.push_back(Output::Event(event));
                 }
-                // A new block alone is no change to a followed table, which `watch` polls.
+                // A new block alone is no change to a followed table, which `watch` checks.
                 if self.watched.is_none() || !matches!(notice, Notice::Finalized { .. }) {
                     self.bridge.changed();
                 }

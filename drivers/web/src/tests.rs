@@ -1,6 +1,7 @@
 //! Tests a page against a single validator, on simulated time.
 
 mod group;
+mod push;
 
 use std::collections::VecDeque;
 
@@ -42,6 +43,12 @@ struct World {
     reported: Vec<Value>,
     kept: Vec<(&'static str, Value)>,
     questions: u32,
+    /// The number of `Changed` outputs.
+    changes: usize,
+    /// The bytes that the page has sent and received.
+    traffic: usize,
+    /// Whether frames to the page are lost.
+    is_link_dead: bool,
 }
 
 fn validator() -> (Keypair, ProofOfWork, Genesis) {
@@ -106,6 +113,9 @@ impl World {
             reported: Vec::new(),
             kept: Vec::new(),
             questions: 0,
+            changes: 0,
+            traffic: 0,
+            is_link_dead: false,
         };
         world.run_until(|world| world.node.status().dice.version.is_some());
         let (name, rules) = (Text::new("bar").unwrap(), Rules { window_ms: 0, ..Rules::default() });
@@ -157,6 +167,7 @@ impl World {
             match output {
                 Output::Send { link, frame } => {
                     assert_eq!(Some(link), self.link);
+                    self.traffic += frame.len();
                     self.events.push_back(To::Page(Happened::Sent { link }));
                     self.events.push_back(To::Node(Event::Received { link, frame }));
                 }
@@ -166,7 +177,7 @@ impl World {
                 }
                 Output::Answer { question, answer } => self.answers.push((question, answer)),
                 Output::Event(event) => self.reported.push(serde_json::to_value(event).unwrap()),
-                Output::Changed => {}
+                Output::Changed => self.changes += 1,
                 Output::Keep { name, value } => self.kept.push((name, value)),
             }
         }
@@ -174,7 +185,8 @@ impl World {
             match action {
                 Action::Send { link, frame } => {
                     self.events.push_back(To::Node(Event::Sent { link }));
-                    if Some(link) == self.link {
+                    if Some(link) == self.link && !self.is_link_dead {
+                        self.traffic += frame.len();
                         self.events.push_back(To::Page(Happened::Received { link, frame }));
                     }
                 }

@@ -1,13 +1,20 @@
-//! Polls the table that the page shows and reports changes.
+//! Follows the table that the page shows and reports changes. It subscribes to the table, its game
+//! and the player's account, and polls them only while the server does not push.
 
 use alloc::boxed::Box;
+use alloc::vec::Vec;
+use core::mem::replace;
 use core::time::Duration;
 
 use bitcraps_api::seat::{last_round, next};
 use bitcraps_api::{Code, EventView, proved};
-use bitcraps_protocol::chain::{TableEntry, TableId};
-use bitcraps_protocol::craps::{Player, Round};
+use bitcraps_protocol::block::{Header, Height};
+use bitcraps_protocol::chain::game::Game;
+use bitcraps_protocol::chain::{StateKey, TableEntry, TableId};
+use bitcraps_protocol::craps::{Dice, Player, Round};
 use bitcraps_protocol::identity::PeerId;
+use bitcraps_protocol::ledger::Account;
+use bitcraps_protocol::time::Time;
 
 use crate::bridge::Bridge;
 
@@ -15,66 +22,164 @@ use crate::bridge::Bridge;
 const MIN_POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// The maximum poll interval. The interval doubles while nothing changes.
 const MAX_POLL_INTERVAL: Duration = Duration::from_secs(1);
-/// The poll interval for the player's account, which can also receive chips from elsewhere.
+/// The poll interval for the player's account and the game.
 const ACCOUNT_POLL_INTERVAL: Duration = Duration::from_secs(2);
+/// The time without a new block after which the network counts as stalled. An idle network makes a
+/// block every 10 seconds, which is pushed at most 8 seconds later.
+const STALL_TIMEOUT: Duration = Duration::from_secs(25);
 
-/// Polls a table until this future is dropped, and reports changes that the player can see.
+/// The last seen state of a followed table.
+struct Watch {
+    bridge: Bridge,
+    id: TableId,
+    player: PeerId,
+    table: Option<Box<TableEntry>>,
+    /// The table's owner, which stays known after the table has closed.
+    owner: Option<PeerId>,
+    /// Whether the player and the house may roll, which also depends on the block.
+    may_roll: [bool; 2],
+    /// The latest roll, until its receipt with the player's result has arrived.
+    unproved: Option<Round>,
+    account: Option<Account>,
+    game: Option<Game>,
+    account_at: Time,
+    /// The newest height, and when it was first seen.
+    progress: (Height, Time),
+    is_stalled: bool,
+}
+
+/// Follows a table until this future is dropped, and reports changes that the player can see.
 pub(crate) async fn watch(bridge: Bridge, id: TableId, player: PeerId) {
-    let prove = |subject| bridge.prove(subject);
-    let (mut known, mut may_roll, mut account) = (None::<Box<TableEntry>>, None, None);
-    // The latest roll, until its receipt with the player's result has arrived.
-    let mut unproved = None;
-    let (mut pause, mut account_at) = (MIN_POLL_INTERVAL, bridge.now());
+    let mut watch = Watch::new(bridge.clone(), id, player);
+    let mut pause = MIN_POLL_INTERVAL;
     loop {
-        let mut has_changed = false;
-        let found = proved::table_entry(prove, id).await;
-        if found.as_ref().is_err_and(|failure| failure.code == Code::NotFound) {
-            // The table has closed.
-            has_changed = known.take().is_some();
-        }
-        if let Ok((header, entry)) = found {
-            let at = next(header.height, header.time);
-            let may = |by| entry.table.roll_refusal(by, at).is_none();
-            let may_roll_now = Some((may(Some(Player(player.0))), may(None)));
-            has_changed = core::mem::replace(&mut may_roll, may_roll_now) != may_roll_now;
-            if known.as_ref() != Some(&entry) {
-                if let Some(known) = &known {
-                    emit_rolls(&bridge, id, known.table.round(), &entry);
-                }
-                unproved = last_round(&entry);
-                known = Some(entry);
-                has_changed = true;
-            }
-        }
-        if let Some(round) = unproved
-            && proved::receipt(prove, id, round, None).await.is_ok()
-        {
-            unproved = None;
-            has_changed = true;
-        }
-        if bridge.now() >= account_at
-            && let Ok((_, newest)) = proved::balance(prove, player).await
-        {
-            account_at = bridge.now() + ACCOUNT_POLL_INTERVAL;
-            has_changed |= account != newest;
-            account = newest;
-        }
+        let seen = bridge.pushes();
+        let mut has_changed = watch.read_table().await;
+        watch.subscribe();
+        has_changed |= watch.read_receipt().await;
+        has_changed |= watch.read_account_and_game().await;
+        has_changed |= watch.check_progress();
         if has_changed {
             bridge.changed();
         }
         pause = if has_changed { MIN_POLL_INTERVAL } else { MAX_POLL_INTERVAL.min(2 * pause) };
-        bridge.sleep(pause).await;
+        let until = match bridge.is_pushed() {
+            true => (!watch.is_stalled).then(|| watch.progress.1 + STALL_TIMEOUT),
+            false => Some(bridge.now() + pause),
+        };
+        bridge.next_push(seen, until).await;
     }
 }
 
-fn emit_rolls(bridge: &Bridge, id: TableId, next: Round, entry: &TableEntry) {
-    let table = &entry.table;
-    let rolled = table.round().0.saturating_sub(next.0);
-    let count = table.history().count() as u64;
-    let newest = table.history().skip(count.saturating_sub(rolled) as usize);
-    for (dice, back) in newest.zip((1..=rolled.min(count)).rev()) {
+/// Each `read` method returns whether something has changed.
+impl Watch {
+    fn new(bridge: Bridge, id: TableId, player: PeerId) -> Self {
+        let now = bridge.now();
+        Self {
+            bridge,
+            id,
+            player,
+            table: None,
+            owner: None,
+            may_roll: [false; 2],
+            unproved: None,
+            account: None,
+            game: None,
+            account_at: now,
+            progress: (Height(0), now),
+            is_stalled: false,
+        }
+    }
+
+    fn subscribe(&self) {
+        let keys = [StateKey::Table(self.id), StateKey::Account(self.player)];
+        let keys: Vec<_> = keys.into_iter().chain(self.owner.map(StateKey::Game)).collect();
+        self.bridge.subscribe(keys, Some(self.id));
+    }
+
+    async fn read_table(&mut self) -> bool {
+        let found = proved::table_entry(|it| self.bridge.prove(it), self.id).await;
+        match found {
+            Ok((header, entry)) => self.on_table(&header, entry),
+            Err(failure) if failure.code == Code::NotFound => self.on_closed().await,
+            Err(_) => false,
+        }
+    }
+
+    fn on_table(&mut self, header: &Header, entry: Box<TableEntry>) -> bool {
+        let at = next(header.height, header.time);
+        let may_roll = [Some(Player(self.player.0)), None]
+            .map(|by| entry.table.roll_refusal(by, at).is_none());
+        let has_changed = replace(&mut self.may_roll, may_roll) != may_roll;
+        if self.table.as_ref() == Some(&entry) {
+            return has_changed;
+        }
+        if let Some(known) = &self.table {
+            self.emit_rolls(known.table.round(), &entry);
+        }
+        (self.owner, self.unproved) = (Some(entry.owner), last_round(&entry));
+        self.table = Some(entry);
+        true
+    }
+
+    /// Reports the last rolls of a table that has closed. Only their receipts still have the dice.
+    async fn on_closed(&mut self) -> bool {
+        let Some(known) = self.table.take() else { return false };
+        let (mut round, prove) = (known.table.round(), |it| self.bridge.prove(it));
+        while let Ok((_, proven)) = proved::receipt(prove, self.id, round, None).await {
+            self.emit_roll(round, proven.settlement.dice);
+            round = round.next();
+        }
+        self.unproved = None;
+        true
+    }
+
+    async fn read_receipt(&mut self) -> bool {
+        let Some(round) = self.unproved else { return false };
+        let found = proved::receipt(|it| self.bridge.prove(it), self.id, round, None).await;
+        self.unproved.take_if(|_| found.is_ok()).is_some()
+    }
+
+    async fn read_account_and_game(&mut self) -> bool {
+        if self.bridge.now() < self.account_at && !self.bridge.is_pushed() {
+            return false;
+        }
+        let prove = |subject| self.bridge.prove(subject);
+        let Ok((_, account)) = proved::balance(prove, self.player).await else { return false };
+        self.account_at = self.bridge.now() + ACCOUNT_POLL_INTERVAL;
+        let mut has_changed = replace(&mut self.account, account) != account;
+        if let Some(owner) = self.owner
+            && let Ok((_, game)) = proved::game_entry(prove, owner).await
+        {
+            has_changed |= self.game != game;
+            self.game = game;
+        }
+        has_changed
+    }
+
+    /// Returns whether the network has just stalled or resumed.
+    fn check_progress(&mut self) -> bool {
+        let (now, height) = (self.bridge.now(), self.bridge.height());
+        if height > self.progress.0 {
+            self.progress = (height, now);
+        }
+        let is_stalled = now >= self.progress.1 + STALL_TIMEOUT;
+        replace(&mut self.is_stalled, is_stalled) != is_stalled
+    }
+
+    fn emit_rolls(&self, next: Round, entry: &TableEntry) {
+        let table = &entry.table;
+        let rolled = table.round().0.saturating_sub(next.0);
+        let count = table.history().count() as u64;
+        let newest = table.history().skip(count.saturating_sub(rolled) as usize);
+        for (dice, back) in newest.zip((1..=rolled.min(count)).rev()) {
+            self.emit_roll(Round(table.round().0 - back), dice);
+        }
+    }
+
+    fn emit_roll(&self, round: Round, dice: Dice) {
         let (first, second) = dice.faces();
-        let (table, round, dice) = (id.0, table.round().0 - back, [first, second]);
-        bridge.emit(EventView::Settled { table, round, dice });
+        let (table, round, dice) = (self.id.0, round.0, [first, second]);
+        self.bridge.emit(EventView::Settled { table, round, dice });
     }
 }

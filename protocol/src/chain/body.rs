@@ -173,6 +173,10 @@ impl Leaves {
 
     pub(crate) fn prove_leaf(&self, leaf: &Hash) -> Option<Proof> {
         let index = self.levels.first()?.iter().position(|other| other == leaf)?;
+        self.prove_index(index)
+    }
+
+    pub(crate) fn prove_index(&self, index: usize) -> Option<Proof> {
         merkle::prove_in(&self.levels, index)
     }
 }

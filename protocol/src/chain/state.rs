@@ -418,6 +418,11 @@ impl State {
         self.content.entries.get(key)
     }
 
+    /// The Merkle leaf of the entry at `key`, which changes whenever the entry does.
+    pub(crate) fn leaf(&self, key: &StateKey) -> Option<Hash> {
+        self.content.tree.leaf(key)
+    }
+
     pub(super) fn entries_from(
         &self,
         first: StateKey,

@@ -5,13 +5,15 @@
 //! Merkle proof ties a state entry to that root. Neighbours therefore need not be trusted:
 //! [`Follower`] verifies each response ([`LightAnswer`]) to a request ([`Question`]) and detects
 //! false ones. It cannot detect withholding: a neighbour may know newer headers than it reveals.
-//! [`Recent`] holds the headers from which a full node responds.
+//! [`Recent`] holds the headers from which a full node responds. Instead of polling, a light node
+//! can send a [`Subscription`]; each [`Push`] is verified like a response.
 //!
 //! The genesis lists the validators of epoch 0. Each epoch's end is stored in the state of later
 //! epochs and is self-certifying: a quorum of the old validators signed the next validator set. A
 //! follower requests these ends in order until it knows the signers of the latest headers.
 
 mod follower;
+mod push;
 mod reaction;
 mod recent;
 #[cfg(test)]
@@ -31,6 +33,8 @@ use crate::receipt::Receipt;
 use crate::wire::List;
 
 pub use follower::{Follower, HEADERS, Judged, Lie, Proven};
+pub(crate) use push::PUSHED_RECEIPTS;
+pub use push::{EntryProof, Push, PushMessage, SUBSCRIBED_KEYS, Subscription};
 pub use reaction::{Objection, Reaction, Reason, Settled};
 pub use recent::Recent;
 

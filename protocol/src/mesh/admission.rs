@@ -73,7 +73,7 @@ impl Mesh {
     /// Whether there is room for one more link. At the limit, the address with the most pending
     /// handshakes loses its oldest, so that idle connections cannot lock other peers out.
     fn has_room(&mut self, now: Time) -> bool {
-        if self.links.len() < self.config.links + self.config.extra_links {
+        if self.links.len() < self.config.links + self.config.extra_links + self.client_limit {
             return true;
         }
         let mut waiting: BTreeMap<Host, (usize, (Time, LinkId))> = BTreeMap::new();
@@ -103,7 +103,7 @@ impl Mesh {
         self.schedule_check(link);
         self.admissions += 1;
         self.outputs.push_back(Output::PeerUp { link, peer: address });
-        let (peer, is_extra) = (address.peer, self.linked.len() > self.config.links);
+        let (peer, is_extra) = (address.peer, self.neighbour_count() > self.config.links);
         self.tell_plumtree(now, broadcast::Input::LinkUp { link, peer, is_extra });
         self.tell_membership(now, membership::Input::Met { link, peer: address.peer });
         self.announcing.changed(now);
@@ -237,6 +237,7 @@ impl Mesh {
     /// Removes a link; returns whether it existed.
     pub(super) fn remove(&mut self, now: Time, link: LinkId, ending: Ending) -> bool {
         let Some(known) = self.links.remove(&link) else { return false };
+        self.clients.remove(&link);
         self.check_at = self.check_at.filter(|_| !self.links.is_empty());
         self.tell_membership(now, membership::Input::LinkDown { link, ending });
         if let Some(peer) = known.peer() {

@@ -20,7 +20,8 @@ use crate::wire::limits::{MESSAGE_BYTES, NEIGHBOURS};
 pub struct Config {
     /// Maximum number of connected peers. A further peer replaces another if both it and this node
     /// are validators, or if it has hardly any other links; otherwise it is refused. The default
-    /// of 64 allows a full mesh of that size.
+    /// of 64 allows a full mesh of that size. Light nodes that connect to a full node do not
+    /// count; it accepts 320 of them, or this number if it is higher.
     pub links: usize,
     /// Additional links allowed for handshakes, duplicates and peers about to be refused.
     pub extra_links: usize,
@@ -101,7 +102,8 @@ impl Config {
         seen + kept + relays + ADDRESS_BOOK_BYTES + REPUTATION_BYTES
     }
 
-    /// Maximum total memory in bytes, regardless of peers' input, excluding allocator overhead.
+    /// Maximum total memory in bytes, regardless of peers' input, excluding allocator overhead. A
+    /// full node's links to light nodes add up to [`bytes_per_link`](Self::bytes_per_link) each.
     pub const fn most_bytes(&self) -> usize {
         (self.links + self.extra_links) * self.bytes_per_link() + self.shared_bytes()
     }

@@ -121,6 +121,14 @@ impl Lanes {
         Self { lane_bytes, lanes: Default::default(), broadcasts: BTreeMap::new(), overtakes: 0 }
     }
 
+    pub(super) const fn limit(&mut self, lane_bytes: usize) {
+        self.lane_bytes = lane_bytes;
+    }
+
+    pub(super) fn has_queued(&self, lane: Lane) -> bool {
+        !self.lanes[lane.index()].messages.is_empty()
+    }
+
     /// Adds a message. A full lane drops its oldest ones. A broadcast that is already queued is not
     /// added again.
     pub(super) fn push(&mut self, lane: Lane, message: Waiting) -> Result<(), Overflow> {

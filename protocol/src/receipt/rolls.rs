@@ -9,7 +9,7 @@ use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
 use super::{Claim, Receipt, TRAIL, Throw, payouts, settle};
-use crate::beacon::{BadCoinProof, CoinId, CoinProof, DiceKey};
+use crate::beacon::{BadCoinProof, Coin, CoinId, CoinProof, DiceKey};
 use crate::block::{BlockHash, Header};
 use crate::chain::{
     Body, Council, Item, Operation, Proof, State, StateEntry, StateKey, StateProof, TableEntry,
@@ -162,9 +162,11 @@ impl Rolls {
                 None => unreachable!("evicted rolls are not awaited"),
             });
         }
+        let mut leaves = None;
         for (index, item) in body.items().enumerate() {
             if let Some((table, _, throw)) = throw(&item) {
-                let proof = body.prove(index).expect("the index is in range");
+                let leaves = leaves.get_or_insert_with(|| body.to_leaves());
+                let proof = leaves.prove_index(index).expect("the index is in range");
                 self.keep(header, finalization, table, (throw, proof), state);
             }
         }
@@ -270,6 +272,16 @@ impl Rolls {
         Ok(Thrown { table, round, header, evidence, coin })
     }
 
+    /// The cached rounds of a table that are settled, starting at `from`, in order.
+    pub(crate) fn settled(
+        &self,
+        table: TableId,
+        from: Round,
+    ) -> impl DoubleEndedIterator<Item = Round> {
+        let rolls = self.kept.range((table, from)..=(table, Round(u64::MAX)));
+        rolls.filter(|(_, kept)| kept.coin.is_some()).map(|((_, round), _)| *round)
+    }
+
     /// The number of cached rolls.
     pub fn len(&self) -> usize {
         self.order.len()
@@ -323,10 +335,29 @@ impl Material {
     /// Builds the receipt for `player`, or for no particular player. Verifies every coin share,
     /// which takes a few milliseconds with many validators.
     pub fn receipt(self, player: Option<PeerId>) -> Result<Receipt, NoReceipt> {
+        let Header { network, epoch, .. } = self.header;
+        self.build(player, |proof, key| {
+            proof.verify(key, network, epoch).map_err(NoReceipt::BadCoin)
+        })
+    }
+
+    /// Like [`receipt`](Self::receipt), but relies on the chain having accepted the shares.
+    pub(crate) fn accepted_receipt(self, player: Option<PeerId>) -> Result<Receipt, NoReceipt> {
+        let Header { network, epoch, view, .. } = self.header;
+        self.build(player, |proof, key| {
+            let id = CoinId { network, epoch, key_version: key.version, view };
+            proof.combine(&id).ok_or(NoReceipt::Unknown)
+        })
+    }
+
+    fn build(
+        self,
+        player: Option<PeerId>,
+        coin: impl FnOnce(&CoinProof, &DiceKey) -> Result<Coin, NoReceipt>,
+    ) -> Result<Receipt, NoReceipt> {
         let Evidence { table, dice_key, throw } =
             decode(&self.evidence, EVIDENCE_BYTES).expect("encoded here");
-        let Header { network, epoch, .. } = self.header;
-        let coin = self.coin.verify(&dice_key.0, network, epoch).map_err(NoReceipt::BadCoin)?;
+        let coin = coin(&self.coin, &dice_key.0)?;
         let dice = Dice::from_bytes(coin.dice_bytes(self.table.0, self.round.0));
         let has_bet = |player: &PeerId| table.0.table.bets().any(|(whose, ..)| whose.0 == player.0);
         if player.is_some_and(|player| !has_bet(&player)) {

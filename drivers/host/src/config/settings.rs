@@ -120,7 +120,7 @@ settings! {
     frame: u16 = text("510", |text| {
         parse::number(text, 18..=510).ok_or("is not a number from 18 to 510")
     });
-    /// The maximum number of peers.
+    /// The maximum number of peers, not counting pages and other light nodes.
     links: usize = text("64", |text| {
         parse::number(text, 1..=512).ok_or("is not a number from 1 to 512")
     });

@@ -43,6 +43,10 @@ pub(crate) async fn run(session: &Session) -> anyhow::Result<()> {
         let mut status = condition.status.clone();
         status.waiting_for = waiting_for;
         let mut text = words::status(&status, &labels);
+        if condition.light_clients > 0 {
+            let (all, subscribed) = (condition.light_clients, condition.subscribers);
+            text.push_str(&format!("pages and light nodes: {all}, subscribed: {subscribed}\n"));
+        }
         for peer in absence::unreachable(&condition) {
             text.push_str(&format!("cannot reach {peer}\n"));
         }

@@ -89,6 +89,8 @@ pub(super) enum Input {
     LinkUp { link: LinkId, kind: LinkKind, direction: Direction, endpoint: Endpoint },
     /// The handshake succeeded, and the peer was admitted.
     Met { link: LinkId, peer: PeerId },
+    /// The peer is a light node, which does not count as a neighbour.
+    Client { link: LinkId },
     /// A link went down.
     LinkDown { link: LinkId, ending: Ending },
     /// A neighbour sent a message.
@@ -130,7 +132,9 @@ pub(super) struct Membership {
     reachable: Vec<Endpoint>,
     absentees: Absentees,
     neighbours: BTreeMap<LinkId, Neighbour>,
-    /// How many of these links lead to each peer.
+    /// The links to light nodes, with their rate limits. They may only request contacts.
+    clients: BTreeMap<LinkId, Bucket>,
+    /// How many of the neighbours' links lead to each peer.
     linked: BTreeMap<PeerId, usize>,
     /// The `needs_link` flag last sent to neighbours.
     told_need: bool,
@@ -173,6 +177,7 @@ impl Membership {
             reachable: Vec::new(),
             absentees: Absentees::new(own),
             neighbours: BTreeMap::new(),
+            clients: BTreeMap::new(),
             linked: BTreeMap::new(),
             told_need: true,
             has_room_for_all: false,
@@ -196,7 +201,14 @@ impl Membership {
                 }
             }
             Input::Met { link, peer } => self.met(now, link, peer),
+            Input::Client { link } => {
+                self.clients.insert(link, Bucket::new(now, TOLD));
+                self.forget(link);
+                self.keep_introduced();
+                self.look_around(now);
+            }
             Input::LinkDown { link, ending } => {
+                self.clients.remove(&link);
                 self.book.unlinked(now, link, ending, &mut self.rng);
                 self.forget(link);
                 self.keep_introduced();
@@ -382,7 +394,9 @@ impl Membership {
         if !self.exchanges {
             return;
         }
-        let Some(neighbour) = self.neighbours.get_mut(&link) else { return };
+        let Some(neighbour) = self.neighbours.get_mut(&link) else {
+            return self.told_by_client(now, link, &message);
+        };
         let contacts = match &message {
             MembershipMessage::Introduction { .. } | MembershipMessage::Newcomer { .. } => 1,
             MembershipMessage::Exchange(sample) | MembershipMessage::Exchanged(sample) => {
@@ -409,6 +423,15 @@ impl Membership {
                 self.learn(now, sample.into_vec());
             }
             MembershipMessage::Exchanged(sample) => self.learn(now, sample.into_vec()),
+        }
+    }
+
+    fn told_by_client(&mut self, now: Time, link: LinkId, message: &MembershipMessage) {
+        if matches!(message, MembershipMessage::Exchange(_))
+            && self.clients.get_mut(&link).is_some_and(|told| told.take(now, SAMPLE as u64))
+        {
+            let message = MembershipMessage::Exchanged(self.sample(link));
+            self.outputs.push_back(Output::Tell { link, message });
         }
     }
 

@@ -1,7 +1,8 @@
 //! The packets that nodes exchange over the mesh, and the routing rules of each.
 //!
 //! A new packet needs a variant of [`Packet`], a row in [`Packet::traits`], and a handler in
-//! `Node::dispatch`.
+//! `Node::dispatch`. The messages of subscriptions have their own type, [`light::PushMessage`]:
+//! they are unicast and sealed, and exchanged only with light nodes.
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
@@ -35,6 +36,10 @@ pub(crate) const fn final_views(epoch: Epoch) -> u8 {
 /// unknown snapshot and respond with `Gone`, which is ignored.
 pub(crate) const READS_SLICES: Packet =
     Packet::AskPart { block: Hash([0; 32]), part: PartId::ROOT };
+
+/// Asks whether the receiver accepts subscriptions; if so, it responds with
+/// [`Offer`](light::PushMessage::Offer). Older releases treat it like [`READS_SLICES`].
+pub(crate) const PUSH_PROBE: Packet = Packet::AskPart { block: Hash([1; 32]), part: PartId::ROOT };
 
 /// One message between two nodes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -272,7 +277,7 @@ impl Packet {
             Self::AskLight(question) => direct(Control).costs(match question.subject {
                 light::Subject::Headers => 1,
                 light::Subject::Entry(_) => 5,
-                // Verifies a quorum of coin shares.
+                // May combine a quorum of coin shares, and settle the roll.
                 light::Subject::Receipt { .. } => 1000,
             }),
             Self::Light(_) => direct(Sync),

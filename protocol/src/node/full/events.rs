@@ -63,12 +63,15 @@ impl Node {
                 self.tick(due);
                 continue;
             }
+            if self.serve_subscribers() {
+                continue;
+            }
             self.update_rolls();
             self.update_snapshots();
             self.update_circuits();
             self.reoffer_pending();
-            // The download may just have lost its last source.
-            let is_download_due = is_due(self.sync.deadline());
+            // The download may just have lost its last source, or a block become final.
+            let is_sync_due = is_due(self.sync.deadline()) || self.sync.has_news(now);
             let is_changed = self.proposer.measure(
                 (now, self.wall_clock()),
                 &self.consensus,
@@ -76,7 +79,7 @@ impl Node {
                 |chain, tip| self.dice.has_coin_to_record(chain, tip),
             );
             let evicted = self.chain.evict_excess();
-            if !is_changed && !is_download_due && evicted.is_empty() {
+            if !is_changed && !is_sync_due && evicted.is_empty() {
                 break;
             }
             self.report_evicted(evicted);

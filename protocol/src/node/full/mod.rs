@@ -116,6 +116,7 @@ impl Node {
         let header = genesis_header(&genesis, &chain);
         let work = config.mesh.allowance.work;
         let mut mesh = Mesh::new(identity, rng.fork("mesh"), config.mesh);
+        mesh.accept_clients();
         mesh.handle(now, mesh::Input::Validators { peers: peers.iter().copied().collect() });
         let faults = validators.faults();
         let keyring = Keyring::new(keys, keypair.clone(), context, peers.clone(), faults);

@@ -15,6 +15,7 @@ use super::Node;
 use crate::event::{Fault, LinkId, Notice};
 use crate::identity::{Epoch, PeerId};
 use crate::keyring::KeyId;
+use crate::light::PushMessage;
 use crate::mesh::{self, Attempt, Lane, Serial, direct};
 use crate::node::common::compact::{expand, shorten};
 use crate::node::common::mesh_io::{Delivery, FromMesh, FromPeer, suspicion};
@@ -109,6 +110,12 @@ impl Node {
     fn receive(&mut self, delivery: Delivery) {
         let Delivery { link, message, gossip, key, .. } = delivery;
         self.privacy.begin_message(link, gossip.is_some() && key.is_some());
+        match PushMessage::decode(&message) {
+            Some(Ok(_)) if gossip.is_some() => return self.penalise(link, Fault::Unsolicited),
+            Some(Ok(message)) => return self.on_push_message(link, message),
+            Some(Err(malformed)) => return self.penalise(link, malformed.into()),
+            None => {}
+        }
         let packet =
             match expand(&self.chain, &message).map_or_else(|| Packet::decode(&message), Ok) {
                 Ok(packet) => packet,

@@ -10,25 +10,33 @@ use crate::identity::PeerId;
 use crate::keyring::KeyId;
 use crate::mesh::{self, Attempt, Lane, PAYLOAD_BYTES};
 use crate::node::common::compact::shorten;
-use crate::node::common::packet::{PACKET_BYTES, Packet, RELAYED_BYTES};
+use crate::node::common::packet::{PACKET_BYTES, Packet, RELAYED_BYTES, Traits};
 use crate::node::common::sealing::{Scope, seal};
 #[cfg(feature = "simulation")]
 use crate::node::simulated::To;
-use crate::wire::encode;
+use crate::wire::encode_exact;
 
 /// The number of response bytes that cost the requesting link one unit of work.
 const BYTES_PER_WORK: usize = 4096;
 
 impl Node {
     pub(crate) fn unicast(&mut self, link: LinkId, packet: &Packet) {
-        let (traits, message) = (packet.traits(), packet.encode());
-        let lane = traits.lane;
+        self.unicast_encoded(link, packet, packet.encode());
+    }
+
+    fn unicast_encoded(&mut self, link: LinkId, packet: &Packet, message: Bytes) {
         #[cfg(feature = "simulation")]
         self.observe(packet);
+        let Traits { lane, is_sealed, .. } = packet.traits();
+        self.send(link, lane, is_sealed, message);
+    }
+
+    /// Sends an encoded message to one peer.
+    pub(super) fn send(&mut self, link: LinkId, lane: Lane, is_sealed: bool, message: Bytes) {
         #[cfg(feature = "simulation")]
         let Some(message) = self.hold_outgoing(To::Link(link), message) else { return };
         let circuit = self.circuits.route(link);
-        let is_sealed = traits.is_sealed || circuit.is_some();
+        let is_sealed = is_sealed || circuit.is_some();
         let message = if is_sealed { self.seal_for(link, lane, message) } else { message };
         let (link, message) = match circuit {
             None => (link, message),
@@ -44,9 +52,10 @@ impl Node {
     /// Sends a response and charges the link for its size. Returns `false` if it is too large to
     /// send.
     pub(super) fn respond(&mut self, link: LinkId, response: &Packet) -> bool {
-        let bytes = encode(response).len();
+        let message = encode_exact(response);
+        let bytes = message.len();
         if bytes <= PACKET_BYTES {
-            self.unicast(link, response);
+            self.unicast_encoded(link, response, message);
         }
         self.charge_bytes(link, bytes);
         bytes <= PACKET_BYTES

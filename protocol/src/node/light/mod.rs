@@ -1,12 +1,13 @@
 //! The light node. It connects to full nodes, follows the headers that a quorum signs, answers
-//! queries with its peers' proofs (`queries.rs`), and submits transactions (`outbox/`) and chat
-//! (`chat.rs`) through them. It executes nothing, stores no block bodies, does not vote and relays
-//! nothing.
+//! queries with its peers' proofs (`queries.rs`), has them push changes (`subscription.rs`), and
+//! submits transactions (`outbox/`) and chat (`chat.rs`) through them. It executes nothing, stores
+//! no block bodies, does not vote and relays nothing.
 
 mod chat;
 mod outbox;
 mod queries;
 mod receive;
+mod subscription;
 
 use alloc::collections::{BTreeMap, VecDeque};
 use alloc::string::{String, ToString};
@@ -29,13 +30,14 @@ use crate::hooks::Hooks;
 use crate::identity::{Context, Epoch, Keypair, PeerId, ProofOfWork};
 use crate::keyring::{Keyring, NoRotation, StoredKeys};
 use crate::light::{Follower, Lie, Subject};
-use crate::mesh::{self, Mesh, direct};
+use crate::mesh::{self, Lane, Mesh, direct};
 use crate::rng::Rng;
 use crate::session::LocalIdentity;
 use crate::time::{BlockTime, Time};
 use crate::wire::{Hash, Malformed};
 use outbox::{Outbox, POLL_INTERVAL};
 use queries::{MIN_POLL_INTERVAL, Peer, Query};
+use subscription::Subscriber;
 
 /// The parameters for starting a [`LightNode`].
 #[derive(Debug)]
@@ -82,6 +84,7 @@ pub struct LightNode {
     next_query: QuestionId,
     /// Queries for the node's own use, whose answers the driver does not get.
     internal: BTreeMap<QuestionId, Subject>,
+    subscriber: Subscriber,
     pub(super) outbox: Outbox,
     messenger: Messenger,
     mutes: chat::Mutes,
@@ -137,6 +140,7 @@ impl LightNode {
             queries: BTreeMap::new(),
             next_query: QuestionId(0),
             internal: BTreeMap::new(),
+            subscriber: Subscriber::default(),
             outbox: Outbox::new(signer.clone(), gap, now),
             messenger: Messenger::new(signer.clone(), bits, rng.fork("post"), now),
             signer,
@@ -253,7 +257,8 @@ impl LightNode {
             return None;
         }
         let others = [self.mesh.deadline(), self.messenger.deadline(), self.outbox.deadline()];
-        others.into_iter().flatten().chain(self.query_deadline()).min()
+        let requests = [self.query_deadline(), self.subscriber.deadline()];
+        others.into_iter().chain(requests).flatten().min()
     }
 
     /// Returns the verified headers.
@@ -320,7 +325,10 @@ impl LightNode {
                 continue;
             }
             if self.halted.is_some()
-                || !(self.poll_headers() | self.drive_queries() | self.drive_outbox())
+                || !(self.drive_subscription()
+                    | self.poll_headers()
+                    | self.drive_queries()
+                    | self.drive_outbox())
             {
                 break;
             }
@@ -341,6 +349,7 @@ impl LightNode {
         let input = mesh::Input::Validators { peers: peers.iter().copied().collect() };
         self.mesh.handle(self.now, input);
         self.keyring.enter_epoch(epoch, peers, faults);
+        self.subscriber.renew(self.now);
         self.poll_at = self.now;
     }
 
@@ -380,9 +389,13 @@ impl LightNode {
     }
 
     fn unicast(&mut self, link: LinkId, packet: &Packet) {
+        let Traits { lane, is_sealed, .. } = packet.traits();
+        self.send(link, lane, is_sealed, packet.encode());
+    }
+
+    fn send(&mut self, link: LinkId, lane: Lane, is_sealed: bool, message: Bytes) {
         let Some(to) = self.mesh.peer(link) else { return };
         let scope = Scope::Between { from: self.signer.peer(), to };
-        let (Traits { lane, is_sealed, .. }, message) = (packet.traits(), packet.encode());
         let message =
             if is_sealed { seal(&self.keyring, None, lane, scope, message) } else { message };
         self.mesh.handle(self.now, mesh::Input::Unicast { link, lane, message });

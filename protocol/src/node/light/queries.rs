@@ -105,7 +105,10 @@ impl LightNode {
         self.poll_at = self.now + self.poll_interval;
         self.poll_interval = (self.poll_interval * 2).clamp(MIN_POLL_INTERVAL, MAX_POLL_INTERVAL);
         let turn = self.next_turn();
-        if let Some((&link, peer)) = self.peers.iter_mut().min_by_key(|(_, it)| it.poll_turn) {
+        // Pushes skip blocks that change no subscribed entry, but the outbox waits for any block.
+        let is_polled = |link| self.outbox.is_busy() || !self.subscriber.has_lease(link);
+        let peers = self.peers.iter_mut().filter(|(link, _)| is_polled(**link));
+        if let Some((&link, peer)) = peers.min_by_key(|(_, it)| it.poll_turn) {
             peer.poll_turn = turn;
             self.request_headers(link);
         }
@@ -255,7 +258,7 @@ impl LightNode {
     }
 
     /// Queries the end of the current epoch, unless that query is pending.
-    fn request_epoch_end(&mut self) {
+    pub(super) fn request_epoch_end(&mut self) {
         let subject = Subject::Entry(StateKey::End(self.follower.epoch()));
         if self.internal.values().all(|pending| *pending != subject) {
             let id = self.add_query(subject);
@@ -294,7 +297,7 @@ impl LightNode {
     }
 
     /// Reports the newest header, if it is above `before`.
-    fn report_progress(&mut self, before: Height) {
+    pub(super) fn report_progress(&mut self, before: Height) {
         let Some(tip) = self.follower.tip().filter(|tip| tip.height > before) else { return };
         let Header { height, view, time, .. } = *tip;
         let hash = tip.hash();

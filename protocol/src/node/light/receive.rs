@@ -7,6 +7,7 @@ use super::queries::MIN_POLL_INTERVAL;
 use crate::consensus::{Decided, Message};
 use crate::event::{Action, Fault, LinkId, Notice};
 use crate::keyring::{Heard, NetworkKey};
+use crate::light::PushMessage;
 use crate::mesh::{self, direct};
 use crate::node::common::mesh_io::{Delivery, FromMesh, FromPeer, suspicion};
 use crate::node::common::packet::Packet;
@@ -21,6 +22,7 @@ impl LightNode {
             }
             FromMesh::Peer(FromPeer::Up { link, peer }) => {
                 self.add_peer(link);
+                self.subscriber.add_peer(self.now, link);
                 self.outbox.link_up(link);
                 self.messenger.handle(self.now, direct::Input::LinkUp { link, peer: peer.peer });
                 self.notify(Notice::PeerUp { peer: peer.peer, link });
@@ -29,6 +31,7 @@ impl LightNode {
             }
             FromMesh::Peer(FromPeer::Down { link, peer }) => {
                 self.remove_peer(link);
+                self.subscriber.remove_peer(link);
                 self.outbox.link_down(link);
                 self.messenger.handle(self.now, direct::Input::LinkDown { link });
                 if !self.mesh.is_linked(peer) {
@@ -70,6 +73,11 @@ impl LightNode {
     }
 
     fn on_message(&mut self, link: LinkId, message: &Bytes) {
+        match PushMessage::decode(message) {
+            Some(Ok(message)) => return self.on_push_message(link, message),
+            Some(Err(malformed)) => return self.penalise(link, malformed.into()),
+            None => {}
+        }
         match Packet::decode(message) {
             Ok(Packet::Light(answer)) => self.on_answer(link, answer),
             Ok(Packet::Consensus(Message::Status(status))) => {
@@ -108,6 +116,7 @@ impl LightNode {
                     Heard::LeftOut => Notice::LeftOut,
                     _ => Notice::KeyChanged { version },
                 });
+                self.subscriber.renew(self.now);
                 self.poll_at = self.now;
             }
             // It may be from a later epoch.

@@ -35,8 +35,9 @@ pub const CREDIT_FRAMES: usize = if cfg!(feature = "loom") { 1 } else { 64 };
 /// The number of queued bytes per link at which no further frame is accepted.
 pub const CREDIT_BYTES: usize = 256 * 1024;
 
-/// The maximum number of concurrent links. Further ones are closed immediately.
-pub const LINKS: usize = 512;
+/// The maximum number of concurrent links. Further ones are closed immediately. It leaves room for
+/// pages beside the highest `links` setting.
+pub const LINKS: usize = 1024;
 
 /// The maximum number of queued local requests. Further ones are dropped.
 pub const REQUESTS: usize = 1024;

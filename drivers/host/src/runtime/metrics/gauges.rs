@@ -21,6 +21,8 @@ pub(super) struct Gauges {
     epoch: IntGauge,
     peers: IntGauge,
     links: Family<Label, IntGauge>,
+    light_clients: IntGauge,
+    subscribers: IntGauge,
     final_block: OptionalGauge,
     validators: IntGauge,
     quorum: IntGauge,
@@ -55,6 +57,8 @@ impl Gauges {
             epoch: reg.add("epoch", "Current validator set epoch"),
             peers: reg.add("peers", "Connected peers"),
             links: reg.add("links", "Connected peers by transport"),
+            light_clients: reg.add("light_clients", "Connected light nodes, including pages"),
+            subscribers: reg.add("subscribers", "Light nodes to which changes are pushed"),
             final_block: reg.optional(
                 "final_block_timestamp",
                 "Agreed Unix time of the newest final block",
@@ -102,6 +106,8 @@ impl Gauges {
             .inc_by(standing.build_failures.saturating_sub(self.build_failures.get()));
         self.evictions.inc_by(standing.evictions.saturating_sub(self.evictions.get()));
         self.is_congested.set(standing.is_congested.into());
+        self.light_clients.set(standing.light_clients.into());
+        self.subscribers.set(standing.subscribers.into());
         self.unreachable.set(handle.unreachable().len() as u64);
         self.services.clear();
         for (name, is_healthy) in parts {

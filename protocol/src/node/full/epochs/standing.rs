@@ -38,6 +38,10 @@ pub struct Standing {
     pub is_paced: bool,
     /// The number of transactions evicted from the mempool since the node started.
     pub evictions: u64,
+    /// The number of connected light nodes, including pages.
+    pub light_clients: u32,
+    /// The number of those that have a subscription.
+    pub subscribers: u32,
 }
 
 /// A validator that provably broke the rules. The next validator change removes it.
@@ -81,6 +85,8 @@ impl Node {
             is_congested: self.chain.is_congested(),
             is_paced: self.chain.is_paced(&self.signer.peer()),
             evictions: self.chain.evictions(),
+            light_clients: self.light_links().count() as u32,
+            subscribers: self.sync.subscribers() as u32,
             ..Standing::default()
         };
         let Some(council) = state.council() else { return standing };

@@ -23,7 +23,7 @@ const THROTTLE_DURATION: Duration = Duration::from_secs(3);
 
 #[derive(Debug, Default)]
 pub(super) struct LightClients {
-    /// Bounded by the mesh's link limit.
+    /// Bounded by the mesh's link limits.
     clients: BTreeMap<LinkId, Client>,
 }
 
@@ -36,6 +36,8 @@ struct Client {
     refused: BTreeMap<PeerId, (Nonce, Time)>,
     refusals: Bucket,
     throttled_until: Time,
+    /// Whether it has had a pending transaction since its last push.
+    needs_headers: bool,
 }
 
 impl LightClients {
@@ -43,7 +45,8 @@ impl LightClients {
     pub(super) fn add(&mut self, now: Time, link: LinkId) -> bool {
         let (pending, refused) = (BTreeMap::new(), BTreeMap::new());
         let refusals = Bucket::new(now, REFUSAL_RATE);
-        let client = Client { pending, refused, refusals, throttled_until: now };
+        let client =
+            Client { pending, refused, refusals, throttled_until: now, needs_headers: false };
         !self.contains(link) && self.clients.insert(link, client).is_none()
     }
 
@@ -57,6 +60,17 @@ impl LightClients {
 
     pub(super) fn links(&self) -> impl Iterator<Item = LinkId> {
         self.clients.keys().copied()
+    }
+
+    pub(super) fn note_submission(&mut self, link: LinkId) {
+        self.clients.entry(link).and_modify(|client| client.needs_headers = true);
+    }
+
+    /// Whether a link's next push must not skip headers: the proof that its transaction is final
+    /// may refer to any of them.
+    pub(super) fn take_needs_headers(&mut self, link: LinkId) -> bool {
+        let Some(client) = self.clients.get_mut(&link) else { return false };
+        core::mem::replace(&mut client.needs_headers, !client.pending.is_empty())
     }
 
     /// Whether a link is throttled and still has no room. If so, extends the throttling.

@@ -1,5 +1,5 @@
 //! State synchronisation: [`Snapshots`] and their download by the [`Fetcher`], recovery from the
-//! journal (`recovery.rs`), and serving light nodes (`serve_light.rs`).
+//! journal (`recovery.rs`), and serving light nodes (`serve_light.rs`) and their [`Subscribers`].
 
 mod clients;
 mod fetcher;
@@ -7,18 +7,19 @@ mod proofs;
 mod recovery;
 mod serve_light;
 pub(crate) mod snapshots;
+mod subscribers;
 
 use alloc::vec::Vec;
 use core::cmp::Ordering;
 
 use super::Node;
 use crate::block::{BlockHash, Header, Height};
-use crate::chain::{Offer, PartAnswer, PartId, Slot, State, download};
+use crate::chain::{Offer, PartAnswer, PartId, Slot, State, TableId, download};
 use crate::consensus::{self, Block, Certified, Decided, Finalization};
 use crate::event::{Fault, LinkId, Notice};
 use crate::hooks::Hooks;
 use crate::identity::{NetworkId, PeerId};
-use crate::node::common::packet::{Packet, READS_SLICES};
+use crate::node::common::packet::{PUSH_PROBE, Packet, READS_SLICES};
 use crate::receipt::Rolls;
 use crate::time::Time;
 use clients::LightClients;
@@ -26,6 +27,7 @@ use fetcher::Fetcher;
 use proofs::ProofCache;
 pub use snapshots::SnapshotConfig;
 use snapshots::{Snapshots, records};
+use subscribers::Subscribers;
 
 /// The synchronisation components, as the rest of the node sees them.
 #[derive(Debug)]
@@ -34,6 +36,7 @@ pub(crate) struct StateSync {
     fetcher: Fetcher,
     proofs: ProofCache,
     clients: LightClients,
+    subscribers: Subscribers,
 }
 
 impl StateSync {
@@ -44,11 +47,26 @@ impl StateSync {
         hooks: Hooks,
     ) -> Self {
         let (snapshots, fetcher) = (Snapshots::new(config), Fetcher::new(config, network, hooks));
-        Self { snapshots, fetcher, proofs: ProofCache::new(founders), clients: Default::default() }
+        let (clients, subscribers) = Default::default();
+        Self { snapshots, fetcher, proofs: ProofCache::new(founders), clients, subscribers }
     }
 
     pub(crate) fn deadline(&self) -> Option<Time> {
-        self.fetcher.deadline()
+        self.fetcher.deadline().into_iter().chain(self.subscribers.deadline()).min()
+    }
+
+    /// Whether there may be something to push to subscribers.
+    pub(super) fn has_news(&self, now: Time) -> bool {
+        self.subscribers.needs_review(now)
+    }
+
+    pub(super) fn subscribers(&self) -> usize {
+        self.subscribers.len()
+    }
+
+    /// Whether a link has subscribed to this table's rolls.
+    pub(super) fn follows(&self, link: LinkId, table: TableId) -> bool {
+        self.subscribers.follows(link, table)
     }
 
     pub(super) const fn request_snapshot(&mut self) {
@@ -78,6 +96,7 @@ impl StateSync {
         self.snapshots.on_state(hash, state);
         self.proofs.add_block(&block.header, &block.body, finalization, state);
         self.proofs.add_transactions(block.header.height, &block.body);
+        self.subscribers.note_block();
     }
 
     pub(super) fn end_epoch(&mut self) {
@@ -143,6 +162,9 @@ impl Node {
         if (Packet::AskPart { block, part: id }) == READS_SLICES {
             return self.sync.snapshots.add_slice_reader(link);
         }
+        if (Packet::AskPart { block, part: id }) == PUSH_PROBE {
+            return self.offer_pushes(link);
+        }
         let (part, refusal, searched) = self.sync.snapshots.part(self.now, link, block, id);
         let packet = part.map(|part| Packet::Part { block, answer: PartAnswer::Part(part) });
         if !packet.is_some_and(|packet| self.respond(link, &packet)) {
@@ -204,6 +226,7 @@ impl Node {
         self.sync.snapshots.remove_link(link);
         self.drive_download(download::Input::LinkDown { link });
         self.sync.clients.remove(link);
+        self.sync.subscribers.remove(link);
     }
 
     fn drive_download(&mut self, input: download::Input) {

@@ -1,21 +1,29 @@
 //! Answers light nodes' queries with headers and with proofs against the newest finalized state.
+//! Caches the encoded proofs that subscribers share.
 
 use alloc::boxed::Box;
+use alloc::collections::{BTreeMap, VecDeque};
 use alloc::vec::Vec;
 
 use bytes::Bytes;
 
 use super::snapshots::WHOLE_BUCKET_BYTES;
-use crate::block::{Header, Height};
-use crate::chain::{Body, Chain, PartId, SignedTransaction, State, StateKey};
+use crate::block::{BlockHash, Header, Height};
+use crate::chain::{Body, Chain, PartId, SignedTransaction, State, StateKey, TableId};
 use crate::consensus::Finalization;
+use crate::craps::{Moment, Round};
 use crate::identity::PeerId;
-use crate::light::{Found, Lack, LightAnswer, Question, Reaction, Recent, Settled, Subject, Trail};
-use crate::receipt::{NoReceipt, Rolls};
-use crate::wire::List;
+use crate::light::{
+    EntryProof, Found, Lack, LightAnswer, Question, Reaction, Recent, Settled, Subject, Trail,
+};
+use crate::receipt::{NoReceipt, RECEIPT_BYTES, Receipt, Rolls};
+use crate::time::BlockTime;
+use crate::wire::{List, decode, encode_exact};
 
 /// Above this bucket size, absence is proved with a slice if the light node can read one.
 const SMALL_BUCKET_BYTES: usize = 2048;
+/// The size limit of the cached proofs of a block, and of the cached receipts.
+const CACHE_BYTES: usize = 2 << 20;
 
 /// Data from recent blocks that proofs need and the state does not hold.
 #[derive(Debug)]
@@ -23,12 +31,39 @@ pub(super) struct ProofCache {
     rolls: Rolls,
     headers: Recent,
     transactions: Settled,
+    /// The newest header and its hash, if it has a finalization.
+    tip: Option<(Header, BlockHash)>,
+    /// Encoded proofs for the newest block, and their size. Cleared when it is full.
+    pieces: (BTreeMap<Piece, Option<Bytes>>, usize),
+    /// The subscribed tables' timers after the newest block.
+    timers: BTreeMap<TableId, Timers>,
+    /// Encoded receipts for no particular player, oldest first, and their size.
+    receipts: (VecDeque<((TableId, Round), Bytes)>, usize),
+}
+
+/// The verdicts of a table that can change with a block's height or time alone: whether the shooter
+/// and the house may roll in the next block, and whether they may once their time has come.
+pub(super) type Timers = [bool; 4];
+
+/// The part of an entry's proof that a subscriber already has.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Known {
+    Nothing,
+    Entry,
+    State,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Piece {
+    Trail(Height),
+    Entry(StateKey, Known),
 }
 
 impl ProofCache {
     pub(super) fn new(founders: Vec<PeerId>) -> Self {
         let rolls = Rolls::new(List::new(founders).expect("the genesis has the same limit"));
-        Self { rolls, headers: Recent::default(), transactions: Settled::default() }
+        let (headers, transactions, tip, pieces, timers, receipts) = Default::default();
+        Self { rolls, headers, transactions, tip, pieces, timers, receipts }
     }
 
     /// Records a final block's header and rolls. `state` is the state after it.
@@ -41,6 +76,8 @@ impl ProofCache {
     ) {
         self.rolls.note(header, body, finalization, state);
         self.headers.note(header, finalization);
+        self.tip = finalization.map(|finalization| (*header, finalization.block));
+        (self.pieces, self.timers) = Default::default();
     }
 
     pub(super) fn add_transactions(&mut self, height: Height, body: &Bytes) {
@@ -61,22 +98,110 @@ impl ProofCache {
         self.transactions.find(signed)
     }
 
-    pub(super) fn answer(&self, chain: &Chain, query: Question, reads_slices: bool) -> LightAnswer {
-        let (subject, trail) = (query.subject, self.headers_above(query.above));
-        let is_current = || {
-            let last = trail.as_ref().and_then(|trail| trail.headers.last());
-            last.is_some_and(|last| last.hash() == chain.finalized().0)
+    /// The header against which this node can prove its finalized state, if there is one.
+    pub(super) fn provable_header(&self, chain: &Chain) -> Option<Header> {
+        self.tip.filter(|(_, hash)| *hash == chain.finalized().0).map(|(header, _)| header)
+    }
+
+    /// Returns [`headers_above`](Self::headers_above), encoded.
+    pub(super) fn encoded_trail(&mut self, height: Height) -> Option<Bytes> {
+        self.cached(Piece::Trail(height), |it| Some(encode_exact(&it.headers_above(height)?)))
+    }
+
+    /// Returns the encoded [`EntryProof`] of a key in the newest state; `None` if it is too large.
+    pub(super) fn encoded_entry(
+        &mut self,
+        state: &State,
+        key: &StateKey,
+        known: Known,
+    ) -> Option<Bytes> {
+        if known == Known::State {
+            return Some(encode_exact(&EntryProof::SameState));
+        }
+        self.cached(Piece::Entry(*key, known), |_| {
+            Some(encode_exact(&match prove_entry(state, key, true) {
+                Found::Entry(_, proof) if known == Known::Entry => EntryProof::SameEntry(proof),
+                Found::Entry(entry, proof) => EntryProof::Entry(entry, proof),
+                Found::Absent(part) => EntryProof::Absent(part),
+                Found::Nothing(_) | Found::Headers | Found::Receipt(_) => return None,
+            }))
+        })
+    }
+
+    fn cached(
+        &mut self,
+        piece: Piece,
+        build: impl FnOnce(&Self) -> Option<Bytes>,
+    ) -> Option<Bytes> {
+        if let Some(known) = self.pieces.0.get(&piece) {
+            return known.clone();
+        }
+        if self.pieces.1 > CACHE_BYTES {
+            self.pieces = Default::default();
+        }
+        let built = build(self);
+        self.pieces.1 += size_of::<Piece>() + built.as_ref().map_or(0, Bytes::len);
+        self.pieces.0.insert(piece, built.clone());
+        built
+    }
+
+    /// Returns the encoded receipt of a roll, for no particular player.
+    pub(super) fn encoded_receipt(&mut self, table: TableId, round: Round) -> Result<Bytes, Lack> {
+        let (receipts, bytes) = &mut self.receipts;
+        if let Some((_, known)) = receipts.iter().rev().find(|(of, _)| *of == (table, round)) {
+            return Ok(known.clone());
+        }
+        let receipt = encode_exact(&self.rolls.material(table, round)?.accepted_receipt(None)?);
+        *bytes += receipt.len();
+        receipts.push_back(((table, round), receipt.clone()));
+        while *bytes > CACHE_BYTES {
+            *bytes -= receipts.pop_front().expect("the size is their sum").1.len();
+        }
+        Ok(receipt)
+    }
+
+    /// Returns the timers of a table after the newest block, which has this header and state.
+    pub(super) fn timers(&mut self, id: Option<TableId>, header: &Header, state: &State) -> Timers {
+        let Some((id, entry)) = id.and_then(|id| Some((id, state.table(id)?))) else {
+            return Timers::default();
         };
+        *self.timers.entry(id).or_insert_with(|| {
+            let (table, height) = (&entry.table, header.height.next());
+            // A light node may be ahead of the block's time, but not of its height.
+            let (now, later, shooter) = (header.time, BlockTime(u64::MAX), table.shooter());
+            [(shooter, now), (shooter, later), (None, now), (None, later)]
+                .map(|(by, time)| table.roll_refusal(by, Moment { height, time }).is_none())
+        })
+    }
+
+    fn receipt(
+        &mut self,
+        table: TableId,
+        round: Round,
+        player: Option<PeerId>,
+    ) -> Result<Receipt, Lack> {
+        if player.is_some() {
+            return Ok(self.rolls.material(table, round)?.accepted_receipt(player)?);
+        }
+        decode(&self.encoded_receipt(table, round)?, RECEIPT_BYTES).map_err(|_| Lack::TooLarge)
+    }
+
+    pub(super) fn answer(
+        &mut self,
+        chain: &Chain,
+        query: Question,
+        reads_slices: bool,
+    ) -> LightAnswer {
+        let (subject, trail) = (query.subject, self.headers_above(query.above));
+        let is_current = self.provable_header(chain).is_some();
         let found = match subject {
-            Subject::Headers if is_current() => Found::Headers,
-            Subject::Entry(key) if is_current() => prove_entry(chain.state(), &key, reads_slices),
+            Subject::Headers if is_current => Found::Headers,
+            Subject::Entry(key) if is_current => prove_entry(chain.state(), &key, reads_slices),
             Subject::Headers | Subject::Entry(_) => Found::Nothing(Lack::Behind),
-            Subject::Receipt { table, round, player } => {
-                match self.rolls.material(table, round).and_then(|it| it.receipt(player)) {
-                    Ok(receipt) => Found::Receipt(Box::new(receipt)),
-                    Err(none) => Found::Nothing(none.into()),
-                }
-            }
+            Subject::Receipt { table, round, player } => match self.receipt(table, round, player) {
+                Ok(receipt) => Found::Receipt(Box::new(receipt)),
+                Err(lack) => Found::Nothing(lack),
+            },
         };
         LightAnswer { subject, trail, found }
     }

@@ -1,15 +1,17 @@
-//! Serves light nodes: their queries, and the transactions that they submit. A submission is
-//! accepted or refused immediately, and its result is reported later.
+//! Serves light nodes: their queries, their subscriptions, and the transactions that they submit. A
+//! submission is accepted or refused immediately, and its result is reported later.
 //!
 //! A light node resends a transaction to query it again, so losing state here is harmless.
+
+use core::time::Duration;
 
 use super::snapshots::WHOLE_BUCKET_BYTES;
 use crate::chain::{Nonce, Rejection, SignedTransaction, TransactionId};
 use crate::consensus;
-use crate::event::{LinkId, Refusal};
-use crate::light::{Found, Lack, LightAnswer, Objection, Question, Reaction, Reason};
-use crate::mesh;
-use crate::node::common::packet::Packet;
+use crate::event::{Fault, LinkId, Refusal};
+use crate::light::{Found, Lack, LightAnswer, Objection, PushMessage, Question, Reaction, Reason};
+use crate::mesh::{self, Lane};
+use crate::node::common::packet::{PACKET_BYTES, Packet};
 use crate::node::full::Node;
 
 /// The minimum cost of a submission: a signature check, and a trial execution after its sender's
@@ -17,6 +19,12 @@ use crate::node::full::Node;
 const SUBMISSION_COST: u64 = 50;
 /// The cost of resubmitting a known transaction.
 const REPEAT_COST: u64 = 5;
+/// The cost of a subscription, and of each past receipt that it requests.
+const SUBSCRIPTION_COST: u64 = 50;
+/// The delay of a push while its link is backlogged.
+const BACKLOG_DELAY: Duration = Duration::from_millis(100);
+/// The delay of a push while this node cannot prove its state. A new block ends it early.
+const UNPROVABLE_DELAY: Duration = Duration::from_secs(1);
 
 impl Node {
     /// Returns the links to light nodes. An overloaded driver should deliver their frames last.
@@ -37,12 +45,18 @@ impl Node {
         self.gossip.is_none() && self.sync.is_light_link(link)
     }
 
-    pub(crate) fn serve_query(&mut self, link: LinkId, query: Question) {
+    fn add_client(&mut self, link: LinkId) {
         if self.sync.clients.add(self.now, link) {
             // A light node has no votes or blocks to request, and wants no gossip.
             self.consensus.handle(self.now, consensus::Input::LinkDown { link });
             self.mesh.handle(self.now, mesh::Input::Quiet { link });
+            self.mesh.make_client(self.now, link);
         }
+    }
+
+    pub(crate) fn serve_query(&mut self, link: LinkId, query: Question) {
+        self.add_client(link);
+        self.sync.subscribers.note_height(link, query.above);
         let reads_slices = self.sync.snapshots.reads_slices(link);
         let answer = self.sync.proofs.answer(&self.chain, query, reads_slices);
         if matches!(answer.found, Found::Nothing(Lack::TooLarge)) {
@@ -54,7 +68,57 @@ impl Node {
         }
     }
 
+    pub(super) fn offer_pushes(&mut self, link: LinkId) {
+        self.send(link, Lane::Sync, true, PushMessage::Offer.encode());
+    }
+
+    pub(crate) fn on_push_message(&mut self, link: LinkId, message: PushMessage) {
+        // Light nodes have no circuits, and only they are sent the other messages.
+        let (PushMessage::Subscribe(subscription), Some(peer)) = (message, self.mesh.peer(link))
+        else {
+            return self.penalise(link, Fault::Unsolicited);
+        };
+        self.add_client(link);
+        let (subscribers, rolls) = (&mut self.sync.subscribers, self.sync.proofs.rolls());
+        let backlog = subscribers.subscribe(self.now, (link, peer), subscription, rolls);
+        self.charge(link, SUBSCRIPTION_COST * (1 + backlog as u64));
+    }
+
+    /// Sends the pushes that are due. Returns whether it sent any.
+    pub(crate) fn serve_subscribers(&mut self) -> bool {
+        let now = self.now;
+        if !self.sync.has_news(now) {
+            return false;
+        }
+        let header = self.sync.proofs.provable_header(&self.chain);
+        let tip = header.as_ref().map(|header| (header, self.chain.state()));
+        let mut has_sent = false;
+        for link in self.sync.subscribers.take_due(now, tip, &mut self.sync.proofs) {
+            let sync = &mut self.sync;
+            let Some(header) = &header else {
+                sync.subscribers.postpone(link, now + UNPROVABLE_DELAY);
+                continue;
+            };
+            if self.mesh.is_backlogged(link, Lane::Sync) {
+                sync.subscribers.postpone(link, now + BACKLOG_DELAY);
+                continue;
+            }
+            let (needs_headers, tip) =
+                (sync.clients.take_needs_headers(link), (header, self.chain.state()));
+            match sync.subscribers.push(now, link, needs_headers, tip, &mut sync.proofs) {
+                Some(message) => {
+                    self.charge_bytes(link, message.len());
+                    self.send(link, Lane::Sync, true, message);
+                }
+                None => self.charge_bytes(link, PACKET_BYTES),
+            }
+            has_sent = true;
+        }
+        has_sent
+    }
+
     pub(crate) fn on_submission(&mut self, link: LinkId, signed: SignedTransaction) {
+        self.sync.clients.note_submission(link);
         let id = signed.id();
         let claimed = match signed.read() {
             Ok(claimed) => claimed,

@@ -1,0 +1,50 @@
+//! Client links: inbound links of light nodes, which have their own limit.
+//!
+//! A client relays nothing, so it is no substitute for a peer. It does not count against
+//! [`Config::links`](super::Config::links), and is neither named in neighbour lists nor sent any.
+
+use super::{Lane, Mesh, membership};
+use crate::link::{CloseReason, Direction, LinkId};
+use crate::time::Time;
+
+/// The limit on client links, unless [`Config::links`](super::Config::links) is higher: 256 pages
+/// and 64 other light nodes.
+const CLIENT_LINKS: usize = 320;
+/// A client's lanes hold this fraction of [`Config::lane_bytes`](super::Config::lane_bytes).
+const LANE_DIVISOR: usize = 4;
+
+impl Mesh {
+    /// Makes room for client links. Handshakes may use it too, so that all clients can reconnect
+    /// at once.
+    pub(crate) fn accept_clients(&mut self) {
+        self.client_limit = CLIENT_LINKS.max(self.config.links);
+    }
+
+    /// Turns an established inbound link into a client link, or closes it if there are too many.
+    pub(crate) fn make_client(&mut self, now: Time, link: LinkId) {
+        self.now = now;
+        let Some(known) = self.links.get_mut(&link) else { return };
+        if known.direction == Direction::Outbound || self.clients.contains(&link) {
+            return;
+        }
+        if self.clients.len() < self.client_limit {
+            known.limit_lanes(self.config.lane_bytes / LANE_DIVISOR);
+            self.clients.insert(link);
+            self.tell_membership(now, membership::Input::Client { link });
+            self.announcing.changed(now);
+        } else {
+            self.close(now, link, CloseReason::Full);
+        }
+        self.keep_time(now);
+    }
+
+    /// Whether messages of this lane wait for room in the link's send window.
+    pub(crate) fn is_backlogged(&self, link: LinkId, lane: Lane) -> bool {
+        self.links.get(&link).is_some_and(|known| known.has_queued(lane))
+    }
+
+    /// The number of connected peers other than clients.
+    pub(super) fn neighbour_count(&self) -> usize {
+        self.linked.len().saturating_sub(self.clients.len())
+    }
+}

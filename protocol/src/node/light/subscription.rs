@@ -1,0 +1,302 @@
+//! The light node's subscription: keeps it alive at every peer that can push, and verifies the
+//! pushes.
+//!
+//! A peer is probed first, because an older release would treat a subscription as malformed. Its
+//! pushes then renew a lease. If the lease expires or a push is lost, the node subscribes again.
+
+use alloc::boxed::Box;
+use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
+use alloc::vec::Vec;
+use core::time::Duration;
+
+use super::LightNode;
+use crate::block::{Header, Height};
+use crate::chain::{StateEntry, StateKey, TableId};
+use crate::craps::{Round, Table};
+use crate::event::{Fault, LinkId};
+use crate::light::{
+    Found, Judged, Lie, LightAnswer, Proven, Push, PushMessage, SUBSCRIBED_KEYS, Subject,
+    Subscription,
+};
+use crate::mesh::{self, Lane};
+use crate::node::common::packet::PUSH_PROBE;
+use crate::receipt::Receipt;
+use crate::time::Time;
+use crate::wire::{Hash, List};
+
+/// How long a push counts as current. A full node pushes at least every 8 seconds.
+const LEASE: Duration = Duration::from_secs(15);
+/// The delay before subscribing again after a lost push, which a peer could fake in a loop.
+const RETRY_DELAY: Duration = Duration::from_secs(1);
+/// The work charged to a link for a receipt, in multiples of a header's: a quorum's signatures.
+const RECEIPT_COST: usize = 3;
+/// The number of rounds that are remembered, and of receipts that wait for the driver.
+const ROUNDS: usize = 2 * Table::HISTORY;
+
+/// The subscribed subjects, and their state at each peer.
+#[derive(Debug, Default)]
+pub(super) struct Subscriber {
+    keys: Vec<StateKey>,
+    table: Option<TableId>,
+    feeds: BTreeMap<LinkId, Feed>,
+    /// The height of the newest reported entries. Older ones are not reported.
+    height: Height,
+    /// Whether the entries of the current keys have been reported.
+    has_reported: bool,
+    /// The newest rounds of the table whose receipts have been reported.
+    rounds: BTreeSet<Round>,
+    /// At most one entry per key, and [`ROUNDS`] receipts; the oldest receipt is evicted.
+    updates: VecDeque<(Subject, Proven)>,
+}
+
+/// The subscription at one peer.
+#[derive(Debug, Default)]
+struct Feed {
+    /// Whether the peer accepts subscriptions.
+    can_push: bool,
+    /// The ID of the latest subscription; 0 if there was none.
+    id: u64,
+    /// The keys of that subscription.
+    keys: Vec<StateKey>,
+    /// The sequence number of the next push; `None` if pushes are ignored until the renewal.
+    sequence: Option<u64>,
+    /// The state root and the entries of the previous push.
+    previous: Option<(Hash, Vec<Option<Box<StateEntry>>>)>,
+    /// This node's height when the lease began. A peer that stays below it loses the lease.
+    least: Height,
+    has_lease: bool,
+    /// When to probe or subscribe again.
+    renew_at: Option<Time>,
+}
+
+impl Subscriber {
+    pub(super) fn add_peer(&mut self, now: Time, link: LinkId) {
+        let renew_at = (!self.is_empty()).then_some(now);
+        self.feeds.insert(link, Feed { renew_at, ..Feed::default() });
+    }
+
+    pub(super) fn remove_peer(&mut self, link: LinkId) {
+        self.feeds.remove(&link);
+    }
+
+    /// Subscribes again at all peers, because pushes may have been unreadable.
+    pub(super) fn renew(&mut self, now: Time) {
+        if !self.is_empty() {
+            self.feeds.values_mut().for_each(|feed| feed.suspend(now));
+        }
+    }
+
+    /// Whether this peer pushes, so that it need not be polled for headers.
+    pub(super) fn has_lease(&self, link: LinkId) -> bool {
+        self.feeds.get(&link).is_some_and(|feed| feed.has_lease)
+    }
+
+    pub(super) fn deadline(&self) -> Option<Time> {
+        self.feeds.values().filter_map(|feed| feed.renew_at).min()
+    }
+
+    fn is_empty(&self) -> bool {
+        self.keys.is_empty() && self.table.is_none()
+    }
+
+    fn report_receipt(&mut self, subject: Subject, round: Round, proven: Proven) {
+        self.rounds.insert(round);
+        if self.rounds.len() > ROUNDS {
+            self.rounds.pop_first();
+        }
+        if self.updates.len() >= ROUNDS {
+            let oldest = self.updates.iter().position(|it| matches!(it.1, Proven::Receipt(..)));
+            oldest.map(|index| self.updates.remove(index));
+        }
+        self.updates.push_back((subject, proven));
+    }
+}
+
+impl Feed {
+    /// Ignores the peer's pushes, and subscribes again at `at`.
+    fn suspend(&mut self, at: Time) {
+        (self.sequence, self.previous, self.has_lease) = (None, None, false);
+        self.renew_at = Some(at);
+    }
+}
+
+impl LightNode {
+    /// Replaces the subscription: the state entries with these `keys`, and the receipts of the
+    /// rolls at `table` from the latest one on. Pass nothing to unsubscribe.
+    ///
+    /// [`poll_update`](Self::poll_update) returns what peers push. The subscription outlasts
+    /// links, epochs and the table. Peers of older releases do not push; see
+    /// [`is_subscribed`](Self::is_subscribed).
+    pub fn subscribe(
+        &mut self,
+        now: Time,
+        keys: List<StateKey, SUBSCRIBED_KEYS>,
+        table: Option<TableId>,
+    ) {
+        self.now = now;
+        let it = &mut self.subscriber;
+        if self.halted.is_some() || (&it.keys[..], it.table) == (&keys[..], table) {
+            return;
+        }
+        if it.table != table {
+            it.rounds.clear();
+        }
+        it.updates.retain(|(of, _)| matches!(of, Subject::Receipt { .. }) && it.table == table);
+        (it.keys, it.table, it.has_reported) = (keys.into_vec(), table, false);
+        it.height = self.follower.height();
+        it.feeds.values_mut().for_each(|feed| feed.suspend(now));
+        self.run_until_idle();
+    }
+
+    /// Returns the next verified update of the subscription.
+    ///
+    /// The entries of all keys are reported together, with one header, whether or not they have
+    /// changed. They replace entries that were not polled, and are never older than earlier ones.
+    /// Each receipt is reported once.
+    pub fn poll_update(&mut self) -> Option<(Subject, Proven)> {
+        self.subscriber.updates.pop_front()
+    }
+
+    /// Whether a peer keeps the subscribed entries up to date. If not, use [`ask`](Self::ask).
+    pub fn is_subscribed(&self) -> bool {
+        let it = &self.subscriber;
+        self.halted.is_none() && it.has_reported && it.feeds.values().any(|feed| feed.has_lease)
+    }
+
+    /// Sends the probes and subscriptions that are due. Returns whether there were any.
+    pub(super) fn drive_subscription(&mut self) -> bool {
+        let (now, it) = (self.now, &mut self.subscriber);
+        let is_empty = it.is_empty();
+        let due = it.feeds.iter_mut().find(|(_, feed)| feed.renew_at.is_some_and(|at| at <= now));
+        let Some((&link, feed)) = due else { return false };
+        feed.suspend(now + LEASE);
+        feed.renew_at.take_if(|_| is_empty);
+        if !feed.can_push {
+            if !is_empty {
+                self.unicast(link, &PUSH_PROBE);
+            }
+            return true;
+        }
+        // As in queries, the epoch's rules prove that a key of later rules is absent.
+        let is_known = |key: &&StateKey| key.min_rules() <= self.follower.rules();
+        feed.keys = it.keys.iter().filter(is_known).copied().collect();
+        (feed.id, feed.least) = (feed.id + 1, self.follower.height());
+        feed.sequence = (!is_empty).then_some(0);
+        let subscription = Subscription {
+            id: feed.id,
+            above: feed.least,
+            keys: List::new(feed.keys.clone()).expect("a subset of the keys"),
+            table: it.table,
+            from: it.rounds.last().map(|round| round.next()),
+        };
+        self.send(link, Lane::Control, true, PushMessage::Subscribe(subscription).encode());
+        true
+    }
+
+    pub(super) fn on_push_message(&mut self, link: LinkId, message: PushMessage) {
+        let (now, is_empty) = (self.now, self.subscriber.is_empty());
+        let Some(feed) = self.subscriber.feeds.get_mut(&link) else { return };
+        match message {
+            PushMessage::Offer => {
+                if !core::mem::replace(&mut feed.can_push, true) && !is_empty {
+                    feed.suspend(now);
+                }
+            }
+            // Another light node can only send this after an offer.
+            PushMessage::Subscribe(_) => self.penalise(link, Fault::Unsolicited),
+            PushMessage::Push(push) if push.id == 0 || push.id > feed.id => {
+                self.penalise(link, Fault::Unsolicited);
+            }
+            // It was sent before the peer had the latest subscription.
+            PushMessage::Push(push) if push.id < feed.id || feed.sequence.is_none() => {}
+            PushMessage::Push(push) if Some(push.sequence) != feed.sequence => {
+                feed.suspend(now + RETRY_DELAY);
+            }
+            PushMessage::Push(push) => {
+                let quorum = self.follower.validators().quorum();
+                let work = (quorum * (1 + RECEIPT_COST * push.receipts.len())) as u64;
+                self.mesh.handle(now, mesh::Input::Spent { link, work });
+                let before = self.follower.height();
+                let result = self.on_push(link, *push);
+                if self.follower.lacks_end() {
+                    self.request_epoch_end();
+                }
+                self.report_progress(before);
+                match result {
+                    Ok(()) => {}
+                    Err(Lie::Unproven(fault)) => self.penalise(link, fault),
+                    Err(Lie::Contradiction(reason)) => self.halt(reason),
+                }
+            }
+        }
+    }
+
+    /// Verifies the next push of a peer, and reports what is new.
+    fn on_push(&mut self, link: LinkId, push: Push) -> Result<(), Lie> {
+        let Push { sequence, trail, entries, receipts, .. } = push;
+        let subject = Subject::Headers;
+        let headers = LightAnswer { subject, trail: Some(trail), found: Found::Headers };
+        let judged = self.follower.judge(&subject, Height(0), headers)?;
+        let Some(feed) = self.subscriber.feeds.get_mut(&link) else { return Ok(()) };
+        let Judged::Proven(Proven::Headers(header)) = judged else {
+            // One of the two nodes is in an earlier epoch.
+            feed.suspend(self.now + LEASE);
+            return Ok(());
+        };
+        let invalid = Lie::Unproven(Fault::BadBlock);
+        if entries.len() != feed.keys.len() {
+            return Err(invalid);
+        }
+        let root = header.commitments.state;
+        let previous = feed.previous.take().into_iter();
+        let mut previous =
+            previous.flat_map(|(root, entries)| entries.into_iter().map(move |it| (root, it)));
+        let proofs = entries.into_vec().into_iter().zip(&feed.keys);
+        let entries = proofs.map(|(proof, key)| proof.verify(key, &root, previous.next()));
+        let entries: Vec<_> = entries.collect::<Option<_>>().ok_or(invalid)?;
+        (feed.sequence, feed.previous) = (Some(sequence + 1), Some((root, entries.clone())));
+        let entries = feed.keys.iter().copied().zip(entries).collect();
+        if header.height >= feed.least {
+            (feed.least, feed.has_lease) = (self.follower.height(), true);
+            feed.renew_at = Some(self.now + LEASE);
+        }
+        receipts.into_vec().into_iter().try_for_each(|it| self.on_pushed_receipt(it))?;
+        self.report_entries(&header, entries);
+        Ok(())
+    }
+
+    fn on_pushed_receipt(&mut self, receipt: Receipt) -> Result<(), Lie> {
+        let (table, round, it) = (receipt.claim.table, receipt.claim.round, &self.subscriber);
+        if it.table != Some(table) {
+            return Err(Lie::Unproven(Fault::Unsolicited));
+        }
+        let is_forgotten = it.rounds.len() == ROUNDS && it.rounds.first() > Some(&round);
+        if is_forgotten || it.rounds.contains(&round) {
+            return Ok(());
+        }
+        let subject = Subject::Receipt { table, round, player: None };
+        let answer = LightAnswer { subject, trail: None, found: Found::Receipt(Box::new(receipt)) };
+        if let Judged::Proven(proven) = self.follower.judge(&subject, Height(0), answer)? {
+            self.subscriber.report_receipt(subject, round, proven);
+        }
+        Ok(())
+    }
+
+    fn report_entries(
+        &mut self,
+        header: &Header,
+        mut entries: BTreeMap<StateKey, Option<Box<StateEntry>>>,
+    ) {
+        let it = &mut self.subscriber;
+        if header.height < it.height || (header.height == it.height && it.has_reported) {
+            return;
+        }
+        (it.height, it.has_reported) = (header.height, true);
+        it.updates.retain(|(subject, _)| matches!(subject, Subject::Receipt { .. }));
+        for key in it.keys.iter().copied().collect::<BTreeSet<_>>() {
+            let proven = Proven::Entry(Box::new(*header), entries.remove(&key).flatten());
+            self.mutes.note(&Subject::Entry(key), &proven);
+            it.updates.push_back((Subject::Entry(key), proven));
+        }
+    }
+}
