@@ -199,7 +199,7 @@ impl Forger {
 
     /// Returns headers of which one is not on the chain. They commit to the real state, so that the
     /// proofs that come with them hold.
-    fn false_trail(&self, real: &Trail, rng: &mut Rng) -> Option<Trail> {
+    pub(super) fn false_trail(&self, real: &Trail, rng: &mut Rng) -> Option<Trail> {
         let (mut headers, mut finalization) = (real.headers.to_vec(), real.finalization.clone());
         let last = *headers.last()?;
         let child = Header {

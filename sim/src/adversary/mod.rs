@@ -21,6 +21,7 @@ mod forge;
 mod games;
 mod mutants;
 mod player;
+mod pushes;
 mod rules;
 mod scheme;
 mod spending;
@@ -42,6 +43,7 @@ use bitcraps_protocol::event::{
     Action, Command, CommandId, Event, LinkId, Notice, Record, Refusal,
 };
 use bitcraps_protocol::identity::{Epoch, Keypair, PeerId};
+use bitcraps_protocol::light::PushMessage;
 use bitcraps_protocol::mesh::Attempt;
 use bitcraps_protocol::node::{CannotStart, Node, Setup};
 use bitcraps_protocol::rng::Rng;
@@ -185,6 +187,8 @@ pub struct Hostile {
     old_coin: Option<CoinProof>,
     /// The forged snapshot that it has offered.
     offered: Option<(BlockHash, State)>,
+    /// The last subscription that it has received.
+    subscription: Option<PushMessage>,
     damage: Option<Damage>,
     extensions: Extensions,
     /// The random stream of a custom strategy. Replays do not draw from `rng`.
@@ -282,6 +286,7 @@ impl Hostile {
             chances: BTreeMap::new(),
             old_coin: None,
             offered: None,
+            subscription: None,
             damage: None,
             following: TWINS,
             followed: BTreeMap::new(),
@@ -411,6 +416,9 @@ impl Hostile {
                 self.links.remove(&link);
             }
             Heard::Message(link, message) => {
+                if let Some(Ok(it @ PushMessage::Subscribe(_))) = PushMessage::decode(message) {
+                    self.subscription = Some(it);
+                }
                 heard = Packet::decode(message).ok().map(|packet| (link, forge::plain(packet)));
             }
         }
@@ -436,6 +444,9 @@ impl Hostile {
         self.follow_epoch();
         if self.is_silent {
             return self.followed("kept silent");
+        }
+        if let Some(Ok(message)) = PushMessage::decode(&outgoing.message) {
+            return self.say_push(now, outgoing, &message, decisions);
         }
         let Ok(packet) = outgoing.packet().map(forge::plain) else { return };
         if self.ask_custom(now, &packet) == Original::Drop {

@@ -4,6 +4,7 @@
 
 use std::collections::BTreeMap;
 
+use bitcraps_protocol::light::PushMessage;
 use bitcraps_protocol::simulation::Packet;
 use bytes::Bytes;
 
@@ -108,9 +109,10 @@ impl Payload {
     /// Describes the payload.
     pub(super) fn content(&self) -> Content {
         match self {
-            Self::Message(bytes) => match Packet::decode(bytes) {
-                Ok(packet) => describe::packet(&packet),
-                Err(_) => Content {
+            Self::Message(bytes) => match (Packet::decode(bytes), PushMessage::decode(bytes)) {
+                (Ok(packet), _) => describe::packet(&packet),
+                (_, Some(Ok(message))) => describe::push_message(&message),
+                (Err(_), _) => Content {
                     topic: Topic::Other,
                     summary: "Malformed message".to_owned(),
                     fields: bytes.iter().take(64).map(|byte| format!("{byte:02x} ")).collect(),

@@ -5,6 +5,7 @@ use std::fmt::{self, Debug, Write as _};
 use bitcraps_protocol::block::Header;
 use bitcraps_protocol::chain::{Body, SignedTransaction};
 use bitcraps_protocol::consensus::{Block, Message, Quorum, Statement, Vote};
+use bitcraps_protocol::light::PushMessage;
 use bitcraps_protocol::simulation::{Agreement, Packet};
 use serde::Serialize;
 
@@ -50,6 +51,16 @@ pub(super) fn packet(packet: &Packet) -> Content {
         Ok(_) | Err(_) => debug(packet),
     };
     Content { topic, summary, fields }
+}
+
+/// Describes a message of a subscription.
+pub(super) fn push_message(message: &PushMessage) -> Content {
+    let summary = match message {
+        PushMessage::Subscribe(_) => "Light node's subscription",
+        PushMessage::Push(_) => "Push to a light node",
+        _ => "Offer of pushes",
+    };
+    Content { topic: Topic::Sync, summary: summary.to_owned(), fields: debug(message) }
 }
 
 fn summary(packet: &Packet) -> (Topic, String) {

@@ -1,5 +1,6 @@
-//! Drives light nodes: submits their players' commands, requests proofs as a client does, and
-//! passes everything that they accept to [`Beliefs`](super::beliefs::Beliefs).
+//! Drives light nodes: submits their players' commands, requests proofs and subscribes as a
+//! client does, and passes everything that they accept to
+//! [`Beliefs`](super::beliefs::Beliefs).
 
 use std::collections::BTreeMap;
 
@@ -11,6 +12,7 @@ use bitcraps_protocol::identity::PeerId;
 use bitcraps_protocol::light::{Proven, Subject};
 use bitcraps_protocol::node::{LightNode, LightOutput, NotTaken, QuestionId, SubmissionId};
 use bitcraps_protocol::receipt::Trust;
+use bitcraps_protocol::wire::List;
 use bytes::Bytes;
 
 use super::World;
@@ -20,6 +22,10 @@ use crate::recorder::Kind;
 
 /// Largest number of light nodes that send a query with every command. With more, they take turns.
 const CURIOUS: u64 = 8;
+/// Largest number of light nodes that subscribe.
+const SUBSCRIBERS: usize = 6;
+/// Number of blocks after which a subscriber moves on to the next table.
+const BLOCKS_PER_TABLE: u64 = 64;
 
 /// The driver's state for one light node.
 #[derive(Debug, Default)]
@@ -30,6 +36,8 @@ pub(super) struct Client {
     pub(super) submissions: BTreeMap<SubmissionId, Command>,
     /// Unanswered queries of the current process.
     pub(super) questions: BTreeMap<QuestionId, Subject>,
+    /// The height of the newest pushed entries, if the current process has subscribed.
+    pub(super) pushed: Option<Height>,
 }
 
 impl World {
@@ -46,6 +54,7 @@ impl World {
 
     /// Submits a command at a light node. Returns the refusal, if it is refused at once.
     pub(super) fn submit_light(&mut self, place: usize, command: Command) -> Option<Refusal> {
+        self.subscribe(place);
         let subject = self.subject_for(place, &command);
         let it = &mut self.places[place];
         let now = it.clock.local(self.now);
@@ -62,6 +71,46 @@ impl World {
         self.note(Kind::Submit, place, u64::from(outcome.is_ok()));
         self.carry_out(place);
         outcome.err()
+    }
+
+    /// Subscribes to a light node's account, and to a table with its game and rolls. A third of the
+    /// processes never subscribe.
+    pub(super) fn subscribe(&mut self, place: usize) {
+        let (number, it) = (place - self.config.full_places(), &mut self.places[place]);
+        if number >= SUBSCRIBERS || (number + it.life as usize).is_multiple_of(3) {
+            return;
+        }
+        let tables: Vec<_> =
+            self.beliefs.newest_state().iter().flat_map(|it| it.tables()).collect();
+        let turn = number + (it.height.0 / BLOCKS_PER_TABLE) as usize;
+        let table = tables.get(turn % tables.len().max(1));
+        let keys =
+            table.iter().flat_map(|(id, it)| [StateKey::Table(*id), StateKey::Game(it.owner)]);
+        let keys = keys.chain([StateKey::Account(it.keypair.peer())]).collect();
+        // Receipts are verified with real signatures only.
+        let rolls = table.map(|(id, _)| *id).filter(|_| !self.config.stand_in);
+        if let Some(Process::Light(node)) = &mut it.process {
+            node.subscribe(it.clock.local(self.now), List::new(keys).expect("three keys"), rolls);
+            it.client.pushed.get_or_insert(Height(0));
+        }
+    }
+
+    /// Checks what a light node was pushed.
+    fn believe_pushes(&mut self, place: usize) {
+        while let Some(Process::Light(node)) = &mut self.places[place].process
+            && let Some((subject, proven)) = node.poll_update()
+        {
+            if let Proven::Entry(header, _) = &proven {
+                self.count("light node was pushed an entry");
+                if self.places[place].client.pushed.replace(header.height) > Some(header.height) {
+                    let message = format!("a light node went back to height {}", header.height);
+                    self.violate(crate::checks::Check::Agreement, place, message);
+                }
+            } else {
+                self.count("light node was pushed a receipt");
+            }
+            self.on_proven(place, subject, proven);
+        }
     }
 
     /// Chooses what a client looks up along with a command.
@@ -94,6 +143,7 @@ impl World {
     /// Executes the outputs of a light node.
     pub(super) fn carry_out_light(&mut self, place: usize) {
         self.believe_headers(place);
+        self.believe_pushes(place);
         while let Some(Process::Light(node)) = &mut self.places[place].process
             && let Some(output) = node.poll_output()
         {

@@ -44,6 +44,9 @@ impl World {
             }
         }
         self.note(Kind::Start, place, u64::from(life));
+        if kind == NodeKind::Light {
+            self.subscribe(place);
+        }
         self.carry_out(place);
         self.queue.push(self.now, Step::WallClock { place: place as u32, life });
         if self.nodes_choose() && kind != NodeKind::Light {
@@ -147,6 +150,7 @@ impl World {
         it.commands.clear();
         it.client.submissions.clear();
         it.client.questions.clear();
+        it.client.pushed = None;
         self.note(Kind::Stop, place, 0);
         for pair in self.network.pairs_of(place).to_vec() {
             self.disconnect(pair, Some(place));

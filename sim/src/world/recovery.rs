@@ -313,7 +313,7 @@ fn frozen(node: &Node) -> Vec<TableId> {
     state.meta().pending.iter().filter(is_retired).map(|roll| roll.table).collect()
 }
 
-/// Requires that every light node catches up, and answers its commands and questions in time.
+/// Requires that every light node catches up, also by pushes, and answers its commands and questions in time.
 fn require_light_nodes(world: &mut World, core: &BTreeSet<usize>) -> Result<(), Violation> {
     let lights: BTreeSet<usize> =
         core.range(world.config.full_places()..world.config.member_places()).copied().collect();
@@ -345,6 +345,9 @@ fn light_node_lacks(world: &World, place: usize, goal: u64) -> Option<String> {
     if height < goal {
         let why = world.light_node(place).map(|node| node.status().waiting_for).unwrap_or_default();
         return Some(format!("light node {place} is at height {height} of {goal}: {why}"));
+    }
+    if let Some(pushed) = client.pushed.filter(|pushed| pushed.0 < goal) {
+        return Some(format!("light node {place} was pushed height {pushed} of {goal}"));
     }
     let open = client.submissions.len() + client.questions.len();
     (open > 0).then(|| format!("light node {place} has not answered {open} commands and questions"))
