@@ -520,3 +520,36 @@ fn packet_tags_are_unchanged() {
         assert_eq!(packet.encode(), bytes, "{name}");
     }
 }
+
+#[test]
+fn subscription_messages_are_unchanged() {
+    use bitcraps_protocol::chain::StateKey;
+    use bitcraps_protocol::light::{EntryProof, Push, PushMessage, Subscription};
+    use bitcraps_protocol::wire::List;
+
+    let keys = List::new(vec![StateKey::Meta, StateKey::Table(TableId(7))]).unwrap();
+    let (table, from) = (Some(TableId(7)), Some(Round(300)));
+    let subscription = Subscription { id: 2, above: Height(9), keys, table, from };
+    let trail = &stored("light")[0];
+    // Leaf 0 of 1 in bucket 5 of 8, without siblings.
+    let proof = [0, 1, 0, 5, 8, 0];
+    let same = EntryProof::SameEntry(decode(&proof, 6).unwrap());
+    let push = Push {
+        id: 2,
+        sequence: 3,
+        trail: decode(trail, limits::MESSAGE_BYTES).unwrap(),
+        entries: List::new(vec![EntryProof::SameState, same]).unwrap(),
+        receipts: List::new(vec![]).unwrap(),
+    };
+    for (message, bytes) in [
+        (PushMessage::Offer, vec![127, 0]),
+        (PushMessage::Subscribe(subscription), vec![127, 1, 2, 9, 2, 0, 5, 7, 1, 7, 1, 172, 2]),
+        (
+            PushMessage::Push(push.into()),
+            [&[127, 2, 2, 3], &trail[..], &[2, 0, 1], &proof, &[0]].concat(),
+        ),
+    ] {
+        assert_eq!(message.encode(), bytes);
+        assert_eq!(PushMessage::decode(&bytes), Some(Ok(message)));
+    }
+}

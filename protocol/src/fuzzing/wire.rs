@@ -18,6 +18,7 @@ use crate::consensus::{self, Certified, world as machines};
 use crate::craps::{Bet, Rules, Table};
 use crate::identity::Address;
 use crate::journal::Entry;
+use crate::light::PushMessage;
 use crate::mesh::direct::{Parcel, world as letters};
 use crate::mesh::{PAYLOAD_BYTES, world as meshes};
 use crate::node::Packet;
@@ -26,7 +27,7 @@ use crate::wire::limits::{GENESIS_BYTES, MESSAGE_BYTES, TRANSACTION_BYTES};
 use crate::wire::{Hash, List, Text, armor, assert_canonical, dearmor, decode, encode};
 
 /// What the first byte of an input can say that the others are.
-const KINDS: [fn(&[u8]); 28] = [
+const KINDS: [fn(&[u8]); 29] = [
     |bytes| assert_canonical::<Packet>(bytes, PAYLOAD_BYTES),
     |bytes| assert_canonical::<Entry>(bytes, MESSAGE_BYTES),
     |bytes| assert_canonical::<consensus::Message>(bytes, MESSAGE_BYTES),
@@ -55,6 +56,7 @@ const KINDS: [fn(&[u8]); 28] = [
     |bytes| assert_canonical::<Parcel>(bytes, PAYLOAD_BYTES),
     |bytes| assert_canonical::<SignedLine>(bytes, PAYLOAD_BYTES),
     bounds,
+    |bytes| assert_canonical::<PushMessage>(bytes, PAYLOAD_BYTES),
 ];
 
 /// Every integer that has several encodings in the format that ours restricts, by itself.
@@ -141,6 +143,7 @@ pub(super) fn seeds() -> Vec<Vec<u8>> {
         add(27, encode(&(list, text, vec![vec![length]; usize::from(length.min(2))])));
     };
     (0..=3).for_each(bounded);
+    add(28, encode(&super::light::sample_push()));
     add(22, encode::<Malleable>(&(300, 70_000, 1 << 40, -5, 1 << 100, None, vec![1, 300], 'é')));
     seeds
 }

@@ -42,6 +42,7 @@ mod load;
 mod pending;
 mod private;
 mod snapshots;
+mod subscriptions;
 mod tables;
 mod talk;
 mod upgrades;

@@ -197,8 +197,12 @@ struct Browser {
 
 impl Browser {
     async fn open(at: SocketAddr, ticket: &str) -> Self {
+        Self::with_key(at, ticket, 10).await
+    }
+
+    async fn with_key(at: SocketAddr, ticket: &str, key: u32) -> Self {
         let setup = Setup {
-            seed: "0a".repeat(32),
+            seed: format!("{key:02x}").repeat(32),
             entropy: "0b".repeat(32),
             ticket: Some(ticket.to_owned()),
             endpoint: at.to_string(),
@@ -293,6 +297,32 @@ async fn a_friend_with_a_link_plays_a_roll() {
     let status = site.client.status().await.unwrap();
     let page = status.peers.iter().find(|peer| peer.endpoint.starts_with("127.0.0.1:"));
     assert!(page.is_some(), "{:?}", status.peers);
+    site.running.stop().await;
+}
+
+#[tokio::test]
+async fn more_pages_than_links_stay_connected() {
+    // With the 16 extra links, all of them together would be too many even for a moment.
+    const PAGES: u32 = 20;
+    let site = Site::start(|config| config.links.value = 1).await;
+    let request = InvitationRequest { chips: 0, table: None, relay: false };
+    let ticket = site.client.invite(&request).await.unwrap().ticket;
+    let mut browsers = Vec::new();
+    for key in 1..=PAGES {
+        let mut browser = Browser::with_key(site.at, &ticket, key).await;
+        assert_eq!(browser.ask(json!({"ask": "has_name"})).await, false);
+        browsers.push(browser);
+    }
+    // A closed socket fails the request.
+    for browser in &mut browsers {
+        assert_eq!(browser.ask(json!({"ask": "tables"})).await, json!([]));
+    }
+    let are_counted = async {
+        while site.client.condition().await.unwrap().light_clients != PAGES {
+            sleep(Duration::from_millis(10)).await;
+        }
+    };
+    timeout(TIMEOUT, are_counted).await.unwrap();
     site.running.stop().await;
 }
 

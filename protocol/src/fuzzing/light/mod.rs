@@ -1,5 +1,6 @@
 //! A light node among neighbours that lie.
 
+mod pushes;
 pub(crate) mod world;
 
 use alloc::boxed::Box;
@@ -24,6 +25,7 @@ use crate::node::{LightOutput, NoProof, Packet, QuestionId};
 use crate::receipt::Receipt;
 use crate::receipt::model::{Net, TABLE, address, keypair};
 use crate::wire::{Hash, List, decode, encode};
+pub(super) use pushes::sample_push;
 use world::{World, answer, found};
 
 /// More steps make inputs slower and find nothing that fewer do not.
@@ -161,6 +163,8 @@ struct Play {
     waiting: BTreeMap<QuestionId, (Subject, Height, crate::time::Time)>,
     /// The greatest height that was known.
     height: Height,
+    /// The height of the newest pushed entries.
+    pushed: Height,
     kept: Option<Bytes>,
     proven: Vec<Proven>,
 }
@@ -173,6 +177,7 @@ impl Play {
             honest: BTreeSet::new(),
             waiting: BTreeMap::new(),
             height: Height(0),
+            pushed: Height(0),
             kept: None,
             proven: Vec::new(),
         }
@@ -212,9 +217,12 @@ impl Play {
                 let kept = self.kept.clone().map(|kept| changed(&kept, choices));
                 self.waiting.clear();
                 self.world.restart(kept);
+                self.pushed = Height(0);
                 self.height = self.world.light.follower().height();
             }
             7 => self.babble(choices),
+            13 => self.subscribe(choices),
+            14 | 15 => self.push(choices),
             _ => self.reply(choices),
         }
     }
@@ -289,6 +297,7 @@ impl Play {
 
     /// Everything that was said is so.
     fn check(&mut self) {
+        self.check_pushes();
         for output in core::mem::take(&mut self.world.said) {
             match output {
                 LightOutput::Answer { question, answer } => {
@@ -575,5 +584,6 @@ pub(super) fn seeds() -> Vec<Vec<u8>> {
             seeds.push(decisions.into_bytes());
         }
     }
+    seeds.extend(pushes::seeds());
     seeds
 }

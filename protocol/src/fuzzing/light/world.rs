@@ -12,7 +12,9 @@ use crate::chain::{Genesis, PartId, State};
 use crate::event::{Action, Event};
 use crate::identity::{Keypair, ProofOfWork};
 use crate::keyring::StoredKeys;
-use crate::light::{Found, LightAnswer, Question, Recent, Subject, TRAIL};
+use crate::light::{
+    Found, LightAnswer, PushMessage, Question, Recent, Subject, Subscription, TRAIL,
+};
 use crate::link::{Direction, Endpoint, LinkId, LinkKind};
 use crate::mesh::{self, Lane, Mesh};
 use crate::node::{LightNode, LightOutput, LightSetup, Packet};
@@ -61,6 +63,8 @@ pub(crate) struct World {
     links: u64,
     /// What it has asked, oldest first.
     pub(crate) asked: VecDeque<(LinkId, Question)>,
+    /// The latest subscription at each neighbour, and the number of pushes for it.
+    pub(crate) subscriptions: BTreeMap<LinkId, (Subscription, u64)>,
     /// The neighbours from which it has requested the network key.
     pub(crate) key_requests: Vec<LinkId>,
     /// What it did but to send, since somebody looked.
@@ -72,7 +76,8 @@ impl World {
         let light = light_node(genesis.clone(), kept, Time::ZERO);
         let (asked, said) = (VecDeque::new(), Vec::new());
         let (neighbours, key_requests) = (BTreeMap::new(), Vec::new());
-        Self { now: Time::ZERO, genesis, light, neighbours, links: 0, asked, key_requests, said }
+        let (now, subscriptions) = (Time::ZERO, BTreeMap::new());
+        Self { now, genesis, light, neighbours, links: 0, asked, subscriptions, key_requests, said }
     }
 
     /// Another process begins, which remembers this.
@@ -80,6 +85,7 @@ impl World {
         self.light = light_node(self.genesis.clone(), kept, self.now);
         self.neighbours.clear();
         self.asked.clear();
+        self.subscriptions.clear();
     }
 
     /// Somebody comes who was never there before.
@@ -145,7 +151,7 @@ impl World {
     }
 
     /// Carries frames until nobody has anything to say.
-    fn carry(&mut self) {
+    pub(crate) fn carry(&mut self) {
         loop {
             let is_quiet = !self.carry_out() & !self.carry_in();
             if is_quiet {
@@ -198,7 +204,14 @@ impl World {
                     mesh::Output::Deliver { message, .. } => match Packet::decode(&message) {
                         Ok(Packet::AskLight(question)) => self.asked.push_back((link, question)),
                         Ok(Packet::AskRotation) => self.key_requests.push(link),
-                        Ok(_) | Err(_) => {}
+                        Ok(_) => {}
+                        Err(_) => {
+                            if let Some(Ok(PushMessage::Subscribe(it))) =
+                                PushMessage::decode(&message)
+                            {
+                                self.subscriptions.insert(link, (it, 0));
+                            }
+                        }
                     },
                     mesh::Output::Dial { .. }
                     | mesh::Output::Close { .. }

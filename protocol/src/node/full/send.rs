@@ -32,7 +32,7 @@ impl Node {
     }
 
     /// Sends an encoded message to one peer.
-    pub(super) fn send(&mut self, link: LinkId, lane: Lane, is_sealed: bool, message: Bytes) {
+    pub(crate) fn send(&mut self, link: LinkId, lane: Lane, is_sealed: bool, message: Bytes) {
         #[cfg(feature = "simulation")]
         let Some(message) = self.hold_outgoing(To::Link(link), message) else { return };
         let circuit = self.circuits.route(link);
