@@ -118,7 +118,11 @@ impl<'a> Crowd<'a> {
             interrupt,
             _sockets,
         };
-        crowd.ask(0..count, &json!({"ask": "has_name"}))?;
+        let has_header = |page: &Page| json!(page.condition())["height"] != 0;
+        while !crowd.pages.iter().all(|(page, _)| has_header(page)) {
+            ensure!(began.elapsed() < TIMEOUT, "some pages have not received a header");
+            crowd.wait(Duration::from_millis(200))?;
+        }
         Ok(crowd)
     }
 

@@ -223,7 +223,21 @@ impl Browser {
         Time::from_micros(self.began.elapsed().as_micros() as u64)
     }
 
+    /// Waits until the page gets a proof. It gets none before it has reached the current epoch.
+    async fn wait_for_proofs(&mut self) {
+        let proved = async {
+            while self.try_ask(json!({"ask": "tables"})).await.is_err() {
+                sleep(Duration::from_millis(10)).await;
+            }
+        };
+        timeout(TIMEOUT, proved).await.unwrap();
+    }
+
     async fn ask(&mut self, question: Value) -> Value {
+        self.try_ask(question).await.unwrap()
+    }
+
+    async fn try_ask(&mut self, question: Value) -> Result<Value, String> {
         self.number += 1;
         let (now, question): (_, Question) =
             (self.now(), serde_json::from_value(question).unwrap());
@@ -231,7 +245,7 @@ impl Browser {
         timeout(TIMEOUT, self.answer()).await.unwrap()
     }
 
-    async fn answer(&mut self) -> Value {
+    async fn answer(&mut self) -> Result<Value, String> {
         loop {
             while let Some(output) = self.page.poll() {
                 match output {
@@ -246,7 +260,7 @@ impl Browser {
                         self.page.handle(self.now(), Happened::Up { link: self.link });
                     }
                     Output::Answer { question, answer } if question == self.number => {
-                        return answer.unwrap();
+                        return answer.map_err(|failure| failure.message);
                     }
                     _ => {}
                 }
@@ -310,12 +324,12 @@ async fn more_pages_than_links_stay_connected() {
     let mut browsers = Vec::new();
     for key in 1..=PAGES {
         let mut browser = Browser::with_key(site.at, &ticket, key).await;
-        assert_eq!(browser.ask(json!({"ask": "has_name"})).await, false);
+        browser.wait_for_proofs().await;
         browsers.push(browser);
     }
-    // A closed socket fails the request.
+    // A socket that the node has closed fails the test.
     for browser in &mut browsers {
-        assert_eq!(browser.ask(json!({"ask": "tables"})).await, json!([]));
+        browser.wait_for_proofs().await;
     }
     let are_counted = async {
         while site.client.condition().await.unwrap().light_clients != PAGES {
