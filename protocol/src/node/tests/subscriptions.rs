@@ -103,7 +103,11 @@ fn a_subscription_outlasts_its_link_and_its_epoch_and_misses_no_roll() {
     world.link_up(LIGHT);
     world.run_until(SECOND, |_| false);
     epochs::command(&mut world, 0, Command::Upgrade).unwrap();
-    assert!(world.run_until(60 * SECOND, |world| world.node(0).status().epoch == Epoch(1)));
+    let has_new_key = |world: &World| {
+        let meta = world.node(0).state().meta();
+        meta.epoch == Epoch(1) && meta.dice_key.is_some()
+    };
+    assert!(world.run_until(60 * SECOND, has_new_key));
     rolls.push(world.quick_roll());
     world.run_until(SECOND, |_| false);
     assert_eq!(world.pushed_rolls(), rolls);
