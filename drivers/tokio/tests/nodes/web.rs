@@ -197,8 +197,12 @@ struct Browser {
 
 impl Browser {
     async fn open(at: SocketAddr, ticket: &str) -> Self {
+        Self::with_key(at, ticket, 10).await
+    }
+
+    async fn with_key(at: SocketAddr, ticket: &str, key: u32) -> Self {
         let setup = Setup {
-            seed: "0a".repeat(32),
+            seed: format!("{key:02x}").repeat(32),
             entropy: "0b".repeat(32),
             ticket: Some(ticket.to_owned()),
             endpoint: at.to_string(),
@@ -219,7 +223,21 @@ impl Browser {
         Time::from_micros(self.began.elapsed().as_micros() as u64)
     }
 
+    /// Waits until the page gets a proof. It gets none before it has reached the current epoch.
+    async fn wait_for_proofs(&mut self) {
+        let proved = async {
+            while self.try_ask(json!({"ask": "tables"})).await.is_err() {
+                sleep(Duration::from_millis(10)).await;
+            }
+        };
+        timeout(TIMEOUT, proved).await.unwrap();
+    }
+
     async fn ask(&mut self, question: Value) -> Value {
+        self.try_ask(question).await.unwrap()
+    }
+
+    async fn try_ask(&mut self, question: Value) -> Result<Value, String> {
         self.number += 1;
         let (now, question): (_, Question) =
             (self.now(), serde_json::from_value(question).unwrap());
@@ -227,7 +245,7 @@ impl Browser {
         timeout(TIMEOUT, self.answer()).await.unwrap()
     }
 
-    async fn answer(&mut self) -> Value {
+    async fn answer(&mut self) -> Result<Value, String> {
         loop {
             while let Some(output) = self.page.poll() {
                 match output {
@@ -242,7 +260,7 @@ impl Browser {
                         self.page.handle(self.now(), Happened::Up { link: self.link });
                     }
                     Output::Answer { question, answer } if question == self.number => {
-                        return answer.unwrap();
+                        return answer.map_err(|failure| failure.message);
                     }
                     _ => {}
                 }
@@ -293,6 +311,32 @@ async fn a_friend_with_a_link_plays_a_roll() {
     let status = site.client.status().await.unwrap();
     let page = status.peers.iter().find(|peer| peer.endpoint.starts_with("127.0.0.1:"));
     assert!(page.is_some(), "{:?}", status.peers);
+    site.running.stop().await;
+}
+
+#[tokio::test]
+async fn more_pages_than_links_stay_connected() {
+    // With the 16 extra links, all of them together would be too many even for a moment.
+    const PAGES: u32 = 20;
+    let site = Site::start(|config| config.links.value = 1).await;
+    let request = InvitationRequest { chips: 0, table: None, relay: false };
+    let ticket = site.client.invite(&request).await.unwrap().ticket;
+    let mut browsers = Vec::new();
+    for key in 1..=PAGES {
+        let mut browser = Browser::with_key(site.at, &ticket, key).await;
+        browser.wait_for_proofs().await;
+        browsers.push(browser);
+    }
+    // A socket that the node has closed fails the test.
+    for browser in &mut browsers {
+        browser.wait_for_proofs().await;
+    }
+    let are_counted = async {
+        while site.client.condition().await.unwrap().light_clients != PAGES {
+            sleep(Duration::from_millis(10)).await;
+        }
+    };
+    timeout(TIMEOUT, are_counted).await.unwrap();
     site.running.stop().await;
 }
 
