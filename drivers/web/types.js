@@ -41,6 +41,68 @@
 /** @typedef {import('./api.js').ReceiptView} Shown */
 
 /**
+ * A player as the page shows them.
+ *
+ * @typedef {object} Person
+ * @property {string} key The public key.
+ * @property {string} name A label that no other player has, such as `anna` or `anna#3fa9`. The page's
+ *   own player has their name here too, not "You".
+ * @property {number} colour 0 to 11. The first 12 seated players have different ones, on every page
+ *   the same.
+ * @property {boolean} isYou
+ */
+
+/**
+ * A player with a seat.
+ *
+ * @typedef {object} Seated
+ * @property {boolean} seated False once they have left, while their contract bets play on.
+ * @property {boolean} away
+ * @property {boolean} ready
+ * @property {boolean} shooter
+ * @property {boolean} awaited Whether the shooter must wait for them to roll early.
+ * @property {{bet: string, amount: number, working: boolean}[]} bets
+ */
+
+/** @typedef {Person & Seated} ScenePlayer */
+
+/**
+ * A settled roll, from its receipt.
+ *
+ * @typedef {object} Roll
+ * @property {number} round
+ * @property {[number, number]} dice
+ * @property {number} time_ms
+ * @property {string | null} shooter The key of who threw; `null` for the house.
+ * @property {RollResult} own The result for the page's player, with the call and the new point.
+ * @property {Record<string, Pick<RollResult, 'net' | 'bets' | 'moved'>>} results By key, for every
+ *   player who had a bet decided or moved.
+ */
+
+/**
+ * A network that has stopped finalizing blocks.
+ *
+ * @typedef {object} Stall
+ * @property {Person[]} validators The validators that may be missing.
+ * @property {number} missing The smallest number of them that is missing.
+ * @property {string} text A sentence to show, such as "Waiting for bert's computer…".
+ */
+
+/**
+ * Everything on the table screen. `seat`, `table` and `players` come from one proof.
+ *
+ * @typedef {object} Scene
+ * @property {PlayerView} seat
+ * @property {TableView} table
+ * @property {ScenePlayer[]} players In seat order.
+ * @property {Person} you The page's player, with or without a seat.
+ * @property {Person} host The table's owner.
+ * @property {Roll | null} roll The latest roll. It is `null` until its receipt has arrived, which fires
+ *   `change`; `table.history` may have the dice a moment earlier.
+ * @property {Stall | null} stall
+ */
+
+/**
  * The result of verifying a receipt, as in `bitcraps verify --json`.
  *
  * @typedef {object} Verdict
