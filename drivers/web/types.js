@@ -23,6 +23,7 @@
  * @property {number} validators
  * @property {number} quorum The number of validators that must sign a block.
  * @property {boolean} insecure_dealer Whether one dealer could know every roll in advance.
+ * @property {{peer: string}[]} [peers] The connected nodes. Absent until the genesis has arrived.
  * @property {Trust | null} [trust] Absent until the genesis has arrived.
  * @property {string} waiting_for A description of what the node is waiting for, or empty.
  * @property {string | null} halted The reason why the node halted: a quorum signed conflicting
@@ -32,6 +33,8 @@
 /** @typedef {import('./api.js').TrustView} Trust */
 /** @typedef {import('./api.js').HostedSummary} TableSummary */
 /** @typedef {import('./api.js').HostedTable} TableView */
+/** @typedef {import('./api.js').GameView} GameView */
+/** @typedef {{tables: TableSummary[], open: number, next: number | null}} TablePage */
 /** @typedef {import('./api.js').BetChoice} BetChoice */
 /** @typedef {import('./api.js').RollResult} RollResult */
 /** @typedef {import('./api.js').PlayerView} PlayerView */

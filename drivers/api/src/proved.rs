@@ -2,6 +2,7 @@
 //! which sends a proof request immediately and returns a future of the result.
 
 mod games;
+mod lobby;
 
 use alloc::boxed::Box;
 use alloc::string::String;
@@ -18,7 +19,8 @@ use bitcraps_protocol::ledger::Account;
 use bitcraps_protocol::light::{Proven, Subject};
 use bitcraps_protocol::receipt::{self, Receipt};
 
-pub use self::games::{game, games};
+pub use self::games::{game, games, standings};
+pub use self::lobby::{TablePage, table_page};
 use crate::seat::{Sight, last_round, next, rolled_by};
 use crate::{
     AccountView, Code, Failure, HeaderView, HostedSummary, RolledView, TableSummary, TableView,

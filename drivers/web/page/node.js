@@ -7,6 +7,8 @@
  * @module
  */
 
+import { Scenes } from './scene.js';
+
 /** @typedef {import('../types.js').Condition} Condition */
 /** @typedef {import('../types.js').Invitation} Invitation */
 /** @typedef {import('../types.js').Key} Key */
@@ -303,6 +305,18 @@ export class PageNode extends EventTarget {
   /** All open tables. @returns {Promise<TableSummary[]>} */
   async tables() {
     return this.#ask({ ask: 'tables' });
+  }
+
+  #scenes = new Scenes(this, async (question) => this.#ask(question));
+
+  /** Everything on the table screen. @param {number} id */
+  scene(id) {
+    return this.#scenes.scene(id);
+  }
+
+  /** Names, past rolls, standings and the lobby. */
+  get company() {
+    return this.#scenes;
   }
 
   /** @param {number} id @returns {Promise<TableView>} */

@@ -24,6 +24,7 @@ mod group;
 mod joining;
 mod page;
 mod question;
+mod scene;
 mod setup;
 #[cfg(test)]
 mod tests;

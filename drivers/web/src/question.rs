@@ -16,12 +16,13 @@ use bitcraps_protocol::chain::{Genesis, TableId};
 use bitcraps_protocol::craps::{Bet, Player, Round};
 use bitcraps_protocol::event::Command;
 use bitcraps_protocol::identity::Address;
-use bitcraps_protocol::receipt::{Asked, Receipt, Trust};
+use bitcraps_protocol::receipt::{Asked, Proven, Receipt, Trust};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use crate::bridge::Bridge;
 use crate::group::{self, GroupClaim};
+use crate::scene::{self, Roll, Scene};
 use crate::voucher;
 
 /// The number of retries for a receipt that is not available yet, and the delay between them.
@@ -91,6 +92,37 @@ pub enum Question {
         /// An address or a key.
         id: String,
     },
+    /// A table with the player's view of it and every player's result of the last roll.
+    Scene {
+        /// The table.
+        id: u32,
+    },
+    /// Every player's result of a roll.
+    Roll {
+        /// The table.
+        table: u32,
+        /// The roll.
+        round: u64,
+    },
+    /// The game at a table with its standings, if any.
+    Standings {
+        /// The table.
+        id: u32,
+        /// Whether to count the chips in the members' accounts, which needs a proof each.
+        with_accounts: bool,
+    },
+    /// One page of the open tables.
+    Lobby {
+        /// The `next` of the previous page.
+        #[serde(default)]
+        before: Option<u32>,
+    },
+    /// The keys of the validators, in index order.
+    Validators {
+        /// A hex-encoded receipt, whose validators are returned instead of the current ones.
+        #[serde(default)]
+        receipt: Option<String>,
+    },
 }
 
 #[derive(Serialize)]
@@ -120,6 +152,11 @@ impl Question {
             Self::Say { table, text } => chat_command(*table, text.clone()).map(drop),
             Self::Submit { .. }
             | Self::Tables
+            | Self::Scene { .. }
+            | Self::Roll { .. }
+            | Self::Standings { .. }
+            | Self::Lobby { .. }
+            | Self::Validators { .. }
             | Self::Table { .. }
             | Self::Seat { .. }
             | Self::Odds { .. }
@@ -150,6 +187,25 @@ impl RequestContext {
                 let (sight, last) = proved::seat(prove, TableId(id), own, dealt).await?;
                 json(&sight.with_clock(self.bridge.unix_ms()).view(last))
             }
+            Question::Scene { id } => json(&Scene::fetch(bridge, TableId(id), own, dealt).await?),
+            Question::Roll { table, round } => {
+                let (receipt, proven) = self.receipt(TableId(table), Round(round)).await?;
+                json(&Roll::of(&receipt, &proven, own))
+            }
+            Question::Standings { id, with_accounts } => {
+                let game = proved::standings(prove, TableId(id), with_accounts).await?;
+                // `Value` has no integers beyond 64 bits, which net winnings may reach.
+                serde_json::to_value(game)
+                    .map_err(|_| Failure::new(Code::Failed, "the winnings are too large to show"))
+            }
+            Question::Lobby { before } => json(&proved::table_page(prove, before, dealt).await?),
+            Question::Validators { receipt: Some(receipt) } => {
+                json(&scene::validators_of(&receipt)?)
+            }
+            Question::Validators { receipt: None } => {
+                let genesis = self.genesis.get().ok_or_else(Failure::halted)?;
+                json(&scene::validators(bridge, genesis).await?)
+            }
             Question::Odds { id, bet: only } => {
                 let (_, entry) = proved::table_entry(prove, TableId(id)).await?;
                 let mut odds: Vec<OddsView> = Vec::new();
@@ -163,7 +219,7 @@ impl RequestContext {
             Question::Account { id } => json(&proved::account(prove, &id).await?),
             Question::Name { id } => json(&proved::name(prove, bitcraps_api::peer(&id)?).await?),
             Question::Receipt { table, round } => {
-                let bytes = self.receipt(TableId(table), Round(round)).await?.encode();
+                let bytes = self.receipt(TableId(table), Round(round)).await?.0.encode();
                 let genesis = self.genesis.get().ok_or_else(Failure::halted)?;
                 let verdict = check(&bytes, Trust::Genesis(genesis), &Asked::default());
                 let verdict = TrustedVerdict::new(verdict, Some(genesis));
@@ -194,12 +250,16 @@ impl RequestContext {
 
     /// Fetches the receipt of a roll, with retries: a roll that was just settled may need the next
     /// block to be signed first.
-    async fn receipt(&self, table: TableId, round: Round) -> Result<Box<Receipt>, Failure> {
+    async fn receipt(
+        &self,
+        table: TableId,
+        round: Round,
+    ) -> Result<(Box<Receipt>, Box<Proven>), Failure> {
         let mut attempts = 0;
         loop {
             let found = proved::receipt(|it| self.bridge.prove(it), table, round, None).await;
             match found {
-                Ok((receipt, _)) => return Ok(receipt),
+                Ok(found) => return Ok(found),
                 Err(failure) if failure.code != Code::Busy || attempts == RECEIPT_RETRIES => {
                     return Err(failure);
                 }

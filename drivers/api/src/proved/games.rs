@@ -1,15 +1,16 @@
 //! Hosted games on a light node. The entries of one response may be proved at different heights.
 
 use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::string::String;
 use alloc::vec::Vec;
 use core::future::Future;
 
-use bitcraps_protocol::chain::{StateEntry, StateKey};
+use bitcraps_protocol::chain::{StateEntry, StateKey, TableId};
 use bitcraps_protocol::craps::Chips;
 use bitcraps_protocol::identity::PeerId;
 use bitcraps_protocol::light::{Proven, Subject};
 
-use super::{TABLE_BATCH, entry, tables};
+use super::{TABLE_BATCH, entry, game_entry, table_entry, tables};
 use crate::game::{Source, expect_games, no_game, person};
 use crate::names::Directory;
 use crate::{Failure, GameSummary, GameView, peer};
@@ -78,6 +79,39 @@ where
         balance: &|peer| entries.balance(peer),
     };
     Ok(source.view())
+}
+
+/// Fetches the game that is played at a table, if any, without names. The members' accounts need a
+/// proof each; unless `with_accounts` is set, `chips` counts only the stakes.
+pub async fn standings<F>(
+    prove: impl Fn(Subject) -> F,
+    id: TableId,
+    with_accounts: bool,
+) -> Result<Option<GameView>, Failure>
+where
+    F: Future<Output = Result<Proven, Failure>>,
+{
+    let (header, table) = table_entry(&prove, id).await?;
+    // Older nodes cannot decode a request for a game.
+    if !table.table.is_hosted() {
+        return Ok(None);
+    }
+    let game = game_entry(&prove, table.owner).await?.1;
+    let Some(game) = game.filter(|game| game.table == id) else { return Ok(None) };
+    let mut entries = Entries::default();
+    if with_accounts {
+        let accounts = game.members.keys().copied().map(StateKey::Account);
+        entries.fetch(&prove, accounts.collect()).await?;
+    }
+    let source = Source {
+        host: table.owner,
+        game: &game,
+        table: Some(&table),
+        now: header.time,
+        called: &|_| String::new(),
+        balance: &|peer| entries.balance(peer),
+    };
+    Ok(Some(source.view()))
 }
 
 async fn check_rules<F>(prove: impl Fn(Subject) -> F) -> Result<(), Failure>

@@ -1,0 +1,104 @@
+//! The table screen's data: a table with its players, the results of its rolls, and the validators.
+
+use alloc::collections::BTreeMap;
+use alloc::string::{String, ToString as _};
+use alloc::vec::Vec;
+
+use bitcraps_api::seat::{Sight, last_round, next};
+use bitcraps_api::{Code, Failure, HostedTable, PlayerView, proved, unhex};
+use bitcraps_protocol::chain::{Genesis, StateEntry, StateKey, TableId};
+use bitcraps_protocol::craps::{Dice, Player, RollResult, Round};
+use bitcraps_protocol::identity::PeerId;
+use bitcraps_protocol::light::{Proven, Subject};
+use bitcraps_protocol::receipt::{self, Receipt};
+use serde::Serialize;
+
+use crate::bridge::Bridge;
+
+/// A table, with all fields but `roll` and the balance from one proof.
+#[derive(Serialize)]
+pub(crate) struct Scene {
+    seat: PlayerView,
+    table: HostedTable,
+    /// The players whom the shooter must wait for, under any rules.
+    awaited: Vec<String>,
+    /// The latest roll, if its receipt is available.
+    roll: Option<Roll>,
+}
+
+/// A settled roll with every player's result.
+#[derive(Serialize)]
+pub(crate) struct Roll {
+    round: Round,
+    dice: Dice,
+    time_ms: u64,
+    /// `None` if the house threw.
+    shooter: Option<String>,
+    own: RollResult,
+    results: BTreeMap<String, RollResult>,
+}
+
+impl Scene {
+    /// Fetches a table as `player` sees it.
+    pub(crate) async fn fetch(
+        bridge: &Bridge,
+        id: TableId,
+        player: PeerId,
+        insecure_dealer: bool,
+    ) -> Result<Self, Failure> {
+        let prove = |subject| bridge.prove(subject);
+        let (header, entry) = proved::table_entry(prove, id).await?;
+        let account = proved::balance(prove, player).await?.1.unwrap_or_default();
+        let receipt = match last_round(&entry) {
+            Some(round) => proved::receipt(prove, id, round, None).await.ok(),
+            None => None,
+        };
+        let roll = receipt.map(|(receipt, proven)| Roll::of(&receipt, &proven, player));
+        let table = HostedTable::of(id, &entry, insecure_dealer);
+        let awaited = entry.table.waiting_for().map(key).collect();
+        let (at, names) = (next(header.height, header.time), Vec::new());
+        let sight = Sight { id, entry: *entry, player, account, at, insecure_dealer, names };
+        let seat = sight.with_clock(bridge.unix_ms()).view(roll.as_ref().map(|it| it.own.clone()));
+        Ok(Self { seat, table, awaited, roll })
+    }
+}
+
+impl Roll {
+    /// Extracts the results from a verified receipt. `player` is the page's.
+    pub(crate) fn of(receipt: &Receipt, proven: &receipt::Proven, player: PeerId) -> Self {
+        let (settlement, rules) = (&proven.settlement, receipt.table.table.rules());
+        let results = RollResult::all(settlement, rules).into_iter();
+        Self {
+            round: settlement.round,
+            dice: settlement.dice,
+            time_ms: proven.header.time.as_millis(),
+            shooter: proven.shooter.map(|shooter| shooter.to_string()),
+            own: RollResult::of(settlement, rules, Player(player.0)),
+            results: results.map(|(player, result)| (key(player), result)).collect(),
+        }
+    }
+}
+
+/// Fetches the keys of the current validators, in index order.
+pub(crate) async fn validators(bridge: &Bridge, genesis: &Genesis) -> Result<Vec<String>, Failure> {
+    let proven = bridge.prove(Subject::Entry(StateKey::Council)).await?;
+    // Under rules 1 there is no council, and the validators never change.
+    let mut cards = &genesis.validators[..];
+    if let Proven::Entry(_, Some(entry)) = &proven
+        && let StateEntry::Council(council) = &**entry
+    {
+        cards = &council.cards[..];
+    }
+    Ok(cards.iter().map(|card| card.address.peer.to_string()).collect())
+}
+
+/// Returns the keys of the validators that a hex-encoded receipt lists, without verifying it.
+pub(crate) fn validators_of(receipt: &str) -> Result<Vec<String>, Failure> {
+    let receipt = unhex(receipt).and_then(|bytes| Receipt::decode(&bytes).ok());
+    let receipt = receipt.ok_or_else(|| Failure::new(Code::BadRequest, "this is not a receipt"))?;
+    Ok(receipt.validators.iter().map(PeerId::to_string).collect())
+}
+
+fn key(player: Player) -> String {
+    PeerId(player.0).to_string()
+}
