@@ -5,7 +5,7 @@
  * @module
  */
 
-import { s } from './dom.js';
+import { h, s } from './dom.js';
 
 /** The chips of the tray, and the colours that casinos give them. */
 export const CHIPS = [1, 5, 25, 100, 500, 1000];
@@ -67,6 +67,10 @@ export function die(face, { x = 0, y = 0, size }) {
   );
   return s('g', { class: 'die', transform: `translate(${x} ${y})` }, s('g', { class: 'cube' }, body, ...spots));
 }
+
+/** Two dice, whose size follows the font size. They are decorative. @param {readonly number[]} faces @param {'white' | 'red'} [colour] */
+export const pair = (faces, colour = 'white') =>
+  h('span', { class: 'pair', 'aria-hidden': 'true' }, ...faces.map((face) => s('svg', { class: `die ${colour}`, viewBox: '0 0 40 40' }, die(face, { size: 40 }))));
 
 /** Two dice as a picture of their own. @param {[number, number]} faces @param {number} size */
 export function diceIcon([a, b], size) {

@@ -25,7 +25,7 @@ export const wrong = [];
  */
 export async function visit(browser, link, viewport, chips = '500') {
   const page = await arrive(browser, link, viewport);
-  await page.locator('#felt .place').first().waitFor();
+  await atTable(page);
   await page.locator('#purse', { hasText: new RegExp(`^${chips} chips`) }).waitFor();
   return page;
 }
@@ -43,18 +43,47 @@ export async function arrive(browser, link, viewport) {
   return page;
 }
 
+/** Waits until the table is drawn from the node's answers. @param {Page} page */
+export const atTable = (page) => page.locator('#play[data-round]').waitFor();
+
+/** The chips that are not on the table. @param {Page} page */
+export const balance = async (page) =>
+  Number((await page.locator('#purse', { hasText: /^[\d,]+ chips/ }).textContent())?.replace(/ chips.*|,/g, ''));
+
+/** Waits for a balance. @param {Page} page @param {number} chips */
+export const hasChips = (page, chips) =>
+  page.locator('#purse', { hasText: new RegExp(`^${chips.toLocaleString('en')} chips`) }).waitFor();
+
+/** Taps on a touch screen, and clicks elsewhere. @param {Page} page @param {string} selector */
+export async function press(page, selector) {
+  const isTouch = await page.evaluate(() => navigator.maxTouchPoints > 0);
+  await page.locator(selector)[isTouch ? 'tap' : 'click']();
+}
+
 /** Waits until a bet is final: its chip is there and nothing of it is on its way. @param {Page} page @param {string} bet @param {number} amount */
 export const isUp = (page, bet, amount) =>
-  page.locator(`[data-bet="${bet}"][aria-label*="${amount} up"]:not([aria-label*=" sent"])`).waitFor({ state: 'attached' });
+  page.locator(`#felt [data-bet="${bet}"][data-up="${amount}"]:not([data-sent])`).waitFor({ state: 'attached' });
+
+/** Places the selected chip on the main felt, and waits until it is final. @param {Page} page @param {string} bet @param {number} [total] The stake afterwards. */
+export async function place(page, bet, total = 5) {
+  await press(page, `#felt [data-bet="${bet}"]`);
+  await isUp(page, bet, total);
+}
+
+/** Presses the main button as soon as it offers this action. @param {Page} page @param {'sit' | 'back' | 'ready' | 'roll'} action */
+export const go = (page, action) => press(page, `#go[data-action="${action}"][aria-disabled="false"]`);
+
+/** Waits until a page shows the result of a roll, or of a later one. @param {Page} page @param {number} round */
+export const sees = (page, round) =>
+  page.waitForFunction((round) => Number(document.getElementById('dice')?.dataset.round) >= round, round);
 
 /** Throws the dice, and waits for the result. @param {Page} page @returns {Promise<number>} The number of the roll. */
 export async function roll(page) {
-  const proofs = page.locator('.rolls button[id^="proof-"]');
-  const count = await proofs.count();
-  const newest = count ? await proofs.first().getAttribute('id') : 'none';
-  await page.locator('#go', { hasText: 'Roll the dice' }).and(page.locator('[aria-disabled="false"]')).click();
-  await page.locator(`.rolls li:first-child button[id^="proof-"]:not(#${newest})`).waitFor();
-  return Number((await proofs.first().getAttribute('id'))?.slice('proof-'.length));
+  await page.locator('#go[data-action="roll"][aria-disabled="false"]').waitFor();
+  const round = Number(await page.locator('#play').getAttribute('data-round'));
+  await go(page, 'roll');
+  await sees(page, round);
+  return round;
 }
 
 /** Opens a dialog of the menu. @param {Page} page @param {string} entry */
