@@ -173,3 +173,88 @@ export class Network {
     await rm(this.folder, { recursive: true, force: true });
   }
 }
+
+/** A game night as `bitcraps host` runs it: one validator, table 1, and one link for the group. */
+export class Night {
+  /** @type {Running | null} */
+  #running = null;
+  /** @type {{port: number, close: () => void} | null} */
+  #front = null;
+  /** The address of the page, with a final slash. */
+  origin = '';
+  /** The group link. */
+  link = '';
+  /** The private link that has the host's tools. */
+  hostLink = '';
+
+  /** @param {string} folder @param {string[]} flags */
+  constructor(folder, flags) {
+    this.folder = folder;
+    this.flags = flags;
+  }
+
+  /**
+   * Hosts the table "Kitchen" as Anna, with a buy-in of 500.
+   *
+   * @param {string[]} [flags] Further options of `bitcraps host`.
+   * @param {object} [rules] Further house rules. By default the house never throws before the test does.
+   */
+  static async start(flags = [], rules = {}) {
+    const folder = await mkdtemp(join(tmpdir(), 'bitcraps-night-'));
+    const file = join(folder, 'rules.json');
+    await writeFile(file, JSON.stringify({ window_ms: 1000, shooter_ms: 3_600_000, ...rules }));
+    const night = new Night(folder, ['--rules', file, ...flags]);
+    await night.run();
+    return night;
+  }
+
+  /** Starts the host, or starts it again. Each start has a new port, which browsers treat as a new address. */
+  async run() {
+    const port = await freePort();
+    const options = ['--as', 'Anna', '--buy-in', '500', '--listen', '127.0.0.1:0', '--lan', 'off', '--web', `127.0.0.1:${port}`];
+    this.#running = await start(node(join(this.folder, 'host'), '--json', 'host', 'Kitchen', ...options, ...this.flags), '"hosting"');
+    if (process.env.BITCRAPS_PAGE === 'source') this.#front = await fromSource(port);
+    this.origin = `http://127.0.0.1:${this.#front?.port ?? port}/`;
+    const { link, host_link: hostLink } = JSON.parse(this.#running.line);
+    [this.link, this.hostLink] = [this.here(link ?? ''), this.here(hostLink ?? '')];
+  }
+
+  /** Returns a link with the address of this run's page. @param {string} link */
+  here(link) {
+    return link.replace(/^[^#]*/, this.origin);
+  }
+
+  /** Runs a command of the host's node. @param {string[]} words */
+  command(...words) {
+    return ask(join(this.folder, 'host'), words);
+  }
+
+  /** Types a line into the host's console. @param {string} line */
+  type(line) {
+    this.#running?.tell(line);
+  }
+
+  async stop() {
+    this.#front?.close();
+    await this.#running?.stop();
+  }
+
+  async close() {
+    await this.stop();
+    await rm(this.folder, { recursive: true, force: true });
+  }
+}
+
+/**
+ * Opens an invitation, types a name and joins. Resolves when the join screen has gone.
+ *
+ * @param {import('playwright-core').Page} page
+ * @param {string} link
+ * @param {string} name
+ */
+export async function joinAs(page, link, name) {
+  if (page.url() !== link) await page.goto(link);
+  await page.locator('#join-name').fill(name);
+  await page.locator('#join-go').click();
+  await page.locator('#entrance').waitFor({ state: 'detached' });
+}

@@ -23,7 +23,8 @@ export async function fromSource(port) {
   const list = await readFile(new URL('../files.txt', import.meta.url), 'utf8');
   const files = new Map([...list.matchAll(/serve!\("(.+)", "(.+)"\)/g)].map(([, name = '', path = '']) => [name, path]));
   const server = createServer((request, response) => {
-    const path = files.get((request.url ?? '').slice(1).replace(/[?#].*/, '') || 'index.html');
+    const name = (request.url ?? '').slice(1).replace(/[?#].*/, '') || 'index.html';
+    const path = files.get(name);
     const headers = { ...request.headers };
     delete headers['if-none-match'];
     delete headers['accept-encoding'];
@@ -32,13 +33,16 @@ export async function fromSource(port) {
     const asked = ask({ host: '127.0.0.1', port, path: request.url, method: request.method, headers, agent: false }, async (answer) => {
       const body = path && (await readFile(place(path)));
       const { etag, 'content-length': length, ...others } = answer.headers;
-      response.writeHead(answer.statusCode ?? 500, body ? others : answer.headers);
+      // A file that the node does not have yet gets its type here.
+      if (body && answer.statusCode === 404) response.writeHead(200, { 'content-type': name.endsWith('.css') ? 'text/css' : 'text/javascript' });
+      else response.writeHead(answer.statusCode ?? 500, body ? others : answer.headers);
       void etag, length;
       if (body) response.end(body);
       else answer.pipe(response);
     });
     asked.on('error', () => response.destroy());
-    asked.end();
+    response.on('close', () => asked.destroy());
+    request.pipe(asked);
   });
   server.on('upgrade', (request, socket, head) => {
     const node = connect(port, '127.0.0.1', () => {
