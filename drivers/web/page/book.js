@@ -1,43 +1,50 @@
 // @ts-check
 /**
- * The rolls that the player saw on this device, kept in the browser.
+ * The player's results of past rolls, stored in the browser.
  *
  * @module
  */
 
-import { details } from './status.js';
+import { nameOf } from './bets.js';
+import { words } from './company-text.js';
+import { loadList, storeList } from './stored.js';
+import { chips, say } from './text.js';
 
 /** @typedef {import('../types.js').RollResult} RollResult */
-/** @typedef {{table: number, name: string, at: number, balance: number, roll: RollResult}} Page */
+/**
+ * `name` is the table's. `balance` is `null` for a roll that was fetched later.
+ *
+ * @typedef {{table: number, name: string, at: number, balance: number | null, roll: RollResult}} Page
+ */
 
-/** The most rolls that are kept. */
-const MOST = 300;
+/** The number of stored rolls, and of tables whose latest seen roll is stored. The oldest are dropped. */
+const [MAX_ROLLS, MAX_TABLES] = [300, 16];
+
+/** Describes each bet that a roll decided or moved. @param {RollResult} roll */
+export const details = ({ bets, moved }) => [
+  ...bets.map(({ bet, result, net }) => say(words.rolls[result], { bet: nameOf(bet), n: chips(Math.abs(net)) })),
+  ...moved.map(({ from, to }) => say(words.rolls.moved, { from: nameOf(from), to: nameOf(to) })),
+];
+
+/** @param {any} page */
+const isPage = ({ at, roll }) => Number.isFinite(at) && [roll?.dice, roll?.bets, roll?.moved].every(Array.isArray);
 
 export class Book {
-  /** @type {Page[]} Oldest first. */
-  pages = [];
-  #name;
+  #id;
 
-  /** @param {string} network @param {string} player Another key has a book of its own. */
+  /** @param {string} network @param {string} player Each key has its own book. */
   constructor(network, player) {
-    this.#name = `bitcraps.rolls.${network.slice(0, 16)}.${player.slice(0, 16)}`;
-    try {
-      const kept = JSON.parse(localStorage.getItem(this.#name) ?? '[]');
-      if (Array.isArray(kept)) this.pages = kept;
-    } catch {
-      // Without storage, or with a damaged book, a new one begins.
-    }
+    this.player = player;
+    this.#id = `${network.slice(0, 16)}.${player.slice(0, 16)}`;
+    /** Oldest first. @type {Page[]} */
+    this.pages = loadList(`bitcraps.rolls.${this.#id}`).filter(isPage);
   }
 
-  /** Keeps a roll, once. @param {Page} page */
+  /** Stores a roll, unless it is stored already. @param {Page} page */
   add(page) {
     if (this.find(page.table, page.roll.round)) return;
-    this.pages = [...this.pages, page].slice(-MOST);
-    try {
-      localStorage.setItem(this.#name, JSON.stringify(this.pages));
-    } catch {
-      // The browser keeps nothing or is full: the book lasts as long as the page.
-    }
+    this.pages = [...this.pages, page].sort((a, b) => a.at - b.at).slice(-MAX_ROLLS);
+    storeList(`bitcraps.rolls.${this.#id}`, this.pages);
   }
 
   /** @param {number} table @param {number} round */
@@ -45,18 +52,32 @@ export class Book {
     return this.pages.find((page) => page.table === table && page.roll.round === round);
   }
 
-  /** All rolls for a spreadsheet. */
+  /** Returns the latest roll that the player has seen at a table; `null` before the first visit. @param {number} table */
+  seen(table) {
+    const stored = loadList(`bitcraps.seen.${this.#id}`).find((other) => other.table === table)?.round;
+    if (Number.isInteger(stored)) return /** @type {number} */ (stored);
+    return this.pages.findLast((page) => page.table === table)?.roll.round ?? null;
+  }
+
+  /** @param {number} table @param {number} round */
+  markSeen(table, round) {
+    const others = loadList(`bitcraps.seen.${this.#id}`).filter((other) => other.table !== table);
+    storeList(`bitcraps.seen.${this.#id}`, [...others, { table, round }].slice(-MAX_TABLES));
+  }
+
+  /** Returns all rolls as CSV. */
   csv() {
     const quoted = (/** @type {string | number} */ value) => {
       const text = String(value);
-      // Spreadsheets run cells that begin like a formula; a table's name comes from somebody else.
-      const plain = typeof value === 'string' && /^[=+\-@\t\r]/.test(text) ? `'${text}` : text;
+      // Spreadsheets run cells that look like a formula, and a table's name comes from somebody else.
+      const plain = typeof value === 'string' && /^\s*[=+\-@＝＋－＠]|^[\t\r]/.test(text) ? `'${text}` : text;
       return `"${plain.replaceAll('"', '""')}"`;
     };
     const rows = this.pages.map(({ at, table, name, roll, balance }) => [
-      new Date(at).toISOString(), table, name, roll.round, ...roll.dice, roll.words, roll.net, balance, details(roll).join('; '),
+      new Date(at).toISOString(), table, name, roll.round, ...roll.dice, roll.words, roll.net, balance ?? '', details(roll).join('; '),
     ]);
     const head = ['time', 'table', 'name', 'roll', 'die 1', 'die 2', 'call', 'net', 'balance', 'bets'];
-    return [head, ...rows].map((row) => row.map(quoted).join(',')).join('\r\n') + '\r\n';
+    // Without the byte order mark, Excel does not read the file as UTF-8.
+    return `\ufeff${[head, ...rows].map((row) => row.map(quoted).join(',')).join('\r\n')}\r\n`;
   }
 }

@@ -1,136 +1,163 @@
 // @ts-check
 /**
- * How a roll came about: the steps with which this device checked its receipt.
+ * Explains a roll's receipt in plain English, and checks receipts from files.
  *
  * @module
  */
 
 import { nameOf } from './bets.js';
+import { listOf, trouble, words } from './company-text.js';
 import { save } from './device.js';
-import { h, put, tell } from './dom.js';
-import { reason } from './game.js';
-import { diceIcon } from './pieces.js';
-import { who } from './status.js';
-import { chips, clock, say, text } from './text.js';
+import { h, put } from './dom.js';
+import { icon } from './icons.js';
+import { pair } from './pieces.js';
+import { Sheet } from './sheet.js';
+import { chips, clock, say } from './text.js';
 
 /** @typedef {import('./game.js').Game} Game */
-/** @typedef {import('../types.js').Verdict} Verdict */
+/** @typedef {import('./dom.js').Child} Child */
+/** @typedef {import('../types.js').Person} Person */
 /** @typedef {import('../types.js').Shown} Shown */
+/** @typedef {import('../types.js').Verdict} Verdict */
 
+const text = words.proof;
 /** No receipt is larger: a table has at most 32 players with 128 bets. */
 const RECEIPT_BYTES = 4 << 20;
 
-/** What a receipt shows. @param {Shown} shows @param {string} own */
-function facts(shows, own) {
-  const { proof } = text;
-  const rows = shows.bets.map((bet) =>
-    h('tr', {}, ...[
-      who(bet.player, own), nameOf(bet.bet), chips(bet.stake), text.result[/** @type {'win'} */ (bet.result)] ?? bet.result,
-      chips(bet.credited),
-    ].map((cell) => h('td', {}, cell))),
-  );
-  const heads = [proof.player, proof.bet, proof.stake, proof.result, proof.credited];
-  return [
-    h('p', {},
-      shows.shooter ? say(proof.by, { who: who(shows.shooter, own) }) : proof.house, ' ',
-      say(proof.when, { height: chips(shows.height), time: clock(shows.time_ms) })),
-    rows.length
-      ? h('div', { class: 'scroll', tabindex: 0, role: 'region', 'aria-label': proof.bets },
-        h('table', {}, h('caption', {}, proof.bets),
-          h('thead', {}, h('tr', {}, ...heads.map((head) => h('th', { scope: 'col' }, head)))), h('tbody', {}, ...rows)))
-      : h('p', {}, proof.noBets),
-  ];
+/**
+ * Says who could know the dice in advance.
+ *
+ * @param {{name: string}[]} validators
+ * @param {number} parties The smallest number of them that together could.
+ * @param {boolean} isDealt Whether the network's creator made the dice key.
+ */
+export function whoCouldKnow(validators, parties, isDealt) {
+  if (isDealt) return text.dealt;
+  const sentence = validators.length === 1 ? text.alone : parties === validators.length ? text.all : text.some;
+  return say(sentence, { names: listOf(validators), n: parties });
 }
 
-/** The steps of a check. @param {Verdict} verdict */
+/** @param {Parameters<typeof whoCouldKnow>} facts */
+const trust = (...facts) =>
+  h('section', { id: 'trust', class: facts[1] === 1 ? 'trust alone' : 'trust' }, h('h3', {}, text.who), h('p', {}, whoCouldKnow(...facts)));
+
+/** @param {Verdict} verdict */
 function steps({ passed, failed }) {
-  const step = (/** @type {string} */ mark, /** @type {string} */ said, /** @type {string} */ name, /** @type {string} */ found) =>
-    h('li', { class: mark === '✓' ? 'passed' : 'failed' },
-      h('span', { class: 'mark', 'aria-hidden': 'true' }, mark), h('strong', {}, text.proof.steps[name.replace(' ', '_')] ?? name), ' ', h('span', { class: 'heard' }, said), h('span', {}, found));
-  return h('ol', { class: 'steps' },
-    ...passed.map(({ step: name, found }) => step('✓', text.proof.passed, name, found)),
-    failed && step('✗', text.proof.failed, failed.step, failed.why));
+  const step = (/** @type {boolean} */ holds, /** @type {string} */ name, /** @type {string} */ found) =>
+    h('li', {}, h('b', { class: holds ? 'good' : 'bad' }, `${text.steps[name.replace(' ', '_')] ?? name}: ${holds ? text.passed : text.failed}`),
+      h('small', { class: 'quiet' }, found));
+  return h('details', { open: failed !== null }, h('summary', {}, text.details),
+    h('ol', { class: 'steps' }, ...passed.map(({ step: name, found }) => step(true, name, found)), failed && step(false, failed.step, failed.why)));
 }
 
+/** It also opens when the game fires `prove`, with a round as `detail`. */
 export class Proof {
-  element = h('div', { class: 'proof' });
-  #trust = h('p', {});
-  #result = h('div', { class: 'verdict', role: 'status' });
-  #last = h('button', { type: 'button', onclick: () => void this.checkLast() }, text.proof.last);
+  #game;
+  #sheet = new Sheet('proof-sheet', text.title);
+  #headline = h('div', { id: 'verdict', role: 'status' });
+  #result = h('div', { class: 'stack' });
+  /** Counts the checks, so that a slow one does not replace a later one. */
+  #checks = 0;
 
   /** @param {Game} game */
   constructor(game) {
-    this.game = game;
-    const file = h('input', {
-      id: 'receipt-file', type: 'file',
-      onchange: async () => {
-        const [chosen] = file.files ?? [];
-        if (chosen) await this.#read(chosen);
-        file.value = '';
-      },
+    this.#game = game;
+    const read = (/** @type {File | undefined} */ chosen) => chosen && void this.#run(words.loading, () => this.#checkFile(chosen));
+    const file = h('input', { id: 'receipt-file', type: 'file' });
+    file.addEventListener('change', () => {
+      read(file.files?.[0]);
+      file.value = '';
     });
-    const drop = h('div', { class: 'drop' }, h('p', {}, text.proof.drop), h('label', { for: file.id }, text.proof.file), file);
-    drop.addEventListener('dragover', (event) => event.preventDefault());
-    drop.addEventListener('drop', (event) => {
+    const { body, element } = this.#sheet;
+    element.addEventListener('dragover', (event) => event.preventDefault());
+    element.addEventListener('drop', (event) => {
       event.preventDefault();
-      const [dropped] = event.dataTransfer?.files ?? [];
-      if (dropped) void this.#read(dropped);
+      read(event.dataTransfer?.files[0]);
     });
-    put(this.element, this.#trust, h('p', {}, text.proof.intro), this.#last, this.#result, drop);
+    put(body, h('p', { class: 'quiet' }, text.intro), this.#headline, this.#result,
+      h('div', { class: 'field' }, h('label', { for: file.id }, text.file), file));
+    game.addEventListener('prove', (event) => this.open(/** @type {CustomEvent<number>} */ (event).detail));
   }
 
-  /** Shows who could know the dice in advance, which changes with the validators. */
-  show() {
-    const { trust } = this.game.node.condition;
-    tell(this.#trust, trust?.dice ?? '');
-    this.#trust.classList.toggle('warning', trust?.parties === 1);
+  /** @param {number} [round] The latest roll if missing. */
+  open(round) {
+    const scene = this.#game.node.company.latest(this.#game.id);
+    const chosen = round ?? (scene ? scene.table.round - 1 : 0);
+    this.#sheet.open();
+    if (scene && chosen > 0) void this.#run(say(text.checking, { n: chosen }), () => this.#checkRoll(scene.table.id, chosen));
+    else void this.#run(words.loading, () => this.#withoutReceipt(text.none));
   }
 
-  async checkLast() {
-    const round = this.game.seat?.last_roll?.round ?? (this.game.table?.history.length ? (this.game.seat?.round ?? 0) - 1 : 0);
-    if (round > 0) await this.check(round);
-    else tell(this.#result, text.proof.none);
+  /** @param {string} meanwhile @param {() => Promise<Child[]>} check Returns the headline, then the rest. */
+  async #run(meanwhile, check) {
+    const number = ++this.#checks;
+    this.#sheet.error('');
+    put(this.#headline, meanwhile);
+    put(this.#result);
+    const [headline, ...rest] = await check().catch((error) => {
+      if (number === this.#checks) this.#sheet.error(trouble(error));
+      return [];
+    });
+    if (number !== this.#checks) return;
+    put(this.#headline, headline);
+    put(this.#result, ...rest);
+    this.#sheet.body.scrollTop = 0;
   }
 
-  /** Fetches the receipt of a roll and shows how it was checked. @param {number} round */
-  async check(round) {
-    const { id, node } = this.game;
-    if (id === null) return;
-    tell(this.#result, say(text.proof.checking, { n: round }));
-    try {
-      const { verdict, bytes, file } = await node.receipt(id, round);
-      const keep = h('button', { type: 'button', onclick: () => save(file, bytes, 'application/octet-stream') }, text.proof.save);
-      this.#show(verdict, keep);
-    } catch (error) {
-      tell(this.#result, reason(error));
-    }
+  /** @param {string} why */
+  async #withoutReceipt(why) {
+    const { node } = this.#game;
+    const validators = await node.company.people(await node.company.validators());
+    return [why, trust(validators, node.condition.trust?.parties ?? 1, node.condition.insecure_dealer)];
+  }
+
+  /** @param {number} table @param {number} round */
+  async #checkRoll(table, round) {
+    const receipt = await this.#game.node.receipt(table, round).catch((error) => (error.code === 'not_found' ? null : Promise.reject(error)));
+    if (!receipt) return this.#withoutReceipt(say(text.gone, { n: round }));
+    const keep = () => save(receipt.file, receipt.bytes, 'application/octet-stream');
+    return [...(await this.#explain(receipt.verdict)), h('button', { id: 'save-receipt', type: 'button', onclick: keep }, text.save)];
   }
 
   /** @param {File} file */
-  async #read(file) {
-    if (file.size > RECEIPT_BYTES) {
-      tell(this.#result, text.proof.tooLarge);
-      return;
-    }
-    try {
-      this.#show(this.game.node.check(new Uint8Array(await file.arrayBuffer())));
-    } catch (error) {
-      tell(this.#result, reason(error));
-    }
+  async #checkFile(file) {
+    if (file.size > RECEIPT_BYTES) throw new Error(text.tooLarge);
+    return this.#explain(this.#game.node.check(new Uint8Array(await file.arrayBuffer())));
   }
 
-  /** @param {Verdict} verdict @param {HTMLElement} [more] */
-  #show(verdict, more) {
+  /** @param {Verdict} verdict */
+  async #explain(verdict) {
     const { shows, holds } = verdict;
-    const dice = shows?.dice ?? [0, 0];
-    const says = holds && shows
-      ? say(text.proof.holds, { n: shows.round, table: shows.name, dice: `${dice[0]}-${dice[1]}` })
-      : text.proof.fails;
-    put(this.#result,
-      h('p', { class: holds ? 'holds' : 'fails' }, shows && diceIcon(shows.dice, 26), h('strong', {}, says)),
+    if (!holds || !shows) return [h('p', { class: 'warning fails' }, text.fails), steps(verdict)];
+    const { company } = this.#game.node;
+    const { validators: keys, is_dealt: isDealt } = await company.signers(shows.receipt);
+    await company.people([...keys, ...(shows.shooter ? [shows.shooter] : []), ...shows.bets.map(({ player }) => player)]);
+    const validators = keys.map((key) => company.person(key));
+    const named = (/** @type {number[]} */ indexes) => listOf(validators.filter((_, index) => indexes.includes(index)));
+    const facts = [
+      say(text.thrown, { name: shows.shooter ? company.person(shows.shooter).name : text.house, time: clock(shows.time_ms) }),
+      say(text.signed, { names: named(shows.signers), n: shows.signers.length, all: shows.validators }),
+      say(shows.sharers.length === 1 ? text.dice : text.diceOfMany, { names: named(shows.sharers) }),
+      shows.bets.length ? text.paid : text.noBets,
+    ];
+    const [a, b] = shows.dice;
+    return [
+      h('p', { class: 'holds' }, pair(shows.dice, 'red'), h('strong', {}, say(text.holds, { n: shows.round, table: shows.name, a, b }))),
+      h('ul', { class: 'facts' }, ...facts.map((fact) => h('li', {}, icon('shield'), fact))),
+      trust(validators, verdict.trust?.parties ?? 1, isDealt),
+      shows.bets.length > 0 && this.#payouts(shows),
       steps(verdict),
-      ...(shows ? facts(shows, this.game.seat?.player ?? '') : []),
-      verdict.trust && verdict.trust.dice !== this.#trust.textContent ? h('p', {}, say(text.proof.then, { trust: verdict.trust.dice })) : null,
-      more ?? null);
+    ];
+  }
+
+  /** @param {Shown} shows */
+  #payouts({ bets }) {
+    const rows = bets.map(({ player, bet, stake, result, credited }) => {
+      const { name, isYou } = this.#game.node.company.person(player);
+      const cells = [h('bdi', {}, isYou ? words.you : name), `${nameOf(bet)}, ${text.result[result]}`, chips(stake), chips(credited)];
+      return h('tr', {}, ...cells.map((cell) => h('td', {}, cell)));
+    });
+    return h('details', {}, h('summary', {}, text.bets), h('table', { class: 'payouts', 'aria-label': text.bets },
+      h('thead', {}, h('tr', {}, ...text.heads.map((head) => h('th', { scope: 'col' }, head)))), h('tbody', {}, ...rows)));
   }
 }

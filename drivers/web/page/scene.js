@@ -32,6 +32,8 @@ export class Scenes {
   /** @type {string[] | null} */
   #validators = null;
   #own = '';
+  /** @type {Scene | null} */
+  #latest = null;
 
   /** @param {import('./node.js').PageNode} node @param {(question: object) => Promise<any>} ask */
   constructor(node, ask) {
@@ -73,7 +75,13 @@ export class Scenes {
       bets: table.bets.filter((up) => up.player === player).map(({ bet, amount, working }) => ({ bet, amount, working })),
     }));
     const stall = this.#stall.isStalled ? await this.#describeStall() : null;
-    return { seat, table, players, you: this.person(seat.player), host: this.person(table.owner), roll, stall };
+    this.#latest = { seat, table, players, you: this.person(seat.player), host: this.person(table.owner), roll, stall };
+    return this.#latest;
+  }
+
+  /** Returns the latest scene, if it is of this table. @param {number | null} id */
+  latest(id) {
+    return this.#latest?.table.id === id ? this.#latest : null;
   }
 
   /** Fetches a few names again in the background, if the table has changed. @param {TableView} table @param {string[]} keys */
@@ -136,13 +144,18 @@ export class Scenes {
     return this.#ask({ ask: 'lobby', before });
   }
 
+  /** Fetches the keys of the current validators. @returns {Promise<string[]>} */
+  validators() {
+    return this.#ask({ ask: 'validators' });
+  }
+
   /**
-   * Returns the validators' keys in index order.
+   * Returns the validators of a verified receipt in index order, and whether a dealer made its dice key.
    *
-   * @param {string} [receipt] A verified receipt in hex; without one, the current validators.
-   * @returns {Promise<string[]>}
+   * @param {string} receipt In hex.
+   * @returns {Promise<{validators: string[], is_dealt: boolean}>}
    */
-  validators(receipt) {
-    return this.#ask({ ask: 'validators', receipt });
+  signers(receipt) {
+    return this.#ask({ ask: 'signers', receipt });
   }
 }

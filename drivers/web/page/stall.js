@@ -5,12 +5,13 @@
  * @module
  */
 
+import { listOf, words } from './company-text.js';
+import { say } from './text.js';
+
 /** @typedef {import('../types.js').Person} Person */
 
 /** The time without a block that counts as a stall: two idle block intervals plus a margin. */
 export const STALL_MS = 25_000;
-/** The number of validators that a sentence names. */
-const NAMED = 4;
 
 export class StallDetector {
   isStalled = false;
@@ -56,12 +57,8 @@ export function stallOf(all, connected, quorum) {
   const others = all.filter(({ key }) => !connected.includes(key));
   const validators = others.length ? others : all;
   const missing = Math.max(1, Math.min(validators.length, all.length - quorum + 1));
-  const names = validators.slice(0, NAMED).map(({ name }) => name);
-  if (validators.length > NAMED) names.push('others');
-  const list = (/** @type {'conjunction' | 'disjunction'} */ type) => new Intl.ListFormat('en-GB', { type }).format(names);
-  let whom = `the computers of at least ${missing} of ${list('conjunction')}`;
-  if (missing === validators.length) whom = `the computers of ${list('conjunction')}`;
-  if (missing === 1) whom = `${list('disjunction')}'s computer`;
-  if (!validators.length) whom = 'the computers that run the game';
-  return { validators, missing, text: `Waiting for ${whom}. Your chips are safe.` };
+  const { stall } = words;
+  const sentence = missing === 1 ? stall.one : missing === validators.length ? stall.all : stall.some;
+  const names = listOf(validators, missing === 1 ? 'disjunction' : 'conjunction');
+  return { validators, missing, text: validators.length ? say(sentence, { names, n: missing }) : stall.unknown };
 }

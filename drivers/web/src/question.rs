@@ -22,7 +22,7 @@ use serde_json::Value;
 
 use crate::bridge::Bridge;
 use crate::group::{self, GroupClaim};
-use crate::scene::{self, Roll, Scene};
+use crate::scene::{self, Roll, Scene, Signers};
 use crate::voucher;
 
 /// The number of retries for a receipt that is not available yet, and the delay between them.
@@ -117,11 +117,12 @@ pub enum Question {
         #[serde(default)]
         before: Option<u32>,
     },
-    /// The keys of the validators, in index order.
-    Validators {
-        /// A hex-encoded receipt, whose validators are returned instead of the current ones.
-        #[serde(default)]
-        receipt: Option<String>,
+    /// The keys of the current validators, in index order.
+    Validators,
+    /// The validators that a receipt lists. It is not verified.
+    Signers {
+        /// The binary receipt, hex-encoded.
+        receipt: String,
     },
 }
 
@@ -156,7 +157,8 @@ impl Question {
             | Self::Roll { .. }
             | Self::Standings { .. }
             | Self::Lobby { .. }
-            | Self::Validators { .. }
+            | Self::Validators
+            | Self::Signers { .. }
             | Self::Table { .. }
             | Self::Seat { .. }
             | Self::Odds { .. }
@@ -199,10 +201,8 @@ impl RequestContext {
                     .map_err(|_| Failure::new(Code::Failed, "the winnings are too large to show"))
             }
             Question::Lobby { before } => json(&proved::table_page(prove, before, dealt).await?),
-            Question::Validators { receipt: Some(receipt) } => {
-                json(&scene::validators_of(&receipt)?)
-            }
-            Question::Validators { receipt: None } => {
+            Question::Signers { receipt } => json(&Signers::of(&receipt, dealt)?),
+            Question::Validators => {
                 let genesis = self.genesis.get().ok_or_else(Failure::halted)?;
                 json(&scene::validators(bridge, genesis).await?)
             }

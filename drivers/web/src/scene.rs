@@ -8,7 +8,7 @@ use bitcraps_api::seat::{Sight, last_round, next};
 use bitcraps_api::{Code, Failure, HostedTable, PlayerView, proved, unhex};
 use bitcraps_protocol::chain::{Genesis, StateEntry, StateKey, TableId};
 use bitcraps_protocol::craps::{Dice, Player, RollResult, Round};
-use bitcraps_protocol::identity::PeerId;
+use bitcraps_protocol::identity::{Epoch, PeerId};
 use bitcraps_protocol::light::{Proven, Subject};
 use bitcraps_protocol::receipt::{self, Receipt};
 use serde::Serialize;
@@ -36,6 +36,15 @@ pub(crate) struct Roll {
     shooter: Option<String>,
     own: RollResult,
     results: BTreeMap<String, RollResult>,
+}
+
+/// The parties behind a receipt.
+#[derive(Serialize)]
+pub(crate) struct Signers {
+    /// The keys of the validators, in index order.
+    validators: Vec<String>,
+    /// Whether the network's creator made the roll's dice key.
+    is_dealt: bool,
 }
 
 impl Scene {
@@ -79,6 +88,20 @@ impl Roll {
     }
 }
 
+impl Signers {
+    /// Reads a hex-encoded receipt, without verifying it.
+    pub(crate) fn of(receipt: &str, insecure_dealer: bool) -> Result<Self, Failure> {
+        let Some(receipt) = unhex(receipt).and_then(|bytes| Receipt::decode(&bytes).ok()) else {
+            return Err(Failure::new(Code::BadRequest, "this is not a receipt"));
+        };
+        Ok(Self {
+            validators: receipt.validators.iter().map(PeerId::to_string).collect(),
+            // Later epochs generate their own keys.
+            is_dealt: insecure_dealer && receipt.header.epoch == Epoch(0),
+        })
+    }
+}
+
 /// Fetches the keys of the current validators, in index order.
 pub(crate) async fn validators(bridge: &Bridge, genesis: &Genesis) -> Result<Vec<String>, Failure> {
     let proven = bridge.prove(Subject::Entry(StateKey::Council)).await?;
@@ -90,13 +113,6 @@ pub(crate) async fn validators(bridge: &Bridge, genesis: &Genesis) -> Result<Vec
         cards = &council.cards[..];
     }
     Ok(cards.iter().map(|card| card.address.peer.to_string()).collect())
-}
-
-/// Returns the keys of the validators that a hex-encoded receipt lists, without verifying it.
-pub(crate) fn validators_of(receipt: &str) -> Result<Vec<String>, Failure> {
-    let receipt = unhex(receipt).and_then(|bytes| Receipt::decode(&bytes).ok());
-    let receipt = receipt.ok_or_else(|| Failure::new(Code::BadRequest, "this is not a receipt"))?;
-    Ok(receipt.validators.iter().map(PeerId::to_string).collect())
 }
 
 fn key(player: Player) -> String {
