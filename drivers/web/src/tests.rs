@@ -1,6 +1,7 @@
 //! Tests a page against a single validator, on simulated time.
 
 mod group;
+mod scene;
 
 use std::collections::VecDeque;
 

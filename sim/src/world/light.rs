@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use bitcraps_protocol::block::Height;
-use bitcraps_protocol::chain::{Operation, StateKey};
+use bitcraps_protocol::chain::{Operation, StateKey, TableId};
 use bitcraps_protocol::craps::Round;
 use bitcraps_protocol::event::{Command, CommandId, Notice, Refusal};
 use bitcraps_protocol::identity::PeerId;
@@ -62,6 +62,17 @@ impl World {
         self.note(Kind::Submit, place, u64::from(outcome.is_ok()));
         self.carry_out(place);
         outcome.err()
+    }
+
+    /// Lets a light node look at a table, which makes it a spectator.
+    pub(super) fn watch_table(&mut self, place: usize, table: TableId) {
+        let (it, subject) = (&mut self.places[place], Subject::Entry(StateKey::Table(table)));
+        let now = it.clock.local(self.now);
+        let Some(Process::Light(node)) = &mut it.process else { return };
+        if let Ok(question) = node.ask(now, subject) {
+            it.client.questions.insert(question, subject);
+        }
+        self.carry_out(place);
     }
 
     /// Chooses what a client looks up along with a command.

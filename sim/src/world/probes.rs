@@ -48,7 +48,8 @@ pub(super) fn run(world: &mut World, core: &BTreeSet<usize>) -> Result<(), Viola
         return Ok(());
     }
     require_gossip(world, core)?;
-    require_finality(world, core)
+    require_finality(world, core)?;
+    require_spectator(world, core)
 }
 
 /// Requires that chat lines reach every full node. Nothing but gossip carries them, so no block or
@@ -95,6 +96,44 @@ fn require_gossip(world: &mut World, core: &BTreeSet<usize>) -> Result<(), Viola
         allowed_us / 1_000
     );
     Err(world.failure(Check::Liveness, Some(to), message))
+}
+
+/// Requires that a light node without a seat receives the chat of the table that it watches.
+fn require_spectator(world: &mut World, core: &BTreeSet<usize>) -> Result<(), Violation> {
+    // A hostile neighbour can answer the query and then withhold the lines.
+    if !world.roles.byzantine.is_empty() || world.views().is_some_and(|views| !views.connected) {
+        return Ok(());
+    }
+    let hop_us = GOSSIP_HOP_US + 3 * world.config.link.latency.most();
+    let allowed_us = (u64::from(world.diameter(core)) + 1) * hop_us;
+    let mut deaf = None;
+    for attempt in 0..LINES {
+        let Some(&(from, table)) = speakers(world, core).first() else { return Ok(()) };
+        let entry = world.node(from).and_then(|node| node.state().table(table));
+        let is_spectator = |place: &usize| {
+            let peer = world.address(*place).peer;
+            world.light_node(*place).is_some() && entry.is_some_and(|it| !may_chat(it, peer))
+        };
+        let Some(spectator) = core.iter().copied().find(is_spectator) else { return Ok(()) };
+        world.watch_table(spectator, table);
+        world.run_for(hop_us)?;
+        let words = Words::new(format!("spectator probe {attempt}")).expect("a short line");
+        let room = Room::Table(table);
+        if !matches!(world.submit(from, Command::Say { room, words: words.clone() }), Some(Ok(_))) {
+            return Ok(());
+        }
+        for _ in 0..allowed_us / LOOK_EVERY_US {
+            world.run_for(LOOK_EVERY_US)?;
+            let node = world.light_node(spectator);
+            if node.is_some_and(|node| node.lines(room).any(|line| line.words == words)) {
+                world.count("spectator probe passed");
+                return Ok(());
+            }
+        }
+        deaf = Some(spectator);
+    }
+    let message = format!("a spectator receives no chat, in {LINES} attempts");
+    Err(world.failure(Check::Liveness, deaf, message))
 }
 
 /// Returns full nodes with a table at which all nodes let them chat.

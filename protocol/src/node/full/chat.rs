@@ -77,12 +77,15 @@ impl Node {
         }
     }
 
-    /// Light nodes get no gossip, so they are sent the lines of the tables where they may post.
+    /// Light nodes get no gossip, so they are sent the lines of the tables where they may post,
+    /// and of the one that they watch.
     fn forward_to_light_nodes(&mut self, line: &SignedLine) {
         let (author, table) = (line.author().peer, line.table());
         let is_recipient = |link: &LinkId| {
             let peer = self.mesh.peer(*link);
-            peer.is_some_and(|peer| peer != author && self.may_post(table, peer))
+            peer.is_some_and(|peer| {
+                peer != author && (self.is_watching(*link, table) || self.may_post(table, peer))
+            })
         };
         for link in self.light_links().filter(is_recipient).collect::<Vec<_>>() {
             self.unicast(link, &Packet::Chat(line.clone()));

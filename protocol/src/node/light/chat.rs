@@ -1,5 +1,5 @@
 //! A light node's chat. Full nodes broadcast its lines, and send it those of the tables where it is
-//! seated or that it owns.
+//! seated, that it owns or that it watches.
 
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;

@@ -37,13 +37,22 @@ impl World {
         world
     }
 
-    fn start_light(&mut self, seed: [u8; 32]) {
+    pub(super) fn start_light(&mut self, seed: [u8; 32]) {
         let host = &mut self.hosts[LIGHT];
         let (genesis, keypair) = (self.genesis.clone(), host.keypair.clone());
         let setup = LightSetup::new(genesis, keypair, host.proof, seed);
+        let setup = LightSetup { keys: host.keys.clone(), ..setup };
         host.light = Some(LightNode::new(setup, self.now));
         host.submitted.clear();
         self.link_up(LIGHT);
+    }
+
+    /// Queries a table, which makes the light node its spectator.
+    pub(super) fn watch(&mut self, table: TableId) {
+        let light = self.hosts[LIGHT].light.as_mut().expect("it runs");
+        light.ask(self.now, Subject::Entry(crate::chain::StateKey::Table(table))).unwrap();
+        self.perform_actions(LIGHT);
+        self.run_until(SECOND, |_| false);
     }
 
     fn kill_light(&mut self) {
@@ -437,6 +446,21 @@ fn a_seated_light_node_sends_and_receives_table_chat() {
     world.run_until(SECOND, |_| false);
     assert_eq!(told(&world, 3), ["hello", "good luck", "between us"]);
     assert_eq!(told(&world, LIGHT), ["psst", "hello", "good luck", "between us"]);
+}
+
+#[test]
+fn a_spectator_receives_the_chat_of_the_table_that_it_queried_last() {
+    let mut world = World::with_light(500);
+    world.open_table();
+    let room = crate::chat::Room::Table(TABLE);
+    for (watched, words) in [(None, "early"), (Some(TABLE), "heard"), (Some(TableId(9)), "late")] {
+        if let Some(table) = watched {
+            world.watch(table);
+        }
+        world.say(0, room, words).unwrap();
+        world.run_until(SECOND, |_| false);
+    }
+    assert_eq!(world.lines_seen(LIGHT), [(room, 0, "heard".into())]);
 }
 
 #[test]

@@ -2,6 +2,7 @@
 
 mod members;
 
+use super::light::LIGHT;
 use super::*;
 use crate::chain::{Nonce, Transaction};
 use crate::event::Fault;
@@ -211,6 +212,24 @@ fn a_single_validator_rotates_the_key_immediately() {
     assert_eq!((world.version(0), world.version(1)), (1, 1));
     let refusal = World::new(1, 0).rotate(0, &[]);
     assert_eq!(refusal, Err(Refusal::NoRotation(NoRotation::NotPrivate)));
+}
+
+#[test]
+fn a_spectator_reads_chat_only_while_it_has_the_key() {
+    let mut world = World::stopped(1, LIGHT, |_, _| true, true);
+    (world.hosts[0].keys, world.hosts[LIGHT].keys) = (key(), key());
+    world.start(0);
+    world.start_light([7; 32]);
+    world.open_table();
+    world.watch(TABLE);
+    let room = crate::chat::Room::Table(TABLE);
+    world.say(0, room, "members").unwrap();
+    world.run_until(SECOND, |_| false);
+    world.rotate(0, &[LIGHT]).unwrap();
+    world.run_until(SECOND, |_| false);
+    world.say(0, room, "secret").unwrap();
+    world.run_until(SECOND, |_| false);
+    assert_eq!(world.lines_seen(LIGHT), [(room, 0, "members".into())]);
 }
 
 /// The validators are connected only through the relay.

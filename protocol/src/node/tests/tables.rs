@@ -4,8 +4,11 @@ use super::epochs::{await_epoch, change, peer};
 use super::light::LIGHT;
 use super::*;
 use crate::chain::{Change, StateKey, TableAction, rules};
-use crate::chat::{Room, Words};
+use crate::chat::{Chat, Room, Words};
+use crate::identity::{Context, Epoch};
 use crate::light::Subject;
+use crate::mesh::Attempt;
+use crate::node::common::packet::Packet;
 use crate::receipt::{Asked, Trust};
 
 const SECOND: Duration = Duration::from_secs(1);
@@ -92,6 +95,28 @@ fn lines_of_a_muted_player_are_refused_and_dropped_until_the_owner_unmutes() {
     world.say(1, room, "full").unwrap();
     world.run_until(SECOND, |_| false);
     assert_eq!(world.lines_seen(0), [(room, 1, "full".into())]);
+}
+
+#[test]
+fn a_spectator_is_not_sent_the_lines_of_a_muted_player() {
+    let mut world = World::with_light(500);
+    host_tables(&mut world, 4);
+    world.open_table();
+    world.execute(1, Operation::Sit { table: TABLE });
+    world.watch(TABLE);
+    let (room, player) = (Room::Table(TABLE), peer(&world, 1));
+    manage(&mut world, TableAction::Mute { player, muted: true });
+    // A modified node would send the line, although it is muted.
+    let context = Context { network: world.genesis.network(), epoch: Epoch(0) };
+    let (mut chat, words) = (Chat::new(world.now), Words::new("muted").unwrap());
+    chat.wall_clock(START_MS);
+    let speaker = (&world.hosts[1].keypair, world.address(1), &context);
+    let (line, _) = chat.say(world.now, BlockTime(START_MS), speaker, TABLE, words).unwrap();
+    world.hosts[1].node.as_mut().unwrap().broadcast(&Packet::Chat(line), Attempt::default());
+    world.perform_actions(1);
+    world.say(0, room, "owner").unwrap();
+    world.run_until(SECOND, |_| false);
+    assert_eq!(world.lines_seen(LIGHT), [(room, 0, "owner".into())]);
 }
 
 /// Regenerates the golden receipt of a hosted table. After a format change, run

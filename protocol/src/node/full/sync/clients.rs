@@ -4,7 +4,7 @@ use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use core::time::Duration;
 
-use crate::chain::{Chain, Nonce, SignedTransaction, Transaction, TransactionId};
+use crate::chain::{Chain, Nonce, SignedTransaction, TableId, Transaction, TransactionId};
 use crate::event::LinkId;
 use crate::identity::PeerId;
 use crate::mesh::{Bucket, Rate};
@@ -36,6 +36,8 @@ struct Client {
     refused: BTreeMap<PeerId, (Nonce, Time)>,
     refusals: Bucket,
     throttled_until: Time,
+    /// The table that it queried last, whose chat it is sent.
+    watched: Option<TableId>,
 }
 
 impl LightClients {
@@ -43,7 +45,7 @@ impl LightClients {
     pub(super) fn add(&mut self, now: Time, link: LinkId) -> bool {
         let (pending, refused) = (BTreeMap::new(), BTreeMap::new());
         let refusals = Bucket::new(now, REFUSAL_RATE);
-        let client = Client { pending, refused, refusals, throttled_until: now };
+        let client = Client { pending, refused, refusals, throttled_until: now, watched: None };
         !self.contains(link) && self.clients.insert(link, client).is_none()
     }
 
@@ -57,6 +59,16 @@ impl LightClients {
 
     pub(super) fn links(&self) -> impl Iterator<Item = LinkId> {
         self.clients.keys().copied()
+    }
+
+    pub(super) fn watch(&mut self, link: LinkId, table: TableId) {
+        if let Some(client) = self.clients.get_mut(&link) {
+            client.watched = Some(table);
+        }
+    }
+
+    pub(super) fn watched(&self, link: LinkId) -> Option<TableId> {
+        self.clients.get(&link)?.watched
     }
 
     /// Whether a link is throttled and still has no room. If so, extends the throttling.

@@ -4,10 +4,10 @@
 //! A light node resends a transaction to query it again, so losing state here is harmless.
 
 use super::snapshots::WHOLE_BUCKET_BYTES;
-use crate::chain::{Nonce, Rejection, SignedTransaction, TransactionId};
+use crate::chain::{Nonce, Rejection, SignedTransaction, StateKey, TableId, TransactionId};
 use crate::consensus;
 use crate::event::{LinkId, Refusal};
-use crate::light::{Found, Lack, LightAnswer, Objection, Question, Reaction, Reason};
+use crate::light::{Found, Lack, LightAnswer, Objection, Question, Reaction, Reason, Subject};
 use crate::mesh;
 use crate::node::common::packet::Packet;
 use crate::node::full::Node;
@@ -37,11 +37,19 @@ impl Node {
         self.gossip.is_none() && self.sync.is_light_link(link)
     }
 
+    /// Whether the light node at `link` is a spectator of `table`.
+    pub(crate) fn is_watching(&self, link: LinkId, table: TableId) -> bool {
+        self.sync.clients.watched(link) == Some(table)
+    }
+
     pub(crate) fn serve_query(&mut self, link: LinkId, query: Question) {
         if self.sync.clients.add(self.now, link) {
             // A light node has no votes or blocks to request, and wants no gossip.
             self.consensus.handle(self.now, consensus::Input::LinkDown { link });
             self.mesh.handle(self.now, mesh::Input::Quiet { link });
+        }
+        if let Subject::Entry(StateKey::Table(table)) = query.subject {
+            self.sync.clients.watch(link, table);
         }
         let reads_slices = self.sync.snapshots.reads_slices(link);
         let answer = self.sync.proofs.answer(&self.chain, query, reads_slices);
