@@ -1,18 +1,34 @@
 // @ts-check
 /**
- * Where each bet belongs on the felt, and what it is called there. Which bets a table has, what they
- * pay and when they are open is in the view of a seat.
+ * The names of bets, and their places on the felt and under "More bets". The seat view says which of
+ * them a table offers.
  *
  * @module
  */
 
-import { text, say } from './text.js';
+import { chips, say, text } from './text.js';
 
-/** Bets that a player may call on or off. */
-const CALLED = /^(place|place_to_lose|buy|lay|hard|yes|no|odds:(come|dont_come|put)):|^big[68]$/;
+/**
+ * The house rules that are printed on the felt. Ratios look like `7:6`.
+ *
+ * @typedef {object} Rules
+ * @property {boolean} [crapless]
+ * @property {'two' | 'three' | 'twelve' | 'none'} [bar]
+ * @property {{two: string, twelve: string, five_for_nine: boolean}} [field]
+ * @property {Record<string, string>} [odds]
+ * @property {boolean} [put_is_contract]
+ * @property {number} [window_ms]
+ * @property {number} [shooter_ms]
+ */
 
-/** @param {string} bet */
-export const canBeCalled = (bet) => CALLED.test(bet);
+/** @typedef {{bet: string, amount: number}} Stake */
+
+/** Whether a player may turn a bet on or off. @param {string} bet */
+export const canBeCalled = (bet) => /^(place|place_to_lose|buy|lay|hard|yes|no|odds:(come|dont_come|put)):|^big[68]$/.test(bet);
+
+/** Whether a line bet must stay up until it is decided. @param {string} bet @param {number | null} point @param {Rules} rules */
+export const isContract = (bet, point, rules) =>
+  (bet === 'pass' && point !== null) || bet.startsWith('come:') || (bet.startsWith('put:') && Boolean(rules.put_is_contract));
 
 /** Compares names so that `place:10` comes after `place:9`. */
 export const inOrder = new Intl.Collator('en', { numeric: true }).compare;
@@ -21,7 +37,7 @@ export const inOrder = new Intl.Collator('en', { numeric: true }).compare;
 export const numberOf = (bet) => bet.slice(bet.lastIndexOf(':') + 1);
 
 /** The name without its last part. @param {string} bet */
-const stemOf = (bet) => bet.slice(0, Math.max(0, bet.lastIndexOf(':')));
+export const stemOf = (bet) => bet.slice(0, Math.max(0, bet.lastIndexOf(':')));
 
 /** A bet's name for people, such as `Place 6`. @param {string} bet */
 export function nameOf(bet) {
@@ -31,14 +47,14 @@ export function nameOf(bet) {
   return family ? say(family, { n: numberOf(bet) }) : bet.replaceAll('_', ' ').replaceAll(':', ' ');
 }
 
-/** What stands on the felt, where the place says the rest. @param {string} bet */
-export function labelOf(bet) {
-  const stem = stemOf(bet);
-  const short = text.felt[bet] ?? text.felt[`${stem}:`] ?? text.felt[stem];
-  return short === undefined ? nameOf(bet) : say(short, { n: numberOf(bet) });
-}
+/** A list such as `5 on Field, 12 on Place 6`. @param {Stake[]} stakes */
+export const listOf = (stakes) =>
+  stakes.map(({ bet, amount }) => say(text.stake, { n: chips(amount), bet: nameOf(bet) })).join(', ');
 
-/** The dice that are drawn on a bet's place. @param {string} bet @returns {[number, number] | null} */
+/** @type {Record<string, [number, number]>} */
+const DRAWN = { two: [1, 1], three: [1, 2], yo: [5, 6], boxcars: [6, 6] };
+
+/** The dice that stand for a bet on the felt. @param {string} bet @returns {[number, number] | null} */
 export function diceOf(bet) {
   const hop = /^hop:(\d)-(\d)$/.exec(bet);
   if (hop) return [Number(hop[1]), Number(hop[2])];
@@ -47,72 +63,41 @@ export function diceOf(bet) {
   return DRAWN[bet] ?? null;
 }
 
-/** @type {Record<string, [number, number]>} */
-const DRAWN = { two: [1, 1], three: [1, 2], yo: [5, 6], boxcars: [6, 6] };
+export const HARDWAYS = ['hard:4', 'hard:10', 'hard:6', 'hard:8'];
+export const PROPS = ['two', 'boxcars', 'three', 'yo', 'any7', 'any_craps', 'horn', 'c_and_e'];
 
-/** What is in front of everybody. */
-const LINE = ['pass', 'dont_pass', 'come', 'dont_come', 'field', 'big6', 'big8'];
-/** What the stickman keeps in the middle. */
-const MIDDLE = ['any7', 'hard', 'two', 'three', 'yo', 'boxcars', 'horn', 'c_and_e', 'any_craps'];
+/** The numbers that can be the point. @param {Rules} rules */
+export const numbersOf = ({ crapless }) => (crapless ? [2, 3, 4, 5, 6, 8, 9, 10, 11, 12] : [4, 5, 6, 8, 9, 10]);
 
-/**
- * The parts of the felt. A bet belongs to the first group that names it or its family; what nobody
- * names goes to the last board.
- *
- * @type {{id: string, groups: {title: string, bets: string[]}[]}[]}
- */
-export const BOARDS = [
-  { id: 'table', groups: [{ title: '', bets: [...LINE, 'place', 'buy', 'lay', 'odds:pass', 'odds:dont_pass', ...MIDDLE] }] },
-  {
-    id: 'numbers',
-    groups: [
-      ...['place_to_lose', 'put', 'yes', 'no'].map((bet) => ({ title: bet, bets: [bet] })),
-      { title: 'behind', bets: ['come', 'dont_come', 'odds:come', 'odds:dont_come', 'odds:put'] },
-    ],
+/** The boards under "More bets" and their groups, each with its bets or families. @type {Record<string, Record<string, string[]>>} */
+export const BOARDS = {
+  centre: { hard: HARDWAYS, props: PROPS },
+  numbers: {
+    buy: ['buy'], lay: ['lay'], place_to_lose: ['place_to_lose'], put: ['put'], yes: ['yes'], no: ['no'],
+    big: ['big6', 'big8'], behind: ['odds:come', 'odds:dont_come', 'odds:put'],
   },
-  {
-    id: 'roll',
-    groups: [
-      { title: 'hop', bets: ['hop', 'hop_sevens'] },
-      { title: 'split', bets: ['horn_high', 'world', 'three_way', 'hi_lo', 'buffalo', 'buffalo_yo'] },
-      { title: 'group', bets: ['under7', 'over7', 'low', 'high', 'fielders'] },
-      { title: 'next', bets: ['next'] },
-    ],
+  roll: {
+    hop: ['hop'],
+    split: ['hop_sevens', 'horn_high', 'world', 'three_way', 'hi_lo', 'buffalo', 'buffalo_yo'],
+    group: ['under7', 'over7', 'low', 'high', 'fielders'],
+    next: ['next'],
   },
-  {
-    id: 'hand',
-    groups: [
-      { title: 'seven', bets: ['small', 'all', 'tall', 'hot_hand', 'flaming_four', 'sizzling_six'] },
-      { title: 'repeater', bets: ['repeater', 'repeater_plus'] },
-      { title: 'shooter', bets: ['fire', 'ride_the_line', 'replay', 'hot_shooter'] },
-      { title: 'doubles', bets: ['different_doubles', 'twice_as_hard', 'hot_roller'] },
-      { title: 'order', bets: ['muggsy', 'point_seven', 'seven_point', 'seven_point_seven'] },
-      { title: 'other', bets: [] },
-    ],
+  hand: {
+    seven: ['small', 'all', 'tall', 'hot_hand', 'flaming_four', 'sizzling_six'],
+    repeater: ['repeater', 'repeater_plus'],
+    shooter: ['fire', 'ride_the_line', 'replay', 'hot_shooter'],
+    doubles: ['different_doubles', 'twice_as_hard', 'hot_roller'],
+    order: ['muggsy', 'point_seven', 'seven_point', 'seven_point_seven'],
+    other: [],
   },
-];
+};
 
-/**
- * Whether a bet is odds, or has travelled to its number. Those that matter to the player stand behind
- * the line, whatever their board.
- *
- * @param {string} bet
- */
-export const isBehind = (bet) => /^odds:|^(come|dont_come):/.test(bet);
-
-/**
- * The board and the group to which a bet belongs.
- *
- * @param {string} bet
- * @returns {[string, string]}
- */
+/** The board and group of a bet, or `null` if it is only on the main felt. @param {string} bet @returns {[string, string] | null} */
 export function placeOf(bet) {
-  for (const board of BOARDS) {
-    for (const group of board.groups) {
-      const name = stemOf(bet);
-      const isNamed = group.bets.includes(bet) || (name !== '' && group.bets.includes(name));
-      if (isNamed && (board.id !== 'table' || !/^(come|dont_come)$/.test(name))) return [board.id, group.title];
-    }
+  if (/^((odds:)?(dont_)?pass|field|(dont_)?come(:\d+)?|place:\d+)$/.test(bet)) return null;
+  for (const [board, groups] of Object.entries(BOARDS)) {
+    const group = Object.keys(groups).find((name) => groups[name]?.some((one) => one === bet || one === stemOf(bet)));
+    if (group) return [board, group];
   }
   return ['hand', 'other'];
 }

@@ -1,17 +1,15 @@
 // @ts-check
 /**
- * Draws chips and dice.
+ * Chips and dice as decorative pictures.
  *
  * @module
  */
 
+import { colourOf, initialOf } from './avatar.js';
 import { h, s } from './dom.js';
 
-/** The chips of the tray, and the colours that casinos give them. */
-export const CHIPS = [1, 5, 25, 100, 500, 1000];
-
-/** The largest chip that an amount has. @param {number} amount */
-const kind = (amount) => CHIPS.findLast((chip) => amount >= chip) ?? 1;
+/** The chips of the tray. */
+export const CHIPS = [1, 5, 25, 100, 500];
 
 /** An amount that fits on a chip: 1250 is `1.2k`. @param {number} amount */
 export function short(amount) {
@@ -21,59 +19,38 @@ export function short(amount) {
   return `${scaled < 10 ? Math.floor(scaled * 10) / 10 : Math.floor(scaled)}${unit}`;
 }
 
-/**
- * A chip with an amount.
- *
- * @param {number} amount
- * @param {object} [how]
- * @param {number} [how.x]
- * @param {number} [how.y]
- * @param {number} [how.radius]
- * @param {'up' | 'sent' | 'off'} [how.state]
- */
-export function chip(amount, { x = 0, y = 0, radius = 17, state = 'up' } = {}) {
+/** @param {string} classes @param {string} label @param {number} size The font size, in fortieths of the chip. */
+const clay = (classes, label, size) =>
+  s(
+    'svg', { class: `chip ${classes}`, viewBox: '-20 -20 40 40', 'aria-hidden': 'true' },
+    s('circle', { class: 'chip-body', r: 20 }),
+    s('circle', { class: 'chip-edge', r: 17.6, pathLength: 24 }),
+    s('circle', { class: 'chip-face', r: 13 }),
+    s('text', { class: 'chip-text', y: '.35em', 'font-size': size }, label),
+  );
+
+/** A chip with an amount, in the colour of the largest chip that it contains. @param {number} amount */
+export function chip(amount) {
   const label = short(amount);
-  const around = 2 * Math.PI * (radius - 2.5);
-  const edge = `${(around / 16).toFixed(2)} ${(around / 16).toFixed(2)}`;
-  const size = label.length > 3 ? radius * 0.62 : label.length > 2 ? radius * 0.74 : radius * 0.9;
-  return s(
-    'g',
-    { class: `chip chip-${kind(amount)} chip-${state}`, transform: `translate(${x} ${y})` },
-    s('circle', { class: 'chip-shadow', r: radius, cy: 2 }),
-    s('circle', { class: 'chip-body', r: radius }),
-    s('circle', { class: 'chip-edge', r: radius - 2.5, 'stroke-width': 5, 'stroke-dasharray': edge }),
-    s('circle', { class: 'chip-face', r: radius - 5 }),
-    s('text', { class: 'chip-text', 'font-size': size.toFixed(1), dy: '0.36em' }, label),
-    state === 'off' && s('text', { class: 'chip-off', 'font-size': 9, y: radius + 7 }, 'OFF'),
+  return clay(`chip-${CHIPS.findLast((value) => amount >= value) ?? 1}`, label, [18, 16, 12][label.length - 1] ?? 10);
+}
+
+/** A chip with a player's colour and initial. @param {import('./avatar.js').Person} person */
+export const marker = (person) => clay(`marker ${colourOf(person)}`, initialOf(person), 23);
+
+/** A marker that stands for several players. @param {number} count */
+export const crowd = (count) => clay('marker crowd', `+${count}`, count > 9 ? 17 : 21);
+
+/** The pips of each face, as positions in a grid of three by three. */
+const PIPS = [[4], [2, 6], [2, 4, 6], [0, 2, 6, 8], [0, 2, 4, 6, 8], [0, 2, 3, 5, 6, 8]];
+
+/** One die, whose size follows the font size. @param {number} face @param {'white' | 'red'} [colour] */
+export const die = (face, colour = 'white') =>
+  s(
+    'svg', { class: `die ${colour}`, viewBox: '0 0 40 40', 'aria-hidden': 'true' },
+    s('rect', { x: 0.5, y: 0.5, width: 39, height: 39, rx: 6 }),
+    ...(PIPS[face - 1] ?? []).map((at) => s('circle', { cx: 10 + (at % 3) * 10, cy: 10 + Math.floor(at / 3) * 10, r: 3.8 })),
   );
-}
 
-/** Where the pips are, in quarters of the die. @type {Record<number, [number, number][]>} */
-const PIPS = {
-  1: [[2, 2]],
-  2: [[1, 1], [3, 3]],
-  3: [[1, 1], [2, 2], [3, 3]],
-  4: [[1, 1], [3, 1], [1, 3], [3, 3]],
-  5: [[1, 1], [3, 1], [2, 2], [1, 3], [3, 3]],
-  6: [[1, 1], [3, 1], [1, 2], [3, 2], [1, 3], [3, 3]],
-};
-
-/** One die. @param {number} face @param {{x?: number, y?: number, size: number}} where */
-export function die(face, { x = 0, y = 0, size }) {
-  const pips = PIPS[face] ?? [];
-  const body = s('rect', { class: 'die-body', width: size, height: size, rx: size * 0.2 });
-  const spots = pips.map(([column, row]) =>
-    s('circle', { class: 'pip', cx: (column * size) / 4, cy: (row * size) / 4, r: size * 0.095 }),
-  );
-  return s('g', { class: 'die', transform: `translate(${x} ${y})` }, s('g', { class: 'cube' }, body, ...spots));
-}
-
-/** Two dice, whose size follows the font size. They are decorative. @param {readonly number[]} faces @param {'white' | 'red'} [colour] */
-export const pair = (faces, colour = 'white') =>
-  h('span', { class: 'pair', 'aria-hidden': 'true' }, ...faces.map((face) => s('svg', { class: `die ${colour}`, viewBox: '0 0 40 40' }, die(face, { size: 40 }))));
-
-/** Two dice as a picture of their own. @param {[number, number]} faces @param {number} size */
-export function diceIcon([a, b], size) {
-  const box = { class: 'dice-icon', viewBox: '-1 -1 46 22', width: size * 2.2, height: size, 'aria-hidden': 'true' };
-  return s('svg', box, die(a, { size: 20 }), die(b, { x: 24, size: 20 }));
-}
+/** Two dice. @param {readonly number[]} faces @param {'white' | 'red'} [colour] */
+export const pair = (faces, colour) => h('span', { class: 'pair' }, ...faces.map((face) => die(face, colour)));
