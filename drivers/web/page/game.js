@@ -74,6 +74,7 @@ class Countdown {
  * * `dice`: a {@link Throw}, once for each new roll, as soon as its dice are known.
  * * `roll`: the player's `RollResult` of a new roll. `scene.roll` has everybody's.
  * * `found`: the same for a roll from before the page came to the table.
+ * * `closed`: the table no longer exists.
  * * `tell`: `{words, isBad}`, a message to show for a moment.
  */
 export class Game extends EventTarget {
@@ -199,6 +200,7 @@ export class Game extends EventTarget {
   #unreadable(error) {
     if (!(error instanceof Refused && error.code === 'not_found' && this.#id !== null)) return;
     void this.visit(null);
+    this.dispatchEvent(new Event('closed'));
     this.tell(words.did.closed, true);
   }
 

@@ -20,7 +20,6 @@ export class Notice {
 
   constructor() {
     put(byId('explain'), icon('info'));
-    mark(byId('explain'), { 'aria-label': words.controls.explain, title: words.controls.explain });
   }
 
   /** Shows a message in the topmost sheet, or for a moment on the table. @param {{words: string, isBad?: boolean}} message */

@@ -45,7 +45,6 @@ export function emptyTable() {
   const notice = new Notice();
   notice.show(words.status.connecting, null, false);
   tell(byId('words'), words.stage.welcome);
-  tell(byId('keys'), words.felt.keys);
   return { felt: new Felt(byId('felt')), dice: new Dice(byId('dice')), controls: new Controls(byId('dock')), notice };
 }
 

@@ -10,20 +10,16 @@ export const words = {
   header: {
     chips: ' chips',
     inPlay: '{n} in play',
-    menu: 'Menu',
     verified: 'Verified',
     verifiedLabel: 'Verified: see the proof of the dice',
     unverified: 'False proof',
-    standings: 'Standings',
     chat: 'Chat',
     unread: 'Chat, {n} unread',
-    mute: 'Mute sound and vibration',
   },
 
   menu: { standings: 'Standings', rolls: 'Roll history', guide: 'Teach me to play', tv: 'TV view', tables: 'All tables' },
 
   rail: {
-    label: 'Players',
     you: 'You',
     nobody: 'Nobody',
     empty: 'First to sit shoots.',
@@ -37,7 +33,6 @@ export const words = {
   },
 
   stage: {
-    label: 'The dice',
     welcome: 'Place your bets',
     dice: 'Dice: {a} and {b}, {total}',
     noDice: 'No roll yet',
@@ -126,7 +121,6 @@ export const words = {
   },
 
   controls: {
-    label: 'Your chips and actions',
     tray: 'Chip to bet',
     chip: '{n} chips',
     undo: 'Undo',
@@ -140,14 +134,11 @@ export const words = {
     noRepeat: 'Repeat bets again what the last roll took off the table.',
     noPress: 'Press doubles a bet that has just won, or your latest bet.',
     noDown: 'You have no bet that can come down.',
-    explain: 'Explain a bet: payout and house edge',
     downHint: 'Tap a bet to take it down.',
     explainHint: 'Tap a bet to see what it pays and its house edge.',
   },
 
   felt: {
-    label: 'Bets',
-    keys: 'Arrow keys move, Enter bets, Delete takes down, and I explains the bet.',
     bar: { two: 'Bar 2', three: 'Bar 3', twelve: 'Bar 12', none: '' },
     times: /** @type {Record<string, string>} */ ({ '1:1': 'even', '2:1': 'double', '3:1': 'triple' }),
     ratio: '{a} to {b}',
@@ -280,5 +271,5 @@ export const words = {
     sevenOut: 'The 7 came first, which ends the hand, and now you know how craps works.',
   },
 
-  tv: { label: 'Join and standings', scan: 'Scan to join', note: 'No app needed.', noLink: 'Ask the host for the link to join.', standings: 'Standings', leave: 'Leave the TV view' },
+  tv: { scan: 'Scan to join', note: 'No app needed.', noLink: 'Ask the host for the link to join.', standings: 'Standings' },
 };

@@ -28,6 +28,9 @@ export function clock(ms) {
   return isToday ? time : `${date.toLocaleDateString()} ${time}`;
 }
 
+/** @param {string} sentence */
+export const capital = (sentence) => sentence.charAt(0).toUpperCase() + sentence.slice(1);
+
 /** Seconds as people say them. @param {number} seconds */
 export const duration = (seconds) =>
   seconds < 100 ? `${seconds} s` : `${Math.round(seconds / 60)} min`;
@@ -37,6 +40,7 @@ export const text = {
   You: 'You',
   player: 'player {id}',
   chips: '{n} chips',
+  stake: '{n} on {bet}',
   cancel: 'Cancel',
   close: 'Close',
   copy: 'Copy',
@@ -210,7 +214,7 @@ export const text = {
     come: 'Come',
     dont_come: 'Don’t come',
     'odds:pass': 'Pass odds',
-    'odds:dont_pass': 'Don’t odds',
+    'odds:dont_pass': 'Lay odds',
     big6: 'Big 6',
     big8: 'Big 8',
     field: 'Field',
@@ -220,7 +224,7 @@ export const text = {
     three: 'Three',
     yo: 'Yo (11)',
     boxcars: 'Twelve',
-    c_and_e: 'C & E (craps and eleven)',
+    c_and_e: 'C & E',
     horn: 'Horn',
     world: 'World',
     three_way: 'Three-way',
@@ -260,8 +264,8 @@ export const text = {
     come: 'Come {n}',
     dont_come: 'Don’t come {n}',
     put: 'Put {n}',
-    'odds:come': 'Odds {n} behind come',
-    'odds:dont_come': 'Don’t odds {n}',
+    'odds:come': 'Come odds {n}',
+    'odds:dont_come': 'Don’t come odds {n}',
     'odds:put': 'Put odds {n}',
     place: 'Place {n}',
     place_to_lose: 'Place {n} to lose',
