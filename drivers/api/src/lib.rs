@@ -21,6 +21,7 @@ mod game;
 pub mod group;
 mod hosting;
 pub mod house;
+pub mod key_copy;
 mod life;
 pub mod names;
 mod odds;

@@ -10,11 +10,12 @@ use bitcraps_host::api::names::Labels;
 use bitcraps_host::api::{
     AccountView, BlocksView, ChangeRequest, ChangesView, ChatRequest, ChatView, ConditionView,
     EventLine, EventView, Failure, FailureBody, GroupInvitationRequest, GroupInvitationView,
-    HeaderView, HealthView, HistoryQuery, HistoryView, IdempotencyKey, InvitationRequest,
-    InvitationView, LinesView, NewKeyRequest, NewKeyView, OddsView, OperationRequest, PlayedView,
-    PlayerView, ReceiptView, RotationRequest, RotationView, SOCKET_NAME, ShortPath, SnapshotView,
-    StatusView, SupplyView, TableSummary, TableView, TransactionRequest, TransactionState,
-    TransactionView,
+    HeaderView, HealthView, HistoryQuery, HistoryView, HostLinkRequest, HostLinkView,
+    IdempotencyKey, InvitationRequest, InvitationView, KeyCopiesRequest, KeyCopiesView,
+    KeyReturnRequest, LinesView, NewKeyRequest, NewKeyView, OddsView, OperationRequest, PersonView,
+    PlayedView, PlayerView, ReceiptView, RotationRequest, RotationView, SOCKET_NAME, ShortPath,
+    SnapshotView, StatusView, SupplyView, TableSummary, TableView, TransactionRequest,
+    TransactionState, TransactionView,
 };
 use bitcraps_host::api::{
     ActivityView, GameSummary, GameView, HostedSummary, HostedTable, LABEL_KEYS,
@@ -250,6 +251,26 @@ impl Client {
             (None, peer) => format!("peers/{}", segment(peer.unwrap_or_default())),
         };
         self.get(&format!("/v1/{room}/chat")).await
+    }
+
+    /// Lists the copies that the node keeps of its web players' keys.
+    pub async fn key_copies(&self) -> Result<KeyCopiesView, ClientError> {
+        self.get("/v1/key-copies").await
+    }
+
+    /// Allows or stops new key copies.
+    pub async fn set_key_copies(&self, enabled: bool) -> Result<KeyCopiesView, ClientError> {
+        self.post("/v1/key-copies", &KeyCopiesRequest { enabled }).await
+    }
+
+    /// Returns a player's key to the page that shows the request's code.
+    pub async fn return_key(&self, request: &KeyReturnRequest) -> Result<PersonView, ClientError> {
+        self.post("/v1/key-returns", request).await
+    }
+
+    /// Returns the private link to the host's tools in the web page.
+    pub async fn host_link(&self, request: &HostLinkRequest) -> Result<HostLinkView, ClientError> {
+        self.post("/v1/host-links", request).await
     }
 
     /// Creates a ticket.

@@ -233,6 +233,14 @@ pub extern "C" fn seed() -> u32 {
     instance.answer(seed_of(&String::from_utf8_lossy(&input)))
 }
 
+/// Runs the stateless function that the input buffer describes.
+#[unsafe(no_mangle)]
+pub extern "C" fn tool() -> u32 {
+    let instance = instance();
+    let input = core::mem::take(&mut instance.input);
+    instance.answer(crate::run_tool(&input))
+}
+
 /// Verifies the receipt in the input buffer.
 #[unsafe(no_mangle)]
 pub extern "C" fn check() -> u32 {

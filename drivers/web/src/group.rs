@@ -34,10 +34,39 @@ pub(crate) struct Membership {
     wants_rebuy: bool,
 }
 
+/// The terms of the page's group ticket, before it is claimed.
+#[derive(Serialize)]
+pub(crate) struct Offer {
+    host: String,
+    table: Option<u32>,
+    chips: u64,
+    needs_approval: bool,
+    /// The player's state, or `None` if it can claim a place.
+    claim: Option<ClaimState>,
+}
+
 impl GroupClaim {
     pub(crate) fn new(pass: &GroupPass, network: NetworkId, player: PeerId) -> Self {
         let claimant = RefCell::new(Claimant::new(pass, player));
         Self { host: pass.host, operation: pass.claim(network, player), claimant }
+    }
+
+    /// Returns the invitation's terms without claiming it.
+    pub(crate) async fn offer(&self, bridge: &Bridge) -> Result<Offer, Failure> {
+        let (header, game) = proved::game_entry(|it| bridge.prove(it), self.host).await?;
+        let claim = match self.claimant.borrow().clone().step(&header, game.as_ref()) {
+            Step::Report(state) => Some(state),
+            Step::Claim => None,
+            Step::Retry => return Err(Failure::new(Code::Busy, "the proof is outdated; retry")),
+        };
+        let terms = game.as_ref().and_then(|game| game.invitation.as_ref()).map(|it| it.terms);
+        Ok(Offer {
+            host: self.host.to_string(),
+            table: game.map(|game| game.table.0),
+            chips: terms.map_or(0, |terms| terms.buy_in.0),
+            needs_approval: terms.is_some_and(|terms| terms.needs_approval),
+            claim,
+        })
     }
 
     /// Submits the claim if necessary, and returns its current state.

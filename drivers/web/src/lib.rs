@@ -27,6 +27,7 @@ mod question;
 mod setup;
 #[cfg(test)]
 mod tests;
+mod tool;
 mod voucher;
 mod watch;
 
@@ -36,3 +37,4 @@ pub use condition::Condition;
 pub use page::{Happened, Output, Page, seed_of};
 pub use question::Question;
 pub use setup::{Server, Setup};
+pub use tool::run_tool;

@@ -91,6 +91,8 @@ pub enum Question {
         /// An address or a key.
         id: String,
     },
+    /// The terms and state of the page's group ticket, if it has one. Claims nothing.
+    Offer,
 }
 
 #[derive(Serialize)]
@@ -128,6 +130,7 @@ impl Question {
             | Self::Receipt { .. }
             | Self::Membership { .. }
             | Self::HasName
+            | Self::Offer
             | Self::Claim => Ok(()),
         }
     }
@@ -179,6 +182,10 @@ impl RequestContext {
                 json(&group::membership(bridge, TableId(id), own).await?)
             }
             Question::HasName => json(&group::has_name(bridge, own).await?),
+            Question::Offer => match &self.group {
+                Some(group) => json(&group.offer(bridge).await?),
+                None => Ok(Value::Null),
+            },
             Question::Claim => {
                 if let Some(group) = &self.group {
                     return json(&group.advance(bridge).await?);

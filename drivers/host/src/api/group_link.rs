@@ -27,6 +27,17 @@ impl GroupLink {
         Self { data_dir: Mutex::new(DataDir::new(data_dir)) }
     }
 
+    /// Returns the pass of `current`, unless it is revoked or its secret is unknown.
+    pub(super) fn current_pass(
+        &self,
+        host: PeerId,
+        current: Option<&Invitation>,
+    ) -> Option<GroupPass> {
+        let key = current.filter(|it| !it.is_revoked)?.terms.key;
+        let text = lock(&self.data_dir).read(FILE).ok()??;
+        passes(host, &text).find(|pass| pass.keypair().peer() == key)
+    }
+
     /// Returns the pass for the invitation that will replace `current`. It is the same pass unless
     /// `wants_new` is set, the invitation is revoked or its secret is unknown.
     pub(super) fn next_pass(
@@ -37,12 +48,10 @@ impl GroupLink {
     ) -> Result<GroupPass, Failure> {
         let data_dir = lock(&self.data_dir);
         let text = data_dir.read(FILE).map_err(failed)?.unwrap_or_default();
-        let parse = |line| Some(GroupPass { host, secret: unhex(line)?.try_into().ok()? });
         let is_current = |pass: &GroupPass| {
             current.is_some_and(|it| !it.is_revoked && it.terms.key == pass.keypair().peer())
         };
-        let (valid, others): (Vec<_>, Vec<_>) =
-            text.lines().filter_map(parse).partition(is_current);
+        let (valid, others): (Vec<_>, Vec<_>) = passes(host, &text).partition(is_current);
         if let Some(pass) = valid.first().filter(|_| !wants_new) {
             return Ok(pass.clone());
         }
@@ -53,6 +62,11 @@ impl GroupLink {
         data_dir.write(FILE, lines.as_bytes()).map_err(failed)?;
         Ok(pass)
     }
+}
+
+fn passes(host: PeerId, text: &str) -> impl Iterator<Item = GroupPass> {
+    let parse = move |line| Some(GroupPass { host, secret: unhex(line)?.try_into().ok()? });
+    text.lines().filter_map(parse)
 }
 
 fn failed(error: impl std::fmt::Display) -> Failure {

@@ -138,7 +138,11 @@ fn required_permission(route: &Route) -> Permission {
         Route::ByName(route, _) => required_permission(route),
         Route::Say | Route::Lines(_) => Permission::Chat,
         Route::Submit => Permission::Play,
-        Route::InviteGroup => Permission::Owner,
+        Route::InviteGroup
+        | Route::KeyCopies
+        | Route::SetKeyCopies
+        | Route::ReturnKey
+        | Route::HostLink => Permission::Owner,
         Route::Cancel | Route::Invite | Route::Rotate | Route::Change | Route::Snapshot => {
             Permission::Owner
         }

@@ -186,6 +186,20 @@ fn describe_games(api: &mut Description) {
         .returns::<super::GameView>(200, "The game.");
 }
 
+fn describe_page(api: &mut Description) {
+    api.get("/v1/key-copies", "getKeyCopies", "List the copies of web players' keys")
+        .returns::<super::KeyCopiesView>(200, "The players who have a copy, and who asks for one.");
+    api.post("/v1/key-copies", "setKeyCopies", "Allow or stop new key copies")
+        .body::<super::KeyCopiesRequest>()
+        .returns::<super::KeyCopiesView>(200, "The new state.");
+    api.post("/v1/key-returns", "returnKey", "Return a player's key to the page that shows a code")
+        .body::<super::KeyReturnRequest>()
+        .returns::<super::PersonView>(200, "The player, whose page can now collect the key.");
+    api.post("/v1/host-links", "createHostLink", "Get the private link to the host's tools")
+        .body::<super::HostLinkRequest>()
+        .returns::<super::HostLinkView>(200, "The link.");
+}
+
 fn describe_transactions(api: &mut Description) {
     let pending = "The transaction is still pending.";
     api.post("/v1/transactions", "submitTransaction", "Sign and submit an operation")
@@ -260,6 +274,7 @@ impl Description {
         describe_chain(&mut api);
         describe_tables(&mut api);
         describe_games(&mut api);
+        describe_page(&mut api);
         describe_transactions(&mut api);
         describe_chat(&mut api);
         describe_membership(&mut api);

@@ -108,6 +108,14 @@ pub enum Route {
     ByName(Box<Self>, String),
     /// `GET /v1/activity?after=…`
     Activity(u64),
+    /// `GET /v1/key-copies`
+    KeyCopies,
+    /// `POST /v1/key-copies`
+    SetKeyCopies,
+    /// `POST /v1/key-returns`
+    ReturnKey,
+    /// `POST /v1/host-links`
+    HostLink,
 }
 
 impl Route {
@@ -148,6 +156,11 @@ impl Route {
             ["peers", id, "chat"] => (GET, peer_chat(id)),
             ["invitations"] => (POST, Ok(Self::Invite)),
             ["group-invitations"] => (POST, Ok(Self::InviteGroup)),
+            ["key-copies"] if method == POST => (POST, Ok(Self::SetKeyCopies)),
+            ["key-copies"] if method == GET => (GET, Ok(Self::KeyCopies)),
+            ["key-copies"] => return Err(wrong_method("GET, POST")),
+            ["key-returns"] => (POST, Ok(Self::ReturnKey)),
+            ["host-links"] => (POST, Ok(Self::HostLink)),
             ["rotations"] => (POST, Ok(Self::Rotate)),
             ["changes"] if method == POST => (POST, Ok(Self::Change)),
             ["changes"] if method == GET => (GET, Ok(Self::Changes)),
@@ -199,7 +212,7 @@ impl Route {
     pub fn takes_body(&self, content_type: Option<&str>) -> Result<bool, Failure> {
         match self {
             Self::Submit | Self::Say | Self::Invite | Self::Rotate | Self::Change => {}
-            Self::InviteGroup => {}
+            Self::InviteGroup | Self::SetKeyCopies | Self::ReturnKey | Self::HostLink => {}
             Self::Status
             | Self::Metrics
             | Self::Health(_)
@@ -226,6 +239,7 @@ impl Route {
             | Self::Follow(_)
             | Self::Labels(_)
             | Self::ByName(..)
+            | Self::KeyCopies
             | Self::Life => return Ok(false),
         }
         let essence = content_type.and_then(|value| value.split(';').next()).map(str::trim);

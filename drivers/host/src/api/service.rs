@@ -3,6 +3,8 @@
 mod changes;
 mod group;
 mod guests;
+mod host_tools;
+mod keys;
 mod spending;
 
 use std::path::Path;
@@ -57,6 +59,8 @@ pub struct Service {
     is_light: bool,
     is_relay: bool,
     page: OnceLock<String>,
+    keys: OnceLock<keys::Keys>,
+    host_links: Mutex<host_tools::HostLinks>,
     max_games: OnceLock<usize>,
     is_chat_disabled: AtomicBool,
     plugins: Mutex<Vec<(PluginView, StdArc<Guest>)>>,
@@ -82,6 +86,8 @@ impl Service {
             is_light: status.light,
             is_relay: status.relay.is_some(),
             page: OnceLock::new(),
+            keys: OnceLock::new(),
+            host_links: Mutex::default(),
             max_games: OnceLock::new(),
             is_chat_disabled: AtomicBool::new(false),
             plugins: Mutex::default(),
@@ -293,6 +299,10 @@ impl Service {
             }
             Route::Invite => self.invite(parse(body)?, key, timeout).await?,
             Route::InviteGroup => Answer::of(&self.invite_group(parse(body)?, timeout).await?),
+            Route::KeyCopies => Answer::of(&self.key_copies().await?),
+            Route::SetKeyCopies => Answer::of(&self.set_key_copies(parse(body)?).await?),
+            Route::ReturnKey => Answer::of(&self.return_key(parse(body)?).await?),
+            Route::HostLink => Answer::of(&self.host_link(&parse(body)?)?),
             Route::Rotate => super::rotation::answer(handle, parse(body)?, &self.inviter).await?,
             Route::Changes => Answer::of(&self.changes().await?),
             Route::Change => Answer::of(&self.change(parse(body)?, timeout).await?),
@@ -361,6 +371,9 @@ impl Service {
             Route::Blocks(_) => return Err(light::refuses("show blocks")),
             Route::History(_) | Route::Activity(_) => return Err(light::refuses("keep history")),
             Route::Invite | Route::InviteGroup => return Err(light::refuses("invite")),
+            Route::KeyCopies | Route::SetKeyCopies | Route::ReturnKey | Route::HostLink => {
+                return Err(light::refuses("serve the web page"));
+            }
             Route::Rotate => return Err(light::refuses("change the network's key")),
             Route::Changes | Route::Change => return Err(light::refuses("change validators")),
             Route::Snapshot => return Err(light::refuses("make snapshots")),

@@ -43,7 +43,7 @@ pub(crate) use self::guard::host_name;
 pub(crate) use self::listen::Listeners;
 use self::plugin::ThrottledPlugin;
 use self::serve::Server;
-pub(crate) use self::serve::carried;
+pub(crate) use self::serve::{carried, read_body};
 use crate::tcp::RebindingListener;
 
 /// The name of the file with the TCP token in the data directory.

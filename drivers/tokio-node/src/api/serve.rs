@@ -78,7 +78,7 @@ impl Server {
         let key = IdempotencyKey::from_headers(keys.iter().map(HeaderValue::as_bytes))?;
         let content_type = header(CONTENT_TYPE);
         let body = match route.takes_body(content_type)? {
-            true => read(request.into_body()).await?,
+            true => read_body(request.into_body()).await?,
             false => Bytes::new(),
         };
         let active = connection.begin(&route)?;
@@ -92,7 +92,7 @@ impl Server {
 }
 
 /// Reads a request body, with a size limit and a timeout.
-async fn read(body: Incoming) -> Result<Bytes, Failure> {
+pub(crate) async fn read_body(body: Incoming) -> Result<Bytes, Failure> {
     let collected = timeout(BODY_TIMEOUT, Limited::new(body, BODY_BYTES).collect()).await;
     let body = collected.map_err(|_| body_too_slow())?.map_err(|error| {
         if error.is::<LengthLimitError>() { body_too_long() } else { body_broken() }

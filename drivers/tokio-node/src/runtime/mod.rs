@@ -7,10 +7,12 @@ mod monitor;
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::Path;
+use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use std::thread;
 use std::time::{Duration, Instant};
 
+use bitcraps_host::api::Service;
 use bitcraps_host::audit::Auditor;
 use bitcraps_host::config::Config;
 use bitcraps_host::data_dir::{DataDir, DataDirError};
@@ -25,7 +27,6 @@ use bitcraps_host::redeem::{claim, take_chips};
 use bitcraps_host::ticket::Ticket;
 pub use bitcraps_host::{Exit, FailureKind, Handle, Identity};
 use bitcraps_host::{Host, RelayOptions};
-use bitcraps_protocol::chain::Genesis;
 use bitcraps_protocol::identity::Address;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
@@ -156,13 +157,10 @@ impl Running {
             Err(error) => return abort_start(launched.host, error).await,
         };
         let limits = services.limits.clone();
-        let web = match WebServer::start(config, data_dir, &handle, &launched.genesis, limits) {
+        let web = match WebServer::start(config, &launched, services.api.service(), limits) {
             Ok(web) => web,
             Err(error) => return abort_start(launched.host, error).await,
         };
-        if let Some(page) = &web {
-            services.api.service().serves_page_at(page.url.clone());
-        }
         let plugins = match Plugins::start(config, &mut services.api, &handle) {
             Ok(plugins) => plugins,
             Err(error) => return abort_start(launched.host, error).await,
@@ -387,21 +385,24 @@ fn start_monitor(config: &Config) -> Result<Option<Monitor>, RunError> {
 impl WebServer {
     fn start(
         config: &Config,
-        data_dir: &DataDir,
-        handle: &Handle,
-        genesis: &Genesis,
+        launched: &Launched,
+        service: &Arc<Service>,
         limits: Limits,
     ) -> Result<Option<Self>, RunError> {
         let Some(at) = config.web.value else { return Ok(None) };
-        let addresses = Addresses::of(config, data_dir)?;
+        let addresses = Addresses::of(config, &launched.home)?;
+        service.keeps_key_copies(launched.home.directory(), &launched.keypair);
         let own = config.web_url.value.clone();
         let is_proxied = own.is_some();
         let url = |at| own.clone().unwrap_or_else(|| addresses.page(at));
         let options = WebConfig { at, url: url(at), is_proxied, limits };
-        let web = Web::start(handle, genesis, options);
+        let links = launched.host.handle().links();
+        let web = Web::with_service(links, &launched.genesis, options, Some(service.clone()));
         let web = web.map_err(|source| RunError::Listen { at, source })?;
         // Use the actual port, in case port 0 was requested.
         let url = url(web.local_addr());
+        service.serves_page_at(url.clone());
+        service.listens_for_pages_on(web.local_addr());
         Ok(Some(Self { web, url }))
     }
 }

@@ -1,5 +1,5 @@
 //! Access control for the web page: a `Host` check against DNS rebinding, and a same-origin check
-//! for its WebSocket.
+//! for its WebSocket and its JSON routes.
 
 use std::net::IpAddr;
 
@@ -49,7 +49,7 @@ impl AllowedHosts {
     }
 }
 
-/// Whether the request's `Origin` is `host`. Browsers always send it for WebSockets.
+/// Whether the request's `Origin` is `host`. Browsers send it for WebSockets and `POST` requests.
 pub(super) fn is_same_origin(headers: &HeaderMap, host: &str) -> bool {
     let origin = single_header(headers, &ORIGIN).and_then(|origin| origin.split_once("://"));
     origin.is_some_and(|(scheme, from)| {

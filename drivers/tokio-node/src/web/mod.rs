@@ -2,19 +2,21 @@
 //! module only passes its frames to the node, as [`tcp`](crate::tcp) does.
 //!
 //! The listener is public, so it limits connections in total and per source, request sizes and
-//! durations. It serves only the embedded files and the network's name, id and proof-of-work
-//! requirement.
+//! durations. It serves the embedded files, the network's name, id and proof-of-work requirement,
+//! and the routes for key copies and the host's tools.
 
 mod files;
 mod guard;
 mod link;
 mod respond;
+mod routes;
 
 use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use bitcraps_host::api::Service;
 use bitcraps_host::api::route::HEAD_TIMEOUT;
 use bitcraps_host::net::tcp::{ACCEPT_PAUSE, ConnectionLimiter, Limits};
 use bitcraps_host::{Handle, Links};
@@ -29,6 +31,7 @@ use tokio::time::{sleep, timeout};
 pub use self::files::fingerprint;
 use self::guard::AllowedHosts;
 use self::respond::Site;
+use self::routes::Routes;
 use crate::tcp::{RebindingListener, until};
 
 /// The maximum lifetime of a connection other than a WebSocket: long enough to load the page over
@@ -70,6 +73,16 @@ impl Web {
     /// Like [`start`](Self::start), for a program that drives its own node: each open page becomes
     /// a link in `links`.
     pub fn serve(links: Links, genesis: &Genesis, config: WebConfig) -> io::Result<Self> {
+        Self::with_service(links, genesis, config, None)
+    }
+
+    /// Like [`serve`](Self::serve), with key copies and the host's tools if there is a `service`.
+    pub(crate) fn with_service(
+        links: Links,
+        genesis: &Genesis,
+        config: WebConfig,
+        service: Option<Arc<Service>>,
+    ) -> io::Result<Self> {
         let WebConfig { at, url, is_proxied, limits } = config;
         let listener = RebindingListener::open(at)?;
         let at = listener.local_addr();
@@ -83,7 +96,8 @@ impl Web {
         );
         links.services().works("web");
         let services = links.clone();
-        let site = Site::new(links, genesis, AllowedHosts::of(&url), is_proxied, limits);
+        let (hosts, routes) = (AllowedHosts::of(&url), service.map(Routes::new));
+        let site = Site::new(links, genesis, hosts, is_proxied, limits, routes);
         let accepting = accept(listener, services, limiter, Arc::new(site), stop.subscribe());
         tokio::spawn(until(stop.subscribe(), accepting));
         Ok(Self { at, stop })
@@ -143,7 +157,7 @@ async fn serve(stream: TcpStream, site: Arc<Site>, client: Client) {
     let mut stop = client.stop.clone();
     let answer = |request| {
         let (site, client) = (site.clone(), client.clone());
-        async move { Ok::<_, std::convert::Infallible>(site.answer(request, client)) }
+        async move { Ok::<_, std::convert::Infallible>(site.answer(request, client).await) }
     };
     let mut builder = http1::Builder::new();
     builder.timer(TokioTimer::new()).header_read_timeout(HEAD_TIMEOUT).max_buf_size(HEAD_BYTES);

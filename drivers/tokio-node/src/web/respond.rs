@@ -4,6 +4,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use bitcraps_host::Links;
+use bitcraps_host::api::{Answer, Body};
 use bitcraps_host::net::tcp::{ConnectionLimiter, Limits, endpoint_of};
 use bitcraps_protocol::chain::Genesis;
 use bytes::Bytes;
@@ -21,6 +22,7 @@ use tokio_tungstenite::tungstenite::handshake::derive_accept_key;
 
 use super::files::{self, File};
 use super::guard::{AllowedHosts, is_same_origin, single_header};
+use super::routes::{PageRoute, Routes};
 use super::{Client, link};
 use crate::tcp::until;
 
@@ -37,6 +39,8 @@ pub(super) struct Site {
     /// Limits WebSockets by client address.
     limiter: ConnectionLimiter,
     network: Bytes,
+    /// `None` if the page is served without a node's API.
+    routes: Option<Routes>,
 }
 
 /// The network details that a page without a ticket needs.
@@ -54,6 +58,7 @@ impl Site {
         hosts: AllowedHosts,
         is_proxied: bool,
         limits: Limits,
+        routes: Option<Routes>,
     ) -> Self {
         let network = serde_json::to_vec(&Network {
             network: genesis.network().to_string(),
@@ -62,14 +67,21 @@ impl Site {
         });
         let network = network.expect("names are plain data").into();
         let limiter = ConnectionLimiter::new(limits.inbound, limits.inbound_per_source);
-        Self { links, hosts, is_proxied, limits: Arc::new(limits), limiter, network }
+        Self { links, hosts, is_proxied, limits: Arc::new(limits), limiter, network, routes }
     }
 
-    pub(super) fn answer(&self, request: Request<Incoming>, client: Client) -> HttpResponse {
+    pub(super) async fn answer(&self, request: Request<Incoming>, client: Client) -> HttpResponse {
         let host = match self.hosts.host(request.headers()) {
             Ok(host) => host.to_owned(),
             Err(why) => return error_response(StatusCode::MISDIRECTED_REQUEST, why),
         };
+        if let (&Method::POST, Some(routes)) = (request.method(), &self.routes)
+            && let Some(route) = PageRoute::of(request.uri().path())
+        {
+            let source = self.source(request.headers(), &client).ip();
+            let answer = routes.answer(route, request, &host, source).await;
+            return json_response(answer.unwrap_or_else(Answer::from));
+        }
         if !matches!(*request.method(), Method::GET | Method::HEAD) {
             let mut answer =
                 error_response(StatusCode::METHOD_NOT_ALLOWED, "only GET and HEAD are allowed");
@@ -198,6 +210,20 @@ fn policy(host: &str) -> String {
          connect-src 'self' ws://{host} wss://{host}; base-uri 'none'; form-action 'none'; \
          frame-ancestors 'none'"
     )
+}
+
+fn json_response(answer: Answer) -> HttpResponse {
+    let (Ok(status), Body::Json(json)) = (StatusCode::from_u16(answer.status), answer.body) else {
+        unreachable!("the page's routes respond with JSON")
+    };
+    let mut response = Response::new(Full::new(json));
+    *response.status_mut() = status;
+    let headers = response.headers_mut();
+    headers.insert(CONTENT_TYPE, HeaderValue::from_static("application/json"));
+    headers.insert(CACHE_CONTROL, HeaderValue::from_static("no-store"));
+    // A reused connection could reach the end of its lifetime in the middle of a request.
+    headers.insert(CONNECTION, HeaderValue::from_static("close"));
+    with_security_headers(response)
 }
 
 fn error_response(status: StatusCode, why: &'static str) -> HttpResponse {

@@ -24,7 +24,10 @@ pub(crate) async fn run(session: &Session) -> anyhow::Result<()> {
     let condition = session.client.condition().await?;
     let requests = match session.output.json {
         true => String::new(),
-        false => super::game::pending_requests(&session.client, &condition.status.peer).await,
+        false => {
+            let requests = super::game::pending_requests(&session.client, &condition.status.peer);
+            requests.await + super::game::page::status(&session.client).await.as_str()
+        }
     };
     let changes = validators::try_changes(&session.client).await;
     let changes = changes.as_ref();

@@ -57,7 +57,10 @@ impl Service {
 
     /// Returns this node's game once none of its transactions is pending. A pending one may revoke
     /// or replace the link, which must not be reused then.
-    async fn settled_game(&self, mut timeout: Timeout<'_>) -> Result<Option<Game>, Failure> {
+    pub(super) async fn settled_game(
+        &self,
+        mut timeout: Timeout<'_>,
+    ) -> Result<Option<Game>, Failure> {
         let read = |node: &Node| {
             let pending = node.withdrawals().pop().map(|(id, _)| id);
             (node.state().game(&node.address().peer).cloned(), pending)

@@ -10,6 +10,7 @@ Examples:
   bitcraps game show                    the invitation and the open requests
   bitcraps game admit --all             let in everybody who is waiting
   bitcraps game rebuy anna              pay anna the usual buy-in
+  bitcraps game return anna K7Q-M2X-PD4 give anna her chips back in a new browser
   bitcraps game last-hand               close the table after the seven-out
 
 remove, readmit, mute, unmute, pause, resume and last-hand work at any table that you own, also
@@ -73,6 +74,29 @@ pub(crate) enum Game {
     Revoke(Change),
     /// Drop a member from the standings; they keep their chips and their seat
     Forget(Member),
+    /// Give a returning player's chips back to the browser that shows this code
+    Return {
+        /// The name of the person who shows you the code
+        player: String,
+        /// The code on their screen, such as K7Q-M2X-PD4
+        #[arg(required = true)]
+        code: Vec<String>,
+    },
+    /// List the copies of web players' keys, or allow or stop new ones
+    KeyCopies {
+        /// Whether to store new copies; existing ones stay
+        #[arg(value_parser = ["on", "off"])]
+        switch: Option<String>,
+    },
+    /// Print your private link to the host's tools in the browser
+    HostLink {
+        /// Invalidate all earlier host links
+        #[arg(long)]
+        new: bool,
+        /// Print a link and QR code that work on other devices, such as your phone
+        #[arg(long)]
+        remote: bool,
+    },
 }
 
 impl Game {
@@ -91,6 +115,9 @@ impl Game {
             | Self::Decline(_)
             | Self::Rebuy { .. }
             | Self::Revoke(_)
+            | Self::Return { .. }
+            | Self::KeyCopies { .. }
+            | Self::HostLink { .. }
             | Self::Forget(_) => None,
         }
     }

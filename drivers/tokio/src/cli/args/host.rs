@@ -14,7 +14,7 @@ Examples:
   bitcraps host friday --buy-in 500 --min 5 --as anna
   bitcraps host --approve --private --bots 2
 
-While it runs, type `help` for the host's commands. To play, open the link yourself, or run
+While it runs, type `help` for the host's commands. To play, open your private link, or run
 `bitcraps play` in another terminal. Run the same command next time: everybody keeps their chips.";
 
 #[derive(Debug, Args)]
@@ -56,7 +56,7 @@ pub(crate) struct Host {
     /// Make a new network private: only those with the link can read its traffic
     #[arg(long)]
     pub(crate) private: bool,
-    /// Open the link in your browser
+    /// Open your private link, with the host's tools, in your browser
     #[arg(long)]
     pub(crate) open: bool,
     /// Do not print the QR code

@@ -54,6 +54,13 @@ pub(super) async fn diagnose(flags: Flags) -> Diagnosis {
         Ok(condition) => checks.extend(running::checks(&client, &condition).await),
         Err(error) => checks.extend(stopped::checks(&config, &data_dir, &error).await),
     }
+    if let Ok(copies) = client.key_copies().await {
+        let finding = match copies.problem {
+            Some(problem) => Err((problem, super::game::page::REPAIR)),
+            None => Ok(format!("{} stored for web players", copies.players.len())),
+        };
+        checks.push(check("key copies", finding));
+    }
     let health = HealthView { ok: checks.iter().all(|check| check.ok), checks };
     Diagnosis { health, settings, config }
 }

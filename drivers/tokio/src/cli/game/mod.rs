@@ -1,6 +1,7 @@
 //! `game` and `rebuy`: the host's tools, and a player's request for more chips.
 
 pub(crate) mod find;
+pub(crate) mod page;
 pub(crate) mod text;
 
 use std::time::Duration;
@@ -29,6 +30,9 @@ pub(crate) async fn run(session: &Session, command: Game) -> anyhow::Result<()> 
             let game = find::game(client, chosen.host.as_deref()).await?;
             return session.output.answer(&game, || text::game(&game, game.host.peer == own));
         }
+        Game::Return { player, code } => return page::return_key(session, player, code).await,
+        Game::KeyCopies { switch } => return page::key_copies(session, switch).await,
+        Game::HostLink { new, remote } => return page::host_link(session, new, remote).await,
         Game::Admit { player: None, change, .. } => return admit_all(session, change).await,
         Game::Admit { player: Some(player), change, .. } => {
             let game = find::hosted(client).await?;

@@ -7,7 +7,7 @@ mod news;
 mod night;
 
 use anyhow::bail;
-use bitcraps_host::api::{GroupInvitationRequest, GroupInvitationView, TrustView};
+use bitcraps_host::api::{GroupInvitationRequest, GroupInvitationView, HostLinkRequest, TrustView};
 use bitcraps_protocol::chain::{Genesis, ValidatorCard};
 use bitcraps_protocol::craps::Chips;
 use bitcraps_protocol::identity::ProofOfWork;
@@ -37,6 +37,8 @@ struct Announcement {
     night: u32,
     /// The URL for browsers, or the ticket if the page is not served; `None` if it was revoked.
     link: Option<String>,
+    /// The private link to the host's tools, if the page is served.
+    host_link: Option<String>,
     #[serde(flatten)]
     invitation: Option<GroupInvitationView>,
     trust: Option<TrustView>,
@@ -63,8 +65,7 @@ pub(crate) async fn run(mut config: Config, host: Host, session: &Session) -> an
         let night = Night::start(&session.client, &host, &name, rules).await?;
         let _bots = bots::start(running, &session.client, &night, host.bots).await?;
         let announce = async || announce(session, running, night.is_new, !host.no_qr).await;
-        if let Some(link) = announce().await?.filter(|_| host.open && running.page_url().is_some())
-        {
+        if let Some(link) = announce().await?.filter(|_| host.open) {
             shell::open_in_browser(&link);
         }
         let announce = async || announce().await.map(drop);
@@ -120,8 +121,8 @@ fn create_network(
     Ok(data_dir.adopt(&genesis)?)
 }
 
-/// Prints the current link with its terms, and the network's trust assumptions. Returns the link,
-/// unless it was revoked.
+/// Prints the current link with its terms, and the network's trust assumptions. Returns the host
+/// link, if the page is served.
 async fn announce(
     session: &Session,
     running: &Running,
@@ -141,7 +142,12 @@ async fn announce(
         aside(&qr::code(page, &invitation.ticket).unwrap_or_else(|it| format!("warning: {it}")));
     }
     let (hosting, trust) = (plain(&status.name), status.trust());
-    let view = Announcement { hosting, night: game.night, link, invitation, trust };
+    let private = match page {
+        Some(_) => Some(client.host_link(&HostLinkRequest::default()).await?),
+        None => None,
+    };
+    let host_link = private.as_ref().map(|it| it.link.clone());
+    let view = Announcement { hosting, night: game.night, link, host_link, invitation, trust };
     session.output.answer(&view, || {
         let mut lines = vec![format!(
             "hosting \"{}\": night {} {} at table {}, with a bank of {} chips",
@@ -166,9 +172,10 @@ async fn announce(
         lines.extend(view.trust.as_ref().map(validators::sentences));
         lines
             .push("A friend with a laptop becomes a validator with `join LINK --validate`.".into());
-        lines.push("To play, open the link, or run in another terminal: bitcraps play".into());
+        lines.extend(private.as_ref().map(super::game::page::describe_link));
+        lines.push("To play in another terminal, run: bitcraps play".into());
         lines.push("Type help for the host's commands. Ctrl-C stops; all chips are kept.".into());
         lines.join("\n")
     })?;
-    Ok(view.link)
+    Ok(view.host_link)
 }

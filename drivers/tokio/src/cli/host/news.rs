@@ -6,7 +6,7 @@ use bitcraps_host::api::{GameView, PersonView};
 use serde_json::json;
 use tokio::time::sleep;
 
-use crate::cli::output::words::short;
+use crate::cli::game::page::{self, word};
 use crate::cli::session::Session;
 use crate::cli::standings::{self, Period};
 
@@ -14,11 +14,16 @@ const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
 /// Prints the changes of the game of `host`. Returns only if printing fails.
 pub(super) async fn report(session: &Session, host: &str) -> anyhow::Result<()> {
-    let mut before = None;
+    let (mut before, mut asking) = (None, Vec::new());
     loop {
         // A node that stops ends the command; any other failure is temporary.
         if let Ok(game) = session.client.game(host).await {
-            let lines = changes(before.as_ref(), &game);
+            let mut lines = changes(before.as_ref(), &game);
+            if let Ok(copies) = session.client.key_copies().await {
+                let new = copies.waiting.iter().filter(|player| !asking.contains(*player));
+                lines.extend(new.map(|player| page::request(player, "type:")));
+                asking = copies.waiting;
+            }
             if !lines.is_empty() {
                 session.output.answer(&json!({ "news": lines }), || lines.join("\n"))?;
             }
@@ -65,10 +70,4 @@ fn changes(before: Option<&GameView>, now: &GameView) -> Vec<String> {
         lines.push("Type quit to stop. The same command starts the next night.".into());
     }
     lines
-}
-
-/// Returns a single word for a player: the label if it needs no quotes, or else the short key.
-fn word(player: &PersonView) -> &str {
-    let is_plain = player.called.chars().all(|it| it.is_alphanumeric() || "#_-.".contains(it));
-    if is_plain { &player.called } else { short(&player.peer) }
 }

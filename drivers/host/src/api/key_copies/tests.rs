@@ -1,0 +1,123 @@
+use std::os::unix::fs::PermissionsExt as _;
+
+use bitcraps_api::key_copy::Deposit;
+
+use super::*;
+use crate::api::unhex;
+
+const MAYA: [u8; 32] = [7; 32];
+const EVE: [u8; 32] = [8; 32];
+
+fn peer(seed: [u8; 32]) -> PeerId {
+    Keypair::from_seed(seed).peer()
+}
+
+fn load(home: &Path, start: u8) -> KeyCopies {
+    KeyCopies::load(home, &Keypair::from_seed([1; 32]), Rng::new([start; 32]))
+}
+
+fn message(copies: &mut KeyCopies, seed: [u8; 32], is_wanted: bool) -> Vec<u8> {
+    let deposit = Deposit { is_wanted, challenge: copies.challenge, seed: seed.into() };
+    deposit.seal(&copies.recipient.public(), copies.rng.bytes32()).unwrap()
+}
+
+fn store(copies: &mut KeyCopies, seed: [u8; 32], standing: Standing) -> Result<(), Code> {
+    let message = message(copies, seed, true);
+    copies.deposit(&message, standing).map_err(|failure| failure.code)
+}
+
+/// Returns Maya's key if `page` gets it, or else the page's code.
+fn ask(copies: &mut KeyCopies, page: &Recipient, now: u64) -> Result<[u8; 32], ReturnCode> {
+    match copies.request(peer(MAYA), page.public(), Some(0), now).unwrap() {
+        Return::Approved { message } => Ok(*page.open_return(&unhex(&message).unwrap()).unwrap()),
+        Return::Waiting { code, .. } => Err(code.parse().unwrap()),
+    }
+}
+
+#[test]
+fn key_returns_after_a_restart_only_to_the_approved_page_despite_a_flood() {
+    let home = tempfile::tempdir().unwrap();
+    for seed in [MAYA, EVE] {
+        store(&mut load(home.path(), 1), seed, Standing::Account).unwrap();
+    }
+    let path = home.path().join("key-copies");
+    assert_eq!(fs::metadata(&path).unwrap().permissions().mode() & 0o777, 0o600);
+    assert!(!fs::read_to_string(&path).unwrap().contains(&hex(&MAYA)));
+
+    let copies = &mut load(home.path(), 2);
+    let (maya, eve) = (Recipient::new([2; 32]), Recipient::new([3; 32]));
+    let (code, stolen) = (ask(copies, &maya, 0).unwrap_err(), ask(copies, &eve, 0).unwrap_err());
+    assert!(copies.is_waiting(peer(MAYA), 0) && !copies.is_waiting(peer(MAYA), 60));
+    // Eve shows the host her code as if it were for her own chips.
+    assert!(!copies.approve(peer(EVE), stolen, 0));
+    assert!(copies.approve(peer(MAYA), code, 1));
+    for number in 0..5000_u32 {
+        let to = Hash::of("a test", &number).0;
+        assert!(matches!(copies.request(peer(MAYA), to, Some(0), 1), Ok(Return::Waiting { .. })));
+    }
+    assert_eq!(ask(copies, &eve, 1), Err(stolen));
+    assert_eq!(ask(copies, &maya, 2), Ok(MAYA));
+    assert_eq!(ask(copies, &maya, 3), Ok(MAYA));
+    assert_eq!(ask(copies, &maya, 2 + APPROVAL_SECONDS), Err(code));
+    assert_ne!(ask(copies, &maya, CODE_SECONDS), Err(code));
+}
+
+#[test]
+fn recorded_deposits_and_removals_cannot_be_replayed() {
+    let home = tempfile::tempdir().unwrap();
+    let copies = &mut load(home.path(), 1);
+    let [deposit, removal] = [true, false].map(|is_wanted| message(copies, MAYA, is_wanted));
+    copies.deposit(&deposit, Standing::Account).unwrap();
+    copies.deposit(&removal, Standing::Account).unwrap();
+    assert!(copies.deposit(&deposit, Standing::Account).is_err());
+    assert!(load(home.path(), 2).deposit(&deposit, Standing::Account).is_err());
+    assert_eq!(load(home.path(), 2).players(), []);
+    store(copies, MAYA, Standing::Account).unwrap();
+    assert!(copies.deposit(&removal, Standing::Account).is_err());
+    assert_eq!(copies.players(), [peer(MAYA)]);
+}
+
+#[test]
+fn deposits_need_an_account_room_and_the_operators_consent() {
+    let home = tempfile::tempdir().unwrap();
+    let copies = &mut load(home.path(), 1);
+    assert_eq!(store(copies, MAYA, Standing::NoAccount), Err(Code::Refused));
+    copies.set_enabled(false).unwrap();
+    assert_eq!(store(&mut load(home.path(), 2), MAYA, Standing::Member), Err(Code::Refused));
+    copies.set_enabled(true).unwrap();
+
+    let line = hex(&message(copies, [9; 32], true)) + "\n";
+    let full = format!("bitcraps key copies 1\n{}", line.repeat(MAX_OTHERS));
+    fs::write(home.path().join("key-copies"), full).unwrap();
+    let copies = &mut load(home.path(), 3);
+    assert_eq!(store(copies, EVE, Standing::Account), Err(Code::Refused));
+    assert_eq!(store(copies, MAYA, Standing::Member), Ok(()));
+}
+
+#[test]
+fn damage_is_reported_and_never_overwritten() {
+    let home = tempfile::tempdir().unwrap();
+    let path = home.path().join("key-copies");
+    fs::write(&path, format!("{}damaged\n", include_str!("golden-1.txt"))).unwrap();
+    let copies = &mut load(home.path(), 1);
+    store(copies, EVE, Standing::Account).unwrap();
+    assert_eq!(copies.players(), [peer(MAYA), peer(EVE)]);
+    assert!(copies.problem().is_some_and(|problem| problem.ends_with(": 1")));
+    assert!(fs::read_to_string(&path).unwrap().ends_with("\ndamaged\n"));
+
+    fs::write(&path, "bitcraps key copies 2\n").unwrap();
+    let copies = &mut load(home.path(), 1);
+    assert_eq!(store(copies, EVE, Standing::Account), Err(Code::Failed));
+    assert!(copies.problem().is_some());
+    assert_eq!(fs::read_to_string(&path).unwrap(), "bitcraps key copies 2\n");
+}
+
+#[test]
+fn codes_are_read_as_people_type_them() {
+    let code: ReturnCode = "K7Q-M20-PD1".parse().unwrap();
+    assert_eq!(code.to_string(), "K7Q-M20-PD1");
+    assert_eq!(" k7q m2o pdl".parse(), Ok(code));
+    for text in ["", "K7Q-M20-PD", "K7Q-M20-PD11", "K7Q-M20-PDU", "K7Q-M20-PDé"] {
+        assert!(text.parse::<ReturnCode>().is_err(), "{text}");
+    }
+}

@@ -1,0 +1,219 @@
+//! The host's tools in the web page, and the private links that authorize them.
+//!
+//! The node signs the operations, so its key never enters a browser. A link's secret exists only
+//! in memory, and only once it has been requested.
+
+use std::collections::BTreeMap;
+use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
+use std::pin::pin;
+
+use bitcraps_api::ticket::GroupTicket;
+use bitcraps_protocol::chain::game::Game;
+use bitcraps_protocol::identity::PeerId;
+use bitcraps_protocol::node::Node;
+use subtle::ConstantTimeEq as _;
+
+use super::keys::no_page;
+use super::{Answer, Code, Failure, Outcome, Service, Timeout, parse};
+use crate::api::page::{HostState, HostTool, HostedGame};
+use crate::api::submitter::{Accepted, Prepared};
+use crate::api::{
+    GroupInvitationRequest, HostLinkRequest, HostLinkView, KeyReturnRequest, OperationRequest,
+    PersonView, ask, hex, peer,
+};
+use crate::sys::sync::lock;
+
+/// The secrets of the host links.
+#[derive(Default)]
+pub(super) struct HostLinks {
+    /// The page's address on this machine, unless it listens only on another interface.
+    loopback: Option<SocketAddr>,
+    /// Valid only for requests from this machine, so a guest who sees the terminal gains nothing.
+    local: Option<String>,
+    remote: Option<String>,
+}
+
+impl HostLinks {
+    fn issue(&mut self, page: &str, request: &HostLinkRequest) -> Result<HostLinkView, Failure> {
+        if request.new_link {
+            (self.local, self.remote) = (None, None);
+        }
+        let (page, slot, remote) = match self.loopback.filter(|_| !request.remote) {
+            Some(at) => (format!("http://{at}/"), &mut self.local, false),
+            None => (page.to_owned(), &mut self.remote, true),
+        };
+        let mut fresh = [0; 16];
+        getrandom::fill(&mut fresh).map_err(|it| Failure::new(Code::Failed, it.to_string()))?;
+        let secret = slot.get_or_insert_with(|| hex(&fresh));
+        Ok(HostLinkView { link: format!("{page}#host={secret}"), remote })
+    }
+
+    fn accepts(&self, secret: &str, is_local: bool) -> bool {
+        let mut valid = self.remote.iter().chain(self.local.iter().filter(|_| is_local));
+        valid.any(|valid| valid.as_bytes().ct_eq(secret.as_bytes()).into())
+    }
+}
+
+impl Service {
+    /// Sets the listen address of the web page, for host links.
+    pub fn listens_for_pages_on(&self, mut at: SocketAddr) {
+        if at.ip().is_unspecified() {
+            let is_v4 = at.is_ipv4();
+            at.set_ip(if is_v4 { Ipv4Addr::LOCALHOST.into() } else { Ipv6Addr::LOCALHOST.into() });
+        }
+        lock(&self.host_links).loopback = at.ip().is_loopback().then_some(at);
+    }
+
+    /// `POST /v1/host-links`
+    pub(super) fn host_link(&self, request: &HostLinkRequest) -> Result<HostLinkView, Failure> {
+        lock(&self.host_links).issue(self.page.get().ok_or_else(no_page)?, request)
+    }
+
+    /// Whether `secret` is that of a host link. `is_local` means that the request comes from this
+    /// machine.
+    pub fn is_host_secret(&self, secret: &str, is_local: bool) -> bool {
+        lock(&self.host_links).accepts(secret, is_local)
+    }
+
+    /// Returns the state that a host's page shows. The caller must check
+    /// [`is_host_secret`](Self::is_host_secret).
+    pub async fn host_state(&self) -> Result<serde_json::Value, Failure> {
+        let read = |node: &Node| {
+            let game = node.state().game(&node.address().peer);
+            (game.and_then(|game| game.invitation.clone()), hosted_game(node))
+        };
+        let (current, game) = ask::query(&self.handle, read).await?;
+        let pass = self.group_link.current_pass(self.handle.status().peer, current.as_ref());
+        let (invitation, _) = self.inviter.ticket(&self.handle, None, false).await?;
+        let state = HostState {
+            page: self.page.get().ok_or_else(no_page)?.clone(),
+            is_group_ticket: pass.is_some(),
+            ticket: match pass {
+                Some(pass) => GroupTicket { invitation, pass }.to_string(),
+                None => invitation.to_string(),
+            },
+            game,
+            returns: self.key_copies().await?.waiting,
+        };
+        Ok(serde_json::to_value(state).expect("the state is plain data"))
+    }
+
+    /// Runs one of the host's tools, and responds once it is final. The caller must check
+    /// [`is_host_secret`](Self::is_host_secret), and run one tool at a time.
+    pub async fn use_host_tool(
+        &self,
+        body: &[u8],
+        timeout: impl Future<Output = ()> + Send,
+    ) -> Result<Answer, Failure> {
+        let mut timeout: Timeout<'_> = pin!(timeout);
+        let tool = parse(body)?;
+        if let HostTool::ReturnKey { player, code } = tool {
+            return Ok(Answer::of(&self.return_key(KeyReturnRequest { player, code }).await?));
+        }
+        // A repeated tap must see the result of the first, or it would pay a second re-buy.
+        let game = self.settled_game(timeout.as_mut()).await?;
+        let no_game = || Failure::new(Code::Refused, "start a game with `bitcraps host` first");
+        let game = game.ok_or_else(no_game)?;
+        if let HostTool::Renew { new_link } = tool {
+            self.invite_group(renewal(&game, new_link), timeout).await?;
+            return Ok(Answer::of(&()));
+        }
+        let operation = operation(tool, &game)?.operation()?;
+        let prepared = Prepared { operation, reserved: None, invitation: None };
+        let Accepted { id, .. } = self.submitter.submit(None, async { Ok(prepared) }).await?;
+        let reason = match self.hub.settled(id, timeout).await {
+            Outcome::Final { .. } => return Ok(Answer::of(&())),
+            Outcome::Failed { reason } => reason,
+            Outcome::Waiting | Outcome::Unknown => "it is still waiting for the network".into(),
+        };
+        Err(Failure::new(Code::Failed, reason))
+    }
+}
+
+/// Returns the request that renews the invitation with its current terms.
+fn renewal(game: &Game, new_link: bool) -> GroupInvitationRequest {
+    let mut request = GroupInvitationRequest { new_link, ..GroupInvitationRequest::default() };
+    if let Some(terms) = game.invitation.as_ref().map(|it| it.terms) {
+        request.buy_in = Some(terms.buy_in.0);
+        (request.places, request.needs_approval) = (terms.places, terms.needs_approval);
+    }
+    request
+}
+
+fn operation(tool: HostTool, game: &Game) -> Result<OperationRequest, Failure> {
+    let table = game.table.0;
+    Ok(match tool {
+        HostTool::Admit { player } => OperationRequest::Admit { player },
+        HostTool::Decline { player } => OperationRequest::Decline { player },
+        HostTool::Rebuy { player } => {
+            if !game.members.get(&peer(&player)?).is_some_and(|member| member.wants_rebuy) {
+                return Err(Failure::new(Code::Refused, "this player is not asking for a re-buy"));
+            }
+            OperationRequest::Grant { player, amount: game.buy_in.0 }
+        }
+        HostTool::Remove { player } => OperationRequest::Remove { table, player },
+        HostTool::Readmit { player } => OperationRequest::Readmit { table, player },
+        HostTool::Mute { player } => OperationRequest::Mute { table, player },
+        HostTool::Unmute { player } => OperationRequest::Unmute { table, player },
+        HostTool::Pause {} => OperationRequest::Pause { table },
+        HostTool::Resume {} => OperationRequest::Resume { table },
+        HostTool::LastHand {} => OperationRequest::LastHand { table },
+        HostTool::CancelLastHand {} => OperationRequest::CancelLastHand { table },
+        HostTool::Revoke {} => OperationRequest::Revoke {},
+        HostTool::Renew { .. } | HostTool::ReturnKey { .. } => {
+            unreachable!("the caller handles the tools that are not one operation")
+        }
+    })
+}
+
+fn hosted_game(node: &Node) -> Option<HostedGame> {
+    let (state, host) = (node.state(), node.address().peer);
+    let view = bitcraps_api::game(state, host, node.header().time).ok()?;
+    let labels = bitcraps_api::names::Directory::of(state);
+    let seats = state.table(state.game(&host)?.table).into_iter().flat_map(|it| it.table.seats());
+    let seated = seats.map(|seat| PeerId(seat.player.0));
+    let seated = seated.map(|key| PersonView { peer: key.to_string(), called: labels.label(&key) });
+    let members = view.overall.players.iter().map(|row| &row.player);
+    let known = members.chain(&view.removed).chain(&view.muted).cloned().chain(seated);
+    let players: BTreeMap<_, _> = known
+        .filter(|it| it.peer != view.host.peer)
+        .map(|it| ((it.called.to_lowercase(), it.peer.clone()), it))
+        .collect();
+    Some(HostedGame {
+        table: view.table,
+        is_open: view.table_name.is_some() && !view.closing,
+        paused: view.paused,
+        last_hand: view.last_hand,
+        buy_in: view.buy_in,
+        invitation: view.invitation,
+        waiting: view.waiting,
+        rebuys: view.rebuys,
+        players: players.into_values().collect(),
+        removed: view.removed,
+        muted: view.muted,
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn local_secret_works_only_on_this_machine_and_a_new_link_ends_all_others() {
+        let loopback = Some(SocketAddr::from((Ipv4Addr::LOCALHOST, 7713)));
+        let links = &mut HostLinks { loopback, ..HostLinks::default() };
+        let issue = |links: &mut HostLinks, new_link, remote, page: &str| {
+            let view = links.issue("http://192.0.2.1/", &HostLinkRequest { new_link, remote });
+            view.unwrap().link.strip_prefix(&format!("{page}#host=")).unwrap().to_owned()
+        };
+        assert!(!links.accepts("", true));
+        let local = issue(links, false, false, "http://127.0.0.1:7713/");
+        assert_eq!(issue(links, false, false, "http://127.0.0.1:7713/"), local);
+        assert!(links.accepts(&local, true) && !links.accepts(&local, false));
+        assert!(!links.accepts(&local[1..], true) && !links.accepts("", true));
+        let remote = issue(links, false, true, "http://192.0.2.1/");
+        assert!(links.accepts(&remote, false) && !links.accepts(&local, false));
+        let new = issue(links, true, false, "http://127.0.0.1:7713/");
+        assert_eq!([&local, &remote, &new].map(|it| links.accepts(it, true)), [false, false, true]);
+    }
+}

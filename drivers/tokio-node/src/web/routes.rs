@@ -1,0 +1,229 @@
+//! The page's JSON routes: key copies for everybody, and the host's tools for the holder of a host
+//! link. They accept only `POST` requests from the page's own origin.
+
+use std::collections::BTreeMap;
+use std::net::IpAddr;
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::{Duration, Instant};
+
+use bitcraps_host::api::route::WAIT;
+use bitcraps_host::api::{Answer, Code, Failure, Service};
+use bitcraps_protocol::wire::Hash;
+use hyper::Request;
+use hyper::body::Incoming;
+use hyper::header::{AUTHORIZATION, CONTENT_TYPE, HeaderMap};
+use serde::Deserialize;
+use serde_json::json;
+use tokio::time::sleep;
+
+use super::guard::{is_same_origin, single_header};
+use crate::api::read_body;
+
+/// The maximum delay of a response to `/host/state` while nothing changes.
+const LONG_POLL: Duration = Duration::from_secs(25);
+/// The interval at which a long poll looks for changes.
+const CHECK_INTERVAL: Duration = Duration::from_millis(300);
+/// The number of deposits, host tools and wrong secrets that one address may send per [`WINDOW`].
+const REQUESTS_PER_WINDOW: u32 = 100;
+const WINDOW: Duration = Duration::from_secs(5);
+/// The number of addresses that are counted per window. Further ones share one allowance.
+const MAX_SOURCES: usize = 1024;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum PageRoute {
+    Keys,
+    HostState,
+    HostTools,
+}
+
+impl PageRoute {
+    pub(super) fn of(path: &str) -> Option<Self> {
+        match path {
+            "/keys" => Some(Self::Keys),
+            "/host/state" => Some(Self::HostState),
+            "/host/tools" => Some(Self::HostTools),
+            _ => None,
+        }
+    }
+}
+
+pub(super) struct Routes {
+    service: Arc<Service>,
+    guests: Mutex<RateLimit>,
+    /// Separate, so that a guest at the host's address cannot lock the host out.
+    hosts: Mutex<RateLimit>,
+    /// Held while a tool runs.
+    tool: tokio::sync::Mutex<()>,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct StateRequest {
+    /// The tag of the state that the page has. The response waits until that is outdated.
+    after: Option<String>,
+}
+
+impl Routes {
+    pub(super) fn new(service: Arc<Service>) -> Self {
+        let limit = || Mutex::new(RateLimit::new(Instant::now()));
+        Self { service, guests: limit(), hosts: limit(), tool: tokio::sync::Mutex::new(()) }
+    }
+
+    /// Handles a `POST` request from `source` to the allowed host name `host`.
+    pub(super) async fn answer(
+        &self,
+        route: PageRoute,
+        request: Request<Incoming>,
+        host: &str,
+        source: IpAddr,
+    ) -> Result<Answer, Failure> {
+        let (head, body) = request.into_parts();
+        check_headers(&head.headers, host)?;
+        let admit = |limit: &Mutex<RateLimit>| {
+            limit.lock().unwrap_or_else(PoisonError::into_inner).admit(source, Instant::now())
+        };
+        let authorize = || {
+            let is_local = is_local(&head.headers, source);
+            if bearer(&head.headers).is_some_and(|it| self.service.is_host_secret(it, is_local)) {
+                return Ok(());
+            }
+            admit(&self.guests)?;
+            let message =
+                "this host link is not valid here; get one with `bitcraps game host-link`";
+            Err(Failure::new(Code::Unauthorized, message))
+        };
+        match route {
+            PageRoute::Keys => {
+                self.service.answer_page(&read_body(body).await?, || admit(&self.guests)).await
+            }
+            PageRoute::HostState => {
+                authorize()?;
+                admit(&self.hosts)?;
+                let request = serde_json::from_slice::<StateRequest>(&read_body(body).await?);
+                let request =
+                    request.map_err(|it| Failure::new(Code::BadRequest, it.to_string()))?;
+                self.next_state(request.after, authorize).await
+            }
+            PageRoute::HostTools => {
+                authorize()?;
+                admit(&self.hosts)?;
+                let body = read_body(body).await?;
+                let _running = self.tool.lock().await;
+                authorize()?;
+                self.service.use_host_tool(&body, sleep(WAIT)).await
+            }
+        }
+    }
+
+    /// Waits for a state other than `after`. A link that is replaced meanwhile gets none.
+    async fn next_state(
+        &self,
+        after: Option<String>,
+        authorize: impl Fn() -> Result<(), Failure>,
+    ) -> Result<Answer, Failure> {
+        let began = Instant::now();
+        loop {
+            let state = self.service.host_state().await?;
+            authorize()?;
+            let tag = Hash::of_bytes("bitcraps 2026 host state", state.to_string().as_bytes());
+            let tag = tag.to_string();
+            if after.as_ref() != Some(&tag) || began.elapsed() >= LONG_POLL {
+                return Ok(Answer::of(&json!({ "tag": tag, "state": state })));
+            }
+            sleep(CHECK_INTERVAL).await;
+        }
+    }
+}
+
+/// Refuses requests that a page of another site could make.
+fn check_headers(headers: &HeaderMap, host: &str) -> Result<(), Failure> {
+    if !is_same_origin(headers, host) {
+        return Err(Failure::new(Code::Forbidden, "cross-origin requests are not allowed"));
+    }
+    if single_header(headers, &CONTENT_TYPE) != Some("application/json") {
+        let message = "send the header \"Content-Type: application/json\"";
+        return Err(Failure::new(Code::UnsupportedMediaType, message));
+    }
+    Ok(())
+}
+
+fn bearer(headers: &HeaderMap) -> Option<&str> {
+    single_header(headers, &AUTHORIZATION)?.strip_prefix("Bearer ")
+}
+
+/// Whether a request comes from a browser on this machine, and not through a proxy on it.
+fn is_local(headers: &HeaderMap, source: IpAddr) -> bool {
+    let is_forwarded = ["x-forwarded-for", "forwarded"].iter().any(|it| headers.contains_key(*it));
+    source.to_canonical().is_loopback() && !is_forwarded
+}
+
+/// Counts requests per address in fixed windows.
+struct RateLimit {
+    began: Instant,
+    /// `None` stands for all addresses beyond [`MAX_SOURCES`].
+    counts: BTreeMap<Option<IpAddr>, u32>,
+}
+
+impl RateLimit {
+    const fn new(now: Instant) -> Self {
+        Self { began: now, counts: BTreeMap::new() }
+    }
+
+    fn admit(&mut self, source: IpAddr, now: Instant) -> Result<(), Failure> {
+        if now.duration_since(self.began) >= WINDOW {
+            *self = Self::new(now);
+        }
+        let has_room = self.counts.len() < MAX_SOURCES || self.counts.contains_key(&Some(source));
+        let count = self.counts.entry(has_room.then_some(source)).or_default();
+        if *count == REQUESTS_PER_WINDOW {
+            return Err(Failure::new(Code::Busy, "too many requests; retry in a few seconds"));
+        }
+        *count += 1;
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::net::Ipv4Addr;
+
+    use hyper::header::{HeaderName, HeaderValue};
+
+    use super::*;
+
+    fn headers(pairs: &[(&'static str, &'static str)]) -> HeaderMap {
+        let header =
+            |&(name, value)| (HeaderName::from_static(name), HeaderValue::from_static(value));
+        pairs.iter().map(header).collect()
+    }
+
+    #[test]
+    fn requests_need_the_same_origin_and_json() {
+        let check =
+            |pairs: &[_]| check_headers(&headers(pairs), "192.0.2.1:1").map_err(|it| it.code);
+        let (own, json) = (("origin", "http://192.0.2.1:1"), ("content-type", "application/json"));
+        assert_eq!(check(&[own, json]), Ok(()));
+        assert_eq!(check(&[json]), Err(Code::Forbidden));
+        assert_eq!(check(&[("origin", "http://192.0.2.1:2"), json]), Err(Code::Forbidden));
+        assert_eq!(check(&[own, ("content-type", "text/plain")]), Err(Code::UnsupportedMediaType));
+    }
+
+    #[test]
+    fn forwarded_requests_are_not_local() {
+        let loopback = Ipv4Addr::LOCALHOST;
+        assert!(is_local(&headers(&[]), loopback.to_ipv6_mapped().into()));
+        assert!(!is_local(&headers(&[]), [192, 0, 2, 1].into()));
+        assert!(!is_local(&headers(&[("x-forwarded-for", "127.0.0.1")]), loopback.into()));
+    }
+
+    #[test]
+    fn rate_limit_is_per_address_bounded_and_temporary() {
+        let (now, address) = (Instant::now(), |number: u32| IpAddr::from(Ipv4Addr::from(number)));
+        let mut limit = RateLimit::new(now);
+        let admitted = (0..500).filter(|_| limit.admit(address(0), now).is_ok()).count();
+        assert_eq!(admitted, REQUESTS_PER_WINDOW as usize);
+        let others = (1..5000).filter(|number| limit.admit(address(*number), now).is_ok()).count();
+        assert_eq!((others, limit.counts.len()), (MAX_SOURCES - 1 + admitted, MAX_SOURCES + 1));
+        assert_eq!(limit.admit(address(0), now + WINDOW), Ok(()));
+    }
+}

@@ -1,0 +1,89 @@
+//! The host's commands for the web page: key copies, their return, and the host link.
+
+use bitcraps_host::api::{
+    HostLinkRequest, HostLinkView, KeyCopiesView, KeyReturnRequest, PersonView,
+};
+use bitcraps_tokio::client::Client;
+
+use crate::cli::output::words::short;
+use crate::cli::output::{aside, qr};
+use crate::cli::session::Session;
+
+/// The next step if the file of key copies is damaged.
+pub(crate) const REPAIR: &str = "stop the node, and restore the file or delete its damaged lines; \
+                                 players who still have their key store it again on their next visit";
+
+pub(super) async fn return_key(
+    session: &Session,
+    player: String,
+    code: Vec<String>,
+) -> anyhow::Result<()> {
+    let player =
+        session.client.return_key(&KeyReturnRequest { player, code: code.concat() }).await?;
+    session.output.answer(&player, || {
+        format!("the browser that shows this code now plays as {}", player.called)
+    })
+}
+
+pub(super) async fn key_copies(session: &Session, switch: Option<String>) -> anyhow::Result<()> {
+    let copies = match switch {
+        Some(switch) => session.client.set_key_copies(switch == "on").await?,
+        None => session.client.key_copies().await?,
+    };
+    session.output.answer(&copies, || {
+        let names: Vec<&str> = copies.players.iter().map(|it| it.called.as_str()).collect();
+        let names = if names.is_empty() { "nobody".into() } else { names.join(", ") };
+        let state = if copies.enabled { "on" } else { "off" };
+        let text = format!("new key copies are {state}; stored for: {names}\n{}", notices(&copies));
+        text.trim_end().to_owned()
+    })
+}
+
+pub(super) async fn host_link(session: &Session, new: bool, remote: bool) -> anyhow::Result<()> {
+    let view = session.client.host_link(&HostLinkRequest { new_link: new, remote }).await?;
+    if let Some((page, secret)) =
+        view.link.split_once('#').filter(|_| remote && !session.output.json)
+    {
+        aside(&qr::code(Some(page), secret)?);
+    }
+    session.output.answer(&view, || describe_link(&view))
+}
+
+/// Presents the host link, with its risks.
+pub(crate) fn describe_link(view: &HostLinkView) -> String {
+    let reach = if !view.remote {
+        "It works only on this computer; for your phone, use `game host-link --remote`."
+    } else if view.link.starts_with("https:") {
+        "Anyone who has it can approve buy-ins and take web players' chips."
+    } else {
+        "Without HTTPS, others on this network can intercept it, and then approve buy-ins and take \
+         web players' chips."
+    };
+    format!("To play and manage the game, open your private link:\n\n  {}\n\n{reach}", view.link)
+}
+
+/// Returns the waiting requests for keys and any damage, as lines for `status`.
+pub(crate) async fn status(client: &Client) -> String {
+    client.key_copies().await.as_ref().map(notices).unwrap_or_default()
+}
+
+fn notices(copies: &KeyCopiesView) -> String {
+    let requests = copies.waiting.iter().map(|player| request(player, "run: bitcraps game"));
+    let problem = copies.problem.iter().map(|problem| format!("{problem}; {REPAIR}"));
+    requests.chain(problem).map(|line| line + "\n").collect()
+}
+
+/// Describes a request for a player's key. `verb` introduces the command.
+pub(crate) fn request(player: &PersonView, verb: &str) -> String {
+    let (label, word) = (&player.called, word(player));
+    format!(
+        "a browser asks for the chips of {label}; if {label} shows you its code, {verb} return \
+         {word} CODE"
+    )
+}
+
+/// Returns a single word for a player: the label if it needs no quotes, or else the short key.
+pub(crate) fn word(player: &PersonView) -> &str {
+    let is_plain = player.called.chars().all(|it| it.is_alphanumeric() || "#_-.".contains(it));
+    if is_plain { &player.called } else { short(&player.peer) }
+}

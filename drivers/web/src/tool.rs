@@ -1,0 +1,118 @@
+//! Stateless functions for the page's script: the messages of key copies, QR codes and tickets.
+//! Browsers withhold their own cryptography from pages that are served over plain HTTP.
+
+use alloc::string::{String, ToString as _};
+use alloc::vec;
+use alloc::vec::Vec;
+
+use bitcraps_api::key_copy::{Deposit, Recipient};
+use bitcraps_api::ticket::Ticket;
+use bitcraps_api::{Failure, hex, names, phrase, unhex};
+use bitcraps_protocol::identity::Keypair;
+use bitcraps_protocol::keyring::{NetworkKey, StoredKeys};
+use bitcraps_protocol::wire::{List, Text};
+use qrcodegen_no_heap::{QrCode, QrCodeEcc, Version};
+use serde::Deserialize;
+use serde_json::{Value, json};
+
+use crate::setup::{Server, bad};
+
+/// A call of a stateless function. Bytes are hex-encoded.
+#[derive(Deserialize)]
+#[serde(tag = "tool", rename_all = "snake_case", deny_unknown_fields)]
+enum Tool {
+    /// Encrypts a [`Deposit`].
+    Deposit { seed: String, is_wanted: bool, challenge: String, to: String, entropy: String },
+    /// Returns the public key of a [`Recipient`].
+    Recipient { secret: String },
+    /// Decrypts a returned key, and returns its seed.
+    Open { secret: String, message: String },
+    /// Returns the public key and the recovery phrase of a seed.
+    Key { seed: String },
+    /// Returns a name without its invisible characters.
+    Visible { name: String },
+    /// Returns the rows of a QR code, with `1` for a dark module.
+    Qr { text: String },
+    /// Returns a ticket without chips if the stored keys are those of a private network.
+    Ticket { server: Server, keys: String },
+}
+
+/// Runs the stateless function that the JSON in `call` describes.
+pub fn run_tool(call: &[u8]) -> Result<Value, Failure> {
+    Ok(match serde_json::from_slice(call).map_err(|error| bad(&error.to_string()))? {
+        Tool::Deposit { seed, is_wanted, challenge, to, entropy } => {
+            let (challenge, seed) = (bytes(&challenge)?, bytes::<32>(&seed)?.into());
+            let message =
+                Deposit { is_wanted, challenge, seed }.seal(&bytes(&to)?, bytes(&entropy)?);
+            json!(hex(&message.ok_or_else(|| bad("the server's key is invalid"))?))
+        }
+        Tool::Recipient { secret } => json!(hex(&Recipient::new(bytes(&secret)?).public())),
+        Tool::Open { secret, message } => {
+            let recipient = Recipient::new(bytes(&secret)?);
+            let seed = unhex(&message).and_then(|message| recipient.open_return(&message));
+            json!(hex(&*seed.ok_or_else(|| bad("the returned key is damaged"))?))
+        }
+        Tool::Key { seed } => {
+            let seed = bytes(&seed)?;
+            let peer = Keypair::from_seed(seed).peer().to_string();
+            json!({ "peer": peer, "words": *phrase::of(&seed) })
+        }
+        Tool::Visible { name } => json!(names::visible(&name)),
+        Tool::Qr { text } => json!(qr_rows(&text)?),
+        Tool::Ticket { server, keys } => json!(ticket(server, &keys).map(|it| it.to_string())),
+    })
+}
+
+fn bytes<const N: usize>(digits: &str) -> Result<[u8; N], Failure> {
+    let bytes = unhex(digits).and_then(|bytes| bytes.try_into().ok());
+    bytes.ok_or_else(|| bad("the key is incomplete or damaged"))
+}
+
+fn qr_rows(text: &str) -> Result<Vec<String>, Failure> {
+    let (mut work, mut out) =
+        (vec![0; Version::MAX.buffer_len()], vec![0; Version::MAX.buffer_len()]);
+    let (level, min, max) = (QrCodeEcc::Low, Version::MIN, Version::MAX);
+    let code = QrCode::encode_text(text, &mut work, &mut out, level, min, max, None, true);
+    let code = code.map_err(|_| bad("the link is too long for a QR code"))?;
+    let row = |y| (0..code.size()).map(|x| if code.get_module(x, y) { '1' } else { '0' }).collect();
+    Ok((0..code.size()).map(row).collect())
+}
+
+fn ticket(server: Server, keys: &str) -> Option<Ticket> {
+    let stored = StoredKeys::decode(&unhex(keys)?).ok()?;
+    Some(Ticket {
+        network: server.network.parse().ok()?,
+        name: Text::new(server.name).ok()?,
+        hints: List::new(Vec::new()).ok()?,
+        table: None,
+        voucher: None,
+        key: Some(stored.keys.iter().cloned().max_by_key(NetworkKey::version)?),
+        work_bits: server.work_bits,
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn run(call: Value) -> Result<Value, Failure> {
+        run_tool(call.to_string().as_bytes())
+    }
+
+    #[test]
+    fn qr_code_is_square_with_finder_patterns_and_has_a_size_limit() {
+        let rows = qr_rows("http://192.0.2.1:7713/#table=1").unwrap();
+        assert!(rows.len() == 25 && rows.iter().all(|row| row.len() == 25));
+        assert!(rows[0].starts_with("11111110") && rows[0].ends_with("01111111"));
+        assert!(qr_rows(&"a".repeat(5000)).is_err());
+    }
+
+    #[test]
+    fn damaged_input_is_an_error() {
+        assert!(run(json!({ "tool": "key", "seed": "07".repeat(32) })).is_ok());
+        assert!(run(json!({ "tool": "key", "seed": "07".repeat(31) })).is_err());
+        assert!(
+            run(json!({ "tool": "open", "secret": "07".repeat(32), "message": "00" })).is_err()
+        );
+    }
+}
