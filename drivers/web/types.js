@@ -136,7 +136,18 @@
  * @property {number | null} chips
  * @property {boolean} group Whether it is a group ticket.
  * @property {Promise<Claim>} claim The result of claiming its chips, or the first state of a group
- *   ticket's claim.
+ *   ticket's claim. Reading this property starts the claim.
+ */
+
+/**
+ * The terms of the page's ticket.
+ *
+ * @typedef {object} Offer
+ * @property {string | null} host The host's key, for a group ticket.
+ * @property {number | null} table
+ * @property {number} chips
+ * @property {boolean} needs_approval
+ * @property {Claim | null} claim The player's state, or `null` if there is something to claim.
  */
 
 /**
@@ -152,6 +163,7 @@
  * @typedef {object} Membership
  * @property {string} host The host's key.
  * @property {number} buy_in The game's usual buy-in.
+ * @property {number} bought The chips of all the player's buy-ins and re-buys.
  * @property {boolean} wants_rebuy Whether the player's request for a re-buy is pending.
  */
 

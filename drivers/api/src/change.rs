@@ -126,6 +126,13 @@ pub struct PersonView {
     pub called: String,
 }
 
+impl PersonView {
+    /// Describes the account `peer` with this label.
+    pub fn new(peer: PeerId, called: String) -> Self {
+        Self { peer: peer.to_string(), called }
+    }
+}
+
 /// A proposed change awaiting approval.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]

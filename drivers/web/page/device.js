@@ -6,7 +6,7 @@
  */
 
 import { h, tell } from './dom.js';
-import { text } from './text.js';
+import { doorText as text } from './door-text.js';
 
 /**
  * Copies what is in a field. Without the clipboard API the field is selected and the old command is

@@ -1,234 +1,138 @@
 // @ts-check
 /**
- * The menu and its dialogs: invite, chips, the key, and the tables that the player owns.
+ * The menu behind the button `#menu`, and its smaller sheets: invitation, name, chips and about.
  *
  * @module
  */
 
-import { copyable, save } from './device.js';
-import { byId, h, put, tell } from './dom.js';
-import { reason } from './game.js';
-import { chips, say, text } from './text.js';
+import { copyable } from './device.js';
+import { byId, h, put } from './dom.js';
+import { doorText } from './door-text.js';
+import { action, checkName, execute, field, form } from './forms.js';
+import { HostTools } from './host.js';
+import { invitation } from './invite.js';
+import { KeySheet } from './key-sheet.js';
+import { relearn } from './names.js';
+import { OwnedTables } from './owned.js';
+import { Rebuy } from './rebuy.js';
+import { Sheet } from './sheet.js';
+import { chips, say } from './text.js';
 
 /** @typedef {import('./game.js').Game} Game */
-/** @typedef {import('./dom.js').Child} Child */
+/** @typedef {{label: string, open: () => unknown}} Entry */
 
-/** The command with which an installed node takes the 24 words. */
-const IMPORT = 'bitcraps key import';
-/** The command with which it comes to the network. */
-const JOIN = 'bitcraps join';
-/** The command with which it prints them. */
-const EXPORT = 'bitcraps key export';
-
-/** The kinds of limits in house rules. */
-const LIMITS = ['line', 'place', 'field', 'hardways', 'props', 'sides', 'own'];
-
-/** Goes to a table, or with `null` to the list; the address keeps it for the next visit. @param {number | null} id */
-const go = (id) => {
-  location.hash = id === null ? 'tables' : `table=${id}`;
-};
-
-/**
- * A labelled field. Its id cannot be that of another part of the page.
- *
- * @param {string} label
- * @param {Record<string, unknown> & {name: string}} attributes
- * @returns {HTMLElement}
- */
-function field(label, attributes) {
-  const id = `field-${attributes.name}`;
-  return h('div', { class: 'field' }, h('label', { for: id }, label), h('input', { id, autocomplete: 'off', required: true, ...attributes }));
-}
-
-/**
- * A form whose fields are handed over as texts, trimmed.
- *
- * @param {string} go
- * @param {(values: Record<string, string>, form: HTMLFormElement) => Promise<unknown>} send
- * @param {Child[]} fields
- */
-function form(go, send, ...fields) {
-  const button = h('button', { class: 'strong' }, go);
-  const element = h('form', {
-    onsubmit: async (/** @type {Event} */ event) => {
-      event.preventDefault();
-      const values = [...new FormData(element)].map(([name, value]) => [name, String(value).trim()]);
-      button.disabled = true;
-      await send(Object.fromEntries(values), element);
-      button.disabled = false;
-    },
-  }, ...fields, button);
-  return element;
-}
+const words = doorText.menu;
 
 export class Menu {
-  #dialog = /** @type {HTMLDialogElement} */ (byId('dialog'));
-  /** Draws the open dialog again. @type {() => void} */
-  #again = () => {};
+  #sheet = new Sheet('menu-sheet', words.title);
+  /** Shows the entry that was chosen. */
+  #page = new Sheet('menu-page', '');
+  #badge = h('span', { id: 'menu-badge', class: 'menu-badge', hidden: true });
+  #entries;
+  #key;
+  #owned;
 
-  /** @param {Game} game @param {() => void} changedKey */
-  constructor(game, changedKey) {
+  /** @param {Game} game @param {Entry[] | (() => Entry[])} [entries] Further entries. Their labels are read each time the menu opens. */
+  constructor(game, entries = []) {
     this.game = game;
-    this.changedKey = changedKey;
+    this.host = new HostTools(game);
+    this.rebuy = new Rebuy(game);
+    this.#entries = entries;
+    this.#key = new KeySheet(game);
+    this.#owned = new OwnedTables(game);
     const button = byId('menu');
-    tell(button, text.menu.label);
     button.hidden = false;
+    button.append(this.#badge);
     button.addEventListener('click', () => this.open());
-    this.#dialog.addEventListener('click', (event) => {
-      if (event.target === this.#dialog) this.#dialog.close();
+    this.host.addEventListener('change', () => {
+      const { pending } = this.host;
+      this.#badge.hidden = pending === 0;
+      put(this.#badge, pending, h('span', { class: 'heard' }, ` ${words.waiting}`));
+      if (pending) button.setAttribute('aria-describedby', this.#badge.id);
+      else button.removeAttribute('aria-describedby');
     });
-  }
-
-  /** @param {string} title @param {() => Child[]} build */
-  #show(title, build) {
-    this.#again = () => {
-      const close = h('button', { type: 'button', class: 'quiet', onclick: () => this.#dialog.close() }, text.close);
-      put(this.#dialog, h('div', { class: 'sheet' }, h('header', {}, h('h2', { id: 'dialog-title' }, title), close), ...build()));
-    };
-    this.#again();
-    this.#dialog.setAttribute('aria-labelledby', 'dialog-title');
-    if (!this.#dialog.open) this.#dialog.showModal();
+    this.#key.check().then((advice) => advice && this.#tell(advice), () => {});
   }
 
   open() {
-    const { menu } = text;
-    const { game } = this;
-    /** @type {[string, () => void][]} */
+    const { game, host, rebuy } = this;
+    const { seat } = game;
+    /** @type {(Entry | false | null | undefined)[]} */
     const entries = [
-      [menu.invite, () => this.invite()], [menu.chips, () => this.pay()], [menu.key, () => this.key()],
-      [menu.host, () => void this.host()], [menu.about, () => this.about()],
+      host.isHost && { label: host.pending ? say(words.hostPending, { n: host.pending }) : doorText.host.title, open: () => host.open() },
+      rebuy.isPossible && (rebuy.isPending ? { label: doorText.rebuy.withdraw, open: () => rebuy.withdraw() } : { label: doorText.rebuy.ask, open: () => rebuy.request() }),
+      game.balance === 0 && !rebuy.isPossible && { label: doorText.join.returning, open: () => this.#key.restore() },
+      ...(typeof this.#entries === 'function' ? this.#entries() : this.#entries),
+      { label: doorText.invite.entry, open: async () => this.#show(doorText.invite.title, ...(await invitation(game.node, game.id))) },
+      { label: doorText.name.label, open: () => this.#rename() },
+      { label: doorText.pay.title, open: () => this.#pay() },
+      { label: doorText.key.title, open: () => this.#key.open() },
+      { label: doorText.owned.title, open: () => this.#owned.open() },
+      { label: doorText.about.title, open: () => this.#about() },
+      seat?.seated && { label: words.leave, open: () => this.#leave(seat.table) },
     ];
-    if (game.id !== null) {
-      entries.unshift([menu.tables, () => {
-        this.#dialog.close();
-        go(null);
-      }]);
-    }
-    this.#show(menu.label, () => [
-      h('ul', { class: 'entries' }, ...entries.map(([label, act]) => h('li', {}, h('button', { type: 'button', onclick: act }, label)))),
-    ]);
-  }
-
-  invite() {
-    const { invite } = text;
-    const link = new URL(location.pathname, location.href);
-    if (this.game.id !== null) link.hash = `table=${this.game.id}`;
-    const isLocal = /^(localhost|127\.|\[::1\])/.test(location.host);
-    const share = 'share' in navigator && h('button', {
-      type: 'button', onclick: () => void navigator.share({ title: document.title, url: link.href }).catch(() => {}),
-    }, invite.share);
-    this.#show(invite.title, () => [
-      h('p', {}, invite.how), copyable('invite-link', invite.link, link.href), share,
-      isLocal && h('p', { class: 'warning' }, invite.local), h('p', {}, invite.chips),
-    ]);
-  }
-
-  pay() {
-    const { game } = this;
-    const { pay } = text;
-    this.#show(pay.title, () => {
-      const { seat } = game;
-      const have = seat && say(seat.on_table ? pay.have : pay.haveOnly, { n: chips(seat.balance), up: chips(seat.on_table) });
-      return [
-        have && h('p', {}, have), copyable('own-address', pay.address, game.node.key.address), h('h3', {}, pay.send),
-        form(pay.go, async ({ to = '', amount = '' }, element) => {
-          const done = await game.act({ type: 'transfer', to, amount }, say(text.did.sentChips, { n: amount }));
-          if (done) element.reset();
-        }, field(pay.to, { name: 'to', spellcheck: 'false', autocapitalize: 'none' }), field(pay.amount, { name: 'amount', inputmode: 'numeric' })),
-      ];
-    });
-  }
-
-  key() {
-    const { key } = this.game.node;
-    const wrong = h('p', { class: 'warning', role: 'alert' });
-    const words = h('div', { class: 'words' });
-    const reveal = h('button', {
-      type: 'button',
-      onclick: () => {
-        const isShown = words.childNodes.length > 0;
-        tell(reveal, isShown ? text.key.show : text.key.hide);
-        if (isShown) return put(words);
-        const phrase = key.words();
-        return put(words,
-          h('p', { class: 'warning' }, text.key.warn),
-          h('ol', {}, ...phrase.split(/\s+/).map((word) => h('li', {}, word))),
-          h('button', { type: 'button', onclick: () => save('bitcraps-words.txt', `${phrase}\n`, 'text/plain') }, text.key.saved));
-      },
-    }, text.key.show);
-    this.#show(text.key.title, () => [
-      h('p', { class: key.isKept ? '' : 'warning' }, key.isKept ? text.key.what : text.key.notKept), reveal, words, h('p', {}, say(text.key.move, { command: IMPORT, join: JOIN })),
-      h('h3', {}, text.key.restore), h('p', {}, say(text.key.from, { command: EXPORT })), h('p', { class: 'warning' }, text.key.restoreWarn), wrong,
-      form(text.key.go, async ({ words: typed = '' }) => {
-        put(wrong);
-        try {
-          await key.restore(typed);
-          this.#dialog.close();
-          this.changedKey();
-        } catch (error) {
-          put(wrong, reason(error));
-        }
-      }, h('div', { class: 'field' }, h('label', { for: 'field-words' }, text.key.enter),
-        h('textarea', { id: 'field-words', name: 'words', rows: 4, required: true, autocomplete: 'off', autocapitalize: 'none', spellcheck: 'false' }))),
-    ]);
-  }
-
-  async host() {
-    const { game } = this;
-    const { host } = text;
-    const all = await game.node.tables().catch(() => []);
-    const mine = all.filter((table) => table.owner === game.node.key.peer);
-    this.#show(host.title, () => [
-      mine.length === 0 && h('p', {}, host.none), ...mine.map((table) => this.#owned(table)),
-      h('h3', {}, host.open),
-      form(host.go, (values) => this.#openTable(values),
-        field(host.name, { name: 'name', maxlength: 32 }), field(host.bank, { name: 'bank', inputmode: 'numeric', value: '1000' }),
-        field(host.minimum, { name: 'minimum', inputmode: 'numeric', value: '1' }), field(host.maximum, { name: 'maximum', inputmode: 'numeric', value: '1000' }),
-        field(host.odds, { name: 'odds', value: '3-4-5x' }), field(host.time, { name: 'time', inputmode: 'numeric', value: '20' }),
-        h('div', { class: 'field' }, h('label', { for: 'field-preset' }, host.rules),
-          h('select', { id: 'field-preset', name: 'preset' }, h('option', { value: 'standard' }, host.standard), h('option', { value: 'crapless' }, host.crapless)))),
-    ]);
-  }
-
-  /** @param {import('../types.js').TableSummary} table */
-  #owned(table) {
-    const { game } = this;
-    const { host } = text;
-    const after = async (/** @type {Promise<unknown>} */ done) => {
-      if (await done) await this.host();
+    // The menu closes first, so that the next sheet returns the focus to the menu's button.
+    const choose = (/** @type {Entry} */ entry) => {
+      this.#sheet.close();
+      return entry.open();
     };
-    const amount = h('input', { id: `amount-${table.id}`, inputmode: 'numeric', autocomplete: 'off' });
-    const move = (/** @type {'fund' | 'draw'} */ type, /** @type {string} */ done) =>
-      h('button', { type: 'button', onclick: () => void after(game.act({ type, table: table.id, amount: amount.value }, say(done, { n: amount.value }))) }, host[type]);
-    return h('section', { class: 'owned' },
-      h('h3', {}, `${table.name} · ${say(text.lobby.bank, { n: chips(table.bank) })}`),
-      h('div', { class: 'field' }, h('label', { for: amount.id }, host.amount),
-        h('div', { class: 'row' }, amount, move('fund', text.did.funded), move('draw', text.did.drew))),
-      h('div', { class: 'row' },
-        h('button', { type: 'button', onclick: () => { this.#dialog.close(); go(table.id); } }, host.visit),
-        h('button', { type: 'button', onclick: () => void after(game.act({ type: 'close_table', table: table.id }, text.did.tableClosed)) }, host.close)));
+    const alerts = { error: (/** @type {string} */ message) => void (message && this.#tell(message, true)) };
+    this.#sheet.open(h('ul', { class: 'entries' }, ...entries.map((entry) => entry && h('li', {}, action(alerts, entry.label, () => choose(entry))))));
   }
 
-  /** @param {Record<string, string>} values */
-  async #openTable({ name = '', bank = '', minimum, maximum, odds, time, preset }) {
-    const limit = { min: Number(minimum), max: Number(maximum) };
-    const rules = { preset, odds, window_ms: Number(time) * 1000, limits: Object.fromEntries(LIMITS.map((kind) => [kind, limit])) };
-    const played = await this.game.act({ type: 'open_table', name, bank, rules }, text.did.opened);
-    if (!played?.table) return;
-    this.#dialog.close();
-    go(played.table);
+  /** @param {string} title @param {import('./dom.js').Child[]} children */
+  #show(title, ...children) {
+    this.#page.title = title;
+    this.#page.open(...children);
   }
 
-  about() {
-    const { about } = text;
-    const now = this.game.node.condition;
+  /** @param {string} message */
+  #tell(message, isBad = false) {
+    this.game.dispatchEvent(new CustomEvent('tell', { detail: { words: message, isBad } }));
+  }
+
+  /** @param {number} table */
+  async #leave(table) {
+    await this.game.act({ type: 'stand', table }, words.left);
+  }
+
+  async #rename() {
+    const { node } = this.game;
+    const { name: text } = doorText;
+    const [current, { exists }] = await Promise.all([node.nameOf(node.key.peer), node.account(node.key.peer)]);
+    const send = async (/** @type {Record<string, string>} */ values) => {
+      const name = checkName(node, values['own-name'] ?? '');
+      await execute(node, { type: 'set_name', name });
+      await relearn([node.key.peer], (key) => node.nameOf(key));
+      void this.game.refresh();
+      this.#page.close();
+      this.#tell(say(text.saved, { name }));
+    };
+    this.#show(text.label, exists
+      ? form(this.#page, text.save, send, field(text.label, { name: 'own-name', value: current, maxlength: 32, autocomplete: 'nickname' }))
+      : h('p', {}, text.noAccount));
+  }
+
+  #pay() {
+    const { node } = this.game;
+    const { pay } = doorText;
+    const send = async (/** @type {Record<string, string>} */ { to = '', amount = '' }, /** @type {HTMLFormElement} */ element) => {
+      await execute(node, { type: 'transfer', to, amount });
+      element.reset();
+      this.#page.note(say(pay.sent, { n: amount }));
+    };
+    this.#show(pay.title, copyable('own-address', pay.address, node.key.address), h('h3', {}, pay.send),
+      form(this.#page, pay.go, send, field(pay.to, { name: 'to', spellcheck: 'false', autocapitalize: 'none' }), field(pay.amount, { name: 'amount', inputmode: 'numeric' })));
+  }
+
+  #about() {
+    const { about } = doorText;
+    const { name, network, height, validators, quorum, trust, waiting_for: cause } = this.game.node.condition;
     const facts = [
-      [about.network, `${now.name} (${now.network.slice(0, 8)})`], [about.height, chips(now.height)],
-      [about.validators, say(about.quorum, { n: now.validators, quorum: now.quorum })], [about.waiting, now.waiting_for],
+      [about.network, `${name} (${network.slice(0, 8)})`], [about.height, chips(height)],
+      [about.validators, say(about.quorum, { n: validators, quorum })], [about.waiting, cause],
     ].filter(([, value]) => value);
-    this.#show(about.title, () => [
-      h('p', {}, about.what), h('dl', {}, ...facts.flatMap(([term, value]) => [h('dt', {}, term), h('dd', {}, value)])),
-      now.trust ? h('p', { class: now.trust.parties === 1 ? 'warning' : '' }, `${now.trust.dice} ${now.trust.availability}`) : null,
-    ]);
+    this.#show(about.title, h('p', {}, about.what), trust && h('p', {}, `${trust.dice} ${trust.availability}`),
+      h('dl', { class: 'facts' }, ...facts.flatMap(([term, value]) => [h('dt', {}, term), h('dd', {}, value)])));
   }
 }

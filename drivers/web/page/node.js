@@ -158,6 +158,7 @@ export class PageNode extends EventTarget {
   /** @type {string | null} */ #halted = null;
   /** @type {number | null} */ #followed = null;
   /** @type {Invitation | null} */ #invitation = null;
+  /** @type {string | null} The key of the ticket's chips. */ #voucher = null;
 
   /** @type {WebSocket | null} */ #socket = null;
   #number = 0;
@@ -197,9 +198,11 @@ export class PageNode extends EventTarget {
    * @param {string} [options.origin] Where the WebSocket is, such as `ws://192.0.2.1:7713`; where the
    *   page is if missing.
    * @param {Store} [options.store] Where the key is kept; `localStorage` if missing.
+   * @param {boolean} [options.isExclusive] Whether other tabs may have the same key, so that only the
+   *   newest plays.
    * @returns {Promise<PageNode>}
    */
-  static async open({ ticket = null, origin, store } = {}) {
+  static async open({ ticket = null, origin, store, isExclusive = true } = {}) {
     const keeps = store ?? kept();
     const items = keeps ?? forgetful();
     const base = new URL(origin ? `${origin}/` : './', origin ?? import.meta.url);
@@ -210,18 +213,17 @@ export class PageNode extends EventTarget {
     const core = await Core.of(module);
     const node = new PageNode({ store: items, isKept: keeps !== null, link, module, core, setup });
     node.#start();
-    node.#claim();
-    node.#watchTabs();
+    if (isExclusive) node.#watchTabs();
     globalThis.addEventListener?.('online', node.#hurry);
     globalThis.document?.addEventListener('visibilitychange', node.#hurry);
     return node;
   }
 
-  /** Starts the core with what the store has. */
-  #start() {
+  /** Starts the core with what the store has. @param {string} [seed] */
+  #start(seed = this.#read('key') ?? random()) {
     const setup = /** @type {Record<string, unknown>} */ ({ ...this.#setup, entropy: random() });
-    setup.seed = this.#read('key') ?? random();
-    this.#write('key', /** @type {string} */ (setup.seed));
+    setup.seed = seed;
+    this.#write('key', seed);
     const proof = this.#read('proof');
     if (proof !== null) setup.proof = Number(proof);
     const of = this.#read('network');
@@ -233,6 +235,7 @@ export class PageNode extends EventTarget {
       for (const name of OF_NETWORK) this.#remove(name);
       this.#write('network', network);
     }
+    this.#readInvitation();
     this.#happened(5, Date.now());
     if (this.#followed !== null) this.follow(this.#followed);
   }
@@ -267,12 +270,14 @@ export class PageNode extends EventTarget {
       isKept: this.#isKept,
       words: () => this.#core.call('words'),
       restore: async (words) => {
-        const seed = this.#core.call('seed', [], encoder.encode(words));
+        const seed = this.seedOf(words);
+        const core = await Core.of(this.#module);
         this.#end('the page plays with another key now');
         this.#remove('proof');
+        this.#remove('claims');
         this.#write('key', seed);
-        this.#core = await Core.of(this.#module);
-        this.#start();
+        this.#core = core;
+        this.#start(seed);
         this.dispatchEvent(new Event('change'));
       },
     };
@@ -413,9 +418,42 @@ export class PageNode extends EventTarget {
     await this.#ask({ ask: 'say', table: id, text });
   }
 
-  /** Returns the current state of the group link's claim. @returns {Promise<import('../types.js').Claim>} */
+  /** Claims the ticket's chips or place, or returns the state of that claim. @returns {Promise<import('../types.js').Claim>} */
   async claim() {
-    return this.#ask({ ask: 'claim' });
+    const claim = await this.#ask({ ask: 'claim' });
+    if (claim.state === 'received') this.#write('claims', JSON.stringify([...this.#claims(), [this.#voucher, claim.amount]].slice(-CLAIMS)));
+    return claim.state === 'taken_before' ? this.#taken() : claim;
+  }
+
+  /** Reads what the ticket offers, without claiming it. @returns {Promise<import('../types.js').Offer>} */
+  async offer() {
+    const { group, table = null, chips } = this.#invitation ?? {};
+    if (group) return this.#ask({ ask: 'offer' });
+    const account = this.#voucher ? await this.account(this.#voucher) : null;
+    /** @type {import('../types.js').Claim | null} */
+    const claim = !account ? { state: 'none' } : account.exists && account.balance === 0 ? this.#taken() : null;
+    return { host: null, table, chips: chips ?? 0, needs_approval: false, claim };
+  }
+
+  /** Whether a group link still admits new players. @param {string} ticket @returns {Promise<boolean>} */
+  async isLinkOpen(ticket) {
+    return this.#ask({ ask: 'is_link_open', ticket });
+  }
+
+  /** Returns a ticket without chips if the network is private. @returns {string | null} */
+  privateTicket() {
+    const [keys, server] = [this.#read('keys'), JSON.parse(this.#read('server') ?? 'null')];
+    return keys && server ? this.tool({ tool: 'ticket', server, keys }) : null;
+  }
+
+  /** Decodes a recovery phrase. @param {string} words @returns {string} */
+  seedOf(words) {
+    return this.#core.call('seed', [], encoder.encode(words));
+  }
+
+  /** Calls one of the stateless functions in `src/tool.rs`. @param {{tool: string} & Record<string, unknown>} call */
+  tool(call) {
+    return this.#core.call('tool', [], encoder.encode(JSON.stringify(call)));
   }
 
   /** @param {number} id A table. @returns {Promise<import('../types.js').Membership | null>} */
@@ -449,25 +487,25 @@ export class PageNode extends EventTarget {
     return asked;
   }
 
-  /** Has the ticket's chips claimed. */
-  #claim() {
+  #readInvitation() {
     const invitation = this.#core.call('invitation');
     if (!invitation) return;
     const { voucher, ...rest } = invitation;
-    const claim = this.#ask({ ask: 'claim' }).then((claim) => {
-      /** @type {[string, number][]} */
-      const claims = JSON.parse(this.#read('claims') ?? '[]');
-      const before = claims.find(([of]) => of === voucher);
-      if (claim.state === 'received') {
-        this.#write('claims', JSON.stringify([...claims, [voucher, claim.amount]].slice(-CLAIMS)));
-      } else if (claim.state === 'taken_before' && before) {
-        return { state: 'received_before', amount: before[1] };
-      }
-      return claim;
-    });
-    // Who does not look at the claim is not told of its failure.
-    claim.catch(() => {});
-    this.#invitation = { ...rest, claim };
+    /** @type {Promise<import('../types.js').Claim> | undefined} */
+    let claim;
+    this.#voucher = voucher;
+    this.#invitation = Object.defineProperty(rest, 'claim', { get: () => (claim ??= this.claim()) });
+  }
+
+  /** The vouchers that this browser has claimed, with their chips. @returns {[string, number][]} */
+  #claims() {
+    return JSON.parse(this.#read('claims') ?? '[]');
+  }
+
+  /** The state of a ticket whose chips are gone. @returns {import('../types.js').Claim} */
+  #taken() {
+    const before = this.#claims().find(([voucher]) => voucher === this.#voucher);
+    return before ? { state: 'received_before', amount: before[1] } : { state: 'taken_before' };
   }
 
   /** Two tabs with one key would push each other out: the newest stays. */

@@ -5,7 +5,7 @@ use core::cell::RefCell;
 use core::time::Duration;
 
 use bitcraps_api::group::{ClaimState, Claimant, MAX_REFUSALS, Step};
-use bitcraps_api::ticket::GroupPass;
+use bitcraps_api::ticket::{GroupPass, GroupTicket};
 use bitcraps_api::{Code, Failure, Outcome, proved};
 use bitcraps_protocol::chain::{Operation, StateEntry, StateKey, TableId};
 use bitcraps_protocol::event::Command;
@@ -31,6 +31,8 @@ pub(crate) struct GroupClaim {
 pub(crate) struct Membership {
     host: String,
     buy_in: u64,
+    /// The chips of all the player's buy-ins and re-buys.
+    bought: u64,
     wants_rebuy: bool,
 }
 
@@ -113,9 +115,18 @@ pub(crate) async fn membership(
     let host = proved::table_entry(prove, table).await?.1.owner;
     let game = proved::game_entry(prove, host).await?.1;
     Ok(game.filter(|game| game.table == table && host != player).and_then(|game| {
-        let wants_rebuy = game.members.get(&player)?.wants_rebuy;
-        Some(Membership { host: host.to_string(), buy_in: game.buy_in.0, wants_rebuy })
+        let member = game.members.get(&player)?;
+        let (bought, wants_rebuy) = (member.bought_overall.0, member.wants_rebuy);
+        Some(Membership { host: host.to_string(), buy_in: game.buy_in.0, bought, wants_rebuy })
     }))
+}
+
+/// Whether `ticket` is a group ticket that admits new players.
+pub(crate) async fn is_link_open(bridge: &Bridge, ticket: &str) -> Result<bool, Failure> {
+    let Ok(GroupTicket { pass, .. }) = ticket.parse() else { return Ok(false) };
+    let (header, game) = proved::game_entry(|it| bridge.prove(it), pass.host).await?;
+    let stranger = PeerId([0; 32]);
+    Ok(Claimant::new(&pass, stranger).step(&header, game.as_ref()) == Step::Claim)
 }
 
 /// Whether `player` has set a name.

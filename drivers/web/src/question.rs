@@ -94,6 +94,11 @@ pub enum Question {
     },
     /// The terms and state of the page's group ticket, if it has one. Claims nothing.
     Offer,
+    /// Whether a group ticket still admits new players.
+    IsLinkOpen {
+        /// The ticket, or a link with it.
+        ticket: String,
+    },
     /// A table with the player's view of it and every player's result of the last roll.
     Scene {
         /// The table.
@@ -170,6 +175,7 @@ impl Question {
             | Self::Membership { .. }
             | Self::HasName
             | Self::Offer
+            | Self::IsLinkOpen { .. }
             | Self::Claim => Ok(()),
         }
     }
@@ -238,6 +244,7 @@ impl RequestContext {
                 json(&group::membership(bridge, TableId(id), own).await?)
             }
             Question::HasName => json(&group::has_name(bridge, own).await?),
+            Question::IsLinkOpen { ticket } => json(&group::is_link_open(bridge, &ticket).await?),
             Question::Offer => match &self.group {
                 Some(group) => json(&group.offer(bridge).await?),
                 None => Ok(Value::Null),

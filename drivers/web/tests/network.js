@@ -256,5 +256,8 @@ export async function joinAs(page, link, name) {
   if (page.url() !== link) await page.goto(link);
   await page.locator('#join-name').fill(name);
   await page.locator('#join-go').click();
+  // A name that was used before is first offered its old chips.
+  const outcome = await page.waitForFunction(() => (!document.querySelector('#entrance') ? 'in' : document.querySelector('#recovery[open] #join-new') && 'asked'));
+  if ((await outcome.jsonValue()) === 'asked') await page.locator('#join-new').click();
   await page.locator('#entrance').waitFor({ state: 'detached' });
 }

@@ -172,7 +172,7 @@ fn hosted_game(node: &Node) -> Option<HostedGame> {
     let labels = bitcraps_api::names::Directory::of(state);
     let seats = state.table(state.game(&host)?.table).into_iter().flat_map(|it| it.table.seats());
     let seated = seats.map(|seat| PeerId(seat.player.0));
-    let seated = seated.map(|key| PersonView { peer: key.to_string(), called: labels.label(&key) });
+    let seated = seated.map(|key| PersonView::new(key, labels.label(&key)));
     let members = view.overall.players.iter().map(|row| &row.player);
     let known = members.chain(&view.removed).chain(&view.muted).cloned().chain(seated);
     let players: BTreeMap<_, _> = known

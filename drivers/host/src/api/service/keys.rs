@@ -173,7 +173,7 @@ impl Service {
             let labels = Directory::of(node.state());
             let holder = |key: PeerId| Holder {
                 key,
-                person: PersonView { peer: key.to_string(), called: labels.label(&key) },
+                person: PersonView::new(key, labels.label(&key)),
                 name: node
                     .state()
                     .name(&key)

@@ -1,0 +1,138 @@
+// @ts-check
+/**
+ * The safekeeping of the player's key: its copy on the serving node, the return link, and the keys that
+ * this browser used before. It draws nothing.
+ *
+ * A key is uploaded only after the player was told: by joining with a key that this page has created, or
+ * from the menu. Any other key may be the identity of an installed node.
+ *
+ * @module
+ */
+
+import { lasting, pageUrl } from './address.js';
+import { doorText } from './door-text.js';
+import { Refused } from './node.js';
+import { hasCode, post, retry, sleep } from './server.js';
+
+/** @typedef {import('./node.js').PageNode} PageNode */
+/** @typedef {{peer: string, called: string}} Holder A player whose key the server has. */
+/** @typedef {'new' | 'wanted' | 'unwanted'} Consent `new` means that the page has created the key and not asked yet. */
+
+const RETRIES = 20;
+const POLL_MS = 700;
+
+/** The consent to a copy, for browsers without storage. @type {string | null} */
+let consent = null;
+
+const random = () => Array.from(crypto.getRandomValues(new Uint8Array(32)), (byte) => byte.toString(16).padStart(2, '0')).join('');
+
+/** @param {PageNode} node @param {Consent} value */
+export function setConsent(node, value) {
+  consent = `${node.key.peer} ${value}`;
+  lasting.set('copy', consent);
+}
+
+/** Returns `null` for a key of unknown origin. @param {PageNode} node */
+export function consentOf(node) {
+  const [peer, value] = (consent ?? lasting.get('copy') ?? '').split(' ');
+  return peer === node.key.peer ? /** @type {Consent} */ (value) : null;
+}
+
+/**
+ * Returns the state of the key's copy, or `null` if the server keeps none at all.
+ *
+ * @param {PageNode} node
+ * @returns {Promise<{enabled: boolean, is_stored: boolean, to: string, challenge: string} | null>}
+ */
+export function copyState(node) {
+  const request = retry(() => post('keys', { type: 'terms', player: node.key.peer }), RETRIES);
+  return request.catch((error) => (hasCode(error, 'unsupported', 'refused') ? null : Promise.reject(error)));
+}
+
+/** Stores or removes the copy, and remembers that choice. @param {PageNode} node @param {boolean} isWanted */
+export async function setCopy(node, isWanted) {
+  setConsent(node, isWanted ? 'wanted' : 'unwanted');
+  await retry(async () => {
+    const state = await post('keys', { type: 'terms', player: node.key.peer });
+    if (state.is_stored === isWanted) return;
+    const { to, challenge } = state;
+    const message = node.tool({ tool: 'deposit', seed: seedOf(node), is_wanted: isWanted, to, challenge, entropy: random() });
+    await post('keys', { type: 'deposit', message });
+  }, RETRIES);
+}
+
+/** Lists the players with this name or key who have a copy. @param {string} name @returns {Promise<Holder[]>} */
+export const findHolders = (name) => retry(() => post('keys', { type: 'find', name }), RETRIES);
+
+/**
+ * Asks for a player's key until the host approves.
+ *
+ * @param {PageNode} node
+ * @param {string} player
+ * @param {(code: string) => void} show Gets the code for the host. It changes every few minutes.
+ * @param {() => boolean} isWanted
+ * @returns {Promise<string | null>} The seed, or `null` if it is no longer wanted.
+ */
+export async function requestKey(node, player, show, isWanted) {
+  const secret = random();
+  const to = node.tool({ tool: 'recipient', secret });
+  for (let since = null; isWanted(); await sleep(POLL_MS)) {
+    /** @type {any} */
+    const answer = await post('keys', { type: 'return', player, to, since }).catch((error) => (hasCode(error, 'busy', 'unreachable') ? null : Promise.reject(error)));
+    if (!answer || !isWanted()) continue;
+    if (answer.state === 'approved') {
+      const seed = node.tool({ tool: 'open', secret, message: answer.message });
+      if (peerOf(node, seed) !== player) throw new Refused('failed', doorText.recovery.wrongKey);
+      return seed;
+    }
+    since = answer.since;
+    show(answer.code);
+  }
+  return null;
+}
+
+/** @param {PageNode} node @returns {string} */
+export const seedOf = (node) => node.seedOf(node.key.words());
+
+/** Throws if the seed is damaged. @param {PageNode} node @param {string} seed @returns {string} */
+export const peerOf = (node, seed) => node.tool({ tool: 'key', seed }).peer;
+
+/** Returns a link that contains the player's key and, in a private network, a ticket. @param {PageNode} node @param {number | null} table */
+export function returnLink(node, table) {
+  return `${pageUrl()}#${[`key=${seedOf(node)}`, table && `table=${table}`, node.privateTicket()].filter(Boolean).join('&')}`;
+}
+
+/** The seeds of the keys that this browser used before. @returns {string[]} */
+export const formerKeys = () => (lasting.get('former') ?? '').split(' ').filter((seed) => /^[\da-f]{64}$/.test(seed));
+
+/**
+ * Plays on with another key. The current one is listed in {@link formerKeys}, even if it has no account
+ * here: it may have chips in another network.
+ *
+ * @param {PageNode} node
+ * @param {string} seed
+ */
+export async function switchKey(node, seed) {
+  const [current, { words }] = [seedOf(node), node.tool({ tool: 'key', seed })];
+  if (seed === current) return;
+  const former = [...new Set([...formerKeys(), current])];
+  if (!lasting.set('former', former.join(' ')) && node.key.isKept) throw new Refused('failed', doorText.recovery.storageFull);
+  await node.key.restore(words);
+  if (node.key.isKept) lasting.set('former', former.filter((other) => other !== seed).join(' '));
+  askToPersist();
+}
+
+/** Asks the browser not to evict the page's storage. */
+export function askToPersist() {
+  navigator.storage?.persist?.().catch(() => {});
+}
+
+/** Reloads the page with the current key and the parts of `fragment`. @param {PageNode} node @param {string} [fragment] */
+export function reloadWithKey(node, fragment = location.hash.slice(1)) {
+  // Without storage, only the address survives a reload.
+  if (!node.key.isKept && !/(^|&)key=/i.test(fragment)) {
+    const parts = [fragment, `key=${seedOf(node)}`, !/ticket\d/i.test(fragment) && node.privateTicket()];
+    history.replaceState(null, '', `#${parts.filter(Boolean).join('&')}`);
+  }
+  location.reload();
+}

@@ -1,0 +1,150 @@
+// @ts-check
+/**
+ * The sheet in which a returning player gets their key back: from the host, from a return link, or from 24
+ * words.
+ *
+ * @module
+ */
+
+import { parseLink } from './address.js';
+import { h, tell } from './dom.js';
+import { doorText } from './door-text.js';
+import { action, field, form } from './forms.js';
+import { findHolders, peerOf, requestKey, setConsent, switchKey } from './keys.js';
+import { Refused } from './node.js';
+import { hasCode, retry, sentence } from './server.js';
+import { Sheet } from './sheet.js';
+import { chips, say } from './text.js';
+
+/** @typedef {import('./keys.js').Holder} Holder */
+/** @typedef {import('./node.js').PageNode} PageNode */
+
+const words = doorText.recovery;
+
+/** Fetches an account's proved name and chips. @param {PageNode} node @param {string} peer */
+export async function describe(node, peer) {
+  const [{ exists, balance }, chosen] = await retry(() => Promise.all([node.account(peer), node.nameOf(peer)]));
+  /** @type {string} */
+  const name = node.tool({ tool: 'visible', name: chosen });
+  return { exists, balance, isNamed: Boolean(name), name: name || say(words.unnamed, { id: peer.slice(0, 6) }) };
+}
+
+/** Says what becomes of the current key if it is replaced by that of `peer`; empty if it has no account. @param {PageNode} node @param {string} peer */
+export async function switchNotice(node, peer) {
+  const own = await describe(node, node.key.peer);
+  if (!own.exists || peer === node.key.peer) return '';
+  return say(node.key.isKept ? words.setAside : words.discarded, { name: own.name, n: chips(own.balance) });
+}
+
+export class Recovery {
+  /** @type {Recovery | undefined} */
+  static #shared;
+  /** Called once the page's node plays with the restored key. */
+  onRestored = () => {};
+  #sheet = new Sheet('recovery', words.title);
+  /** Identifies the current step, so that an abandoned one stops. */
+  #step = {};
+
+  /** @param {PageNode} node */
+  constructor(node) {
+    this.node = node;
+  }
+
+  /** Returns the one sheet that the join screen and the menu share. @param {PageNode} node */
+  static of(node) {
+    return (Recovery.#shared ??= new Recovery(node));
+  }
+
+  /** @param {string} [name] The name that the player has typed. */
+  open(name = '') {
+    const sheet = this.#sheet;
+    const find = async (/** @type {Record<string, string>} */ { former = '' }) => {
+      const holders = await findHolders(former).catch((error) => (hasCode(error, 'unsupported') ? [] : Promise.reject(error)));
+      if (!holders[0]) throw new Refused('not_found', say(words.unknown, { name: former }));
+      if (holders.length > 1) await this.offer(holders);
+      else void this.#ask(holders[0]);
+    };
+    this.#show(
+      h('p', {}, words.how),
+      form(sheet, words.ask, find, field(words.name, { name: 'former', value: name, maxlength: 80, autocomplete: 'nickname' })),
+      h('details', {}, h('summary', {}, words.other), form(sheet, words.use, ({ secret = '' }) => this.use(this.#parse(secret)),
+        field(words.paste, { name: 'secret', rows: 3, autocapitalize: 'none', spellcheck: 'false' }), h('p', { class: 'quiet' }, words.installed))),
+    );
+  }
+
+  /**
+   * Offers the chips of the players who have a name.
+   *
+   * @param {Holder[]} holders
+   * @param {{name: string, join: () => void}} [newcomer] Lets the player join as a namesake instead.
+   */
+  async offer(holders, newcomer) {
+    const sheet = this.#sheet;
+    const accounts = await Promise.all(holders.map(({ peer }) => describe(this.node, peer)));
+    this.#show(
+      h('p', {}, newcomer ? say(words.known, { name: newcomer.name }) : words.which),
+      ...holders.map((holder, index) => action(
+        sheet, say(words.mine, { name: holder.called, n: chips(accounts[index]?.balance ?? 0) }), () => void this.#ask(holder), { class: index ? null : 'primary' },
+      )),
+      newcomer && action(sheet, words.namesake, () => {
+        sheet.close();
+        newcomer.join();
+      }, { id: 'join-new' }),
+    );
+  }
+
+  /** Switches to a key, after a confirmation if the current one has an account. @param {string} seed @param {boolean} [isFromHost] */
+  async use(seed, isFromHost = false) {
+    const { node } = this;
+    const peer = peerOf(node, seed);
+    const finish = async () => {
+      await switchKey(node, seed);
+      if (isFromHost) setConsent(node, 'wanted');
+      this.#sheet.close();
+      this.onRestored();
+    };
+    const notice = await switchNotice(node, peer);
+    if (!notice) return finish();
+    const { name, balance } = await describe(node, peer);
+    const confirm = action(this.#sheet, say(words.playAs, { name, n: chips(balance) }), finish, { class: 'primary', id: 'switch-key' });
+    return this.#show(h('p', { class: 'warning' }, notice), confirm);
+  }
+
+  /** @param {import('./dom.js').Child[]} children */
+  #show(...children) {
+    this.#step = {};
+    this.#sheet.open(...children);
+    this.#sheet.body.focus();
+  }
+
+  /** Returns the seed in a return link or recovery phrase. @param {string} pasted */
+  #parse(pasted) {
+    const { seed } = parseLink(pasted);
+    if (seed !== null) return seed;
+    if (/^https?:/i.test(pasted)) throw new Refused('bad_request', words.notReturnLink);
+    try {
+      return this.node.seedOf(pasted);
+    } catch (error) {
+      throw new Refused('bad_request', say(words.badWords, { why: sentence(error) }));
+    }
+  }
+
+  /** Shows the code for the host, and waits for the key. @param {Holder} holder */
+  async #ask({ peer, called }) {
+    const code = h('p', { id: 'return-code', class: 'code', role: 'status' });
+    const command = h('code');
+    this.#show(h('p', {}, say(words.showCode, { name: called })), code, h('p', { class: 'quiet' }, words.hostEnters, ' ', command), h('p', { class: 'waiting' }, words.waiting));
+    const step = this.#step;
+    const show = (/** @type {string} */ current) => {
+      tell(code, current);
+      tell(command, `return ${/^[\p{L}\p{N}#_.-]+$/u.test(called) ? called : peer.slice(0, 8)} ${current}`);
+    };
+    try {
+      const seed = await requestKey(this.node, peer, show, () => this.#sheet.isOpen && step === this.#step);
+      if (seed) await this.use(seed, true);
+    } catch (error) {
+      this.open(called);
+      this.#sheet.error(sentence(error));
+    }
+  }
+}

@@ -1,0 +1,69 @@
+// @ts-check
+/**
+ * Requests to the JSON routes of the node that serves the page. Unlike the answers of the page's own
+ * node, their responses are not proved.
+ *
+ * @module
+ */
+
+import { doorText } from './door-text.js';
+import { Refused } from './node.js';
+
+/** Longer than the server's long poll. */
+const TIMEOUT_MS = 40_000;
+const RETRY_MS = 300;
+
+/** @param {number} ms */
+export const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
+
+/** Whether `error` is a refusal with one of these codes. @param {unknown} error @param {string[]} codes */
+export const hasCode = (error, ...codes) => error instanceof Refused && codes.includes(error.code);
+
+/** Returns an error's message as a sentence. @param {unknown} error */
+export function sentence(error) {
+  const message = error instanceof Error ? error.message : String(error);
+  return message.replace(/^./, (first) => first.toUpperCase()).replace(/([^.!?…])$/, '$1.');
+}
+
+/**
+ * Rejects with the API's code, with `unreachable`, or with `unsupported` if the server lacks the route.
+ *
+ * @param {string} path
+ * @param {object} body
+ * @param {string} [secret] The secret of a host link.
+ * @returns {Promise<any>}
+ */
+export async function post(path, body, secret) {
+  const headers = { 'content-type': 'application/json', ...(secret && { authorization: `Bearer ${secret}` }) };
+  // Under the page's own referrer policy, browsers may send `Origin: null`, which the server refuses.
+  const request = fetch(new URL(path, import.meta.url), {
+    method: 'POST', headers, body: JSON.stringify(body), referrerPolicy: 'same-origin', signal: AbortSignal.timeout?.(TIMEOUT_MS),
+  });
+  const response = await request.catch(() => null);
+  if (response && [404, 405].includes(response.status) && response.headers.get('content-type') !== 'application/json') {
+    throw new Refused('unsupported', doorText.unsupported);
+  }
+  const answer = await response?.json().catch(() => undefined);
+  if (!response || answer === undefined) throw new Refused('unreachable', doorText.unreachable);
+  if (!response.ok) throw new Refused(answer.error?.code, answer.error?.message);
+  return answer;
+}
+
+/**
+ * Repeats a request while its error is temporary.
+ *
+ * @template T
+ * @param {() => Promise<T>} request
+ * @param {number} [retries]
+ * @returns {Promise<T>}
+ */
+export async function retry(request, retries = Infinity) {
+  for (let attempt = 0; ; attempt += 1) {
+    try {
+      return await request();
+    } catch (error) {
+      if (attempt >= retries || !hasCode(error, 'busy', 'unreachable')) throw error;
+    }
+    await sleep(RETRY_MS);
+  }
+}
