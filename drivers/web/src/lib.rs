@@ -28,6 +28,7 @@ mod scene;
 mod setup;
 #[cfg(test)]
 mod tests;
+mod tool;
 mod voucher;
 mod watch;
 
@@ -37,3 +38,4 @@ pub use condition::Condition;
 pub use page::{Happened, Output, Page, seed_of};
 pub use question::Question;
 pub use setup::{Server, Setup};
+pub use tool::run_tool;
