@@ -11,6 +11,7 @@ use bitcraps_protocol::identity::PeerId;
 use bitcraps_protocol::light::{Proven, Subject};
 use bitcraps_protocol::node::{LightNode, LightOutput, NotTaken, QuestionId, SubmissionId};
 use bitcraps_protocol::receipt::Trust;
+use bitcraps_protocol::wire::List;
 use bytes::Bytes;
 
 use super::World;
@@ -64,14 +65,13 @@ impl World {
         outcome.err()
     }
 
-    /// Lets a light node look at a table, which makes it a spectator.
+    /// Subscribes a light node to a table, which makes it a spectator.
     pub(super) fn watch_table(&mut self, place: usize, table: TableId) {
-        let (it, subject) = (&mut self.places[place], Subject::Entry(StateKey::Table(table)));
+        let it = &mut self.places[place];
         let now = it.clock.local(self.now);
         let Some(Process::Light(node)) = &mut it.process else { return };
-        if let Ok(question) = node.ask(now, subject) {
-            it.client.questions.insert(question, subject);
-        }
+        let keys = List::new(vec![StateKey::Table(table)]).expect("one key");
+        node.subscribe(now, keys, Some(table));
         self.carry_out(place);
     }
 

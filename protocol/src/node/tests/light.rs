@@ -47,10 +47,11 @@ impl World {
         self.link_up(LIGHT);
     }
 
-    /// Queries a table, which makes the light node its spectator.
+    /// Subscribes to a table, which makes the light node its spectator.
     pub(super) fn watch(&mut self, table: TableId) {
         let light = self.hosts[LIGHT].light.as_mut().expect("it runs");
-        light.ask(self.now, Subject::Entry(crate::chain::StateKey::Table(table))).unwrap();
+        let keys = List::new(vec![crate::chain::StateKey::Table(table)]).unwrap();
+        light.subscribe(self.now, keys, Some(table));
         self.perform_actions(LIGHT);
         self.run_until(SECOND, |_| false);
     }
@@ -449,7 +450,7 @@ fn a_seated_light_node_sends_and_receives_table_chat() {
 }
 
 #[test]
-fn a_spectator_receives_the_chat_of_the_table_that_it_queried_last() {
+fn a_spectator_receives_the_chat_of_the_table_that_it_has_subscribed_to() {
     let mut world = World::with_light(500);
     world.open_table();
     let room = crate::chat::Room::Table(TABLE);
