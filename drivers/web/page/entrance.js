@@ -13,6 +13,7 @@ import { checkName, execute } from './forms.js';
 import { hostLink } from './host-link.js';
 import { rememberLink } from './invite.js';
 import { askToPersist, consentOf, copyState, findHolders, peerOf, reloadWithKey, setConsent, setCopy, switchKey } from './keys.js';
+import { findTables } from './lobby.js';
 import { PageNode } from './node.js';
 import { Recovery, describe, switchNotice } from './recovery.js';
 import { hasCode, retry, sentence, sleep } from './server.js';
@@ -107,8 +108,8 @@ function watchPrivacy(node, screen) {
 /** Returns the only open table, unless the address asks for the lobby. @param {PageNode} node */
 async function onlyTable(node) {
   if (/[#&]tables\b/.test(location.hash)) return null;
-  const tables = await retry(() => node.tables()).catch(() => []);
-  return tables.length === 1 ? (tables[0]?.id ?? null) : null;
+  const page = await retry(() => findTables(node.company, null)).catch(() => null);
+  return page?.open === 1 ? (page.tables[0]?.id ?? null) : null;
 }
 
 /** Finds a spectator's table. @param {PageNode} node @returns {Promise<Entry>} */

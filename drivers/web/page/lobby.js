@@ -37,7 +37,6 @@ export class Lobby {
   #next = null;
   #loads = 0;
   #hasFailed = false;
-  #hasVisited = false;
   #count = h('p', { class: 'quiet', role: 'status' });
   #list = h('ul', { id: 'tables', class: 'stack' });
   #newer = h('button', { id: 'tables-newer', type: 'button', onclick: () => this.#path.length > 1 && void this.#load(this.#path.slice(0, -1)) }, text.newer);
@@ -53,41 +52,32 @@ export class Lobby {
     put(this.#sheet.body, this.#count, this.#list, this.#form);
     put(this.#sheet.footer, h('div', { class: 'row spread' }, this.#newer, refresh, this.#older));
     this.#newer.hidden = this.#older.hidden = true;
-    game.addEventListener('change', () => (this.#hasVisited ||= game.id !== null));
     game.node.addEventListener('event', (event) => {
       const isBack = /** @type {CustomEvent} */ (event).detail.type === 'finalized';
       if (isBack && this.#hasFailed && this.#sheet.isOpen) void this.#load(this.#path);
     });
   }
 
-  /** Shows the newest tables. A page that has not been at a table yet goes straight to the only one. */
+  /** Shows the newest tables. */
   open() {
     if (this.#sheet.isOpen) return;
     put(this.#count, words.loading);
     put(this.#list);
-    if (!this.#isArrival) this.#sheet.open();
+    this.#sheet.open();
     void this.#load([null]);
-  }
-
-  get #isArrival() {
-    return !this.#hasVisited && this.#game.id === null;
   }
 
   /** @param {(number | null)[]} path */
   async #load(path) {
-    const [number, wasArrival] = [++this.#loads, this.#isArrival];
+    const number = ++this.#loads;
     this.#hasFailed = false;
     const page = await findTables(this.#game.node.company, path.at(-1) ?? null).catch((/** @type {Error} */ error) => error);
-    if (number !== this.#loads || (wasArrival && !this.#isArrival)) return;
+    if (number !== this.#loads) return;
     if (page instanceof Error) {
-      if (wasArrival) this.#sheet.open();
       this.#hasFailed = true;
       this.#sheet.error(trouble(page));
       return;
     }
-    const [only] = page.tables;
-    if (wasArrival && page.open === 1 && only) return this.#go(only.id);
-    if (wasArrival) this.#sheet.open();
     [this.#path, this.#next] = [path, page.next];
     this.#draw(page);
   }
@@ -135,9 +125,8 @@ export class Lobby {
 
   /** @param {number} id */
   #go(id) {
-    this.#hasVisited = true;
     // Other parts of the address, such as the TV view or an invitation, stay.
-    const others = location.hash.slice(1).split('&').filter((part) => part && !part.startsWith('table='));
+    const others = location.hash.slice(1).split('&').filter((part) => part && !/^table(s$|=)/.test(part));
     history.replaceState(null, '', `#${[...others, `table=${id}`].join('&')}`);
     void this.#game.visit(id);
     this.#sheet.close();

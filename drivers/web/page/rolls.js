@@ -98,7 +98,7 @@ export class Rolls {
     const isPlayer = Boolean(this.#game.node.company.latest(table.id)?.seat.seated)
       || book.pages.some((page) => page.table === table.id && page.roll.bets.length > 0);
     if (!absence.own.length && !(isPlayer && absence.gone + absence.waiting > 0)) {
-      this.#game.dispatchEvent(new CustomEvent('tell', { detail: { words: absence.summary, isBad: false } }));
+      this.#game.tell(absence.summary);
       return;
     }
     const summary = h('p', { id: 'missed', role: 'status' });

@@ -95,7 +95,7 @@ export const node = (folder, ...words) => [PROGRAM, '--data-dir', folder, ...wor
 export const example = (name) => [join(dirname(PROGRAM), 'examples', name), join(target, 'debug', 'examples', name)].find(existsSync) ?? name;
 
 /** A port that nobody uses. @returns {Promise<number>} */
-const freePort = () =>
+export const freePort = () =>
   new Promise((resolve) => {
     const server = createServer().listen(0, '127.0.0.1', () => {
       const { port } = /** @type {import('node:net').AddressInfo} */ (server.address());
