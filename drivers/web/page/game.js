@@ -245,6 +245,11 @@ export class Game extends EventTarget {
     this.dispatchEvent(new CustomEvent('tell', { detail: { words, isBad } }));
   }
 
+  /** Confirms what the felt already shows. Such a message does not cover the guide. @param {string} words */
+  confirm(words) {
+    this.dispatchEvent(new CustomEvent('tell', { detail: { words, isBad: false, isMinor: true } }));
+  }
+
   /**
    * Sends an operation and waits until it is final. Tells the player if it fails.
    *

@@ -28,9 +28,11 @@ const namedTable = () => Number(/[#&]table=(\d+)/.exec(location.hash)?.[1]) || n
 const sound = new Sound();
 const furniture = emptyTable();
 emptyHeader(sound);
-document.body.classList.toggle('tv', wantsTv());
+/** A page that opens in the TV view watches with a temporary key. */
+const isSpectator = wantsTv();
+document.body.classList.toggle('tv', isSpectator);
 
-const { node, table, greeting } = await enter(openNode(), { isSpectator: wantsTv() });
+const { node, table, greeting } = await enter(openNode(), { isSpectator });
 const game = new Game(node);
 const [chat, standings, rolls, proof, lobby] = [new Chat(game), new Standings(game), new Rolls(game), new Proof(game), new Lobby(game)];
 const menu = new Menu(game, [
@@ -53,6 +55,7 @@ function showView() {
 }
 
 addEventListener('hashchange', () => {
+  if (isSpectator && !wantsTv()) return location.reload();
   showView();
   const id = namedTable();
   if (id !== null) void game.visit(id);

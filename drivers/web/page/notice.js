@@ -22,15 +22,14 @@ export class Notice {
     put(byId('explain'), icon('info'));
   }
 
-  /** Shows a message in the topmost sheet, or for a moment on the table. @param {{words: string, isBad?: boolean}} message */
-  say({ words, isBad = false }) {
+  /** Shows a message in the topmost sheet, or for a moment on the table. @param {{words: string, isBad?: boolean, isMinor?: boolean}} message */
+  say({ words, isBad = false, isMinor = false }) {
     const sheet = Sheet.top;
     if (sheet) return isBad ? sheet.error(words) : sheet.note(words);
     this.clear();
     const toast = byId('toast');
     tell(toast, words);
-    // Confirmations are obvious from the felt, so they do not cover the guide.
-    mark(toast, { 'data-bad': isBad, class: this.#isGuiding && !isBad && words.length < 30 ? 'heard' : null });
+    mark(toast, { 'data-bad': isBad, class: this.#isGuiding && isMinor ? 'heard' : null });
     this.#timer = window.setTimeout(() => this.clear(), (isBad ? 2 : 1) * MESSAGE_MS + LETTER_MS * words.length);
   }
 

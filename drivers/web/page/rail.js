@@ -57,7 +57,7 @@ export class Rail {
   }
 }
 
-/** @param {ScenePlayer} player */
+/** @param {ScenePlayer} player @returns {'left' | 'away' | 'shooter' | 'ready' | 'betting'} */
 function stateOf({ seated, away, shooter, ready }) {
   if (!seated) return 'left';
   if (away) return 'away';

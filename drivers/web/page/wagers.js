@@ -108,7 +108,7 @@ export class Wagers extends EventTarget {
     if (!amount) return this.game.tell(this.obstacle(bet), true);
     const unit = this.choice(bet)?.unit ?? 1;
     const sentence = amount > this.chip && this.chip % unit ? words.did.rounded : words.did.bet;
-    this.game.tell(say(sentence, { n: chips(amount), bet: nameOf(bet), unit }));
+    this.game.confirm(say(sentence, { n: chips(amount), bet: nameOf(bet), unit }));
     void this.make([{ bet, amount }]);
   }
 
@@ -151,7 +151,7 @@ export class Wagers extends EventTarget {
   /** Bets several stakes and lists them for the player. @param {Stake[]} stakes */
   makeAll(stakes) {
     if (!stakes.length) return this.game.tell(words.did.noNumbers, true);
-    this.game.tell(say(words.did.bets, { bets: listOf(stakes) }));
+    this.game.confirm(say(words.did.bets, { bets: listOf(stakes) }));
     void this.make(stakes);
   }
 
@@ -215,7 +215,7 @@ export class Wagers extends EventTarget {
     const { table, round } = game.seat;
     const played = await Promise.all(stakes.map(({ bet, amount }) =>
       game.act({ type: 'take_down', table, round, bet, ...(amount < this.up(bet) && { amount }) })));
-    if (!played.includes(null)) game.tell(say(words.did.down, { bets: listOf(stakes) }));
+    if (!played.includes(null)) game.confirm(say(words.did.down, { bets: listOf(stakes) }));
   }
 
   /** Turns a bet on or off. @param {string} bet @param {boolean} on */

@@ -1,10 +1,12 @@
 // @ts-check
 /**
- * Stands in for the page's node in tests of drawing: it shows the saved answers of a real node, and
- * notes what the page sends. `?fixture=NAME` chooses the answers, and `&with=JSON` changes some.
+ * Replaces the page's node in tests of the screen. It answers from `window.answers` (see `scenes.js`),
+ * and records the operations that the page sends.
  *
  * @module
  */
+
+import { Scenes } from '../page/scene.js';
 
 export class Refused extends Error {
   /** @param {string} code @param {string} message */
@@ -14,99 +16,81 @@ export class Refused extends Error {
   }
 }
 
-/** @typedef {Record<string, any>} Answers */
-
-const WORDS = Array.from({ length: 24 }, (_, index) => `word${index + 1}`).join(' ');
-
 export class PageNode extends EventTarget {
-  /** @param {Answers} answers */
-  constructor(answers) {
-    super();
-    this.answers = answers;
-    /** @type {object[]} */
-    this.sent = [];
-  }
+  /** @type {import('./scenes.js').Answers} */
+  answers = /** @type {any} */ (window).answers;
+  /** @type {object[]} */
+  sent = [];
+  /** The number of scenes that the page has read. */
+  reads = 0;
+  /** The reason for which operations are refused, if any. */
+  refusal = '';
+  /** Whether operations stay pending. */
+  isSlow = false;
+  invitation = null;
+  company = new Scenes(/** @type {any} */ (this), async (question) => this.#answer(/** @type {any} */ (question)));
 
   static async open() {
-    const query = new URLSearchParams(location.search);
-    const answers = await (await fetch(`/fixtures/${query.get('fixture')}.json`)).json();
-    const changes = JSON.parse(query.get('with') ?? '{}');
-    for (const [name, change] of Object.entries(changes)) {
-      answers[name] = Array.isArray(change) ? change : Object.assign(answers[name] ?? {}, change);
-    }
-    if (answers.refused) throw new Refused(answers.refused.code, answers.refused.message);
-    const node = new PageNode(answers);
-    Object.assign(window, { node });
-    return node;
+    return Object.assign(window, { node: new PageNode() }).node;
+  }
+
+  /** @param {import('./scenes.js').Answers} answers */
+  async set(answers) {
+    this.answers = answers;
+    this.dispatchEvent(new Event('change'));
+    await this.company.refresh(Object.keys(answers.names));
+  }
+
+  /** @param {{ask: string}} question */
+  #answer({ ask }) {
+    if (ask === 'scene') return structuredClone(this.answers);
+    if (ask === 'validators') return Object.keys(this.answers.names).slice(1, 3);
+    if (ask === 'standings') return null;
+    throw new Refused('not_found', `the fixture has no ${ask}`);
   }
 
   get key() {
     const { address, peer } = this.answers.status;
-    return {
-      address, peer, isKept: true, words: () => WORDS,
-      restore: async () => { throw new Refused('bad_request', 'a phrase has 24 words'); },
-    };
+    return { address, peer, isKept: true };
   }
 
   get condition() {
     return { online: true, halted: null, ...this.answers.status };
   }
 
-  get invitation() {
-    return null;
+  /** @param {number} id */
+  scene(id) {
+    this.reads += 1;
+    return this.company.scene(id);
   }
 
-  follow() {}
-
-  async tables() {
-    return this.answers.tables;
-  }
-
-  async table() {
-    return this.answers.table;
-  }
-
-  async seat() {
-    return this.answers.seat;
-  }
-
-  /** @param {number} _id @param {string} bet */
-  async odds(_id, bet) {
-    const all = await (await fetch('/fixtures/odds.json')).json();
-    return all.filter((/** @type {{bet: string}} */ odds) => odds.bet === bet);
+  async odds() {
+    return (await fetch('/tests/fixtures/odds.json')).json();
   }
 
   async account() {
-    return { balance: this.answers.seat.balance };
+    return { exists: true, balance: this.answers.seat.balance };
   }
 
-  /** @param {object} operation */
+  /** @param {{type: string}} operation */
   submit(operation) {
     this.sent.push(operation);
-    return { id: String(this.sent.length), outcome: this.answers.never ? new Promise(() => {}) : Promise.resolve({ state: 'final' }) };
+    const outcome = this.refusal ? Promise.reject(new Refused('refused', this.refusal)) : Promise.resolve({ state: 'final' });
+    return { outcome: this.isSlow ? new Promise(() => {}) : outcome };
   }
 
-  async receipt() {
-    return { verdict: this.answers.verdict, dice: this.answers.verdict.shows.dice, bytes: new Uint8Array(3), file: 'roll.receipt' };
-  }
-
-  check() {
-    return this.answers.verdict;
-  }
-
-  chat() {
-    return this.answers.chat?.lines ?? [];
+  /** @param {string} key */
+  async nameOf(key) {
+    return this.answers.names[key] ?? '';
   }
 
   async membership() {
-    return this.answers.membership ?? null;
+    return null;
   }
 
-  async nameOf() {
-    return '';
+  chat() {
+    return [];
   }
 
-  async say() {}
-
-  close() {}
+  follow() {}
 }

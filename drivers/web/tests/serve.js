@@ -18,12 +18,12 @@ const POLICY = "default-src 'none'; script-src 'self'; style-src 'self'; img-src
 export async function serve(port = 0) {
   const server = createServer(async (request, response) => {
     const { pathname } = new URL(request.url ?? '/', 'http://localhost');
-    const name = pathname === '/' ? '/index.html' : pathname;
-    const folder = name === '/node.js' ? '.' : name.startsWith('/fixtures/') ? '.' : '../page';
-    const file = name === '/node.js' ? '/fixture-node.js' : name;
+    // The page is at /page/, as in this directory, so that the fixture node can import its modules.
+    const name = pathname.endsWith('/') ? `${pathname}index.html` : pathname;
+    const file = name === '/page/node.js' ? '/tests/fixture-node.js' : name;
     try {
       if (name.includes('..')) throw new Error('outside');
-      const body = await readFile(new URL(`${folder}${file}`, import.meta.url));
+      const body = await readFile(new URL(`..${file}`, import.meta.url));
       response.writeHead(200, { 'content-type': TYPES[extname(name)] ?? 'application/octet-stream', 'content-security-policy': POLICY });
       response.end(body);
     } catch {
