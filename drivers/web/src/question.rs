@@ -92,6 +92,13 @@ pub enum Question {
         /// An address or a key.
         id: String,
     },
+    /// The terms and state of the page's group ticket, if it has one. Claims nothing.
+    Offer,
+    /// Whether a group ticket still admits new players.
+    IsLinkOpen {
+        /// The ticket, or a link with it.
+        ticket: String,
+    },
     /// A table with the player's view of it and every player's result of the last roll.
     Scene {
         /// The table.
@@ -167,6 +174,8 @@ impl Question {
             | Self::Receipt { .. }
             | Self::Membership { .. }
             | Self::HasName
+            | Self::Offer
+            | Self::IsLinkOpen { .. }
             | Self::Claim => Ok(()),
         }
     }
@@ -235,6 +244,11 @@ impl RequestContext {
                 json(&group::membership(bridge, TableId(id), own).await?)
             }
             Question::HasName => json(&group::has_name(bridge, own).await?),
+            Question::IsLinkOpen { ticket } => json(&group::is_link_open(bridge, &ticket).await?),
+            Question::Offer => match &self.group {
+                Some(group) => json(&group.offer(bridge).await?),
+                None => Ok(Value::Null),
+            },
             Question::Claim => {
                 if let Some(group) = &self.group {
                     return json(&group.advance(bridge).await?);
