@@ -214,7 +214,8 @@ export class Screen {
 
   /** Draws with the next frame, however much happens until then. */
   draw() {
-    this.#frame ||= requestAnimationFrame(() => {
+    if (this.#frame) return;
+    this.#frame = requestAnimationFrame(() => {
       this.#frame = 0;
       this.#drawAll(false);
     });
