@@ -69,8 +69,9 @@ export async function enter(opening, { isSpectator = isTv() } = {}) {
   let node;
   window.addEventListener('hashchange', () => {
     const { ticket: invitation, host, seed } = parseLink(location.hash);
-    if (!invitation && !host && !seed) return;
-    if (node) reloadWithKey(node);
+    // A spectator's key is temporary, so leaving the TV view needs the player's.
+    if (isSpectator ? isTv() : !invitation && !host && !seed) return;
+    if (node && !isSpectator) reloadWithKey(node);
     else location.reload();
   });
   if (!isSpectator && (arrival.ticket || arrival.host || arrival.seed)) {
