@@ -1,65 +1,210 @@
 // @ts-check
-/** A group link in real pages and a real network. */
+/** The join screen and the host's tools, on a real `bitcraps host`. */
 
 import assert from 'node:assert/strict';
-import { after, before, test } from 'node:test';
+import { after, afterEach, before, test } from 'node:test';
 import { launch } from './browser.js';
-import { Network } from './network.js';
-import { PHONE, WIDE, arrive, visit, wrong } from './people.js';
+import { Night, joinAs } from './network.js';
+import { PHONE, WIDE, arrive, atTable, choose, hasChips, isUp, wrong } from './people.js';
+import { isAccessible } from './screens.js';
+
+/** @typedef {import('playwright-core').Page} Page */
 
 /** @type {import('playwright-core').Browser} */
 let browser;
-/** @type {Network} */
-let network;
+/** @type {Night} */
+let night;
 
 before(async () => {
-  [browser, network] = await Promise.all([launch(), Network.start()]);
+  [browser, night] = await Promise.all([launch(), Night.start()]);
+});
+afterEach(async () => {
+  await Promise.all(browser.contexts().map((context) => context.close()));
+  assert.deepEqual(wrong.splice(0), []);
 });
 after(async () => {
   await browser?.close();
-  await network?.close();
+  await night?.close();
 });
 
-/** @param {import('playwright-core').Page} page @param {string} hasText */
-const shows = (page, hasText) => page.locator('#group-state', { hasText }).waitFor();
+/** @param {Page} page @param {string} hasText */
+const shows = (page, hasText) => page.locator('#join-state', { hasText }).waitFor();
+/** @param {Page} page @param {string} name */
+const button = (page, name) => page.getByRole('button', { name, exact: true });
 
-test('one link admits a group once, within its places and with approval', async () => {
-  const table = await network.openTable('group');
-  const invite = async (/** @type {string[]} */ ...flags) => {
-    const { ticket } = await network.command('invite', '--group', '--chips', '500', '--table', String(table), ...flags);
-    return network.page(table).replace(/#.*/, `#${ticket}`);
+/** Opens a link in a browser that first runs `script`. @param {string} link @param {string} script */
+async function arriveWith(link, script) {
+  const page = await arrive(browser, 'about:blank', PHONE);
+  await page.addInitScript(script);
+  await page.goto(link);
+  return page;
+}
+
+/** Types a name and asks to join. @param {Page} page @param {string} name */
+async function knock(page, name) {
+  await page.locator('#join-name').fill(name);
+  await button(page, 'Ask to join').click();
+  await shows(page, 'Waiting for the host');
+}
+
+/** Posts to one of the server's routes from a page. @param {Page} page @param {string} path @param {object} body @param {string} secret */
+const status = (page, path, body, secret) => page.evaluate(async ({ path, body, secret }) => {
+  const headers = { 'content-type': 'application/json', authorization: `Bearer ${secret}` };
+  return (await fetch(path, { method: 'POST', headers, body: JSON.stringify(body) })).status;
+}, { path, body, secret });
+
+test('a name and three taps lead to a first bet, and a returning player is not asked again', async () => {
+  const page = await arriveWith(night.link, 'navigator.storage.persist = async () => (window.persisted = true)');
+  await button(page, 'Join with 500 chips').waitFor();
+  const screen = await page.locator('#entrance').innerText();
+  for (const words of ['Anna invited you', 'Kitchen', 'can know the dice in advance', 'keeps a spare key']) assert.ok(screen.includes(words), screen);
+  await isAccessible(page);
+  await page.locator('#join-go').tap();
+  await page.locator('#join-error', { hasText: 'Type a name' }).waitFor();
+
+  await page.locator('#join-name').tap();
+  await page.keyboard.type('Maya <b>');
+  await page.locator('#join-go').tap();
+  await hasChips(page, 500);
+  await page.locator('#felt [data-bet="field"]').tap();
+  await isUp(page, 'field', 5);
+  assert.equal(await page.evaluate('window.persisted'), true);
+  assert.equal(new URL(page.url()).hash, '#table=1');
+
+  const friend = await arrive(browser, night.link, WIDE);
+  await friend.locator('.welcome-players li', { hasText: 'Maya <b>' }).waitFor();
+  await friend.context().close();
+
+  await page.goto(night.link);
+  await page.waitForURL(/#table=1$/);
+  await hasChips(page, 495);
+  await choose(page, 'Invite');
+  assert.equal(await page.locator('#invite-link').inputValue(), night.link);
+  await page.keyboard.press('Escape');
+  await choose(page, 'Leave the table');
+  await hasChips(page, 500);
+});
+
+test('only a tap claims a voucher, and a second one in the same tab adds its chips', async () => {
+  const link = await night.voucher();
+  const scanner = await arrive(browser, link, WIDE);
+  await button(scanner, 'Join with 500 chips').waitFor();
+
+  const page = await arrive(browser, link, PHONE);
+  await joinAs(page, link, 'Vera');
+  await hasChips(page, 500);
+  await scanner.reload();
+  await shows(scanner, 'already used');
+
+  await page.goto(await night.voucher());
+  await button(page, 'Take 500 chips').tap();
+  await hasChips(page, 1000);
+});
+
+test('a browser without storage is warned first, and keeps its chips through a second link', async () => {
+  const blocked = 'Object.defineProperty(window, "localStorage", { get() { throw new DOMException("denied", "SecurityError"); } })';
+  const link = await night.voucher();
+  const page = await arriveWith(link, blocked);
+  await page.locator('#join-unkept', { hasText: 'cannot save your key' }).waitFor();
+  await joinAs(page, link, 'Priya');
+  await hasChips(page, 500);
+  await page.goto(await night.voucher(100));
+  await button(page, 'Play as Priya with 500 chips').tap();
+  await button(page, 'Take 100 chips').tap();
+  await hasChips(page, 600);
+});
+
+test('a browser without WebAssembly and a damaged link are told what to do', async () => {
+  await shows(await arriveWith(night.link, 'delete globalThis.WebAssembly'), 'Lockdown Mode');
+  const page = await arrive(browser, night.link.slice(0, -9), PHONE);
+  await shows(page, 'the whole link');
+  await isAccessible(page);
+});
+
+test('the host admits, declines, pays, mutes, removes, pauses and controls the link, and no guest can', async () => {
+  await night.command('invite', '--group', '--players', '2', '--approve');
+  const host = await arrive(browser, night.hostLink, WIDE);
+  await host.locator('#join-name').fill('Hosty');
+  await button(host, 'Join with 500 chips').click();
+  await hasChips(host, 500);
+  assert.equal(new URL(host.url()).hash, '#table=1');
+  await host.reload();
+
+  const carl = await arrive(browser, night.link, PHONE);
+  await knock(carl, 'Carl');
+  await host.locator('#menu-badge', { hasText: '1' }).waitFor();
+  await choose(host, 'Host tools (1 waiting)');
+  await isAccessible(host);
+  await button(host, 'Decline: Carl').click();
+  await shows(carl, 'didn’t let you in');
+  await carl.reload();
+  await button(carl, 'Ask to join').click();
+  await shows(carl, 'Waiting for the host');
+  await carl.reload();
+  await shows(carl, 'Waiting for the host');
+  await button(host, 'Let in: Carl').click();
+  await hasChips(carl, 500);
+
+  await choose(carl, 'Ask for a re-buy');
+  await button(host, 'Decline: Carl').click();
+  await carl.locator('#menu').click();
+  await button(carl, 'Invite').waitFor();
+  assert.equal(await carl.getByRole('button', { name: /Host tools/ }).count(), 0);
+  await carl.keyboard.press('Escape');
+  await button(host, 'Decline: Carl').waitFor({ state: 'detached' });
+  await carl.reload();
+  await hasChips(carl, 500);
+  await choose(carl, 'Ask for a re-buy');
+  await button(host, 'Give 500: Carl').click();
+  await hasChips(carl, 1000);
+
+  const secret = night.hostLink.replace(/.*=/, '');
+  const { peer } = await night.command('balance', 'Carl');
+  assert.equal(await status(carl, '/host/tools', { type: 'pause' }, night.link.replace(/.*#/, '')), 401);
+  assert.equal(await status(carl, '/host/state', {}, ''), 401);
+  assert.equal(await status(host, '/host/tools', { type: 'transfer', to: peer, amount: 1 }, secret), 400);
+  assert.equal(await status(host, '/host/tools', { type: 'rebuy', player: peer }, secret), 409);
+
+  /** Uses a tool, waits for the button that follows it, and returns the game. @param {string} name @param {string} next @param {number} [taps] */
+  const use = async (name, next, taps = 1) => {
+    for (let tap = 0; tap < taps; tap += 1) await button(host, name).click();
+    await button(host, next).waitFor();
+    return night.command('game', 'show');
   };
-  const link = await invite('--players', '2');
-  const [anna, bert] = await Promise.all([visit(browser, link, WIDE), visit(browser, link, PHONE)]);
-  await bert.context().close();
+  const carlOnly = [{ peer, called: 'Carl' }];
+  assert.deepEqual((await use('Mute: Carl', 'Unmute: Carl')).muted, carlOnly);
+  assert.deepEqual((await use('Unmute: Carl', 'Mute: Carl')).muted, []);
+  assert.deepEqual((await use('Remove: Carl', 'Let back in: Carl', 2)).removed, carlOnly);
+  assert.deepEqual((await use('Let back in: Carl', 'Remove: Carl')).removed, []);
+  assert.equal((await use('Pause', 'Resume')).paused, true);
+  assert.equal((await use('Resume', 'Pause')).paused, false);
 
-  await anna.waitForURL(/#table=/);
-  await anna.goto(link);
-  await anna.locator('#toast', { hasText: 'Welcome back' }).waitFor();
-  await anna.waitForURL(/#table=/);
-  await anna.reload();
-  await anna.locator('#purse', { hasText: /^500 chips/ }).waitFor();
-  await anna.context().close();
-
-  const carl = await arrive(browser, link, PHONE);
-  await shows(carl, 'This game is full');
-
-  assert.equal(await invite('--players', '2', '--approve', '--expires', '1h'), link);
-  await carl.reload();
-  await shows(carl, 'Waiting for the host');
-  await carl.locator('#own-name').fill('Carl');
-  await carl.keyboard.press('Enter');
-  await carl.locator('#own-name').waitFor({ state: 'hidden' });
-  await carl.reload();
-  await shows(carl, 'Waiting for the host');
-  await network.command('game', 'admit', 'Carl');
-  await carl.locator('#purse', { hasText: /^500 chips/ }).waitFor();
-  await carl.locator('#group').waitFor({ state: 'hidden' });
-  await carl.context().close();
-
-  await network.command('game', 'revoke');
-  const dora = await arrive(browser, link, WIDE);
+  const dora = carl;
+  await dora.evaluate(() => localStorage.clear());
+  await dora.goto(night.link);
+  await shows(dora, 'This game is full');
+  await button(host, 'Renew').click();
+  await host.locator('#link-terms', { hasText: '2 of 2 places' }).waitFor();
+  await button(dora, 'Try again').click();
+  await button(dora, 'Ask to join').waitFor();
+  for (let tap = 0; tap < 2; tap += 1) await button(host, 'Revoke').click();
+  await host.locator('#link-terms', { hasText: 'No link' }).waitFor();
+  await dora.reload();
   await shows(dora, 'revoked');
-  await dora.context().close();
-  assert.deepEqual(wrong, []);
+  await button(host, 'New link').click();
+  const link = night.here(await host.locator('#group-link').inputValue());
+  await dora.reload();
+  await shows(dora, 'out of date');
+  await night.command('invite', '--group', '--expires', '2s');
+  await host.locator('#link-terms', { hasText: 'expired' }).waitFor();
+  await dora.goto(link);
+  await shows(dora, 'expired');
+  await button(dora, 'Watch the table').click();
+  await atTable(dora);
+
+  for (let tap = 0; tap < 2; tap += 1) await button(host, 'Last hand').click();
+  await host.locator('#host-tools', { hasText: 'The table is closing or closed' }).waitFor();
+  await night.command('game', 'host-link', '--new');
+  await host.locator('#host-tools').waitFor({ state: 'hidden' });
+  assert.equal(await status(host, '/host/state', {}, secret), 401);
 });

@@ -8,8 +8,8 @@ import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { after, before, test } from 'node:test';
 import { launch } from './browser.js';
-import { Network } from './network.js';
-import { PHONE, choose, isUp, visit, wrong } from './people.js';
+import { Network, joinAs } from './network.js';
+import { PHONE, arrive, choose, hasChips, place, wrong } from './people.js';
 
 const HOUSE = { namespace: `craps-house-${process.pid}`, device: 'house', address: '192.168.77.1' };
 const GUEST = { namespace: `craps-guest-${process.pid}`, device: 'guest', address: '192.168.77.2' };
@@ -55,16 +55,15 @@ after(async () => {
   }
 });
 
-test('a phone on the same network plays over plain HTTP', { skip }, async () => {
+test('a phone on the same network plays, and gets its chips back, over plain HTTP', { skip }, async () => {
   assert.ok(network && browser);
   const link = await network.link(await network.openTable('kitchen'));
   assert.ok(link.startsWith(`http://${HOUSE.address}:`));
-  const page = await visit(browser, link, PHONE);
+  const page = await arrive(browser, link, PHONE);
+  await joinAs(page, link, 'Maya');
+  await hasChips(page, 500);
   assert.equal(await page.evaluate(() => isSecureContext || 'subtle' in crypto || 'clipboard' in navigator), false);
-  const place = page.locator('[data-bet="pass"]');
-  await place.focus();
-  await page.locator('#bet').tap();
-  await isUp(page, 'pass', 5);
+  await place(page, 'pass');
 
   await choose(page, 'Invite');
   await page.getByRole('button', { name: 'Copy' }).tap();
@@ -72,5 +71,13 @@ test('a phone on the same network plays over plain HTTP', { skip }, async () => 
   assert.ok((await page.locator('#invite-link').inputValue()).startsWith(`http://${HOUSE.address}:`));
   assert.equal(await page.getByText('This address only works on this device').count(), 0);
   await page.context().close();
+
+  const other = await arrive(browser, link, PHONE);
+  await other.locator('#join-return').tap();
+  await other.locator('#field-former').fill('Maya');
+  await other.keyboard.press('Enter');
+  await network.command('game', 'return', 'Maya', await other.locator('#return-code:not(:empty)').innerText());
+  await hasChips(other, 495);
+  await other.context().close();
   assert.deepEqual(wrong, []);
 });

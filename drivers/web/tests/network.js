@@ -224,6 +224,11 @@ export class Night {
     return link.replace(/^[^#]*/, this.origin);
   }
 
+  /** Returns a link with chips for one player. @param {number} [chips] */
+  async voucher(chips = 500) {
+    return this.here(`#${(await this.command('invite', '--chips', String(chips), '--table', '1')).ticket}`);
+  }
+
   /** Runs a command of the host's node. @param {string[]} words */
   command(...words) {
     return ask(join(this.folder, 'host'), words);
