@@ -6,7 +6,7 @@ import { after, afterEach, before, test } from 'node:test';
 import { launch } from './browser.js';
 import { Night, joinAs } from './network.js';
 import { PHONE, WIDE, arrive, atTable, choose, hasChips, isUp, wrong } from './people.js';
-import { isAccessible } from './screens.js';
+import { audit } from './screens.js';
 
 /** @typedef {import('playwright-core').Page} Page */
 
@@ -58,7 +58,7 @@ test('a name and three taps lead to a first bet, and a returning player is not a
   await button(page, 'Join with 500 chips').waitFor();
   const screen = await page.locator('#entrance').innerText();
   for (const words of ['Anna invited you', 'Kitchen', 'can know the dice in advance', 'keeps a spare key']) assert.ok(screen.includes(words), screen);
-  await isAccessible(page);
+  await audit(page);
   await page.locator('#join-go').tap();
   await page.locator('#join-error', { hasText: 'Type a name' }).waitFor();
 
@@ -118,7 +118,7 @@ test('a browser without WebAssembly and a damaged link are told what to do', asy
   await shows(await arriveWith(night.link, 'delete globalThis.WebAssembly'), 'Lockdown Mode');
   const page = await arrive(browser, night.link.slice(0, -9), PHONE);
   await shows(page, 'the whole link');
-  await isAccessible(page);
+  await audit(page);
 });
 
 test('the host admits, declines, pays, mutes, removes, pauses and controls the link, and no guest can', async () => {
@@ -134,7 +134,7 @@ test('the host admits, declines, pays, mutes, removes, pauses and controls the l
   await knock(carl, 'Carl');
   await host.locator('#menu-badge', { hasText: '1' }).waitFor();
   await choose(host, 'Host tools (1 waiting)');
-  await isAccessible(host);
+  await audit(host);
   await button(host, 'Decline: Carl').click();
   await shows(carl, 'didn’t let you in');
   await carl.reload();

@@ -8,7 +8,7 @@ import { after, before, test } from 'node:test';
 import { launch } from './browser.js';
 import { Night, ask, joinAs, node, start } from './network.js';
 import { PHONE, WIDE, arrive, atTable, choose, hasChips, place, wrong } from './people.js';
-import { isAccessible } from './screens.js';
+import { audit } from './screens.js';
 
 /** @typedef {import('playwright-core').Page} Page */
 
@@ -87,7 +87,7 @@ test('a player corrects their name, opens a table with limits, invites, pays, fu
   await joinAs(host, link, 'Dne');
   await atTable(host);
   await host.locator('#menu').click();
-  await isAccessible(host);
+  await audit(host);
   await host.getByRole('button', { name: 'Your name' }).click();
   await host.locator('#field-own-name').fill('Den');
   await host.keyboard.press('Enter');

@@ -6,7 +6,7 @@ import { after, afterEach, before, test } from 'node:test';
 import { launch } from './browser.js';
 import { Night, joinAs } from './network.js';
 import { PHONE, WIDE, arrive, choose, hasChips, wrong } from './people.js';
-import { isAccessible } from './screens.js';
+import { audit } from './screens.js';
 
 /** @typedef {import('playwright-core').Page} Page */
 
@@ -70,7 +70,7 @@ test('the host returns a key at a new address and in another browser, and an imp
   await maya.locator('#join-go').tap();
   await button(maya, 'I’m Maya: get my 577 chips back').tap();
   const code = await codeOf(maya);
-  await isAccessible(maya);
+  await audit(maya);
   const eve = await arrive(browser, night.link, PHONE);
   const stolen = await askFor(eve, 'Maya');
   assert.notEqual(stolen, code);
@@ -107,7 +107,7 @@ test('a return link needs no host, and a replaced key keeps its chips', async ()
   await rita.locator('#copy-state', { hasText: 'no spare key' }).waitFor();
   await rita.getByText('Your return link', { exact: true }).click();
   const link = await rita.locator('#return-link').inputValue();
-  await isAccessible(rita);
+  await audit(rita);
   await rita.context().close();
 
   const phone = await arrive(browser, night.origin, PHONE);
