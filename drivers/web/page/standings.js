@@ -105,7 +105,7 @@ export class Standings {
   }
 
   #draw() {
-    const view = this.#known?.id === this.#game.id ? this.#known.view : undefined;
+    const view = this.#known?.id === this.#game.id ? this.#known.view : this.#game.id === null ? null : undefined;
     const people = view?.overall.players.map(({ player }) => this.#game.node.company.person(player.peer));
     const missing = () => [h('p', { class: 'quiet' }, view === null ? text.noGame : words.loading)];
     this.#switch.hidden = !view;

@@ -3,7 +3,6 @@
 
 import assert from 'node:assert/strict';
 import { mkdtemp, readFile, rm } from 'node:fs/promises';
-import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
@@ -13,12 +12,12 @@ import { signed } from '../page/text.js';
 import { launch } from './browser.js';
 import { Night, ask, freePort, joinAs, node, start } from './network.js';
 import { PATIENCE, arrive, atTable, balance, choose, place, wrong } from './people.js';
+import { audit } from './screens.js';
 import { fromSource } from './source.js';
 
 /** @typedef {import('playwright-core').Page} Page */
 
 const [SMALL, LAPTOP] = [{ width: 360, height: 640 }, { width: 1280, height: 720 }];
-const AXE = await readFile(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8');
 const NAME = '<i>bert</i>';
 const MARKUP = '<img src=x onerror=alert(1)> &amp; {n} \u202eevil';
 
@@ -57,20 +56,18 @@ async function insist(command) {
 }
 
 /** Checks an open sheet at both sizes, and closes it. `BITCRAPS_SHOTS` names a folder for screenshots. @param {Page} page @param {string} id */
-async function audit(page, id) {
+async function inspect(page, id) {
   const own = page.viewportSize() ?? SMALL;
   await page.locator(`#${id}[open]`).waitFor();
-  await page.evaluate(AXE);
   for (const size of [SMALL, LAPTOP]) {
     await page.setViewportSize(size);
-    const found = await page.locator(`#${id}`).evaluate(async (sheet) => {
+    const tooWide = await page.locator(`#${id}`).evaluate(async (sheet) => {
       await Promise.allSettled(sheet.getAnimations().map(({ finished }) => finished));
-      const { violations } = await /** @type {any} */ (window).axe.run(sheet, { runOnly: ['wcag2a', 'wcag2aa', 'wcag21a', 'wcag21aa', 'wcag22aa', 'best-practice'] });
-      const wide = [...sheet.children].filter((part) => part.scrollWidth > part.clientWidth);
-      return [...violations.map((/** @type {any} */ one) => `${one.id}: ${one.nodes[0].html}`), ...wide.map((part) => `overflow: ${part.className}`)];
+      return [...sheet.children].filter((part) => part.scrollWidth > part.clientWidth).map((part) => part.className);
     });
     if (process.env.BITCRAPS_SHOTS) await page.screenshot({ path: join(process.env.BITCRAPS_SHOTS, `${id}-${size.width}.png`) });
-    assert.deepEqual(found, [], `${id} at ${size.width}`);
+    assert.deepEqual(tooWide, [], `${id} at ${size.width}`);
+    await audit(page);
   }
   await page.setViewportSize(own);
   await page.locator(`#${id} .sheet-close`).click();
@@ -106,7 +103,7 @@ test('chat reaches a spectator as text, and survives a reload with its unread ma
   await night.command('chat', '1', lines[2] ?? '');
   await hasUnread(guest, 3);
   await bert.locator('.chat-bubble', { hasText: lines[2] }).waitFor();
-  await audit(bert, 'chat-sheet');
+  await inspect(bert, 'chat-sheet');
   await hasUnread(bert, 0);
 
   await guest.reload();
@@ -135,12 +132,12 @@ test('a player who returns is told the results of the missed rolls', async () =>
   const [result, amount] = [net > 0 ? 'won' : 'lost', Math.abs(net)];
   assert.equal(summary, `You missed 2 rolls. You ${result} ${amount}.`);
   assert.deepEqual(await bert.locator('#missed-sheet small').allTextContents(), [`Roll 1 · Field: ${result} ${amount}`]);
-  await audit(bert, 'missed-sheet');
+  await inspect(bert, 'missed-sheet');
 
   await choose(bert, 'Roll history');
   const [download] = await Promise.all([bert.waitForEvent('download'), bert.locator('#save-rolls').click()]);
   assert.match(await readFile(await download.path(), 'utf8'), new RegExp(`^\ufeff"time".*\r\n.*"Field: ${result} ${amount}"\r\n.*\r\n$`));
-  await audit(bert, 'rolls-sheet');
+  await inspect(bert, 'rolls-sheet');
 });
 
 test('the standings are those of the command', async () => {
@@ -153,7 +150,7 @@ test('the standings are those of the command', async () => {
     assert.deepEqual([shown, shown.length], [expected, 2]);
     assert.equal(await bert.locator('#standings-sheet tfoot .net').last().textContent(), signed(standings[period].bank_net));
   }
-  await audit(bert, 'standings-sheet');
+  await inspect(bert, 'standings-sheet');
 });
 
 test('the proof has names, admits that a lone host could know the dice, and checks files', async () => {
@@ -166,7 +163,7 @@ test('the proof has names, admits that a lone host could know the dice, and chec
   const [download] = await Promise.all([bert.waitForEvent('download'), bert.locator('#save-receipt').click()]);
   for (const summary of await bert.locator('#proof-sheet summary').all()) await summary.click();
   await bert.locator('#verdict').scrollIntoViewIfNeeded();
-  await audit(bert, 'proof-sheet');
+  await inspect(bert, 'proof-sheet');
 
   const buffer = await readFile(await download.path());
   const file = { name: 'receipt', mimeType: 'application/octet-stream', buffer };
@@ -199,7 +196,7 @@ test('the lobby has pages', async () => {
     assert.equal(await guest.locator('#table-17 bdi').textContent({ timeout: 1000 }), '<b>17</b>');
   });
   assert.equal(await guest.locator('#tables a').count(), 16);
-  await audit(guest, 'lobby-sheet');
+  await inspect(guest, 'lobby-sheet');
   await choose(guest, 'All tables');
   await guest.locator('#table-17').waitFor();
   await guest.locator('#tables-older').click();
