@@ -61,7 +61,7 @@ export const words = {
     rank: 'Rank',
     player: 'Player',
     chips: 'Chips',
-    net: 'Won or lost',
+    net: 'Net',
     you: '{name} (you)',
     boughtIn: 'Bought in for {n}',
     others: 'Other players',

@@ -143,7 +143,7 @@ export class Proof {
     const [a, b] = shows.dice;
     return [
       h('p', { class: 'holds' }, pair(shows.dice, 'red'), h('strong', {}, say(text.holds, { n: shows.round, table: shows.name, a, b }))),
-      h('ul', { class: 'facts' }, ...facts.map((fact) => h('li', {}, icon('shield'), fact))),
+      h('ul', { class: 'proof-facts' }, ...facts.map((fact) => h('li', {}, icon('shield'), fact))),
       trust(validators, verdict.trust?.parties ?? 1, isDealt),
       shows.bets.length > 0 && this.#payouts(shows),
       steps(verdict),

@@ -19,6 +19,9 @@ import { chips, say, signed } from './text.js';
 const text = words.standings;
 /** The number of players on a shared screen. */
 const BOARD_ROWS = 8;
+/** An amount that would crowd out the names, such as the host's supply of chips. */
+const LONG = 1_000_000;
+const compact = new Intl.NumberFormat('en', { notation: 'compact', maximumFractionDigits: 1 });
 
 /** The figures that change a player's total chips; placing a bet does not. @param {GameView | null} view */
 const resultsOf = (view) => JSON.stringify(view, (name, value) => (name === 'chips' || name === 'on_table' ? undefined : value));
@@ -128,7 +131,7 @@ export class Standings {
         h('th', { scope: 'row' }, h('div', { class: 'who' }, avatar(person), h('span', {},
           h('bdi', {}, isOwn ? say(text.you, { name: person.name }) : person.name),
           !isBoard && row.bought_in > 0 && h('small', { class: 'quiet' }, say(text.boughtIn, { n: chips(row.bought_in) }))))),
-        h('td', {}, chips(row.chips)), netCell(row.net));
+        h('td', { class: row.chips >= LONG && 'long' }, isBoard && row.chips >= LONG ? compact.format(row.chips) : chips(row.chips)), netCell(row.net));
     });
     const rest = (/** @type {string} */ name, /** @type {string} */ held, /** @type {number} */ net) =>
       h('tr', {}, h('td'), h('th', { scope: 'row' }, name), h('td', {}, held), netCell(net));

@@ -188,14 +188,18 @@ test("a muted player's messages disappear, and they cannot write", async () => {
 });
 
 test('the lobby has pages', async () => {
-  for (let id = 2; id <= 17; id += 1) await insist(() => night.command('table', 'open', `<b>${id}</b>`, '100'));
+  for (let id = 2; id <= 17; id += 1) {
+    // An account can have 16 open tables.
+    if (id === 17) await night.command('table', 'close', '2');
+    await insist(() => night.command('table', 'open', `<b>${id}</b>`, '100'));
+  }
   await choose(guest, 'All tables');
   // The page may still be a block behind the command.
   await insist(async () => {
     await guest.locator('#tables-refresh').click();
     assert.equal(await guest.locator('#table-17 bdi').textContent({ timeout: 1000 }), '<b>17</b>');
   });
-  assert.equal(await guest.locator('#tables a').count(), 16);
+  assert.equal(await guest.locator('#tables a').count(), 15);
   await inspect(guest, 'lobby-sheet');
   await choose(guest, 'All tables');
   await guest.locator('#table-17').waitFor();
