@@ -16,7 +16,7 @@ pub const RUNS: u64 = 400;
 pub const RUNS_FOR_STRATEGIES: u64 = 1_000;
 
 /// The states, by their names in [`Report::counters`].
-pub const STATES: [&str; 57] = [
+pub const STATES: [&str; 56] = [
     // Views.
     "view skipped",
     "several views skipped at once",
@@ -58,7 +58,6 @@ pub const STATES: [&str; 57] = [
     // After recovery.
     "roll due after recovery",
     "gossip probe passed",
-    "spectator probe passed",
     "finality probe passed",
     // Epochs.
     "restarted several epochs behind",

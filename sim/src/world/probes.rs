@@ -241,6 +241,23 @@ mod tests {
     }
 
     #[test]
+    fn a_spectator_that_receives_no_chat_is_caught() {
+        for is_cut_off in [false, true] {
+            let mut world = World::new(Config { light: 3, ..Config::default() }, None);
+            assert_eq!(world.run_until(Time::from_micros(1_500_000)), Ok(()));
+            world.is_playing = false;
+            let (full, all) = (world.config.full_places(), world.config.member_places());
+            if is_cut_off {
+                let (left, right) = ((0..full).collect(), (full..all).collect());
+                world.cut(0, crate::network::Cut { left, right, one_way: false, breaks: true });
+            }
+            let result = require_spectator(&mut world, &(0..all).collect());
+            let passed = world.counters.contains_key("spectator probe passed");
+            assert_eq!((result.is_err(), passed), (is_cut_off, !is_cut_off));
+        }
+    }
+
+    #[test]
     fn gossip_that_does_not_arrive_is_caught() {
         let mut world = World::new(Config::default(), None);
         assert_eq!(world.run_until(Time::from_micros(1_500_000)), Ok(()));
