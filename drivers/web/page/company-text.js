@@ -106,7 +106,7 @@ export const words = {
     none: 'There is no roll to check yet.',
     checking: 'Checking roll {n}…',
     gone: 'The receipt of roll {n} is no longer available.',
-    holds: 'Roll {n} at {table} checks out: {a} and {b}.',
+    holds: 'Roll {n} at {table} checks out: {a}\u00a0and\u00a0{b}.',
     fails: 'This receipt is not valid. Do not trust what it says.',
     thrown: 'Thrown by {name} at {time}, with the bets locked.',
     house: 'the house',

@@ -102,11 +102,7 @@ export class Lobby {
       say(text.bank, { n: chips(table.bank) }),
       table.paused && text.paused, table.last_hand && text.lastHand, table.closing && text.closing,
     ];
-    const go = (/** @type {Event} */ event) => {
-      event.preventDefault();
-      this.#go(table.id);
-    };
-    return h('li', {}, h('a', { id: `table-${table.id}`, href: `#table=${table.id}`, 'aria-current': table.id === this.#game.id && 'true', onclick: go },
+    return h('li', {}, h('button', { id: `table-${table.id}`, type: 'button', 'aria-current': table.id === this.#game.id && 'true', onclick: () => this.#go(table.id) },
       h('bdi', {}, table.name), h('span', { class: 'quiet' }, `#${table.id}`), h('small', { class: 'quiet' }, facts.filter(Boolean).join(' · '))));
   }
 

@@ -188,18 +188,18 @@ test("a muted player's messages disappear, and they cannot write", async () => {
 });
 
 test('the lobby has pages', async () => {
-  for (let id = 2; id <= 17; id += 1) {
-    // An account can have 16 open tables.
-    if (id === 17) await night.command('table', 'close', '2');
-    await insist(() => night.command('table', 'open', `<b>${id}</b>`, '100'));
-  }
+  const open = (/** @type {string} */ name) => insist(() => night.command('table', 'open', name, '100'));
+  await Promise.all(Array.from({ length: 15 }, () => open('<b>Porch</b>')));
+  // An account can have 16 open tables.
+  await night.command('table', 'close', '2');
+  await open('<b>17</b>');
   await choose(guest, 'All tables');
   // The page may still be a block behind the command.
   await insist(async () => {
     await guest.locator('#tables-refresh').click();
     assert.equal(await guest.locator('#table-17 bdi').textContent({ timeout: 1000 }), '<b>17</b>');
   });
-  assert.equal(await guest.locator('#tables a').count(), 15);
+  assert.equal(await guest.locator('#tables button').count(), 15);
   await inspect(guest, 'lobby-sheet');
   await choose(guest, 'All tables');
   await guest.locator('#table-17').waitFor();
@@ -210,7 +210,7 @@ test('the lobby has pages', async () => {
   await guest.locator('#lobby-sheet [role=alert]', { hasText: 'Table 600 is not open.' }).waitFor();
   await guest.locator('#tables-newer').click();
   await guest.locator('#table-9').click();
-  await guest.locator('#where', { hasText: '<b>9</b>' }).waitFor();
+  await guest.locator('#where', { hasText: '<b>Porch</b>' }).waitFor();
   await guest.context().close();
   await night.stop();
 });
