@@ -248,7 +248,8 @@ mod tests {
             world.is_playing = false;
             let (full, all) = (world.config.full_places(), world.config.member_places());
             if is_cut_off {
-                let (left, right) = ((0..full).collect(), (full..all).collect());
+                let (left, right) =
+                    ((0..full as u16).collect(), (full as u16..all as u16).collect());
                 world.cut(0, crate::network::Cut { left, right, one_way: false, breaks: true });
             }
             let result = require_spectator(&mut world, &(0..all).collect());
