@@ -5,7 +5,7 @@ use core::cell::RefCell;
 use core::time::Duration;
 
 use bitcraps_api::group::{ClaimState, Claimant, MAX_REFUSALS, Step};
-use bitcraps_api::ticket::GroupPass;
+use bitcraps_api::ticket::{GroupPass, GroupTicket};
 use bitcraps_api::{Code, Failure, Outcome, proved};
 use bitcraps_protocol::chain::{Operation, StateEntry, StateKey, TableId};
 use bitcraps_protocol::event::Command;
@@ -31,13 +31,44 @@ pub(crate) struct GroupClaim {
 pub(crate) struct Membership {
     host: String,
     buy_in: u64,
+    /// The chips of all the player's buy-ins and re-buys.
+    bought: u64,
     wants_rebuy: bool,
+}
+
+/// The terms of the page's group ticket, before it is claimed.
+#[derive(Serialize)]
+pub(crate) struct Offer {
+    host: String,
+    table: Option<u32>,
+    chips: u64,
+    needs_approval: bool,
+    /// The player's state, or `None` if it can claim a place.
+    claim: Option<ClaimState>,
 }
 
 impl GroupClaim {
     pub(crate) fn new(pass: &GroupPass, network: NetworkId, player: PeerId) -> Self {
         let claimant = RefCell::new(Claimant::new(pass, player));
         Self { host: pass.host, operation: pass.claim(network, player), claimant }
+    }
+
+    /// Returns the invitation's terms without claiming it.
+    pub(crate) async fn offer(&self, bridge: &Bridge) -> Result<Offer, Failure> {
+        let (header, game) = proved::game_entry(|it| bridge.prove(it), self.host).await?;
+        let claim = match self.claimant.borrow().clone().step(&header, game.as_ref()) {
+            Step::Report(state) => Some(state),
+            Step::Claim => None,
+            Step::Retry => return Err(Failure::new(Code::Busy, "the proof is outdated; retry")),
+        };
+        let terms = game.as_ref().and_then(|game| game.invitation.as_ref()).map(|it| it.terms);
+        Ok(Offer {
+            host: self.host.to_string(),
+            table: game.map(|game| game.table.0),
+            chips: terms.map_or(0, |terms| terms.buy_in.0),
+            needs_approval: terms.is_some_and(|terms| terms.needs_approval),
+            claim,
+        })
     }
 
     /// Submits the claim if necessary, and returns its current state.
@@ -84,9 +115,18 @@ pub(crate) async fn membership(
     let host = proved::table_entry(prove, table).await?.1.owner;
     let game = proved::game_entry(prove, host).await?.1;
     Ok(game.filter(|game| game.table == table && host != player).and_then(|game| {
-        let wants_rebuy = game.members.get(&player)?.wants_rebuy;
-        Some(Membership { host: host.to_string(), buy_in: game.buy_in.0, wants_rebuy })
+        let member = game.members.get(&player)?;
+        let (bought, wants_rebuy) = (member.bought_overall.0, member.wants_rebuy);
+        Some(Membership { host: host.to_string(), buy_in: game.buy_in.0, bought, wants_rebuy })
     }))
+}
+
+/// Whether `ticket` is a group ticket that admits new players.
+pub(crate) async fn is_link_open(bridge: &Bridge, ticket: &str) -> Result<bool, Failure> {
+    let Ok(GroupTicket { pass, .. }) = ticket.parse() else { return Ok(false) };
+    let (header, game) = proved::game_entry(|it| bridge.prove(it), pass.host).await?;
+    let stranger = PeerId([0; 32]);
+    Ok(Claimant::new(&pass, stranger).step(&header, game.as_ref()) == Step::Claim)
 }
 
 /// Whether `player` has set a name.

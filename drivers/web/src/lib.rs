@@ -24,9 +24,11 @@ mod group;
 mod joining;
 mod page;
 mod question;
+mod scene;
 mod setup;
 #[cfg(test)]
 mod tests;
+mod tool;
 mod voucher;
 mod watch;
 
@@ -36,3 +38,4 @@ pub use condition::Condition;
 pub use page::{Happened, Output, Page, seed_of};
 pub use question::Question;
 pub use setup::{Server, Setup};
+pub use tool::run_tool;

@@ -2,6 +2,7 @@
 
 mod group;
 mod push;
+mod scene;
 
 use std::collections::VecDeque;
 

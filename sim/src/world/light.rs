@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 
 use bitcraps_protocol::block::Height;
-use bitcraps_protocol::chain::{Operation, StateKey};
+use bitcraps_protocol::chain::{Operation, StateKey, TableId};
 use bitcraps_protocol::craps::Round;
 use bitcraps_protocol::event::{Command, CommandId, Notice, Refusal};
 use bitcraps_protocol::identity::PeerId;
@@ -111,6 +111,16 @@ impl World {
             }
             self.on_proven(place, subject, proven);
         }
+    }
+
+    /// Subscribes a light node to a table, which makes it a spectator.
+    pub(super) fn watch_table(&mut self, place: usize, table: TableId) {
+        let it = &mut self.places[place];
+        let now = it.clock.local(self.now);
+        let Some(Process::Light(node)) = &mut it.process else { return };
+        let keys = List::new(vec![StateKey::Table(table)]).expect("one key");
+        node.subscribe(now, keys, Some(table));
+        self.carry_out(place);
     }
 
     /// Chooses what a client looks up along with a command.

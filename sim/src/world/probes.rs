@@ -48,7 +48,8 @@ pub(super) fn run(world: &mut World, core: &BTreeSet<usize>) -> Result<(), Viola
         return Ok(());
     }
     require_gossip(world, core)?;
-    require_finality(world, core)
+    require_finality(world, core)?;
+    require_spectator(world, core)
 }
 
 /// Requires that chat lines reach every full node. Nothing but gossip carries them, so no block or
@@ -95,6 +96,44 @@ fn require_gossip(world: &mut World, core: &BTreeSet<usize>) -> Result<(), Viola
         allowed_us / 1_000
     );
     Err(world.failure(Check::Liveness, Some(to), message))
+}
+
+/// Requires that a light node without a seat receives the chat of the table that it watches.
+fn require_spectator(world: &mut World, core: &BTreeSet<usize>) -> Result<(), Violation> {
+    // A hostile neighbour can accept the subscription and then withhold the lines.
+    if !world.roles.byzantine.is_empty() || world.views().is_some_and(|views| !views.connected) {
+        return Ok(());
+    }
+    let hop_us = GOSSIP_HOP_US + 3 * world.config.link.latency.most();
+    let allowed_us = (u64::from(world.diameter(core)) + 1) * hop_us;
+    let mut deaf = None;
+    for attempt in 0..LINES {
+        let Some(&(from, table)) = speakers(world, core).first() else { return Ok(()) };
+        let entry = world.node(from).and_then(|node| node.state().table(table));
+        let is_spectator = |place: &usize| {
+            let peer = world.address(*place).peer;
+            world.light_node(*place).is_some() && entry.is_some_and(|it| !may_chat(it, peer))
+        };
+        let Some(spectator) = core.iter().copied().find(is_spectator) else { return Ok(()) };
+        world.watch_table(spectator, table);
+        world.run_for(hop_us)?;
+        let words = Words::new(format!("spectator probe {attempt}")).expect("a short line");
+        let room = Room::Table(table);
+        if !matches!(world.submit(from, Command::Say { room, words: words.clone() }), Some(Ok(_))) {
+            return Ok(());
+        }
+        for _ in 0..allowed_us / LOOK_EVERY_US {
+            world.run_for(LOOK_EVERY_US)?;
+            let node = world.light_node(spectator);
+            if node.is_some_and(|node| node.lines(room).any(|line| line.words == words)) {
+                world.count("spectator probe passed");
+                return Ok(());
+            }
+        }
+        deaf = Some(spectator);
+    }
+    let message = format!("a spectator receives no chat, in {LINES} attempts");
+    Err(world.failure(Check::Liveness, deaf, message))
 }
 
 /// Returns full nodes with a table at which all nodes let them chat.
@@ -199,6 +238,24 @@ mod tests {
     fn a_threefold_slowdown_is_caught() {
         assert_eq!(probe(1), Ok(()));
         assert_eq!(probe(3), Err(Check::Liveness));
+    }
+
+    #[test]
+    fn a_spectator_that_receives_no_chat_is_caught() {
+        for is_cut_off in [false, true] {
+            let mut world = World::new(Config { light: 3, ..Config::default() }, None);
+            assert_eq!(world.run_until(Time::from_micros(1_500_000)), Ok(()));
+            world.is_playing = false;
+            let (full, all) = (world.config.full_places(), world.config.member_places());
+            if is_cut_off {
+                let (left, right) =
+                    ((0..full as u16).collect(), (full as u16..all as u16).collect());
+                world.cut(0, crate::network::Cut { left, right, one_way: false, breaks: true });
+            }
+            let result = require_spectator(&mut world, &(0..all).collect());
+            let passed = world.counters.contains_key("spectator probe passed");
+            assert_eq!((result.is_err(), passed), (is_cut_off, !is_cut_off));
+        }
     }
 
     #[test]
