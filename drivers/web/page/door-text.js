@@ -31,6 +31,8 @@ export const doorText = {
     reload: 'Reload',
     returning: 'I’ve played here before',
     notMe: 'That’s not me',
+    notNow: 'Not now',
+    hostRolls: 'The host’s computer rolls the dice, so it can know them in advance.',
     copy: 'The host keeps a spare key to your chips, in case you lose yours.',
     notKept: 'This browser cannot save your key, so closing or reloading the page signs you out. Open the link in a normal window, or save your return link from the menu after joining.',
     joining: 'Getting your chips…',
@@ -62,6 +64,7 @@ export const doorText = {
   name: {
     label: 'Your name',
     missing: 'Type a name, so that the others know who you are.',
+    taken: 'That name is in use here, so yours would get a few digits. Try adding an initial.',
     long: 'That name is too long. Try a shorter one.',
     save: 'Save',
     saved: 'You’re now {name}.',

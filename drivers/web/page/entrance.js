@@ -125,6 +125,14 @@ async function keepLink(node) {
   if (group && (await retry(() => node.isLinkOpen(group)))) rememberLink(`${pageUrl()}#${group}`);
 }
 
+/** Returns the pattern of the main button's text. @param {Offer} offer @param {boolean} isNamed */
+function buttonFor(offer, isNamed) {
+  if (offer.claim) return words.go;
+  if (offer.needs_approval && !hostLink.isHeld) return words.ask;
+  if (isNamed && !offer.host) return words.take;
+  return offer.chips ? words.join : words.go;
+}
+
 /** One player's way through the join screen. */
 class Entrance {
   /** Resolves the current step with the player's choice. @type {(choice: string) => void} */
@@ -175,17 +183,18 @@ class Entrance {
     if (state === 'taken_before' && own.exists) return { table, greeting: this.#isRestored ? words.welcomeBack : words.refused.taken_before ?? '' };
 
     const [isCopied] = await Promise.all([this.#willCopy(), this.#describe(offer)]);
-    const notes = [node.condition.trust?.dice, isCopied && words.copy].filter(Boolean).map((note) => h('p', {}, note));
+    const { validators, insecure_dealer: isDealt, trust } = node.condition;
+    const notes = [validators === 1 && !isDealt ? words.hostRolls : trust?.dice, isCopied && words.copy].filter(Boolean).map((note) => h('p', {}, note));
     if (state === 'waiting' && own.isNamed) return this.#claim(offer, '', false);
     if (state && !isIn && state !== 'waiting') return this.#turnAway(state, table, notes);
 
-    const label = isIn || state ? words.go : own.exists && own.isNamed && !offer.host ? words.take : offer.needs_approval && !hostLink.isHeld ? words.ask : offer.chips ? words.join : words.go;
-    const button = say(label, { n: chips(offer.chips) });
+    const button = say(buttonFor(offer, own.isNamed), { n: chips(offer.chips) });
     if (!node.key.isKept) notes.unshift(h('p', { class: 'warning', id: 'join-unkept' }, words.notKept));
-    const others = own.exists ? [] : [this.#returning()];
+    const others = [own.exists ? this.#other('skip', words.notNow) : this.#returning()];
     for (;;) {
       const choice = await this.#ask({ asksName: !own.isNamed, button, others, notes });
       if (choice === 'restored') return null;
+      if (choice === 'skip') return { table, greeting: '' };
       try {
         screen.error('');
         const name = own.isNamed ? '' : checkName(node, screen.name.value);
@@ -213,7 +222,7 @@ class Entrance {
     const owner = host ?? scene?.host.key;
     const inviter = owner ? await describe(node, owner) : null;
     const lead = hostLink.isHeld ? words.hosting : inviter?.isNamed ? say(host ? words.invitedBy : words.invitedTo, { name: inviter.name }) : words.invited;
-    this.screen.describe({ lead, title: scene?.table.name ?? node.condition.name, players: scene?.players.filter(({ seated }) => seated) });
+    this.screen.describe({ lead, host: inviter?.name, title: scene?.table.name ?? node.condition.name, players: scene?.players.filter(({ seated }) => seated) });
   }
 
   /** Offers recovery instead of a second buy-in, if a player of this name has a key copy. @param {string} name */

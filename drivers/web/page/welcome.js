@@ -31,8 +31,11 @@ export class Welcome {
     h('div', { class: 'welcome-form' }, this.#status, this.#error, this.#controls, this.#notes)));
 
   /** It lasts through all steps, so that the player can type while the page loads. */
-  name = h('input', { id: 'join-name', maxlength: 32, autocomplete: 'nickname', autocapitalize: 'words', enterkeyhint: 'go', spellcheck: 'false' });
-  #nameField = h('div', { class: 'field' }, h('label', { for: 'join-name' }, doorText.name.label), this.name);
+  name = h('input', { id: 'join-name', maxlength: 32, autocomplete: 'nickname', autocapitalize: 'words', enterkeyhint: 'go', spellcheck: 'false', 'aria-describedby': 'join-hint' });
+  #hint = h('p', { id: 'join-hint', 'aria-live': 'polite' });
+  /** The names of the host and the seated players. @type {string[]} */
+  #names = [];
+  #nameField = h('div', { class: 'field' }, h('label', { for: 'join-name' }, doorText.name.label), this.name, this.#hint);
   #button = h('button', { id: 'join-go', class: 'primary' });
   #form = h('form', { class: 'stack', novalidate: true }, this.#nameField, this.#button);
   #others = h('div', { class: 'welcome-others' });
@@ -41,20 +44,27 @@ export class Welcome {
 
   constructor() {
     put(this.#controls, this.#form, this.#others);
+    this.name.addEventListener('input', () => this.#checkName());
     this.#form.addEventListener('submit', (event) => {
       event.preventDefault();
       this.#submit?.();
     });
   }
 
-  /** Describes the table. @param {{lead: string, title: string, players?: import('../types.js').Person[]}} table */
-  describe({ lead, title, players = [] }) {
+  /** Describes the table. @param {{lead: string, title: string, host?: string, players?: import('../types.js').Person[]}} table */
+  describe({ lead, title, host = '', players = [] }) {
+    this.#names = [host, ...players.map(({ name }) => name)].filter(Boolean).map((name) => name.toLowerCase());
+    this.#checkName();
     tell(this.#lead, lead);
     tell(this.#title, title);
     const shown = players.length > SHOWN_PLAYERS ? players.slice(0, SHOWN_PLAYERS - 1) : players;
     const more = players.length - shown.length;
     put(this.#players, players.length > 0 && h('p', { class: 'quiet' }, words.playing), players.length > 0 && h('ul', {},
       ...shown.map((player) => h('li', {}, avatar(player), h('bdi', {}, player.name))), more > 0 && h('li', {}, say(words.more, { n: more }))));
+  }
+
+  #checkName() {
+    tell(this.#hint, this.#names.includes(this.name.value.trim().toLowerCase()) ? doorText.name.taken : '');
   }
 
   /**

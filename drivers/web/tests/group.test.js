@@ -57,7 +57,7 @@ test('a name and three taps lead to a first bet, and a returning player is not a
   const page = await arriveWith(night.link, 'navigator.storage.persist = async () => (window.persisted = true)');
   await button(page, 'Join with 500 chips').waitFor();
   const screen = await page.locator('#entrance').innerText();
-  for (const words of ['Anna invited you', 'Kitchen', 'can know the dice in advance', 'keeps a spare key']) assert.ok(screen.includes(words), screen);
+  for (const words of ['Anna invited you', 'Kitchen', 'can know them in advance', 'keeps a spare key']) assert.ok(screen.includes(words), screen);
   await audit(page);
   await page.locator('#join-go').tap();
   await page.locator('#join-error', { hasText: 'Type a name' }).waitFor();
@@ -73,6 +73,8 @@ test('a name and three taps lead to a first bet, and a returning player is not a
 
   const friend = await arrive(browser, night.link, WIDE);
   await friend.locator('.welcome-players li', { hasText: 'Maya <b>' }).waitFor();
+  await friend.locator('#join-name').fill('anna');
+  await friend.locator('#join-hint', { hasText: 'in use' }).waitFor();
   await friend.context().close();
 
   await page.goto(night.link);
