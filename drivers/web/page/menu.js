@@ -6,7 +6,7 @@
  */
 
 import { copyable } from './device.js';
-import { byId, h, put } from './dom.js';
+import { byId, h, put, redraw } from './dom.js';
 import { doorText } from './door-text.js';
 import { action, checkName, execute, field, form } from './forms.js';
 import { HostTools } from './host.js';
@@ -27,12 +27,13 @@ export class Menu {
   #sheet = new Sheet('menu-sheet', words.title);
   /** Shows the entry that was chosen. */
   #page = new Sheet('menu-page', '');
+  #list = h('ul', { class: 'entries' });
   #badge = h('span', { id: 'menu-badge', class: 'menu-badge', hidden: true });
   #entries;
   #key;
   #owned;
 
-  /** @param {Game} game @param {Entry[] | (() => Entry[])} [entries] Further entries. Their labels are read each time the menu opens. */
+  /** @param {Game} game @param {Entry[] | (() => Entry[])} [entries] Further entries. Their labels are read whenever the menu is drawn. */
   constructor(game, entries = []) {
     this.game = game;
     this.host = new HostTools(game);
@@ -51,10 +52,17 @@ export class Menu {
       if (pending) button.setAttribute('aria-describedby', this.#badge.id);
       else button.removeAttribute('aria-describedby');
     });
+    for (const source of [game, this.host, this.rebuy]) source.addEventListener('change', () => this.#sheet.isOpen && this.#draw());
     this.#key.check().then((advice) => advice && this.#tell(advice), () => {});
   }
 
   open() {
+    delete this.#list.dataset.shown;
+    this.#draw();
+    this.#sheet.open(this.#list);
+  }
+
+  #draw() {
     const { game, host, rebuy } = this;
     const { seat } = game;
     /** @type {(Entry | false | null | undefined)[]} */
@@ -77,7 +85,8 @@ export class Menu {
       return entry.open();
     };
     const alerts = { error: (/** @type {string} */ message) => void (message && this.#tell(message, true)) };
-    this.#sheet.open(h('ul', { class: 'entries' }, ...entries.map((entry) => entry && h('li', {}, action(alerts, entry.label, () => choose(entry))))));
+    redraw(this.#list, entries.map((entry) => entry && entry.label), () =>
+      entries.map((entry, index) => entry && h('li', {}, action(alerts, entry.label, () => choose(entry), { id: `menu-entry-${index}` }))));
   }
 
   /** @param {string} title @param {import('./dom.js').Child[]} children */

@@ -47,6 +47,10 @@ async function knock(page, name) {
   await shows(page, 'Waiting for the host');
 }
 
+/** Renews the link with a short lifetime. The chain rejects one that ends before its block. @returns {Promise<unknown>} */
+const expireLink = (seconds = 1) =>
+  night.command('invite', '--group', '--expires', `${seconds}s`).catch((error) => (seconds < 32 ? expireLink(2 * seconds) : Promise.reject(error)));
+
 /** Posts to one of the server's routes from a page. @param {Page} page @param {string} path @param {object} body @param {string} secret */
 const status = (page, path, body, secret) => page.evaluate(async ({ path, body, secret }) => {
   const headers = { 'content-type': 'application/json', authorization: `Bearer ${secret}` };
@@ -197,7 +201,7 @@ test('the host admits, declines, pays, mutes, removes, pauses and controls the l
   const link = night.here(await host.locator('#group-link').inputValue());
   await dora.reload();
   await shows(dora, 'out of date');
-  await night.command('invite', '--group', '--expires', '2s');
+  await expireLink();
   await host.locator('#link-terms', { hasText: 'expired' }).waitFor();
   await dora.goto(link);
   await shows(dora, 'expired');
