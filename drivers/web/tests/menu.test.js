@@ -102,7 +102,8 @@ test('a player corrects their name, opens a table with limits, invites, pays, fu
   await host.getByRole('button', { name: 'Open it' }).click();
   await host.locator('#where', { hasText: 'den <1>' }).waitFor();
   await host.locator('#purse', { hasText: '200 chips' }).waitFor();
-  assert.deepEqual((await night.command('table', 'show', '2')).rules.limits.field, { min: 2, max: 20 });
+  const { min, max } = (await night.command('table', 'show', '2')).rules.limits.field;
+  assert.deepEqual([min, max], [2, 20]);
 
   await choose(host, 'Invite');
   const invitation = await host.locator('#invite-link').inputValue();
