@@ -74,7 +74,7 @@ fn group_link_pays_once_and_reports_each_refusal() {
 
     let (host, membership) = (pass(1).host.to_string(), json!({"ask": "membership", "id": 1}));
     assert_eq!(world.submit(json!({"type": "request_rebuy", "host": host}))["state"], "final");
-    let expected = json!({"host": host, "buy_in": CHIPS, "wants_rebuy": true});
+    let expected = json!({"host": host, "buy_in": CHIPS, "bought": CHIPS, "wants_rebuy": true});
     assert_eq!(world.ask(membership.clone()), Ok(expected));
 
     assert_eq!(world.open(11), json!({"state": "full"}));
