@@ -47,6 +47,10 @@ async function knock(page, name) {
   await shows(page, 'Waiting for the host');
 }
 
+/** Renews the link with a short lifetime. The chain rejects one that ends before its block. @returns {Promise<unknown>} */
+const expireLink = (seconds = 1) =>
+  night.command('invite', '--group', '--expires', `${seconds}s`).catch((error) => (seconds < 32 ? expireLink(2 * seconds) : Promise.reject(error)));
+
 /** Posts to one of the server's routes from a page. @param {Page} page @param {string} path @param {object} body @param {string} secret */
 const status = (page, path, body, secret) => page.evaluate(async ({ path, body, secret }) => {
   const headers = { 'content-type': 'application/json', authorization: `Bearer ${secret}` };
@@ -57,7 +61,7 @@ test('a name and three taps lead to a first bet, and a returning player is not a
   const page = await arriveWith(night.link, 'navigator.storage.persist = async () => (window.persisted = true)');
   await button(page, 'Join with 500 chips').waitFor();
   const screen = await page.locator('#entrance').innerText();
-  for (const words of ['Anna invited you', 'Kitchen', 'can know the dice in advance', 'keeps a spare key']) assert.ok(screen.includes(words), screen);
+  for (const words of ['Anna invited you', 'Kitchen', 'can know them in advance', 'keeps a spare key']) assert.ok(screen.includes(words), screen);
   await audit(page);
   await page.locator('#join-go').tap();
   await page.locator('#join-error', { hasText: 'Type a name' }).waitFor();
@@ -73,6 +77,8 @@ test('a name and three taps lead to a first bet, and a returning player is not a
 
   const friend = await arrive(browser, night.link, WIDE);
   await friend.locator('.welcome-players li', { hasText: 'Maya <b>' }).waitFor();
+  await friend.locator('#join-name').fill('anna');
+  await friend.locator('#join-hint', { hasText: 'in use' }).waitFor();
   await friend.context().close();
 
   await page.goto(night.link);
@@ -195,7 +201,7 @@ test('the host admits, declines, pays, mutes, removes, pauses and controls the l
   const link = night.here(await host.locator('#group-link').inputValue());
   await dora.reload();
   await shows(dora, 'out of date');
-  await night.command('invite', '--group', '--expires', '2s');
+  await expireLink();
   await host.locator('#link-terms', { hasText: 'expired' }).waitFor();
   await dora.goto(link);
   await shows(dora, 'expired');
