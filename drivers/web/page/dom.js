@@ -69,11 +69,11 @@ export function tell(element, text) {
  * Sets the attributes that differ.
  *
  * @param {Element} element
- * @param {Record<string, string | number | boolean | null>} attributes `false` and `null` remove one.
+ * @param {Record<string, string | number | boolean | null | undefined>} attributes `false`, `null` and `undefined` remove one.
  */
 export function mark(element, attributes) {
   for (const [name, value] of Object.entries(attributes)) {
-    const wanted = value === false || value === null ? null : value === true ? '' : String(value);
+    const wanted = value === false || value === null || value === undefined ? null : value === true ? '' : String(value);
     if (wanted === element.getAttribute(name)) continue;
     if (wanted === null) element.removeAttribute(name);
     else element.setAttribute(name, wanted);

@@ -267,7 +267,8 @@ export class Screen {
     const { balance, seat } = this.game;
     const inPlay = seat?.on_table ?? 0;
     redraw(byId('purse'), [balance, inPlay], () => (balance === null ? [] : [
-      h('b', {}, chips(balance)), words.header.chips, h('small', {}, ` ${say(words.header.inPlay, { n: chips(inPlay) })}`),
+      h('b', { class: balance >= 100_000 ? 'long' : balance >= 1000 && 'medium' }, chips(balance)), h('span', {}, words.header.chips),
+      h('small', {}, ` ${say(words.header.inPlay, { n: chips(inPlay) })}`),
     ]));
   }
 

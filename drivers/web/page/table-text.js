@@ -128,7 +128,7 @@ export const words = {
     press: 'Press',
     down: 'Take down',
     more: 'More bets',
-    back: 'Back to table',
+    back: 'Table',
     what: '{action}: {bets}',
     noUndo: 'Undo takes back your last bet, until the dice roll.',
     noRepeat: 'Repeat bets again what the last roll took off the table.',

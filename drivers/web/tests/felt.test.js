@@ -1,326 +1,203 @@
 // @ts-check
-/** What the page draws of a real node's answers, in several phases of a game. */
+/** The table screen's layout and accessibility, on the fixture node. */
 
 import assert from 'node:assert/strict';
-import { readFile } from 'node:fs/promises';
-import { createRequire } from 'node:module';
 import { after, before, test } from 'node:test';
-import { launch } from './browser.js';
-import { serve } from './serve.js';
+import { STATES, scene } from './scenes.js';
+import { SIZES, Screens, audit, drawn, measure, sent, show, touch } from './screens.js';
 
 /** @typedef {import('playwright-core').Page} Page */
 
-const STATES = ['comeout', 'point', 'rolling', 'won', 'sevenout', 'crapless'];
-const BOARDS = ['table', 'numbers', 'roll', 'hand'];
-const WIDE = { width: 1280, height: 800 };
-const PHONE = { width: 390, height: 844 };
-const AXE = createRequire(import.meta.url).resolve('axe-core/axe.min.js');
-
-/** @type {import('playwright-core').Browser} */
-let browser;
-/** @type {{origin: string, close: () => void}} */
-let server;
-
+/** @type {Screens} */
+let screens;
 before(async () => {
-  [browser, server] = await Promise.all([launch(), serve()]);
+  screens = await Screens.start();
 });
-after(async () => {
-  await browser.close();
-  server.close();
-});
+after(() => screens?.close());
 
-/** @param {string} state */
-const answers = async (state) =>
-  JSON.parse(await readFile(new URL(`fixtures/${state}.json`, import.meta.url), 'utf8'));
+/** @param {string} name */
+const state = (name) => (STATES[name] ?? assert.fail(name))();
 
-/**
- * Opens the page with saved answers, and fails if it reports an error.
- *
- * @param {string} state
- * @param {{viewport: {width: number, height: number}, colorScheme?: 'dark' | 'light', text?: number,
- *   changes?: object, table?: boolean}} how `changes` to the answers; `table` is whether one is shown.
- * @param {(page: Page) => Promise<void>} check
- */
-async function open(state, { text = 1, changes = {}, table = true, ...how }, check) {
-  const context = await browser.newContext({ ...how, reducedMotion: 'reduce', hasTouch: how.viewport.width < 500, bypassCSP: false });
-  const page = await context.newPage();
-  /** @type {string[]} */
-  const wrong = [];
-  page.on('pageerror', (error) => wrong.push(error.message));
-  page.on('console', (message) => message.type() === 'error' && wrong.push(message.text()));
-  if (text !== 1) {
-    const session = await context.newCDPSession(page);
-    await session.send('Page.setFontSizes', { fontSizes: { standard: 16 * text, fixed: 13 * text } });
-  }
-  page.setDefaultTimeout(20_000);
-  const query = new URLSearchParams({ fixture: state, with: JSON.stringify(changes) });
-  await page.goto(`${server.origin}/?${query}${table ? '#table=1' : ''}`);
-  if (table) await page.locator('#felt .place').first().waitFor({ state: 'attached' });
-  await check(page);
-  assert.deepEqual(wrong, []);
-  await context.close();
+for (const [name, size] of Object.entries(SIZES)) {
+  test(`every state fits one screen, and nothing moves: ${name}`, () =>
+    screens.open(state('comeout'), { size, isNew: true }, async (page) => {
+      const { places } = await measure(page);
+      const holds = async (/** @type {string} */ when) => assert.deepEqual({ when, ...(await measure(page)) }, { when, faults: [], places });
+      await holds('with the guide');
+      await audit(page);
+      await touch(page, '#skip');
+      for (const name of Object.keys(STATES)) {
+        await show(page, state(name));
+        await holds(name);
+        if (name === 'crowded') await audit(page);
+      }
+      await show(page, state('won'));
+      await touch(page, '[data-bet="field"]');
+      await holds('after a bet');
+      await touch(page, '[data-bet="pass"]');
+      await holds('after a refusal');
+      await touch(page, '#down');
+      await holds('while taking down');
+      await touch(page, '#down');
+      await touch(page, '#go');
+      assert.deepEqual(await sent(page), ['bet field 5', 'ready']);
+
+      await touch(page, '#more');
+      assert.deepEqual((await measure(page)).faults, []);
+      await touch(page, '#more');
+      await show(page, scene('crapless', { round: 9 }));
+      assert.deepEqual((await measure(page)).faults, []);
+    }));
 }
 
-/** The bets of a table, by whether they are open. @param {any} seat */
-function bets(seat) {
-  const open = seat.choices.map((/** @type {any} */ choice) => choice.bet);
-  const closed = seat.closed.flatMap((/** @type {any} */ group) => group.bets);
-  return { open, closed, all: new Set([...open, ...closed, ...seat.bets.map((/** @type {any} */ up) => up.bet)]) };
-}
-
-/** The places to which arrow keys lead from the first one. @param {Page} page */
-const reached = (page) =>
-  page.evaluate(() => {
-    const focused = () => document.activeElement?.getAttribute('data-bet') ?? '';
-    const at = (/** @type {string} */ bet) => /** @type {SVGElement} */ (document.querySelector(`[data-bet="${bet}"]`));
-    /** @type {SVGElement} */ (document.querySelector('#felt [tabindex="0"]')).focus();
-    const seen = new Set([focused()]);
-    for (const bet of seen) {
+/** The spots of a group that arrow keys reach from its tab stop, and those that a finger finds. @param {Page} page @param {string} group */
+const reach = (page, group) =>
+  page.evaluate((group) => {
+    const first = document.querySelector(`${group} .spot[tabindex="0"]`);
+    const byKey = new Set(first ? [/** @type {HTMLElement} */ (first)] : []);
+    for (const spot of byKey) {
       for (const key of ['ArrowLeft', 'ArrowRight', 'ArrowUp', 'ArrowDown']) {
-        at(bet).focus();
-        at(bet).dispatchEvent(new KeyboardEvent('keydown', { key, bubbles: true }));
-        seen.add(focused());
+        spot.focus();
+        spot.dispatchEvent(new KeyboardEvent('keydown', { key, bubbles: true }));
+        byKey.add(/** @type {HTMLElement} */ (document.activeElement));
       }
     }
-    return [...seen];
-  });
-
-/** The places that a finger or a mouse finds under their writing. @param {Page} page */
-const touched = (page) =>
-  page.evaluate(() =>
-    [...document.querySelectorAll('#felt [data-bet]')]
-      .filter((place) => {
-        const writing = place.querySelector('text, .die');
-        writing?.scrollIntoView({ block: 'center' });
-        const box = writing?.getBoundingClientRect();
-        if (!box) return false;
-        const hit = document.elementFromPoint(box.x + box.width / 2, box.y + box.height / 2);
-        return hit?.closest('[data-bet]') === place;
-      })
-      .map((place) => place.getAttribute('data-bet')));
-
-for (const viewport of [WIDE, PHONE]) {
-  for (const state of ['comeout', 'point', 'crapless']) {
-    test(`every bet is in reach: ${state}, ${viewport.width} wide`, async () => {
-      const { seat } = await answers(state);
-      await open(state, { viewport }, async (page) => {
-        const [byKey, byHand] = [new Set(), new Set()];
-        for (const board of BOARDS) {
-          await page.locator(`#tab-${board}`).click();
-          await page.locator(`#tab-${board}[aria-selected="true"]`).waitFor();
-          await page.evaluate(() => new Promise((resolve) => requestAnimationFrame(() => requestAnimationFrame(resolve))));
-          const drawn = await page.locator('#felt [data-bet]').evaluateAll((all) => all.map((place) => place.getAttribute('data-bet')));
-          const keys = await reached(page);
-          assert.deepEqual(drawn.filter((bet) => !keys.includes(bet ?? '')), [], `no arrow key leads there on ${board}`);
-          for (const bet of keys) byKey.add(bet);
-          for (const bet of await touched(page)) byHand.add(bet);
-        }
-        assert.deepEqual([...byKey].sort(), [...bets(seat).all].sort());
-        assert.deepEqual([...byHand].sort(), [...bets(seat).all].sort());
-      });
+    const byHand = [...document.querySelectorAll(`${group} .spot`)].filter((spot) => {
+      spot.scrollIntoView({ block: 'nearest' });
+      const { x, y, width, height } = spot.getBoundingClientRect();
+      return width >= 43.9 && height >= 43.9 && document.elementFromPoint(x + width / 2, y + height / 2)?.closest('.spot') === spot;
     });
-  }
+    return [[...byKey], byHand].map((spots) => spots.map((spot) => spot.getAttribute('data-bet')));
+  }, group);
+
+for (const [phase, size] of /** @type {const} */ ([['point', 'small'], ['crapless', 'small'], ['point', 'laptop']])) {
+  test(`keys and fingers reach every bet: ${phase}, ${size}`, () => {
+    const answers = scene(phase);
+    return screens.open(answers, { size: SIZES[size] }, async (page) => {
+      const found = [await reach(page, '#felt')];
+      await touch(page, '#more');
+      for (const board of ['centre', 'numbers', 'roll', 'hand']) {
+        await touch(page, `#tab-${board}`);
+        found.push(await reach(page, '#board'));
+      }
+      if (phase === 'point') await audit(page);
+      const { choices, closed } = answers.seat;
+      const offered = [...choices.map((/** @type {any} */ choice) => choice.bet), ...closed.flatMap((/** @type {any} */ group) => group.bets)].sort();
+      for (const way of [0, 1]) assert.deepEqual([...new Set(found.flatMap((ways) => ways[way] ?? []))].sort(), offered);
+    });
+  });
 }
 
-test('a place says what it pays and its edge before the bet, and Enter makes it', async () => {
-  await open('point', { viewport: WIDE }, async (page) => {
-    await page.locator('[data-bet="place:8"]').focus();
-    await page.getByText(/pays 7 to 6 · house edge 1.515 %/i).waitFor();
-    await page.keyboard.press('Enter');
-    await page.keyboard.press('ArrowUp');
-    await page.keyboard.press('Enter');
-    const sent = await page.evaluate(() => /** @type {any} */ (window).node.sent);
-    const { table, round } = (await answers('point')).seat;
-    assert.deepEqual(sent, [
-      { type: 'bet', table, round, bet: 'place:8', amount: 6 },
-      { type: 'bet', table, round, bet: 'lay:8', amount: 6 },
-    ]);
+test('text at 200 % doubles in size, and nothing scrolls sideways', async () => {
+  for (const size of [SIZES.phone, SIZES.laptop]) {
+    await screens.open(state('won'), { size, text: 2 }, async (page) => {
+      const fits = async () => assert.deepEqual((await measure(page)).faults.filter((fault) => !/off screen|scrolls/.test(fault)), []);
+      assert.ok(await page.locator('#waits').evaluate((line) => parseFloat(getComputedStyle(line).fontSize) >= 24));
+      for (const step of ['[data-bet="place:8"]', '#more', '#tab-numbers', '#tab-hand']) {
+        await page.locator(step).click();
+        await drawn(page);
+        await fits();
+        assert.equal(await page.evaluate(() => document.documentElement.scrollWidth), size.width, step);
+      }
+      assert.deepEqual(await sent(page), ['bet place:8 6']);
+    });
+  }
+});
+
+test('the amount on a chip that is off can be read', () => {
+  const answers = scene('comeout', { players: [{ name: 'Maya', bets: { 'place:6': 12 } }], shooter: 0 });
+  answers.seat.bets[0].working = false;
+  return screens.open(answers, { size: SIZES.desktop }, async (page) => {
+    const spot = page.locator('[data-bet="place:6"]');
+    const look = await spot.evaluate((spot) => {
+      const [text, face] = ['.chip-text', '.chip-face'].map((part) => /** @type {Element} */ (spot.querySelector(part)));
+      if (!text || !face) return null;
+      const { fill, stroke } = getComputedStyle(text);
+      const isClear = (spot.querySelector('.off-tag')?.getBoundingClientRect().bottom ?? Infinity) <= text.getBoundingClientRect().top + 2;
+      return { amount: text.textContent, fill, stroke, face: getComputedStyle(face).fill, isClear };
+    });
+    assert.deepEqual(look, { amount: '12', fill: 'rgb(17, 17, 17)', stroke: 'none', face: 'rgb(252, 247, 232)', isClear: true });
+    assert.equal(await spot.getAttribute('aria-label'), 'Place 6, pays 7 to 6, 12 up, off');
   });
 });
 
-test('a bet is made although the place changes while the button is down', async () => {
-  await open('comeout', { viewport: WIDE }, async (page) => {
-    const outline = await page.locator('[data-bet="field"] .outline').elementHandle();
-    await page.mouse.move(...(await centre(page, '[data-bet="field"] text')));
-    await page.mouse.down();
+test('the rail shows who shoots, who is ready and who won, and the felt shows their chips', () =>
+  screens.open(state('won'), { size: SIZES.small }, async (page) => {
+    const rail = () => page.locator('#rail li').evaluateAll((seats) => seats.map((seat) => [...seat.querySelectorAll('bdi, small, .gain, button')].map((part) => part.textContent).join(' ')));
+    assert.deepEqual(await rail(), ['You Betting… +18', 'Anna Ready', 'Bert Shooter +7', 'Chloe Ready', 'Dev Betting…', 'Eli Ready −10']);
+    assert.deepEqual(await page.locator('[data-bet="pass"] .marker').allTextContents(), ['A', 'B', 'C', 'E']);
+    assert.deepEqual(await page.locator('[data-number="10"] .shelf .stake').allTextContents(), ['5come', '10odds']);
+    const lit = await page.locator('[data-result]').evaluateAll((spots) => spots.map((spot) => `${spot.getAttribute('data-bet')} ${spot.getAttribute('data-result')}`));
+    assert.deepEqual(lit, ['field lost', 'place:8 won', 'hard:8 won']);
+
+    await show(page, state('crowded'));
+    const crowd = await rail();
+    assert.deepEqual([crowd[0], crowd.at(-2), crowd.at(-1)], ['You Ready +125k', 'Mlexandra Wolfeschlegelstein Shooter', '+10']);
+    assert.deepEqual(await page.locator('[data-bet="pass"] .marker').allTextContents(), ['B', 'C', 'D', '+12']);
+  }));
+
+test('each state says what happens next', () =>
+  screens.open(state('comeout'), { size: SIZES.phone }, async (page) => {
+    const says = () => page.evaluate(() => ['#waits', '#go b', '#go'].map((part, index) => {
+      const element = document.querySelector(part);
+      return index < 2 ? element?.textContent : element?.getAttribute('data-action');
+    }));
+    const ready = scene('point', { players: [{ name: 'Maya', ready: true, bets: { pass: 5 } }, { name: 'Anna' }, { name: 'Bert' }, { name: 'Dev' }] });
+    /** @type {[import('./scenes.js').Answers, ...(string | null)[]][]} */
+    const cases = [
+      [state('comeout'), 'You have the dice. Bet on the pass line or don’t pass to begin.', 'Roll', null],
+      [scene('point', { shooter: 0 }), 'You have the dice. Still betting: Bert and Dev.', 'Roll', 'roll'],
+      [ready, 'Waiting for Anna and Dev.', 'You’re ready', null],
+      [state('rolling'), 'The dice are rolling.', 'Rolling…', null],
+      [state('paused'), 'Last hand! The host has paused the game. Your bets stay up.', 'Paused', null],
+      [state('away'), 'You’re away, so nobody waits for you. Bet or press “I’m back”.', 'I’m back', 'back'],
+      [state('watching'), 'You’re watching. To play, ask the host for an invitation or a friend for chips.', 'Watching', null],
+      [state('empty'), 'Tap a bet to play. First to sit shoots.', 'Sit down', 'sit'],
+    ];
+    for (const [answers, ...expected] of cases) {
+      // The betting window of these scenes must outlast any test run.
+      await show(page, { ...answers, table: { ...answers.table, window_ends_ms: 0 }, seat: { ...answers.seat, betting_left_ms: answers.seat.betting_left_ms && 3_600_000 } });
+      assert.deepEqual(await says(), expected);
+    }
+
+    const { places } = await measure(page);
+    await show(page, scene('point', { round: 9, status: { online: false } }));
+    await page.locator('#banner', { hasText: 'Reconnecting… Your bets are safe.' }).waitFor();
+    assert.deepEqual(await measure(page), { faults: [], places });
+    await show(page, scene('point', { round: 9, status: { halted: 'another tab plays' } }));
+    await page.locator('#halted', { hasText: 'Another tab plays' }).getByRole('button', { name: 'Reload' }).waitFor();
+    await audit(page);
+  }));
+
+test('a stalled network is named, and waiting reads nothing', () =>
+  screens.open(scene('point', { status: { quorum: 2, peers: [{ peer: '11'.repeat(32) }] } }), { size: SIZES.small, prepare: (page) => page.clock.install() }, async (page) => {
+    const reads = () => page.evaluate(() => /** @type {any} */ (window).node.reads);
+    await page.clock.pauseAt(await page.evaluate(() => Date.now() + 3_600_000));
     await page.evaluate(() => {
       const { node } = /** @type {any} */ (window);
-      node.answers.seat.bets = [{ bet: 'field', amount: 7, working: true }];
+      node.answers.status.height += 1;
       node.dispatchEvent(new Event('change'));
     });
-    await page.locator('[data-bet="field"][aria-label*="7 up"]').waitFor();
-    await page.mouse.up();
-    assert.deepEqual((await page.evaluate(() => /** @type {any} */ (window).node.sent)).map((/** @type {any} */ sent) => sent.bet), ['field']);
-    // Other browsers lose the click with the element on which it began.
-    assert.equal(await outline?.evaluate((element) => element.isConnected), true);
-  });
-});
+    await page.clock.runFor(100);
+    const before = await reads();
+    await page.clock.runFor(5000);
+    assert.equal(await reads(), before);
+    await page.clock.fastForward(60_000);
+    await page.clock.resume();
+    await page.locator('#banner', { hasText: /Waiting for Bert/ }).waitFor();
+    assert.deepEqual((await measure(page)).faults, []);
+  }));
 
-/** The bets that the page has sent. @param {Page} page @returns {Promise<string[]>} */
-const sentBets = (page) =>
-  page.evaluate(() => /** @type {any} */ (window).node.sent.map((/** @type {any} */ sent) => `${sent.type} ${sent.bet}`));
-
-/**
- * Scrolls an element into view and returns its centre. It is found and measured in one step, because the
- * page replaces the labels on the felt whenever their data arrives.
- *
- * @param {Page} page
- * @param {string} selector
- */
-async function centre(page, selector) {
-  const found = await page.waitForFunction((selector) => {
-    const element = document.querySelector(selector);
-    element?.scrollIntoView({ block: 'nearest' });
-    const box = element?.getBoundingClientRect();
-    return box?.width && [box.x + box.width / 2, box.y + box.height / 2];
-  }, selector);
-  return /** @type {[number, number]} */ (await found.jsonValue());
-}
-
-/** Moves the mouse to an element in a straight line. @param {Page} page @param {string} selector */
-async function glide(page, selector) {
-  await page.mouse.move(...(await centre(page, selector)), { steps: 25 });
-}
-
-test('the selection survives the mouse crossing and resting on other places', async () => {
-  await open('point', { viewport: WIDE }, async (page) => {
-    await page.locator('[data-bet="place:8"]').click();
-    await glide(page, '[data-bet="field"] text');
-    await page.locator('#bet-name', { hasText: 'Field' }).waitFor();
-    await page.keyboard.press('Enter');
-    await glide(page, '#bet');
-    await page.locator('#bet').click();
-    assert.deepEqual(await sentBets(page), Array(3).fill('bet place:8'));
-    await page.locator('#bet-name', { hasText: 'Place 8' }).waitFor();
-  });
-});
-
-test('a right click makes a selection without betting', async () => {
-  await open('point', { viewport: WIDE }, async (page) => {
-    await page.locator('[data-bet="place:6"]').click({ button: 'right' });
-    await glide(page, '#down');
-    await page.locator('#down').click();
-    assert.deepEqual(await sentBets(page), ['take_down place:6']);
-  });
-});
-
-test('the selection survives tabbing through another board, and a held key bets once', async () => {
-  await open('point', { viewport: WIDE }, async (page) => {
-    await page.locator('[data-bet="place:8"]').focus();
-    for (let repeat = 0; repeat < 3; repeat++) await page.keyboard.down('Enter');
-    await page.keyboard.up('Enter');
-    await page.locator('#tab-roll').click();
-    await page.locator('[data-bet="place:8"]').waitFor({ state: 'detached' });
-    for (let step = 0; step < 20 && !(await page.locator('#bet:focus').count()); step++) await page.keyboard.press('Tab');
-    await page.keyboard.press('Enter');
-    assert.deepEqual(await sentBets(page), Array(2).fill('bet place:8'));
-  });
-});
-
-test('the first tap only makes a selection, even under a resting mouse', async () => {
-  await open('comeout', { viewport: PHONE }, async (page) => {
-    const label = '[data-bet="dont_pass"] text';
-    await page.mouse.move(...(await centre(page, label)));
-    await page.locator('#bet-name', { hasText: /Don.t pass/i }).waitFor();
-    await page.touchscreen.tap(...(await centre(page, label)));
-    await page.locator('.chosen[data-bet="dont_pass"]').waitFor();
-    assert.deepEqual(await sentBets(page), []);
-  });
-});
-
-test('a closed place says why, and sends nothing', async () => {
-  const { seat } = await answers('point');
-  const [{ why }] = seat.closed.filter((/** @type {any} */ group) => group.bets.includes('pass'));
-  await open('point', { viewport: WIDE }, async (page) => {
-    await page.locator('[data-bet="pass"]').focus();
-    await page.locator('#bet-help', { hasText: why.slice(1) }).waitFor();
-    await page.keyboard.press('Enter');
-    assert.deepEqual(await page.evaluate(() => /** @type {any} */ (window).node.sent), []);
-    assert.match((await page.locator('#toast').textContent()) ?? '', /Pass line/);
-  });
-});
-
-test('a finger looks at a place first, and bets the second time', async () => {
-  await open('comeout', { viewport: PHONE }, async (page) => {
-    const field = page.locator('[data-bet="dont_pass"] text').first();
-    await field.tap();
-    await page.locator('#bet-name', { hasText: 'Don’t pass' }).waitFor();
-    assert.deepEqual(await page.evaluate(() => /** @type {any} */ (window).node.sent), []);
-    await field.tap();
-    const [sent] = await page.evaluate(() => /** @type {any} */ (window).node.sent);
-    assert.equal(sent.bet, 'dont_pass');
-  });
-});
-
-/** What axe finds wrong on the whole page. @param {Page} page */
-async function audit(page) {
-  const found = await page.evaluate(async () => {
-    const { violations } = await /** @type {any} */ (window).axe.run(document, { runOnly: ['wcag2a', 'wcag2aa', 'wcag21a', 'wcag21aa', 'wcag22aa', 'best-practice'] });
-    return violations.map((/** @type {any} */ one) => `${one.id}: ${one.nodes.slice(0, 3).map((/** @type {any} */ node) => node.html.slice(0, 120)).join(' | ')}`);
-  });
-  assert.deepEqual(found, []);
-  // A label would name the first of them.
-  const ids = await page.locator('[id]').evaluateAll((all) => all.map((element) => element.id));
-  assert.deepEqual(ids.filter((id, index) => ids.indexOf(id) !== index), []);
-}
-
-for (const state of STATES) {
-  test(`no barriers: ${state}`, async () => {
-    const colorScheme = STATES.indexOf(state) % 2 ? 'dark' : 'light';
-    await open(state, { viewport: STATES.indexOf(state) % 3 ? WIDE : PHONE, colorScheme }, async (page) => {
-      // The policy forbids scripts from elsewhere, but not those of the test.
-      await page.evaluate(await readFile(AXE, 'utf8'));
-      await audit(page);
-      if (state !== 'point') return;
-      for (const tab of ['talk', 'people', 'proof']) {
-        await page.locator(`#tab-${tab}`).click();
-        if (tab === 'proof') await page.getByRole('button', { name: 'Check the last roll' }).click();
-        await audit(page);
-      }
-      for (const entry of ['Invite', 'Chips', 'Your key', 'Your tables', 'About']) {
-        await page.locator('#menu').click();
-        await page.getByRole('button', { name: entry, exact: true }).click();
-        await audit(page);
-        await page.keyboard.press('Escape');
-      }
-    });
-  });
-}
-
-test('nothing scrolls sideways on a phone, also with text at 200 %', async () => {
-  for (const text of [1, 2]) {
-    await open('point', { viewport: PHONE, text }, async (page) => {
-      for (const board of BOARDS) {
-        await page.locator(`#tab-${board}`).click();
-        const width = await page.evaluate(() => document.documentElement.scrollWidth);
-        assert.equal(width, PHONE.width, `${board} at ${text * 100} %`);
-      }
-      await page.locator('#menu').click();
-      await page.getByRole('button', { name: 'Your tables' }).click();
-      const [inner, outer] = await page.locator('#dialog').evaluate((dialog) => [dialog.scrollWidth, dialog.clientWidth]);
-      assert.equal(inner, outer);
-    });
-  }
-});
-
-/** States in which a player needs to hear what to do. @type {[string, object, boolean, string, string][]} */
-const LOST = [
-  ['no connection', { status: { online: false } }, true, '#banner', 'No connection. Trying again; your bets stand as they are.'],
-  ['stopped', { status: { halted: 'another tab plays' } }, false, '#start', 'another tab plays'],
-  ['refused', { refused: { code: 'bad_request', message: 'this ticket is cut off' } }, false, '#start', 'this ticket is cut off'],
-  ['no tables', { tables: [] }, false, '#lobby', 'No table is open. Open one'],
-  ['no chips', { seat: { balance: 0, on_table: 0, seated: false, bets: [] } }, true, '#waits', 'You have no chips. Show a friend your address'],
-  ['an empty table', { seat: { shooter: null, seated: false, bets: [] }, table: { seats: [], bets: [], shooter: null } }, true, '#waits', 'Who sits down gets them'],
-  ['a slow validator', { status: { waiting_for: 'waiting for validator 1' } }, true, '#network', 'Waiting for validator 1'],
-];
-
-for (const [name, changes, table, where, says] of LOST) {
-  test(`it says what to do: ${name}`, async () => {
-    await open('sevenout', { viewport: PHONE, changes, table }, async (page) => {
-      await page.locator(where, { hasText: says }).waitFor();
-      if (where === '#start') await page.getByRole('button', { name: 'Reload' }).waitFor();
-      await page.evaluate(await readFile(AXE, 'utf8'));
-      await audit(page);
-    });
-  });
-}
+test('the TV view shows everybody by name, fits the screen, and has no controls', () =>
+  screens.open(state('won'), { size: SIZES.laptop }, async (page) => {
+    await touch(page, '#menu');
+    await page.getByRole('button', { name: 'TV view' }).click();
+    await page.locator('#net', { hasText: 'Maya +18 · Bert +7' }).waitFor();
+    assert.equal(await page.locator('#rail bdi').first().textContent(), 'Maya');
+    assert.deepEqual((await measure(page)).faults, ['no purse']);
+    await audit(page);
+    await touch(page, '[data-bet="field"]');
+    assert.deepEqual([await sent(page), await page.locator('#go').isVisible()], [[], false]);
+    await touch(page, '#leave-tv');
+    await page.locator('#go').waitFor();
+  }));

@@ -32,7 +32,7 @@ export async function visit(browser, link, viewport, chips = '500') {
 
 /** Opens a link as somebody who was never here. @param {import('playwright-core').Browser} browser @param {string} link @param {{width: number, height: number}} viewport */
 export async function arrive(browser, link, viewport) {
-  const context = await browser.newContext({ viewport, hasTouch: viewport.width < 500 });
+  const context = await browser.newContext({ viewport, hasTouch: viewport.width < 1000 });
   const page = await context.newPage();
   page.setDefaultTimeout(PATIENCE);
   page.on('pageerror', (error) => wrong.push(error.message));
