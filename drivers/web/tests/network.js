@@ -95,7 +95,7 @@ export const node = (folder, ...words) => [PROGRAM, '--data-dir', folder, ...wor
 export const example = (name) => [join(dirname(PROGRAM), 'examples', name), join(target, 'debug', 'examples', name)].find(existsSync) ?? name;
 
 /** A port that nobody uses. @returns {Promise<number>} */
-const freePort = () =>
+export const freePort = () =>
   new Promise((resolve) => {
     const server = createServer().listen(0, '127.0.0.1', () => {
       const { port } = /** @type {import('node:net').AddressInfo} */ (server.address());
@@ -222,6 +222,11 @@ export class Night {
   /** Returns a link with the address of this run's page. @param {string} link */
   here(link) {
     return link.replace(/^[^#]*/, this.origin);
+  }
+
+  /** Returns a link with chips for one player. @param {number} [chips] */
+  async voucher(chips = 500) {
+    return this.here(`#${(await this.command('invite', '--chips', String(chips), '--table', '1')).ticket}`);
   }
 
   /** Runs a command of the host's node. @param {string[]} words */

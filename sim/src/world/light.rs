@@ -4,13 +4,14 @@
 use std::collections::BTreeMap;
 
 use bitcraps_protocol::block::Height;
-use bitcraps_protocol::chain::{Operation, StateKey};
+use bitcraps_protocol::chain::{Operation, StateKey, TableId};
 use bitcraps_protocol::craps::Round;
 use bitcraps_protocol::event::{Command, CommandId, Notice, Refusal};
 use bitcraps_protocol::identity::PeerId;
 use bitcraps_protocol::light::{Proven, Subject};
 use bitcraps_protocol::node::{LightNode, LightOutput, NotTaken, QuestionId, SubmissionId};
 use bitcraps_protocol::receipt::Trust;
+use bitcraps_protocol::wire::List;
 use bytes::Bytes;
 
 use super::World;
@@ -62,6 +63,16 @@ impl World {
         self.note(Kind::Submit, place, u64::from(outcome.is_ok()));
         self.carry_out(place);
         outcome.err()
+    }
+
+    /// Subscribes a light node to a table, which makes it a spectator.
+    pub(super) fn watch_table(&mut self, place: usize, table: TableId) {
+        let it = &mut self.places[place];
+        let now = it.clock.local(self.now);
+        let Some(Process::Light(node)) = &mut it.process else { return };
+        let keys = List::new(vec![StateKey::Table(table)]).expect("one key");
+        node.subscribe(now, keys, Some(table));
+        self.carry_out(place);
     }
 
     /// Chooses what a client looks up along with a command.
