@@ -57,7 +57,7 @@ try {
   for (let count = 0; count < LINKS; count += 1) {
     const link = await network.link(door);
     const began = performance.now();
-    const page = await visit(browser, link, PHONE);
+    const page = await visit(browser, link, PHONE, `Guest ${count}`);
     await bet(page);
     first.push(performance.now() - began);
     await page.context().close();
@@ -66,7 +66,7 @@ try {
 
   const table = await network.openTable('full', { max_seats: SEATS });
   const pages = [];
-  for (let count = 0; count < PAGES; count += 1) pages.push(await visit(browser, await network.link(table), PHONE));
+  for (let count = 0; count < PAGES; count += 1) pages.push(await visit(browser, await network.link(table), PHONE, `Player ${count}`));
   const [before, began] = [await cost(), performance.now()];
   /** @type {number[]} */
   const latencies = [];

@@ -23,10 +23,10 @@ const PLAYERS = [
   { name: 'Maya', size: SIZES.phone, bets: ['pass', 'odds:pass', 'come', 'field', 'place:6', 'place:8', 'place:9'] },
 ];
 
-/** Saves a page once its chips have stopped moving. @param {Page} page @param {string} name */
+/** @param {Page} page @param {string} name */
 async function save(page, name) {
-  await page.locator('.flight').first().waitFor({ state: 'detached' });
-  await page.screenshot({ path: join(folder, `${name}.png`), animations: 'disabled', timeout: PATIENCE });
+  await page.locator('#toast:empty').waitFor({ state: 'attached' });
+  await page.screenshot({ path: join(folder, `${name}.png`), timeout: PATIENCE });
   console.log(join(folder, `${name}.png`));
 }
 
@@ -54,7 +54,7 @@ try {
     }
     await joinAs(page, night.link, name);
     await atTable(page);
-    if (name === 'Maya') await page.locator('#toast:empty').waitFor({ state: 'attached' }).then(() => save(page, 'guide'));
+    if (name === 'Maya') await save(page, 'guide');
     await bet(page, bets);
     await press(page, '#skip');
     pages.push(page);

@@ -68,7 +68,7 @@ export function publicStatusOf(game) {
 /** The states in which the player cannot simply play. @param {Game} game @param {Scene} scene @param {{isOffered: boolean, isPending: boolean}} rebuy @returns {Status | null} */
 function exceptionOf(game, { seat }, rebuy) {
   const { hosting } = seat;
-  if (game.isOffline) return { sentence: status.offline, button: 'offline' };
+  if (game.isOffline) return { sentence: game.node.condition.deceived ? status.unverified : status.offline, button: 'offline' };
   if (hosting?.removed.includes(seat.player)) return { sentence: status.removed, button: 'removed' };
   if (hosting?.closing && !seat.seated) return { sentence: status.closing, button: 'closing' };
   if (hosting?.paused) return { sentence: status.paused, button: 'paused' };

@@ -5,7 +5,7 @@ import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { launch } from './browser.js';
 import { example, start } from './network.js';
-import { WIDE, isUp, roll, visit, wrong } from './people.js';
+import { WIDE, place, press, roll, visit, wrong } from './people.js';
 import { fromSource } from './source.js';
 
 /** @type {import('playwright-core').Browser} */
@@ -34,25 +34,24 @@ test('a player learns that the node lies, and what to do', async () => {
   const page = await visit(browser, link.href, WIDE);
   const banner = page.locator('#banner');
   // While it is honest it is a node like any other.
-  await page.locator('[data-bet="pass"] text').first().click();
-  await isUp(page, 'pass', 5);
+  await place(page, 'pass');
   await roll(page);
   assert.equal(await banner.isVisible(), false);
   const purse = (await page.locator('#purse').textContent()) ?? '';
 
   // It says that everybody has a million chips.
   node.tell('lie');
-  await page.locator('[data-bet="any7"] text').first().click();
-  await banner.filter({ hasText: 'has given a false proof' }).waitFor();
+  await press(page, '[data-bet="any7"]');
+  await banner.filter({ hasText: 'sent a false proof' }).waitFor();
   const said = (await banner.textContent()) ?? '';
-  assert.match(said, /no chips are lost/);
-  assert.match(said, /24 words .* another member for a link/);
+  assert.match(said, /your chips are safe/);
+  assert.match(said, /Your key.* another member’s link/);
   assert.equal(await page.locator('#purse').textContent(), purse);
-  await page.locator('#waits', { hasText: 'Waiting for an answer that can be proved.' }).waitFor();
+  await page.locator('#waits', { hasText: 'Waiting for an answer that can be verified.' }).waitFor();
 
   // Who comes back learns it, too.
   await page.reload();
-  await banner.filter({ hasText: 'has given a false proof' }).waitFor();
+  await banner.filter({ hasText: 'sent a false proof' }).waitFor();
   assert.equal(await page.getByText(/1.000.000/).count(), 0);
   await page.context().close();
   assert.deepEqual(wrong, []);

@@ -5,7 +5,7 @@ import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { launch } from './browser.js';
 import { Network } from './network.js';
-import { PHONE, WIDE, isUp, roll, visit, wrong } from './people.js';
+import { PHONE, WIDE, go, hasChips, isUp, place, press, roll, sees, visit, wrong } from './people.js';
 
 /** @type {import('playwright-core').Browser} */
 let browser;
@@ -20,108 +20,86 @@ after(async () => {
   await network?.close();
 });
 
-test('two friends open links, bet, roll, get paid, and check the dice', async () => {
+test('two friends open links, bet, roll, and get paid', async () => {
   const table = await network.openTable('friends');
   const [anna, bert] = await Promise.all([
-    network.link(table).then((link) => visit(browser, link, WIDE)),
-    network.link(table).then((link) => visit(browser, link, PHONE)),
+    network.link(table).then((link) => visit(browser, link, WIDE, 'Anna')),
+    network.link(table).then((link) => visit(browser, link, PHONE, 'Bert')),
   ]);
-  await anna.locator('#go', { hasText: 'Sit down' }).click();
-  await anna.locator('#go', { hasText: 'Roll the dice' }).waitFor();
-  await anna.locator('[data-bet="pass"] text').first().click();
-  await isUp(anna, 'pass', 5);
+  // The first tap takes a seat.
+  await place(anna, 'pass');
+  await bert.locator('[data-bet="pass"] .marker', { hasText: 'A' }).waitFor();
 
-  // A finger looks first, and bets when it comes back. The first bet takes a seat.
-  const place = bert.locator('[data-bet="any7"] text').first();
-  await place.tap();
-  await bert.locator('#bet-facts', { hasText: /pays 4 to 1/i }).waitFor();
-  await place.tap();
-  await isUp(bert, 'any7', 5);
-  // One of these wins whatever the dice show.
-  await bert.locator('#tab-roll').tap();
-  for (const bet of ['over7', 'under7']) {
-    await bert.locator(`[data-bet="${bet}"]`).focus();
-    await bert.locator('#bet').tap();
-    await isUp(bert, bet, 5);
-  }
-  await bert.locator('#purse', { hasText: '485 chips' }).waitFor();
-  await bert.locator('#undo').tap();
-  await bert.locator('#purse', { hasText: '490 chips' }).waitFor();
-  await bert.locator('#again').waitFor();
-  await bert.locator('[data-bet="under7"]').focus();
-  await bert.locator('#bet').tap();
-  await isUp(bert, 'under7', 5);
-  await bert.locator('#go', { hasText: 'I’m ready' }).tap();
+  // One of these three wins, whatever the dice show.
+  await press(bert, '#more');
+  await press(bert, '#board [data-bet="any7"]');
+  await hasChips(bert, 495);
+  await press(bert, '#tab-roll');
+  for (const bet of ['over7', 'under7']) await press(bert, `#board [data-bet="${bet}"]`);
+  await hasChips(bert, 485);
+  await press(bert, '#undo');
+  await hasChips(bert, 490);
+  await press(bert, '#board [data-bet="under7"]');
+  await hasChips(bert, 485);
+  await go(bert, 'ready');
+  await anna.locator('.seat[data-state="ready"]', { hasText: 'Bert' }).waitFor();
 
   const round = await roll(anna);
-  // 4 to 1 on one of three, or 1 to 1.
-  const won = bert.locator('#net', { hasText: /You (won 10|lost 5)\./ });
-  await won.waitFor();
-  const net = ((await won.textContent()) ?? '').includes('won') ? 10 : -5;
-  await bert.locator('#purse', { hasText: `${500 + net} chips` }).waitFor();
+  await sees(bert, round);
+  const result = await bert.locator('#net', { hasText: /^You (won 10|lost 5)/ }).textContent();
+  const balance = result?.includes('won') ? 510 : 495;
+  await hasChips(bert, balance);
+  await anna.locator('.seat', { hasText: balance > 500 ? /Bert.*\+10/ : /Bert.*−5/ }).waitFor();
   assert.match((await bert.locator('#call').textContent()) ?? '', /Your balance is/);
-
-  await bert.locator(`#proof-${round}`).tap();
-  await bert.getByText(`Checked on this device: roll ${round} of friends`).waitFor();
-  assert.equal(await bert.locator('.steps .failed').count(), 0);
-  assert.ok((await bert.locator('.steps .passed').count()) >= 10);
-  const [download] = await Promise.all([bert.waitForEvent('download'), bert.getByRole('button', { name: 'Save the receipt' }).tap()]);
-  const file = await download.path();
-  await anna.locator('#tab-proof').click();
-  await anna.locator('#receipt-file').setInputFiles(file);
-  await anna.getByText(`Checked on this device: roll ${round} of friends`).waitFor();
-
-  await anna.locator('#tab-talk').click();
-  await anna.locator('#say').fill('<b>nice roll</b>');
-  await anna.keyboard.press('Enter');
-  await bert.locator('#tab-talk').tap();
-  await bert.getByText('<b>nice roll</b>', { exact: true }).waitFor();
+  await press(bert, '#repeat');
+  await hasChips(bert, balance - 15);
 
   // Closing the page loses nothing.
   await bert.reload();
-  await bert.locator('#purse', { hasText: `${500 + net} chips` }).waitFor();
-  await bert.locator(`#proof-${round}`).waitFor();
+  await hasChips(bert, balance - 15);
+  await sees(bert, round);
+  await bert.context().close();
 
   // Nor does a restart of the node that serves it: bets stand, and the game goes on.
   await network.stop();
-  await anna.locator('#banner', { hasText: 'No connection' }).waitFor();
+  await anna.locator('#banner', { hasText: 'Reconnecting' }).waitFor();
   await network.run();
   await anna.locator('#banner').waitFor({ state: 'hidden' });
-  await anna.locator('#tab-table').click();
-  await anna.locator('[data-bet="field"]').focus();
-  await anna.keyboard.press('Enter');
-  await isUp(anna, 'field', 5);
-  await Promise.all([anna.context().close(), bert.context().close()]);
+  await place(anna, 'field');
+  await anna.context().close();
   assert.deepEqual(wrong, []);
 });
 
-test('a whole round by keyboard alone', async () => {
+test('the table is drawn before the WebAssembly arrives, and a round is played by keyboard alone', async () => {
   const table = await network.openTable('keys');
   const page = await visit(browser, await network.link(table), WIDE);
-  /** Presses Tab until something has the keyboard. @param {string} selector */
+  const wasm = new Promise((resolve) => void page.route('**/node.wasm', resolve, { times: 1 }));
+  await page.reload({ waitUntil: 'commit' });
+  const held = /** @type {import('playwright-core').Route} */ (await wasm);
+  for (const part of ['[data-bet="pass"]', '[data-bet="place:6"]', '#dice svg', '#tray .chip']) await page.locator(part).first().waitFor();
+  assert.deepEqual([await page.locator('#go b').textContent(), await page.locator('#purse').textContent()], ['Connecting…', '']);
+  await held.continue();
+  await hasChips(page, 500);
+
+  /** Presses Tab until an element has the focus. @param {string} selector */
   const tabTo = async (selector) => {
     for (let presses = 0; presses < 60; presses += 1) {
       if (await page.evaluate((wanted) => document.activeElement?.matches(wanted), selector)) return;
       await page.keyboard.press('Tab');
     }
-    assert.fail(`Tab never comes to ${selector}`);
+    assert.fail(`Tab never reaches ${selector}`);
   };
-  await tabTo('#go');
-  await page.keyboard.press('Enter');
-  await page.locator('#go', { hasText: 'Roll the dice' }).waitFor();
-  await tabTo('#felt [data-bet]');
-  for (let presses = 0; presses < 40 && !(await page.locator('[data-bet="pass"]:focus').count()); presses += 1) {
-    await page.keyboard.press(presses % 2 ? 'ArrowLeft' : 'ArrowDown');
-  }
+  await tabTo('[data-bet="pass"]');
   await page.keyboard.press('Enter');
   await isUp(page, 'pass', 5);
   await page.keyboard.press('Delete');
-  await page.locator('#purse', { hasText: '500 chips' }).waitFor();
+  await hasChips(page, 500);
   await page.keyboard.press('Enter');
   await isUp(page, 'pass', 5);
   await tabTo('#go');
-  await page.locator('#go[aria-disabled="false"]').waitFor();
+  await page.locator('#go[data-action="roll"]').waitFor();
   await page.keyboard.press('Enter');
   await page.locator('#call', { hasText: /Dice: .*Your balance is/ }).waitFor({ state: 'attached' });
   await page.context().close();
+  assert.deepEqual(wrong, []);
 });

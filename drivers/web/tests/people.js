@@ -5,6 +5,8 @@
  * @module
  */
 
+import { joinAs } from './network.js';
+
 /** @typedef {import('playwright-core').Page} Page */
 
 /** How long a step may take on a busy machine; nothing waits without a reason. */
@@ -16,23 +18,25 @@ export const PHONE = { width: 390, height: 844 };
 export const wrong = [];
 
 /**
- * Opens a link as somebody who was never here, and waits until it says how many chips they have.
+ * Joins with a link as somebody who was never here, and waits for their 500 chips.
  *
  * @param {import('playwright-core').Browser} browser
  * @param {string} link
  * @param {{width: number, height: number}} viewport
- * @param {string} [chips]
+ * @param {string} [name]
  */
-export async function visit(browser, link, viewport, chips = '500') {
+export async function visit(browser, link, viewport, name = 'Maya') {
   const page = await arrive(browser, link, viewport);
+  await joinAs(page, link, name);
   await atTable(page);
-  await page.locator('#purse', { hasText: new RegExp(`^${chips} chips`) }).waitFor();
+  await hasChips(page, 500);
   return page;
 }
 
 /** Opens a link as somebody who was never here. @param {import('playwright-core').Browser} browser @param {string} link @param {{width: number, height: number}} viewport */
 export async function arrive(browser, link, viewport) {
-  const context = await browser.newContext({ viewport, hasTouch: viewport.width < 1000 });
+  // Without a GPU, animations cost more than everything else. `play.test.js` covers them.
+  const context = await browser.newContext({ viewport, hasTouch: viewport.width < 1000, reducedMotion: 'reduce' });
   const page = await context.newPage();
   page.setDefaultTimeout(PATIENCE);
   page.on('pageerror', (error) => wrong.push(error.message));
