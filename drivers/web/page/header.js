@@ -44,8 +44,9 @@ export function connectHeader(game, chat) {
     mark(verified, { hidden: !game.scene, 'data-bad': deceived, 'aria-label': deceived ? label : header.verifiedLabel });
   };
   const showChat = () => {
-    const { unread, latest } = chat;
-    redraw(byId('chat'), unread, () => [icon('chat'), h('b', { class: 'count', 'aria-hidden': 'true' }, unread > 9 ? '9+' : unread || '')]);
+    const { latest } = chat;
+    const unread = chat.unread > 9 ? '9+' : chat.unread || '';
+    redraw(byId('chat'), unread, () => [icon('chat'), h('b', { class: 'count', 'aria-hidden': 'true' }, unread)]);
     mark(byId('chat'), { 'aria-label': unread ? say(header.unread, { n: unread }) : header.chat });
     redraw(byId('said'), latest, () => (latest ? [h('bdi', { class: `coloured ${colourOf(latest)}` }, latest.name), ' ', h('bdi', {}, latest.text)] : []));
   };

@@ -58,9 +58,11 @@ function shortPayout(game, bet) {
 
 export class Spot {
   #note = h('small');
-  #friends = h('span', { class: 'pile friends' });
-  #own = h('span', { class: 'pile own' });
-  #gain = h('b', { class: 'gain' });
+  /** Everything on the spot as one phrase, for screen readers. */
+  #spoken = h('span', { class: 'heard' });
+  #friends = h('span', { class: 'pile friends', 'aria-hidden': 'true' });
+  #own = h('span', { class: 'pile own', 'aria-hidden': 'true' });
+  #gain = h('b', { class: 'gain', 'aria-hidden': 'true' });
   #options;
 
   /**
@@ -80,9 +82,11 @@ export class Spot {
     this.covers = covers;
     this.bet = bet;
     this.element = h(
-      'button', { type: 'button', class: `spot ${kind}`, 'data-bet': bet, tabindex: -1, 'aria-label': options.name ?? nameOf(bet) },
-      h('span', { class: 'print' }, typeof print === 'string' ? h('strong', {}, print) : print, this.#note), this.#friends, this.#own, this.#gain,
+      'button', { type: 'button', class: `spot ${kind}`, 'data-bet': bet, tabindex: -1 },
+      h('span', { class: 'print', 'aria-hidden': 'true' }, typeof print === 'string' ? h('strong', {}, print) : print, this.#note),
+      this.#spoken, this.#friends, this.#own, this.#gain,
     );
+    tell(this.#spoken, options.name ?? nameOf(bet));
     spots.set(this.element, this);
   }
 
@@ -114,7 +118,7 @@ export class Spot {
       ...friends.map(({ name }) => name),
       isClosed && felt.closed,
     ];
-    mark(element, { 'aria-label': facts.filter(Boolean).join(', ') });
+    tell(this.#spoken, facts.filter(Boolean).join(', '));
   }
 
   /** @param {{bet: string, amount: number, sent: number, isOff: boolean}[]} own @param {import('../types.js').Person[]} friends */

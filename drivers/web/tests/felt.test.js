@@ -117,7 +117,7 @@ test('the amount on a chip that is off can be read', () => {
       return { amount: text.textContent, fill, stroke, face: getComputedStyle(face).fill, isClear };
     });
     assert.deepEqual(look, { amount: '12', fill: 'rgb(17, 17, 17)', stroke: 'none', face: 'rgb(252, 247, 232)', isClear: true });
-    assert.equal(await spot.getAttribute('aria-label'), 'Place 6, pays 7 to 6, 12 up, off');
+    await page.getByRole('button', { name: 'Place 6, pays 7 to 6, 12 up, off', exact: true }).waitFor();
   });
 });
 
@@ -142,12 +142,12 @@ test('each state says what happens next', () =>
       const element = document.querySelector(part);
       return index < 2 ? element?.textContent : element?.getAttribute('data-action');
     }));
-    const ready = scene('point', { players: [{ name: 'Maya', ready: true, bets: { pass: 5 } }, { name: 'Anna' }, { name: 'Bert' }, { name: 'Dev' }] });
+    const ready = scene('point', { players: [{ name: 'Maya', ready: true, bets: { pass: 5 } }, { name: 'Anna' }, { name: 'Bert' }, { name: 'Chloe' }] });
     /** @type {[import('./scenes.js').Answers, ...(string | null)[]][]} */
     const cases = [
       [state('comeout'), 'You have the dice. Bet on the pass line or don’t pass to begin.', 'Roll', null],
       [scene('point', { shooter: 0 }), 'You have the dice. Still betting: Bert and Dev.', 'Roll', 'roll'],
-      [ready, 'Waiting for Anna and Dev.', 'You’re ready', null],
+      [ready, 'Waiting for Anna and Chloe.', 'You’re ready', null],
       [state('rolling'), 'The dice are rolling.', 'Rolling…', null],
       [state('paused'), 'Last hand! The host has paused the game. Your bets stay up.', 'Paused', null],
       [state('away'), 'You’re away, so nobody waits for you. Bet or press “I’m back”.', 'I’m back', 'back'],
