@@ -31,7 +31,7 @@ for (const [name, size] of Object.entries(SIZES)) {
         await holds(name);
         if (name === 'crowded') await audit(page);
       }
-      await show(page, state('won'));
+      await show(page, scene('point', { round: 9 }));
       await touch(page, '[data-bet="field"]');
       await holds('after a bet');
       await touch(page, '[data-bet="pass"]');
