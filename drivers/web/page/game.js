@@ -135,6 +135,10 @@ export class Game extends EventTarget {
     return new Set(this.#doing);
   }
 
+  get isShooter() {
+    return Boolean(this.seat && this.seat.shooter === this.seat.player);
+  }
+
   /** Whether bets are closed for a roll. */
   get isRolling() {
     return Boolean(this.seat && (this.seat.rolling || this.#thrownRound >= this.seat.round));
@@ -273,6 +277,11 @@ export class Game extends EventTarget {
       this.#doing.splice(this.#doing.indexOf(operation.type), 1);
       this.changed();
     }
+  }
+
+  /** Gives the dice to the next player. */
+  async passDice() {
+    if (this.seat) await this.act({ type: 'pass_dice', table: this.seat.table, round: this.seat.round }, words.did.passed);
   }
 
   /** Takes a seat, or returns from being away. Concurrent calls share one operation. @returns {Promise<boolean>} */

@@ -35,7 +35,8 @@ document.body.classList.toggle('tv', isSpectator);
 const { node, table, greeting } = await enter(openNode(), { isSpectator });
 const game = new Game(node);
 const [chat, standings, rolls, proof, lobby] = [new Chat(game), new Standings(game), new Rolls(game), new Proof(game), new Lobby(game)];
-const menu = new Menu(game, [
+const menu = new Menu(game, () => [
+  ...(game.isShooter ? [{ label: words.menu.passDice, open: () => game.passDice() }] : []),
   { label: words.menu.standings, open: () => standings.open() },
   { label: words.menu.rolls, open: () => rolls.open() },
   { label: words.menu.guide, open: () => screen.teach() },

@@ -9,7 +9,7 @@
 import { Controls } from './controls.js';
 import { Details } from './details.js';
 import { Dice } from './dice.js';
-import { byId, h, mark, redraw, tell } from './dom.js';
+import { byId, h, mark, put, redraw, tell } from './dom.js';
 import { Felt } from './felt.js';
 import { settle } from './flights.js';
 import { listen } from './gestures.js';
@@ -94,7 +94,8 @@ export class Screen {
       this.#unsettledRound = roll.round;
       dice.throw(roll);
     });
-    on(game, 'roll', (/** @type {import('../types.js').RollResult} */ roll) => tell(byId('call'), spoken(roll, game.balance ?? 0)));
+    // `put`, unlike `tell`, announces the same roll twice in a row.
+    on(game, 'roll', (/** @type {import('../types.js').RollResult} */ roll) => put(byId('call'), spoken(roll, game.balance ?? 0)));
     on(dice, 'thrown', () => {
       surroundings.sound.play('dice');
       mark(byId('play'), { 'data-tumbling': true });
@@ -110,9 +111,9 @@ export class Screen {
     }, TICK_MS);
   }
 
-  /** The facts that change with time alone. */
+  /** The facts that can change without a new scene. */
   #readClocks() {
-    return [this.game.isOffline, this.game.betting.seconds > 0].join();
+    return [this.game.isOffline, warningOf(this.game), this.game.betting.seconds > 0].join();
   }
 
   #followPlayer() {
@@ -250,9 +251,8 @@ export class Screen {
     this.#showPurse();
     mark(byId('play'), { 'data-round': game.seat?.round ?? null, 'data-rolling': game.isRolling, 'data-mode': this.#mode });
     if (roll?.round === this.#unsettledRound) this.#settle(roll);
-    const isShooter = Boolean(game.seat && game.seat.shooter === game.seat.player);
-    if (isShooter && !this.#wasShooter && !isTv) this.surroundings.sound.play('turn');
-    this.#wasShooter = isShooter;
+    if (game.isShooter && !this.#wasShooter && !isTv) this.surroundings.sound.play('turn');
+    this.#wasShooter = game.isShooter;
   }
 
   /** Lays out the dice as the page finds them at a table. */

@@ -72,7 +72,8 @@ function exceptionOf(game, { seat }, rebuy) {
   if (hosting?.removed.includes(seat.player)) return { sentence: status.removed, button: 'removed' };
   if (hosting?.closing && !seat.seated) return { sentence: status.closing, button: 'closing' };
   if (hosting?.paused) return { sentence: status.paused, button: 'paused' };
-  if (!seat.balance && !seat.on_table) {
+  const canAffordNothing = !seat.balance || (seat.choices.length > 0 && seat.choices.every(({ minimum_price: price }) => price > seat.balance));
+  if (canAffordNothing && !seat.on_table) {
     if (rebuy.isPending) return { sentence: status.rebuyPending, button: 'rebuyPending' };
     if (rebuy.isOffered) return { sentence: status.broke, button: 'rebuy' };
     if (!seat.seated) return { sentence: status.noChips, button: 'watching' };

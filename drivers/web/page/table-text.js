@@ -17,7 +17,7 @@ export const words = {
     unread: 'Chat, {n} unread',
   },
 
-  menu: { standings: 'Standings', rolls: 'Roll history', guide: 'Teach me to play', tv: 'TV view', tables: 'All tables' },
+  menu: { passDice: 'Pass the dice on', standings: 'Standings', rolls: 'Roll history', guide: 'Teach me to play', tv: 'TV view', tables: 'All tables' },
 
   rail: {
     you: 'You',
@@ -222,6 +222,7 @@ export const words = {
     down: 'You took back {bets}.',
     on: '{bet} is on.',
     off: '{bet} is off.',
+    passed: 'The dice go to the next player.',
     unseated: 'You were away and lost your seat. Tap a bet to play again.',
     returned: 'Returned to you: {bets}.',
     muted: 'The host has muted you in the chat.',

@@ -62,6 +62,10 @@ test('Undo, Press, Take down, Across and Repeat send the right amounts', () =>
     await does(['#more', '#tab-numbers', '#across', '#board [data-bet="lay:8"]', '#more'], ['bet place:4 5', 'bet place:5 5', 'bet place:10 5', 'bet lay:8 6']);
     await show(page, after(scene('comeout', { round: 8 }), [3, 4], 'seven_out', { Maya: { pass: -10, 'odds:pass': -20, 'place:6': -12 } }));
     await does(['#undo', '#repeat'], ['bet pass 10', 'bet place:6 12']);
+    await show(page, scene('comeout', { round: 8, shooter: 0 }));
+    await touch(page, '#menu');
+    await page.getByRole('button', { name: 'Pass the dice on' }).tap();
+    await does([], ['pass_dice']);
   }));
 
 test('refusals are plain sentences, and appear only after a try', () =>
