@@ -16,6 +16,9 @@ import { chips, say, text } from './text.js';
  * @property {'two' | 'three' | 'twelve' | 'none'} [bar]
  * @property {{two: string, twelve: string, five_for_nine: boolean}} [field]
  * @property {Record<string, string>} [odds]
+ * @property {Record<string, string>} [place]
+ * @property {Record<string, string>} [hardways]
+ * @property {Record<string, string>} [props]
  * @property {boolean} [put_is_contract]
  * @property {number} [window_ms]
  * @property {number} [shooter_ms]
@@ -65,6 +68,18 @@ export function diceOf(bet) {
 
 export const HARDWAYS = ['hard:4', 'hard:10', 'hard:6', 'hard:8'];
 export const PROPS = ['two', 'boxcars', 'three', 'yo', 'any7', 'any_craps', 'horn', 'c_and_e'];
+
+/** The key of a number in the per-number rules. @param {number} number */
+export const pairOf = (number) => ['', 'six_eight', 'five_nine', 'four_ten', 'three_eleven', 'two_twelve'][Math.abs(number - 7)] ?? '';
+
+/** @type {Record<string, string>} */
+const PROP_RULES = { any7: 'any_seven', any_craps: 'any_craps', two: 'two_twelve', boxcars: 'two_twelve', three: 'three_eleven', yo: 'three_eleven' };
+
+/** The ratio that the main felt prints for a bet. It is known even while the bet is closed. @param {string} bet @param {Rules} rules */
+export function printedRatio(bet, rules) {
+  const perNumber = { place: rules.place, hard: rules.hardways }[stemOf(bet)];
+  return perNumber?.[pairOf(Number(numberOf(bet)))] ?? rules.props?.[PROP_RULES[bet] ?? ''];
+}
 
 /** The numbers that can be the point. @param {Rules} rules */
 export const numbersOf = ({ crapless }) => (crapless ? [2, 3, 4, 5, 6, 8, 9, 10, 11, 12] : [4, 5, 6, 8, 9, 10]);

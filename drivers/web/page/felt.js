@@ -6,7 +6,7 @@
  * @module
  */
 
-import { HARDWAYS, PROPS, nameOf, numbersOf } from './bets.js';
+import { HARDWAYS, PROPS, nameOf, numbersOf, pairOf } from './bets.js';
 import { h, mark, put, tell } from './dom.js';
 import { keepTabStop } from './gestures.js';
 import { mayAnimate } from './preferences.js';
@@ -19,8 +19,6 @@ import { say } from './text.js';
 
 /** The bets that lie below a number and take odds. */
 const FLAT = ['come', 'dont_come', 'put'];
-/** The keys of per-number rules, by the distance from 7. */
-const PAIRS = ['', 'six_eight', 'five_nine', 'four_ten', 'three_eleven', 'two_twelve'];
 
 export class Felt {
   /** @type {Spot[]} */
@@ -128,7 +126,7 @@ export class Felt {
 function passOdds(game) {
   const point = game.seat?.point;
   if (!point) return words.felt.afterPoint;
-  const [times = 0, per = 1] = (game.rules.odds?.[PAIRS[Math.abs(point - 7)] ?? ''] ?? '').split(':').map(Number);
+  const [times = 0, per = 1] = (game.rules.odds?.[pairOf(point)] ?? '').split(':').map(Number);
   return say(words.felt.odds, { pays: payout(game, 'odds:pass'), n: Math.round((times / per) * 10) / 10 });
 }
 

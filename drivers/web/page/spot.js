@@ -6,7 +6,7 @@
  * @module
  */
 
-import { diceOf, nameOf, stemOf } from './bets.js';
+import { diceOf, nameOf, printedRatio, stemOf } from './bets.js';
 import { h, mark, redraw, tell } from './dom.js';
 import { chip, crowd, marker, pair, short } from './pieces.js';
 import { words } from './table-text.js';
@@ -40,7 +40,8 @@ export function payout(game, bet) {
   if (bet === 'field') return words.felt.fieldPays;
   // These depend on the point, so an earlier payout does not apply.
   if (/^odds:(dont_)?pass$/.test(bet)) return trueOdds(game.seat?.point ?? null, bet !== 'odds:pass');
-  return game.pays.get(bet) ?? '';
+  const [a, b] = printedRatio(bet, game.rules)?.split(':') ?? [];
+  return game.pays.get(bet) ?? (a && b ? say(words.felt.ratio, { a, b }) : '');
 }
 
 /** @param {number | null} point @param {boolean} isLaid */
@@ -101,7 +102,7 @@ export class Spot {
     const friends = (game.scene?.players ?? []).filter(({ isYou, bets }) => (isTv || !isYou) && bets.some(({ bet }) => covers.includes(bet)));
     this.#showChips(own, friends);
     this.#showResult(view);
-    const isClosed = !game.isRolling && !wagers.choice(this.bet);
+    const isClosed = !isTv && !game.isRolling && !wagers.choice(this.bet);
     mark(element, {
       'data-bet': this.bet, 'data-up': wagers.up(this.bet) || null, 'data-sent': wagers.sent(this.bet) || null,
       'data-chips': own.length || null, 'data-closed': isClosed, 'data-hinted': covers.some((bet) => hinted.includes(bet)),

@@ -42,7 +42,7 @@ export const words = {
     moved: 'Your bet moves to the {n}',
     point: 'The point is {n}',
     noPoint: 'Come-out roll',
-    needs: '{n} wins, 7 loses',
+    needs: 'Shooter needs another {n}',
     spoken: '{dice}. {call}. {result} Your balance is {balance}.',
     history: 'Last rolls · {point}',
     betting: '{time} left to bet',

@@ -189,11 +189,14 @@ test('a stalled network is named, and waiting reads nothing', () =>
   }));
 
 test('the TV view shows everybody by name, fits the screen, and has no controls', () =>
-  screens.open(state('won'), { size: SIZES.laptop }, async (page) => {
+  // A spectator without chips has no open bets.
+  screens.open({ ...state('won'), seat: { ...state('won').seat, choices: [] } }, { size: SIZES.laptop }, async (page) => {
     await touch(page, '#menu');
     await page.getByRole('button', { name: 'TV view' }).click();
     await page.locator('#net', { hasText: 'Maya +18 · Bert +7' }).waitFor();
     assert.equal(await page.locator('#rail bdi').first().textContent(), 'Maya');
+    const payouts = await page.locator(':is([data-bet="place:9"], [data-bet="hard:8"], [data-bet="yo"]) .print small').allTextContents();
+    assert.deepEqual(payouts, ['7 to 5', '9 to 1', '15 to 1']);
     assert.deepEqual((await measure(page)).faults, ['no purse']);
     await audit(page);
     await touch(page, '[data-bet="field"]');
