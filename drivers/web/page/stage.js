@@ -18,6 +18,8 @@ const { stage } = words;
 const RECENT_ROLLS = 6;
 /** The number of players whose results a spectator reads beside the dice. */
 const MAX_WINNERS = 3;
+/** More decided bets than this do not fit beside the dice. The felt shows them all. */
+const MAX_LISTED = 3;
 
 /** The stickman's call, short enough for a phone. @param {Pick<RollResult, 'dice' | 'call'>} roll */
 function callOf({ dice: [a, b], call }) {
@@ -63,7 +65,8 @@ export function showStage(game, dice, isTv) {
   const winners = roll && (isTv || !seat?.seated) ? winnersOf(game, roll) : [];
   const standing = roll?.own.call === 'point_set' && seat?.point ? say(stage.needs, { n: seat.point }) : point;
   const line = own || winners.map(({ name, net }) => `${name} ${signed(net)}`).join(' · ') || (seat ? standing : '');
-  const parts = own && roll ? roll.own.bets.filter(({ net }) => net).map(({ bet, net }) => `${nameOf(bet)} ${signed(net)}`).join(', ') : '';
+  const decided = own && roll ? roll.own.bets.filter(({ net }) => net) : [];
+  const parts = decided.length > MAX_LISTED ? '' : decided.map(({ bet, net }) => `${nameOf(bet)} ${signed(net)}`).join(', ');
   redraw(byId('net'), [line, parts], () => [h('b', {}, line), parts && h('small', {}, ` ${parts}`)]);
   mark(byId('net'), { 'data-net': Math.sign(own ? (roll?.own.net ?? 0) : (winners[0]?.net ?? 0)) });
 
