@@ -65,6 +65,7 @@ test('Undo, Press, Take down, Across and Repeat send the right amounts', () =>
     await show(page, scene('comeout', { round: 8, shooter: 0 }));
     await touch(page, '#menu');
     await page.getByRole('button', { name: 'Pass the dice on' }).tap();
+    await page.waitForFunction(() => /** @type {any} */ (window).node.sent.length);
     await does([], ['pass_dice']);
   }));
 
