@@ -6,7 +6,7 @@
  * @module
  */
 
-import { diceOf, nameOf, stemOf } from './bets.js';
+import { diceOf, nameOf, printedRatio, stemOf } from './bets.js';
 import { h, mark, redraw, tell } from './dom.js';
 import { chip, crowd, marker, pair, short } from './pieces.js';
 import { words } from './table-text.js';
@@ -40,7 +40,8 @@ export function payout(game, bet) {
   if (bet === 'field') return words.felt.fieldPays;
   // These depend on the point, so an earlier payout does not apply.
   if (/^odds:(dont_)?pass$/.test(bet)) return trueOdds(game.seat?.point ?? null, bet !== 'odds:pass');
-  return game.pays.get(bet) ?? '';
+  const [a, b] = printedRatio(bet, game.rules)?.split(':') ?? [];
+  return game.pays.get(bet) ?? (a && b ? say(words.felt.ratio, { a, b }) : '');
 }
 
 /** @param {number | null} point @param {boolean} isLaid */
@@ -58,9 +59,11 @@ function shortPayout(game, bet) {
 
 export class Spot {
   #note = h('small');
-  #friends = h('span', { class: 'pile friends' });
-  #own = h('span', { class: 'pile own' });
-  #gain = h('b', { class: 'gain' });
+  /** Everything on the spot as one phrase, for screen readers. */
+  #spoken = h('span', { class: 'heard' });
+  #friends = h('span', { class: 'pile friends', 'aria-hidden': 'true' });
+  #own = h('span', { class: 'pile own', 'aria-hidden': 'true' });
+  #gain = h('b', { class: 'gain', 'aria-hidden': 'true' });
   #options;
 
   /**
@@ -80,9 +83,11 @@ export class Spot {
     this.covers = covers;
     this.bet = bet;
     this.element = h(
-      'button', { type: 'button', class: `spot ${kind}`, 'data-bet': bet, tabindex: -1, 'aria-label': options.name ?? nameOf(bet) },
-      h('span', { class: 'print' }, typeof print === 'string' ? h('strong', {}, print) : print, this.#note), this.#friends, this.#own, this.#gain,
+      'button', { type: 'button', class: `spot ${kind}`, 'data-bet': bet, tabindex: -1 },
+      h('span', { class: 'print', 'aria-hidden': 'true' }, typeof print === 'string' ? h('strong', {}, print) : print, this.#note),
+      this.#spoken, this.#friends, this.#own, this.#gain,
     );
+    tell(this.#spoken, options.name ?? nameOf(bet));
     spots.set(this.element, this);
   }
 
@@ -97,7 +102,7 @@ export class Spot {
     const friends = (game.scene?.players ?? []).filter(({ isYou, bets }) => (isTv || !isYou) && bets.some(({ bet }) => covers.includes(bet)));
     this.#showChips(own, friends);
     this.#showResult(view);
-    const isClosed = !game.isRolling && !wagers.choice(this.bet);
+    const isClosed = !isTv && !game.isRolling && !wagers.choice(this.bet);
     mark(element, {
       'data-bet': this.bet, 'data-up': wagers.up(this.bet) || null, 'data-sent': wagers.sent(this.bet) || null,
       'data-chips': own.length || null, 'data-closed': isClosed, 'data-hinted': covers.some((bet) => hinted.includes(bet)),
@@ -114,7 +119,7 @@ export class Spot {
       ...friends.map(({ name }) => name),
       isClosed && felt.closed,
     ];
-    mark(element, { 'aria-label': facts.filter(Boolean).join(', ') });
+    tell(this.#spoken, facts.filter(Boolean).join(', '));
   }
 
   /** @param {{bet: string, amount: number, sent: number, isOff: boolean}[]} own @param {import('../types.js').Person[]} friends */

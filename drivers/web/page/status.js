@@ -68,11 +68,12 @@ export function publicStatusOf(game) {
 /** The states in which the player cannot simply play. @param {Game} game @param {Scene} scene @param {{isOffered: boolean, isPending: boolean}} rebuy @returns {Status | null} */
 function exceptionOf(game, { seat }, rebuy) {
   const { hosting } = seat;
-  if (game.isOffline) return { sentence: status.offline, button: 'offline' };
+  if (game.isOffline) return { sentence: game.node.condition.deceived ? status.unverified : status.offline, button: 'offline' };
   if (hosting?.removed.includes(seat.player)) return { sentence: status.removed, button: 'removed' };
   if (hosting?.closing && !seat.seated) return { sentence: status.closing, button: 'closing' };
   if (hosting?.paused) return { sentence: status.paused, button: 'paused' };
-  if (!seat.balance && !seat.on_table) {
+  const canAffordNothing = !seat.balance || (seat.choices.length > 0 && seat.choices.every(({ minimum_price: price }) => price > seat.balance));
+  if (canAffordNothing && !seat.on_table) {
     if (rebuy.isPending) return { sentence: status.rebuyPending, button: 'rebuyPending' };
     if (rebuy.isOffered) return { sentence: status.broke, button: 'rebuy' };
     if (!seat.seated) return { sentence: status.noChips, button: 'watching' };
