@@ -31,6 +31,9 @@ const CACHED_ENTRIES: usize = 16;
 /// The capacity of the receipt cache. The oldest receipt is evicted.
 const CACHED_RECEIPTS: usize = Table::HISTORY + 8;
 
+/// State entries by key; `None` for a key that is proved absent.
+type Entries = BTreeMap<StateKey, Option<Box<StateEntry>>>;
+
 /// A one-shot cell for the response to a request.
 pub(crate) type Slot<T> = Rc<Cell<Option<T>>>;
 
@@ -63,7 +66,7 @@ struct Shared {
     /// Whether the server keeps the subscription up to date.
     is_subscribed: bool,
     /// The header of the latest push, and the subscribed entries after its block.
-    pushed: Option<(Header, BTreeMap<StateKey, Option<Box<StateEntry>>>)>,
+    pushed: Option<(Header, Entries)>,
     /// Counts pushed updates, and changes of [`Shared::is_pushed`].
     pushes: u64,
     /// The height of the newest header.

@@ -11,7 +11,7 @@ use bitcraps_api::{Code, EventView, proved};
 use bitcraps_protocol::block::{Header, Height};
 use bitcraps_protocol::chain::game::Game;
 use bitcraps_protocol::chain::{StateKey, TableEntry, TableId};
-use bitcraps_protocol::craps::{Dice, Player, Round};
+use bitcraps_protocol::craps::{Dice, Player, Round, Table};
 use bitcraps_protocol::identity::PeerId;
 use bitcraps_protocol::ledger::Account;
 use bitcraps_protocol::time::Time;
@@ -24,6 +24,8 @@ const MIN_POLL_INTERVAL: Duration = Duration::from_millis(250);
 const MAX_POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// The poll interval for the player's account and the game.
 const ACCOUNT_POLL_INTERVAL: Duration = Duration::from_secs(2);
+/// The delay before a failed receipt query is retried. The server charges each one to the link.
+const RECEIPT_RETRY_DELAY: Duration = Duration::from_millis(500);
 /// The time without a new block after which the network counts as stalled. An idle network makes a
 /// block every 10 seconds, which is pushed at most 8 seconds later.
 const STALL_TIMEOUT: Duration = Duration::from_secs(25);
@@ -40,6 +42,8 @@ struct Watch {
     may_roll: [bool; 2],
     /// The latest roll, until its receipt with the player's result has arrived.
     unproved: Option<Round>,
+    /// The round of the last failed receipt query, and the time of its retry.
+    retry: Option<(Round, Time)>,
     account: Option<Account>,
     game: Option<Game>,
     account_at: Time,
@@ -83,6 +87,7 @@ impl Watch {
             owner: None,
             may_roll: [false; 2],
             unproved: None,
+            retry: None,
             account: None,
             game: None,
             account_at: now,
@@ -125,10 +130,11 @@ impl Watch {
     /// Reports the last rolls of a table that has closed. Only their receipts still have the dice.
     async fn on_closed(&mut self) -> bool {
         let Some(known) = self.table.take() else { return false };
-        let (mut round, prove) = (known.table.round(), |it| self.bridge.prove(it));
-        while let Ok((_, proven)) = proved::receipt(prove, self.id, round, None).await {
+        let prove = |subject| self.bridge.prove(subject);
+        // More queries in a row would exceed the link's budget.
+        for round in (known.table.round().0..).map(Round).take(Table::HISTORY) {
+            let Ok((_, proven)) = proved::receipt(prove, self.id, round, None).await else { break };
             self.emit_roll(round, proven.settlement.dice);
-            round = round.next();
         }
         self.unproved = None;
         true
@@ -136,7 +142,11 @@ impl Watch {
 
     async fn read_receipt(&mut self) -> bool {
         let Some(round) = self.unproved else { return false };
+        if self.retry.is_some_and(|(of, at)| of == round && self.bridge.now() < at) {
+            return false;
+        }
         let found = proved::receipt(|it| self.bridge.prove(it), self.id, round, None).await;
+        self.retry = found.is_err().then(|| (round, self.bridge.now() + RECEIPT_RETRY_DELAY));
         self.unproved.take_if(|_| found.is_ok()).is_some()
     }
 

@@ -3,12 +3,15 @@
 //! A client relays nothing, so it is no substitute for a peer. It does not count against
 //! [`Config::links`](super::Config::links), and is neither named in neighbour lists nor sent any.
 
+use alloc::collections::BTreeMap;
+
+use super::reputation::Host;
 use super::{Lane, Mesh, membership};
 use crate::link::{CloseReason, Direction, LinkId};
 use crate::time::Time;
 
-/// The limit on client links, unless [`Config::links`](super::Config::links) is higher: 256 pages
-/// and 64 other light nodes.
+/// The limit on client links, unless [`Config::links`](super::Config::links) is higher. It leaves
+/// room for other light nodes beside 256 pages.
 const CLIENT_LINKS: usize = 320;
 /// A client's lanes hold this fraction of [`Config::lane_bytes`](super::Config::lane_bytes).
 const LANE_DIVISOR: usize = 4;
@@ -23,11 +26,17 @@ impl Mesh {
     /// Turns an established inbound link into a client link, or closes it if there are too many.
     pub(crate) fn make_client(&mut self, now: Time, link: LinkId) {
         self.now = now;
-        let Some(known) = self.links.get_mut(&link) else { return };
+        let Some(known) = self.links.get(&link) else { return };
         if known.direction == Direction::Outbound || self.clients.contains(&link) {
             return;
         }
-        if self.clients.len() < self.client_limit {
+        if self.clients.len() >= self.client_limit
+            && let Some(victim) = self.displaced_by(&Host::of(&known.endpoint))
+        {
+            self.close(now, victim, CloseReason::Full);
+        }
+        let has_room = self.clients.len() < self.client_limit;
+        if let Some(known) = self.links.get_mut(&link).filter(|_| has_room) {
             known.limit_lanes(self.config.lane_bytes / LANE_DIVISOR);
             self.clients.insert(link);
             self.tell_membership(now, membership::Input::Client { link });
@@ -36,6 +45,20 @@ impl Mesh {
             self.close(now, link, CloseReason::Full);
         }
         self.keep_time(now);
+    }
+
+    /// The newest client of the address with the most, if that address would still have as many as
+    /// `newcomer`. One address therefore cannot lock the others out.
+    fn displaced_by(&self, newcomer: &Host) -> Option<LinkId> {
+        let mut hosts: BTreeMap<Host, (usize, (Time, LinkId))> = BTreeMap::new();
+        for (&link, known) in self.links.iter().filter(|(link, _)| self.clients.contains(link)) {
+            let newest = (known.since(), link);
+            let of_host = hosts.entry(Host::of(&known.endpoint)).or_insert((0, newest));
+            *of_host = (of_host.0 + 1, of_host.1.max(newest));
+        }
+        let own = hosts.get(newcomer).map_or(0, |(count, _)| *count);
+        let (count, (_, victim)) = hosts.into_values().max()?;
+        (count >= own + 2).then_some(victim)
     }
 
     /// Whether messages of this lane wait for room in the link's send window.

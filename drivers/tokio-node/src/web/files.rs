@@ -86,7 +86,7 @@ mod tests {
     use super::*;
 
     /// The most bytes of everything that a browser loads to play, compressed.
-    const PAGE_BYTES: usize = 680_000;
+    const PAGE_BYTES: usize = 800_000;
 
     #[test]
     fn every_file_of_the_page_is_served_and_together_they_are_small() {

@@ -59,6 +59,21 @@ impl Door {
 }
 
 #[test]
+fn one_address_cannot_hold_all_client_links() {
+    let mut door = Door::new(Config::default());
+    door.mesh.client_limit = 4;
+    let mut admit = |host| {
+        let (link, _) = door.knock(host);
+        door.mesh.make_client(door.now, link);
+        door.closed();
+        (door.mesh.clients.contains(&link), door.mesh.clients.len())
+    };
+    let crowd = ["10.0.0.1"; 5].map(&mut admit);
+    assert_eq!(crowd, [(true, 1), (true, 2), (true, 3), (true, 4), (false, 4)]);
+    assert_eq!(["10.0.0.2"; 3].map(&mut admit), [(true, 4), (true, 4), (false, 4)]);
+}
+
+#[test]
 fn a_peer_that_lies_twice_is_kept_out_until_its_ban_ends() {
     let mut world = World::new(2);
     for response in [Response::Disconnected, Response::Banned(Duration::from_secs(60))] {

@@ -112,6 +112,8 @@ impl Node {
         self.privacy.begin_message(link, gossip.is_some() && key.is_some());
         match PushMessage::decode(&message) {
             Some(Ok(_)) if gossip.is_some() => return self.penalise(link, Fault::Unsolicited),
+            // An excluded member could otherwise subscribe during the old key's grace period.
+            Some(Ok(_)) if key != self.privacy.key_id() => return self.charge(link, 1),
             Some(Ok(message)) => return self.on_push_message(link, message),
             Some(Err(malformed)) => return self.penalise(link, malformed.into()),
             None => {}

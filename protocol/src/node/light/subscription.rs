@@ -45,6 +45,8 @@ pub(super) struct Subscriber {
     has_reported: bool,
     /// The newest rounds of the table whose receipts have been reported.
     rounds: BTreeSet<Round>,
+    /// Whether a push showed that the table had no roll, so that all of its rolls are wanted.
+    saw_no_roll: bool,
     /// At most one entry per key, and [`ROUNDS`] receipts; the oldest receipt is evicted.
     updates: VecDeque<(Subject, Proven)>,
 }
@@ -140,6 +142,7 @@ impl LightNode {
         }
         if it.table != table {
             it.rounds.clear();
+            it.saw_no_roll = false;
         }
         it.updates.retain(|(of, _)| matches!(of, Subject::Receipt { .. }) && it.table == table);
         (it.keys, it.table, it.has_reported) = (keys.into_vec(), table, false);
@@ -187,7 +190,7 @@ impl LightNode {
             above: feed.least,
             keys: List::new(feed.keys.clone()).expect("a subset of the keys"),
             table: it.table,
-            from: it.rounds.last().map(|round| round.next()),
+            from: it.rounds.last().map(|round| round.next()).or(it.saw_no_roll.then_some(Round(0))),
         };
         self.send(link, Lane::Control, true, PushMessage::Subscribe(subscription).encode());
         true
@@ -261,6 +264,7 @@ impl LightNode {
             feed.renew_at = Some(self.now + LEASE);
         }
         receipts.into_vec().into_iter().try_for_each(|it| self.on_pushed_receipt(it))?;
+        self.subscriber.saw_no_roll |= self.subscriber.rounds.is_empty();
         self.report_entries(&header, entries);
         Ok(())
     }

@@ -225,8 +225,12 @@ fn a_spectator_reads_chat_only_while_it_has_the_key() {
     let room = crate::chat::Room::Table(TABLE);
     world.say(0, room, "members").unwrap();
     world.run_until(SECOND, |_| false);
+    assert_eq!(world.node(0).standing().subscribers, 1);
     world.rotate(0, &[LIGHT]).unwrap();
     world.run_until(SECOND, |_| false);
+    // The timing of pushes would show when the entries change.
+    world.watch(TableId(2));
+    assert_eq!(world.node(0).standing().subscribers, 0);
     world.say(0, room, "secret").unwrap();
     world.run_until(SECOND, |_| false);
     assert_eq!(world.lines_seen(LIGHT), [(room, 0, "members".into())]);

@@ -115,6 +115,18 @@ fn a_subscription_outlasts_its_link_and_its_epoch_and_misses_no_roll() {
 }
 
 #[test]
+fn the_first_rolls_of_a_table_are_not_lost_with_the_link() {
+    let mut world = World::subscribed();
+    world.kill(LIGHT);
+    let link = LinkId(world.next_link - 1);
+    world.deliver(LIGHT, Event::LinkDown { link });
+    let rolls: Vec<_> = (0..3).map(|_| world.quick_roll()).collect();
+    world.link_up(LIGHT);
+    world.run_until(SECOND, |_| false);
+    assert_eq!(world.pushed_rolls(), rolls);
+}
+
+#[test]
 fn nothing_is_queued_behind_the_backlog_of_a_slow_subscriber() {
     let mut world = World::subscribed();
     let link = world.hosts[0].links[&LIGHT];

@@ -67,7 +67,9 @@ impl Node {
         if let Some(peer) = self.peer_at(link) {
             self.on_supported_rules(peer, u32::from((u64::MAX - view.0) as u8) + 1);
         }
+        // A client link does not count against the link limit, so it must not become a peer again.
         if self.epochs.on_greeting(link)
+            && !self.sync.is_light_link(link)
             && let Some(peer) = self.peer_at(link)
         {
             self.mesh.handle(self.now, mesh::Input::Loud { link });

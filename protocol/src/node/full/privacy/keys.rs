@@ -87,7 +87,7 @@ impl Privacy {
         self.keyring.key().is_some()
     }
 
-    pub(super) fn key_id(&self) -> Option<KeyId> {
+    pub(crate) fn key_id(&self) -> Option<KeyId> {
         self.keyring.key().map(|key| key.id(self.network))
     }
 

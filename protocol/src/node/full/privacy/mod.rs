@@ -245,6 +245,8 @@ impl Node {
     fn report_rotation(&mut self, id: Hash, heard: Heard) {
         self.privacy.report(id, heard, &mut self.actions);
         if heard == Heard::Changed {
+            // Members subscribe again with the new key.
+            self.sync.end_subscriptions();
             // Proves to every peer that this node has the new key.
             for link in self.privacy.strangers().chain(self.privacy.members()).collect::<Vec<_>>() {
                 self.unicast(link, &Packet::Hello);

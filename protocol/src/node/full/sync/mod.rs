@@ -64,6 +64,10 @@ impl StateSync {
         self.subscribers.len()
     }
 
+    pub(super) fn end_subscriptions(&mut self) {
+        self.subscribers = Subscribers::default();
+    }
+
     /// Whether a link has subscribed to this table's rolls.
     pub(super) fn follows(&self, link: LinkId, table: TableId) -> bool {
         self.subscribers.follows(link, table)

@@ -38,8 +38,10 @@ pub(super) struct ProofCache {
     /// The subscribed tables' timers after the newest block.
     timers: BTreeMap<TableId, Timers>,
     /// Encoded receipts for no particular player, oldest first, and their size.
-    receipts: (VecDeque<((TableId, Round), Bytes)>, usize),
+    receipts: (VecDeque<EncodedReceipt>, usize),
 }
+
+type EncodedReceipt = ((TableId, Round), Bytes);
 
 /// The verdicts of a table that can change with a block's height or time alone: whether the shooter
 /// and the house may roll in the next block, and whether they may once their time has come.

@@ -37,6 +37,8 @@ const MICROS_PER_BYTE: u64 = 2;
 #[derive(Debug, Default)]
 pub(super) struct Subscribers {
     all: BTreeMap<LinkId, Subscriber>,
+    /// The end of the pause of each link that has unsubscribed.
+    pauses: BTreeMap<LinkId, Time>,
     /// Whether a block became final since the last review.
     has_new_block: bool,
     /// No later than the earliest due push.
@@ -79,8 +81,10 @@ impl Subscribers {
         rolls: &Rolls,
     ) -> usize {
         let Subscription { id, above, keys, table, from } = subscription;
-        let not_before = self.all.remove(&link).map_or(now, |it| it.not_before.max(now));
+        let pause = self.all.remove(&link).map(|it| it.not_before).or(self.pauses.remove(&link));
+        let not_before = pause.map_or(now, |until| until.max(now));
         if keys.is_empty() && table.is_none() {
+            self.pauses.insert(link, not_before);
             return 0;
         }
         let latest = |table| rolls.settled(table, Round(0)).next_back().unwrap_or(Round(0));
@@ -104,6 +108,7 @@ impl Subscribers {
 
     pub(super) fn remove(&mut self, link: LinkId) {
         self.all.remove(&link);
+        self.pauses.remove(&link);
         self.due.take_if(|_| self.all.is_empty());
     }
 
