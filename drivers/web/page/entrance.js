@@ -12,7 +12,7 @@ import { doorText } from './door-text.js';
 import { checkName, execute } from './forms.js';
 import { hostLink } from './host-link.js';
 import { rememberLink } from './invite.js';
-import { askToPersist, consentOf, copyState, findHolders, peerOf, reloadWithKey, setConsent, setCopy, switchKey } from './keys.js';
+import { askToPersist, consentOf, copyState, findHolders, peerOf, reloadWithKey, setConsent, setCopy, switchKey, wasCopyRemoved } from './keys.js';
 import { findTables } from './lobby.js';
 import { PageNode } from './node.js';
 import { Recovery, describe, switchNotice } from './recovery.js';
@@ -72,8 +72,10 @@ export async function enter(opening, { isSpectator = isTv() } = {}) {
     const { ticket: invitation, host, seed } = parseLink(location.hash);
     // A spectator's key is temporary, so leaving the TV view needs the player's.
     if (isSpectator ? isTv() : !invitation && !host && !seed) return;
-    if (node && !isSpectator) reloadWithKey(node);
-    else location.reload();
+    if (!node || isSpectator) location.reload();
+    // A reload would lose a key that is not stored. A page that is still outside the network needs the link's ticket.
+    else if (seed !== null && !node.key.isKept && node.condition.trust) void offerKey(node, seed);
+    else reloadWithKey(node);
   });
   if (!isSpectator && (arrival.ticket || arrival.host || arrival.seed)) {
     const asksName = !hadKey && !arrival.seed;
@@ -94,6 +96,14 @@ export async function enter(opening, { isSpectator = isTv() } = {}) {
     else screen.stop(words.failedTitle, sentence(error));
     return new Promise(() => {});
   }
+}
+
+/** Offers the key of a return link without reloading first. @param {PageNode} node @param {string} seed */
+async function offerKey(node, seed) {
+  tidyAddress(/^key=/i);
+  const recovery = Recovery.of(node);
+  recovery.onRestored = () => reloadWithKey(node);
+  await recovery.use(seed, 'link').catch((error) => recovery.fail(error));
 }
 
 /** Explains a private network to a page without its key. It causes no traffic. @param {PageNode} node @param {Welcome} screen */
@@ -165,7 +175,8 @@ class Entrance {
     const [{ name, balance }, notice] = await Promise.all([describe(node, peer), switchNotice(node, peer)]);
     screen.describe({ lead: words.welcomeBack, title: node.condition.name });
     const button = say(doorText.recovery.playAs, { name, n: chips(balance) });
-    if ((await this.#ask({ status: notice, button, others: [this.#other('skip', words.notMe)] })) !== 'go') return;
+    const status = `${doorText.recovery.linkWarning} ${notice}`.trim();
+    if ((await this.#ask({ status, button, others: [this.#other('skip', words.notMe)] })) !== 'go') return;
     await switchKey(node, seed);
     this.#isRestored = true;
   }
@@ -213,7 +224,8 @@ class Entrance {
   /** Whether joining leaves a copy of the key with the server. */
   async #willCopy() {
     if (!['new', 'wanted'].includes(consentOf(this.node) ?? '')) return false;
-    return Boolean((await copyState(this.node).catch(() => null))?.enabled);
+    const state = await copyState(this.node).catch(() => null);
+    return Boolean(state?.enabled && !wasCopyRemoved(this.node, state));
   }
 
   /** Shows who invites to which table, and who plays there. @param {Offer} offer */

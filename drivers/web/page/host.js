@@ -107,12 +107,20 @@ export class HostTools extends EventTarget {
   /** @param {Player[]} players */
   #drawReturns(players) {
     for (const [peer, element] of this.#forms) {
-      if (players.some((player) => player.peer === peer)) continue;
+      // A locked phone stops asking, but its code stays valid.
+      const isInUse = element.querySelector('input')?.value || element.contains(document.activeElement);
+      if (isInUse || players.some((player) => player.peer === peer)) continue;
       element.remove();
       this.#forms.delete(peer);
     }
     for (const { peer, called: name } of players.filter((player) => !this.#forms.has(player.peer))) {
-      const send = (/** @type {Record<string, string>} */ values) => this.#use({ type: 'return_key', player: peer, code: values[`code-${peer}`] }, say(words.returned, { name }));
+      const send = async (/** @type {Record<string, string>} */ values) => {
+        await this.#use({ type: 'return_key', player: peer, code: values[`code-${peer}`] }, say(words.returned, { name }));
+        this.#forms.get(peer)?.remove();
+        this.#forms.delete(peer);
+        this.#draw();
+        this.#sheet?.body.focus({ preventScroll: true });
+      };
       const element = form(this.#alerts, say(words.giveBack, { name }), send,
         h('p', {}, h('b', {}, say(words.wantsKey, { name })), ' ', say(words.checkCode, { name })),
         field(say(words.code, { name }), { name: `code-${peer}`, autocapitalize: 'characters', spellcheck: 'false', maxlength: 16 }));

@@ -11,7 +11,7 @@ import { h, put } from './dom.js';
 import { doorText } from './door-text.js';
 import { action } from './forms.js';
 import { qrCode } from './invite.js';
-import { consentOf, copyState, formerKeys, peerOf, reloadWithKey, returnLink, setCopy } from './keys.js';
+import { consentOf, copyState, formerKeys, peerOf, reloadWithKey, returnLink, setConsent, setCopy, wasCopyRemoved } from './keys.js';
 import { Recovery, describe } from './recovery.js';
 import { sentence } from './server.js';
 import { Sheet } from './sheet.js';
@@ -33,7 +33,7 @@ export class KeySheet {
     this.#sheet.addEventListener('close', () => put(this.#sheet.body));
   }
 
-  /** Renews a copy that the server has lost. Resolves with advice for a player whose chips have none. */
+  /** Stores a wanted copy that this server has never had. Resolves with advice for a player whose chips have none. */
   async check() {
     const { node } = this.game;
     const consent = consentOf(node);
@@ -41,6 +41,10 @@ export class KeySheet {
     const state = await copyState(node);
     if (!state?.enabled || state.is_stored || !(await describe(node, node.key.peer)).exists) return '';
     if (consent !== 'wanted') return words.advice;
+    if (wasCopyRemoved(node, state)) {
+      setConsent(node, 'unwanted');
+      return words.copyGone;
+    }
     await setCopy(node, true);
     return '';
   }

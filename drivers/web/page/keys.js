@@ -20,6 +20,8 @@ import { hasCode, post, retry, sleep } from './server.js';
 
 const RETRIES = 20;
 const POLL_MS = 700;
+/** The number of stored copies that the browser remembers. */
+const MAX_SEEN = 32;
 
 /** The consent to a copy, for browsers without storage. @type {string | null} */
 let consent = null;
@@ -38,6 +40,30 @@ export function consentOf(node) {
   return peer === node.key.peer ? /** @type {Consent} */ (value) : null;
 }
 
+/** The copies that this browser has seen stored, each as the player's key and the server's. */
+const seenCopies = () => lasting.get('copies-seen')?.split(' ') ?? [];
+
+/** @param {string} peer @param {string} to The server's key for deposits. */
+function rememberCopy(peer, to) {
+  lasting.set('copies-seen', [...new Set([...seenCopies(), `${peer}@${to}`])].slice(-MAX_SEEN).join(' '));
+}
+
+/**
+ * Whether this server had a copy that is gone. The player may have removed it on another device, so only
+ * the player may store it again.
+ *
+ * @param {PageNode} node
+ * @param {{is_stored: boolean, to: string}} state
+ */
+export const wasCopyRemoved = (node, state) => !state.is_stored && seenCopies().includes(`${node.key.peer}@${state.to}`);
+
+/** @param {string} player */
+async function fetchTerms(player) {
+  const state = await post('keys', { type: 'terms', player });
+  if (state.is_stored) rememberCopy(player, state.to);
+  return state;
+}
+
 /**
  * Returns the state of the key's copy, or `null` if the server keeps none at all.
  *
@@ -45,7 +71,7 @@ export function consentOf(node) {
  * @returns {Promise<{enabled: boolean, is_stored: boolean, to: string, challenge: string} | null>}
  */
 export function copyState(node) {
-  const request = retry(() => post('keys', { type: 'terms', player: node.key.peer }), RETRIES);
+  const request = retry(() => fetchTerms(node.key.peer), RETRIES);
   return request.catch((error) => (hasCode(error, 'unsupported', 'refused') ? null : Promise.reject(error)));
 }
 
@@ -53,11 +79,12 @@ export function copyState(node) {
 export async function setCopy(node, isWanted) {
   setConsent(node, isWanted ? 'wanted' : 'unwanted');
   await retry(async () => {
-    const state = await post('keys', { type: 'terms', player: node.key.peer });
+    const state = await fetchTerms(node.key.peer);
     if (state.is_stored === isWanted) return;
     const { to, challenge } = state;
     const message = node.tool({ tool: 'deposit', seed: seedOf(node), is_wanted: isWanted, to, challenge, entropy: random() });
     await post('keys', { type: 'deposit', message });
+    if (isWanted) rememberCopy(node.key.peer, to);
   }, RETRIES);
 }
 
@@ -107,15 +134,16 @@ export const formerKeys = () => (lasting.get('former') ?? '').split(' ').filter(
 
 /**
  * Plays on with another key. The current one is listed in {@link formerKeys}, even if it has no account
- * here: it may have chips in another network.
+ * here: it may have chips in another network. So is the stored key, which another tab may have replaced.
  *
  * @param {PageNode} node
  * @param {string} seed
  */
 export async function switchKey(node, seed) {
+  if (node.condition.halted) throw new Refused('halted', doorText.recovery.halted);
   const [current, { words }] = [seedOf(node), node.tool({ tool: 'key', seed })];
   if (seed === current) return;
-  const former = [...new Set([...formerKeys(), current])];
+  const former = [...new Set([...formerKeys(), current, lasting.get('key') ?? current])];
   if (!lasting.set('former', former.join(' ')) && node.key.isKept) throw new Refused('failed', doorText.recovery.storageFull);
   await node.key.restore(words);
   if (node.key.isKept) lasting.set('former', former.filter((other) => other !== seed).join(' '));

@@ -142,6 +142,6 @@ export class Menu {
       [about.validators, say(about.quorum, { n: validators, quorum })], [about.waiting, cause],
     ].filter(([, value]) => value);
     this.#show(about.title, h('p', {}, about.what), trust && h('p', {}, `${trust.dice} ${trust.availability}`),
-      h('dl', { class: 'facts' }, ...facts.flatMap(([term, value]) => [h('dt', {}, term), h('dd', {}, value)])));
+      h('dl', { class: 'about-facts' }, ...facts.flatMap(([term, value]) => [h('dt', {}, term), h('dd', {}, value)])));
   }
 }

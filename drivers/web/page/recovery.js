@@ -66,8 +66,8 @@ export class Recovery {
     };
     this.#show(
       h('p', {}, words.how),
-      form(sheet, words.ask, find, field(words.name, { name: 'former', value: name, maxlength: 80, autocomplete: 'nickname' })),
-      h('details', {}, h('summary', {}, words.other), form(sheet, words.use, ({ secret = '' }) => this.use(this.#parse(secret)),
+      form(sheet, words.ask, find, field(words.name, { name: 'former', value: name, maxlength: 80, autocomplete: 'nickname' }), h('p', { class: 'quiet' }, words.fullLabel)),
+      h('details', {}, h('summary', {}, words.other), form(sheet, words.use, ({ secret = '' }) => this.use(this.#parse(secret), parseLink(secret).seed === null ? 'player' : 'link'),
         field(words.paste, { name: 'secret', rows: 3, autocapitalize: 'none', spellcheck: 'false' }), h('p', { class: 'quiet' }, words.installed))),
     );
   }
@@ -86,6 +86,7 @@ export class Recovery {
       ...holders.map((holder, index) => action(
         sheet, say(words.mine, { name: holder.called, n: chips(accounts[index]?.balance ?? 0) }), () => void this.#ask(holder), { class: index ? null : 'primary' },
       )),
+      holders.length > 1 && h('p', { class: 'quiet' }, words.fullLabel),
       newcomer && action(sheet, words.namesake, () => {
         sheet.close();
         newcomer.join();
@@ -93,21 +94,33 @@ export class Recovery {
     );
   }
 
-  /** Switches to a key, after a confirmation if the current one has an account. @param {string} seed @param {boolean} [isFromHost] */
-  async use(seed, isFromHost = false) {
+  /**
+   * Switches to a key. It asks first if the current one has an account, or if the new one is from a link,
+   * which anybody can send.
+   *
+   * @param {string} seed
+   * @param {'player' | 'host' | 'link'} [source]
+   */
+  async use(seed, source = 'player') {
     const { node } = this;
     const peer = peerOf(node, seed);
     const finish = async () => {
       await switchKey(node, seed);
-      if (isFromHost) setConsent(node, 'wanted');
+      if (source === 'host') setConsent(node, 'wanted');
       this.#sheet.close();
       this.onRestored();
     };
-    const notice = await switchNotice(node, peer);
-    if (!notice) return finish();
+    const warnings = [source === 'link' && peer !== node.key.peer && words.linkWarning, await switchNotice(node, peer)].filter(Boolean);
+    if (!warnings.length) return finish();
     const { name, balance } = await describe(node, peer);
     const confirm = action(this.#sheet, say(words.playAs, { name, n: chips(balance) }), finish, { class: 'primary', id: 'switch-key' });
-    return this.#show(h('p', { class: 'warning' }, notice), confirm);
+    return this.#show(...warnings.map((warning) => h('p', { class: 'warning' }, warning)), confirm);
+  }
+
+  /** Returns to the first step, with an error. @param {unknown} error @param {string} [name] */
+  fail(error, name) {
+    this.open(name);
+    this.#sheet.error(sentence(error));
   }
 
   /** @param {import('./dom.js').Child[]} children */
@@ -141,10 +154,9 @@ export class Recovery {
     };
     try {
       const seed = await requestKey(this.node, peer, show, () => this.#sheet.isOpen && step === this.#step);
-      if (seed) await this.use(seed, true);
+      if (seed) await this.use(seed, 'host');
     } catch (error) {
-      this.open(called);
-      this.#sheet.error(sentence(error));
+      this.fail(error, called);
     }
   }
 }

@@ -19,7 +19,7 @@ import { chips, say, signed } from './text.js';
 const text = words.standings;
 /** The number of players on a shared screen. */
 const BOARD_ROWS = 8;
-/** An amount that would crowd out the names, such as the host's supply of chips. */
+/** An amount that would crowd out the names. */
 const LONG = 1_000_000;
 const compact = new Intl.NumberFormat('en', { notation: 'compact', maximumFractionDigits: 1 });
 
@@ -28,6 +28,12 @@ const resultsOf = (view) => JSON.stringify(view, (name, value) => (name === 'chi
 
 /** @param {GameView | null} view */
 const stakesOf = (view) => String(view?.overall.players.map((row) => row.on_table));
+
+/** Ranks the players, without a host who has neither bought in nor bet. @param {GameView} view @param {Period} period */
+export function ranking(view, period) {
+  const rows = view[period].players.filter((row) => row.player.peer !== view.host.peer || row.bought_in > 0 || row.on_table > 0 || row.net !== 0);
+  return rows.map((row) => ({ ...row, rank: rows.findIndex(({ net }) => net === row.net) + 1 }));
+}
 
 /** @param {number} net */
 const netCell = (net) => h('td', { class: net > 0 ? 'net good' : net < 0 ? 'net bad' : 'net' }, signed(net));
@@ -120,18 +126,22 @@ export class Standings {
 
   /** @param {GameView} view @param {Period} period @param {boolean} isBoard */
   #table(view, period, isBoard) {
-    const { players, others_net: others, bank_net: bank, bank_chips: bankChips } = view[period];
+    const players = ranking(view, period);
+    const { others_net: others, bank_net: bank, bank_chips: bankChips } = view[period];
     if (!players.length) return [h('p', { class: 'quiet' }, text.nobody)];
     const listed = isBoard ? players.slice(0, BOARD_ROWS) : players;
     const rows = listed.map((row) => {
       const person = this.#game.node.company.person(row.player.peer);
       const isOwn = person.isYou && !isBoard;
+      // The host's account holds the network's supply, which is not for a shared screen.
+      const isPrivate = isBoard && row.player.peer === view.host.peer;
+      const held = isBoard && row.chips >= LONG ? compact.format(row.chips) : chips(row.chips);
       return h('tr', { class: isOwn && 'own' },
         h('td', { class: 'rank quiet' }, row.rank),
         h('th', { scope: 'row' }, h('div', { class: 'who' }, avatar(person), h('span', {},
           h('bdi', {}, isOwn ? say(text.you, { name: person.name }) : person.name),
           !isBoard && row.bought_in > 0 && h('small', { class: 'quiet' }, say(text.boughtIn, { n: chips(row.bought_in) }))))),
-        h('td', { class: row.chips >= LONG && 'long' }, isBoard && row.chips >= LONG ? compact.format(row.chips) : chips(row.chips)), netCell(row.net));
+        h('td', { class: row.chips >= LONG && 'long' }, isPrivate ? '' : held), netCell(row.net));
     });
     const rest = (/** @type {string} */ name, /** @type {string} */ held, /** @type {number} */ net) =>
       h('tr', {}, h('td'), h('th', { scope: 'row' }, name), h('td', {}, held), netCell(net));

@@ -10,6 +10,8 @@ import { audit } from './screens.js';
 
 /** @typedef {import('playwright-core').Page} Page */
 
+const LINK_WARNING = 'Continue only if you saved this link yourself.';
+
 /** @type {import('playwright-core').Browser} */
 let browser;
 /** @type {Night} */
@@ -89,6 +91,14 @@ test('the host returns a key at a new address and in another browser, and an imp
   await host.getByLabel('Code on Maya’s screen').fill('123');
   await button(host, 'Give Maya’s chips back').click();
   await host.locator('#host-tools [role="alert"]', { hasText: 'nine letters' }).waitFor();
+  // The request disappears when the player's phone locks.
+  const typed = await host.evaluate(async () => {
+    const { hostLink } = await import(new URL('host-link.js', location.href).href);
+    hostLink.state.returns = [];
+    hostLink.dispatchEvent(new Event('change'));
+    return /** @type {HTMLInputElement | null} */ (document.querySelector('#host-tools input[name^="code-"]'))?.value;
+  });
+  assert.equal(typed, '123');
   await host.getByLabel('Code on Maya’s screen').fill(second);
   await button(host, 'Give Maya’s chips back').click();
   await hasChips(other, 577);
@@ -113,6 +123,7 @@ test('a return link needs no host, and a replaced key keeps its chips', async ()
   const phone = await arrive(browser, night.origin, PHONE);
   await phone.getByRole('heading', { name: 'This game is private' }).waitFor();
   await phone.goto(link);
+  await phone.getByText(LINK_WARNING).waitFor();
   await button(phone, 'Play as Rita with 300 chips').tap();
   await hasChips(phone, 300);
   assert.equal(new URL(phone.url()).hash, '#table=1');
@@ -125,6 +136,7 @@ test('a return link needs no host, and a replaced key keeps its chips', async ()
   await sam.locator('#field-secret').fill(link.replace(night.origin, 'http://192.0.2.1:7713/'));
   await button(sam, 'Use this key').click();
   await sam.getByText('This browser plays as Sam, with 200 chips').waitFor();
+  await sam.getByText(LINK_WARNING).waitFor();
   await sam.locator('#switch-key').click();
   await hasChips(sam, 300);
   await choose(sam, 'Key and recovery');
@@ -133,6 +145,54 @@ test('a return link needs no host, and a replaced key keeps its chips', async ()
   await sam.locator('#switch-key').click();
   await hasChips(sam, 200);
   assert.deepEqual((await copies()).filter((name) => name === 'Rita' || name === 'Sam'), ['Sam']);
+});
+
+test('a copy that another device removed stays removed, and a stale tab cannot switch keys', async () => {
+  const first = await join(await night.voucher(), 'Tess');
+  await hasChips(first, 500);
+  const key = await keyOf(first);
+  await choose(first, 'Key and recovery');
+  await first.getByText('Your return link', { exact: true }).click();
+  const link = await first.locator('#return-link').inputValue();
+  await first.goto('about:blank');
+  const second = await arrive(browser, link, PHONE);
+  await button(second, 'Play as Tess with 500 chips').tap();
+  await hasChips(second, 500);
+  await choose(second, 'Key and recovery');
+  await button(second, 'Remove the spare key').click();
+  await second.locator('#copy-state', { hasText: 'no spare key' }).waitFor();
+  await second.context().close();
+  await first.goto(`${night.origin}#table=1`);
+  await first.waitForFunction(() => localStorage.getItem('bitcraps.copy')?.endsWith(' unwanted'));
+  assert.ok(!(await copies()).includes('Tess'));
+
+  await choose(first, 'Key and recovery');
+  await button(first, 'Play with another key').click();
+  await first.getByText('Use a return link or 24 words').click();
+  await first.locator('#field-secret').fill(`${night.origin}#key=${'09'.repeat(32)}`);
+  await button(first, 'Use this key').click();
+  await first.locator('#switch-key').waitFor();
+  // A newer tab announces itself like this. Channels get a message in the order of their creation.
+  await first.evaluate(() => new Promise((resolve) => {
+    new BroadcastChannel('bitcraps').onmessage = () => resolve(null);
+    new BroadcastChannel('bitcraps').postMessage('open');
+  }));
+  await first.locator('#switch-key').dispatchEvent('click');
+  await first.locator('#recovery [role="alert"]', { hasText: /reload|again/i }).waitFor({ state: 'attached' });
+  assert.equal(await keyOf(first), key);
+});
+
+test('a browser without storage keeps its key until the player accepts a return link', async () => {
+  const page = await arrive(browser, 'about:blank', PHONE);
+  await page.addInitScript(() => Object.defineProperty(window, 'localStorage', { get: () => { throw new Error('blocked'); } }));
+  await joinAs(page, await night.voucher(), 'Uma');
+  await hasChips(page, 500);
+  await page.evaluate(() => void (location.hash = `table=1&key=${'09'.repeat(32)}`));
+  await page.getByText(LINK_WARNING).waitFor();
+  await page.getByText('This browser plays as Uma, with 500 chips, and cannot save').waitFor();
+  assert.equal(new URL(page.url()).hash, '#table=1');
+  await page.keyboard.press('Escape');
+  await hasChips(page, 500);
 });
 
 test('a key that an older page stored still loads, and is uploaded only on request', async () => {

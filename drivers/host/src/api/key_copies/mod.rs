@@ -36,8 +36,8 @@ const MAX_USED: usize = 4096;
 const CODE_SECONDS: u64 = 600;
 /// The time for which an approval can be collected.
 const APPROVAL_SECONDS: u64 = 120;
-/// The time after its last poll for which a page counts as waiting.
-const WAITING_SECONDS: u64 = 15;
+/// The time after its last poll for which a page counts as waiting. A locked phone stops polling.
+const WAITING_SECONDS: u64 = 120;
 
 pub(super) struct KeyCopies {
     file: CopyFile,

@@ -47,7 +47,7 @@ fn key_returns_after_a_restart_only_to_the_approved_page_despite_a_flood() {
     let copies = &mut load(home.path(), 2);
     let (maya, eve) = (Recipient::new([2; 32]), Recipient::new([3; 32]));
     let (code, stolen) = (ask(copies, &maya, 0).unwrap_err(), ask(copies, &eve, 0).unwrap_err());
-    assert!(copies.is_waiting(peer(MAYA), 0) && !copies.is_waiting(peer(MAYA), 60));
+    assert!(copies.is_waiting(peer(MAYA), 120) && !copies.is_waiting(peer(MAYA), 121));
     // Eve shows the host her code as if it were for her own chips.
     assert!(!copies.approve(peer(EVE), stolen, 0));
     assert!(copies.approve(peer(MAYA), code, 1));

@@ -35,6 +35,12 @@ pub(super) struct HostLinks {
 
 impl HostLinks {
     fn issue(&mut self, page: &str, request: &HostLinkRequest) -> Result<HostLinkView, Failure> {
+        // A remote link must be asked for: guests can see the screen that shows the group link.
+        if self.loopback.is_none() && !request.remote {
+            let message = "the page does not listen on a loopback address, so its host link would \
+                           work on any device; to get one, repeat the command with --remote";
+            return Err(Failure::new(Code::Refused, message));
+        }
         if request.new_link {
             (self.local, self.remote) = (None, None);
         }
@@ -197,6 +203,15 @@ fn hosted_game(node: &Node) -> Option<HostedGame> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn remote_link_is_issued_only_on_request() {
+        let (mut links, page) = (HostLinks::default(), "http://192.0.2.1/");
+        let refusal = links.issue(page, &HostLinkRequest::default()).unwrap_err();
+        assert_eq!((refusal.code, links.remote.is_none()), (Code::Refused, true));
+        let request = HostLinkRequest { new_link: false, remote: true };
+        assert!(links.issue(page, &request).unwrap().remote);
+    }
 
     #[test]
     fn local_secret_works_only_on_this_machine_and_a_new_link_ends_all_others() {

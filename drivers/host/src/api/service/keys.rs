@@ -16,9 +16,11 @@ use crate::api::page::KeyRequest;
 use crate::api::{KeyCopiesRequest, KeyCopiesView, KeyReturnRequest, PersonView, ask, peer, unhex};
 use crate::sys::sync::{Mutex, StdArc, lock};
 
-/// The maximum number of players that a search by name returns. The oldest copies come first, so
-/// later namesakes cannot hide a player.
+/// The maximum number of players that a search by name returns. A full label finds a player
+/// whom namesakes have pushed out.
 const MAX_FOUND: usize = 8;
+/// The maximum length of a name to search for, in bytes.
+const MAX_SEARCH_BYTES: usize = 256;
 
 /// The key copies of a node that serves the page.
 pub(super) struct Keys {
@@ -34,6 +36,18 @@ struct Holder {
     person: PersonView,
     /// The name in lower case, without invisible characters.
     name: String,
+    /// The label in lower case.
+    label: String,
+    short_key: String,
+    /// Whether the player is a member of this node's game.
+    is_member: bool,
+}
+
+/// A name, label or key to search for.
+struct Search {
+    /// In the form of [`Holder::name`].
+    text: String,
+    key: Option<PeerId>,
 }
 
 impl Keys {
@@ -43,11 +57,64 @@ impl Keys {
 }
 
 impl Holder {
-    /// Whether `who`, in the form of [`Self::name`], is this player's name, label or key.
-    fn is_called(&self, who: &str) -> bool {
-        let is_named = who == self.name || who == self.person.called.to_lowercase();
-        let is_named = is_named || who == self.key.short();
-        !who.is_empty() && (is_named || peer(who).is_ok_and(|key| key == self.key))
+    fn new(key: PeerId, name: &str, label: String, is_member: bool) -> Self {
+        Self {
+            key,
+            name: name.to_lowercase(),
+            label: label.to_lowercase(),
+            short_key: key.short(),
+            person: PersonView::new(key, label),
+            is_member,
+        }
+    }
+}
+
+impl Search {
+    fn new(who: &str) -> Result<Self, Failure> {
+        if who.len() > MAX_SEARCH_BYTES {
+            let message = format!("the name is too long: use at most {MAX_SEARCH_BYTES} bytes");
+            return Err(Failure::new(Code::BadRequest, message));
+        }
+        let text = visible(who).to_lowercase();
+        Ok(Self { key: peer(&text).ok(), text })
+    }
+
+    /// Returns the matches: exact ones first, then members, then the oldest copies.
+    fn all<'a>(&self, holders: &'a [Holder]) -> Vec<&'a Holder> {
+        let is_named = |it: &Holder| !self.text.is_empty() && self.text == it.name;
+        let mut found: Vec<&Holder> =
+            holders.iter().filter(|it| self.is_exact(it) || is_named(it)).collect();
+        found.sort_by_key(|it| (!self.is_exact(it), !it.is_member));
+        found
+    }
+
+    /// Returns the only match. The code must not choose among namesakes, because an impostor with
+    /// the same name could have requested it for the other's key.
+    fn one<'a>(&self, holders: &'a [Holder]) -> Result<&'a Holder, Failure> {
+        let (found, who) = (self.all(holders), &self.text);
+        let exact = found.iter().filter(|it| self.is_exact(it)).count();
+        let message = match found.first().copied() {
+            Some(holder) if found.len() == 1 || exact == 1 => return Ok(holder),
+            Some(_) => {
+                let labels: Vec<&str> =
+                    found.iter().take(MAX_FOUND).map(|it| it.person.called.as_str()).collect();
+                let more = if found.len() > MAX_FOUND { " and others" } else { "" };
+                format!(
+                    "several players match {who:?}: {}{more}; use the full label of the player who \
+                     shows you the code",
+                    labels.join(", ")
+                )
+            }
+            None => {
+                format!("there is no key copy for {who:?}: `bitcraps game key-copies` lists them")
+            }
+        };
+        Err(Failure::new(Code::Refused, message))
+    }
+
+    /// Whether this is the holder's label or key.
+    fn is_exact(&self, holder: &Holder) -> bool {
+        self.key == Some(holder.key) || self.text == holder.label || self.text == holder.short_key
     }
 }
 
@@ -83,8 +150,9 @@ impl Service {
                 Answer::of(&self.deposit(unhex(&message).ok_or_else(invalid)?).await?)
             }
             KeyRequest::Find { name } => {
-                let (holders, name) = (self.holders().await?, visible(&name).to_lowercase());
-                let found = holders.iter().filter(|it| it.is_called(&name)).take(MAX_FOUND);
+                let search = Search::new(&name)?;
+                let holders = self.holders().await?;
+                let found = search.all(&holders).into_iter().take(MAX_FOUND);
                 Answer::of(&found.map(|it| &it.person).collect::<Vec<_>>())
             }
             KeyRequest::Return { player, to, since } => {
@@ -140,24 +208,17 @@ impl Service {
         request: KeyReturnRequest,
     ) -> Result<PersonView, Failure> {
         let (keys, holders) = (self.keys()?, self.holders().await?);
-        let (code, who) = (request.code.parse::<ReturnCode>()?, visible(&request.player));
-        let name = who.to_lowercase();
-        let named: Vec<_> = holders.iter().filter(|it| it.is_called(&name)).collect();
-        let mut copies = lock(&keys.copies);
-        if let Some(holder) = named.iter().find(|it| copies.approve(it.key, code, keys.now())) {
-            tracing::info!(player = %holder.key, "approved the return of a key");
-            return Ok(holder.person.clone());
-        }
-        let message = match named.first() {
-            Some(Holder { person, .. }) => format!(
+        let code = request.code.parse::<ReturnCode>()?;
+        let holder = Search::new(&request.player)?.one(&holders)?;
+        if !lock(&keys.copies).approve(holder.key, code, keys.now()) {
+            let message = format!(
                 "that code is not for the chips of {}: check it on the player's own screen",
-                person.called
-            ),
-            None => {
-                format!("there is no key copy for {who:?}: `bitcraps game key-copies` lists them")
-            }
-        };
-        Err(Failure::new(Code::Refused, message))
+                holder.person.called
+            );
+            return Err(Failure::new(Code::Refused, message));
+        }
+        tracing::info!(player = %holder.key, "approved the return of a key");
+        Ok(holder.person.clone())
     }
 
     async fn holders(&self) -> Result<StdArc<Vec<Holder>>, Failure> {
@@ -171,14 +232,11 @@ impl Service {
         }
         let read = move |node: &Node| {
             let labels = Directory::of(node.state());
-            let holder = |key: PeerId| Holder {
-                key,
-                person: PersonView::new(key, labels.label(&key)),
-                name: node
-                    .state()
-                    .name(&key)
-                    .map_or(String::new(), |it| visible(&it.name))
-                    .to_lowercase(),
+            let game = node.state().game(&node.address().peer);
+            let holder = |key: PeerId| {
+                let name = node.state().name(&key).map_or(String::new(), |it| visible(&it.name));
+                let is_member = game.is_some_and(|game| game.members.contains_key(&key));
+                Holder::new(key, &name, labels.label(&key), is_member)
             };
             players.into_iter().map(holder).collect::<Vec<_>>()
         };
@@ -194,4 +252,53 @@ impl Service {
 
 pub(super) fn no_page() -> Failure {
     Failure::new(Code::Refused, "this node does not serve the web page; start it with --web")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn holder(seed: u8, name: &str, label: &str, is_member: bool) -> Holder {
+        Holder::new(Keypair::from_seed([seed; 32]).peer(), name, label.to_owned(), is_member)
+    }
+
+    fn namesakes() -> [Holder; 3] {
+        [
+            holder(1, "Alex#2222", "Alex#2222#1111", true),
+            holder(2, "Alex", "Alex#3333", false),
+            holder(3, "alex", "alex#2222", true),
+        ]
+    }
+
+    #[test]
+    fn namesakes_need_a_label_or_key() {
+        let holders = namesakes();
+        let one = |who: &str| {
+            let found = Search::new(who).unwrap().one(&holders);
+            found.map(|it| it.key).map_err(|it| it.message)
+        };
+        let refusal = "several players match \"alex\": alex#2222, Alex#3333; use the full label \
+                       of the player who shows you the code";
+        assert_eq!(one("Alex"), Err(refusal.to_owned()));
+        assert_eq!(one("ALEX#2222"), Ok(holders[2].key));
+        assert_eq!(one(&holders[1].person.peer), Ok(holders[1].key));
+        assert_eq!(one(&holders[1].key.short()), Ok(holders[1].key));
+        assert_eq!(Search::new("alex").unwrap().one(&holders[..2]).unwrap().key, holders[1].key);
+    }
+
+    #[test]
+    fn exact_matches_and_members_come_before_older_copies() {
+        let holders = namesakes();
+        let all = |who: &str| -> Vec<PeerId> {
+            Search::new(who).unwrap().all(&holders).iter().map(|it| it.key).collect()
+        };
+        assert_eq!(all("alex"), [holders[2].key, holders[1].key]);
+        assert_eq!(all("alex#2222"), [holders[2].key, holders[0].key]);
+    }
+
+    #[test]
+    fn long_names_are_refused() {
+        let refusal = |bytes: usize| Search::new(&"a".repeat(bytes)).err().map(|it| it.code);
+        assert_eq!([refusal(256), refusal(257)], [None, Some(Code::BadRequest)]);
+    }
 }

@@ -11,7 +11,7 @@ use crate::cli::session::Session;
 
 /// The next step if the file of key copies is damaged.
 pub(crate) const REPAIR: &str = "stop the node, and restore the file or delete its damaged lines; \
-                                 players who still have their key store it again on their next visit";
+                                 players who still have their key can store it again from the menu";
 
 pub(super) async fn return_key(
     session: &Session,
@@ -21,7 +21,11 @@ pub(super) async fn return_key(
     let player =
         session.client.return_key(&KeyReturnRequest { player, code: code.concat() }).await?;
     session.output.answer(&player, || {
-        format!("the browser that shows this code now plays as {}", player.called)
+        format!(
+            "approved; the page has two minutes to collect the key of {}. If it shows another code \
+             by now, enter that one",
+            player.called
+        )
     })
 }
 

@@ -7,12 +7,15 @@ mod news;
 mod night;
 
 use anyhow::bail;
-use bitcraps_host::api::{GroupInvitationRequest, GroupInvitationView, HostLinkRequest, TrustView};
+use bitcraps_host::api::{
+    Code, GroupInvitationRequest, GroupInvitationView, HostLinkRequest, TrustView,
+};
 use bitcraps_protocol::chain::{Genesis, ValidatorCard};
 use bitcraps_protocol::craps::Chips;
 use bitcraps_protocol::identity::ProofOfWork;
 use bitcraps_protocol::keyring::NetworkKey;
 use bitcraps_protocol::wire::Text;
+use bitcraps_tokio::client::ClientError;
 use bitcraps_tokio::config::{Config, DEFAULT_WEB, Source};
 use bitcraps_tokio::data_dir::DataDir;
 use bitcraps_tokio::runtime::{Identity, Running};
@@ -29,6 +32,8 @@ use super::{invite, node, shell, table, validators};
 const DEFAULT_NAME: &str = "game night";
 /// The total supply of a new network, which starts in the host's account.
 const SUPPLY: Chips = Chips(100_000_000);
+const NO_LOCAL_LINK: &str = "For a private link to the host's tools, run this where no guest can \
+                             see it: bitcraps game host-link --remote";
 
 /// The JSON form of the announcement.
 #[derive(Serialize)]
@@ -37,7 +42,7 @@ struct Announcement {
     night: u32,
     /// The URL for browsers, or the ticket if the page is not served; `None` if it was revoked.
     link: Option<String>,
-    /// The private link to the host's tools, if the page is served.
+    /// The private link to the host's tools, if the page is served on a loopback address.
     host_link: Option<String>,
     #[serde(flatten)]
     invitation: Option<GroupInvitationView>,
@@ -122,7 +127,7 @@ fn create_network(
 }
 
 /// Prints the current link with its terms, and the network's trust assumptions. Returns the host
-/// link, if the page is served.
+/// link, if the page is served on a loopback address.
 async fn announce(
     session: &Session,
     running: &Running,
@@ -143,7 +148,10 @@ async fn announce(
     }
     let (hosting, trust) = (plain(&status.name), status.trust());
     let private = match page {
-        Some(_) => Some(client.host_link(&HostLinkRequest::default()).await?),
+        Some(_) => match client.host_link(&HostLinkRequest::default()).await {
+            Err(ClientError::Refused(failure)) if failure.code == Code::Refused => None,
+            result => Some(result?),
+        },
         None => None,
     };
     let host_link = private.as_ref().map(|it| it.link.clone());
@@ -173,6 +181,9 @@ async fn announce(
         lines
             .push("A friend with a laptop becomes a validator with `join LINK --validate`.".into());
         lines.extend(private.as_ref().map(super::game::page::describe_link));
+        if page.is_some() && private.is_none() {
+            lines.push(NO_LOCAL_LINK.into());
+        }
         lines.push("To play in another terminal, run: bitcraps play".into());
         lines.push("Type help for the host's commands. Ctrl-C stops; all chips are kept.".into());
         lines.join("\n")
