@@ -39,6 +39,8 @@ import { Wagers } from './wagers.js';
 
 /** The interval of the timer's display. It causes no requests. */
 const TICK_MS = 250;
+/** The longest time between the two taps of a double tap. */
+const DOUBLE_TAP_MS = 400;
 
 /** Draws the parts of the table that need no data. @returns {Furniture} */
 export function emptyTable() {
@@ -67,6 +69,8 @@ export class Screen {
   #wasShooter = false;
   /** The state of the clocks at the last drawing. */
   #clocks = '';
+  /** The latest tap that took a bet down. @type {{spot: Spot, at: number} | null} */
+  #cleared = null;
 
   /** @param {Furniture} furniture @param {Game} game @param {Surroundings} surroundings */
   constructor({ felt, dice, controls, notice }, game, surroundings) {
@@ -164,6 +168,11 @@ export class Screen {
   /** @param {Spot} spot */
   #tap(spot) {
     const { wagers } = this;
+    // The felt still shows the state before the roll, but the bet would be for the next one.
+    if (this.dice.isTumbling && this.#mode !== 'explain') return this.game.tell(words.did.rolling, true);
+    // The second half of a double tap would bet on the spot that the first has cleared.
+    if (this.#mode === 'bet' && this.#cleared?.spot === spot && performance.now() - this.#cleared.at < DOUBLE_TAP_MS) return;
+    this.#cleared = this.#mode === 'down' ? { spot, at: performance.now() } : null;
     // With both a come and a don't come bet on a number, the player must choose.
     const isAmbiguous = spot.covers.filter((bet) => bet.startsWith('odds:') && wagers.choice(bet)).length > 1;
     if (this.#mode === 'down') this.#takeDown(spot);
@@ -182,6 +191,8 @@ export class Screen {
   #use(tool) {
     const { game, wagers } = this;
     const { noUndo, noRepeat, noPress, noDown } = words.controls;
+    // The dock still shows the state before the roll.
+    if (this.dice.isTumbling && tool !== 'more') return game.tell(words.status.rolling);
     const wasTakingDown = this.#mode === 'down';
     if (tool === 'go') this.#go();
     if (tool === 'undo') void (wagers.undoable.length ? wagers.undo() : game.tell(noUndo));

@@ -180,8 +180,11 @@ export class Wagers extends EventTarget {
   async undo() {
     const move = this.#moves.pop();
     if (!move) return;
+    const round = this.game.seat?.round;
     this.game.changed();
     const done = await move.done;
+    // After a roll, the chips on that spot may belong to another bet.
+    if (this.game.seat?.round !== round) return this.game.tell(words.controls.noUndo, true);
     await this.#takeDown(move.stakes.filter((_, index) => done[index]));
   }
 

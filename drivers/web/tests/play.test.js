@@ -169,6 +169,36 @@ test('every roll tumbles, however quickly they come, and then the chips move', (
     assert.equal(await page.locator('#call').textContent(), 'Dice: 4 and 4, 8. Hard eight. You won 14. Your balance is 546.');
   }));
 
+test('taps while the dice tumble send nothing for the next roll', () =>
+  screens.open(scene('point'), { size: SIZES.small, motion: true }, async (page) => {
+    await page.evaluate((answers) => new Promise((resolve) => {
+      const tapAll = () => ['#felt [data-bet="field"]', '#press', '#go'].forEach((part) => /** @type {HTMLElement} */ (document.querySelector(part)).click());
+      new MutationObserver((_, observer) => {
+        observer.disconnect();
+        resolve(tapAll());
+      }).observe(/** @type {Element} */ (document.getElementById('play')), { attributeFilter: ['data-tumbling'] });
+      void (/** @type {any} */ (window).node.set(answers));
+    }), threeRollsLater());
+    await page.locator('#dice[data-round="9"]').waitFor();
+    assert.deepEqual(await sent(page), []);
+    await touch(page, spot('field'));
+    assert.deepEqual(await sent(page), ['bet field 5']);
+  }));
+
+test('a double tap takes a bet down without placing another', () =>
+  screens.open(scene('point'), { size: SIZES.small }, async (page) => {
+    await touch(page, '#down');
+    await page.locator(spot('field')).evaluate((/** @type {HTMLElement} */ field) => {
+      // No time passes between the taps, however slow the machine is.
+      const now = performance.now();
+      performance.now = () => now;
+      field.click();
+      field.click();
+    });
+    await drawn(page);
+    assert.deepEqual(await sent(page), ['take_down field']);
+  }));
+
 test('reduced motion shows the result without animation, and mute outlasts a reload', () =>
   screens.open(scene('point'), { size: SIZES.small, prepare: spy }, async (page) => {
     await touch(page, '#mute');
