@@ -61,9 +61,10 @@ export class Scenes {
     /** @type {Pick<Scene, 'seat' | 'table' | 'roll'> & {awaited: string[]}} */
     const { seat, table, roll, awaited } = await this.#ask({ ask: 'scene', id });
     const seated = table.seats.map(({ player }) => player);
-    const keys = [...new Set([...seated, table.owner, seat.player])];
+    const keys = [...new Set([...seated, table.owner])];
+    // A spectator usually has no name, and is left out so that it does not ask after every change.
     this.#refreshAfter(table, keys);
-    await learn(keys, this.#fetchName);
+    await learn([...new Set([...keys, seat.player])], this.#fetchName);
     [this.#seated, this.#own] = [seated, seat.player];
     const players = table.seats.map(({ player, ready, leaving }) => ({
       ...this.person(player),

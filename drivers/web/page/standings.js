@@ -21,6 +21,8 @@ const text = words.standings;
 const BOARD_ROWS = 8;
 /** An amount that would crowd out the names. */
 const LONG = 1_000_000;
+/** The delay after a failed or miscounted fetch, which other players' bets can cause in every block. */
+const RETRY_MS = 1000;
 const compact = new Intl.NumberFormat('en', { notation: 'compact', maximumFractionDigits: 1 });
 
 /** The figures that change a player's total chips; placing a bet does not. @param {GameView | null} view */
@@ -98,6 +100,8 @@ export class Standings {
     } catch (error) {
       this.#sheet.error(trouble(error));
     }
+    this.#draw();
+    if (!this.#results) await new Promise((resolve) => setTimeout(resolve, RETRY_MS));
     this.#isFetching = false;
     await this.#update();
   }
