@@ -41,6 +41,9 @@ test('a player learns that the node lies, and what to do', async () => {
 
   // It says that everybody has a million chips.
   node.tell('lie');
+  // It replies only to unknown commands. Without waiting, the bet could get an honest answer.
+  node.tell('sync');
+  await node.nextLine();
   await press(page, '[data-bet="any7"]');
   await banner.filter({ hasText: 'sent a false proof' }).waitFor();
   const said = (await banner.textContent()) ?? '';

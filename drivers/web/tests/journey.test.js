@@ -73,7 +73,10 @@ test('two friends open links, bet, roll, and get paid', async () => {
 test('the table is drawn before the WebAssembly arrives, and a round is played by keyboard alone', async () => {
   const table = await network.openTable('keys');
   const page = await visit(browser, await network.link(table), WIDE);
-  const wasm = new Promise((resolve) => void page.route('**/node.wasm', resolve, { times: 1 }));
+  /** @type {(route: import('playwright-core').Route) => void} */
+  let hold = () => {};
+  const wasm = new Promise((resolve) => (hold = resolve));
+  await page.route('**/node.wasm', hold, { times: 1 });
   await page.reload({ waitUntil: 'commit' });
   const held = /** @type {import('playwright-core').Route} */ (await wasm);
   for (const part of ['[data-bet="pass"]', '[data-bet="place:6"]', '#dice svg', '#tray .chip']) await page.locator(part).first().waitFor();

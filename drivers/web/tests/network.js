@@ -47,6 +47,7 @@ const READY_MS = 60_000;
  * @typedef {object} Running
  * @property {string} line The line in which it said that it is ready.
  * @property {(line: string) => void} tell Writes a line to its input.
+ * @property {() => Promise<string>} nextLine Resolves with the next line that it prints.
  * @property {() => Promise<void>} stop
  */
 
@@ -79,6 +80,7 @@ export async function start([program = PROGRAM, ...words], ready) {
   return {
     line,
     tell: (words) => void child.stdin.write(`${words}\n`),
+    nextLine: () => new Promise((resolve) => lines.once('line', resolve)),
     async stop() {
       if (child.exitCode !== null || child.signalCode !== null) return;
       const over = new Promise((resolve) => child.once('exit', resolve));
