@@ -215,7 +215,7 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
         }
     }
     world.run_until(|world| world.nodes.iter().all(|node| node.status().dice.version.is_some()));
-    let rules = Rules { window_ms: 0, ..Rules::default() };
+    let rules = Rules { window_ms: 0, shooter_ms: 3_600_000, ..Rules::default() };
     let open = Operation::OpenTable { name: Text::new("kitchen")?, rules, bank: Chips(20_000) };
     world.nodes[0].submit(world.clock.now(), Command::Operate(open))?;
     world.execute(0);

@@ -22,6 +22,8 @@ import { capital, say } from './text.js';
 const OFFLINE_MS = 1500;
 /** The most rolls that are replayed when one scene is several rolls ahead of the last. */
 const MAX_REPLAYED = 4;
+/** How long a closed table's last roll is shown. */
+const LAST_ROLL_MS = 5000;
 
 /** @param {unknown} error */
 export const reason = (error) => (error instanceof Error ? error.message : String(error));
@@ -109,7 +111,6 @@ export class Game extends EventTarget {
     super();
     this.node = node;
     node.addEventListener('change', () => void this.refresh());
-    node.addEventListener('event', (event) => this.#happened(/** @type {CustomEvent} */ (event).detail));
   }
 
   /** The table's id, or `null` in the lobby. */
@@ -201,11 +202,29 @@ export class Game extends EventTarget {
   }
 
   /** Other errors pass: the node fires `change` when it can answer again. @param {unknown} error */
-  #unreadable(error) {
-    if (!(error instanceof Refused && error.code === 'not_found' && this.#id !== null)) return;
+  async #unreadable(error) {
+    const id = this.#id;
+    if (!(error instanceof Refused && error.code === 'not_found' && id !== null)) return;
+    // Without the receipt, the table just closes.
+    await this.#showLastRoll(id).catch(() => {});
+    if (id !== this.#id) return;
     void this.visit(null);
     this.dispatchEvent(new Event('closed'));
     this.tell(words.did.closed, true);
+  }
+
+  /** Shows the roll that closed the table, of which only the receipt is left. @param {number} id */
+  async #showLastRoll(id) {
+    const { scene, node } = this;
+    if (!scene) return;
+    const [roll, { balance }] = await Promise.all([node.company.roll(id, scene.seat.round), node.account(node.key.peer)]);
+    if (id !== this.#id) return;
+    const seat = { ...scene.seat, round: roll.round + 1, rolling: false, balance, on_table: 0, bets: [], choices: [], last_roll: roll.own };
+    [this.scene, this.balance] = [{ ...scene, seat, roll, players: scene.players.map((player) => ({ ...player, bets: [] })) }, balance];
+    this.#thrown({ round: roll.round, dice: roll.dice });
+    this.dispatchEvent(new CustomEvent('roll', { detail: roll.own }));
+    this.changed();
+    await new Promise((resolve) => setTimeout(resolve, LAST_ROLL_MS));
   }
 
   /** Announces the steps that a hosted table took for this player. @param {PlayerView} before @param {PlayerView} now */
@@ -223,13 +242,6 @@ export class Game extends EventTarget {
       returned.length && say(words.did.returned, { bets: listOf(returned) }),
     ].filter(Boolean);
     if (sentences.length) this.tell(sentences.join(' '), true);
-  }
-
-  /** @param {{type: string, table?: number, round?: number, dice?: [number, number]}} event */
-  #happened({ type, table, round, dice }) {
-    if (type !== 'rolled' || table !== this.#id || !this.scene || !dice || round !== this.#thrownRound + 1) return;
-    this.#thrown({ round, dice });
-    this.changed();
   }
 
   /** @param {Throw} detail */

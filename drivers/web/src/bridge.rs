@@ -30,6 +30,8 @@ const TIP_TTL: Duration = Duration::from_millis(200);
 const CACHED_ENTRIES: usize = 16;
 /// The capacity of the receipt cache. The oldest receipt is evicted.
 const CACHED_RECEIPTS: usize = Table::HISTORY + 8;
+/// How long a failed receipt query is not repeated. Five a second would exceed the link's budget.
+const FAILED_RECEIPT_TTL: Duration = Duration::from_millis(500);
 
 /// State entries by key; `None` for a key that is proved absent.
 type Entries = BTreeMap<StateKey, Option<Box<StateEntry>>>;
@@ -61,6 +63,8 @@ struct Shared {
     tip: Option<(Header, Time)>,
     entries: VecDeque<(StateKey, Hash, Option<Box<StateEntry>>)>,
     receipts: VecDeque<(Subject, Proven)>,
+    /// The latest receipt query that failed, and the time until which it is not repeated.
+    failed: Option<(Subject, Failure, Time)>,
     /// The subscribed keys and table.
     subscription: (Vec<StateKey>, Option<TableId>),
     /// Whether the server keeps the subscription up to date.
@@ -84,18 +88,25 @@ impl Bridge {
     ) -> impl Future<Output = Result<Proven, Failure>> + use<> {
         let (bridge, slot) = (self.clone(), Slot::default());
         let mut shared = self.0.borrow_mut();
-        let mut known = shared.current(&subject).or_else(|| shared.recent(&subject));
+        let failed = shared.failed.as_ref().filter(|it| it.0 == subject && shared.now < it.2);
+        let known = shared.current(&subject).or_else(|| shared.recent(&subject));
+        let mut known = known.map(Ok).or(failed.map(|it| Err(it.1.clone())));
         if known.is_none() {
             shared.requests.push_back(Request::Proof(subject, slot.clone()));
         }
         poll_fn(move |_| {
             let mut shared = bridge.0.borrow_mut();
             if let Some(known) = known.take() {
-                return Poll::Ready(Ok(known));
+                return Poll::Ready(known);
             }
             let answer = slot.take().map(|answer| answer.map_err(Failure::from));
-            if let Some(Ok(proven)) = &answer {
-                shared.cache(subject, proven);
+            match &answer {
+                Some(Ok(proven)) => shared.cache(subject, proven),
+                Some(Err(failure)) if matches!(subject, Subject::Receipt { .. }) => {
+                    let until = shared.now + FAILED_RECEIPT_TTL;
+                    shared.failed = Some((subject, failure.clone(), until));
+                }
+                Some(Err(_)) | None => {}
             }
             shared.current(&subject).map(Ok).or(answer).map_or(Poll::Pending, Poll::Ready)
         })

@@ -24,8 +24,6 @@ const MIN_POLL_INTERVAL: Duration = Duration::from_millis(250);
 const MAX_POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// The poll interval for the player's account and the game.
 const ACCOUNT_POLL_INTERVAL: Duration = Duration::from_secs(2);
-/// The delay before a failed receipt query is retried. The server charges each one to the link.
-const RECEIPT_RETRY_DELAY: Duration = Duration::from_millis(500);
 /// The time without a new block after which the network counts as stalled. An idle network makes a
 /// block every 10 seconds, which is pushed at most 8 seconds later.
 const STALL_TIMEOUT: Duration = Duration::from_secs(25);
@@ -42,8 +40,6 @@ struct Watch {
     may_roll: [bool; 2],
     /// The latest roll, until its receipt with the player's result has arrived.
     unproved: Option<Round>,
-    /// The round of the last failed receipt query, and the time of its retry.
-    retry: Option<(Round, Time)>,
     account: Option<Account>,
     game: Option<Game>,
     account_at: Time,
@@ -87,7 +83,6 @@ impl Watch {
             owner: None,
             may_roll: [false; 2],
             unproved: None,
-            retry: None,
             account: None,
             game: None,
             account_at: now,
@@ -142,11 +137,7 @@ impl Watch {
 
     async fn read_receipt(&mut self) -> bool {
         let Some(round) = self.unproved else { return false };
-        if self.retry.is_some_and(|(of, at)| of == round && self.bridge.now() < at) {
-            return false;
-        }
         let found = proved::receipt(|it| self.bridge.prove(it), self.id, round, None).await;
-        self.retry = found.is_err().then(|| (round, self.bridge.now() + RECEIPT_RETRY_DELAY));
         self.unproved.take_if(|_| found.is_ok()).is_some()
     }
 

@@ -4,7 +4,7 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { launch } from './browser.js';
-import { Network } from './network.js';
+import { Network, Night } from './network.js';
 import { PHONE, WIDE, go, hasChips, isUp, place, press, roll, sees, visit, wrong } from './people.js';
 
 /** @type {import('playwright-core').Browser} */
@@ -105,4 +105,30 @@ test('the table is drawn before the WebAssembly arrives, and a round is played b
   await page.locator('#call', { hasText: /Dice: .*Your balance is/ }).waitFor({ state: 'attached' });
   await page.context().close();
   assert.deepEqual(wrong, []);
+});
+
+test('the roll that ends the last hand is shown before the table closes', async (t) => {
+  const night = await Night.start([], { window_ms: 0 });
+  t.after(() => night.close());
+  const page = await visit(browser, night.link, PHONE);
+  t.after(() => page.context().close());
+  // The last roll is shown for a few seconds only, so the page records it.
+  await page.evaluate(() => new MutationObserver(() => {
+    const [round, call] = [document.getElementById('dice')?.dataset.round, document.getElementById('stage')?.textContent];
+    if (round && call?.includes('Seven out')) document.body.dataset.sevenOut = round;
+  }).observe(document.body, { subtree: true, childList: true }));
+  const point = async () => (await night.command('table', 'show', '1')).point;
+  const rollOnce = async () => {
+    if (!(await point())) await place(page, 'pass');
+    await page.locator('#go[data-action="roll"][aria-disabled="false"]').waitFor();
+    const round = await page.locator('#play').getAttribute('data-round');
+    await go(page, 'roll');
+    await page.waitForFunction((round) => document.getElementById('play')?.dataset.round !== round, round);
+    return round;
+  };
+  while (!(await point())) await rollOnce();
+  await night.command('game', 'last-hand');
+  let round = await rollOnce();
+  while ((await page.locator('body').getAttribute('data-seven-out')) !== round) round = await rollOnce();
+  await page.locator('dialog#lobby[open]').waitFor();
 });
