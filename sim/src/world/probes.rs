@@ -243,7 +243,7 @@ mod tests {
     #[test]
     fn a_spectator_that_receives_no_chat_is_caught() {
         for is_cut_off in [false, true] {
-            let mut world = World::new(Config { light: 3, ..Config::default() }, None);
+            let mut world = World::new(Config { players: 6, light: 6, ..Config::default() }, None);
             assert_eq!(world.run_until(Time::from_micros(1_500_000)), Ok(()));
             world.is_playing = false;
             let (full, all) = (world.config.full_places(), world.config.member_places());
