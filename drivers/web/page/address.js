@@ -1,10 +1,12 @@
 // @ts-check
 /**
- * The page's address and the browser's storage. The secrets of a host link and of a return link leave the
- * address bar as soon as this module has loaded.
+ * The page's address. The secrets of a host link and of a return link leave the address bar as soon as this
+ * module has loaded.
  *
  * @module
  */
+
+import { ofTab } from './stored.js';
 
 const SECRETS = /^(host|key)=/i;
 
@@ -22,39 +24,22 @@ export function parseLink(link) {
   };
 }
 
+const ownParts = () => location.hash.slice(1).split('&').filter(Boolean);
+
+/** Whether the address asks for the TV view. */
+export const wantsTv = () => ownParts().includes('tv');
+
+/** Adds `tv` to the address or removes it. @param {boolean} isOn */
+export function askForTv(isOn) {
+  location.hash = [...ownParts().filter((part) => part !== 'tv'), ...(isOn ? ['tv'] : [])].join('&');
+}
+
 /** Removes parts of the fragment, and optionally names a table in it. @param {RegExp} pattern @param {number | null} [table] */
 export function tidyAddress(pattern, table = null) {
-  const parts = location.hash.slice(1).split('&').filter((part) => part && !pattern.test(part) && !(table && /^table=/i.test(part)));
+  const parts = ownParts().filter((part) => !pattern.test(part) && !(table && /^table=/i.test(part)));
   if (table) parts.unshift(`table=${table}`);
   history.replaceState(null, '', location.pathname + location.search + (parts.length ? `#${parts.join('&')}` : ''));
 }
-
-/** Wraps a storage that may be blocked or full. `null` removes a value. @param {() => Storage} storage */
-const guarded = (storage) => ({
-  /** @param {string} name */
-  get(name) {
-    try {
-      return storage().getItem(`bitcraps.${name}`);
-    } catch {
-      return null;
-    }
-  },
-  /** @param {string} name @param {string | null} value @returns {boolean} Whether it was stored. */
-  set(name, value) {
-    try {
-      if (value === null) storage().removeItem(`bitcraps.${name}`);
-      else storage().setItem(`bitcraps.${name}`, value);
-      return true;
-    } catch {
-      return false;
-    }
-  },
-});
-
-/** Values that last between visits. */
-export const lasting = guarded(() => localStorage);
-/** Values of this tab only. */
-export const ofTab = guarded(() => sessionStorage);
 
 /** The page's URL without a fragment. */
 export const pageUrl = () => new URL(location.pathname, location.href).href;

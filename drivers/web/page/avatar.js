@@ -10,7 +10,7 @@ import { h } from './dom.js';
 /** @typedef {{name: string, colour: number}} Person `colour` is any index; the palette repeats. */
 
 /** The number of `.colour-N` classes in `base.css`. */
-const COLOURS = 12;
+export const COLOURS = 12;
 
 /** The class that sets `--colour`. Add the class `coloured` to use it for text. @param {{colour: number}} person */
 export const colourOf = ({ colour }) => `colour-${colour % COLOURS}`;

@@ -37,14 +37,14 @@ export class Book {
     this.player = player;
     this.#id = `${network.slice(0, 16)}.${player.slice(0, 16)}`;
     /** Oldest first. @type {Page[]} */
-    this.pages = loadList(`bitcraps.rolls.${this.#id}`).filter(isPage);
+    this.pages = loadList(`rolls.${this.#id}`).filter(isPage);
   }
 
   /** Stores a roll, unless it is stored already. @param {Page} page */
   add(page) {
     if (this.find(page.table, page.roll.round)) return;
     this.pages = [...this.pages, page].sort((a, b) => a.at - b.at).slice(-MAX_ROLLS);
-    storeList(`bitcraps.rolls.${this.#id}`, this.pages);
+    storeList(`rolls.${this.#id}`, this.pages);
   }
 
   /** @param {number} table @param {number} round */
@@ -54,15 +54,15 @@ export class Book {
 
   /** Returns the latest roll that the player has seen at a table; `null` before the first visit. @param {number} table */
   seen(table) {
-    const stored = loadList(`bitcraps.seen.${this.#id}`).find((other) => other.table === table)?.round;
+    const stored = loadList(`seen.${this.#id}`).find((other) => other.table === table)?.round;
     if (Number.isInteger(stored)) return /** @type {number} */ (stored);
     return this.pages.findLast((page) => page.table === table)?.roll.round ?? null;
   }
 
   /** @param {number} table @param {number} round */
   markSeen(table, round) {
-    const others = loadList(`bitcraps.seen.${this.#id}`).filter((other) => other.table !== table);
-    storeList(`bitcraps.seen.${this.#id}`, [...others, { table, round }].slice(-MAX_TABLES));
+    const others = loadList(`seen.${this.#id}`).filter((other) => other.table !== table);
+    storeList(`seen.${this.#id}`, [...others, { table, round }].slice(-MAX_TABLES));
   }
 
   /** Returns all rolls as CSV. */

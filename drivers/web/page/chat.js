@@ -15,7 +15,7 @@ import { clock } from './text.js';
 /** @typedef {import('./game.js').Game} Game */
 /** @typedef {{from: string, at_ms: number, text: string, isUnread: boolean}} Line */
 
-const STORED = 'bitcraps.chat';
+const STORED = 'chat';
 /** The number of messages per table, and of tables, that are stored. The oldest are dropped. */
 const [MAX_LINES, MAX_ROOMS] = [100, 4];
 const MAX_BYTES = 512;

@@ -5,15 +5,17 @@
  * @module
  */
 
-import { chips } from './text.js';
+import { chips, sentence } from './text.js';
 
-/** The number of names in a list. Further ones are counted. */
-const NAMED = 6;
-
-/** Returns `anna, bert and chloe`. @param {{name: string}[]} people @param {'conjunction' | 'disjunction'} [type] */
-export function listOf(people, type = 'conjunction') {
+/**
+ * Returns `anna, bert and chloe`, or `anna, bert and 4 others` if there are more than `limit`.
+ *
+ * @param {{name: string}[]} people
+ * @param {'conjunction' | 'disjunction'} [type]
+ */
+export function listOf(people, type = 'conjunction', limit = 6) {
   const names = people.map(({ name }) => name);
-  if (names.length > NAMED) names.splice(NAMED - 1, Infinity, `${names.length - NAMED + 1} others`);
+  if (names.length > limit) names.splice(limit - 1, Infinity, `${names.length - limit + 1} others`);
   return new Intl.ListFormat('en-GB', { type }).format(names);
 }
 
@@ -22,9 +24,8 @@ export const counted = (count, noun) => `${chips(count)} ${noun}${count === 1 ? 
 
 /** Returns a sentence for a failed request. @param {unknown} error */
 export function trouble(error) {
-  const { code, message = String(error) } = /** @type {{code?: string, message?: string}} */ (error);
-  if (code === 'busy') return 'No answer from the table. Try again in a moment.';
-  return `${message.charAt(0).toUpperCase()}${message.slice(1).replace(/\.$/, '')}.`;
+  const { code } = /** @type {{code?: string}} */ (error);
+  return code === 'busy' ? 'No answer from the table. Try again in a moment.' : sentence(error);
 }
 
 export const words = {

@@ -6,7 +6,7 @@
  * @module
  */
 
-import { arrival, lasting, pageUrl, parseLink, tidyAddress } from './address.js';
+import { arrival, pageUrl, parseLink, tidyAddress, wantsTv } from './address.js';
 import { h } from './dom.js';
 import { doorText } from './door-text.js';
 import { checkName, execute } from './forms.js';
@@ -16,8 +16,9 @@ import { askToPersist, consentOf, copyState, findHolders, peerOf, reloadWithKey,
 import { findTables } from './lobby.js';
 import { PageNode } from './node.js';
 import { Recovery, describe, switchNotice } from './recovery.js';
-import { hasCode, retry, sentence, sleep } from './server.js';
-import { chips, say } from './text.js';
+import { hasCode, retry, sleep } from './server.js';
+import { lasting } from './stored.js';
+import { chips, say, sentence } from './text.js';
 import { Welcome } from './welcome.js';
 
 /** @typedef {import('../types.js').Claim} Claim */
@@ -32,17 +33,16 @@ const SLOW_MS = 10_000;
 const OF_NETWORK = ['server', 'network', 'genesis', 'trail', 'keys'];
 
 const words = doorText.join;
-const isTv = () => /[#&]tv\b/.test(location.hash);
 const hadKey = lasting.get('key') !== null;
 /** The ticket that the node was opened with. */
 let ticket = arrival.ticket;
 
 /**
- * Opens the page's node with the invitation in the address. Call it instead of `PageNode.open`.
+ * Opens the page's node with the invitation in the address.
  *
- * @param {{isSpectator?: boolean}} [options] A spectator gets a temporary key, so that the player's tab plays on.
+ * @param {boolean} isSpectator A spectator gets a temporary key, so that the player's tab plays on.
  */
-export async function openNode({ isSpectator = isTv() } = {}) {
+async function openNode(isSpectator) {
   if (isSpectator) {
     const items = new Map(OF_NETWORK.map((name) => [`bitcraps.${name}`, lasting.get(name)]));
     /** @type {import('./node.js').Store} */
@@ -56,22 +56,21 @@ export async function openNode({ isSpectator = isTv() } = {}) {
 }
 
 /**
- * Shows the join screen if it is needed, and any error of `opening`; it never rejects. It also reloads the
- * page when another invitation is opened in this tab.
+ * Opens the page's node, and shows the join screen or an error if needed; it never rejects. It also reloads
+ * the page when another invitation is opened in this tab, or a spectator leaves the TV view.
  *
- * @param {Promise<PageNode>} [opening] The result of {@link openNode}.
- * @param {{isSpectator?: boolean}} [options] A spectator, such as the TV view, is asked nothing and claims nothing.
+ * @param {boolean} isSpectator A spectator, such as the TV view, is asked nothing and claims nothing.
  * @returns {Promise<{node: PageNode, table: number | null, greeting: string}>} `table` is `null` for the lobby.
  *   `greeting` is a message to show once, or empty.
  */
-export async function enter(opening, { isSpectator = isTv() } = {}) {
+export async function enter(isSpectator) {
   const screen = new Welcome();
   /** @type {PageNode | undefined} */
   let node;
   window.addEventListener('hashchange', () => {
     const { ticket: invitation, host, seed } = parseLink(location.hash);
     // A spectator's key is temporary, so leaving the TV view needs the player's.
-    if (isSpectator ? isTv() : !invitation && !host && !seed) return;
+    if (isSpectator ? wantsTv() : !invitation && !host && !seed) return;
     if (!node || isSpectator) location.reload();
     // A reload would lose a key that is not stored. A page that is still outside the network needs the link's ticket.
     else if (seed !== null && !node.key.isKept && node.condition.trust) void offerKey(node, seed);
@@ -82,7 +81,7 @@ export async function enter(opening, { isSpectator = isTv() } = {}) {
     screen.show({ asksName, button: words.connecting });
   }
   try {
-    node = await (opening ?? openNode({ isSpectator }));
+    node = await openNode(isSpectator);
     watchPrivacy(node, screen);
     const { table, greeting } = await (isSpectator ? watch(node) : new Entrance(node, screen).pass());
     // A link that is copied from the address bar must not carry the ticket on.

@@ -8,7 +8,7 @@
 import { h } from './dom.js';
 import { doorText } from './door-text.js';
 import { Refused } from './node.js';
-import { sentence } from './server.js';
+import { sentence } from './text.js';
 
 /** @typedef {import('./dom.js').Child} Child */
 /** @typedef {{error: (words: string) => void}} Alerts A sheet or screen with an error line. */

@@ -7,9 +7,10 @@
  */
 
 import { listOf } from './bets.js';
-import { Refused } from './node.js';
+import { execute } from './forms.js';
+import { hasCode } from './server.js';
 import { words } from './table-text.js';
-import { capital, say } from './text.js';
+import { messageOf, say, sentence } from './text.js';
 
 /** @typedef {import('./node.js').PageNode} PageNode */
 /** @typedef {import('../types.js').Operation} Operation */
@@ -23,16 +24,13 @@ const OFFLINE_MS = 1500;
 /** The most rolls that are replayed when one scene is several rolls ahead of the last. */
 const MAX_REPLAYED = 4;
 
-/** @param {unknown} error */
-export const reason = (error) => (error instanceof Error ? error.message : String(error));
-
 /** Rewrites a refusal of the node as a sentence for players. @param {string} why */
 export function plain(why) {
-  for (const [pattern, sentence] of words.refusals) {
+  for (const [pattern, wording] of words.refusals) {
     const match = pattern.exec(why);
-    if (match) return sentence.replaceAll('$1', match[1] ?? '');
+    if (match) return wording.replaceAll('$1', match[1] ?? '');
   }
-  return capital(why).replace(/(?<![.!?])$/, '.');
+  return sentence(why);
 }
 
 /** The bets that came down between two views without being decided. @param {PlayerView} before @param {PlayerView} now */
@@ -202,7 +200,7 @@ export class Game extends EventTarget {
 
   /** Other errors pass: the node fires `change` when it can answer again. @param {unknown} error */
   #unreadable(error) {
-    if (!(error instanceof Refused && error.code === 'not_found' && this.#id !== null)) return;
+    if (!(hasCode(error, 'not_found') && this.#id !== null)) return;
     void this.visit(null);
     this.dispatchEvent(new Event('closed'));
     this.tell(words.did.closed, true);
@@ -265,13 +263,12 @@ export class Game extends EventTarget {
     this.#doing.push(operation.type);
     this.changed();
     try {
-      const played = await this.node.submit(operation).outcome;
-      if (played.state === 'failed') throw new Refused('failed', played.reason ?? '');
+      const played = await execute(this.node, operation);
       await this.refresh();
       if (done) this.tell(say(done, { n: played.table ?? '' }));
       return played;
     } catch (error) {
-      this.tell(plain(reason(error)), true);
+      this.tell(plain(messageOf(error)), true);
       return null;
     } finally {
       this.#doing.splice(this.#doing.indexOf(operation.type), 1);

@@ -6,9 +6,10 @@
  * @module
  */
 
-import { arrival, ofTab } from './address.js';
+import { arrival } from './address.js';
 import { rememberLink } from './invite.js';
 import { hasCode, post, retry, sleep } from './server.js';
+import { ofTab } from './stored.js';
 
 /** @typedef {{peer: string, called: string}} Player */
 

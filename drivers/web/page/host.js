@@ -73,7 +73,7 @@ export class HostTools extends EventTarget {
     this.#announced = news;
     if (!hostLink.isHeld) this.#sheet?.close();
     if (this.#sheet?.isOpen) this.#draw();
-    else if (message) this.game.dispatchEvent(new CustomEvent('tell', { detail: { words: message, isBad: !hostLink.isHeld } }));
+    else if (message) this.game.tell(message, !hostLink.isHeld);
     this.dispatchEvent(new Event('change'));
   }
 

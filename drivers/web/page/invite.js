@@ -6,11 +6,12 @@
  * @module
  */
 
-import { isLoopback, lasting, pageUrl } from './address.js';
+import { isLoopback, pageUrl } from './address.js';
 import { copyable } from './device.js';
 import { h, s } from './dom.js';
 import { doorText } from './door-text.js';
 import { retry } from './server.js';
+import { lasting } from './stored.js';
 
 /** @typedef {import('./node.js').PageNode} PageNode */
 

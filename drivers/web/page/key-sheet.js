@@ -13,9 +13,8 @@ import { action } from './forms.js';
 import { qrCode } from './invite.js';
 import { consentOf, copyState, formerKeys, peerOf, reloadWithKey, returnLink, setConsent, setCopy, wasCopyRemoved } from './keys.js';
 import { Recovery, describe } from './recovery.js';
-import { sentence } from './server.js';
 import { Sheet } from './sheet.js';
-import { chips, say } from './text.js';
+import { chips, say, sentence } from './text.js';
 
 /** @typedef {import('./dom.js').Child} Child */
 

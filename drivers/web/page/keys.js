@@ -9,10 +9,11 @@
  * @module
  */
 
-import { lasting, pageUrl } from './address.js';
+import { pageUrl } from './address.js';
 import { doorText } from './door-text.js';
 import { Refused } from './node.js';
 import { hasCode, post, retry, sleep } from './server.js';
+import { lasting } from './stored.js';
 
 /** @typedef {import('./node.js').PageNode} PageNode */
 /** @typedef {{peer: string, called: string}} Holder A player whose key the server has. */

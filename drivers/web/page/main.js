@@ -5,9 +5,10 @@
  * @module
  */
 
+import { askForTv, parseLink, wantsTv } from './address.js';
 import { Chat } from './chat.js';
 import { byId, h } from './dom.js';
-import { enter, openNode } from './entrance.js';
+import { enter } from './entrance.js';
 import { Game } from './game.js';
 import { connectHeader, emptyHeader } from './header.js';
 import { Lobby } from './lobby.js';
@@ -20,10 +21,7 @@ import { Sound } from './sound.js';
 import { Standings } from './standings.js';
 import { words } from './table-text.js';
 import { capital, text } from './text.js';
-import { Tv, askForTv, wantsTv } from './tv.js';
-
-/** The table that the address names. */
-const namedTable = () => Number(/[#&]table=(\d+)/.exec(location.hash)?.[1]) || null;
+import { Tv } from './tv.js';
 
 const sound = new Sound();
 const furniture = emptyTable();
@@ -32,7 +30,7 @@ emptyHeader(sound);
 const isSpectator = wantsTv();
 document.body.classList.toggle('tv', isSpectator);
 
-const { node, table, greeting } = await enter(openNode(), { isSpectator });
+const { node, table, greeting } = await enter(isSpectator);
 const game = new Game(node);
 const [chat, standings, rolls, proof, lobby] = [new Chat(game), new Standings(game), new Rolls(game), new Proof(game), new Lobby(game)];
 const menu = new Menu(game, () => [
@@ -56,9 +54,8 @@ function showView() {
 }
 
 addEventListener('hashchange', () => {
-  if (isSpectator && !wantsTv()) return location.reload();
   showView();
-  const id = namedTable();
+  const id = parseLink(location.hash).table;
   if (id !== null) void game.visit(id);
 });
 

@@ -12,7 +12,6 @@ import { action, checkName, execute, field, form } from './forms.js';
 import { HostTools } from './host.js';
 import { invitation } from './invite.js';
 import { KeySheet } from './key-sheet.js';
-import { relearn } from './names.js';
 import { OwnedTables } from './owned.js';
 import { Rebuy } from './rebuy.js';
 import { Sheet } from './sheet.js';
@@ -33,8 +32,8 @@ export class Menu {
   #key;
   #owned;
 
-  /** @param {Game} game @param {Entry[] | (() => Entry[])} [entries] Further entries. Their labels are read whenever the menu is drawn. */
-  constructor(game, entries = []) {
+  /** @param {Game} game @param {() => Entry[]} entries Returns further entries whenever the menu is drawn. */
+  constructor(game, entries) {
     this.game = game;
     this.host = new HostTools(game);
     this.rebuy = new Rebuy(game);
@@ -42,7 +41,6 @@ export class Menu {
     this.#key = new KeySheet(game);
     this.#owned = new OwnedTables(game);
     const button = byId('menu');
-    button.hidden = false;
     button.append(this.#badge);
     button.addEventListener('click', () => this.open());
     this.host.addEventListener('change', () => {
@@ -53,7 +51,7 @@ export class Menu {
       else button.removeAttribute('aria-describedby');
     });
     for (const source of [game, this.host, this.rebuy]) source.addEventListener('change', () => this.#sheet.isOpen && this.#draw());
-    this.#key.check().then((advice) => advice && this.#tell(advice), () => {});
+    this.#key.check().then((advice) => advice && this.game.tell(advice), () => {});
   }
 
   open() {
@@ -71,7 +69,7 @@ export class Menu {
       rebuy.isPossible && (rebuy.isPending ? { label: doorText.rebuy.withdraw, open: () => rebuy.withdraw() } : { label: doorText.rebuy.ask, open: () => rebuy.request() }),
       game.balance === 0 && !rebuy.isPossible && { label: doorText.join.returning, open: () => this.#key.restore() },
       { label: doorText.invite.entry, open: async () => this.#show(doorText.invite.title, ...(await invitation(game.node, game.id))) },
-      ...(typeof this.#entries === 'function' ? this.#entries() : this.#entries),
+      ...this.#entries(),
       { label: doorText.name.label, open: () => this.#rename() },
       { label: doorText.pay.title, open: () => this.#pay() },
       { label: doorText.key.title, open: () => this.#key.open() },
@@ -84,7 +82,7 @@ export class Menu {
       this.#sheet.close();
       return entry.open();
     };
-    const alerts = { error: (/** @type {string} */ message) => void (message && this.#tell(message, true)) };
+    const alerts = { error: (/** @type {string} */ message) => void (message && this.game.tell(message, true)) };
     redraw(this.#list, entries.map((entry) => entry && entry.label), () =>
       entries.map((entry, index) => entry && h('li', {}, action(alerts, entry.label, () => choose(entry), { id: `menu-entry-${index}` }))));
   }
@@ -93,11 +91,6 @@ export class Menu {
   #show(title, ...children) {
     this.#page.title = title;
     this.#page.open(...children);
-  }
-
-  /** @param {string} message */
-  #tell(message, isBad = false) {
-    this.game.dispatchEvent(new CustomEvent('tell', { detail: { words: message, isBad } }));
   }
 
   /** @param {number} table */
@@ -112,10 +105,9 @@ export class Menu {
     const send = async (/** @type {Record<string, string>} */ values) => {
       const name = checkName(node, values['own-name'] ?? '');
       await execute(node, { type: 'set_name', name });
-      await relearn([node.key.peer], (key) => node.nameOf(key));
-      void this.game.refresh();
+      await node.company.refresh([node.key.peer]);
       this.#page.close();
-      this.#tell(say(text.saved, { name }));
+      this.game.tell(say(text.saved, { name }));
     };
     this.#show(text.label, exists
       ? form(this.#page, text.save, send, field(text.label, { name: 'own-name', value: current, maxlength: 32, autocomplete: 'nickname' }))

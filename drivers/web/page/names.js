@@ -8,8 +8,8 @@
  * @module
  */
 
-/** The number of players' colours. */
-const COLOURS = 12;
+import { COLOURS } from './avatar.js';
+
 /** The number of names that are requested at once; below the node's limit on pending requests. */
 const BATCH = 8;
 /** The number of cached players. The one seen longest ago is evicted. */

@@ -461,11 +461,6 @@ export class PageNode extends EventTarget {
     return this.#ask({ ask: 'membership', id });
   }
 
-  /** Whether the player has set a name. @returns {Promise<boolean>} */
-  async hasName() {
-    return this.#ask({ ask: 'has_name' });
-  }
-
   /** Ends the link and all waiting. */
   close() {
     this.#halt('the page was closed');

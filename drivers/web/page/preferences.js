@@ -5,25 +5,15 @@
  * @module
  */
 
+import { lasting } from './stored.js';
+
 /** @typedef {'muted' | 'guided'} Preference */
 
 /** @param {Preference} name */
-export function isSet(name) {
-  try {
-    return localStorage.getItem(`bitcraps.${name}`) === 'true';
-  } catch {
-    return false;
-  }
-}
+export const isSet = (name) => lasting.get(name) === 'true';
 
 /** @param {Preference} name @param {boolean} value */
-export function remember(name, value) {
-  try {
-    localStorage.setItem(`bitcraps.${name}`, String(value));
-  } catch {
-    // The caller keeps the value in memory.
-  }
-}
+export const remember = (name, value) => lasting.set(name, String(value));
 
 const reducedMotion = matchMedia('(prefers-reduced-motion: reduce)');
 

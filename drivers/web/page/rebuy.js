@@ -7,7 +7,7 @@
 
 import { doorText } from './door-text.js';
 import { execute } from './forms.js';
-import { sentence } from './server.js';
+import { sentence } from './text.js';
 
 /** A player is short of chips with at most this share of a buy-in. */
 const SHORT = 0.1;
@@ -60,9 +60,9 @@ export class Rebuy extends EventTarget {
     try {
       await execute(this.game.node, { type, host: this.#membership.host });
       this.#membership = this.#membership && { ...this.#membership, wants_rebuy: type === 'request_rebuy' };
-      this.#tell(done);
+      this.game.tell(done);
     } catch (error) {
-      this.#tell(sentence(error), true);
+      this.game.tell(sentence(error), true);
     }
     this.#isSending = false;
     this.#changed();
@@ -79,7 +79,7 @@ export class Rebuy extends EventTarget {
       try {
         const now = id === null ? null : await node.membership(id);
         const before = this.#membership;
-        if (before?.wants_rebuy && now && !now.wants_rebuy && !this.#isSending) this.#tell(now.bought > before.bought ? words.granted : words.declined);
+        if (before?.wants_rebuy && now && !now.wants_rebuy && !this.#isSending) this.game.tell(now.bought > before.bought ? words.granted : words.declined);
         if (!this.#isSending) this.#membership = now;
       } catch {
         // The next change retries.
@@ -93,10 +93,5 @@ export class Rebuy extends EventTarget {
     const shown = [this.isPossible, this.isPending, this.isOffered].join();
     if (shown !== this.#shown) this.dispatchEvent(new Event('change'));
     this.#shown = shown;
-  }
-
-  /** @param {string} message */
-  #tell(message, isBad = false) {
-    this.game.dispatchEvent(new CustomEvent('tell', { detail: { words: message, isBad } }));
   }
 }

@@ -12,9 +12,9 @@ import { doorText } from './door-text.js';
 import { action, field, form } from './forms.js';
 import { findHolders, peerOf, requestKey, setConsent, switchKey } from './keys.js';
 import { Refused } from './node.js';
-import { hasCode, retry, sentence } from './server.js';
+import { hasCode, retry } from './server.js';
 import { Sheet } from './sheet.js';
-import { chips, say } from './text.js';
+import { chips, say, sentence } from './text.js';
 
 /** @typedef {import('./keys.js').Holder} Holder */
 /** @typedef {import('./node.js').PageNode} PageNode */

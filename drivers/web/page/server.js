@@ -19,12 +19,6 @@ export const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
 /** Whether `error` is a refusal with one of these codes. @param {unknown} error @param {string[]} codes */
 export const hasCode = (error, ...codes) => error instanceof Refused && codes.includes(error.code);
 
-/** Returns an error's message as a sentence. @param {unknown} error */
-export function sentence(error) {
-  const message = error instanceof Error ? error.message : String(error);
-  return message.replace(/^./, (first) => first.toUpperCase()).replace(/([^.!?…])$/, '$1.');
-}
-
 /**
  * Rejects with the API's code, with `unreachable`, or with `unsupported` if the server lacks the route.
  *

@@ -52,7 +52,7 @@ export class Sheet extends EventTarget {
     document.body.append(this.element);
   }
 
-  /** The sheet that covers the page, if any. `main.js` shows the game's `tell` messages there. */
+  /** The sheet that covers the page, if any. `Notice` shows the game's `tell` messages there. */
   static get top() {
     return opened.findLast((sheet) => sheet.isOpen);
   }

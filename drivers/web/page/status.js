@@ -5,6 +5,7 @@
  * @module
  */
 
+import { listOf } from './company-text.js';
 import { plain } from './game.js';
 import { words } from './table-text.js';
 import { say } from './text.js';
@@ -21,13 +22,9 @@ import { say } from './text.js';
  */
 
 const { status } = words;
-const list = new Intl.ListFormat('en-GB');
 
-/** Up to three names, such as `Anna, Bert and 4 others`. @param {{name: string}[]} people */
-function names(people) {
-  const all = people.map(({ name }) => name);
-  return list.format(all.length > 3 ? [...all.slice(0, 2), say(status.others, { n: all.length - 2 })] : all);
-}
+/** @param {{name: string}[]} people */
+const names = (people) => listOf(people, 'conjunction', 3);
 
 /** A problem with the connection or the network, or an empty string. @param {Game} game */
 export function warningOf(game) {

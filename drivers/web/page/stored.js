@@ -1,14 +1,41 @@
 // @ts-check
 /**
- * Lists in the browser's storage that the page can do without.
+ * The browser's storage, which may be blocked or full. Every name gets the prefix `bitcraps.`.
  *
  * @module
  */
 
+/** Wraps a storage that may be blocked or full. `null` removes a value. @param {() => Storage} storage */
+const guarded = (storage) => ({
+  /** @param {string} name */
+  get(name) {
+    try {
+      return storage().getItem(`bitcraps.${name}`);
+    } catch {
+      return null;
+    }
+  },
+  /** @param {string} name @param {string | null} value @returns {boolean} Whether it was stored. */
+  set(name, value) {
+    try {
+      if (value === null) storage().removeItem(`bitcraps.${name}`);
+      else storage().setItem(`bitcraps.${name}`, value);
+      return true;
+    } catch {
+      return false;
+    }
+  },
+});
+
+/** Values that last between visits. */
+export const lasting = guarded(() => localStorage);
+/** Values of this tab only. */
+export const ofTab = guarded(() => sessionStorage);
+
 /** Returns a stored list; an empty one if it is missing or damaged. @param {string} name @returns {any[]} */
 export function loadList(name) {
   try {
-    const list = JSON.parse(localStorage.getItem(name) ?? '[]');
+    const list = JSON.parse(lasting.get(name) ?? '[]');
     return Array.isArray(list) ? list.filter((item) => item && typeof item === 'object') : [];
   } catch {
     return [];
@@ -16,10 +43,4 @@ export function loadList(name) {
 }
 
 /** @param {string} name @param {object[]} list */
-export function storeList(name, list) {
-  try {
-    localStorage.setItem(name, JSON.stringify(list));
-  } catch {
-    // Storage is blocked or full, so the list lasts as long as the page.
-  }
-}
+export const storeList = (name, list) => lasting.set(name, JSON.stringify(list));

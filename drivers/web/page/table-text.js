@@ -92,7 +92,6 @@ export const words = {
     paused: 'The host has paused the game. Your bets stay up.',
     closing: 'The table closes once the last bets are decided.',
     lastHand: 'Last hand!',
-    others: '{n} others',
     halted: 'This page has stopped',
   },
 

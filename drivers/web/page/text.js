@@ -6,9 +6,9 @@
  * @module
  */
 
-/** Puts values into a sentence. @param {string} sentence @param {Record<string, string | number>} values */
-export const say = (sentence, values) =>
-  sentence.replace(/\{(\w+)\}/g, (all, name) => String(values[name] ?? all));
+/** Puts values into a sentence. @param {string} template @param {Record<string, string | number>} values */
+export const say = (template, values) =>
+  template.replace(/\{(\w+)\}/g, (all, name) => String(values[name] ?? all));
 
 const numbers = new Intl.NumberFormat('en');
 
@@ -27,8 +27,14 @@ export function clock(ms) {
   return isToday ? time : `${date.toLocaleDateString()} ${time}`;
 }
 
-/** @param {string} sentence */
-export const capital = (sentence) => sentence.charAt(0).toUpperCase() + sentence.slice(1);
+/** @param {string} words */
+export const capital = (words) => words.charAt(0).toUpperCase() + words.slice(1);
+
+/** Returns an error's message. @param {unknown} error */
+export const messageOf = (error) => (error instanceof Error ? error.message : String(error));
+
+/** Returns an error's message as a sentence. @param {unknown} error */
+export const sentence = (error) => capital(messageOf(error)).replace(/([^.!?…])$/, '$1.');
 
 export const text = {
   stake: '{n} on {bet}',

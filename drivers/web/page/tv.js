@@ -6,19 +6,10 @@
  * @module
  */
 
+import { askForTv } from './address.js';
 import { byId, h, put } from './dom.js';
 import { joinCode } from './invite.js';
 import { words } from './table-text.js';
-
-const parts = () => location.hash.slice(1).split('&').filter(Boolean);
-
-/** Whether the address asks for the TV view. */
-export const wantsTv = () => parts().includes('tv');
-
-/** Adds `tv` to the address or removes it. @param {boolean} isOn */
-export function askForTv(isOn) {
-  location.hash = [...parts().filter((part) => part !== 'tv'), ...(isOn ? ['tv'] : [])].join('&');
-}
 
 export class Tv {
   #isOn = false;
