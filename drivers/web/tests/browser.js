@@ -11,12 +11,10 @@ import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { chromium } from 'playwright-core';
 
-const NAMES = ['chromium', 'chromium-browser', 'google-chrome', 'google-chrome-stable'];
-
-/** The first browser on the path. */
-function find() {
+/** The first of these programs on the path. The first name is also that of Debian's package. @param {string[]} names */
+export function find(...names) {
   for (const folder of (process.env.PATH ?? '').split(delimiter)) {
-    for (const name of NAMES) {
+    for (const name of names) {
       try {
         accessSync(join(folder, name), constants.X_OK);
         return join(folder, name);
@@ -25,7 +23,7 @@ function find() {
       }
     }
   }
-  throw new Error('no Chromium on the PATH: install the package "chromium"');
+  throw new Error(`no browser on the PATH: install the package "${names[0]}"`);
 }
 
 /**
@@ -35,7 +33,7 @@ function find() {
  */
 export async function launch(namespace) {
   const isRoot = process.getuid?.() === 0;
-  let program = find();
+  let program = find('chromium', 'chromium-browser', 'google-chrome', 'google-chrome-stable');
   if (namespace) {
     const script = join(await mkdtemp(join(tmpdir(), 'bitcraps-browser-')), 'chromium');
     await writeFile(script, `#!/bin/sh\nexec ip netns exec ${namespace} ${program} "$@"\n`, { mode: 0o755 });

@@ -12,12 +12,12 @@ import { signed } from '../page/text.js';
 import { launch } from './browser.js';
 import { Night, ask, freePort, joinAs, node, start } from './network.js';
 import { PATIENCE, arrive, atTable, balance, choose, place, wrong } from './people.js';
-import { audit } from './screens.js';
+import { SIZES, audit } from './screens.js';
 import { fromSource } from './source.js';
 
 /** @typedef {import('playwright-core').Page} Page */
 
-const [SMALL, LAPTOP] = [{ width: 360, height: 640 }, { width: 1280, height: 720 }];
+const { small: SMALL, laptop: LAPTOP } = SIZES;
 const NAME = '<i>bert</i>';
 const MARKUP = '<img src=x onerror=alert(1)> &amp; {n} \u202eevil';
 

@@ -5,7 +5,7 @@ import assert from 'node:assert/strict';
 import { after, afterEach, before, test } from 'node:test';
 import { launch } from './browser.js';
 import { Night, joinAs } from './network.js';
-import { PHONE, WIDE, arrive, atTable, choose, hasChips, isUp, wrong } from './people.js';
+import { PHONE, WIDE, arrive, atTable, button, choose, closePages, hasChips, isUp } from './people.js';
 import { audit } from './screens.js';
 
 /** @typedef {import('playwright-core').Page} Page */
@@ -18,10 +18,7 @@ let night;
 before(async () => {
   [browser, night] = await Promise.all([launch(), Night.start()]);
 });
-afterEach(async () => {
-  await Promise.all(browser.contexts().map((context) => context.close()));
-  assert.deepEqual(wrong.splice(0), []);
-});
+afterEach(() => closePages(browser));
 after(async () => {
   await browser?.close();
   await night?.close();
@@ -29,8 +26,6 @@ after(async () => {
 
 /** @param {Page} page @param {string} hasText */
 const shows = (page, hasText) => page.locator('#join-state', { hasText }).waitFor();
-/** @param {Page} page @param {string} name */
-const button = (page, name) => page.getByRole('button', { name, exact: true });
 
 /** Opens a link in a browser that first runs `script`. @param {string} link @param {string} script */
 async function arriveWith(link, script) {

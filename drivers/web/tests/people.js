@@ -5,6 +5,7 @@
  * @module
  */
 
+import assert from 'node:assert/strict';
 import { joinAs } from './network.js';
 
 /** @typedef {import('playwright-core').Page} Page */
@@ -47,6 +48,15 @@ export async function arrive(browser, link, viewport) {
   return page;
 }
 
+/** Closes all pages, and fails if any has reported an error. @param {import('playwright-core').Browser} browser */
+export async function closePages(browser) {
+  await Promise.all(browser.contexts().map((context) => context.close()));
+  assert.deepEqual(wrong.splice(0), []);
+}
+
+/** The button with exactly this name. @param {Page} page @param {string} name */
+export const button = (page, name) => page.getByRole('button', { name, exact: true });
+
 /** Waits until the table is drawn from the node's answers. @param {Page} page */
 export const atTable = (page) => page.locator('#play[data-round]').waitFor();
 
@@ -81,6 +91,15 @@ export const go = (page, action) => press(page, `#go[data-action="${action}"][ar
 export const sees = (page, round) =>
   page.waitForFunction((round) => Number(document.getElementById('dice')?.dataset.round) >= round, round);
 
+/** Waits until a roll has landed and the next is open. @param {Page} page @param {number} round @returns {Promise<number[]>} The pips on each die. */
+export async function landed(page, round) {
+  const faces = await page.waitForFunction((round) => {
+    const dice = [...document.querySelectorAll(`#play[data-round="${round + 1}"] #dice[data-round="${round}"] .die`)];
+    return dice.length > 0 && dice.map((die) => die.querySelectorAll('circle').length);
+  }, round, { polling: 100 });
+  return /** @type {number[]} */ (await faces.jsonValue());
+}
+
 /** Throws the dice, and waits for the result. @param {Page} page @returns {Promise<number>} The number of the roll. */
 export async function roll(page) {
   await page.locator('#go[data-action="roll"][aria-disabled="false"]').waitFor();
@@ -93,5 +112,5 @@ export async function roll(page) {
 /** Opens a dialog of the menu. @param {Page} page @param {string} entry */
 export async function choose(page, entry) {
   await page.locator('#menu').click();
-  await page.getByRole('button', { name: entry, exact: true }).click();
+  await button(page, entry).click();
 }

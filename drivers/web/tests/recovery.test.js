@@ -5,7 +5,7 @@ import assert from 'node:assert/strict';
 import { after, afterEach, before, test } from 'node:test';
 import { launch } from './browser.js';
 import { Night, joinAs } from './network.js';
-import { PHONE, WIDE, arrive, choose, hasChips, wrong } from './people.js';
+import { PHONE, WIDE, arrive, button, choose, closePages, hasChips } from './people.js';
 import { audit } from './screens.js';
 
 /** @typedef {import('playwright-core').Page} Page */
@@ -20,17 +20,12 @@ let night;
 before(async () => {
   [browser, night] = await Promise.all([launch(), Night.start(['--private'])]);
 });
-afterEach(async () => {
-  await Promise.all(browser.contexts().map((context) => context.close()));
-  assert.deepEqual(wrong.splice(0), []);
-});
+afterEach(() => closePages(browser));
 after(async () => {
   await browser?.close();
   await night?.close();
 });
 
-/** @param {Page} page @param {string} name */
-const button = (page, name) => page.getByRole('button', { name, exact: true });
 /** @param {Page} page */
 const codeOf = (page) => page.locator('#return-code', { hasText: /\w{3}-\w{3}-\w{3}/ }).innerText();
 /** @param {Page} page */

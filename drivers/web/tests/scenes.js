@@ -31,7 +31,7 @@ export const FRIENDS = [
 const EVERYWHERE = ['pass', 'dont_pass', 'odds:pass', 'odds:dont_pass', 'come', 'dont_come', 'field', 'place:6', 'buy:6', 'come:8', 'odds:come:8', 'dont_come:8', 'odds:dont_come:8', 'come:4', 'place:5', 'any_craps', 'hard:4'];
 
 /** Sixteen players with long names, all on the same spots. @type {Player[]} */
-export const CROWD = Array.from({ length: 16 }, (_, index) => ({
+const CROWD = Array.from({ length: 16 }, (_, index) => ({
   name: `${String.fromCharCode(65 + index)}lexandra Wolfeschlegelstein`, ready: index % 2 === 0,
   bets: Object.fromEntries(EVERYWHERE.map((bet) => [bet, 1250])),
 }));
