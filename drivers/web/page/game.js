@@ -7,9 +7,10 @@
  */
 
 import { listOf } from './bets.js';
-import { Refused } from './node.js';
+import { execute } from './forms.js';
+import { hasCode } from './server.js';
 import { words } from './table-text.js';
-import { capital, say } from './text.js';
+import { messageOf, say, sentence } from './text.js';
 
 /** @typedef {import('./node.js').PageNode} PageNode */
 /** @typedef {import('../types.js').Operation} Operation */
@@ -25,16 +26,13 @@ const MAX_REPLAYED = 4;
 /** How long a closed table's last roll is shown. */
 const LAST_ROLL_MS = 5000;
 
-/** @param {unknown} error */
-export const reason = (error) => (error instanceof Error ? error.message : String(error));
-
 /** Rewrites a refusal of the node as a sentence for players. @param {string} why */
 export function plain(why) {
-  for (const [pattern, sentence] of words.refusals) {
+  for (const [pattern, wording] of words.refusals) {
     const match = pattern.exec(why);
-    if (match) return sentence.replaceAll('$1', match[1] ?? '');
+    if (match) return wording.replaceAll('$1', match[1] ?? '');
   }
-  return capital(why).replace(/(?<![.!?])$/, '.');
+  return sentence(why);
 }
 
 /** The bets that came down between two views without being decided. @param {PlayerView} before @param {PlayerView} now */
@@ -204,7 +202,7 @@ export class Game extends EventTarget {
   /** Other errors pass: the node fires `change` when it can answer again. @param {unknown} error */
   async #unreadable(error) {
     const id = this.#id;
-    if (!(error instanceof Refused && error.code === 'not_found' && id !== null)) return;
+    if (!hasCode(error, 'not_found') || id === null) return;
     // Without the receipt, the table just closes.
     await this.#showLastRoll(id).catch(() => {});
     if (id !== this.#id) return;
@@ -277,13 +275,12 @@ export class Game extends EventTarget {
     this.#doing.push(operation.type);
     this.changed();
     try {
-      const played = await this.node.submit(operation).outcome;
-      if (played.state === 'failed') throw new Refused('failed', played.reason ?? '');
+      const played = await execute(this.node, operation);
       await this.refresh();
       if (done) this.tell(say(done, { n: played.table ?? '' }));
       return played;
     } catch (error) {
-      this.tell(plain(reason(error)), true);
+      this.tell(plain(messageOf(error)), true);
       return null;
     } finally {
       this.#doing.splice(this.#doing.indexOf(operation.type), 1);
