@@ -32,7 +32,7 @@ pub(crate) async fn run(session: &Session, invite: Invite) -> anyhow::Result<()>
     let client = session.client.with_idempotency_key(invite.idempotency_key);
     let invitation = client.invite(&request).await?;
     if chips > 0 {
-        let how = if link { "the browser that opens it first" } else { "bitcraps join TICKET" };
+        let how = if link { "by joining in a browser" } else { "bitcraps join TICKET" };
         aside(&format!(
             "this ticket carries {} of your chips: whoever redeems it first gets them ({how})",
             grouped(chips)
