@@ -208,7 +208,7 @@ class Entrance {
       if (choice === 'skip') return { table, greeting: '' };
       try {
         screen.error('');
-        const name = own.isNamed ? '' : checkName(node, screen.name.value);
+        const name = own.isNamed ? '' : checkName(screen.name.value);
         if (choice === 'go' && !own.exists && (await this.#offersRecovery(name))) continue;
         askToPersist();
         return await this.#claim(offer, name, isCopied);

@@ -7,6 +7,7 @@
 
 import { h } from './dom.js';
 import { doorText } from './door-text.js';
+import { visible } from './names.js';
 import { Refused } from './node.js';
 import { sentence } from './text.js';
 
@@ -62,9 +63,9 @@ export function form(alerts, label, send, ...fields) {
   return element;
 }
 
-/** Returns a name as it will be shown, or throws. @param {import('./node.js').PageNode} node @param {string} typed @returns {string} */
-export function checkName(node, typed) {
-  const name = node.tool({ tool: 'visible', name: typed.replace(/\p{Surrogate}/gu, '') });
+/** Returns a name as it will be shown, or throws. @param {string} typed */
+export function checkName(typed) {
+  const name = visible(typed);
   if (!name) throw new Refused('bad_request', doorText.name.missing);
   if (new TextEncoder().encode(name).length > NAME_BYTES) throw new Refused('bad_request', doorText.name.long);
   return name;

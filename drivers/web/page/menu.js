@@ -103,7 +103,7 @@ export class Menu {
     const { name: text } = doorText;
     const [current, { exists }] = await Promise.all([node.nameOf(node.key.peer), node.account(node.key.peer)]);
     const send = async (/** @type {Record<string, string>} */ values) => {
-      const name = checkName(node, values['own-name'] ?? '');
+      const name = checkName(values['own-name'] ?? '');
       await execute(node, { type: 'set_name', name });
       await node.company.refresh([node.key.peer]);
       this.#page.close();

@@ -32,10 +32,15 @@ function skeleton(name) {
   return unaccented(name).toLowerCase().replace(/[i1|]/g, 'l').replace(/0/g, 'o').replace(/m/g, 'rn').replace(/[^\p{L}\p{N}]/gu, '');
 }
 
-/** Stores a player's name without invisible characters. @param {string} key @param {string} chosen */
+/** Returns a name without invisible characters. Unicode tables would make `node.wasm` too large. @param {string} chosen */
+export function visible(chosen) {
+  return chosen.replace(/[\p{Default_Ignorable_Code_Point}\p{Cf}\p{Cc}\p{Surrogate}]/gu, '').normalize('NFC')
+    .replace(/[\s\u2800\ufffc\u{1d159}]+/gu, ' ').replace(/^[ \p{M}]+| $/gu, '');
+}
+
+/** Stores a player's name. @param {string} key @param {string} chosen */
 function remember(key, chosen) {
-  const name = chosen.replace(/[\p{Default_Ignorable_Code_Point}\p{Cf}\p{Cc}]/gu, '').normalize('NFC')
-    .replace(/[\s\u2800\ufffc\u{1d159}]+/gu, ' ').replace(/^[ \p{M}]+| $/gu, '').replace(/[#＃﹟♯⌗⋕⧣⩨]/gu, '#');
+  const name = visible(chosen).replace(/[#＃﹟♯⌗⋕⧣⩨]/gu, '#');
   players.set(key, { name, skeleton: skeleton(name), fetched: ++responses });
 }
 

@@ -11,6 +11,7 @@ import { h, tell } from './dom.js';
 import { doorText } from './door-text.js';
 import { action, field, form } from './forms.js';
 import { findHolders, peerOf, requestKey, setConsent, switchKey } from './keys.js';
+import { visible } from './names.js';
 import { Refused } from './node.js';
 import { hasCode, retry } from './server.js';
 import { Sheet } from './sheet.js';
@@ -24,8 +25,7 @@ const words = doorText.recovery;
 /** Fetches an account's proved name and chips. @param {PageNode} node @param {string} peer */
 export async function describe(node, peer) {
   const [{ exists, balance }, chosen] = await retry(() => Promise.all([node.account(peer), node.nameOf(peer)]));
-  /** @type {string} */
-  const name = node.tool({ tool: 'visible', name: chosen });
+  const name = visible(chosen);
   return { exists, balance, isNamed: Boolean(name), name: name || say(words.unnamed, { id: peer.slice(0, 6) }) };
 }
 

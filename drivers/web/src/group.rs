@@ -7,10 +7,9 @@ use core::time::Duration;
 use bitcraps_api::group::{ClaimState, Claimant, MAX_REFUSALS, Step};
 use bitcraps_api::ticket::{GroupPass, GroupTicket};
 use bitcraps_api::{Code, Failure, Outcome, proved};
-use bitcraps_protocol::chain::{Operation, StateEntry, StateKey, TableId};
+use bitcraps_protocol::chain::{Operation, TableId};
 use bitcraps_protocol::event::Command;
 use bitcraps_protocol::identity::{NetworkId, PeerId};
-use bitcraps_protocol::light::{Proven, Subject};
 use serde::Serialize;
 
 use crate::bridge::Bridge;
@@ -127,10 +126,4 @@ pub(crate) async fn is_link_open(bridge: &Bridge, ticket: &str) -> Result<bool, 
     let (header, game) = proved::game_entry(|it| bridge.prove(it), pass.host).await?;
     let stranger = PeerId([0; 32]);
     Ok(Claimant::new(&pass, stranger).step(&header, game.as_ref()) == Step::Claim)
-}
-
-/// Whether `player` has set a name.
-pub(crate) async fn has_name(bridge: &Bridge, player: PeerId) -> Result<bool, Failure> {
-    let proven = bridge.prove(Subject::Entry(StateKey::Name(player))).await?;
-    Ok(matches!(proven, Proven::Entry(_, Some(entry)) if matches!(*entry, StateEntry::Name(_))))
 }

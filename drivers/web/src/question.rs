@@ -85,8 +85,6 @@ pub enum Question {
         /// The table.
         id: u32,
     },
-    /// Whether the player has set a name.
-    HasName,
     /// The name that an account has chosen, or an empty string.
     Name {
         /// An address or a key.
@@ -173,7 +171,6 @@ impl Question {
             | Self::Name { .. }
             | Self::Receipt { .. }
             | Self::Membership { .. }
-            | Self::HasName
             | Self::Offer
             | Self::IsLinkOpen { .. }
             | Self::Claim => Ok(()),
@@ -243,7 +240,6 @@ impl RequestContext {
             Question::Membership { id } => {
                 json(&group::membership(bridge, TableId(id), own).await?)
             }
-            Question::HasName => json(&group::has_name(bridge, own).await?),
             Question::IsLinkOpen { ticket } => json(&group::is_link_open(bridge, &ticket).await?),
             Question::Offer => match &self.group {
                 Some(group) => json(&group.offer(bridge).await?),

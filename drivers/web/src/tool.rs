@@ -7,7 +7,7 @@ use alloc::vec::Vec;
 
 use bitcraps_api::key_copy::{Deposit, Recipient};
 use bitcraps_api::ticket::Ticket;
-use bitcraps_api::{Failure, hex, names, phrase, unhex};
+use bitcraps_api::{Failure, hex, phrase, unhex};
 use bitcraps_protocol::identity::Keypair;
 use bitcraps_protocol::keyring::{NetworkKey, StoredKeys};
 use bitcraps_protocol::wire::{List, Text};
@@ -29,8 +29,6 @@ enum Tool {
     Open { secret: String, message: String },
     /// Returns the public key and the recovery phrase of a seed.
     Key { seed: String },
-    /// Returns a name without its invisible characters.
-    Visible { name: String },
     /// Returns the rows of a QR code, with `1` for a dark module.
     Qr { text: String },
     /// Returns a ticket without chips if the stored keys are those of a private network.
@@ -57,7 +55,6 @@ pub fn run_tool(call: &[u8]) -> Result<Value, Failure> {
             let peer = Keypair::from_seed(seed).peer().to_string();
             json!({ "peer": peer, "words": *phrase::of(&seed) })
         }
-        Tool::Visible { name } => json!(names::visible(&name)),
         Tool::Qr { text } => json!(qr_rows(&text)?),
         Tool::Ticket { server, keys } => json!(ticket(server, &keys).map(|it| it.to_string())),
     })

@@ -96,9 +96,7 @@ fn waiting_player_survives_a_reload_and_a_renewal_and_learns_the_answer() {
     let (mut world, waiting) = (World::hosted(), json!({"state": "waiting"}));
     world.invite(1, HOUR_MS, true);
     assert_eq!(world.open(10), waiting);
-    assert_eq!(world.ask(json!({"ask": "has_name"})), Ok(json!(false)));
     assert_eq!(world.submit(json!({"type": "set_name", "name": "Anna"}))["state"], "final");
-    assert_eq!(world.ask(json!({"ask": "has_name"})), Ok(json!(true)));
     world.host(GameOperation::Decline { player: player(10) });
     assert_eq!(world.claim(), json!({"state": "declined"}));
 
