@@ -99,10 +99,10 @@ export const example = (name) => [join(dirname(PROGRAM), 'examples', name), join
 /** A port that nobody uses. @returns {Promise<number>} */
 export const freePort = () =>
   new Promise((resolve) => {
-    const server = createServer().listen(0, '127.0.0.1', () => {
-      const { port } = /** @type {import('node:net').AddressInfo} */ (server.address());
-      server.close(() => resolve(port));
-    });
+    // Below the ports that the system assigns, so that no bind to port 0 takes it.
+    const port = 11_000 + Math.floor(Math.random() * 19_000);
+    const server = createServer().once('error', () => resolve(freePort()));
+    server.listen(port, '127.0.0.1', () => server.close(() => resolve(port)));
   });
 
 export class Network {

@@ -112,5 +112,7 @@ export async function roll(page) {
 /** Opens a dialog of the menu. @param {Page} page @param {string} entry */
 export async function choose(page, entry) {
   await page.locator('#menu').click();
-  await button(page, entry).click();
+  // A redraw between the press and the release loses the click.
+  do await button(page, entry).click();
+  while (await page.locator('#menu-sheet[open]').count());
 }

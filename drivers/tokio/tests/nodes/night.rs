@@ -73,7 +73,8 @@ impl Terminal {
 
     /// Waits until this node has the blocks that `other` has now.
     async fn catches_up_with(&self, other: &Self) {
-        let goal = other.client.status().await.unwrap().height;
+        // The status can be a block behind; the supply is read from the live state.
+        let goal = other.client.supply().await.unwrap().height;
         let is_there = async || (self.client.status().await.unwrap().height >= goal).then_some(());
         until("a node catches up", is_there).await;
     }

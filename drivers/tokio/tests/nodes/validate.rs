@@ -67,7 +67,10 @@ async fn applicant_is_declined_withdraws_restarts_and_is_confirmed() {
     let _node = start(&home, &["node"]);
     cluster.says(0, &["network", "confirm", "anna"]).await;
     reaches(&anna, ApplicationStage::Validating).await;
-    let trust = anna.condition().await.unwrap().trust.unwrap();
+    let trust = until("the status has both validators", async || {
+        anna.condition().await.unwrap().trust.filter(|trust| trust.dice != alone)
+    })
+    .await;
     assert_eq!(trust.dice, "Nobody can know the dice in advance unless both validators collude.");
     assert_eq!(anna.changes().await.unwrap().applicants, []);
 }
