@@ -1,0 +1,1 @@
+//! The BitCraps gateway: an iroh relay, the web page and HTTPS by ACME.

@@ -1,0 +1,1 @@
+//! BitCraps links over iroh: dial by key, hole punching and relays.
