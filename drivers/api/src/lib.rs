@@ -40,6 +40,9 @@ mod table;
 pub mod ticket;
 mod transaction;
 mod trust;
+#[cfg(feature = "std")]
+pub mod user_file;
+pub mod user_text;
 mod verdict;
 
 use alloc::format;

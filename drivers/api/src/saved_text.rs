@@ -165,25 +165,32 @@ struct Decoded<R> {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Encoding {
+pub(crate) enum Encoding {
     Utf8,
     LittleUtf16,
     BigUtf16,
+}
+
+impl Encoding {
+    /// Returns the encoding of a file that begins with `start`, and its byte order mark's length.
+    pub(crate) fn detect(start: &[u8]) -> (Self, usize) {
+        // The files begin with an ASCII character, so an adjacent zero byte means UTF-16.
+        match start {
+            [0xef, 0xbb, 0xbf, ..] => (Self::Utf8, 3),
+            [0xff, 0xfe, ..] => (Self::LittleUtf16, 2),
+            [0xfe, 0xff, ..] => (Self::BigUtf16, 2),
+            [_, 0, ..] => (Self::LittleUtf16, 0),
+            [0, _, ..] => (Self::BigUtf16, 0),
+            _ => (Self::Utf8, 0),
+        }
+    }
 }
 
 impl<R: BufRead> Decoded<R> {
     fn new(mut input: R) -> io::Result<Self> {
         let mut start = Vec::new();
         input.by_ref().take(3).read_to_end(&mut start)?;
-        // JSON begins with an ASCII character, so an adjacent zero byte means UTF-16.
-        let (encoding, mark) = match start[..] {
-            [0xef, 0xbb, 0xbf] => (Encoding::Utf8, 3),
-            [0xff, 0xfe, ..] => (Encoding::LittleUtf16, 2),
-            [0xfe, 0xff, ..] => (Encoding::BigUtf16, 2),
-            [_, 0, ..] => (Encoding::LittleUtf16, 0),
-            [0, _, ..] => (Encoding::BigUtf16, 0),
-            _ => (Encoding::Utf8, 0),
-        };
+        let (encoding, mark) = Encoding::detect(&start);
         let mut ahead = start.split_off(mark);
         ahead.reverse();
         let mut decoded = Self { input, encoding: Encoding::Utf8, ahead };
