@@ -7,68 +7,71 @@
 //! odds 2x
 //! ```
 //!
-//! A strategy is independent of nodes and chains. [`Strategy::missing`] lists the bets to place on
-//! any table, [`Strategy::next`] picks the next one from a player's view, and [`simulation`] plays
-//! many hands. The format is described in `protocol/docs/craps.md`, "Strategies".
+//! A strategy is independent of nodes and chains. [`Seated`] plays one at a real table, and
+//! [`simulation`] plays many hands. The format is described in `protocol/docs/craps.md`,
+//! "Strategies".
 
+mod bettor;
+pub mod calls;
 #[cfg(any(test, feature = "fuzzing"))]
 pub mod fuzzing;
+mod part;
 mod read;
+mod seated;
 pub mod simulation;
+#[cfg(test)]
+mod tests;
+mod warnings;
+
+use std::fmt;
 
 use bitcraps_api::PlayerView;
 use bitcraps_protocol::craps::{Bet, BetChoice, Chips, Number};
 
 use crate::hands::BadLine;
+use part::{Counts, Part, Wager};
+pub use seated::Seated;
+use warnings::Notes;
+pub use warnings::{Warning, WarningKind};
 
-/// The bets that a player keeps up. Before each roll, the missing ones are placed in order.
+/// The bets that a player keeps up, and the rules for changing them.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Strategy {
     /// The text of its first comment.
     about: String,
     parts: Vec<Part>,
+    stop_loss: Option<Chips>,
+    win_goal: Option<Chips>,
+    /// The lines that have a phase but no bets.
+    headings: Vec<u64>,
 }
 
-/// One rule of a strategy.
-#[derive(Clone, Debug, PartialEq, Eq)]
-struct Part {
-    /// Its line in the file, from 1.
-    line: u64,
-    when: Phase,
-    what: Wager,
-}
-
-/// The phase in which a bet is placed.
+/// A change to the player's bets.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Phase {
-    /// Whenever the table accepts it.
-    Open,
-    ComeOut,
-    /// While there is a point.
-    Point,
-}
-
-#[derive(Clone, Debug, PartialEq, Eq)]
-enum Wager {
-    /// A bet that does not depend on others.
-    Flat {
+pub enum Order {
+    /// Make a bet, or add to it.
+    Bet {
+        /// The bet.
         bet: Bet,
+        /// The chips to add.
         amount: Chips,
-        /// The maximum number of these bets up at once, including those moved to a number.
-        most: usize,
     },
-    /// Odds behind each of these bets that is up.
-    Odds { among: Vec<Bet>, size: Size },
+    /// Take down all or part of a bet. The table refuses this for a contract bet.
+    TakeDown {
+        /// The bet.
+        bet: Bet,
+        /// The chips to take down.
+        amount: Chips,
+    },
 }
 
-/// The size of an odds bet, rounded down to a stake that the table accepts.
+/// The limit that ended a session.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Size {
-    Chips(Chips),
-    /// A multiple of the flat bet.
-    Times(u64),
-    /// As large as the table allows.
-    Full,
+pub enum Stop {
+    /// The stop-loss.
+    Loss,
+    /// The win goal.
+    Win,
 }
 
 /// A bet that a strategy requires and that is not up.
@@ -93,13 +96,41 @@ pub struct Stakes {
     pub maximum: Chips,
 }
 
-const BUILT_IN: [(&str, &str); 3] = [
-    ("pass line with odds", include_str!("../../strategies/pass line with odds")),
-    ("iron cross", include_str!("../../strategies/iron cross")),
-    ("3-point molly", include_str!("../../strategies/3-point molly")),
+/// Pairs each name with the text of its file.
+macro_rules! built_in {
+    ($($name:literal,)+) => { &[$(($name, include_str!(concat!("../../strategies/", $name))),)+] };
+}
+
+const BUILT_IN: &[(&str, &str)] = built_in![
+    "pass line with odds",
+    "iron cross",
+    "3-point molly",
+    "3-point dolly",
+    "pass and two come",
+    "pass and place 6-8",
+    "place 6-8",
+    "place inside",
+    "place 6-8 and move",
+    "two numbers and two place",
+    "iron cross with pass",
+    "hammerlock",
+    "risk 12",
+    "knockout",
+    "dice doctor",
+    "press and regress",
+    "place 6-8 and lay one",
+    "world and big 6-8",
+    "buy 4-10",
+    "lay 5-9",
+    "put 6 with odds",
+    "squeeze play",
+    "double tap",
 ];
 
 impl Strategy {
+    /// The maximum size of a strategy file.
+    pub const MAX_BYTES: usize = 64 * 1024;
+
     /// Returns the names of the built-in strategies.
     pub fn names() -> impl Iterator<Item = &'static str> {
         BUILT_IN.iter().map(|(name, _)| *name)
@@ -137,83 +168,117 @@ impl Strategy {
     ///
     /// The table may refuse bets that are not open yet. Placing a bet can enable others, so call
     /// this again until it returns nothing new.
+    ///
+    /// This keeps no state: conditions are judged as at the start of a hand, progressions are at
+    /// their first stake, and nothing is taken down. [`Seated`] plays every strategy in full.
     pub fn missing(
         &self,
         point: Option<Number>,
         up: &[(Bet, Chips)],
-        mut odds: impl FnMut(Bet) -> Option<Stakes>,
+        odds: impl FnMut(Bet) -> Option<Stakes>,
     ) -> Vec<Missing> {
         let mut missing = Vec::new();
-        for Part { line, when, what } in &self.parts {
-            let is_time = match when {
-                Phase::Open => true,
-                Phase::ComeOut => point.is_none(),
-                Phase::Point => point.is_some(),
-            };
-            if !is_time {
-                continue;
-            }
-            match what {
-                Wager::Flat { bet, amount, most } => {
-                    let is_up = up.iter().any(|(up, _)| up == bet);
-                    if !is_up && up.iter().filter(|(up, _)| is_kind(*up, *bet)).count() < *most {
-                        missing.push(Missing { bet: *bet, amount: *amount, line: *line });
-                    }
-                }
-                Wager::Odds { among, size } => {
-                    for (flat, stake) in up {
-                        let Some(behind) = flat.odds().filter(|odds| among.contains(odds)) else {
-                            continue;
-                        };
-                        if up.iter().any(|(up, _)| *up == behind) {
-                            continue;
-                        }
-                        let amount = odds(behind).and_then(|stakes| size.of(*stake, stakes));
-                        missing.extend(amount.map(|amount| Missing {
-                            bet: behind,
-                            amount,
-                            line: *line,
-                        }));
-                    }
-                }
-            }
-        }
-        missing
+        self.list_missing(point, up, odds, &mut Notes::default(), &mut missing);
+        let with_line = |(part, bet, amount): (usize, _, _)| Missing {
+            bet,
+            amount,
+            line: self.parts[part].line,
+        };
+        missing.into_iter().map(with_line).collect()
     }
 
-    /// Returns the first missing bet that the table accepts and the player can afford.
+    /// Returns the first [missing](Self::missing) bet that the table accepts and the player can
+    /// afford.
     pub fn next(&self, view: &PlayerView) -> Option<(Bet, Chips)> {
-        let up = view.bets.iter().filter_map(|up| Some((up.bet.parse().ok()?, Chips(up.amount))));
-        let up: Vec<(Bet, Chips)> = up.collect();
-        let point = view.point.and_then(|point| Number::try_from(point).ok());
-        let stakes =
-            |bet: Bet| view.choices.iter().find(|choice| choice.bet == bet).map(Stakes::of);
+        let (point, up) = layout(view);
+        let stakes = |bet| stakes_in(view, bet);
         let missing = self.missing(point, &up, stakes);
         let takes = |wanted: &Missing| stakes(wanted.bet).is_some_and(|it| it.take(wanted.amount));
         missing.into_iter().find(takes).map(|wanted| (wanted.bet, wanted.amount))
     }
+
+    /// Appends the missing bets to `missing`, each with the index of its part.
+    fn list_missing(
+        &self,
+        point: Option<Number>,
+        up: &[(Bet, Chips)],
+        mut odds: impl FnMut(Bet) -> Option<Stakes>,
+        notes: &mut Notes,
+        missing: &mut Vec<(usize, Bet, Chips)>,
+    ) {
+        let counts = Counts::default();
+        for (index, part) in self.parts.iter().enumerate() {
+            if !part.applies(point, &counts) {
+                continue;
+            }
+            match &part.what {
+                Wager::Flat(flat) => {
+                    let is_up = up.iter().any(|(up, _)| *up == flat.bet);
+                    if !is_up && flat.has_room(up) && !flat.is_skipped(point, up) {
+                        missing.push((index, flat.bet, flat.amount));
+                    }
+                }
+                Wager::Odds { among, size } => {
+                    for (bet, flat) in without_odds(among, up) {
+                        let note = |note| notes.note(index, note);
+                        let amount =
+                            odds(bet).and_then(|it| size.stake(bet, flat, point, it, note));
+                        missing.extend(amount.map(|amount| (index, bet, amount)));
+                    }
+                }
+                Wager::Down(_) => {}
+            }
+        }
+    }
+
+    /// Returns whether [`Self::missing`] describes it completely.
+    fn is_stateless(&self) -> bool {
+        !self.has_stops() && self.parts.iter().all(Part::is_stateless)
+    }
+
+    const fn has_stops(&self) -> bool {
+        self.stop_loss.is_some() || self.win_goal.is_some()
+    }
+
+    /// Returns the limit that a session with this net result has reached, if any.
+    fn stop_at(&self, net: i128) -> Option<Stop> {
+        let (limit, stop) =
+            if net < 0 { (self.stop_loss, Stop::Loss) } else { (self.win_goal, Stop::Win) };
+        limit.is_some_and(|limit| net.unsigned_abs() >= limit.0.into()).then_some(stop)
+    }
 }
 
-/// Returns whether `up` counts toward the limit of `bet`. Come bets count on any number.
-const fn is_kind(up: Bet, bet: Bet) -> bool {
-    matches!(
-        (up, bet),
-        (Bet::Come | Bet::ComeOn(_), Bet::Come)
-            | (Bet::DontCome | Bet::DontComeOn(_), Bet::DontCome)
-    )
+/// Lists the odds bets of `among` that are not up but whose flat bet is, with its stake.
+fn without_odds(among: &[Bet], up: &[(Bet, Chips)]) -> impl Iterator<Item = (Bet, Chips)> {
+    let possible = up.iter().filter_map(|(flat, stake)| Some((flat.odds()?, *stake)));
+    possible.filter(move |(odds, _)| among.contains(odds) && up.iter().all(|(up, _)| up != odds))
 }
 
-impl Size {
-    /// Returns the odds behind a stake of `flat`, or `None` if below the table's minimum.
-    fn of(self, flat: Chips, stakes: Stakes) -> Option<Chips> {
-        let wanted = match self {
-            Self::Chips(amount) => amount.0,
-            Self::Times(times) => flat.0.saturating_mul(times),
-            Self::Full => u64::MAX,
-        };
-        let most = wanted.min(stakes.maximum.0);
-        let amount = Chips(most - most % stakes.unit.0.max(1));
-        stakes.take(amount).then_some(amount)
+/// Returns the point and the player's bets.
+fn layout(view: &PlayerView) -> (Option<Number>, Vec<(Bet, Chips)>) {
+    let up = view.bets.iter().filter_map(|up| Some((up.bet.parse().ok()?, Chips(up.amount))));
+    (view.point.and_then(|point| Number::try_from(point).ok()), up.collect())
+}
+
+fn stakes_in(view: &PlayerView, bet: Bet) -> Option<Stakes> {
+    view.choices.iter().find(|choice| choice.bet == bet).map(Stakes::of)
+}
+
+impl Order {
+    /// Returns the bet that it changes.
+    pub const fn bet(self) -> Bet {
+        match self {
+            Self::Bet { bet, .. } | Self::TakeDown { bet, .. } => bet,
+        }
+    }
+}
+
+impl fmt::Display for Stop {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.write_str(match self {
+            Self::Loss => "stop-loss",
+            Self::Win => "win goal",
+        })
     }
 }
 
@@ -229,56 +294,5 @@ impl Stakes {
             && amount.0 <= self.maximum.0
             && amount.0 > 0
             && amount.0.is_multiple_of(self.unit.0)
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    const TEN: Stakes = Stakes { unit: Chips(5), minimum: Chips(5), maximum: Chips(50) };
-
-    fn missing(strategy: &str, point: Option<u8>, up: &[(&str, u64)]) -> String {
-        let up: Vec<(Bet, Chips)> =
-            up.iter().map(|(bet, amount)| (bet.parse().unwrap(), Chips(*amount))).collect();
-        let strategy = Strategy::parse(strategy.as_bytes()).unwrap();
-        let point = point.map(|point| Number::try_from(point).unwrap());
-        let missing = strategy.missing(point, &up, |_| Some(TEN));
-        let texts = missing.iter().map(|it| format!("{} {}", it.bet, it.amount));
-        texts.collect::<Vec<_>>().join(", ")
-    }
-
-    #[test]
-    fn missing_bets_are_listed_in_order() {
-        let molly = "pass 10\ncome 10, at most 2\nodds 2x";
-        assert_eq!(missing(molly, None, &[]), "pass 10, come 10");
-        assert_eq!(missing(molly, Some(6), &[("pass", 10)]), "come 10, odds:pass 20");
-        let two = [("pass", 10), ("odds:pass", 20), ("come:5", 10), ("come:8", 10)];
-        assert_eq!(missing(molly, Some(6), &two), "odds:come:5 20, odds:come:8 20");
-        let cross = "come-out: pass 5\npoint: place 5 10, field 5";
-        assert_eq!(missing(cross, None, &[]), "pass 5");
-        assert_eq!(missing(cross, Some(9), &[("place:5", 10)]), "field 5");
-    }
-
-    #[test]
-    fn odds_fit_the_table() {
-        let odds = |size: &str| missing(&format!("odds {size}"), Some(6), &[("pass", 11)]);
-        assert_eq!(odds("2x"), "odds:pass 20");
-        assert_eq!(odds("7"), "odds:pass 5");
-        assert_eq!(odds("4"), "");
-        assert_eq!(odds("full"), "odds:pass 50");
-        assert_eq!(
-            missing("odds come 5", Some(6), &[("pass", 10), ("come:4", 5)]),
-            "odds:come:4 5"
-        );
-    }
-
-    #[test]
-    fn built_in_strategies_are_found_by_name() {
-        for name in Strategy::names() {
-            assert!(Strategy::named(name).is_some_and(|it| !it.parts.is_empty()), "{name}");
-        }
-        assert_eq!(Strategy::named("Three"), None);
-        assert_eq!(Strategy::named("3 Point Molly"), Strategy::named("3-point molly"));
     }
 }

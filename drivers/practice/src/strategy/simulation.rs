@@ -7,25 +7,29 @@
 //! The player never runs out of chips, which keeps hands comparable. The simulation separately
 //! counts the sessions in which a given bankroll would not have covered all bets.
 
+mod player;
 mod report;
 
 use std::collections::BTreeMap;
+use std::num::NonZero;
+use std::ops::ControlFlow;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::thread;
 
-use bitcraps_protocol::craps::hand::{Hand, Why};
-use bitcraps_protocol::craps::{Bet, Chips, Dice, Number, Refusal, Rules};
-use bitcraps_protocol::rng::Rng;
+use bitcraps_protocol::craps::{Bet, Chips, Dice, Number, Rules};
+use serde::Serialize;
 
-use super::{Stakes, Strategy};
+use super::Strategy;
+use super::warnings::Notes;
 use crate::hands::BadLine;
-pub use report::{Interval, Report};
+use player::Player;
+pub use report::{Interval, Report, Stops};
 
 /// The parameters of a simulation.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Plan {
-    /// The number of hands.
+    /// The number of hands. Fewer are played if sessions stop early.
     pub hands: u64,
     /// The number of hands per session.
     pub session: u64,
@@ -33,8 +37,24 @@ pub struct Plan {
     pub bankroll: Chips,
     /// The seed for all dice.
     pub seed: u64,
-    /// The number of worker threads.
+    /// The maximum number of threads. At most one per CPU is used.
     pub threads: usize,
+}
+
+/// One roll of a simulation.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[non_exhaustive]
+pub struct Roll {
+    /// The session, from 1.
+    pub session: u64,
+    /// The point before the roll.
+    pub point: Option<Number>,
+    /// The bets that were up for the roll.
+    pub up: BTreeMap<Bet, Chips>,
+    /// The dice.
+    pub dice: Dice,
+    /// The session's net result after the roll. A commission counts from when it is paid.
+    pub net: i64,
 }
 
 /// Groups bets with the same house edge: by bet, stake and point.
@@ -46,12 +66,17 @@ struct Tally {
     rolls: u64,
     nets: BTreeMap<i64, u64>,
     lengths: BTreeMap<u64, u64>,
-    /// The number of times that each bet was placed.
+    /// The number of times that each bet was placed or, if the strategy has state, decided.
     made: BTreeMap<Kind, u64>,
     /// The number of complete sessions.
     sessions: u64,
     /// The number of sessions that exhausted the bankroll.
     ruined: u64,
+    /// The complete sessions that reached a limit.
+    stops: Stops,
+    /// Whether a bet was taken down after its chances had changed, so that `made` misses its edge.
+    is_edge_unknown: bool,
+    notes: Notes,
 }
 
 /// Runs the simulation. Calls `progress` after each session with the number of hands played.
@@ -78,7 +103,7 @@ pub fn run(
                 break;
             }
             let hands = length.min(plan.hands - session * length);
-            if let Err(bad) = player.play(session, hands) {
+            if let Err(bad) = player.play(session, hands, None) {
                 is_over.store(true, Ordering::Relaxed);
                 let mut refused = refused.lock().expect("the lock is not poisoned");
                 // Sessions start in order, so the same error wins for any number of threads.
@@ -92,135 +117,42 @@ pub fn run(
     };
     let mut tally = Tally::default();
     thread::scope(|scope| {
-        let threads: Vec<_> = (0..plan.threads.max(1)).map(|_| scope.spawn(work)).collect();
+        let cpus = thread::available_parallelism().map_or(1, NonZero::get);
+        // This thread works too, so the run completes even if the system refuses all others.
+        let spawn = |_| thread::Builder::new().spawn_scoped(scope, work).ok();
+        let threads: Vec<_> = (1..plan.threads.min(cpus)).map_while(spawn).collect();
+        tally.add(work());
         for thread in threads {
             tally.add(thread.join().expect("a simulation does not panic"));
         }
     });
     match refused.into_inner().expect("the lock is not poisoned") {
         Some((_, bad)) => Err(bad),
-        None => Ok(Report::of(&tally, rules, plan)),
+        None => Ok(Report::of(&tally, strategy, rules, plan)),
     }
 }
 
-struct Player<'a> {
-    strategy: &'a Strategy,
-    plan: &'a Plan,
-    /// The initial state of the table.
-    fresh: Hand,
-    rng: Rng,
-    /// A cache of the accepted odds by flat bet, which are slow to compute.
-    odds: BTreeMap<(Bet, Chips, Option<Number>), Option<Stakes>>,
-    tally: Tally,
-}
-
-impl<'a> Player<'a> {
-    fn new(strategy: &'a Strategy, rules: &Rules, plan: &'a Plan) -> Self {
-        let fresh = Hand::new(rules.clone(), Hand::MAX_BANKROLL, Hand::BANK)
-            .expect("the rules are valid, and the chips fit");
-        let mut seed = [0; 32];
-        seed[..8].copy_from_slice(&plan.seed.to_le_bytes());
-        let rng = Rng::new(seed);
-        Self { strategy, plan, fresh, rng, odds: BTreeMap::new(), tally: Tally::default() }
-    }
-
-    /// Plays one session of `hands` hands.
-    fn play(&mut self, session: u64, hands: u64) -> Result<(), BadLine> {
-        let mut dice = self.rng.fork(&format!("session {session}"));
-        let mut hand = self.fresh.clone();
-        let mut worth = Hand::MAX_BANKROLL.0;
-        let mut least = u128::from(worth);
-        let (mut up, mut has_changed) = (Vec::new(), true);
-        for _ in 0..hands {
-            let mut rolls = 0;
-            loop {
-                if has_changed {
-                    self.bet(&mut hand, &mut up)?;
-                    least = least.min(hand.bankroll(None));
-                }
-                let settlement = hand.roll(throw(&mut dice));
-                rolls += 1;
-                // If nothing changed, no new bet can be missing. A 7 opens some bets.
-                has_changed = !settlement.resolved.is_empty()
-                    || !settlement.moved.is_empty()
-                    || settlement.point_before != settlement.point_after
-                    || settlement.dice.total() == 7;
-                for stays in settlement.resolved.iter().filter(|resolved| resolved.stays) {
-                    // A winning bet that stays up counts as placed again.
-                    let kind = (stays.bet, stays.stake, settlement.point_before);
-                    *self.tally.made.entry(kind).or_default() += 1;
-                }
-                if settlement.seven_out {
-                    break;
-                }
-            }
-            let stakes: u128 = hand.table().bets().map(|(.., stake)| u128::from(stake.0)).sum();
-            let now = u64::try_from(hand.bankroll(None) + stakes).expect("the bank held no more");
-            let net = now.wrapping_sub(worth).cast_signed();
-            worth = now;
-            self.tally.rolls += rolls;
-            *self.tally.nets.entry(net).or_default() += 1;
-            *self.tally.lengths.entry(rolls).or_default() += 1;
-        }
-        if hands == self.plan.session {
-            let spent = u128::from(Hand::MAX_BANKROLL.0) - least;
-            self.tally.sessions += 1;
-            self.tally.ruined += u64::from(spent > u128::from(self.plan.bankroll.0));
-        }
-        Ok(())
-    }
-
-    /// Places every missing bet that is open.
-    fn bet(&mut self, hand: &mut Hand, up: &mut Vec<(Bet, Chips)>) -> Result<(), BadLine> {
-        loop {
-            up.clear();
-            up.extend(hand.table().bets().map(|(_, bet, stake)| (bet, stake)));
-            let point = hand.table().point();
-            let odds = |bet: Bet| {
-                let flat = up.iter().find(|(flat, _)| bet.flat() == Some(*flat))?.1;
-                *self.odds.entry((bet, flat, point)).or_insert_with(|| {
-                    let choice = hand.table().choice_of(hand.player(None), bet, Hand::MAX_BANKROLL);
-                    choice.ok().as_ref().map(Stakes::of)
-                })
-            };
-            let mut is_done = true;
-            for wanted in self.strategy.missing(point, up, odds) {
-                match hand.bet(wanted.bet, wanted.amount) {
-                    Ok(()) => {
-                        let kind = (wanted.bet, wanted.amount, point);
-                        *self.tally.made.entry(kind).or_default() += 1;
-                        // Only put bets can take odds immediately.
-                        is_done &= !matches!(wanted.bet, Bet::Put(_));
-                    }
-                    Err(Why::Table(refusal)) if is_early(&refusal) => {}
-                    Err(why) => {
-                        let error = format!("{} {}: {why}", wanted.bet, wanted.amount);
-                        return Err(BadLine { line: wanted.line, field: String::new(), error });
-                    }
-                }
-            }
-            if is_done {
-                return Ok(());
-            }
+/// Plays the same hands as [`run`] on one thread, and calls `each` with every roll in order until
+/// it breaks.
+///
+/// # Errors
+///
+/// Fails like [`run`].
+pub fn trace(
+    strategy: &Strategy,
+    rules: &Rules,
+    plan: &Plan,
+    mut each: impl FnMut(Roll) -> ControlFlow<()>,
+) -> Result<Report, BadLine> {
+    let length = plan.session.max(1);
+    let mut player = Player::new(strategy, rules, plan);
+    for session in 0..plan.hands.div_ceil(length) {
+        let hands = length.min(plan.hands - session * length);
+        if player.play(session, hands, Some(&mut each))?.is_break() {
+            break;
         }
     }
-}
-
-/// Returns whether the bet was refused only because it is not open yet.
-const fn is_early(refusal: &Refusal) -> bool {
-    matches!(
-        refusal,
-        Refusal::PuckOn { .. }
-            | Refusal::PuckOff
-            | Refusal::HandUnderway
-            | Refusal::NoSevenBefore
-            | Refusal::NoFlatBet { .. }
-    )
-}
-
-fn throw(rng: &mut Rng) -> Dice {
-    let outcome = rng.below(36) as u8;
-    Dice::new(outcome / 6 + 1, outcome % 6 + 1).expect("both are faces")
+    Ok(Report::of(&player.tally, strategy, rules, plan))
 }
 
 impl Tally {
@@ -236,6 +168,10 @@ impl Tally {
         sum(&mut self.made, other.made);
         self.sessions += other.sessions;
         self.ruined += other.ruined;
+        self.stops.stop_loss += other.stops.stop_loss;
+        self.stops.win_goal += other.stops.win_goal;
+        self.is_edge_unknown |= other.is_edge_unknown;
+        self.notes.add(other.notes);
     }
 }
 
@@ -256,7 +192,7 @@ mod tests {
     fn the_result_depends_on_the_seed_but_not_on_the_threads() {
         let molly = "pass 10\ncome 10, at most 2\nodds 2x";
         let one = report(molly, &plan(1_020, 1));
-        assert_eq!(one, report(molly, &plan(1_020, 3)));
+        assert_eq!(one, report(molly, &plan(1_020, usize::MAX)));
         assert_ne!(one, report(molly, &Plan { seed: 8, ..plan(1_020, 1) }));
         assert_eq!((one.hands, one.sessions), (1_020, 20));
     }

@@ -6,6 +6,7 @@ use bitcraps_protocol::craps::odds::Odds;
 use bitcraps_protocol::craps::{Number, Rules};
 use serde::Serialize;
 
+use super::super::{Strategy, Warning};
 use super::{Kind, Plan, Tally};
 
 /// The z-score of a 95 % confidence interval.
@@ -57,6 +58,20 @@ pub struct Report {
     pub ruin_percent: Option<Interval>,
     /// The number of hands by net result.
     pub results: BTreeMap<i64, u64>,
+    /// The complete sessions that stopped early; `None` without a stop-loss or win goal.
+    pub stops: Option<Stops>,
+    /// The lines that were not played as written in these hands.
+    pub warnings: Vec<Warning>,
+}
+
+/// The number of sessions that ended at each limit.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
+#[non_exhaustive]
+pub struct Stops {
+    /// The sessions that reached the stop-loss.
+    pub stop_loss: u64,
+    /// The sessions that reached the win goal.
+    pub win_goal: u64,
 }
 
 /// An estimate with its 95 % confidence interval.
@@ -100,8 +115,9 @@ struct Computed {
 }
 
 impl Report {
-    pub(super) fn of(tally: &Tally, rules: &Rules, plan: &Plan) -> Self {
-        let hands = plan.hands.max(1) as f64;
+    pub(super) fn of(tally: &Tally, strategy: &Strategy, rules: &Rules, plan: &Plan) -> Self {
+        let played: u64 = tally.nets.values().sum();
+        let hands = played.max(1) as f64;
         let won: i128 =
             tally.nets.iter().map(|(net, count)| i128::from(*net) * i128::from(*count)).sum();
         let mean = won as f64 / hands;
@@ -109,7 +125,8 @@ impl Report {
             tally.nets.iter().map(|(net, count)| (*net as f64 - mean).powi(2) * *count as f64);
         let deviation = (squares.sum::<f64>() / (hands - 1.0).max(1.0)).sqrt();
         let mean = Interval::around(mean, deviation / hands.sqrt());
-        let computed = Computed::of(&tally.made, rules).filter(|computed| computed.bet > 0.0);
+        let computed = Computed::of(&tally.made, rules)
+            .filter(|computed| computed.bet > 0.0 && !tally.is_edge_unknown);
         let percent = |chips: f64| computed.as_ref().map(|it| -chips * hands / it.bet * 100.0);
         let edge = || {
             Some(Interval {
@@ -123,7 +140,7 @@ impl Report {
                 .map(|end| end.map_or(0, |(net, _)| *net))
         };
         Self {
-            hands: plan.hands,
+            hands: played,
             rolls: tally.rolls,
             seed: plan.seed,
             mean,
@@ -144,6 +161,8 @@ impl Report {
             ruined: tally.ruined,
             ruin_percent: Interval::percent(tally.ruined, tally.sessions),
             results: tally.nets.clone(),
+            stops: strategy.has_stops().then_some(tally.stops),
+            warnings: tally.notes.warnings(strategy, rules),
         }
     }
 }

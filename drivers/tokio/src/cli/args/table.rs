@@ -130,7 +130,10 @@ pub(crate) struct HandSimulate {
     /// House rules: standard, crapless, or a file [default: standard]
     #[arg(long, value_name = "PRESET|FILE")]
     pub(crate) rules: Option<PathBuf>,
-    /// Number of worker threads; does not affect the result [default: one per CPU]
+    /// Print every roll with its bets before the report; with --json, one object per line
+    #[arg(long)]
+    pub(crate) trace: bool,
+    /// Number of worker threads, up to one per CPU; does not affect the result [default: one per CPU]
     #[arg(long, value_name = "N")]
     pub(crate) threads: Option<NonZero<usize>>,
 }

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
+use bitcraps_host::user_text;
 use bitcraps_tokio::strategy::simulation::Report;
 
 use crate::cli::output::{grouped, signed};
@@ -85,7 +86,7 @@ impl Chart {
     pub(super) fn svg(&self, title: &str, report: &Report) -> String {
         const WIDE: f64 = 800.0;
         const HIGH: f64 = 300.0;
-        let title = title.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;");
+        let title = user_text::xml(title);
         let about = format!(
             "{} hands: {:.2} per hand on average, standard deviation {:.1}",
             grouped(report.hands),

@@ -8,6 +8,7 @@ use std::io::{self, BufReader, BufWriter, Write as _};
 use std::path::Path;
 
 use anyhow::Context as _;
+use bitcraps_host::user_file;
 use bitcraps_protocol::craps::Rules;
 use bitcraps_tokio::hands::{self, PlayError, Played};
 use bitcraps_tokio::house::{BadField, House};
@@ -69,11 +70,11 @@ pub(crate) fn house(named: Option<&Path>) -> anyhow::Result<House> {
     if let Some(preset) = preset {
         return Ok(House::preset(preset));
     }
-    let text = std::fs::read(path).map_err(|error| {
+    let text = user_file::read_text(path, user_file::TEXT_BYTES).map_err(|error| {
         let presets = Rules::PRESETS.join(" or ");
-        Usage(format!("cannot read {}: {error}; give a file, or {presets}", path.display()))
+        Usage(format!("{error}; give a file, or {presets}"))
     })?;
-    Ok(House::parse(&text).map_err(|bad| invalid_rules(named, &bad))?)
+    Ok(House::parse(text.as_bytes()).map_err(|bad| invalid_rules(named, &bad))?)
 }
 
 /// Creates a usage error for invalid house rules, naming their file.

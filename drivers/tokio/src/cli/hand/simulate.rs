@@ -1,25 +1,26 @@
 //! `hand simulate`: simulates a strategy over many hands.
 
-use std::io::{self, IsTerminal as _, Read as _, Write as _};
+use std::io::{self, ErrorKind, IsTerminal as _, Write as _};
 use std::num::NonZero;
+use std::ops::ControlFlow;
+use std::path::Path;
 use std::sync::Mutex;
 use std::thread::available_parallelism;
 use std::time::{Duration, Instant};
 
 use anyhow::Context as _;
+use bitcraps_host::{user_file, user_text};
 use bitcraps_protocol::craps::Chips;
 use bitcraps_tokio::strategy::Strategy;
-use bitcraps_tokio::strategy::simulation::{self, Interval, Plan, Report};
+use bitcraps_tokio::strategy::simulation::{self, Interval, Plan, Report, Roll};
 use serde::Serialize;
 
 use super::chart::Chart;
 use crate::cli::args::HandSimulate;
 use crate::cli::exit::Usage;
-use crate::cli::output::{Output, grouped, has_unicode, signed};
+use crate::cli::output::{Output, aside, grouped, has_unicode, signed};
 
 const PROGRESS_INTERVAL: Duration = Duration::from_millis(200);
-/// The read limit for a strategy; the parser rejects longer ones anyway.
-const MAX_STRATEGY_BYTES: u64 = 1 << 20;
 
 /// The JSON output.
 #[derive(Serialize)]
@@ -46,43 +47,70 @@ pub(super) fn run(arguments: &HandSimulate, output: Output) -> anyhow::Result<()
         seed,
         threads: threads.map_or(1, NonZero::get),
     };
-    let progress = Progress::new(plan.hands);
-    let report = simulation::run(&strategy, &rules, &plan, |played| progress.update(played));
-    progress.end();
+    let name = user_text::line(&name);
+    let mut printed = Ok(());
+    let report = if arguments.trace {
+        simulation::trace(&strategy, &rules, &plan, |roll| {
+            printed = output.answer(&roll, || roll_words(&roll));
+            if printed.is_ok() { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
+        })
+    } else {
+        let progress = Progress::new(plan.hands);
+        let report = simulation::run(&strategy, &rules, &plan, |played| progress.update(played));
+        progress.end();
+        report
+    };
+    printed?;
     let report = report.map_err(|bad| Usage(format!("{name}: {bad}")))?;
     let chart = Chart::of(&report.results);
+    let title = if strategy.about().is_empty() { &name } else { strategy.about() };
     if let Some(path) = &arguments.svg {
-        let title = if strategy.about().is_empty() { &name } else { strategy.about() };
         std::fs::write(path, chart.svg(title, &report))
             .with_context(|| format!("cannot write {}", path.display()))?;
     }
     output.answer(&SimulationView { strategy: &name, report: &report }, || {
-        let about = if strategy.about().is_empty() { &name } else { strategy.about() };
-        format!("{about}\n\n{}\n\n{}", words(&report), chart.text(has_unicode()))
-    })
+        format!("{title}\n\n{}\n\n{}", words(&report), chart.text(has_unicode()))
+    })?;
+    // After the chart, so that they do not scroll away.
+    for warning in report.warnings.iter().filter(|_| !output.json) {
+        aside(&format!("warning: {name}: {warning}"));
+    }
+    Ok(())
 }
 
 /// Reads a strategy from a file or standard input, or looks up a built-in one.
 fn read(name: &str) -> anyhow::Result<Strategy> {
-    let mut text = Vec::new();
-    if name == "-" {
-        io::stdin().lock().take(MAX_STRATEGY_BYTES).read_to_end(&mut text)?;
-    } else {
-        match std::fs::File::open(name) {
-            Ok(file) => {
-                let read = file.take(MAX_STRATEGY_BYTES).read_to_end(&mut text);
-                read.with_context(|| format!("cannot read {name}"))?;
-            }
-            Err(error) => {
-                return Strategy::named(name).ok_or_else(|| {
-                    let names = Strategy::names().collect::<Vec<_>>().join(", ");
-                    Usage(format!("cannot read {name}: {error}; give a file, or one of: {names}"))
-                        .into()
-                });
-            }
+    let text = match name {
+        "-" => user_file::read_stdin(Strategy::MAX_BYTES),
+        path => user_file::read_text(Path::new(path), Strategy::MAX_BYTES),
+    };
+    let error = match text.map(|text| Strategy::parse(text.as_bytes())) {
+        Ok(Ok(strategy)) => return Ok(strategy),
+        Ok(Err(bad)) => format!("{name}: {bad}"),
+        Err(error)
+            if matches!(error.cause.kind(), ErrorKind::FileTooLarge | ErrorKind::InvalidData) =>
+        {
+            error.to_string()
         }
-    }
-    Ok(Strategy::parse(&text).map_err(|bad| Usage(format!("{name}: {bad}")))?)
+        Err(error) => match Strategy::named(name) {
+            Some(strategy) => return Ok(strategy),
+            None => {
+                let names = Strategy::names().collect::<Vec<_>>().join(", ");
+                format!("{error}; give a file, or one of: {names}")
+            }
+        },
+    };
+    Err(Usage(user_text::line(&error)).into())
+}
+
+/// Formats one roll of a trace.
+fn roll_words(roll: &Roll) -> String {
+    let (first, second) = roll.dice.faces();
+    let point = roll.point.map_or_else(|| "come-out".into(), |point| format!("point {point}"));
+    let up: Vec<String> = roll.up.iter().map(|(bet, stake)| format!("{bet} {stake}")).collect();
+    let up = if up.is_empty() { "no bets".into() } else { up.join(", ") };
+    let (session, total, net) = (roll.session, roll.dice.total(), signed(roll.net));
+    format!("session {session}, {point}: {up}; {first}-{second} = {total}; net {net}")
 }
 
 /// Formats the report, one statistic per line.
@@ -126,6 +154,14 @@ fn words(report: &Report) -> String {
             grouped(report.sessions),
             grouped(report.session_hands),
             grouped(report.bankroll)
+        ));
+    }
+    if let Some(stops) = report.stops.filter(|_| report.sessions > 0) {
+        let percent = |count: u64| count as f64 * 100.0 / report.sessions as f64;
+        lines.push(format!(
+            "stops     {:.1} % of sessions reached the win goal, {:.1} % the stop-loss",
+            percent(stops.win_goal),
+            percent(stops.stop_loss)
         ));
     }
     lines.join("\n")
