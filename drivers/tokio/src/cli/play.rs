@@ -2,7 +2,8 @@
 
 use bitcraps_host::api::OperationRequest;
 
-use super::args::{BetName, Call, PartialStake, Play, RoundAction, Seating, Stake};
+use super::args::{BetName, Call, Change, PartialStake, Play, RoundAction, Seating, Stake};
+use super::exit::Usage;
 use super::output::{aside, grouped, hosting, seat};
 use super::session::Session;
 
@@ -13,11 +14,9 @@ pub(crate) async fn run(session: &Session, command: Play) -> anyhow::Result<()> 
         Play::Stand(Seating { table, change }) => {
             (table, OperationRequest::Stand { table }, change)
         }
-        Play::Bet { table, stake: Stake { bet, amount }, round, change } => {
+        Play::Bet { table, stake, round, change } => {
             let round = session.round(table, round).await?;
-            let name = bet.parse().map_or_else(|_| bet.clone(), seat::name);
-            done = format!("{} more on {name}, ", grouped(amount));
-            (table, OperationRequest::Bet { table, round, bet, amount }, change)
+            return bet(session, table, round, stake, change).await;
         }
         Play::Down { table, part: PartialStake { bet, amount }, round, change } => {
             let round = session.round(table, round).await?;
@@ -41,6 +40,35 @@ pub(crate) async fn run(session: &Session, command: Play) -> anyhow::Result<()> 
         }
     };
     session.play(table, operation, change, &done).await
+}
+
+/// Places the bets of a call, one transaction each, until one fails.
+async fn bet(
+    session: &Session,
+    table: u32,
+    round: u64,
+    Stake(stakes): Stake,
+    change: Change,
+) -> anyhow::Result<()> {
+    let count = stakes.len();
+    for (placed, (bet, amount)) in stakes.into_iter().enumerate() {
+        let mut change = change.clone();
+        // A key names one request.
+        if let Some(key) = change.idempotency_key.as_mut().filter(|_| count > 1) {
+            let own = format!("{} {bet}", key.as_str()).parse();
+            *key =
+                own.map_err(|_| Usage("use a shorter idempotency key for several bets".into()))?;
+        }
+        let name = bet.parse().map_or_else(|_| bet.clone(), seat::name);
+        let done = format!("{} more on {name}, ", grouped(amount));
+        let operation = OperationRequest::Bet { table, round, bet, amount };
+        let result = session.play(table, operation, change, &done).await;
+        if result.is_err() && placed > 0 {
+            aside(&format!("Stopped at {name}, after {placed} of {count} bets."));
+        }
+        result?;
+    }
+    Ok(())
 }
 
 /// Tells the shooter whom the roll will wait for, if anybody.

@@ -125,6 +125,7 @@ pub(super) const SIMULATE_HELP: &str = "\
 Examples:
   bitcraps hand simulate 3-point molly
   bitcraps hand simulate mine.txt --hands 10,000,000 --bankroll 300 --svg mine.svg
+  bitcraps hand simulate squeeze play --hands 3 --trace
 
 A strategy lists the bets to keep on the table. Missing bets are placed before each roll:
   # The first comment is the title
@@ -132,7 +133,13 @@ A strategy lists the bets to keep on the table. Missing bets are placed before e
   come 10, at most 2
   odds 2x                       behind each of those bets; also full, or a number of chips
   point: place 6 12, field 5    only while a point is on; come-out: is the opposite
-Built-in strategies: pass line with odds, iron cross, 3-point molly.";
+  point: $44 inside, press once, then regress
+  field 5, double on a loss     or: on a win 10 15 20
+  after 2 hits: take down place
+  wait 3 rolls                  the lines below start after each shooter's third roll
+  stop-loss 200, win goal 100   end the session
+Built-in strategies include pass line with odds, iron cross, 3-point molly, hammerlock and
+squeeze play. An unknown name lists them all.";
 
 pub(super) const RECEIPT_EXAMPLES: &str = "\
 Examples:
@@ -210,7 +217,7 @@ pub(super) fn bets() -> String {
         }
         text.push('\n');
     }
-    text + "Examples: bitcraps bet 1 place 6 12\n          bitcraps bet 1 odds 20      if just one of your bets can take odds"
+    text + "Examples: bitcraps bet 1 place 6 12\n          bitcraps bet 1 odds 20      if just one of your bets can take odds\n          bitcraps bet 1 44 inside    also across, outside, or 12 each on 6 and 8"
 }
 
 /// Bets that differ only in their number.

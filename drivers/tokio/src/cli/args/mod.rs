@@ -328,7 +328,8 @@ mod tests {
             let line = ["bitcraps", "bet", "1"].iter().chain(words);
             match Cli::try_parse_from(line).map(|cli| cli.command) {
                 Ok(Command::Play(Play::Bet { stake, .. })) => {
-                    format!("{} {}", stake.bet, stake.amount)
+                    let stakes = stake.0.iter().map(|(bet, amount)| format!("{bet} {amount}"));
+                    stakes.collect::<Vec<_>>().join(", ")
                 }
                 Ok(other) => panic!("{other:?} is not a bet"),
                 Err(error) => error.to_string(),
@@ -339,6 +340,7 @@ mod tests {
         }
         assert_eq!(bet(&["place", "6", "1,200", "--round", "3"]), "place:6 1200");
         assert_eq!(bet(&["pass", "--round", "3", "10"]), "pass 10");
+        assert_eq!(bet(&["12", "each", "on", "6", "and", "8"]), "place:6 12, place:8 12");
         let unclear = bet(&["place", "6"]);
         assert!(unclear.contains("place:6 without an amount"), "{unclear}");
         assert!(bet(&["hard", "8"]).contains("hard:8 without an amount"));

@@ -7,18 +7,16 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use bitcraps_protocol::craps::Chips;
 use bitcraps_protocol::craps::spoken::{self, Misread};
+use bitcraps_tokio::strategy::calls;
 use clap::builder::TypedValueParser;
 use clap::error::ErrorKind;
 use clap::{Arg, ArgAction, ArgMatches, Args, Command, Error, FromArgMatches};
 
 use super::Roll;
 
-/// A bet and its stake, written as `pass 10` or `place 6 12`.
+/// The bets of one call and their stakes, written as `pass 10`, `place 6 12` or `44 inside`.
 #[derive(Debug)]
-pub(crate) struct Stake {
-    pub(crate) bet: String,
-    pub(crate) amount: u64,
-}
+pub(crate) struct Stake(pub(crate) Vec<(String, u64)>);
 
 /// A bet with an optional amount.
 #[derive(Debug)]
@@ -62,7 +60,7 @@ macro_rules! parse_from_words {
             fn from_arg_matches(matches: &ArgMatches) -> Result<Self, Error> {
                 let words = matches.get_many::<String>("words").unwrap_or_default();
                 let text = words.map(String::as_str).collect::<Vec<_>>().join(" ");
-                let read: fn(&str) -> Result<Self, Misread> = $read;
+                let read: fn(&str) -> Result<Self, Box<dyn std::error::Error>> = $read;
                 read(&text).map_err(|misread| {
                     Error::raw(ErrorKind::ValueValidation, format!("{text:?}: {misread}"))
                 })
@@ -78,9 +76,8 @@ macro_rules! parse_from_words {
 
 parse_from_words! {
     Stake: "BET AMOUNT", "The bet and the number of chips: pass 10, or place 6 12", |text| {
-        let (bet, Chips(amount)) = spoken::stake(text)?;
-        spoken::some(Chips(amount))?;
-        Ok(Stake { bet: bet.to_string(), amount })
+        let stakes = calls::parse(text)?.into_iter();
+        Ok(Stake(stakes.map(|(bet, Chips(amount))| (bet.to_string(), amount)).collect()))
     };
     PartialStake: "BET [AMOUNT]", "The bet and the chips to take down [default: all]", |text| {
         let (bet, amount) = spoken::part(text)?;

@@ -363,6 +363,11 @@ impl Screen {
                     return None;
                 };
                 self.mode = self.home();
+                if task.exact(text).is_some_and(|bets| bets.len() > 1) {
+                    let items = self.items(task, text);
+                    let stakes: Vec<_> = items.iter().map(|it| (&*it.bet, it.amount)).collect();
+                    return self.bet_all(&stakes);
+                }
                 return self.take(task, item);
             }
             _ => {}
@@ -397,25 +402,33 @@ impl Screen {
         self.game.as_ref().map(|game| (game.seat.table, game.seat.round))
     }
 
-    /// Places a bet, or shows why the table rejects it. The amount defaults to the chip value,
-    /// rounded to the table's unit and limits.
     fn bet(&mut self, bet: &str, amount: Option<u64>) -> Option<Request> {
+        self.bet_all(&[(bet, amount)])
+    }
+
+    /// Places bets, or shows why the table rejects one. An amount defaults to the chip value,
+    /// rounded to the table's unit and limits.
+    fn bet_all(&mut self, stakes: &[(&str, Option<u64>)]) -> Option<Request> {
         let seat = &self.game.as_ref()?.seat;
-        let name = bet_name(bet);
-        let choice = seat.choices.iter().find(|choice| choice.bet.to_string() == bet);
-        let Some(choice) = choice else {
-            let closed = seat.closed.iter().find(|closed| closed.bets.iter().any(|it| it == bet));
-            let why = closed.map_or("not offered at this table", |closed| &*closed.why).to_owned();
-            self.show_error(&format!("{name}: {why}"));
-            return None;
-        };
-        let amount = amount.unwrap_or_else(|| round_stake(self.chip, choice));
         let (table, round) = (seat.table, seat.round);
-        let bet = OperationRequest::Bet { table, round, bet: bet.to_owned(), amount };
         let sit = OperationRequest::Sit { table };
         let is_sitting = self.pending.iter().any(|pending| pending.operations.contains(&sit));
-        let sit = (!seat.seated && !is_sitting).then_some(sit);
-        self.send(format!("{} on {name}", grouped(amount)), sit.into_iter().chain([bet]).collect())
+        let mut operations = Vec::from_iter((!seat.seated && !is_sitting).then_some(sit));
+        let mut labels = Vec::new();
+        for &(bet, amount) in stakes {
+            let name = bet_name(bet);
+            let choice = seat.choices.iter().find(|choice| choice.bet.to_string() == bet);
+            let Some(choice) = choice else {
+                let closed = seat.closed.iter().find(|it| it.bets.iter().any(|it| it == bet));
+                let why = closed.map_or("not offered at this table", |closed| &*closed.why);
+                self.show_error(&format!("{name}: {why}"));
+                return None;
+            };
+            let amount = amount.unwrap_or_else(|| round_stake(self.chip, choice));
+            operations.push(OperationRequest::Bet { table, round, bet: bet.to_owned(), amount });
+            labels.push(format!("{} on {name}", grouped(amount)));
+        }
+        self.send(labels.join(", "), operations)
     }
 
     /// Takes odds if exactly one bet can have them; with several, opens the search.

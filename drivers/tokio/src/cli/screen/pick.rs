@@ -3,6 +3,7 @@
 use bitcraps_host::api::PlayerView;
 use bitcraps_protocol::craps::spoken::{self, Typed};
 use bitcraps_protocol::craps::{Bet, BetChoice, Chips};
+use bitcraps_tokio::strategy::calls;
 
 use super::model::bet_name;
 use crate::cli::output::grouped;
@@ -61,21 +62,32 @@ impl Task {
             Self::Bet => open(seat).chain(closed(seat)).collect::<Vec<_>>(),
             Self::Down | Self::Toggle => up(seat).collect(),
         };
-        // An exact name with an amount finds one bet.
-        let exact = match self {
-            Self::Bet => spoken::stake(text).ok().map(|(typed, amount)| (typed, Some(amount))),
-            Self::Down => spoken::part(text).ok(),
-            Self::Toggle => None,
+        let find = |(bet, amount): &(Bet, Option<Chips>)| {
+            let item = all.iter().find(|item| item.bet == bet.to_string())?;
+            Some(Item { amount: amount.map(|Chips(amount)| amount), ..item.clone() })
         };
-        if let Some((Typed::Bet(bet), amount)) = exact {
-            let bet = bet.to_string();
-            let amount = amount.map(|Chips(amount)| amount);
-            if let Some(item) = all.iter().find(|item| item.bet == bet) {
-                return vec![Item { amount, ..item.clone() }];
-            }
+        let exact = self.exact(text).and_then(|bets| bets.iter().map(find).collect());
+        if let Some(items) = exact {
+            return items;
         }
         let typed = words(text);
         all.into_iter().filter(|item| matches(&item.name, &typed)).collect()
+    }
+
+    /// Returns the bets that `text` names exactly. A call such as `44 inside` names several.
+    pub(super) fn exact(self, text: &str) -> Option<Vec<(Bet, Option<Chips>)>> {
+        let typed = match self {
+            Self::Bet => {
+                calls::parse(text).ok()?.into_iter().map(|(bet, it)| (bet, Some(it))).collect()
+            }
+            Self::Down => vec![spoken::part(text).ok()?],
+            Self::Toggle => return None,
+        };
+        let whole = |(typed, amount)| match typed {
+            Typed::Bet(bet) => Some((bet, amount)),
+            Typed::Odds(_) => None,
+        };
+        typed.into_iter().map(whole).collect()
     }
 }
 

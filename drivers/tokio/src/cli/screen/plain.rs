@@ -21,7 +21,7 @@ use crate::cli::table::watch;
 
 const HELP: &str = "\
 sit, stand            take or leave a seat; sit also ends being away
-bet pass 10           place a bet; also: pass 10
+bet pass 10           place a bet; also: pass 10, $44 inside, $12 each on 6 and 8
 down place 6          take a bet down
 on place 6, off …     turn a bet on or off
 ready, roll           finish betting, roll the dice

@@ -327,6 +327,9 @@ fn bet_keys_respect_the_table_rules() {
     assert_eq!(done(press(&mut screen, "6")), bet("place:6", 12), "rounded to the bet's unit");
     assert_eq!(done(press(&mut screen, "+p")), bet("pass", 25));
     assert_eq!(done(press(&mut screen, "bplace 8 30\n")), bet("place:8", 30));
+    assert_eq!(done(press(&mut screen, "b$5 hard 8\n")), bet("hard:8", 5));
+    let inside = [bet("place:5", 5), bet("place:6", 6), bet("place:8", 6), bet("place:9", 5)];
+    assert_eq!(done(press(&mut screen, "b$22 inside\n")), inside.concat());
     assert_eq!(done(press(&mut screen, "byo\n")), bet("yo", 25));
     assert_eq!(press(&mut screen, "c"), None);
     assert!(
