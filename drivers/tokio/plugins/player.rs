@@ -1,5 +1,5 @@
-//! A plugin that plays a betting strategy at a table until its bankroll is lost or the table
-//! closes.
+//! A plugin that plays a betting strategy at a table until its bankroll is lost, the strategy
+//! stops or the table closes.
 //!
 //! ```toml
 //! [[plugin]]
@@ -9,17 +9,23 @@
 //! budget = 500
 //! ```
 
+use std::io::{self, Write as _};
 use std::path::Path;
 use std::time::Duration;
 
 use anyhow::Context as _;
 use bitcraps_host::api::{Code, OperationRequest};
-use bitcraps_host::strategy::Strategy;
+use bitcraps_host::strategy::simulation::{self, Plan};
+use bitcraps_host::strategy::{Order, Seated, Strategy};
+use bitcraps_host::user_file;
+use bitcraps_protocol::craps::{Chips, Rules};
 use bitcraps_tokio::client::{Client, ClientError};
 use tokio::time::timeout;
 
 /// The polling interval while there are no events.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
+/// The number of hands that are simulated to find lines that the table would not play as written.
+const TRIAL_HANDS: u64 = 1_000;
 
 #[tokio::main(flavor = "current_thread")]
 async fn main() -> anyhow::Result<()> {
@@ -27,22 +33,35 @@ async fn main() -> anyhow::Result<()> {
     let [strategy, table, bankroll] = &arguments[..] else {
         anyhow::bail!("usage: bitcraps-player STRATEGY TABLE CHIPS (run it as a node's plugin)");
     };
-    let strategy = match Strategy::named(strategy) {
-        Some(strategy) => strategy,
-        None => {
+    let strategy = match user_file::read_text(Path::new(strategy), Strategy::MAX_BYTES) {
+        Ok(text) => Strategy::parse(text.as_bytes()).with_context(|| strategy.clone())?,
+        Err(error) => Strategy::named(strategy).with_context(|| {
             let names = Strategy::names().collect::<Vec<_>>().join(", ");
-            let file = std::fs::read(strategy);
-            let file = file.with_context(|| {
-                format!("cannot read {strategy}; give a file, or one of: {names}")
-            })?;
-            Strategy::parse(&file).with_context(|| strategy.clone())?
-        }
+            format!("{error}; give a file, or one of: {names}")
+        })?,
     };
     let table = table.parse().context("TABLE must be a number")?;
     let bankroll = bankroll.parse().context("CHIPS must be a number")?;
     // The node starts the plugin in the directory that contains its socket.
     let node = Client::new(Path::new(".")).with_retries(u32::MAX);
+    warn(&strategy, &node.table(table).await?.rules);
     play(&node, table, &strategy, bankroll).await
+}
+
+fn warn(strategy: &Strategy, rules: &Rules) {
+    let plan = Plan { hands: TRIAL_HANDS, session: 50, bankroll: Chips::ZERO, seed: 1, threads: 1 };
+    let warnings = match simulation::run(strategy, rules, &plan, |_| {}) {
+        Ok(report) => report.warnings.iter().map(ToString::to_string).collect(),
+        Err(bad) => vec![bad.to_string()],
+    };
+    for warning in warnings {
+        log(&format!("warning from {TRIAL_HANDS} simulated hands: {warning}"));
+    }
+}
+
+/// Writes a line to the node's log.
+fn log(line: &str) {
+    let _ = writeln!(io::stderr(), "{line}");
 }
 
 async fn play(node: &Client, table: u32, strategy: &Strategy, bankroll: u64) -> anyhow::Result<()> {
@@ -50,18 +69,30 @@ async fn play(node: &Client, table: u32, strategy: &Strategy, bankroll: u64) -> 
     let mut seat = node.seat(table, None).await?;
     let initial = seat.balance + seat.on_table;
     let mut ready_for = None;
+    let mut session = Seated::new(strategy, &seat);
     loop {
+        session.observe(&seat);
         let (round, has_bets) = (seat.round, !seat.bets.is_empty());
         let left = (bankroll + seat.balance).saturating_sub(initial);
-        let next = match strategy.next(&seat) {
-            _ if seat.rolling => None,
-            _ if seat.hosting.as_ref().is_some_and(|it| it.paused || it.closing) => None,
-            _ if !seat.seated || seat.away => Some(OperationRequest::Sit { table }),
-            Some((bet, amount)) if amount.0 <= left => {
+        let is_paused = seat.hosting.as_ref().is_some_and(|it| it.paused || it.closing);
+        let is_seated = seat.seated && !seat.away;
+        let can_bet = is_seated && !seat.rolling && !is_paused;
+        let order = if can_bet { session.order(&seat, Chips(left)) } else { None };
+        let next = match order {
+            _ if seat.rolling || is_paused => None,
+            _ if !is_seated => Some(OperationRequest::Sit { table }),
+            Some(Order::Bet { bet, amount }) if amount.0 <= left => {
                 Some(OperationRequest::Bet { table, round, bet: bet.to_string(), amount: amount.0 })
             }
-            // The next bet is unaffordable, and no open bet can still win.
-            Some(_) if !has_bets => {
+            Some(Order::TakeDown { bet, amount }) => {
+                let (bet, amount) = (bet.to_string(), Some(amount.0));
+                Some(OperationRequest::TakeDown { table, round, bet, amount })
+            }
+            // The strategy has stopped or its next bet is unaffordable, and no bet can still win.
+            _ if !has_bets && (order.is_some() || session.stop().is_some()) => {
+                if let Some(stop) = session.stop() {
+                    log(&format!("reached the {stop}"));
+                }
                 node.carry_out(OperationRequest::Stand { table }, |_| {}).await?;
                 return Ok(());
             }
@@ -75,6 +106,7 @@ async fn play(node: &Client, table: u32, strategy: &Strategy, bankroll: u64) -> 
             }
             _ => None,
         };
+        let is_bet = matches!(next, Some(OperationRequest::Bet { .. }));
         let is_done = match next {
             None => false,
             Some(next) => match node.carry_out(next, |_| {}).await {
@@ -84,6 +116,9 @@ async fn play(node: &Client, table: u32, strategy: &Strategy, bankroll: u64) -> 
             },
         };
         if !is_done {
+            if is_bet || !has_bets {
+                session.retry();
+            }
             // The action was rejected, or it is another player's turn.
             let _ = timeout(POLL_INTERVAL, events.next()).await;
         }
