@@ -1,7 +1,6 @@
 //! Compares two traces and shows the first event in which they differ.
 
 use std::fmt::Write as _;
-use std::fs;
 use std::path::Path;
 
 use anyhow::{Context as _, ensure};
@@ -10,10 +9,12 @@ use crate::recorder::{ENTRY_BYTES, Happening, Kind, MAGIC};
 
 /// Number of common events shown before the first difference.
 const CONTEXT: usize = 5;
+/// The size limit of a trace, which is compared in memory.
+const TRACE_BYTES: usize = 3 << 30;
 
 /// Reads a trace file.
 pub fn read(path: &Path) -> anyhow::Result<Vec<Happening>> {
-    let bytes = fs::read(path).with_context(|| format!("reading {}", path.display()))?;
+    let bytes = bitcraps_api::user_file::read(path, TRACE_BYTES)?;
     let entries = bytes.strip_prefix(MAGIC.as_slice());
     let entries = entries.with_context(|| format!("{} is not a trace", path.display()))?;
     let (entries, rest) = entries.as_chunks::<ENTRY_BYTES>();

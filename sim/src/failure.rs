@@ -118,8 +118,7 @@ impl SavedRun {
 
     /// Reads a run from a file.
     pub fn read(path: &Path) -> anyhow::Result<Self> {
-        let text =
-            fs::read_to_string(path).with_context(|| format!("reading {}", path.display()))?;
+        let text = bitcraps_api::user_file::read_text(path, 1 << 30)?;
         let saved: Self = serde_json::from_str(&text)
             .with_context(|| format!("{} is not a saved run", path.display()))?;
         ensure!(saved.format == FORMAT, "unknown file format {}", saved.format);

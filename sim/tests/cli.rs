@@ -194,7 +194,7 @@ fn a_run_without_bets_or_rolls_says_so() {
 fn wrong_paths_and_values_are_usage_errors_before_the_run() {
     let shell = Shell::new();
     shell.write("file", "");
-    shell.write("wide.toml", b"\xff\xfen\0");
+    shell.write("wide.toml", b"\xff\xfen\0o");
     shell.write("latin.toml", b"nodes = 4\n# caf\xe9");
     for (line, error) in [
         ("run --trace file/trace", "cannot write file/trace"),
@@ -211,7 +211,7 @@ fn wrong_paths_and_values_are_usage_errors_before_the_run() {
         ("run --loss-ppm 2000000", "use at most 1000000 ppm"),
         ("run --players 1 --light 2", "raise --players to 2"),
         ("run --timeline 'at 1s burn'", "unknown event \"burn\""),
-        ("run wide.toml", "wide.toml is encoded in UTF-16"),
+        ("run wide.toml", "wide.toml: it is incomplete"),
         ("run latin.toml", "latin.toml: line 2 is not valid UTF-8"),
     ] {
         assert_eq!(shell.expect(2, line).says(error).stdout, "", "{line}");

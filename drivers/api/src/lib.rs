@@ -23,6 +23,7 @@ mod hosting;
 pub mod house;
 pub mod key_copy;
 mod life;
+pub mod link;
 pub mod names;
 mod odds;
 mod outcome;

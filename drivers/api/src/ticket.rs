@@ -19,6 +19,7 @@ use bitcraps_protocol::wire::{BadText, Hash, List, Text, armor, encode, limits, 
 use serde::{Deserialize, Serialize};
 
 use crate::endpoint::is_endpoint;
+use crate::link::strip_url;
 
 /// The maximum number of addresses in a ticket.
 pub const HINTS: usize = 8;
@@ -222,11 +223,6 @@ impl FromStr for GroupTicket {
             read_armored(GROUP_PREFIX, strip_url(text), GROUP_TICKET_BYTES)?;
         Ok(Self { invitation: Invitation { ticket: Ticket::check(ticket)?, milestone }, pass })
     }
-}
-
-/// Extracts the ticket from pasted text, which may be a link such as `http://HOST:PORT/#ticket1…`.
-fn strip_url(text: &str) -> &str {
-    text.rsplit_once('#').map_or(text, |(_, ticket)| ticket)
 }
 
 #[cfg(test)]

@@ -47,7 +47,7 @@ pub fn excerpt(text: &str) -> String {
 /// spreadsheet would evaluate as a formula. Quoting is up to the CSV writer.
 pub fn cell(text: &str) -> String {
     let text = line(text);
-    let is_formula = text.trim_start().starts_with(['=', '+', '-', '@']);
+    let is_formula = text.trim_start().starts_with(['=', '+', '-', '@', '＝', '＋', '－', '＠']);
     if is_formula { format!("'{text}") } else { text }
 }
 

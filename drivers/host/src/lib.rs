@@ -46,7 +46,7 @@ pub mod observe;
 pub mod runtime;
 pub mod sys;
 
-pub use bitcraps_api::{user_file, user_text};
+pub use bitcraps_api::{link, user_file, user_text};
 pub use bitcraps_store::Identity;
 pub use compat::*;
 pub use config::{History, Options, RelayOptions};

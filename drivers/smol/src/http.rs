@@ -2,9 +2,11 @@
 //! request body must have a `Content-Length`. Everything else is refused.
 
 use std::io;
+use std::pin::pin;
 
 use bitcraps_host::api::route::{
-    BODY_BYTES, BODY_TIMEOUT, HEAD_TIMEOUT, body_broken, body_too_long, body_too_slow,
+    BODY_BYTES, BODY_TIMEOUT, HEAD_TIMEOUT, KEEP_ALIVE_INTERVAL, STREAM_HEADERS, body_broken,
+    body_too_long, body_too_slow,
 };
 use bitcraps_host::api::{Answer, Body, Code, Failure, IdempotencyKey};
 use smol::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
@@ -186,18 +188,31 @@ async fn write(
             stream.write_all(&[head.as_bytes(), &text].concat()).await?;
         }
         Body::Lines(mut lines) => {
+            for (name, value) in STREAM_HEADERS {
+                head.push_str(&format!("{name}: {value}\r\n"));
+            }
             head.push_str(if allows_chunked {
                 "Transfer-Encoding: chunked\r\n\r\n"
             } else {
                 "\r\n"
             });
             stream.write_all(head.as_bytes()).await?;
-            while let Some(line) = lines.next().await {
-                let chunk = match allows_chunked {
-                    true => [format!("{:x}\r\n", line.len()).as_bytes(), &line, b"\r\n"].concat(),
-                    false => line.to_vec(),
+            let chunk = |line: &[u8]| match allows_chunked {
+                true => [format!("{:x}\r\n", line.len()).as_bytes(), line, b"\r\n"].concat(),
+                false => line.to_vec(),
+            };
+            let keep_alive = lines.keep_alive();
+            loop {
+                let mut next = pin!(lines.next());
+                let line = loop {
+                    let Some(comment) = &keep_alive else { break next.await };
+                    match timeout(KEEP_ALIVE_INTERVAL, &mut next).await {
+                        Ok(line) => break line,
+                        Err(_) => stream.write_all(&chunk(comment)).await?,
+                    }
                 };
-                stream.write_all(&chunk).await?;
+                let Some(line) = line else { break };
+                stream.write_all(&chunk(&line)).await?;
             }
             if allows_chunked {
                 stream.write_all(b"0\r\n\r\n").await?;

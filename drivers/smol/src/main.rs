@@ -15,6 +15,7 @@ use bitcraps_host::exit::{self, Stopped, USAGE};
 use bitcraps_host::identity::{Passphrase, given_passphrase};
 use bitcraps_host::launch::choose_port;
 use bitcraps_host::redeem::Claim;
+use bitcraps_host::user_text;
 use bitcraps_host::{Identity, log};
 use bitcraps_smol::runtime::{Executor, RunError, Running};
 use smol::Timer;
@@ -225,11 +226,11 @@ fn code_of(error: &(dyn std::error::Error + 'static)) -> Option<u8> {
 
 fn print_stderr(text: &str) {
     // If even standard error is closed, nothing can be reported.
-    let _ = writeln!(io::stderr().lock(), "{text}");
+    let _ = writeln!(io::stderr().lock(), "{}", user_text::lines(text));
 }
 
 fn print(text: &str) -> io::Result<()> {
     let mut out = io::stdout().lock();
-    writeln!(out, "{text}")?;
+    writeln!(out, "{}", user_text::lines(text))?;
     out.flush()
 }

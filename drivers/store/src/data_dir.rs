@@ -6,11 +6,12 @@ use std::path::{Path, PathBuf};
 
 use bitcraps_api::endpoint::is_endpoint;
 use bitcraps_api::ticket::{GroupPass, GroupTicket, HINTS, Invitation, Ticket};
+use bitcraps_api::user_file;
 use bitcraps_protocol::block::Milestone;
 use bitcraps_protocol::chain::{Genesis, GenesisRefusal};
 use bitcraps_protocol::identity::{Epoch, NetworkId, PeerId};
 use bitcraps_protocol::keyring::{NetworkKey, StoredKeys};
-use bitcraps_protocol::wire::{BadText, Malformed, limits};
+use bitcraps_protocol::wire::{BadText, Malformed, is_cut_short, limits};
 
 use crate::files;
 
@@ -279,8 +280,8 @@ impl DataDir {
 
     /// Like [`adopt_key`](Self::adopt_key), with the key read from a text file.
     pub fn adopt_key_in(&self, path: &Path) -> Result<(), DataDirError> {
-        let text = std::fs::read_to_string(path)
-            .map_err(|source| DataDirError::Io { path: path.to_owned(), source })?;
+        let text = user_file::read_text(path, user_file::TEXT_BYTES)
+            .map_err(|error| DataDirError::Io { path: path.to_owned(), source: error.cause })?;
         let key = text.parse();
         self.adopt_key(
             key.map_err(|reason| DataDirError::NotKey { path: path.to_owned(), reason })?,
@@ -412,15 +413,27 @@ impl DataDir {
 
 /// Reads and validates the genesis file at `path`.
 pub fn read_genesis(path: &Path) -> Result<Genesis, DataDirError> {
-    let mut bytes = Vec::new();
-    let limit = limits::GENESIS_BYTES as u64 + 1;
-    std::fs::File::open(path)
-        .and_then(|file| file.take(limit).read_to_end(&mut bytes))
-        .map_err(|source| DataDirError::Io { path: path.to_owned(), source })?;
-    let genesis = Genesis::decode(&bytes)
-        .map_err(|reason| DataDirError::NotGenesis { path: path.to_owned(), reason })?;
+    let failed = |source| DataDirError::Io { path: path.to_owned(), source };
+    let bytes = user_file::read(path, limits::GENESIS_BYTES).map_err(|it| failed(it.cause))?;
+    let genesis = Genesis::decode(&bytes).map_err(|reason| match genesis_damage(&bytes) {
+        Some(cause) => failed(io::Error::new(io::ErrorKind::InvalidData, cause)),
+        None => DataDirError::NotGenesis { path: path.to_owned(), reason },
+    })?;
     genesis.check().map_err(|reason| DataDirError::BadGenesis { path: path.to_owned(), reason })?;
     Ok(genesis)
+}
+
+/// Explains why `bytes` are not a genesis, if the cause is a common one.
+fn genesis_damage(bytes: &[u8]) -> Option<&'static str> {
+    if bytes.is_empty() {
+        Some("the genesis file is empty. Copy it again")
+    } else if bytes.starts_with(&[0xff, 0xfe]) || user_file::text(bytes).is_ok() {
+        Some("it is text, but a genesis is a binary file. Copy the file itself, not its content")
+    } else if is_cut_short::<Genesis>(bytes) {
+        Some("the genesis file is incomplete. Copy it again")
+    } else {
+        None
+    }
 }
 
 /// Atomically writes a file that only its owner can read, creating its directory if needed.

@@ -9,6 +9,7 @@ import csv
 import http.client
 import json
 import os
+import re
 import socket
 import sys
 import time
@@ -26,21 +27,22 @@ class Node(http.client.HTTPConnection):
         self.sock.connect("api.sock")
 
 
-def history(since):
+def history(since, start):
     while True:
         node = Node("localhost")
-        node.request("GET", f"/v1/history?last=10000&since={since}")
+        node.request("GET", f"/v1/history/pages?since={since}&from={start}")
         found = json.load(node.getresponse())
         if "error" in found and found["error"]["code"] != "busy":
             sys.exit(found["error"]["message"])
-        if "account" in found and found["height"] >= found["newest"]:
-            return found["account"]
+        if "ledger" in found and found["height"] >= found["newest"]:
+            return found
         time.sleep(1)  # the node is still indexing its history
 
 
 def text(value):
     """Prefixes an apostrophe to text that a spreadsheet would evaluate as a formula."""
-    return "'" + value if value.startswith(("=", "+", "-", "@", "\t", "\r", "\n")) else value
+    value = re.sub("[\u061c\u200e\u200f\u2028-\u202e\u2066-\u2069]", "", value)  # direction marks
+    return "'" + value if value.lstrip().startswith(("=", "+", "-", "@")) else value
 
 
 def row(entry):
@@ -64,13 +66,16 @@ def last_block():
 
 def append_entries(block, since):
     """Appends the entries after `block`, and returns the newest block and its time."""
-    account = history(since)
-    new = [entry for entry in account["entries"] if entry["height"] > block]
-    if account["more"] and len(new) == len(account["entries"]):
-        print("older entries are missing: this plugin was stopped for too long", file=sys.stderr)
-    with open(FILE, "a", encoding="utf-8", newline="") as file:
-        csv.writer(file).writerows(map(row, new))
-    return (new[-1]["height"], new[-1]["time_ms"]) if new else (block, since)
+    newest, start = (block, since), 0
+    while start is not None:
+        page = history(since, start)
+        new = [entry for entry in page["ledger"]["entries"] if entry["height"] > block]
+        with open(FILE, "a", encoding="utf-8", newline="") as file:
+            csv.writer(file).writerows(map(row, new))
+        if new:
+            newest = (new[-1]["height"], new[-1]["time_ms"])
+        start = page["next"]
+    return newest
 
 
 newest = append_entries(last_block(), 0)

@@ -10,12 +10,12 @@ use bitcraps_host::api::names::Labels;
 use bitcraps_host::api::{
     AccountView, BlocksView, ChangeRequest, ChangesView, ChatRequest, ChatView, ConditionView,
     EventLine, EventView, Failure, FailureBody, GroupInvitationRequest, GroupInvitationView,
-    HeaderView, HealthView, HistoryQuery, HistoryView, HostLinkRequest, HostLinkView,
-    IdempotencyKey, InvitationRequest, InvitationView, KeyCopiesRequest, KeyCopiesView,
-    KeyReturnRequest, LinesView, NewKeyRequest, NewKeyView, OddsView, OperationRequest, PersonView,
-    PlayedView, PlayerView, ReceiptView, RotationRequest, RotationView, SOCKET_NAME, ShortPath,
-    SnapshotView, StatusView, SupplyView, TableSummary, TableView, TransactionRequest,
-    TransactionState, TransactionView,
+    HeaderView, HealthView, HistoryCursor, HistoryPageView, HistoryQuery, HistoryView,
+    HostLinkRequest, HostLinkView, IdempotencyKey, InvitationRequest, InvitationView,
+    KeyCopiesRequest, KeyCopiesView, KeyReturnRequest, LinesView, NewKeyRequest, NewKeyView,
+    OddsView, OperationRequest, PersonView, PlayedView, PlayerView, ReceiptView, RotationRequest,
+    RotationView, SOCKET_NAME, ShortPath, SnapshotView, StatusView, SupplyView, TableSummary,
+    TableView, TransactionRequest, TransactionState, TransactionView,
 };
 use bitcraps_host::api::{
     ActivityView, GameSummary, GameView, HostedSummary, HostedTable, LABEL_KEYS,
@@ -224,15 +224,17 @@ impl Client {
 
     /// Returns an account's history.
     pub async fn history(&self, query: &HistoryQuery) -> Result<HistoryView, ClientError> {
-        let HistoryQuery { table, last, since, player } = query;
-        let pairs = [
-            table.map(|table| format!("table={table}")),
-            last.map(|last| format!("last={last}")),
-            since.map(|since| format!("since={since}")),
-            player.map(|player| format!("player={player}")),
-        ];
-        let pairs: Vec<String> = pairs.into_iter().flatten().collect();
-        self.get(&format!("/v1/history?{}", pairs.join("&"))).await
+        self.get(&format!("/v1/history?{}", history_query(query))).await
+    }
+
+    /// Returns one page of a ledger, for reading all of it from the oldest entry on.
+    pub async fn history_page(
+        &self,
+        query: &HistoryQuery,
+        HistoryCursor { bank, from }: HistoryCursor,
+    ) -> Result<HistoryPageView, ClientError> {
+        let query = history_query(query);
+        self.get(&format!("/v1/history/pages?from={from}&bank={bank}&{query}")).await
     }
 
     /// Sends a chat message to a table or a peer.
@@ -485,6 +487,16 @@ fn event_id(text: &str) -> String {
 /// Percent-encodes an id or name for use in a path or query.
 fn segment(text: &str) -> String {
     utf8_percent_encode(text, NON_ALPHANUMERIC).to_string()
+}
+
+fn history_query(HistoryQuery { table, last, since, player }: &HistoryQuery) -> String {
+    let pairs = [
+        table.map(|table| format!("table={table}")),
+        last.map(|last| format!("last={last}")),
+        since.map(|since| format!("since={since}")),
+        player.map(|player| format!("player={player}")),
+    ];
+    pairs.into_iter().flatten().collect::<Vec<_>>().join("&")
 }
 
 async fn collect(response: Response<Incoming>) -> Result<Bytes, ClientError> {

@@ -10,10 +10,28 @@ import { ofTab } from './stored.js';
 
 const SECRETS = /^(host|key)=/i;
 
+/** Undoes the percent-encoding that browsers, messengers and mail filters add, even repeatedly. @param {string} link */
+function unescaped(link) {
+  return link.replace(/%(25)+(?=[0-9a-f]{2})/gi, '%').replace(/(%[0-9a-f]{2})+/gi, (run) => {
+    try {
+      return decodeURIComponent(run);
+    } catch {
+      return run;
+    }
+  });
+}
+
+/** Splits a link's fragment, and drops the punctuation of the sentence around it. @param {string} link */
+function partsOf(link) {
+  const parts = unescaped(link).replace(/^[^#]*#/, '').split(/[#&?]/);
+  return parts.map((part) => part.trim().replace(/[^\w=]+$/, '')).filter(Boolean);
+}
+
 /** Parses the fragment of a link. QR codes may have it in upper case. @param {string} link */
 export function parseLink(link) {
-  const parts = link.trim().replace(/^[^#]*#/, '').split(/[#&]/);
-  const value = (/** @type {string} */ name) => parts.map((part) => part.toLowerCase()).find((part) => part.startsWith(`${name}=`))?.slice(name.length + 1) ?? null;
+  const parts = partsOf(link);
+  const joined = parts.map((part) => part.toLowerCase().replace(/[\s>\u00ad\u200b]/g, ''));
+  const value = (/** @type {string} */ name) => joined.find((part) => part.startsWith(`${name}=`))?.slice(name.length + 1) ?? null;
   return {
     ticket: parts.find((part) => /ticket\d/i.test(part)) ?? null,
     table: Number(value('table')) || null,
@@ -24,7 +42,7 @@ export function parseLink(link) {
   };
 }
 
-const ownParts = () => location.hash.slice(1).split('&').filter(Boolean);
+const ownParts = () => partsOf(location.hash);
 
 /** Whether the address asks for the TV view. */
 export const wantsTv = () => ownParts().includes('tv');

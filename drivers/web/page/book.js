@@ -68,7 +68,7 @@ export class Book {
   /** Returns all rolls as CSV. */
   csv() {
     const quoted = (/** @type {string | number} */ value) => {
-      const text = String(value);
+      const text = String(value).replace(/\p{Bidi_Control}/gu, '');
       // Spreadsheets run cells that look like a formula, and a table's name comes from somebody else.
       const plain = typeof value === 'string' && /^\s*[=+\-@＝＋－＠]|^[\t\r]/.test(text) ? `'${text}` : text;
       return `"${plain.replaceAll('"', '""')}"`;

@@ -55,6 +55,7 @@ export const doorText = {
     privateTitle: 'This game is private',
     private: 'Ask the host for an invitation link, and open it here.',
     noWasmTitle: 'This browser can’t run the game',
+    blockedWasm: 'This browser is too old for the game’s WebAssembly, or blocks it. Update it, or open the link in a current Chrome, Edge, Firefox or Safari.',
     noWasm: 'WebAssembly is switched off. On an iPhone in Lockdown Mode, allow this site under Website Settings in Safari’s page menu. Or open the link in another browser.',
     badLinkTitle: 'This link doesn’t work',
     badLink: 'Check that you have the whole link, or ask for it again.',

@@ -91,6 +91,7 @@ export async function enter(isSpectator) {
     return { node, table: table ?? (await onlyTable(node)), greeting: isStale ? doorText.host.stale : greeting };
   } catch (error) {
     if (typeof WebAssembly === 'undefined') screen.stop(words.noWasmTitle, words.noWasm);
+    else if (error instanceof WebAssembly.CompileError || error instanceof EvalError) screen.stop(words.noWasmTitle, words.blockedWasm);
     else if (hasCode(error, 'bad_request')) screen.stop(words.badLinkTitle, `${sentence(error)} ${words.badLink}`);
     else screen.stop(words.failedTitle, sentence(error));
     return new Promise(() => {});

@@ -22,6 +22,7 @@ import { Standings } from './standings.js';
 import { words } from './table-text.js';
 import { capital, text } from './text.js';
 import { Tv } from './tv.js';
+import { watchVersion } from './update.js';
 
 const sound = new Sound();
 const furniture = emptyTable();
@@ -44,6 +45,7 @@ const menu = new Menu(game, () => [
 const screen = new Screen(furniture, game, { sound, rebuy: menu.rebuy, openStandings: () => standings.open(), openLobby: () => lobby.open() });
 const tv = new Tv(node, standings);
 connectHeader(game, chat);
+void watchVersion(node);
 for (const [id, sheet] of Object.entries({ chat, standings, verified: proof, history: rolls })) byId(id).addEventListener('click', () => sheet.open());
 
 /** Follows the TV switch in the address. */

@@ -40,6 +40,8 @@ export const text = {
   stake: '{n} on {bet}',
   close: 'Close',
   reload: 'Reload',
+  updateTitle: 'A new version is available',
+  update: 'Reload the page to get it. Your chips and bets stay as they are.',
 
   bets: /** @type {Record<string, string>} */ ({
     pass: 'Pass line',

@@ -102,6 +102,27 @@ test('only a tap claims a voucher, and a second one in the same tab adds its chi
   await hasChips(page, 1000);
 });
 
+test('a rewritten link works, and the page offers a newer version after a reconnect', async () => {
+  const link = `${(await night.voucher()).replace('#', '%23')}.?utm_source=mail`;
+  const page = await arrive(browser, night.origin, PHONE);
+  /** @type {import('playwright-core').WebSocketRoute | undefined} */
+  let socket;
+  await page.routeWebSocket('**/link', (route) => void (socket = route).connectToServer());
+  let etag = '"old"';
+  await page.route(night.origin, (route) => (route.request().method() === 'HEAD' ? route.fulfill({ headers: { etag } }) : route.continue()));
+  await page.goto(link);
+  await joinAs(page, page.url(), 'Remy');
+  await hasChips(page, 500);
+  etag = '"new"';
+  await socket?.close();
+  await page.locator('#update[open]').waitFor();
+});
+
+test('a browser that blocks WebAssembly says so', async () => {
+  const blocked = 'WebAssembly.compile = () => Promise.reject(new WebAssembly.CompileError("refused"))';
+  await shows(await arriveWith(night.link, blocked), 'or blocks it');
+});
+
 test('a browser without storage is warned first, and keeps its chips through a second link', async () => {
   const blocked = 'Object.defineProperty(window, "localStorage", { get() { throw new DOMException("denied", "SecurityError"); } })';
   const link = await night.voucher();

@@ -16,6 +16,8 @@ const CHECKSUM_BYTES: usize = 4;
 const MOST_DIGITS: usize = 16 * 1024;
 /// The maximum number of whitespace positions tried as the end of the string.
 const MOST_BREAKS: usize = 64;
+/// The maximum number of redirect URLs around a link, each of which percent-encodes it again.
+const MOST_ENCODINGS: usize = 3;
 
 /// An error from decoding an armored string.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -50,9 +52,21 @@ pub fn armor(prefix: &'static str, bytes: &[u8]) -> String {
 }
 
 /// Decodes a string produced by [`armor`] with the same prefix. Decoding is case-insensitive and
-/// tolerates line breaks, quotes, a trailing full stop and surrounding text.
+/// tolerates line breaks, quotes, percent-encoding, a trailing full stop and surrounding text.
 pub fn dearmor(prefix: &'static str, text: &str) -> Result<Vec<u8>, BadText> {
-    let (digits, breaks) = pasted(prefix, text)?;
+    let text = unescaped(text);
+    match after_prefix(prefix, &text) {
+        Ok(rest) => decoded(prefix, rest),
+        // Only the checksum tells a broken prefix from ordinary words.
+        Err(error) => after_broken_prefix(prefix, &text)
+            .and_then(|rest| decoded(prefix, rest).ok())
+            .ok_or(error),
+    }
+}
+
+/// Decodes the digits at the start of `text`.
+fn decoded(prefix: &'static str, text: &str) -> Result<Vec<u8>, BadText> {
+    let (digits, breaks) = leading_digits(text);
     if digits.len() > MOST_DIGITS {
         return Err(BadText::Characters);
     }
@@ -76,7 +90,7 @@ pub fn read_armored<T: Serialize + DeserializeOwned>(
         Err(BadText::Prefix(prefix)) => return Err(BadText::Prefix(prefix)),
         Err(error) => error,
     };
-    let (mut digits, _) = pasted(prefix, text)?;
+    let (mut digits, _) = leading_digits(after_prefix(prefix, &unescaped(text))?);
     let characters = prefix.len() + digits.len();
     let whole_bytes = digits.len() * 5 / 8;
     digits.resize(digits.len().next_multiple_of(8), b'A');
@@ -100,23 +114,65 @@ fn missing<T: DeserializeOwned>(bytes: &[u8]) -> Option<usize> {
     }
 }
 
-/// Extracts the digits after the prefix, and the positions of whitespace between them.
-fn pasted(prefix: &'static str, text: &str) -> Result<(Vec<u8>, Vec<usize>), BadText> {
+/// Undoes percent-encoding.
+fn unescaped(text: &str) -> String {
+    let mut bytes = text.as_bytes().to_vec();
+    for _ in 0..MOST_ENCODINGS {
+        let (mut rest, mut plain) = (&bytes[..], Vec::with_capacity(bytes.len()));
+        while let [first, tail @ ..] = rest {
+            let digit = |at: usize| char::from(*tail.get(at)?).to_digit(16);
+            let (byte, digits) = match (first, digit(0), digit(1)) {
+                (b'%', Some(high), Some(low)) => ((high * 16 + low) as u8, 2),
+                _ => (*first, 0),
+            };
+            plain.push(byte);
+            rest = &tail[digits..];
+        }
+        bytes = plain;
+    }
+    String::from_utf8_lossy(&bytes).into_owned()
+}
+
+/// Returns the text after the first word that begins with `prefix`.
+fn after_prefix<'a>(prefix: &'static str, text: &'a str) -> Result<&'a str, BadText> {
     let lower = text.to_ascii_lowercase();
     let starts = |at: &usize| !lower[..*at].ends_with(|symbol: char| symbol.is_alphanumeric());
     let found = lower.match_indices(prefix).map(|(at, _)| at).find(starts);
-    let start = found.ok_or(BadText::Prefix(prefix))? + prefix.len();
+    Ok(&text[found.ok_or(BadText::Prefix(prefix))? + prefix.len()..])
+}
+
+/// Like [`after_prefix`], for a prefix with a line break in it.
+fn after_broken_prefix<'a>(prefix: &str, text: &'a str) -> Option<&'a str> {
+    let strip = |text: &'a str, start: &str| {
+        let (head, rest) = text.split_at_checked(start.len())?;
+        head.eq_ignore_ascii_case(start).then_some(rest)
+    };
+    let is_gap = |symbol: char| symbol.is_whitespace() || is_ignored(symbol);
+    text.char_indices().find_map(|(at, _)| {
+        (1..prefix.len()).find_map(|split| {
+            let (head, tail) = prefix.split_at_checked(split)?;
+            strip(strip(&text[at..], head)?.trim_start_matches(is_gap), tail)
+        })
+    })
+}
+
+/// Extracts the digits at the start of `text`, and the positions of whitespace between them.
+fn leading_digits(text: &str) -> (Vec<u8>, Vec<usize>) {
     let (mut digits, mut breaks) = (Vec::new(), Vec::new());
-    for symbol in text[start..].chars() {
+    for symbol in text.chars() {
         match symbol {
             _ if symbol.is_ascii_alphanumeric() => digits.push(symbol.to_ascii_uppercase() as u8),
-            // Mail programs quote lines with `>` and may end them with `=`; the others are invisible.
-            '>' | '=' | '\u{ad}' | '\u{200b}'..='\u{200d}' | '\u{2060}' | '\u{feff}' => {}
+            _ if is_ignored(symbol) => {}
             _ if symbol.is_whitespace() => breaks.push(digits.len()),
             _ => break,
         }
     }
-    Ok((digits, breaks))
+    (digits, breaks)
+}
+
+/// Mail programs quote lines with `>` and may end them with `=`; the others are invisible.
+const fn is_ignored(symbol: char) -> bool {
+    matches!(symbol, '>' | '=' | '\u{ad}' | '\u{200b}'..='\u{200f}' | '\u{2060}' | '\u{feff}')
 }
 
 /// Decodes digits and checks their checksum.

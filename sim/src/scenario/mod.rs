@@ -90,17 +90,10 @@ impl Scenario {
     }
 }
 
-/// Reads a text file in UTF-8, without its byte order mark.
+/// Reads a scenario or a configuration, which may be part of a large saved run.
 pub fn read_text(path: &Path) -> anyhow::Result<String> {
-    let name = path.display();
-    let bytes = std::fs::read(path).with_context(|| format!("reading {name}"))?;
-    let is_utf16 = matches!(bytes[..], [0xff, 0xfe, ..] | [0xfe, 0xff, ..]);
-    ensure!(!is_utf16, "{name} is encoded in UTF-16: save it as UTF-8");
-    let text = str::from_utf8(&bytes).map_err(|error| {
-        let line = 1 + bytes[..error.valid_up_to()].iter().filter(|it| **it == b'\n').count();
-        anyhow!("{name}: line {line} is not valid UTF-8: save the file as UTF-8")
-    })?;
-    Ok(text.trim_start_matches('\u{feff}').to_owned())
+    const FILE_BYTES: usize = 64 << 20;
+    Ok(bitcraps_api::user_file::read_text(path, FILE_BYTES)?)
 }
 
 /// Undoes what word processors and web pages do to quotes, dashes and spaces.

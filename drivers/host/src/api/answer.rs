@@ -98,6 +98,16 @@ impl Lines {
             Self::Hands(hands) => hands.next().await,
         }
     }
+
+    /// Returns the chunk to send after [`KEEP_ALIVE_INTERVAL`](super::route::KEEP_ALIVE_INTERVAL)
+    /// of silence, if the format has comments. [`next`](Self::next) is not cancel-safe, so the
+    /// driver must keep its future meanwhile.
+    pub const fn keep_alive(&self) -> Option<Bytes> {
+        match self {
+            Self::ServerSent(_) => Some(Bytes::from_static(b": keep-alive\n\n")),
+            Self::Events(_) | Self::Stream(_) | Self::Hands(_) => None,
+        }
+    }
 }
 
 impl From<Failure> for Answer {

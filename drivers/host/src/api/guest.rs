@@ -126,6 +126,7 @@ fn required_permission(route: &Route) -> Permission {
         | Route::Game(_)
         | Route::Receipt(..)
         | Route::History(_)
+        | Route::HistoryPage(..)
         | Route::Activity(_)
         | Route::Header
         | Route::Blocks(_)

@@ -50,6 +50,29 @@ pub struct HistoryView {
     pub bank: Option<LedgerView>,
 }
 
+/// The position of a page of `GET /v1/history/pages`.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct HistoryCursor {
+    /// Whether to read the ledger of the table's bank instead of the account's.
+    pub bank: bool,
+    /// The `next` of the previous page, or 0 for the first page.
+    pub from: u64,
+}
+
+/// A part of a ledger, for reading all of it from the oldest entry on.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub struct HistoryPageView {
+    /// The height of the latest indexed block.
+    pub height: u64,
+    /// The height of the latest finalized block.
+    pub newest: u64,
+    /// The entries of this page.
+    pub ledger: LedgerView,
+    /// The `from` of the next page, or `null` on the last one.
+    pub next: Option<u64>,
+}
+
 /// The ledger of an account or a bank. `opening` plus the `change` of all entries equals
 /// `balance`, unless a table filter omits some of the account's entries.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -195,6 +218,62 @@ pub(super) fn query(text: &str) -> Result<HistoryQuery, Failure> {
     Ok(query)
 }
 
+/// Splits the query of `GET /v1/history/pages` into its cursor and the rest.
+pub(super) fn cursor(text: &str) -> Result<(HistoryCursor, String), Failure> {
+    let bad = |message: &str| Failure::new(Code::BadRequest, message);
+    let (mut cursor, mut rest) = (HistoryCursor::default(), Vec::new());
+    for pair in text.split('&') {
+        match pair.split_once('=') {
+            Some(("from", from)) => {
+                cursor.from = from.parse().map_err(|_| bad("from must be a number"))?;
+            }
+            Some(("bank", bank)) => {
+                cursor.bank = bank.parse().map_err(|_| bad("bank must be true or false"))?;
+            }
+            Some(_) | None => rest.push(pair),
+        }
+    }
+    Ok((cursor, rest.join("&")))
+}
+
+/// Handles `GET /v1/history/pages`.
+pub(super) async fn page(
+    handle: &Handle,
+    query: HistoryQuery,
+    cursor: HistoryCursor,
+) -> Result<HistoryPageView, Failure> {
+    let history = handle.history().ok_or_else(Failure::halted)?;
+    let known = ask::query(handle, |node| (node.address().peer, node.header().height.0));
+    let (own, newest) = known.await?;
+    history.catch_up(newest).await;
+    elsewhere(move || {
+        let player = query.player.unwrap_or(own);
+        let (owner, table) = match (cursor.bank, query.table) {
+            (false, table) => (Owner::Account(player), table),
+            (true, Some(table)) if history.owner_of(table)? == Some(player) => {
+                (Owner::Bank(table), None)
+            }
+            (true, _) => {
+                let message = "bank needs a table that the account owns or owned";
+                return Err(Failure::new(Code::NotFound, message));
+            }
+        };
+        let (last, since) = (query.last.unwrap_or(usize::MAX), query.since.unwrap_or(0));
+        let (page, next) = history.page_from(Scope { owner, table, last, since }, cursor.from)?;
+        let height = page.facts.map(|facts| facts.height);
+        if height.is_none() && newest > 0 {
+            return Err(still_indexing());
+        }
+        let height = height.unwrap_or(0);
+        Ok(HistoryPageView { height, newest, ledger: LedgerView::of(page), next })
+    })
+    .await
+}
+
+fn still_indexing() -> Failure {
+    Failure::new(Code::Busy, "the node is still indexing its history; try again in a moment")
+}
+
 /// Handles `GET /v1/history`.
 pub(super) async fn find(handle: &Handle, query: HistoryQuery) -> Result<HistoryView, Failure> {
     let history = handle.history().ok_or_else(Failure::halted)?;
@@ -215,8 +294,7 @@ pub(super) async fn find(handle: &Handle, query: HistoryQuery) -> Result<History
         let page = history.page(scope)?;
         let facts = page.facts;
         if facts.is_none() && newest > 0 {
-            let message = "the node is still indexing its history; try again in a moment";
-            return Err(Failure::new(Code::Busy, message));
+            return Err(still_indexing());
         }
         let bank = match query.table {
             Some(table) if history.owner_of(table)? == Some(player) => {

@@ -75,8 +75,8 @@ pub use events::{After, EventId, Follow};
 pub use guest::Guest;
 pub use hands::{BANKROLL, Hands};
 pub use history::{
-    EntryView, HISTORY_ENTRIES, HISTORY_LAST, HistoryQuery, HistoryView, LedgerView, ResultView,
-    SessionView,
+    EntryView, HISTORY_ENTRIES, HISTORY_LAST, HistoryCursor, HistoryPageView, HistoryQuery,
+    HistoryView, LedgerView, ResultView, SessionView,
 };
 pub use hub::Hub;
 pub use idempotency::IdempotencyKey;

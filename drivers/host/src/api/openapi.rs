@@ -103,9 +103,11 @@ fn describe_node(api: &mut Description) {
     let events = "One line per event until the node stops, or the same lines as server-sent events \
                   with `Accept: text/event-stream`.";
     let snapshot = "Start with a `snapshot` event. With `after`, only if events are missing.";
+    let token = "Over TCP only: the token in `events.token`, instead of `Authorization`.";
     api.get("/v1/events", "streamEvents", "Stream the node's events")
         .parameter("query", "after", "The `event_id` or height to resume after.", cursor.clone())
         .parameter("query", "snapshot", snapshot, json!({ "type": "boolean" }))
+        .parameter("query", "token", token, json!({ "type": "string" }))
         .parameter("header", "Last-Event-ID", "Overrides `after`.", cursor)
         .content(200, events, NDJSON, json!({ "anyOf": lines }))
         .content(200, events, "text/event-stream", text);
@@ -134,6 +136,15 @@ fn describe_chain(api: &mut Description) {
         .parameter("query", "last", &last, integer(1, HISTORY_ENTRIES as u64))
         .parameter("query", "since", "Only entries from this time on.", integer(0, u64::MAX))
         .returns::<HistoryView>(200, "The history.");
+    let (newest, bank) = ("Start this many entries before the end.", "Read the bank of `table`.");
+    api.get("/v1/history/pages", "getHistoryPage", "Read a whole ledger, oldest entries first")
+        .account("query", "player", "The account; this node's by default.")
+        .parameter("query", "table", "Only entries at this table.", integer(0, u32::MAX.into()))
+        .parameter("query", "last", newest, integer(1, HISTORY_ENTRIES as u64))
+        .parameter("query", "since", "Only entries from this time on.", integer(0, u64::MAX))
+        .parameter("query", "from", "The `next` of the previous page.", integer(0, u64::MAX))
+        .parameter("query", "bank", bank, json!({ "type": "boolean" }))
+        .returns::<super::HistoryPageView>(200, "Up to 1,000 entries.");
     let page = format!("Whole blocks, up to about {} events.", super::activity::PAGE_EVENTS);
     api.get("/v1/activity", "getActivity", "List the events at hosted tables and in games")
         .parameter("query", "after", "Only blocks after this height.", integer(0, u64::MAX))

@@ -10,7 +10,7 @@ use bitcraps_protocol::identity::PeerId;
 use percent_encoding::percent_decode_str;
 
 use super::answer::Answer;
-use super::{Code, Failure, Follow, HistoryQuery, LABEL_KEYS, Probe, names, peer};
+use super::{Code, Failure, Follow, HistoryCursor, HistoryQuery, LABEL_KEYS, Probe, names, peer};
 
 /// The maximum number of streams, and of long waits, per listener; see
 /// [`Connections`](super::Connections).
@@ -25,6 +25,11 @@ pub const BODY_TIMEOUT: Duration = Duration::from_secs(10);
 pub const GRACE: Duration = Duration::from_secs(2);
 /// How long a request waits for a transaction before it responds without an outcome.
 pub const WAIT: Duration = Duration::from_secs(20);
+/// The longest silence in a stream of server-sent events; well below common idle timeouts.
+pub const KEEP_ALIVE_INTERVAL: Duration = Duration::from_secs(15);
+/// The headers of a streamed response, which keep proxies from buffering or caching it.
+pub const STREAM_HEADERS: [(&str, &str); 2] =
+    [("cache-control", "no-store"), ("x-accel-buffering", "no")];
 /// The delay after a failed `accept`, which usually means that file descriptors ran out.
 pub const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 
@@ -116,6 +121,8 @@ pub enum Route {
     ReturnKey,
     /// `POST /v1/host-links`
     HostLink,
+    /// `GET /v1/history/pages?from=…&bank=…`, with the parameters of [`History`](Self::History)
+    HistoryPage(HistoryQuery, HistoryCursor),
 }
 
 impl Route {
@@ -144,7 +151,8 @@ impl Route {
             ["tables", id, "rolls", round, "receipt"] => (GET, receipt(id, round, query)),
             ["games"] => (GET, Ok(Self::Games)),
             ["games", host] => (GET, peer(host).map(Self::Game)),
-            ["history"] => (GET, history(query)),
+            ["history"] => (GET, history(query, Self::History)),
+            ["history", "pages"] => (GET, history_page(query)),
             ["activity"] => (GET, activity(query)),
             ["header"] => (GET, Ok(Self::Header)),
             ["blocks"] => (GET, blocks(query)),
@@ -181,6 +189,9 @@ impl Route {
             Self::Seat(table, _) => Self::Seat(table, Some(player)),
             Self::Receipt(table, round, _) => Self::Receipt(table, round, Some(player)),
             Self::History(query) => Self::History(HistoryQuery { player: Some(player), ..query }),
+            Self::HistoryPage(query, cursor) => {
+                Self::HistoryPage(HistoryQuery { player: Some(player), ..query }, cursor)
+            }
             Self::Lines(_) => Self::Lines(Room::Peer(player)),
             other => other,
         }
@@ -227,6 +238,7 @@ impl Route {
             | Self::Game(_)
             | Self::Receipt(..)
             | Self::History(_)
+            | Self::HistoryPage(..)
             | Self::Activity(_)
             | Self::Header
             | Self::Lines(_)
@@ -300,14 +312,19 @@ fn receipt(id: &str, round: &str, query: &str) -> Result<Route, Failure> {
     with_player(Route::Receipt(table, Round(number?), None), only(query, "player")?)
 }
 
-fn history(query: &str) -> Result<Route, Failure> {
+fn history(query: &str, route: impl FnOnce(HistoryQuery) -> Route) -> Result<Route, Failure> {
     let (players, rest): (Vec<_>, Vec<_>) =
         query.split('&').partition(|pair| pair.starts_with("player="));
     if let [player] = players[..] {
-        let route = Route::History(super::history::query(&rest.join("&"))?);
+        let route = route(super::history::query(&rest.join("&"))?);
         return with_player(route, only(player, "player")?);
     }
-    super::history::query(query).map(Route::History)
+    super::history::query(query).map(route)
+}
+
+fn history_page(query: &str) -> Result<Route, Failure> {
+    let (cursor, rest) = super::history::cursor(query)?;
+    history(&rest, |query| Route::HistoryPage(query, cursor))
 }
 
 fn peer_chat(id: &str) -> Result<Route, Failure> {

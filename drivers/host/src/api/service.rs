@@ -278,6 +278,9 @@ impl Service {
             Route::Games => Answer::of(&super::games::list(handle).await?),
             Route::Game(host) => Answer::of(&super::games::find(handle, host).await?),
             Route::History(query) => Answer::of(&super::history::find(handle, query).await?),
+            Route::HistoryPage(query, cursor) => {
+                Answer::of(&super::history::page(handle, query, cursor).await?)
+            }
             Route::Activity(after) => Answer::of(&super::activity::find(handle, after).await?),
             Route::Header => Answer::of(&ask::query(handle, super::header).await?),
             Route::Blocks(from) => {
@@ -369,7 +372,9 @@ impl Service {
             }
             Route::Hands(_) => return Err(light::refuses("export hands")),
             Route::Blocks(_) => return Err(light::refuses("show blocks")),
-            Route::History(_) | Route::Activity(_) => return Err(light::refuses("keep history")),
+            Route::History(_) | Route::HistoryPage(..) | Route::Activity(_) => {
+                return Err(light::refuses("keep history"));
+            }
             Route::Invite | Route::InviteGroup => return Err(light::refuses("invite")),
             Route::KeyCopies | Route::SetKeyCopies | Route::ReturnKey | Route::HostLink => {
                 return Err(light::refuses("serve the web page"));

@@ -76,7 +76,7 @@ fn to_file(config: &Config) -> String {
         items.iter().map(ToString::to_string).collect::<Vec<_>>().into()
     }
     let name = |variant: &dyn std::fmt::Debug| format!("{variant:?}").to_lowercase().into();
-    let settings: [(&str, Value); 28] = [
+    let settings: [(&str, Value); 29] = [
         ("profile", name(&config.profile.value)),
         ("listen", or(config.listen.value, OFF)),
         ("peers", list(&config.peers.value)),
@@ -85,6 +85,7 @@ fn to_file(config: &Config) -> String {
         ("monitor", or(config.monitor.value, OFF)),
         ("web", or(config.web.value, OFF)),
         ("web_url", or(config.web_url.value.as_ref(), "")),
+        ("trusted_proxies", list(&config.trusted_proxies.value)),
         ("chat", config.chat.value.into()),
         ("backup", or(config.backup.value.as_ref(), "")),
         ("history", name(&config.history.value)),

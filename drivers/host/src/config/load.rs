@@ -12,6 +12,7 @@ use super::layer::{Setting, Value};
 use super::plugin::{self, PLUGIN};
 use super::profile::Defaults;
 use super::{Config, FILE_NAME, Flags, Layer, Source, Sourced, settings};
+use bitcraps_api::{user_file, user_text};
 
 const PREFIX: &str = "BITCRAPS_";
 const DATA_DIR: &str = "DATA_DIR";
@@ -79,7 +80,9 @@ pub fn explain(
     flags: Flags,
     environment: impl IntoIterator<Item = (String, String)>,
 ) -> (Result<Loaded, Problems>, Vec<Choice>) {
-    explain_with(flags, environment, &|path| std::fs::read_to_string(path))
+    explain_with(flags, environment, &|path| {
+        user_file::read_text(path, user_file::TEXT_BYTES).map_err(|error| error.cause)
+    })
 }
 
 /// Like [`explain`], with `read` instead of the file system.
@@ -151,16 +154,8 @@ pub(super) fn explain_with(
     (loaded, choices)
 }
 
-/// Replaces control characters, which a terminal would interpret. Preserves line and column
-/// positions, because TOML errors refer to them.
 fn printable(messages: &[String]) -> Vec<String> {
-    let replace = |symbol: char| match symbol {
-        '\n' => symbol,
-        '\t' | '\r' => ' ',
-        _ if symbol.is_control() => char::REPLACEMENT_CHARACTER,
-        _ => symbol,
-    };
-    messages.iter().map(|message| message.chars().map(replace).collect()).collect()
+    messages.iter().map(|message| user_text::excerpt(message)).collect()
 }
 
 /// Names the variable in an error about a setting that was set through an alias.

@@ -13,6 +13,7 @@ mod options;
 mod parse;
 mod plugin;
 mod profile;
+mod range;
 mod security;
 mod settings;
 
@@ -27,6 +28,7 @@ pub use load::{Choice, Loaded, Problems, explain, load};
 pub use options::{History, Options, RelayOptions};
 pub use plugin::{Plugin, Rights};
 pub use profile::Profile;
+pub use range::AddressRange;
 pub use security::Security;
 pub use settings::{Config, Layer};
 

@@ -1,6 +1,7 @@
 //! Parsers for the values of settings. An error is a phrase that follows the quoted value; for a
 //! list, it is a message for each invalid item.
 
+use std::fmt::Display;
 use std::net::SocketAddr;
 use std::ops::RangeInclusive;
 use std::str::FromStr;
@@ -88,17 +89,21 @@ pub(super) fn endpoints(items: Vec<String>) -> Result<Vec<String>, Vec<String>> 
 }
 
 pub(super) fn patterns(items: Vec<String>) -> Result<Vec<Pattern>, Vec<String>> {
-    let (mut patterns, mut errors) = (Vec::new(), Vec::new());
     if items.len() > MAX_PATTERNS {
-        errors.push(format!("more than {MAX_PATTERNS} patterns"));
+        return Err(vec![format!("more than {MAX_PATTERNS} patterns")]);
     }
+    each(items)
+}
+
+pub(super) fn each<T: FromStr<Err: Display>>(items: Vec<String>) -> Result<Vec<T>, Vec<String>> {
+    let (mut values, mut errors) = (Vec::new(), Vec::new());
     for item in items {
         match item.parse() {
-            Ok(pattern) => patterns.push(pattern),
+            Ok(value) => values.push(value),
             Err(error) => errors.push(format!("{item:?} {error}")),
         }
     }
-    if errors.is_empty() { Ok(patterns) } else { Err(errors) }
+    if errors.is_empty() { Ok(values) } else { Err(errors) }
 }
 
 /// Normalizes a page URL so that a ticket can be appended. Returns `None` if it is invalid.

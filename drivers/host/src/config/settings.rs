@@ -15,8 +15,8 @@ use super::check::Checker;
 use super::layer::{self, Setting};
 use super::profile::Defaults;
 use super::{
-    DEFAULT_LISTEN, DEFAULT_LOG, DEFAULT_MONITOR, DEFAULT_WEB, History, LogFormat, OFF, Plugin,
-    Profile, Security, Sourced, parse,
+    AddressRange, DEFAULT_LISTEN, DEFAULT_LOG, DEFAULT_MONITOR, DEFAULT_WEB, History, LogFormat,
+    OFF, Plugin, Profile, Security, Sourced, parse,
 };
 
 /// Defines the items that have a field or an entry for each row.
@@ -106,6 +106,9 @@ settings! {
     web_url: Option<String> = optional(|text| {
         parse::page_url(text).ok_or("is not a URL such as https://craps.example/")
     });
+    /// The reverse proxies whose `X-Forwarded-For` is believed. If empty, those on this machine
+    /// are, provided that `web_url` is set.
+    trusted_proxies: Vec<AddressRange> = list(parse::each);
     /// Whether chat is enabled for this node's player.
     chat: bool = text("on", parse::switch);
     /// The plugins to run. Can be set only in the configuration file.

@@ -15,7 +15,7 @@ pub struct Services(Mutex<BTreeMap<&'static str, Option<Trouble>>>);
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Service {
-    /// The name: `peers`, `api`, `web`, `lan`, `bluetooth`, `backup`, `audit`, `plugins` or
+    /// The name: `peers`, `api`, `web`, `proxy`, `lan`, `bluetooth`, `backup`, `audit`, `plugins` or
     /// `memory`.
     pub name: &'static str,
     /// The current failure, if any.

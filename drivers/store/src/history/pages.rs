@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use redb::{ReadTransaction, ReadableTable, TableError};
+use redb::{ReadOnlyTable, ReadTransaction, ReadableTable, TableError};
 
 use super::entry::{Book, Entry, Owner, Session};
 use super::store::{AT_TABLES, BOOKS, Coverage, ENTRIES, SESSIONS, stored};
@@ -10,6 +10,9 @@ use super::{History, HistoryError};
 
 /// The page size limit, in bytes of stored entries. Their JSON is about ten times as large.
 const PAGE_BYTES: usize = 512 * 1024;
+
+/// The maximum number of entries in a page that is read forwards.
+const PAGE_ENTRIES: usize = if cfg!(test) { 4 } else { 1000 };
 
 /// A query for entries of a book.
 #[derive(Clone, Copy, Debug)]
@@ -56,6 +59,23 @@ impl History {
         })
     }
 
+    /// Reads the oldest entries in `scope` from number `from` on. Also returns the number at which
+    /// the next page starts, if there is one.
+    pub fn page_from(&self, scope: Scope, from: u64) -> Result<(Page, Option<u64>), HistoryError> {
+        let facts = self.store.facts()?;
+        if facts.is_none() {
+            return Ok((Page::default(), None));
+        }
+        self.store.read(|reading| {
+            let Some(book) = book(reading, scope.owner)? else {
+                return Ok((Page { facts, ..Page::default() }, None));
+            };
+            let mut page = Page { facts, book: Some(book.clone()), ..Page::default() };
+            let next = page.read_from(reading, &book, scope, from)?;
+            Ok((page, next))
+        })
+    }
+
     /// Returns the owner of a table, open or closed.
     pub fn owner_of(
         &self,
@@ -76,47 +96,50 @@ impl Page {
         book: &Book,
         scope: Scope,
     ) -> Result<(), HistoryError> {
-        let entries = reading.open_table(ENTRIES)?;
-        let entry = |number: u64| -> Result<(usize, Entry), HistoryError> {
-            let found = entries.get((book.id, number))?;
-            let found = found.ok_or(HistoryError::Damaged("an entry is missing"))?;
-            Ok((found.value().len(), stored(found.value())?))
-        };
-        let first = match scope.since {
-            0 => 1,
-            since => first_since(book.entries, |number| Ok(entry(number)?.1.time >= since))?,
-        };
+        let (entries, at_tables) = (reading.open_table(ENTRIES)?, reading.open_table(AT_TABLES)?);
+        let first = first_in(&entries, book, scope)?;
         let mut bytes = 0;
-        let mut take = |number: u64, page: &mut Self| -> Result<bool, HistoryError> {
-            page.has_more = page.entries.len() == scope.last || bytes > PAGE_BYTES;
-            if !page.has_more {
-                let (size, entry) = entry(number)?;
-                bytes += size;
-                page.entries.push(entry);
+        for number in numbers(&at_tables, book, scope, first)?.rev() {
+            self.has_more = self.entries.len() == scope.last || bytes > PAGE_BYTES;
+            if self.has_more {
+                break;
             }
-            Ok(!page.has_more)
-        };
-        match scope.table {
-            None => {
-                for number in (first..=book.entries).rev() {
-                    if !take(number, self)? {
-                        break;
-                    }
-                }
-            }
-            Some(table) => {
-                let at_tables = reading.open_table(AT_TABLES)?;
-                let range = (book.id, table, first)..=(book.id, table, u64::MAX);
-                for found in at_tables.range(range)?.rev() {
-                    if !take(found?.0.value().2, self)? {
-                        break;
-                    }
-                }
-            }
+            let (size, entry) = entry(&entries, book, number?)?;
+            bytes += size;
+            self.entries.push(entry);
         }
         self.entries.reverse();
         self.read_sessions(reading, book)?;
         self.read_names(reading)
+    }
+
+    fn read_from(
+        &mut self,
+        reading: &ReadTransaction,
+        book: &Book,
+        scope: Scope,
+        from: u64,
+    ) -> Result<Option<u64>, HistoryError> {
+        let (entries, at_tables) = (reading.open_table(ENTRIES)?, reading.open_table(AT_TABLES)?);
+        let mut first = first_in(&entries, book, scope)?.max(from);
+        if (scope.last as u64) < book.entries
+            && let Some(omitted) = numbers(&at_tables, book, scope, first)?.nth_back(scope.last)
+        {
+            (first, self.has_more) = (omitted? + 1, true);
+        }
+        let (mut bytes, mut next) = (0, None);
+        for number in numbers(&at_tables, book, scope, first)? {
+            if self.entries.len() == PAGE_ENTRIES || bytes > PAGE_BYTES {
+                next = Some(number?);
+                break;
+            }
+            let (size, entry) = entry(&entries, book, number?)?;
+            bytes += size;
+            self.entries.push(entry);
+        }
+        self.read_sessions(reading, book)?;
+        self.read_names(reading)?;
+        Ok(next)
     }
 
     fn read_sessions(
@@ -142,6 +165,37 @@ impl Page {
         }
         Ok(())
     }
+}
+
+type Entries = ReadOnlyTable<(u32, u64), &'static [u8]>;
+type Numbers<'a> = Box<dyn DoubleEndedIterator<Item = Result<u64, HistoryError>> + 'a>;
+
+/// Returns an entry and its stored size.
+fn entry(entries: &Entries, book: &Book, number: u64) -> Result<(usize, Entry), HistoryError> {
+    let found = entries.get((book.id, number))?;
+    let found = found.ok_or(HistoryError::Damaged("an entry is missing"))?;
+    Ok((found.value().len(), stored(found.value())?))
+}
+
+/// Returns the number of the first entry in the time range of `scope`.
+fn first_in(entries: &Entries, book: &Book, scope: Scope) -> Result<u64, HistoryError> {
+    match scope.since {
+        0 => Ok(1),
+        since => first_since(book.entries, |it| Ok(entry(entries, book, it)?.1.time >= since)),
+    }
+}
+
+/// Returns the numbers, from `first` on, of the entries at the table of `scope`, or of all.
+fn numbers<'a>(
+    at_tables: &'a ReadOnlyTable<(u32, u32, u64), ()>,
+    book: &Book,
+    scope: Scope,
+    first: u64,
+) -> Result<Numbers<'a>, HistoryError> {
+    let Some(table) = scope.table else { return Ok(Box::new((first..=book.entries).map(Ok))) };
+    let range = (book.id, table, first)..=(book.id, table, u64::MAX);
+    let found = at_tables.range(range)?;
+    Ok(Box::new(found.map(|found| Ok(found?.0.value().2))))
 }
 
 pub(super) fn book(reading: &ReadTransaction, owner: Owner) -> Result<Option<Book>, HistoryError> {

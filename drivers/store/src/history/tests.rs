@@ -329,6 +329,15 @@ fn pages_match_the_filtered_full_history() {
         let first = wanted.len().saturating_sub(last);
         assert_eq!(page.entries, wanted[first..], "{table:?} {last} {since}");
         assert_eq!(page.has_more, first > 0);
+        let (mut paged, mut next) =
+            history.page_from(Scope { owner, table, last, since }, 0).unwrap();
+        while let Some(from) = next {
+            let scope = Scope { owner, table, last: usize::MAX, since };
+            let (more, after) = history.page_from(scope, from).unwrap();
+            paged.entries.extend(more.entries);
+            next = after;
+        }
+        assert_eq!((&paged.entries, paged.has_more), (&page.entries, page.has_more));
         let is_named = page.entries.iter().any(|entry| entry.table == 1);
         assert_eq!(page.names.get(&1).map(String::as_str), is_named.then_some("=home"));
     }

@@ -29,6 +29,7 @@ use std::io::{self, Read as _};
 use std::path::{Path, PathBuf};
 
 use bitcraps_api::phrase;
+use bitcraps_api::user_file;
 use bitcraps_protocol::identity::{Address, Keypair, ProofOfWork};
 use zeroize::Zeroizing;
 
@@ -365,8 +366,13 @@ pub fn read_passphrase(path: &Path) -> Result<Passphrase, IdentityError> {
     let failed = |source| IdentityError::Io { path: path.to_owned(), source };
     let file = fs::File::open(path).map_err(failed)?;
     check_permissions(path, &file.metadata().map_err(failed)?)?;
-    let mut text = Zeroizing::new(String::with_capacity(FILE_BYTES as usize));
-    file.take(FILE_BYTES).read_to_string(&mut text).map_err(failed)?;
+    let bytes = Zeroizing::new(user_file::bytes_from(file, user_file::TEXT_BYTES).map_err(failed)?);
+    // UTF-8 is taken as it is: an identity may have been sealed with a byte order mark in its
+    // passphrase.
+    let text = Zeroizing::new(match str::from_utf8(&bytes) {
+        Ok(text) => text.to_owned(),
+        Err(_) => user_file::text(&bytes).map_err(failed)?,
+    });
     let line = Zeroizing::new(text.lines().next().unwrap_or_default().to_owned());
     let invalid = |_| IdentityError::Invalid {
         path: path.to_owned(),

@@ -1,14 +1,17 @@
 //! Access control for the API over TCP: a bearer token from a file that only the node's owner can
 //! read, and checks of `Host` and `Origin` against DNS rebinding and cross-site requests.
 
-use std::io::{self, Read as _, Write as _};
+use std::io::{self, Write as _};
 use std::net::IpAddr;
 use std::path::Path;
 
 use bitcraps_host::api::{Code, Failure};
+use bitcraps_host::user_file;
+use bitcraps_protocol::wire::Hash;
 use data_encoding::HEXLOWER;
 use hyper::header::{AUTHORIZATION, HOST, HeaderMap, HeaderName, ORIGIN};
 use hyper::http::uri::Authority;
+use hyper::{Method, Uri};
 use subtle::ConstantTimeEq as _;
 
 const TOKEN_BYTES: usize = 32;
@@ -26,8 +29,7 @@ pub(super) fn token(path: &Path) -> io::Result<String> {
             Ok(token)
         }
         Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {
-            let mut token = String::new();
-            std::fs::File::open(path)?.take(1024).read_to_string(&mut token)?;
+            let token = user_file::read_text(path, 1024).map_err(|error| error.cause)?;
             let token = token.trim();
             if token.len() < 2 * TOKEN_BYTES {
                 let path = path.display();
@@ -43,11 +45,7 @@ pub(super) fn token(path: &Path) -> io::Result<String> {
 
 /// Checks a request's `Host`, `Origin` and `Authorization` headers.
 pub(super) fn admit(headers: &HeaderMap, token: &str) -> Result<(), Failure> {
-    // DNS rebinding: another site can point its own host name at this address.
-    let host = single_header(headers, &HOST)?.unwrap_or_default();
-    if !is_loopback(host) {
-        return Err(Failure::new(Code::Forbidden, "the Host header is not a loopback address"));
-    }
+    let host = loopback_host(headers)?;
     if let Some(origin) = single_header(headers, &ORIGIN)?
         && origin.strip_prefix("http://") != Some(host)
     {
@@ -61,6 +59,36 @@ pub(super) fn admit(headers: &HeaderMap, token: &str) -> Result<(), Failure> {
         ));
     }
     Ok(())
+}
+
+/// Derives the token that only reads events. It goes into URLs, because a browser's `EventSource`
+/// cannot set headers, so it must not reveal the API's `token`.
+pub(super) fn events_token(token: &str) -> String {
+    Hash::of_bytes("bitcraps 2026 events token", token.as_bytes()).to_string()
+}
+
+/// Splits `GET /v1/events?token=…` into the token and the target without it.
+pub(super) fn split_events_token<'a>(method: &Method, uri: &'a Uri) -> Option<(&'a str, String)> {
+    const PATH: &str = "/v1/events";
+    let pairs = uri.query().filter(|_| method == Method::GET && uri.path() == PATH)?.split('&');
+    let token = pairs.clone().find_map(|pair| pair.strip_prefix("token="))?;
+    let rest: Vec<&str> = pairs.filter(|pair| !pair.starts_with("token=")).collect();
+    Some((token, format!("{PATH}?{}", rest.join("&"))))
+}
+
+/// Checks a request for events that has the token `given` in its URL.
+pub(super) fn admit_reader(headers: &HeaderMap, given: &str, token: &str) -> Result<(), Failure> {
+    loopback_host(headers)?;
+    if given.as_bytes().ct_eq(events_token(token).as_bytes()).into() {
+        return Ok(());
+    }
+    Err(Failure::new(Code::Unauthorized, "the parameter token must be the token in events.token"))
+}
+
+/// Returns the `Host` header. Another site can point its own name at this address (DNS rebinding).
+fn loopback_host(headers: &HeaderMap) -> Result<&str, Failure> {
+    let host = single_header(headers, &HOST)?.filter(|host| is_loopback(host));
+    host.ok_or_else(|| Failure::new(Code::Forbidden, "the Host header is not a loopback address"))
 }
 
 /// Extracts the token from an `Authorization` header. The scheme is case-insensitive and may be
@@ -88,7 +116,7 @@ fn single_header<'a>(
 }
 
 /// Whether `host` (`NAME` or `NAME:PORT`) is `localhost` or a loopback address.
-fn is_loopback(host: &str) -> bool {
+pub(crate) fn is_loopback(host: &str) -> bool {
     let Some(name) = host_name(host) else { return false };
     let address = name.strip_prefix('[').and_then(|name| name.strip_suffix(']')).unwrap_or(&name);
     name == "localhost" || address.parse::<IpAddr>().is_ok_and(|address| address.is_loopback())
@@ -149,6 +177,26 @@ mod tests {
         for (headers, expected) in cases {
             assert_eq!(code(&headers), expected, "{headers:?}");
         }
+    }
+
+    #[test]
+    fn events_token_opens_the_event_stream_and_nothing_else() {
+        let split = |method, target: &str| {
+            let uri = target.parse().unwrap();
+            split_events_token(&method, &uri).map(|(token, rest)| format!("{token} {rest}"))
+        };
+        let events = "/v1/events?after=1&token=t&snapshot";
+        assert_eq!(split(Method::GET, events).unwrap(), "t /v1/events?after=1&snapshot");
+        assert_eq!(split(Method::POST, events), None);
+        assert_eq!(split(Method::GET, "/v1/status?token=t"), None);
+
+        let host = |host| HeaderMap::from_iter([(HOST, HeaderValue::from_static(host))]);
+        let (mut local, reader) = (host("localhost"), events_token("secret"));
+        assert_eq!(admit_reader(&local, &reader, "secret"), Ok(()));
+        assert!(admit_reader(&local, "secret", "secret").is_err());
+        assert!(admit_reader(&host("evil.example"), &reader, "secret").is_err());
+        local.insert(AUTHORIZATION, format!("Bearer {reader}").parse().unwrap());
+        assert!(admit(&local, "secret").is_err());
     }
 
     #[test]

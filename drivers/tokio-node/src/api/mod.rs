@@ -31,15 +31,17 @@ pub use bitcraps_host::api::{
     TransactionView, TrustView, UnreachableView,
 };
 pub use bitcraps_host::api::{
-    ActivityEvent, ActivityView, EscrowedSupply, HostedSummary, HostedTable, HostingView,
+    ActivityEvent, ActivityView, EscrowedSupply, HistoryCursor, HistoryPageView, HostedSummary,
+    HostedTable, HostingView,
 };
 use bitcraps_host::api::{Guest, SOCKET_NAME, Service};
 use bitcraps_host::audit::Auditor;
+use bitcraps_host::data_dir::write_whole;
 use tokio::net::UnixListener;
 use tokio::sync::watch;
 use tokio::time::sleep;
 
-pub(crate) use self::guard::host_name;
+pub(crate) use self::guard::{host_name, is_loopback};
 pub(crate) use self::listen::Listeners;
 use self::plugin::ThrottledPlugin;
 use self::serve::Server;
@@ -48,6 +50,8 @@ use crate::tcp::RebindingListener;
 
 /// The name of the file with the TCP token in the data directory.
 pub const TOKEN_NAME: &str = "api.token";
+/// The name of the file with the token that only reads `GET /v1/events` over TCP.
+pub const EVENTS_TOKEN_NAME: &str = "events.token";
 
 /// Options for [`Api::start`].
 pub struct ApiOptions {
@@ -114,6 +118,9 @@ impl Api {
             }
             let at = |source| ApiError::Io { at: address.to_string(), source };
             let token = guard::token(&data_dir.join(TOKEN_NAME)).map_err(at)?;
+            let reader = guard::events_token(&token);
+            write_whole(&data_dir.join(EVENTS_TOKEN_NAME), reader.as_bytes())
+                .map_err(|error| at(io::Error::other(error)))?;
             let listener = RebindingListener::open(address).map_err(at)?;
             tcp = Some(listener.local_addr());
             let token = Some(Arc::from(token));

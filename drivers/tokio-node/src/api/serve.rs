@@ -1,12 +1,13 @@
 //! Converts between hyper's requests and responses and those of the API.
 
 use std::convert::Infallible;
-use std::pin::Pin;
+use std::pin::{Pin, pin};
 use std::sync::Arc;
 use std::task::{Context, Poll};
 
 use bitcraps_host::api::route::{
-    BODY_BYTES, BODY_TIMEOUT, body_broken, body_too_long, body_too_slow,
+    BODY_BYTES, BODY_TIMEOUT, KEEP_ALIVE_INTERVAL, STREAM_HEADERS, body_broken, body_too_long,
+    body_too_slow,
 };
 use bitcraps_host::api::{
     ActiveRequest, Answer, Body, Connection, Failure, IdempotencyKey, Lines, Route, Service,
@@ -16,13 +17,14 @@ use futures_util::future::FutureExt as _;
 use http_body_util::{BodyExt as _, Either, Full, LengthLimitError, Limited};
 use hyper::body::{Frame, Incoming};
 use hyper::header::{
-    ACCEPT, ALLOW, CONTENT_TYPE, HeaderName, HeaderValue, RETRY_AFTER, WWW_AUTHENTICATE,
+    ACCEPT, ACCESS_CONTROL_ALLOW_ORIGIN, ALLOW, CONTENT_TYPE, HeaderName, HeaderValue, RETRY_AFTER,
+    WWW_AUTHENTICATE,
 };
 use hyper::{Request, Response, StatusCode};
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep, timeout};
 
-use super::guard::admit;
+use super::guard::{admit, admit_reader, split_events_token};
 use super::listen::Handler;
 use super::plugin::{PAUSE_FACTOR, ThrottledPlugin};
 
@@ -54,23 +56,40 @@ impl Server {
         connection: Arc<Connection>,
     ) -> Result<HttpResponse, Infallible> {
         let (method, target) = (request.method().clone(), request.uri().clone());
-        let (answer, active) = match self.handle(request, &connection).await {
+        let reader = self.token.as_ref().and_then(|_| split_events_token(&method, &target));
+        let admitted = match (&self.token, &reader) {
+            (None, _) => Ok(()),
+            (Some(token), None) => admit(request.headers(), token),
+            (Some(token), Some((given, _))) => admit_reader(request.headers(), given, token),
+        };
+        let is_reader = reader.is_some() && admitted.is_ok();
+        let path_and_query = target.path_and_query().map_or("", |target| target.as_str());
+        let path_and_query = reader.as_ref().map_or(path_and_query, |(_, rest)| rest);
+        let handled = match admitted {
+            Ok(()) => self.handle(request, path_and_query, &connection).await,
+            Err(failure) => Err(failure.into()),
+        };
+        let (answer, active) = match handled {
             Ok((answer, active)) => (answer, Some(active)),
             Err(answer) => (answer, None),
         };
         self.service.note(method.as_str(), target.path(), &answer);
-        Ok(throttled_response(answer, self.plugin.as_ref().map_or(0, |_| PAUSE_FACTOR), active))
+        let pause_factor = self.plugin.as_ref().map_or(0, |_| PAUSE_FACTOR);
+        let mut response = throttled_response(answer, pause_factor, active);
+        if is_reader {
+            // The token is the only credential, so a page that has it may be of any origin.
+            let any = HeaderValue::from_static("*");
+            response.headers_mut().insert(ACCESS_CONTROL_ALLOW_ORIGIN, any);
+        }
+        Ok(response)
     }
 
     async fn handle(
         &self,
         request: Request<Incoming>,
+        target: &str,
         connection: &Connection,
     ) -> Result<(Answer, ActiveRequest), Answer> {
-        if let Some(token) = &self.token {
-            admit(request.headers(), token)?;
-        }
-        let target = request.uri().path_and_query().map_or("", |target| target.as_str());
         let header = |name| request.headers().get(name).and_then(|value| value.to_str().ok());
         let route = Route::of(request.method().as_str(), target)?;
         let route = route.heeding(header(ACCEPT), header(LAST_EVENT_ID))?;
@@ -114,6 +133,7 @@ fn throttled_response(
     let retry_after = answer.retry_after();
     let Answer { status, allow, body } = answer;
     let content_type = HeaderValue::from_static(body.content_type());
+    let is_stream = matches!(body, Body::Lines(_));
     let mut response = Response::new(match body {
         Body::Json(text) | Body::Metrics(text) => Either::Left(Full::new(text)),
         Body::Lines(lines) => Either::Right(streamed(lines, pause_factor, active)),
@@ -121,6 +141,11 @@ fn throttled_response(
     *response.status_mut() =
         StatusCode::from_u16(status).expect("the host uses valid status codes");
     response.headers_mut().insert(CONTENT_TYPE, content_type);
+    if is_stream {
+        for (name, value) in STREAM_HEADERS {
+            response.headers_mut().insert(name, HeaderValue::from_static(value));
+        }
+    }
     if let Some(allow) = allow {
         response.headers_mut().insert(ALLOW, HeaderValue::from_static(allow));
     }
@@ -137,12 +162,20 @@ fn throttled_response(
 fn streamed(mut lines: Lines, pause_factor: u32, active: Option<ActiveRequest>) -> Streamed {
     let (sender, receiver) = mpsc::channel(BUFFERED_LINES);
     let is_computed = matches!(lines, Lines::Hands(_));
+    let keep_alive = lines.keep_alive();
     tokio::spawn(async move {
         loop {
             let started = Instant::now();
-            let line = tokio::select! {
-                line = lines.next() => line,
-                () = sender.closed() => return,
+            let mut next = pin!(lines.next());
+            let line = loop {
+                tokio::select! {
+                    line = &mut next => break line,
+                    () = sender.closed() => return,
+                    () = sleep(KEEP_ALIVE_INTERVAL), if keep_alive.is_some() => {
+                        // A full buffer has something to send already.
+                        let _ = keep_alive.clone().map(|comment| sender.try_send(comment));
+                    }
+                }
             };
             let Some(line) = line else { return };
             if is_computed && pause_factor > 0 {

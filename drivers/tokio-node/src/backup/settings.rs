@@ -6,6 +6,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use bitcraps_host::secret::exposed;
+use bitcraps_host::user_file;
 use serde::Deserialize;
 
 use super::target::TargetError;
@@ -81,7 +82,8 @@ fn read_secret(path: &Path) -> Result<String, TargetError> {
     if let Some(mode) = exposed(path, &metadata) {
         return Err(TargetError::Exposed { path: path.to_owned(), mode });
     }
-    Ok(fs::read_to_string(path).map_err(failed)?.trim_end().to_owned())
+    let text = user_file::read_text(path, user_file::TEXT_BYTES).map_err(|it| failed(it.cause))?;
+    Ok(text.trim_end().to_owned())
 }
 
 #[cfg(all(test, unix))]

@@ -184,7 +184,7 @@ async fn log(stream: impl AsyncRead + Unpin, plugin: String, last: Arc<Mutex<Str
             Ok(_) => {}
         }
         let text = String::from_utf8_lossy(&line);
-        let text = text.trim_end().replace(char::is_control, " ");
+        let text = bitcraps_host::user_text::line(text.trim_end());
         if text.is_empty() {
             continue;
         }

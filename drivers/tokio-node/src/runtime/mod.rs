@@ -397,7 +397,8 @@ impl WebServer {
         let url = |at| own.clone().unwrap_or_else(|| addresses.page(at));
         let options = WebConfig { at, url: url(at), is_proxied, limits };
         let links = launched.host.handle().links();
-        let web = Web::with_service(links, &launched.genesis, options, Some(service.clone()));
+        let (routes, proxies) = (Some(service.clone()), config.trusted_proxies.value.clone());
+        let web = Web::with_service(links, &launched.genesis, options, routes, proxies);
         let web = web.map_err(|source| RunError::Listen { at, source })?;
         // Use the actual port, in case port 0 was requested.
         let url = url(web.local_addr());

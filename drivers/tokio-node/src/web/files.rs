@@ -48,10 +48,13 @@ pub fn fingerprint() -> String {
 impl File {
     fn of(source: &Asset) -> Self {
         let Asset { name, bytes } = *source;
+        // An open page compares this tag to learn that any of its files has changed.
+        let all = (name == "index.html").then(fingerprint);
+        let version = all.as_ref().map_or(bytes, String::as_bytes);
         Self {
             name,
             content_type: content_type(name),
-            tag: format!("\"{}\"", Hash::of_bytes("bitcraps 2026 file", bytes).short()),
+            tag: format!("\"{}\"", Hash::of_bytes("bitcraps 2026 file", version).short()),
             plain: Bytes::from_static(bytes),
             gzip: compressed(bytes),
         }

@@ -12,6 +12,10 @@ use crate::api::host_name;
 pub(super) struct AllowedHosts {
     /// The host name in the page's public URL.
     own: Option<String>,
+    /// The public URL's origin as browsers send it: in lower case, without a default port.
+    origin: String,
+    /// The public URL's path, without a final slash.
+    base: String,
 }
 
 /// Suffixes that only resolve on a local network: RFC 6762, RFC 8375, and those reserved by ICANN
@@ -21,8 +25,33 @@ const LOCAL_SUFFIXES: [&str; 5] = [".local", ".home.arpa", ".internal", ".lan", 
 impl AllowedHosts {
     /// Allows the host of `url`, in addition to IP addresses and local names.
     pub(super) fn of(url: &str) -> Self {
-        let host = url.split_once("://").map_or(url, |(_, rest)| rest).split('/').next();
-        Self { own: host.and_then(host_name) }
+        let (scheme, rest) = url.split_once("://").unwrap_or(("http", url));
+        let (host, path) = rest.split_at(rest.find('/').unwrap_or(rest.len()));
+        let default_port = if scheme == "https" { ":443" } else { ":80" };
+        let origin = format!("{scheme}://{}", host.strip_suffix(default_port).unwrap_or(host));
+        let base = path.trim_end_matches('/').to_owned();
+        Self { own: host_name(host), origin: origin.to_ascii_lowercase(), base }
+    }
+
+    /// Whether the request comes from the page: at `host`, or at the public URL, since a proxy may
+    /// rewrite `Host`.
+    pub(super) fn is_own_page(&self, headers: &HeaderMap, host: &str) -> bool {
+        is_same_origin(headers, host) || self.is_public_page(headers)
+    }
+
+    /// Whether the request's `Origin` is that of the public URL.
+    pub(super) fn is_public_page(&self, headers: &HeaderMap) -> bool {
+        single_header(headers, &ORIGIN).is_some_and(|it| it.eq_ignore_ascii_case(&self.origin))
+    }
+
+    /// Returns the public URL's origin with the scheme of its WebSocket.
+    pub(super) fn public_socket(&self) -> String {
+        self.origin.replacen("http", "ws", 1)
+    }
+
+    /// Removes the public URL's path from `path`, if the proxy has not.
+    pub(super) fn route<'a>(&self, path: &'a str) -> &'a str {
+        path.strip_prefix(&self.base).filter(|rest| rest.starts_with('/')).unwrap_or(path)
     }
 
     /// Returns the request's `Host` header if it is allowed. Other names are refused because
@@ -93,6 +122,21 @@ mod tests {
         assert!(!admits(&named, "evil.example"));
         let twice = headers(&[(HOST, "192.0.2.1"), (HOST, "evil.example")]);
         assert!(plain.host(&twice).is_err());
+    }
+
+    #[test]
+    fn the_public_origin_is_accepted_whatever_the_proxy_makes_of_host_and_path() {
+        let accepts = |url, origin| {
+            AllowedHosts::of(url).is_own_page(&headers(&[(ORIGIN, origin)]), "127.0.0.1:7713")
+        };
+        assert!(accepts("https://craps.example:8443/", "https://craps.example:8443"));
+        assert!(accepts("https://Craps.example:443/a/", "https://craps.example"));
+        for origin in ["https://craps.example:8443", "http://craps.example", "https://evil.example"]
+        {
+            assert!(!accepts("https://craps.example/", origin), "{origin}");
+        }
+        let hosts = AllowedHosts::of("https://craps.example/l/");
+        assert_eq!(["/l/link", "/link", "/l/"].map(|it| hosts.route(it)), ["/link", "/link", "/"]);
     }
 
     #[test]

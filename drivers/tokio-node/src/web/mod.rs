@@ -8,6 +8,7 @@
 mod files;
 mod guard;
 mod link;
+mod proxy;
 mod respond;
 mod routes;
 
@@ -18,6 +19,7 @@ use std::time::Duration;
 
 use bitcraps_host::api::Service;
 use bitcraps_host::api::route::HEAD_TIMEOUT;
+use bitcraps_host::config::AddressRange;
 use bitcraps_host::net::tcp::{ACCEPT_PAUSE, ConnectionLimiter, Limits};
 use bitcraps_host::{Handle, Links};
 use bitcraps_protocol::chain::Genesis;
@@ -30,6 +32,7 @@ use tokio::time::{sleep, timeout};
 
 pub use self::files::fingerprint;
 use self::guard::AllowedHosts;
+use self::proxy::TrustedProxies;
 use self::respond::Site;
 use self::routes::Routes;
 use crate::tcp::{RebindingListener, until};
@@ -73,15 +76,17 @@ impl Web {
     /// Like [`start`](Self::start), for a program that drives its own node: each open page becomes
     /// a link in `links`.
     pub fn serve(links: Links, genesis: &Genesis, config: WebConfig) -> io::Result<Self> {
-        Self::with_service(links, genesis, config, None)
+        Self::with_service(links, genesis, config, None, Vec::new())
     }
 
     /// Like [`serve`](Self::serve), with key copies and the host's tools if there is a `service`.
+    /// Any `trusted_proxies` replace the proxy on this machine.
     pub(crate) fn with_service(
         links: Links,
         genesis: &Genesis,
         config: WebConfig,
         service: Option<Arc<Service>>,
+        trusted_proxies: Vec<AddressRange>,
     ) -> io::Result<Self> {
         let WebConfig { at, url, is_proxied, limits } = config;
         let listener = RebindingListener::open(at)?;
@@ -89,6 +94,7 @@ impl Web {
         tokio::task::spawn_blocking(files::prepare);
         let stop = watch::Sender::new(());
         // Behind a proxy, all connections come from one address.
+        let is_proxied = is_proxied || !trusted_proxies.is_empty();
         let per_source = if is_proxied { limits.inbound } else { limits.inbound_per_source };
         let limiter = ConnectionLimiter::new(
             limits.inbound * CONNECTIONS_PER_BROWSER,
@@ -97,7 +103,8 @@ impl Web {
         links.services().works("web");
         let services = links.clone();
         let (hosts, routes) = (AllowedHosts::of(&url), service.map(Routes::new));
-        let site = Site::new(links, genesis, hosts, is_proxied, limits, routes);
+        let proxies = TrustedProxies::new(trusted_proxies, is_proxied);
+        let site = Site::new(links, genesis, hosts, proxies, limits, routes);
         let accepting = accept(listener, services, limiter, Arc::new(site), stop.subscribe());
         tokio::spawn(until(stop.subscribe(), accepting));
         Ok(Self { at, stop })

@@ -12,17 +12,18 @@ use http_body_util::Full;
 use hyper::body::Incoming;
 use hyper::header::{
     ACCEPT_ENCODING, ALLOW, CACHE_CONTROL, CONNECTION, CONTENT_ENCODING, CONTENT_SECURITY_POLICY,
-    CONTENT_TYPE, ETAG, HeaderMap, HeaderName, HeaderValue, IF_NONE_MATCH, REFERRER_POLICY,
-    SEC_WEBSOCKET_ACCEPT, SEC_WEBSOCKET_KEY, SEC_WEBSOCKET_VERSION, UPGRADE, VARY,
+    CONTENT_TYPE, ETAG, HeaderMap, HeaderName, HeaderValue, IF_NONE_MATCH, LOCATION,
+    REFERRER_POLICY, SEC_WEBSOCKET_ACCEPT, SEC_WEBSOCKET_KEY, SEC_WEBSOCKET_VERSION, UPGRADE, VARY,
     X_CONTENT_TYPE_OPTIONS,
 };
-use hyper::{Method, Request, Response, StatusCode};
+use hyper::{Method, Request, Response, StatusCode, Version};
 use serde::Serialize;
 use tokio_tungstenite::tungstenite::handshake::derive_accept_key;
 
 use super::files::{self, File};
-use super::guard::{AllowedHosts, is_same_origin, single_header};
-use super::routes::{PageRoute, Routes};
+use super::guard::{AllowedHosts, single_header};
+use super::proxy::{ProxyMonitor, TrustedProxies, WrongHeader, is_local};
+use super::routes::{PageRoute, Routes, Sender};
 use super::{Client, link};
 use crate::tcp::until;
 
@@ -34,7 +35,8 @@ type HttpResponse = Response<Full<Bytes>>;
 pub(super) struct Site {
     links: Links,
     hosts: AllowedHosts,
-    is_proxied: bool,
+    proxies: TrustedProxies,
+    monitor: ProxyMonitor,
     limits: Arc<Limits>,
     /// Limits WebSockets by client address.
     limiter: ConnectionLimiter,
@@ -56,7 +58,7 @@ impl Site {
         links: Links,
         genesis: &Genesis,
         hosts: AllowedHosts,
-        is_proxied: bool,
+        proxies: TrustedProxies,
         limits: Limits,
         routes: Option<Routes>,
     ) -> Self {
@@ -67,19 +69,29 @@ impl Site {
         });
         let network = network.expect("names are plain data").into();
         let limiter = ConnectionLimiter::new(limits.inbound, limits.inbound_per_source);
-        Self { links, hosts, is_proxied, limits: Arc::new(limits), limiter, network, routes }
+        let (monitor, limits) = (ProxyMonitor::new(links.clone()), Arc::new(limits));
+        Self { links, hosts, proxies, monitor, limits, limiter, network, routes }
     }
 
     pub(super) async fn answer(&self, request: Request<Incoming>, client: Client) -> HttpResponse {
+        let (headers, peer) = (request.headers(), client.source.ip());
         let host = match self.hosts.host(request.headers()) {
             Ok(host) => host.to_owned(),
-            Err(why) => return error_response(StatusCode::MISDIRECTED_REQUEST, why),
+            Err(why) => {
+                self.monitor.refused(WrongHeader::Host, headers, peer);
+                return error_response(StatusCode::MISDIRECTED_REQUEST, why);
+            }
         };
+        let path = self.hosts.route(request.uri().path());
         if let (&Method::POST, Some(routes)) = (request.method(), &self.routes)
-            && let Some(route) = PageRoute::of(request.uri().path())
+            && let Some(route) = PageRoute::of(path)
         {
-            let source = self.source(request.headers(), &client).ip();
-            let answer = routes.answer(route, request, &host, source).await;
+            let sender = Sender {
+                source: self.proxies.client(headers, peer),
+                is_own_page: self.hosts.is_own_page(headers, &host),
+                is_local: is_local(headers, peer),
+            };
+            let answer = routes.answer(route, request, sender).await;
             return json_response(answer.unwrap_or_else(Answer::from));
         }
         if !matches!(*request.method(), Method::GET | Method::HEAD) {
@@ -88,7 +100,11 @@ impl Site {
             answer.headers_mut().insert(ALLOW, HeaderValue::from_static("GET, HEAD"));
             return answer;
         }
-        let mut answer = match request.uri().path() {
+        let target = request.uri().path_and_query().map_or("", |target| target.as_str());
+        if let Some(page) = bitcraps_host::link::redirect(target) {
+            return redirect(&page);
+        }
+        let mut answer = match path {
             LINK => return self.link(request, &host, client),
             NETWORK => {
                 let mut answer = Response::new(Full::new(self.network.clone()));
@@ -102,7 +118,10 @@ impl Site {
                 None => return error_response(StatusCode::NOT_FOUND, "not found"),
             },
         };
-        let policy = HeaderValue::from_str(&policy(&host)).expect("the host was checked");
+        let policy = policy(&host, &self.hosts.public_socket());
+        let Ok(policy) = HeaderValue::from_str(&policy) else {
+            return error_response(StatusCode::INTERNAL_SERVER_ERROR, "the page's URL is invalid");
+        };
         answer.headers_mut().insert(CONTENT_SECURITY_POLICY, policy);
         with_security_headers(answer)
     }
@@ -114,10 +133,21 @@ impl Site {
             let value = single_header(headers, name).unwrap_or_default();
             value.split(',').any(|one| one.trim().eq_ignore_ascii_case(wanted))
         };
-        let is_upgrade = has(&UPGRADE, "websocket") && has(&CONNECTION, "upgrade");
+        let peer = client.source.ip();
+        let wrong = if !has(&UPGRADE, "websocket") {
+            Some(WrongHeader::Upgrade)
+        } else if !has(&CONNECTION, "upgrade") || request.version() < Version::HTTP_11 {
+            Some(WrongHeader::Connection)
+        } else {
+            None
+        };
         let key = single_header(headers, &SEC_WEBSOCKET_KEY)
             .filter(|_| has(&SEC_WEBSOCKET_VERSION, "13"));
-        let (true, Some(key)) = (is_upgrade, key) else {
+        let (None, Some(key)) = (wrong, key) else {
+            // A browser that sends a key also asks for the upgrade, so a proxy has dropped that.
+            if let (Some(wrong), Some(_)) = (wrong, key) {
+                self.monitor.refused(wrong, headers, peer);
+            }
             let mut answer = error_response(
                 StatusCode::UPGRADE_REQUIRED,
                 "this path requires a WebSocket upgrade",
@@ -125,7 +155,8 @@ impl Site {
             answer.headers_mut().insert(UPGRADE, HeaderValue::from_static("websocket"));
             return answer;
         };
-        if !is_same_origin(headers, host) {
+        if !self.hosts.is_own_page(headers, host) {
+            self.monitor.refused(WrongHeader::Origin, headers, peer);
             return error_response(
                 StatusCode::FORBIDDEN,
                 "cross-origin WebSockets are not allowed",
@@ -133,7 +164,8 @@ impl Site {
         }
         let accept = derive_accept_key(key.as_bytes());
         let accept = HeaderValue::from_str(&accept).expect("a hash in base64 is ASCII");
-        let source = self.source(headers, &client);
+        self.monitor.connected(&self.proxies, headers, peer, self.hosts.is_public_page(headers));
+        let source = SocketAddr::new(self.proxies.client(headers, peer), client.source.port());
         let Some(permit) = self.limiter.take(source.ip()) else {
             tracing::debug!(%source, "too many pages");
             return error_response(
@@ -156,21 +188,18 @@ impl Site {
         headers.insert(SEC_WEBSOCKET_ACCEPT, accept);
         answer
     }
+}
 
-    /// Returns the client's address, for limits and bans. Behind a local reverse proxy, it is
-    /// taken from `X-Forwarded-For`.
-    fn source(&self, headers: &HeaderMap, client: &Client) -> SocketAddr {
-        let source = client.source;
-        if self.is_proxied && source.ip().to_canonical().is_loopback() {
-            let forwarded = headers.get_all("x-forwarded-for").iter().next_back();
-            let forwarded = forwarded.and_then(|value| value.to_str().ok());
-            let last = forwarded.and_then(|forwarded| forwarded.rsplit(',').next()).map(str::trim);
-            if let Some(Ok(browser)) = last.map(str::parse) {
-                return SocketAddr::new(browser, source.port());
-            }
-        }
-        source
-    }
+/// Redirects to `location`, which contains a ticket and must not be cached.
+fn redirect(location: &str) -> HttpResponse {
+    let Ok(location) = HeaderValue::from_str(location) else {
+        return error_response(StatusCode::NOT_FOUND, "not found");
+    };
+    let mut answer = Response::new(Full::default());
+    *answer.status_mut() = StatusCode::SEE_OTHER;
+    answer.headers_mut().insert(LOCATION, location);
+    answer.headers_mut().insert(CACHE_CONTROL, HeaderValue::from_static("no-store"));
+    with_security_headers(answer)
 }
 
 /// Responds with a file, or with 304 if the browser's cached copy is current.
@@ -203,12 +232,12 @@ fn file_response(file: &File, headers: &HeaderMap) -> HttpResponse {
 
 /// Returns a content security policy that allows only this origin. The WebSocket is listed because
 /// not every browser counts it as `'self'`.
-fn policy(host: &str) -> String {
+fn policy(host: &str, public_socket: &str) -> String {
     format!(
         "default-src 'none'; script-src 'self' 'wasm-unsafe-eval'; style-src 'self'; \
          img-src 'self' data: blob:; media-src 'self'; font-src 'self'; manifest-src 'self'; \
-         connect-src 'self' ws://{host} wss://{host}; base-uri 'none'; form-action 'none'; \
-         frame-ancestors 'none'"
+         connect-src 'self' ws://{host} wss://{host} {public_socket}; base-uri 'none'; \
+         form-action 'none'; frame-ancestors 'none'"
     )
 }
 

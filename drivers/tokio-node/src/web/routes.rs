@@ -16,8 +16,19 @@ use serde::Deserialize;
 use serde_json::json;
 use tokio::time::sleep;
 
-use super::guard::{is_same_origin, single_header};
+use super::guard::single_header;
 use crate::api::read_body;
+
+/// The sender of a request.
+#[derive(Clone, Copy)]
+pub(super) struct Sender {
+    /// The browser's address.
+    pub(super) source: IpAddr,
+    /// Whether the request comes from the page, and not from another site.
+    pub(super) is_own_page: bool,
+    /// Whether the browser is on this machine, with no proxy between.
+    pub(super) is_local: bool,
+}
 
 /// The maximum delay of a response to `/host/state` while nothing changes.
 const LONG_POLL: Duration = Duration::from_secs(25);
@@ -69,21 +80,19 @@ impl Routes {
         Self { service, guests: limit(), hosts: limit(), tool: tokio::sync::Mutex::new(()) }
     }
 
-    /// Handles a `POST` request from `source` to the allowed host name `host`.
+    /// Handles a `POST` request.
     pub(super) async fn answer(
         &self,
         route: PageRoute,
         request: Request<Incoming>,
-        host: &str,
-        source: IpAddr,
+        Sender { source, is_own_page, is_local }: Sender,
     ) -> Result<Answer, Failure> {
         let (head, body) = request.into_parts();
-        check_headers(&head.headers, host)?;
+        check_headers(&head.headers, is_own_page)?;
         let admit = |limit: &Mutex<RateLimit>| {
             limit.lock().unwrap_or_else(PoisonError::into_inner).admit(source, Instant::now())
         };
         let authorize = || {
-            let is_local = is_local(&head.headers, source);
             if bearer(&head.headers).is_some_and(|it| self.service.is_host_secret(it, is_local)) {
                 return Ok(());
             }
@@ -136,8 +145,8 @@ impl Routes {
 }
 
 /// Refuses requests that a page of another site could make.
-fn check_headers(headers: &HeaderMap, host: &str) -> Result<(), Failure> {
-    if !is_same_origin(headers, host) {
+fn check_headers(headers: &HeaderMap, is_own_page: bool) -> Result<(), Failure> {
+    if !is_own_page {
         return Err(Failure::new(Code::Forbidden, "cross-origin requests are not allowed"));
     }
     if single_header(headers, &CONTENT_TYPE) != Some("application/json") {
@@ -149,12 +158,6 @@ fn check_headers(headers: &HeaderMap, host: &str) -> Result<(), Failure> {
 
 fn bearer(headers: &HeaderMap) -> Option<&str> {
     single_header(headers, &AUTHORIZATION)?.strip_prefix("Bearer ")
-}
-
-/// Whether a request comes from a browser on this machine, and not through a proxy on it.
-fn is_local(headers: &HeaderMap, source: IpAddr) -> bool {
-    let is_forwarded = ["x-forwarded-for", "forwarded"].iter().any(|it| headers.contains_key(*it));
-    source.to_canonical().is_loopback() && !is_forwarded
 }
 
 /// Counts requests per address in fixed windows.
@@ -199,21 +202,15 @@ mod tests {
 
     #[test]
     fn requests_need_the_same_origin_and_json() {
-        let check =
-            |pairs: &[_]| check_headers(&headers(pairs), "192.0.2.1:1").map_err(|it| it.code);
+        let check = |pairs: &[_]| {
+            let is_own_page = super::super::guard::is_same_origin(&headers(pairs), "192.0.2.1:1");
+            check_headers(&headers(pairs), is_own_page).map_err(|it| it.code)
+        };
         let (own, json) = (("origin", "http://192.0.2.1:1"), ("content-type", "application/json"));
         assert_eq!(check(&[own, json]), Ok(()));
         assert_eq!(check(&[json]), Err(Code::Forbidden));
         assert_eq!(check(&[("origin", "http://192.0.2.1:2"), json]), Err(Code::Forbidden));
         assert_eq!(check(&[own, ("content-type", "text/plain")]), Err(Code::UnsupportedMediaType));
-    }
-
-    #[test]
-    fn forwarded_requests_are_not_local() {
-        let loopback = Ipv4Addr::LOCALHOST;
-        assert!(is_local(&headers(&[]), loopback.to_ipv6_mapped().into()));
-        assert!(!is_local(&headers(&[]), [192, 0, 2, 1].into()));
-        assert!(!is_local(&headers(&[("x-forwarded-for", "127.0.0.1")]), loopback.into()));
     }
 
     #[test]

@@ -41,7 +41,7 @@ pub(crate) fn run(data_dir: &DataDir, command: Audit, output: Output) -> anyhow:
             *view.events.entry(kind.unwrap_or_default()).or_default() += 1;
             if matches!(command, Audit::Export) && broken_pipe.is_ok() {
                 let text = line.rsplit_once(' ').map_or(line, |(text, _)| text);
-                broken_pipe = writeln!(out, "{text}");
+                broken_pipe = writeln!(out, "{}", bitcraps_host::user_text::json(text));
             }
         });
     drop(out);

@@ -1,11 +1,14 @@
-//! `history`: the history of an account and of a table's bank, as text or CSV.
+//! `history`: the history of an account and of a table's bank, as text, JSON or CSV. Output is
+//! complete, and printed page by page.
 
-use std::fmt::Write as _;
-use std::io::Write as _;
+use std::io::{self, Write};
 
 use bitcraps_host::api::{
-    self, EntryView, HistoryQuery, HistoryView, LedgerView, ResultView, SessionView,
+    self, EntryView, HISTORY_LAST, HistoryCursor, HistoryQuery, HistoryView, LedgerView,
+    ResultView, SessionView,
 };
+use bitcraps_host::user_text;
+use bitcraps_tokio::client::Client;
 use jiff::civil::DateTime;
 use jiff::tz::TimeZone;
 use jiff::{Span, Timestamp, ZonedDateTime};
@@ -14,7 +17,7 @@ use super::args;
 use super::exit::Usage;
 use super::labels::Labels;
 use super::output::words::dice_text;
-use super::output::{aside, grouped, signed};
+use super::output::{Output, aside, grouped, json, signed};
 use super::session::Session;
 
 const COLUMNS: [&str; 14] = [
@@ -25,6 +28,8 @@ const COLUMNS: [&str; 14] = [
 pub(crate) async fn run(session: &Session, arguments: args::History) -> anyhow::Result<()> {
     let args::History { table, last, since, player, csv } = arguments;
     let since = since.map(|input| parse_time(&input, &ZonedDateTime::now())).transpose()?;
+    // An export has everything, unless a range is given.
+    let since = since.or((csv && last.is_none()).then_some(0));
     let player = match player {
         Some(name) if api::names::is_label(&name) => {
             Some(session.client.account(&name).await?.peer)
@@ -45,14 +50,91 @@ pub(crate) async fn run(session: &Session, arguments: args::History) -> anyhow::
             view.height, view.newest
         ));
     }
+    let pages = |ledger, bank| Pages::new(&session.client, &query, ledger, bank);
+    let (account, bank) =
+        (pages(&view.account, false), view.bank.as_ref().map(|it| pages(it, true)));
     if csv {
-        let mut out = std::io::stdout().lock();
-        out.write_all(&to_csv(&view)?)?;
-        return Ok(out.flush()?);
+        print_csv(account, bank).await
+    } else if session.output.json {
+        print_json(&view, account, bank).await
+    } else {
+        print_text(&view, account, bank, session.output).await
     }
-    let entries = view.bank.iter().chain([&view.account]).flat_map(|ledger| &ledger.entries);
-    let labels = Labels::fetch(&session.client, entries.flat_map(|entry| &entry.peer)).await;
-    session.output.answer(&view, || words(&view, &labels, &TimeZone::system()))
+}
+
+/// The pages of one ledger, oldest first.
+struct Pages<'a> {
+    client: &'a Client,
+    query: HistoryQuery,
+    /// The whole range, if one response had room for it.
+    whole: Option<LedgerView>,
+    next: Option<HistoryCursor>,
+    /// The sessions of the pages so far.
+    sessions: Vec<SessionView>,
+}
+
+impl<'a> Pages<'a> {
+    /// Creates the pages of `query`, to which the node has responded with the `newest` entries.
+    fn new(client: &'a Client, query: &HistoryQuery, newest: &LedgerView, bank: bool) -> Self {
+        let wanted = query.last.unwrap_or(query.since.map_or(HISTORY_LAST, |_| usize::MAX));
+        let is_cut = newest.more && newest.entries.len() < wanted;
+        Self {
+            client,
+            query: HistoryQuery { last: Some(wanted).filter(|it| *it < usize::MAX), ..*query },
+            whole: (!is_cut).then(|| newest.clone()),
+            next: is_cut.then_some(HistoryCursor { bank, from: 0 }),
+            sessions: Vec::new(),
+        }
+    }
+
+    async fn next(&mut self) -> anyhow::Result<Option<LedgerView>> {
+        let page = match (self.whole.take(), self.next) {
+            (Some(whole), _) => whole,
+            (None, None) => return Ok(None),
+            (None, Some(cursor)) => {
+                let page = self.client.history_page(&self.query, cursor).await?;
+                self.next = page.next.map(|from| HistoryCursor { from, ..cursor });
+                // The end may move, so `last` only finds the first page.
+                self.query.last = None;
+                page.ledger
+            }
+        };
+        // A session can span pages.
+        let key = |session: &SessionView| (session.begun_ms, session.table);
+        self.sessions.retain(|earlier| page.sessions.iter().all(|it| key(it) != key(earlier)));
+        self.sessions.extend_from_slice(&page.sessions);
+        self.sessions.sort_by_key(|session| session.begun_ms);
+        Ok(Some(page))
+    }
+}
+
+/// Prints one line of JSON in the form of a [`HistoryView`].
+async fn print_json(
+    view: &HistoryView,
+    account: Pages<'_>,
+    bank: Option<Pages<'_>>,
+) -> anyhow::Result<()> {
+    let HistoryView { player, begins, begins_ms, height, newest, account: _, bank: _ } = view;
+    let mut out = io::BufWriter::new(io::stdout());
+    write!(out, r#"{{"player":{},"begins":{begins},"begins_ms":{begins_ms},"#, json(player)?)?;
+    write!(out, r#""height":{height},"newest":{newest}"#)?;
+    for (name, pages) in [("account", Some(account)), ("bank", bank)] {
+        let Some(mut pages) = pages else { continue };
+        write!(out, r#","{name}":{{"entries":["#)?;
+        let (mut start, mut balance, mut change, mut comma) = (None, 0, 0, "");
+        while let Some(page) = pages.next().await? {
+            start.get_or_insert((page.opening, page.more));
+            (balance, change) = (page.balance, change + page.change);
+            for entry in &page.entries {
+                write!(out, "{}{}", std::mem::replace(&mut comma, ","), json(entry)?)?;
+            }
+        }
+        let ((opening, more), sessions) = (start.unwrap_or_default(), json(&pages.sessions)?);
+        write!(out, r#"],"opening":{opening},"balance":{balance},"change":{change},"#)?;
+        write!(out, r#""more":{more},"sessions":{sessions}}}"#)?;
+    }
+    writeln!(out, "}}")?;
+    Ok(out.flush()?)
 }
 
 /// Parses a date, a date and time, or a duration before `now` into Unix milliseconds.
@@ -81,43 +163,51 @@ fn time(unix_ms: u64) -> Timestamp {
     ms.and_then(|ms| Timestamp::from_millisecond(ms).ok()).unwrap_or(Timestamp::MAX)
 }
 
-/// Formats the history as text: entries first, then sessions.
-fn words(view: &HistoryView, labels: &Labels, zone: &TimeZone) -> String {
-    let mut text = String::new();
-    let mut line = |line: &str| {
-        writeln!(text, "{line}").expect("writing to a string cannot fail");
-    };
+/// Prints each ledger as text: entries first, then sessions.
+async fn print_text(
+    view: &HistoryView,
+    account: Pages<'_>,
+    bank: Option<Pages<'_>>,
+    output: Output,
+) -> anyhow::Result<()> {
+    let zone = TimeZone::system();
     let at = |unix_ms| time(unix_ms).to_zoned_datetime(zone.clone()).strftime("%F %T").to_string();
-    let mut ledger = |name: &str, ledger: &LedgerView| {
-        line(&format!("{name}: {} chips", grouped(ledger.balance)));
-        if ledger.more {
-            line("  earlier entries omitted; use --last N to show more");
+    for (name, pages) in [("account", Some(account)), ("table bank", bank)] {
+        let Some(mut pages) = pages else { continue };
+        let mut is_first = true;
+        while let Some(page) = pages.next().await? {
+            let mut lines = Vec::new();
+            if std::mem::take(&mut is_first) {
+                lines.push(format!("{name}: {} chips", grouped(page.balance)));
+            }
+            if page.more {
+                lines.push("  earlier entries omitted; use --last N to show more".into());
+            }
+            let peers = page.entries.iter().flat_map(|entry| &entry.peer);
+            let labels = Labels::fetch(pages.client, peers).await;
+            lines.extend(page.entries.iter().map(|entry| {
+                let (change, balance) = (signed(entry.change), grouped(entry.balance));
+                let describe = describe(entry, &labels);
+                format!("  {}  {change:>10}  {balance:>12}  {describe}", at(entry.time_ms))
+            }));
+            if page.entries.is_empty() {
+                lines.push("  no entries in this period".into());
+            }
+            output.words(&lines.join("\n"))?;
         }
-        for entry in &ledger.entries {
-            let (change, balance) = (signed(entry.change), grouped(entry.balance));
-            let describe = describe(entry, labels);
-            line(&format!("  {}  {change:>10}  {balance:>12}  {describe}", at(entry.time_ms)));
+        for session in &pages.sessions {
+            let (begun, until) = (at(session.begun_ms), session.ended_ms.map_or("now".into(), at));
+            output.words(&format!("session {begun} to {until}: {}", result(session)))?;
         }
-        if ledger.entries.is_empty() {
-            line("  no entries in this period");
-        }
-        for session in &ledger.sessions {
-            let until = session.ended_ms.map_or("now".to_owned(), &at);
-            line(&format!("session {} to {until}: {}", at(session.begun_ms), result(session)));
-        }
-    };
-    ledger("account", &view.account);
-    if let Some(bank) = &view.bank {
-        ledger("table bank", bank);
     }
     if view.begins > 0 {
-        line(&format!(
+        output.words(&format!(
             "history begins at block {} ({}): this node does not have earlier blocks",
             view.begins,
             at(view.begins_ms)
-        ));
+        ))?;
     }
-    text
+    Ok(())
 }
 
 fn result(session: &SessionView) -> String {
@@ -192,41 +282,43 @@ fn results(bets: &[ResultView]) -> String {
     bets.iter().map(result).collect::<Vec<_>>().join(", ")
 }
 
-/// Formats the entries as CSV with a header row.
-fn to_csv(view: &HistoryView) -> anyhow::Result<Vec<u8>> {
-    let mut table = csv::Writer::from_writer(Vec::new());
-    table.write_record(COLUMNS)?;
-    let bank = view.bank.iter().map(|bank| ("bank", bank));
-    for (name, ledger) in [("account", &view.account)].into_iter().chain(bank) {
-        for entry in &ledger.entries {
-            let number = |number: Option<u64>| number.map(|it| it.to_string()).unwrap_or_default();
-            let text = |text: &Option<String>| escape_formula(text.as_deref().unwrap_or_default());
-            let dice = entry.dice.map(|[first, second]| format!("{first} {second}"));
-            table.write_record([
-                name.to_owned(),
-                time(entry.time_ms).to_string(),
-                entry.event.clone(),
-                entry.change.to_string(),
-                entry.balance.to_string(),
-                number(entry.table.map(u64::from)),
-                text(&entry.name),
-                number(entry.round),
-                text(&entry.bet),
-                number(entry.amount),
-                dice.unwrap_or_default(),
-                escape_formula(&results(&entry.bets)),
-                text(&entry.peer),
-                entry.height.to_string(),
-            ])?;
+/// Prints the entries as CSV with a header row.
+async fn print_csv(account: Pages<'_>, bank: Option<Pages<'_>>) -> anyhow::Result<()> {
+    let mut out = io::stdout();
+    writeln!(out, "{}", COLUMNS.join(","))?;
+    for (name, pages) in [("account", Some(account)), ("bank", bank)] {
+        let Some(mut pages) = pages else { continue };
+        while let Some(page) = pages.next().await? {
+            out.write_all(&csv_rows(name, &page.entries)?)?;
         }
     }
-    Ok(table.into_inner()?)
+    Ok(out.flush()?)
 }
 
-/// Prefixes an apostrophe to text that a spreadsheet would evaluate as a formula.
-pub(super) fn escape_formula(text: &str) -> String {
-    let is_formula = text.starts_with(['=', '+', '-', '@', '\t', '\r', '\n']);
-    if is_formula { format!("'{text}") } else { text.to_owned() }
+fn csv_rows(ledger: &str, entries: &[EntryView]) -> anyhow::Result<Vec<u8>> {
+    let mut table = csv::Writer::from_writer(Vec::new());
+    for entry in entries {
+        let number = |number: Option<u64>| number.map(|it| it.to_string()).unwrap_or_default();
+        let text = |text: &Option<String>| user_text::cell(text.as_deref().unwrap_or_default());
+        let dice = entry.dice.map(|[first, second]| format!("{first} {second}"));
+        table.write_record([
+            ledger.to_owned(),
+            time(entry.time_ms).to_string(),
+            entry.event.clone(),
+            entry.change.to_string(),
+            entry.balance.to_string(),
+            number(entry.table.map(u64::from)),
+            text(&entry.name),
+            number(entry.round),
+            text(&entry.bet),
+            number(entry.amount),
+            dice.unwrap_or_default(),
+            user_text::cell(&results(&entry.bets)),
+            text(&entry.peer),
+            entry.height.to_string(),
+        ])?;
+    }
+    Ok(table.into_inner()?)
 }
 
 #[cfg(test)]
@@ -270,26 +362,7 @@ mod tests {
             name: Some("=1+1, \"x\"".into()),
             ..EntryView::default()
         };
-        let account = LedgerView {
-            opening: 100,
-            balance: 90,
-            change: -10,
-            more: false,
-            entries: vec![entry],
-            sessions: Vec::new(),
-        };
-        let view = HistoryView {
-            player: "ab".repeat(32),
-            begins: 0,
-            begins_ms: 0,
-            height: 1,
-            newest: 1,
-            account,
-            bank: None,
-        };
-        let text = String::from_utf8(to_csv(&view).unwrap()).unwrap();
-        let (head, rest) = text.split_once('\n').unwrap();
-        assert_eq!(head, COLUMNS.join(","));
+        let rest = String::from_utf8(csv_rows("account", &[entry]).unwrap()).unwrap();
         let start = "account,2027-01-15T08:00:00Z,bet,-10,90,1,\"'=1+1, \"\"x\"\"\",";
         assert!(rest.starts_with(start), "{rest}");
     }

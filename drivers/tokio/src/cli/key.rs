@@ -1,6 +1,6 @@
 //! `key …`: the node's identity, its validator card, passphrase and recovery phrase.
 
-use std::io::{self, IsTerminal as _, Read as _};
+use std::io::{self, IsTerminal as _};
 use std::path::Path;
 
 use anyhow::{Context as _, bail};
@@ -8,6 +8,7 @@ use bitcraps_host::Identity;
 use bitcraps_host::identity::{Cost, IdentityError, Passphrase, given_passphrase, read_passphrase};
 use bitcraps_host::lock::Lock;
 use bitcraps_host::saved_text::decoded;
+use bitcraps_host::user_file;
 use bitcraps_protocol::chain::ValidatorCard;
 use bitcraps_protocol::identity::ProofOfWork;
 use bitcraps_tokio::data_dir::DataDir;
@@ -112,8 +113,10 @@ fn import(directory: &Path, new: &NewPassphrase, output: Output) -> anyhow::Resu
             }
         }
     } else {
-        let mut file = Zeroizing::new(Vec::with_capacity(PHRASE_BYTES as usize));
-        io::stdin().take(PHRASE_BYTES).read_to_end(&mut file)?;
+        let file = user_file::bytes_from(io::stdin(), PHRASE_BYTES as usize);
+        let file =
+            Zeroizing::new(file.map_err(|it| Usage(format!("cannot read the words: {it}")))?);
+        // Lossy, because the words are ASCII even if the notes around them are in a legacy encoding.
         phrase.push_str(&String::from_utf8_lossy(&Zeroizing::new(decoded(&file))));
     }
     let passphrase = match (&new.new_passphrase_file, given_passphrase()?) {

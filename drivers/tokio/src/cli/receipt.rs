@@ -1,12 +1,12 @@
 //! `receipt` and `verify`: export the proof of a roll, and verify it offline.
 
 use std::fmt::Write as _;
-use std::io::Read as _;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
 use bitcraps_host::api::{self, FailedView, ReceiptView, TrustView, TrustedVerdict, check};
 use bitcraps_host::saved_text::decoded;
+use bitcraps_host::user_file;
 use bitcraps_protocol::block::Header;
 use bitcraps_protocol::chain::TableId;
 use bitcraps_protocol::craps::Round;
@@ -100,18 +100,7 @@ pub(crate) fn verify(
 }
 
 fn read(path: &Path) -> Result<Vec<u8>, Usage> {
-    let cannot = |error| Usage(format!("cannot read {}: {error}", path.display()));
-    let mut bytes = Vec::new();
-    let file = std::fs::File::open(path).map_err(cannot)?;
-    file.take(FILE_BYTES as u64 + 1).read_to_end(&mut bytes).map_err(cannot)?;
-    if bytes.len() > FILE_BYTES {
-        return Err(Usage(format!(
-            "{} is larger than {} MiB, too large for a receipt or a header",
-            path.display(),
-            FILE_BYTES >> 20
-        )));
-    }
-    Ok(bytes)
+    user_file::read(path, FILE_BYTES).map_err(|error| Usage(error.to_string()))
 }
 
 /// Parses a header given as pasted hexadecimal or as a file name.

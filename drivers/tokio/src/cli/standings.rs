@@ -8,7 +8,6 @@ use serde::Serialize;
 
 use super::args::game::Standings;
 use super::game::find;
-use super::history::escape_formula;
 use super::output::{grouped, signed};
 use super::session::Session;
 
@@ -132,7 +131,7 @@ fn to_csv(game: &GameView, periods: &[Period]) -> anyhow::Result<Vec<u8>> {
                 name.to_owned(),
                 "player".to_owned(),
                 row.rank.to_string(),
-                escape_formula(&row.player.called),
+                bitcraps_host::user_text::cell(&row.player.called),
                 row.player.peer.clone(),
                 row.bought_in.to_string(),
                 row.chips.to_string(),

@@ -97,6 +97,7 @@ async fn the_page_is_served_whole_guarded_and_only_under_names_of_its_own() {
         ("/", "Host: evil.example\r\n", "421"),
         ("/", "Host: craps.example\r\n", "200"),
         ("/link", "", "426"),
+        ("/%23ticket1a", "", "303"),
     ] {
         let (head, _) = site.get(path, headers).await;
         assert!(head.starts_with(&format!("http/1.1 {status}")), "{path} {headers}: {head}");
@@ -337,6 +338,34 @@ async fn more_pages_than_links_stay_connected() {
         }
     };
     timeout(TIMEOUT, are_counted).await.unwrap();
+    site.running.stop().await;
+}
+
+#[tokio::test]
+async fn a_wrong_proxy_header_is_named_until_a_page_connects() {
+    let site = Site::start(|config| {
+        config.web_url.value = Some("https://craps.example:8443/".into());
+    })
+    .await;
+    let fault = async || {
+        let reasons = site.client.condition().await.unwrap().life.unwrap().reasons;
+        reasons.into_iter().find(|it| it.part == "proxy").map(|it| it.reason).unwrap_or_default()
+    };
+    let key = "Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\n";
+    for (headers, named) in [(key, "Upgrade"), ("Host: upstream.example\r\n", "Host")] {
+        site.get("/link", headers).await;
+        assert!(fault().await.contains(named), "{named}");
+    }
+    let origin = "https://craps.example:8443";
+    socket_of(site.at, "craps.example", origin).await.unwrap();
+    assert!(fault().await.contains("X-Forwarded-For"));
+    let mut request = "ws://craps.example/link".into_client_request().unwrap();
+    request.headers_mut().insert("Origin", origin.parse().unwrap());
+    request.headers_mut().insert("X-Forwarded-For", "192.0.2.1".parse().unwrap());
+    client_async(request, TcpStream::connect(site.at).await.unwrap()).await.unwrap();
+    // Another site is refused, which is no fault of the proxy.
+    socket_of(site.at, "craps.example", "https://other.example").await.unwrap_err();
+    assert_eq!(fault().await, "");
     site.running.stop().await;
 }
 

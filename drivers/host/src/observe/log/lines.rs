@@ -3,10 +3,12 @@
 use std::fmt;
 use std::sync::Arc;
 
+use bitcraps_api::user_text;
 use serde::{Serialize, Serializer};
 use serde_json::Value;
 use tracing::field::{Field, Visit};
 use tracing::{Event, Subscriber};
+use tracing_subscriber::field::RecordFields;
 use tracing_subscriber::fmt::format::{self, FormatEvent, FormatFields, Full, Writer};
 use tracing_subscriber::fmt::time::{FormatTime as _, SystemTime};
 use tracing_subscriber::fmt::{FmtContext, format as text};
@@ -52,7 +54,18 @@ where
                 serde_json::to_string(&fields).map_err(|_| fmt::Error)?
             }
         };
-        writeln!(writer, "{line}")
+        writeln!(writer, "{}", user_text::json(&line))
+    }
+}
+
+/// Formats the fields of a text line, which may contain users' text, as one harmless line.
+pub(super) struct SanitizedFields;
+
+impl<'w> FormatFields<'w> for SanitizedFields {
+    fn format_fields<R: RecordFields>(&self, mut writer: Writer<'w>, fields: R) -> fmt::Result {
+        let mut text = String::new();
+        format::DefaultFields::new().format_fields(Writer::new(&mut text), fields)?;
+        writer.write_str(&user_text::line(&text))
     }
 }
 

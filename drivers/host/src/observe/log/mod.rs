@@ -15,7 +15,7 @@ use tracing_subscriber::{EnvFilter, fmt, registry};
 
 pub use crate::config::LogFormat as Format;
 use crate::config::{Config, Source};
-use lines::Lines;
+use lines::{Lines, SanitizedFields};
 use repeats::{RateLimit, Repeats};
 
 /// Installs the global logger. `default` replaces the filter if `config` does not set one.
@@ -37,7 +37,8 @@ where
     W: for<'a> MakeWriter<'a> + Send + Sync + 'static,
 {
     let repeats = Arc::new(Repeats::default());
-    let layer = fmt::layer().event_format(Lines::new(format, repeats.clone()));
+    let layer =
+        fmt::layer().fmt_fields(SanitizedFields).event_format(Lines::new(format, repeats.clone()));
     // Reporting a failed write to standard error on standard error would panic.
     let layer = layer.with_writer(writer).log_internal_errors(false).with_ansi(ansi);
     // A global filter, because a per-layer filter must not reject an event that it has enabled.

@@ -90,6 +90,11 @@ pub(crate) struct NodeFlags {
     /// BITCRAPS_WEB_URL=] [default: the --web address]
     #[arg(long, value_name = "URL")]
     pub(crate) web_url: Option<String>,
+    /// Reverse proxies whose X-Forwarded-For is believed: IP addresses or ranges such as
+    /// 10.0.0.0/8, comma-separated [env: BITCRAPS_TRUSTED_PROXIES=] [default: this machine, with
+    /// --web-url]
+    #[arg(long, value_name = "RANGE", value_delimiter = ',')]
+    pub(crate) trusted_proxies: Option<Vec<String>>,
     /// Send and show chat messages [env: BITCRAPS_CHAT=] [default: on]
     #[arg(long, value_name = "on|off")]
     pub(crate) chat: Option<String>,
@@ -123,6 +128,7 @@ impl NodeFlags {
             monitor: flags.monitor,
             web: flags.web,
             web_url: flags.web_url,
+            trusted_proxies: flags.trusted_proxies,
             chat: flags.chat,
             plugins: None,
             lan: flags.lan,

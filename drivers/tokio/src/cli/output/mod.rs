@@ -1,4 +1,5 @@
-//! Command output: text or JSON on standard output, notices on standard error.
+//! Command output: text or JSON on standard output, notices on standard error. Everything printed
+//! here is sanitized, because it may contain users' text.
 
 pub(crate) mod absence;
 pub(crate) mod hosting;
@@ -8,6 +9,8 @@ pub(crate) mod words;
 
 use std::io::{self, IsTerminal as _, Write as _};
 
+use bitcraps_host::user_text;
+pub(crate) use bitcraps_host::user_text::line as plain;
 use serde::Serialize;
 
 use super::shell::pasteable;
@@ -28,7 +31,7 @@ impl Output {
         words: impl FnOnce() -> String,
     ) -> anyhow::Result<()> {
         if self.json {
-            return Ok(print(&serde_json::to_string(value).map_err(io::Error::from)?)?);
+            return Ok(print(&json(value)?)?);
         }
         Ok(print(&pasteable(words().trim_end()))?)
     }
@@ -48,6 +51,7 @@ impl Output {
         const HOME: &str = "\u{1b}[H";
         const CLEAR_LINE: &str = "\u{1b}[K";
         const CLEAR_BELOW: &str = "\u{1b}[J";
+        let text = user_text::lines(text);
         let lines = text.trim_end().lines().map(|line| format!("{line}{CLEAR_LINE}\n"));
         let mut out = io::stdout().lock();
         // A single write, so that the terminal does not show a partial frame.
@@ -59,14 +63,26 @@ impl Output {
 /// Prints a notice to standard error.
 pub(crate) fn aside(text: &str) {
     // There is nowhere to report a failure to write to standard error.
-    let _ = writeln!(io::stderr().lock(), "{}", pasteable(text));
+    let _ = writeln!(io::stderr().lock(), "{}", user_text::lines(&pasteable(text)));
+}
+
+/// Serializes `value` as JSON that is harmless in a terminal.
+pub(crate) fn json(value: &impl Serialize) -> io::Result<String> {
+    Ok(user_text::json(&serde_json::to_string(value)?))
 }
 
 fn print(text: &str) -> io::Result<()> {
     let mut out = io::stdout().lock();
     // A single write, because a reader may close the pipe after the first line, such as `ready:`.
-    out.write_all(format!("{text}\n").as_bytes())?;
+    out.write_all(format!("{}\n", user_text::lines(text)).as_bytes())?;
     out.flush()
+}
+
+/// Pads `text` with spaces to `width` terminal columns.
+pub(crate) fn padded(text: &str, width: usize) -> String {
+    let text = plain(text);
+    let gap = width.saturating_sub(ratatui::text::Span::raw(&text).width());
+    text + &" ".repeat(gap)
 }
 
 pub(crate) fn grouped(number: u64) -> String {
@@ -79,12 +95,6 @@ pub(crate) fn grouped(number: u64) -> String {
         text.push(digit);
     }
     text
-}
-
-/// Strips control and bidirectional control characters from untrusted text.
-pub(crate) fn plain(text: &str) -> String {
-    let is_bidi = |symbol: &char| matches!(u32::from(*symbol), 0x200e | 0x200f | 0x202a..=0x202e | 0x2066..=0x2069);
-    text.chars().filter(|symbol| !is_bidi(symbol) && !symbol.is_control()).collect()
 }
 
 /// Formats a net result with its sign: `+1,200` or `-5`.
@@ -117,10 +127,5 @@ mod tests {
     fn thousands_are_grouped() {
         let texts = [0, 7, 999, 1000, 123_456, 1_000_000].map(grouped);
         assert_eq!(texts, ["0", "7", "999", "1,000", "123,456", "1,000,000"]);
-    }
-
-    #[test]
-    fn control_characters_are_stripped() {
-        assert_eq!(plain("a\u{202e}b\u{1b}[2Jc"), "ab[2Jc");
     }
 }

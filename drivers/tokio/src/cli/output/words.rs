@@ -141,9 +141,9 @@ pub(crate) fn tables(tables: &[HostedSummary]) -> String {
         let state = hosting::state(hosted).map_or(String::new(), |state| format!("  ({state})"));
         let puck = table.point.map_or("come-out".into(), |point| format!("point {point}"));
         format!(
-            "{:>4}  {:<20} bank {:>12}  {} seated  roll {}  {puck}{state}",
+            "{:>4}  {} bank {:>12}  {} seated  roll {}  {puck}{state}",
             table.id,
-            table.name,
+            super::padded(&table.name, 20),
             grouped(table.bank),
             table.seats,
             table.round,

@@ -259,10 +259,10 @@ pub(super) fn hints(theme: Theme, keys: &[(&str, &str)]) -> Line<'static> {
     spans.into()
 }
 
-/// Returns the last `width` characters of `text`.
+/// Returns the end of `text` that fits `width` columns.
 fn tail(text: &str, width: usize) -> String {
-    let letters = text.chars().count();
-    text.chars().skip(letters.saturating_sub(width)).collect()
+    let mut ends = text.char_indices().map(|(at, _)| &text[at..]);
+    ends.find(|end| Span::raw(*end).width() <= width).unwrap_or_default().to_owned()
 }
 
 fn tables(screen: &Screen, chosen: usize, theme: Theme, buffer: &mut Buffer, area: Rect) {

@@ -235,7 +235,7 @@ impl Screen {
 
     pub(super) fn paste(&mut self, pasted: &str) {
         let line = pasted.lines().map(str::trim).collect::<Vec<_>>().join(" ");
-        self.edit(|text| text.extend(line.chars().filter(|symbol| !symbol.is_control())));
+        self.edit(|text| text.push_str(&bitcraps_host::user_text::line(&line)));
     }
 
     /// Edits the input text, if the mode has one.

@@ -109,8 +109,8 @@ pub(super) fn wrap_lines(text: &str, width: usize) -> Vec<String> {
             && width > 0
             && columns(line) > width
         {
-            let end = line.char_indices().nth(width).map_or(line.len(), |(end, _)| end);
-            if end == 0 || end == line.len() {
+            let end = fitting_bytes(line, width);
+            if end == line.len() {
                 break;
             }
             let rest = line.split_off(end);
@@ -118,6 +118,21 @@ pub(super) fn wrap_lines(text: &str, width: usize) -> Vec<String> {
         }
     }
     lines
+}
+
+/// Returns the length of the longest start of `text` that fits `width` columns, but at least one
+/// character. A character stays with its accents and joined emoji.
+fn fitting_bytes(text: &str, width: usize) -> usize {
+    let (span, mut bytes, mut columns) = (Span::raw(text), 0, 0);
+    for grapheme in span.styled_graphemes(Style::new()) {
+        columns += Span::raw(grapheme.symbol).width();
+        if columns > width && bytes > 0 {
+            return bytes;
+        }
+        // Control characters are skipped, so search instead of adding up lengths.
+        bytes += text[bytes..].find(grapheme.symbol).unwrap_or(0) + grapheme.symbol.len();
+    }
+    text.len()
 }
 
 /// Replaces non-ASCII characters with ASCII approximations.
@@ -156,5 +171,12 @@ mod tests {
         assert_eq!(wrap_lines("one two three", 7), ["one two", "three"]);
         assert_eq!(wrap_lines("abcdefgh ij", 3), ["abc", "def", "gh", "ij"]);
         assert_eq!(wrap_lines("", 3), [""]);
+    }
+
+    #[test]
+    fn wide_characters_wrap_by_columns() {
+        assert_eq!(wrap_lines("a: 今天晚间八点", 5), ["a:", "今天", "晚间", "八点"]);
+        assert_eq!(wrap_lines("e\u{301}e\u{301}e", 2), ["e\u{301}e\u{301}", "e"]);
+        assert_eq!(wrap_lines("今天", 1), ["今", "天"]);
     }
 }

@@ -1,0 +1,230 @@
+//! Reverse proxies in front of the page: which ones may report a client's address, and what is wrong
+//! with their configuration.
+//!
+//! A fault is reported as the service `proxy`, so the log, `status` and `doctor` show it. Reports
+//! rest on headers that anybody can send, so they never affect access.
+
+use std::net::{IpAddr, SocketAddr};
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use bitcraps_host::config::AddressRange;
+use bitcraps_host::{Links, user_text};
+use hyper::header::{HOST, HeaderMap, HeaderName, ORIGIN};
+
+use super::guard::{is_same_origin, single_header};
+use crate::api::is_loopback;
+
+const SERVICE: &str = "proxy";
+const FORWARDED_FOR: &str = "x-forwarded-for";
+/// Headers that only proxies add.
+const PROXY_HEADERS: [&str; 6] =
+    [FORWARDED_FOR, "x-forwarded-host", "x-forwarded-proto", "x-real-ip", "forwarded", "via"];
+/// The maximum number of characters of a header's value in a report.
+const QUOTED_CHARACTERS: usize = 80;
+
+/// The proxies whose `X-Forwarded-For` is believed.
+pub(super) enum TrustedProxies {
+    None,
+    Loopback,
+    Listed(Vec<AddressRange>),
+}
+
+impl TrustedProxies {
+    /// Trusts `listed`, or if it is empty and the page `is_proxied`, this machine.
+    pub(super) fn new(listed: Vec<AddressRange>, is_proxied: bool) -> Self {
+        match (listed.is_empty(), is_proxied) {
+            (false, _) => Self::Listed(listed),
+            (true, true) => Self::Loopback,
+            (true, false) => Self::None,
+        }
+    }
+
+    fn contains(&self, address: IpAddr) -> bool {
+        match self {
+            Self::None => false,
+            Self::Loopback => address.to_canonical().is_loopback(),
+            Self::Listed(ranges) => ranges.iter().any(|range| range.contains(address)),
+        }
+    }
+
+    /// Returns the client's address, for limits and bans: the nearest hop that is not a trusted
+    /// proxy. The client may have made up the entries before that one.
+    pub(super) fn client(&self, headers: &HeaderMap, peer: IpAddr) -> IpAddr {
+        let values = headers.get_all(FORWARDED_FOR).iter().rev();
+        let mut hops = values.flat_map(|value| value.to_str().unwrap_or_default().rsplit(','));
+        let mut client = peer;
+        while self.contains(client)
+            && let Some(hop) = hops.next().and_then(hop_address)
+        {
+            client = hop;
+        }
+        client
+    }
+}
+
+/// Parses an entry of `X-Forwarded-For`, to which some proxies add the port.
+fn hop_address(hop: &str) -> Option<IpAddr> {
+    let hop = hop.trim();
+    hop.parse().ok().or_else(|| hop.parse::<SocketAddr>().ok().map(|address| address.ip()))
+}
+
+/// Whether a request comes straight from a browser on this machine. `peer` is the address of the
+/// connection: no proxy, trusted or not, can make a request local.
+pub(super) fn is_local(headers: &HeaderMap, peer: IpAddr) -> bool {
+    let host = single_header(headers, &HOST).unwrap_or_default();
+    peer.to_canonical().is_loopback()
+        && !is_forwarded(headers)
+        && is_loopback(host)
+        && is_same_origin(headers, host)
+}
+
+fn is_forwarded(headers: &HeaderMap) -> bool {
+    PROXY_HEADERS.iter().any(|name| headers.contains_key(*name))
+}
+
+/// The header for which a request was refused.
+#[derive(Clone, Copy)]
+pub(super) enum WrongHeader {
+    Host,
+    Origin,
+    Upgrade,
+    Connection,
+}
+
+/// Reports faults in a proxy's configuration.
+pub(super) struct ProxyMonitor {
+    links: Links,
+    /// Whether a page has connected through the proxy. From then on, a wrong `Host` or `Origin` is
+    /// a scanner's or another site's.
+    has_worked: AtomicBool,
+}
+
+impl ProxyMonitor {
+    pub(super) const fn new(links: Links) -> Self {
+        Self { links, has_worked: AtomicBool::new(false) }
+    }
+
+    /// Notes a request from `peer` that was refused because of `wrong`.
+    pub(super) fn refused(&self, wrong: WrongHeader, headers: &HeaderMap, peer: IpAddr) {
+        let is_new_proxy = (is_forwarded(headers) || peer.to_canonical().is_loopback())
+            && !self.has_worked.load(Ordering::Relaxed);
+        let quoted = |name: &HeaderName| {
+            single_header(headers, name).map_or("missing".into(), |value| {
+                let value: String = value.chars().take(QUOTED_CHARACTERS).collect();
+                format!("\"{}\"", user_text::line(&value))
+            })
+        };
+        let (reason, next) = match wrong {
+            WrongHeader::Host | WrongHeader::Origin if !is_new_proxy => return,
+            WrongHeader::Host => (
+                format!("a request was refused because its Host header is {}", quoted(&HOST)),
+                "set `web_url` to the page's public URL, and let the proxy pass on Host (nginx: \
+                 `proxy_set_header Host $http_host`)",
+            ),
+            WrongHeader::Origin => (
+                format!(
+                    "a WebSocket was refused because its Origin header is {} and its Host is {}",
+                    quoted(&ORIGIN),
+                    quoted(&HOST)
+                ),
+                "set `web_url` to the page's public URL, including its scheme and port, and let \
+                 the proxy pass on Origin",
+            ),
+            WrongHeader::Upgrade => (
+                "a WebSocket request arrived without its Upgrade header, so its page cannot connect"
+                    .into(),
+                "enable WebSockets in the proxy (nginx: `proxy_http_version 1.1`, \
+                 `proxy_set_header Upgrade $http_upgrade` and `proxy_set_header Connection \
+                 $http_connection`)",
+            ),
+            WrongHeader::Connection => (
+                "a WebSocket request arrived without `Connection: upgrade` or over HTTP/1.0, so its \
+                 page cannot connect"
+                    .into(),
+                "let the proxy pass on Connection over HTTP/1.1 (nginx: `proxy_http_version 1.1` \
+                 and `proxy_set_header Connection $http_connection`)",
+            ),
+        };
+        self.links.services().fails(SERVICE, reason, next);
+    }
+
+    /// Notes a WebSocket that `peer` opened. `is_public` means that its page is at `web_url`.
+    pub(super) fn connected(
+        &self,
+        trusted: &TrustedProxies,
+        headers: &HeaderMap,
+        peer: IpAddr,
+        is_public: bool,
+    ) {
+        if !is_public && !is_forwarded(headers) {
+            return;
+        }
+        self.has_worked.store(true, Ordering::Relaxed);
+        let services = self.links.services();
+        // The node has no TLS, so only a proxy can serve an HTTPS page.
+        let is_tls = single_header(headers, &ORIGIN).is_some_and(|it| it.starts_with("https:"));
+        match (is_tls, headers.contains_key(FORWARDED_FOR), trusted.contains(peer)) {
+            (true, false, _) => services.fails(
+                SERVICE,
+                "the proxy sends no X-Forwarded-For header, so all browsers share one address for \
+                 limits and bans",
+                "let the proxy set it (nginx: `proxy_set_header X-Forwarded-For $remote_addr`)",
+            ),
+            (true, true, false) => services.fails(
+                SERVICE,
+                format!(
+                    "the X-Forwarded-For header from {peer} is ignored, so its browsers share one \
+                     address for limits and bans"
+                ),
+                "if that address is your proxy, add it to `trusted_proxies`",
+            ),
+            (true, true, true) | (false, ..) => services.works(SERVICE),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use hyper::header::HeaderValue;
+
+    use super::*;
+
+    fn headers(pairs: &[(&'static str, &'static str)]) -> HeaderMap {
+        let header =
+            |&(name, value)| (HeaderName::from_static(name), HeaderValue::from_static(value));
+        pairs.iter().map(header).collect()
+    }
+
+    #[test]
+    fn the_client_is_the_nearest_untrusted_hop() {
+        let listed = TrustedProxies::new(vec!["10.0.0.0/8".parse().unwrap()], true);
+        let [default, none] = [true, false].map(|it| TrustedProxies::new(Vec::new(), it));
+        for (trusted, peer, forwarded, expected) in [
+            (&listed, "10.0.0.1", "192.0.2.1", "192.0.2.1"),
+            (&listed, "10.0.0.1", "127.0.0.1, 192.0.2.1:5000, 10.0.0.2", "192.0.2.1"),
+            (&listed, "10.0.0.1", "[2001:db8::1]:1", "2001:db8::1"),
+            (&listed, "10.0.0.1", "192.0.2.1, unknown", "10.0.0.1"),
+            (&listed, "192.0.2.9", "192.0.2.1", "192.0.2.9"),
+            (&listed, "127.0.0.1", "192.0.2.1", "127.0.0.1"),
+            (&default, "127.0.0.1", "192.0.2.7, 192.0.2.1", "192.0.2.1"),
+            (&none, "127.0.0.1", "192.0.2.1", "127.0.0.1"),
+        ] {
+            let client =
+                trusted.client(&headers(&[(FORWARDED_FOR, forwarded)]), peer.parse().unwrap());
+            assert_eq!(client.to_string(), expected, "{forwarded} from {peer}");
+        }
+    }
+
+    #[test]
+    fn proxied_requests_are_not_local() {
+        let is_local = |pairs: &[_], peer: &str| is_local(&headers(pairs), peer.parse().unwrap());
+        let (host, origin) = (("host", "127.0.0.1:1"), ("origin", "http://127.0.0.1:1"));
+        assert!(is_local(&[host, origin], "::ffff:127.0.0.1"));
+        assert!(!is_local(&[host, origin], "192.0.2.1"));
+        assert!(!is_local(&[host, ("origin", "https://craps.example")], "127.0.0.1"));
+        assert!(!is_local(&[("host", "pi"), ("origin", "http://pi")], "127.0.0.1"));
+        for name in PROXY_HEADERS {
+            assert!(!is_local(&[host, origin, (name, "127.0.0.1")], "127.0.0.1"), "{name}");
+        }
+    }
+}
