@@ -2,7 +2,7 @@
 
 pub use bitcraps_api::{house, saved_text, ticket};
 pub use bitcraps_practice::{hands, strategy};
-pub use bitcraps_store::{backup, data_dir, identity, journal, lock, secret};
+pub use bitcraps_store::{backup, data_dir, files, identity, journal, lock, secret};
 
 pub use crate::launch::{exit, redeem};
 pub use crate::net::lan;

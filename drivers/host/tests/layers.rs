@@ -28,7 +28,8 @@ const STORE: &str = "
     backup history identity
     journal
     data_dir lock
-    files secret tilde";
+    files secret tilde
+    owner";
 
 const TOKIO: &str = "
     cli

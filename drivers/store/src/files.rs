@@ -1,4 +1,5 @@
-//! Atomic, durable writes of owner-only files.
+//! Atomic, durable writes of owner-only files. Files and directories that root creates here belong
+//! to the owner of their parent directory.
 
 use std::fs::{self, DirBuilder, File, OpenOptions};
 use std::io::{self, Write as _};
@@ -6,6 +7,8 @@ use std::path::{Path, PathBuf};
 
 #[cfg(unix)]
 use std::os::unix::fs::{DirBuilderExt as _, OpenOptionsExt as _};
+
+use crate::owner;
 
 /// The extension of the temporary files of [`create_whole`].
 const UNFINISHED: &str = "unfinished";
@@ -40,6 +43,10 @@ pub fn create_private_directory(directory: &Path) -> io::Result<()> {
     #[cfg(unix)]
     builder.mode(0o700);
     builder.create(directory)?;
+    #[cfg(unix)]
+    for created in directory.ancestors().take(changed.len()).collect::<Vec<_>>().iter().rev() {
+        owner::inherit(&File::open(created)?, created)?;
+    }
     changed.into_iter().try_for_each(sync_directory)
 }
 
@@ -51,11 +58,60 @@ fn changed_by_creating(directory: &Path) -> Vec<&Path> {
 }
 
 /// Returns options that create files readable only by their owner.
-pub fn private() -> OpenOptions {
+pub fn private() -> PrivateOptions {
     let mut options = OpenOptions::new();
     #[cfg(unix)]
     options.mode(0o600);
-    options
+    PrivateOptions(options)
+}
+
+/// The [`OpenOptions`] of an owner-only file; see [`private`].
+#[derive(Debug)]
+pub struct PrivateOptions(OpenOptions);
+
+impl PrivateOptions {
+    /// See [`OpenOptions::read`].
+    pub fn read(&mut self, read: bool) -> &mut Self {
+        self.0.read(read);
+        self
+    }
+
+    /// See [`OpenOptions::write`].
+    pub fn write(&mut self, write: bool) -> &mut Self {
+        self.0.write(write);
+        self
+    }
+
+    /// See [`OpenOptions::append`].
+    pub fn append(&mut self, append: bool) -> &mut Self {
+        self.0.append(append);
+        self
+    }
+
+    /// See [`OpenOptions::truncate`].
+    pub fn truncate(&mut self, truncate: bool) -> &mut Self {
+        self.0.truncate(truncate);
+        self
+    }
+
+    /// See [`OpenOptions::create`].
+    pub fn create(&mut self, create: bool) -> &mut Self {
+        self.0.create(create);
+        self
+    }
+
+    /// See [`OpenOptions::create_new`].
+    pub fn create_new(&mut self, create_new: bool) -> &mut Self {
+        self.0.create_new(create_new);
+        self
+    }
+
+    /// Opens the file. If root opens it, it then belongs to the owner of its directory.
+    pub fn open(&self, path: impl AsRef<Path>) -> io::Result<File> {
+        let file = self.0.open(&path)?;
+        owner::inherit(&file, path.as_ref())?;
+        Ok(file)
+    }
 }
 
 /// Durably creates or replaces the file at `path`. A crash leaves the old or the new content.

@@ -17,6 +17,7 @@ pub mod history;
 pub mod identity;
 pub mod journal;
 pub mod lock;
+mod owner;
 pub mod secret;
 #[doc(hidden)]
 pub mod tilde;

@@ -15,9 +15,7 @@ const TOKEN_BYTES: usize = 32;
 
 /// Reads the token from `path`, creating the file if it does not exist.
 pub(super) fn token(path: &Path) -> io::Result<String> {
-    use std::os::unix::fs::OpenOptionsExt as _;
-    let mut options = std::fs::OpenOptions::new();
-    match options.write(true).create_new(true).mode(0o600).open(path) {
+    match bitcraps_host::files::private().write(true).create_new(true).open(path) {
         Ok(mut file) => {
             let mut secret = [0; TOKEN_BYTES];
             getrandom::fill(&mut secret).map_err(io::Error::other)?;

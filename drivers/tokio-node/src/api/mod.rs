@@ -9,10 +9,8 @@ mod listen;
 mod plugin;
 mod serve;
 
-use std::fs::DirBuilder;
 use std::io;
 use std::net::SocketAddr;
-use std::os::unix::fs::DirBuilderExt as _;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
@@ -146,7 +144,7 @@ impl Api {
     ) -> Result<(), ApiError> {
         let path = directory.join(SOCKET_NAME);
         let at = |source| ApiError::Io { at: path.display().to_string(), source };
-        DirBuilder::new().recursive(true).mode(0o700).create(directory).map_err(at)?;
+        bitcraps_host::files::create_private_directory(directory).map_err(at)?;
         let socket = bitcraps_host::api::listen(&path).and_then(UnixListener::from_std);
         let plugin = Arc::new(ThrottledPlugin::new(guest.clone()));
         let service = Arc::clone(&self.service);
