@@ -1,15 +1,16 @@
 //! Checks whether other users can read a secret file.
 //!
 //! Permission bits alone are not enough. systemd grants a service its credentials through an
-//! access control list (ACL), whose mask appears as the group's permissions. Docker secrets are
-//! world-readable, but only inside the container.
+//! access control list (ACL), whose mask appears as the group's permissions. The secrets of Docker
+//! and Kubernetes are readable by the group or by everybody, but only inside the container, where
+//! they cannot be changed.
 
 use std::fs::Metadata;
 use std::path::Path;
 
 /// Returns the permission bits of the file at `path` if users other than root and the current one
-/// can read it. Owner-only files are not exposed, nor are files managed by systemd
-/// (`$CREDENTIALS_DIRECTORY`) or Docker (`/run/secrets`).
+/// can read it. Owner-only files are not exposed, nor are the secrets of systemd
+/// (`$CREDENTIALS_DIRECTORY`), Docker (`/run/secrets`) and Kubernetes.
 #[cfg(unix)]
 pub fn exposed(path: &Path, metadata: &Metadata) -> Option<u32> {
     use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _};
@@ -17,10 +18,19 @@ pub fn exposed(path: &Path, metadata: &Metadata) -> Option<u32> {
     if mode & 0o077 == 0 || acl::admits_only_this_user(path, mode) {
         return None;
     }
+    let Ok(path) = path.canonicalize() else { return Some(mode) };
+    let groups = rustix::process::getgroups().unwrap_or_default();
+    let mut groups = groups.into_iter().chain([rustix::process::getegid()]);
+    let file = SecretFile {
+        path: &path,
+        mode,
+        is_owned_by_root: metadata.uid() == 0,
+        has_own_group: groups.any(|group| group.as_raw() == metadata.gid()),
+        is_read_only: is_mounted_read_only(&path),
+    };
     let systemd = std::env::var_os("CREDENTIALS_DIRECTORY");
     let managed = systemd.iter().map(Path::new).chain([Path::new("/run/secrets")]);
-    let is_managed = is_managed(path, metadata.uid(), mode, managed);
-    (!is_managed).then_some(mode)
+    (!file.is_in(managed) && !file.is_from_kubernetes()).then_some(mode)
 }
 
 /// Always `None`: there are no permission bits.
@@ -29,19 +39,55 @@ pub fn exposed(_path: &Path, _metadata: &Metadata) -> Option<u32> {
     None
 }
 
-/// Returns whether the file is in one of `directories`, and owned and writable only by root.
+/// Returns the instruction that makes an [`exposed`] file private.
+pub fn remedy(path: &Path) -> String {
+    if is_mounted_read_only(path) {
+        return "make it private where it is mounted from, or mount it in /run/secrets".into();
+    }
+    format!("run: chmod 600 {}", path.display())
+}
+
+fn is_mounted_read_only(path: &Path) -> bool {
+    #[cfg(unix)]
+    if let Ok(mount) = rustix::fs::statvfs(path) {
+        return mount.f_flag.contains(rustix::fs::StatVfsMountFlags::RDONLY);
+    }
+    let _ = path;
+    false
+}
+
+/// A file whose permission bits admit other users.
 #[cfg(unix)]
-fn is_managed<'a>(
-    path: &Path,
-    owner: u32,
+#[derive(Clone, Copy)]
+struct SecretFile<'a> {
+    /// The canonical path.
+    path: &'a Path,
     mode: u32,
-    mut directories: impl Iterator<Item = &'a Path>,
-) -> bool {
-    const ROOT: u32 = 0;
-    const OTHERS_WRITE: u32 = 0o022;
-    let Ok(path) = path.canonicalize() else { return false };
-    let contains = |directory: &Path| directory.canonicalize().is_ok_and(|it| path.starts_with(it));
-    owner == ROOT && mode & OTHERS_WRITE == 0 && directories.any(contains)
+    is_owned_by_root: bool,
+    /// Whether this process is in the file's group.
+    has_own_group: bool,
+    /// Whether the file is on a read-only mount.
+    is_read_only: bool,
+}
+
+#[cfg(unix)]
+impl SecretFile<'_> {
+    /// Returns whether the file is in one of `directories`, and only root can change it. Compose
+    /// mounts a file read-only, with the owner and mode that it has on the host.
+    fn is_in<'a>(&self, mut directories: impl Iterator<Item = &'a Path>) -> bool {
+        const OTHERS_WRITE: u32 = 0o022;
+        let contains = |it: &Path| it.canonicalize().is_ok_and(|it| self.path.starts_with(it));
+        let is_protected = self.is_owned_by_root && self.mode & OTHERS_WRITE == 0;
+        (is_protected || self.is_read_only) && directories.any(contains)
+    }
+
+    /// Returns whether the file is in a Secret volume, which keeps its files in a directory called
+    /// `..TIMESTAMP`, or is mounted from one for the pod's `fsGroup` alone.
+    fn is_from_kubernetes(&self) -> bool {
+        let is_in_volume = self.path.iter().any(|it| it.as_encoded_bytes().starts_with(b".."));
+        let is_for_group = self.has_own_group && self.mode & 0o027 == 0;
+        self.is_owned_by_root && self.is_read_only && (is_in_volume || is_for_group)
+    }
 }
 
 /// Linux ACLs (`linux/posix_acl_xattr.h`): a version, then entries of tag, permissions and id.
@@ -153,21 +199,39 @@ mod tests {
         assert_eq!(exposed(), None);
     }
 
+    fn world_readable(path: &Path) -> SecretFile<'_> {
+        let (is_owned_by_root, has_own_group, is_read_only) = (true, false, false);
+        SecretFile { path, mode: 0o444, is_owned_by_root, has_own_group, is_read_only }
+    }
+
     #[test]
-    fn root_owned_file_in_a_managed_directory_is_not_exposed() {
+    fn protected_file_in_a_managed_directory_is_not_exposed() {
         let directory = tempfile::tempdir().unwrap();
-        let (managed, other) = (directory.path().join("secrets"), directory.path().join("other"));
-        fs::create_dir_all(&managed).unwrap();
-        fs::create_dir_all(&other).unwrap();
-        for place in [&managed, &other] {
-            fs::write(place.join("passphrase"), "secret").unwrap();
-        }
-        let trusts = |path: &Path, owner, mode| {
-            is_managed(&path.join("passphrase"), owner, mode, [&*managed].into_iter())
-        };
-        assert!(trusts(&managed, 0, 0o444));
-        assert!(!trusts(&managed, ME, 0o444));
-        assert!(!trusts(&managed, 0, 0o464));
-        assert!(!trusts(&managed.join("../other"), 0, 0o444));
+        let managed = directory.path().canonicalize().unwrap();
+        let (inside, outside) = (managed.join("passphrase"), managed.with_file_name("passphrase"));
+        let trusts = |file: SecretFile<'_>| file.is_in([&*managed].into_iter());
+        let swarm = world_readable(&inside);
+        assert!(trusts(swarm));
+        assert!(!trusts(SecretFile { is_owned_by_root: false, ..swarm }));
+        assert!(!trusts(SecretFile { mode: 0o464, ..swarm }));
+        let compose =
+            SecretFile { mode: 0o664, is_owned_by_root: false, is_read_only: true, ..swarm };
+        assert!(trusts(compose));
+        assert!(!trusts(SecretFile { path: &outside, ..compose }));
+    }
+
+    #[test]
+    fn kubernetes_secret_is_not_exposed_but_other_read_only_files_are() {
+        let volume = world_readable(Path::new("/etc/key/..2026_01_01_00_00_00.1/passphrase"));
+        assert!(!volume.is_from_kubernetes());
+        let volume = SecretFile { is_read_only: true, ..volume };
+        assert!(volume.is_from_kubernetes());
+        assert!(!SecretFile { is_owned_by_root: false, ..volume }.is_from_kubernetes());
+        let plain =
+            SecretFile { path: Path::new("/etc/passphrase"), has_own_group: true, ..volume };
+        assert!(!plain.is_from_kubernetes());
+        let sub_path = SecretFile { mode: 0o440, ..plain };
+        assert!(sub_path.is_from_kubernetes());
+        assert!(!SecretFile { has_own_group: false, ..sub_path }.is_from_kubernetes());
     }
 }

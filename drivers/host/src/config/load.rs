@@ -8,6 +8,7 @@ use bitcraps_store::tilde::expand;
 use serde::Serialize;
 
 use super::check::{Chosen, choose};
+use super::kubernetes::is_service_variable;
 use super::layer::{Setting, Value};
 use super::plugin::{self, PLUGIN};
 use super::profile::Defaults;
@@ -249,7 +250,9 @@ impl Environment {
                 "HOME" => read.home = Some(value.into()),
                 "XDG_DATA_HOME" => read.data_home = Some(value.into()),
                 _ => {
-                    if let Some(setting) = name.strip_prefix(PREFIX) {
+                    if let Some(setting) = name.strip_prefix(PREFIX)
+                        && !is_service_variable(setting, &value)
+                    {
                         read.put(setting, value);
                     }
                 }

@@ -7,6 +7,7 @@
 mod check;
 #[cfg(any(test, feature = "fuzzing"))]
 pub(crate) mod fuzzing;
+mod kubernetes;
 mod layer;
 mod load;
 mod options;

@@ -67,8 +67,8 @@ pub struct Outside {
 pub enum IdentityError {
     /// Other users can read the secret key.
     #[error(
-        "{path} is readable by other users (mode {mode:o}); if nobody has read it, run: \
-         chmod 600 {path}",
+        "{path} is readable by other users (mode {mode:o}); if nobody has read it, {remedy}",
+        remedy = secret::remedy(.path),
         path = .path.display()
     )]
     Exposed {

@@ -37,8 +37,8 @@ pub enum TargetError {
     },
     /// The credentials file is readable by other users.
     #[error(
-        "{path} is readable by other users (mode {mode:o}); if nobody has read it, run: chmod 600 \
-         {path}",
+        "{path} is readable by other users (mode {mode:o}); if nobody has read it, {remedy}",
+        remedy = bitcraps_host::secret::remedy(.path),
         path = .path.display()
     )]
     Exposed {
