@@ -4,7 +4,10 @@ groups:
   - name: bitcraps
     rules:
       - alert: BitcrapsNodeDown
-        expr: up{job="bitcraps"} == 0
+        # In a shared job, a node is known by its pod's label or by its earlier metrics.
+        expr: >
+          up{job="bitcraps"} == 0 or up{app="bitcraps"} == 0
+          or (up == 0 and on (job, instance) last_over_time(bitcraps_build_info[1d]))
         for: 2m
         labels: { severity: critical }
         annotations:
@@ -28,11 +31,16 @@ groups:
           next: "`bitcraps status` names those that are away. If other nodes reach them, check this machine's network."
 
       - alert: BitcrapsValidatorAway
-        expr: max by (job) (bitcraps_validators_connected) < max by (job) (bitcraps_validators)
+        # Only validators link to all validators. Each is compared with the set that it knows.
+        expr: >
+          min by (job) (
+            (bitcraps_validators - bitcraps_validators_connected)
+            and on (job, instance) bitcraps_role{role="validator"}
+          ) > 0
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "A validator is away; no node has more than {{ $value }} of them"
+          summary: "Each validator misses at least {{ $value }} of the others"
           next: "`bitcraps status` names it. The network stops if more than a third are away."
 
       - alert: BitcrapsValidatorSilent
@@ -87,7 +95,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.service_name }} does not work at {{ $labels.instance }}"
-          next: "`bitcraps health ready` gives the reason and what to do."
+          next: "`bitcraps status` gives the reason and what to do."
 
       - alert: BitcrapsBackupStale
         expr: time() - bitcraps_backup_timestamp_seconds > 2 * 60 * 60
@@ -95,7 +103,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The newest backup of {{ $labels.instance }} is {{ $value | humanizeDuration }} old"
-          next: "`bitcraps backup create` says why none can be made."
+          next: "`bitcraps status` says why backups fail. Once that is fixed, `bitcraps backup create` makes one."
 
       - alert: BitcrapsBackupUnverified
         expr: >

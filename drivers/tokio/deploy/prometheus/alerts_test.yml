@@ -15,6 +15,9 @@ tests:
       - { series: 'bitcraps_validators{job="bitcraps", instance="a"}', values: "4x3000" }
       - { series: 'bitcraps_validators_connected{job="bitcraps", instance="a"}', values: "3x3000" }
       - { series: 'bitcraps_validators_connected{job="bitcraps", instance="b"}', values: "4x3000" }
+      - { series: 'bitcraps_validators{job="bitcraps", instance="b"}', values: "4x3000" }
+      - { series: 'bitcraps_role{job="bitcraps", instance="a", role="validator"}', values: "1x3000" }
+      - { series: 'bitcraps_role{job="bitcraps", instance="b", role="validator"}', values: "1x3000" }
       - { series: 'bitcraps_votes{job="bitcraps", instance="a"}', values: "1x3000" }
       - { series: 'bitcraps_dice_available{job="bitcraps", instance="a"}', values: "1x3000" }
       - { series: 'bitcraps_view{job="bitcraps", instance="a"}', values: "0+60x3000" }
@@ -44,6 +47,35 @@ tests:
         eval_time: 10m
         exp_samples: [{ labels: '{alertname="BitcrapsNodeDown"}', value: 1 }]
 
+  - name: in a shared job, only nodes count as down
+    interval: 1m
+    input_series:
+      - { series: 'up{job="pods", instance="a"}', values: "1x5 0x20" }
+      - { series: 'bitcraps_build_info{job="pods", instance="a", version="1"}', values: "1x5 stale" }
+      - { series: 'up{job="pods", instance="b", app="bitcraps"}', values: "0x25" }
+      - { series: 'up{job="pods", instance="c", app="other"}', values: "0x25" }
+    promql_expr_test:
+      - expr: 'count by (alertname, instance) (ALERTS{alertstate="firing"})'
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{alertname="BitcrapsNodeDown", instance="a"}', value: 1 }
+          - { labels: '{alertname="BitcrapsNodeDown", instance="b"}', value: 1 }
+
+  - name: no validator is away for a light node, or for a node that knows an older set
+    interval: 1m
+    input_series:
+      - { series: 'bitcraps_role{job="one", instance="a", role="light"}', values: "1x20" }
+      - { series: 'bitcraps_validators{job="one", instance="a"}', values: "4x20" }
+      - { series: 'bitcraps_validators_connected{job="one", instance="a"}', values: "1x20" }
+      - { series: 'bitcraps_role{job="two", instance="b", role="validator"}', values: "1x20" }
+      - { series: 'bitcraps_validators{job="two", instance="b"}', values: "4x20" }
+      - { series: 'bitcraps_validators_connected{job="two", instance="b"}', values: "4x20" }
+      - { series: 'bitcraps_role{job="two", instance="c", role="validator"}', values: "1x20" }
+      - { series: 'bitcraps_validators{job="two", instance="c"}', values: "7x20" }
+      - { series: 'bitcraps_validators_connected{job="two", instance="c"}', values: "1x20" }
+    promql_expr_test:
+      - { expr: 'ALERTS{alertstate="firing"}', eval_time: 15m }
+
   - name: no block becomes final
     interval: 1m
     input_series:
@@ -68,6 +100,7 @@ tests:
     input_series:
       - { series: 'bitcraps_validators{instance="a"}', values: "4x20" }
       - { series: 'bitcraps_validators_connected{instance="a"}', values: "4x5 3x15" }
+      - { series: 'bitcraps_role{instance="a", role="validator"}', values: "1x20" }
     promql_expr_test:
       - { expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 9m }
       - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'

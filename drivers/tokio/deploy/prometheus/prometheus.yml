@@ -1,4 +1,4 @@
-# Scrapes nodes that run with `--monitor 0.0.0.0:7714`. The alerts and the dashboard expect the job's name.
+# Scrapes nodes that run with `--monitor 0.0.0.0:7714`.
 global:
   scrape_interval: 15s
   evaluation_interval: 15s

@@ -175,6 +175,14 @@ async fn a_light_node_follows_shows_what_is_proved_and_refuses_the_rest() {
         (own.light && own.height > 0 && own.height >= theirs.height).then_some(own)
     };
     let before = until("it follows", follows).await;
+    let (mut lines, mut metrics) = (client.metrics().await.unwrap(), Vec::new());
+    while let Some(line) = lines.next().await.unwrap() {
+        metrics.push(String::from_utf8_lossy(&line).trim().to_owned());
+    }
+    let reports = |start: &str| metrics.iter().any(|line| line.starts_with(start));
+    assert!(reports("bitcraps_role{role=\"light\"} 1"), "{metrics:?}");
+    assert!(reports("# TYPE bitcraps_build_info gauge"), "{metrics:?}");
+    assert!(!reports("bitcraps_dice_available"), "{metrics:?}");
     let after = {
         let to = first.address().await;
         cluster.members[1].pay(&to).await;

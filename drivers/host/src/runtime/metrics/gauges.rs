@@ -6,16 +6,16 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use bitcraps_protocol::node::Status;
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
-use prometheus_client::metrics::info::Info;
 use prometheus_client::registry::Unit;
 
-use super::{FloatGauge, IntGauge, Label, OptionalGauge, Registrar};
+use super::{FloatGauge, IntGauge, Label, OptionalGauge, OptionalIntGauge, Registrar};
 use crate::runtime::Handle;
 use crate::runtime::contacts::present;
 use crate::sys::{memory, process};
 
 /// Gauges that follow the node's status.
 pub(super) struct Gauges {
+    role: Family<Label, IntGauge>,
     height: IntGauge,
     view: IntGauge,
     epoch: IntGauge,
@@ -33,25 +33,27 @@ pub(super) struct Gauges {
     build_failures: Counter,
     is_congested: IntGauge,
     evictions: Counter,
-    has_dice: IntGauge,
+    has_dice: OptionalIntGauge,
     round_trips: Family<Label, FloatGauge>,
     unreachable: IntGauge,
     bans: IntGauge,
     waiting: IntGauge,
     relayed: Family<Label, Counter>,
     services: Family<Label, IntGauge>,
-    memory: IntGauge,
-    files: IntGauge,
+    memory: OptionalIntGauge,
+    files: OptionalIntGauge,
     /// Serializes scrapes, so that none sees a partial update.
     scrape: Mutex<()>,
 }
 
 impl Gauges {
     pub(super) fn new(reg: &mut Registrar) -> Self {
-        let version = Info::new([("version", env!("CARGO_PKG_VERSION"))]);
-        reg.0.register("build", "Build information", version);
+        // A gauge, because parsers of Prometheus's older text format reject the type `info`.
+        let build: Family<Label, IntGauge> = reg.add("build_info", "Build information");
+        build.get_or_create(&[("version", env!("CARGO_PKG_VERSION").into())]).set(1);
         let round_trip = "Round-trip time to a validator, by index";
         Self {
+            role: reg.add("role", "The current role of the node, always 1"),
             height: reg.add("height", "Height of the newest final block"),
             view: reg.add("view", "Current consensus view"),
             epoch: reg.add("epoch", "Current validator set epoch"),
@@ -81,7 +83,9 @@ impl Gauges {
                 "Whether transactions are refused because of load, 1 or 0",
             ),
             evictions: reg.add("mempool_evictions", "Pending transactions that were evicted"),
-            has_dice: reg.add("dice_available", "Whether dice can be rolled, 1 or 0"),
+            has_dice: OptionalIntGauge(
+                reg.add("dice_available", "Whether dice can be rolled, 1 or 0"),
+            ),
             round_trips: reg.with_unit("round_trip", round_trip, Unit::Seconds),
             unreachable: reg
                 .add("peers_unreachable", "Unreachable peers from settings and tickets"),
@@ -89,8 +93,12 @@ impl Gauges {
             waiting: reg.add("waiting_transactions", "Pending transactions"),
             relayed: reg.add("relay_messages", "Messages handled by a relay, by result"),
             services: reg.add("service_health", "Whether a service is healthy, 1 or 0"),
-            memory: reg.with_unit("resident_memory", "Resident memory of the process", Unit::Bytes),
-            files: reg.add("open_files", "Open file descriptors of the process"),
+            memory: OptionalIntGauge(reg.with_unit(
+                "resident_memory",
+                "Resident memory of the process",
+                Unit::Bytes,
+            )),
+            files: OptionalIntGauge(reg.add("open_files", "Open file descriptors of the process")),
             scrape: Mutex::new(()),
         }
     }
@@ -113,14 +121,16 @@ impl Gauges {
         for (name, is_healthy) in parts {
             self.services.get_or_create(&[("service_name", name)]).set(is_healthy.into());
         }
-        self.memory.set(memory::resident_bytes().unwrap_or_default());
-        self.files.set(process::open_files().unwrap_or_default());
+        self.memory.set(memory::resident_bytes());
+        self.files.set(process::open_files());
         guard
     }
 
     /// Applies `status`. A recent block proves that a quorum exists, even if it is not connected
     /// here.
     fn follow(&self, status: &Status, is_fresh: bool) {
+        self.role.clear();
+        self.role.get_or_create(&[("role", role(status).into())]).set(1);
         self.height.set(status.height.0);
         self.view.set(status.view.0);
         self.epoch.set(status.epoch.0);
@@ -146,7 +156,9 @@ impl Gauges {
             // The node may have left the validator set at an epoch change.
             None => self.votes.clear(),
         }
-        self.has_dice.set((status.insecure_dealer || status.dice.version.is_some()).into());
+        let has_dice = status.insecure_dealer || status.dice.version.is_some();
+        let follows_dice = !status.light && status.relay.is_none();
+        self.has_dice.set(follows_dice.then_some(has_dice.into()));
         self.round_trips.clear();
         for peer in &status.peers {
             if let (Some(validator), Some(time)) = (peer.validator, peer.round_trip) {
@@ -170,7 +182,16 @@ impl Gauges {
     }
 }
 
-/// How many validators the node reaches, itself included.
+fn role(status: &Status) -> &'static str {
+    match status.validator {
+        Some(_) => "validator",
+        None if status.relay.is_some() => "relay",
+        None if status.light => "light",
+        None => "player",
+    }
+}
+
+/// Returns the number of validators that the node reaches, itself included.
 fn reached(status: &Status) -> u64 {
     present(status).chain(status.validator).collect::<BTreeSet<u16>>().len() as u64
 }

@@ -23,7 +23,7 @@ use gauges::Gauges;
 const PREFIX: &str = "bitcraps";
 
 /// A gauge that is omitted until it has a value.
-struct OptionalGauge(Family<[(&'static str, &'static str); 0], FloatGauge>);
+struct OptionalGauge(Family<NoLabels, FloatGauge>);
 
 impl OptionalGauge {
     fn set(&self, value: f64) {
@@ -35,6 +35,21 @@ impl OptionalGauge {
     }
 }
 
+/// An integer gauge that is omitted while its value is unknown.
+struct OptionalIntGauge(Family<NoLabels, IntGauge>);
+
+impl OptionalIntGauge {
+    fn set(&self, value: Option<u64>) {
+        match value {
+            Some(value) => {
+                self.0.get_or_create(&[]).set(value);
+            }
+            None => self.0.clear(),
+        }
+    }
+}
+
+type NoLabels = [(&'static str, &'static str); 0];
 /// One label and its value.
 type Label = [(&'static str, String); 1];
 type IntGauge = Gauge<u64, AtomicU64>;
