@@ -39,7 +39,7 @@ impl Guest {
         self.rights.chat
     }
 
-    /// Returns the remaining budget as of the last bet, if the plugin may play.
+    /// Returns the remaining budget as of the last bet or status request, if the plugin may play.
     pub fn left(&self) -> Option<u64> {
         self.purse.as_ref().map(|purse| purse.left())
     }

@@ -27,6 +27,9 @@ struct State {
     counted: BTreeMap<u32, Played>,
     /// Bets that may not be in the account's history yet.
     open: Vec<Open>,
+    /// The height from which `open` has all of the plugin's bets, once known. Bets from before a
+    /// restart are only in the history.
+    open_since: Option<u64>,
 }
 
 /// The persistent state, so that a restart does not reset the budget.
@@ -56,6 +59,7 @@ struct Open {
 pub(super) struct Reserved(StdArc<OnceLock<TransactionId>>);
 
 /// A request to reserve chips for a bet.
+#[derive(Clone, Copy)]
 pub(super) struct Wanted {
     pub(super) player: PeerId,
     pub(super) table: u32,
@@ -73,16 +77,30 @@ impl Purse {
         let record = serde_json::from_slice::<Record>(&text).ok();
         let record = record.filter(|record| record.budget == budget);
         let record = record.unwrap_or(Record { budget, ..Record::default() });
-        let state = State { record, counted: BTreeMap::new(), open: Vec::new() };
+        let open_since = record.tables.is_empty().then_some(0);
+        let state = State { record, counted: BTreeMap::new(), open: Vec::new(), open_since };
         Self { file, state: Mutex::new(state) }
     }
 
-    /// Returns the remaining budget as of the last bet.
+    /// Returns the remaining budget as of the last count.
     pub(super) fn left(&self) -> u64 {
         lock(&self.state).left()
     }
 
-    /// Reserves chips for a bet. Blocks while it reads the player's history.
+    /// Counts the player's history as far as it is indexed. `height` is that of the latest finalized
+    /// block. Blocks while it reads.
+    pub(super) fn count(
+        &self,
+        player: PeerId,
+        height: u64,
+        history: &History,
+        hub: &Hub,
+    ) -> Result<(), Failure> {
+        lock(&self.state).count(player, height, history, hub).map(drop)
+    }
+
+    /// Reserves chips for a bet. Blocks while it reads the player's history. Fails with
+    /// [`Code::Busy`] if the decision depends on blocks that are not indexed yet.
     pub(super) fn reserve(
         &self,
         wanted: &Wanted,
@@ -101,33 +119,8 @@ impl Purse {
             })?;
             state.record = record;
         }
-        // Read the outcomes first, so that the history includes every bet seen as finalized.
-        let outcomes = state.open.iter().map(|open| open.id.get().map(|id| hub.outcome(*id)));
-        let outcomes: Vec<Option<Outcome>> = outcomes.collect();
-        let mut reached = u64::MAX;
-        for (table, since) in state.record.tables.clone() {
-            let begins = || Played::with_stakes(since.stakes);
-            let counted = state.counted.entry(table).or_insert_with(begins);
-            reached = reached.min(history.follow_play(player, table, since.height, counted)?);
-        }
-        if reached < height {
-            let message = "the node is still computing the plugin's budget; try again in a moment";
-            return Err(Failure::new(Code::Busy, message));
-        }
-        let mut outcomes = outcomes.into_iter();
-        state.open.retain(|_| match outcomes.next().flatten() {
-            None | Some(Outcome::Waiting) => true,
-            Some(Outcome::Final { height, .. }) => height.0 > reached,
-            Some(Outcome::Failed { .. } | Outcome::Unknown) => false,
-        });
-        let left = state.left();
-        if price > left {
-            let budget = state.record.budget;
-            let message = format!(
-                "this bet costs {price} chips, and {left} are left of the plugin's budget of {budget}"
-            );
-            return Err(Failure::new(Code::Refused, message));
-        }
+        let reached = state.count(player, height, history, hub)?;
+        state.admit(price, reached, height)?;
         let id = StdArc::new(OnceLock::new());
         state.open.push(Open { price, id: id.clone() });
         Ok(Reserved(id))
@@ -135,6 +128,52 @@ impl Purse {
 }
 
 impl State {
+    /// Updates the counts, and returns the height up to which they are complete.
+    fn count(
+        &mut self,
+        player: PeerId,
+        height: u64,
+        history: &History,
+        hub: &Hub,
+    ) -> Result<u64, Failure> {
+        // Read the outcomes first, so that the history includes every bet seen as finalized.
+        let outcomes = self.open.iter().map(|open| open.id.get().map(|id| hub.outcome(*id)));
+        let outcomes: Vec<Option<Outcome>> = outcomes.collect();
+        let mut reached = u64::MAX;
+        for (&table, since) in &self.record.tables {
+            let begins = || Played::with_stakes(since.stakes);
+            let counted = self.counted.entry(table).or_insert_with(begins);
+            reached = reached.min(history.follow_play(player, table, since.height, counted)?);
+        }
+        let mut outcomes = outcomes.into_iter();
+        self.open.retain(|_| match outcomes.next().flatten() {
+            None | Some(Outcome::Waiting) => true,
+            Some(Outcome::Final { height, .. }) => height.0 > reached,
+            Some(Outcome::Unknown) => height > reached,
+            Some(Outcome::Failed { .. }) => false,
+        });
+        Ok(reached)
+    }
+
+    /// Checks that the budget covers `price`, given counts up to `reached` of `height` blocks.
+    ///
+    /// The index may lag: bets that it lacks are in `open`, and count as lost.
+    fn admit(&mut self, price: u64, reached: u64, height: u64) -> Result<(), Failure> {
+        let has_all_bets = reached >= *self.open_since.get_or_insert(height);
+        let (left, budget) = (self.left(), self.record.budget);
+        if has_all_bets && price <= left {
+            return Ok(());
+        }
+        if reached < height {
+            let message = "the node is still computing the plugin's budget; try again in a moment";
+            return Err(Failure::new(Code::Busy, message));
+        }
+        let message = format!(
+            "this bet costs {price} chips, and {left} are left of the plugin's budget of {budget}"
+        );
+        Err(Failure::new(Code::Refused, message))
+    }
+
     fn left(&mut self) -> u64 {
         // Releases reservations that were dropped without a transaction.
         self.open
@@ -149,5 +188,30 @@ impl Reserved {
     /// Ties the reservation to the submitted transaction.
     pub(super) fn submitted(self, id: TransactionId) {
         self.0.get_or_init(|| id);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn lagging_history_delays_only_bets_that_depend_on_it() {
+        let directory = tempfile::tempdir().unwrap();
+        let file = directory.path().join("bot.budget");
+        let admit = |purse: &Purse, price, reached, height| {
+            lock(&purse.state).admit(price, reached, height).map_err(|failure| failure.code)
+        };
+        let new = Purse::open(100, file.clone());
+        let id = StdArc::new(OnceLock::new());
+        lock(&new.state).open.push(Open { price: 60, id: id.clone() });
+        assert_eq!(admit(&new, 40, 1, 9), Ok(()));
+        assert_eq!(admit(&new, 41, 1, 9), Err(Code::Busy));
+        assert_eq!(admit(&new, 41, 9, 9), Err(Code::Refused));
+
+        std::fs::write(&file, r#"{"budget":100,"tables":{"1":{"height":2,"stakes":0}}}"#).unwrap();
+        let restarted = Purse::open(100, file);
+        assert_eq!(admit(&restarted, 1, 8, 9), Err(Code::Busy));
+        assert_eq!(admit(&restarted, 1, 9, 20), Ok(()));
     }
 }

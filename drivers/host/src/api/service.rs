@@ -240,7 +240,10 @@ impl Service {
         }
         let handle = &self.handle;
         Ok(match route {
-            Route::Status => Answer::of(&self.condition()),
+            Route::Status => {
+                self.count_budgets().await;
+                Answer::of(&self.condition())
+            }
             Route::Metrics => Answer::metrics(handle.metrics()),
             Route::Health(probe) => Answer::of(&probe.examine(Some(handle))),
             Route::Supply => Answer::of(&ask::query(handle, super::EscrowedSupply::of).await?),

@@ -123,8 +123,13 @@ pub fn lower_thread_priority() {
 impl History {
     /// Waits until the block at `height` is indexed, for up to 15 seconds.
     pub async fn catch_up(&self, height: u64) {
+        self.catch_up_within(height, CATCH_UP_TIMEOUT).await;
+    }
+
+    /// Waits until the block at `height` is indexed, for up to `timeout` and the current batch.
+    pub async fn catch_up_within(&self, height: u64, timeout: Duration) {
         let (reply, done) = oneshot::channel();
-        let until = Instant::now() + CATCH_UP_TIMEOUT;
+        let until = Instant::now() + timeout;
         if self.waiters.send(Waiter { height, until, reply }).is_ok() {
             // The sender is dropped if indexing failed, which the following read reports.
             let _ = done.await;

@@ -47,11 +47,19 @@ impl History {
                 now.next = first_since(book.entries, |number| Ok(entry(number)?.height > since))?;
             }
             let at_tables = reading.open_table(AT_TABLES)?;
-            for found in at_tables.range((book.id, table, now.next)..=(book.id, table, u64::MAX))? {
-                let Entry { change, what, .. } = entry(found?.0.value().2)?;
-                now.change += if what.is_play() { change } else { 0 };
-            }
+            let uncounted = (book.id, table, now.next)..=(book.id, table, u64::MAX);
             now.next = book.entries + 1;
+            for found in at_tables.range(uncounted)? {
+                let number = found?.0.value().2;
+                let Entry { change, what, height, .. } = entry(number)?;
+                // The index may have advanced since `facts` was read.
+                if height > facts.height {
+                    now.next = number;
+                    break;
+                }
+                // An earlier call may have found the index still short of `since`.
+                now.change += if what.is_play() && height > since { change } else { 0 };
+            }
             *played = now;
             Ok(())
         })?;

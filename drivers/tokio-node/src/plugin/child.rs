@@ -2,7 +2,6 @@
 
 use std::ffi::OsString;
 use std::io;
-use std::os::unix::fs::DirBuilderExt as _;
 use std::process::{ExitStatus, Stdio};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
@@ -18,6 +17,7 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
 
+use super::reaper::Reaper;
 use super::{STABLE_AFTER, Supervisor, program, search_path};
 
 /// The time between SIGTERM and SIGKILL.
@@ -75,6 +75,7 @@ impl Supervisor {
             }
         };
         let group = child.id().and_then(|id| Pid::from_raw(id.cast_signed()));
+        let _reaper = group.and_then(|group| self.start_reaper(group));
         // If this fails, the plugin runs at the node's priority.
         let _ = setpriority_process(group, NICE);
         let last_error = Arc::<Mutex<String>>::default();
@@ -119,19 +120,35 @@ impl Supervisor {
     }
 
     fn start(&self) -> io::Result<Child> {
-        std::fs::DirBuilder::new().recursive(true).mode(0o700).create(&self.directory)?;
-        let mut command = Command::new(program(&self.plugin, &self.directory));
-        command.args(&self.plugin.run[1..]).current_dir(&self.directory).env_clear();
+        bitcraps_host::files::create_private_directory(&self.directory)?;
+        // A relative path would be resolved again after the change of directory.
+        let directory = std::path::absolute(&self.directory)?;
+        let mut command = Command::new(program(&self.plugin, &directory));
+        command.args(&self.plugin.run[1..]).current_dir(&directory).env_clear();
         let path = std::env::join_paths(search_path()).unwrap_or_else(|_| OsString::new());
         let known =
             INHERITED_VARIABLES.iter().filter_map(|name| Some((name, std::env::var_os(name)?)));
         command.env("PATH", path).envs(known);
         // Points `bitcraps` commands at the plugin's own socket.
-        command.env("BITCRAPS_DATA_DIR", std::path::absolute(&self.directory)?);
+        command.env("BITCRAPS_DATA_DIR", &directory);
         command.envs(&self.plugin.environment);
         command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
         // With a separate process group, Ctrl-C reaches only the node, which then stops the plugin.
         command.process_group(0).kill_on_drop(true).spawn()
+    }
+
+    fn start_reaper(&self, group: Pid) -> Option<Reaper> {
+        // The kernel ends a container's processes with its first one, and images may have no shell.
+        if rustix::process::getpid().is_init() {
+            return None;
+        }
+        let warn = |error: &io::Error| {
+            tracing::warn!(
+                plugin = self.plugin.name, %error,
+                "cannot start /bin/sh; if the node is killed, stop the plugin yourself"
+            );
+        };
+        Reaper::start(group).inspect_err(warn).ok()
     }
 
     /// Writes events to the plugin's standard input while it runs.

@@ -2,8 +2,10 @@
 //! after a failure. The node never blocks on a plugin.
 
 mod child;
+mod reaper;
 
 use std::collections::BTreeSet;
+use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
@@ -167,20 +169,36 @@ fn program(plugin: &Plugin, directory: &Path) -> PathBuf {
     if program.components().count() > 1 { directory.join(program) } else { program.into() }
 }
 
-/// Returns an error message for each enabled plugin whose executable cannot be found.
+/// Returns an error message for each enabled plugin whose program is missing or not executable.
 pub fn missing(config: &Config) -> Vec<String> {
     let enabled = config.plugins.value.iter().filter(|plugin| plugin.enabled);
     let errors = enabled.filter_map(|plugin| {
         let directory = config.data_dir.value.join(PLUGINS_DIR).join(&plugin.name);
-        let program = program(plugin, &directory);
-        let exists = match program.components().count() {
-            1 => search_path().any(|folder| folder.join(&program).is_file()),
-            _ => program.is_file(),
-        };
-        let (name, program) = (&plugin.name, program.display());
-        (!exists).then(|| format!("plugin {name}: run: cannot find {program}"))
+        let problem = check_program(plugin, &directory).err()?;
+        Some(format!("plugin {}: run: {problem}", plugin.name))
     });
     errors.collect()
+}
+
+/// Looks for a plugin's program as its process will: from its directory, and with its `PATH`.
+fn check_program(plugin: &Plugin, directory: &Path) -> Result<(), String> {
+    let program = program(plugin, directory);
+    let folders: Vec<PathBuf> = match plugin.environment.get("PATH") {
+        Some(path) => std::env::split_paths(path).collect(),
+        None => search_path().collect(),
+    };
+    let mut files = match program.components().count() {
+        1 => folders.iter().map(|folder| directory.join(folder).join(&program)).collect(),
+        _ => vec![program.clone()],
+    };
+    files.retain(|file| file.is_file());
+    let is_executable =
+        |file: &PathBuf| file.metadata().is_ok_and(|it| it.permissions().mode() & 0o111 != 0);
+    match files.first() {
+        None => Err(format!("cannot find {}", program.display())),
+        Some(_) if files.iter().any(is_executable) => Ok(()),
+        Some(file) => Err(format!("{0} is not executable; run: chmod +x {0}", file.display())),
+    }
 }
 
 /// Returns the directories in `PATH`, followed by the directory of this executable.

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use bitcraps_host::api::{Code, OperationRequest, PluginView, StatusView};
 use bitcraps_tokio::client::{Client, ClientError};
-use rustix::process::{Pid, Signal, kill_process};
+use rustix::process::{Pid, Signal, kill_process, test_kill_process};
 use serde_json::Value;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpListener;
@@ -229,18 +229,23 @@ async fn the_ledger_is_whole_and_a_name_in_it_stays_a_name() {
     assert_eq!(more.len(), found.len() + 1, "{more:?}");
 }
 
-/// A chat that takes messages, and what it is told.
+/// Starts a chat service that rate-limits every other request. Returns its URL and messages.
 async fn chat() -> (String, mpsc::UnboundedReceiver<String>) {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let url = format!("http://{}/hook", listener.local_addr().unwrap());
     let (sender, told) = mpsc::unbounded_channel();
     tokio::spawn(async move {
-        loop {
+        for is_limited in [true, false].into_iter().cycle() {
             let (mut stream, _) = listener.accept().await.unwrap();
             let mut request = Vec::new();
             // The body is one JSON object, and the last thing that comes.
             while !request.ends_with(b"}") {
                 assert_ne!(stream.read_buf(&mut request).await.unwrap(), 0);
+            }
+            if is_limited {
+                let refusal = b"HTTP/1.1 429 Too Many Requests\r\nRetry-After: 0\r\n\r\n";
+                stream.write_all(refusal).await.unwrap();
+                continue;
             }
             stream
                 .write_all(b"HTTP/1.1 204 No Content\r\nConnection: close\r\n\r\n")
@@ -340,7 +345,25 @@ async fn a_node_that_stops_ends_its_plugins_whether_they_want_or_not() {
     let ended = timeout(TIMEOUT, process.wait()).await.unwrap().unwrap();
     assert!(ended.success());
     assert_eq!(std::fs::read_to_string(said).unwrap(), "bye\n");
-    assert!(!Path::new("/proc").join(id.trim()).exists());
+    assert!(test_kill_process(Pid::from_raw(id.trim().parse().unwrap()).unwrap()).is_err());
+}
+
+#[tokio::test]
+async fn a_killed_node_takes_its_plugins_and_their_children_with_it() {
+    let mut cluster = Cluster::start(1).await;
+    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let port = listener.local_addr().unwrap().port();
+    // The connection is open while either process lives. Neither reads after the first event.
+    let plugins = format!(
+        "[[plugin]]\nname = 'deaf'\nrun = ['bash', '-c', 'trap \"\" TERM; \
+         exec 3<>/dev/tcp/127.0.0.1/{port}; read event; sleep 600 & echo >&3; wait']\n"
+    );
+    with_plugins(&mut cluster, 0, &plugins).await;
+    let (mut stream, _) = timeout(TIMEOUT, listener.accept()).await.unwrap().unwrap();
+    cluster.members[0].open_table(1000).await;
+    assert_eq!(timeout(TIMEOUT, stream.read_u8()).await.unwrap().unwrap(), b'\n');
+    cluster.kill(0).await;
+    assert_eq!(timeout(TIMEOUT, stream.read(&mut [0])).await.unwrap().unwrap(), 0);
 }
 
 #[tokio::test]
@@ -362,6 +385,11 @@ async fn settings_and_status_tell_of_plugins() {
     let said = String::from_utf8_lossy(&output.stderr);
     assert_eq!(output.status.code(), Some(2), "{said}");
     assert!(said.contains("plugin b: run: cannot find"), "{said}");
+    std::fs::create_dir(home.join("plugins/b")).unwrap();
+    std::fs::write(home.join("plugins/b/missing"), "#!/bin/sh\n").unwrap();
+    let output = command(Path::new(BITCRAPS), &home, &["config", "check"]).output().await.unwrap();
+    let said = String::from_utf8_lossy(&output.stderr);
+    assert!(said.contains("is not executable; run: chmod +x"), "{said}");
 }
 
 #[tokio::test]
@@ -381,4 +409,9 @@ async fn a_plugin_has_its_own_idempotency_keys_and_retries_cost_no_budget() {
         assert_eq!(code(stake("b").await), Some(Code::Refused));
         assert_eq!(owner.seat(table, None).await.unwrap().on_table, 10);
     }
+    let owner = with_plugins(&mut cluster, 0, settings).await;
+    until("the status shows the spent budget before any new bet", async || {
+        (plugin(&owner, "bot").await.left == Some(0)).then_some(())
+    })
+    .await;
 }

@@ -2,6 +2,7 @@
 
 use std::pin::pin;
 use std::sync::atomic::Ordering;
+use std::time::Duration;
 
 use bitcraps_api::no_table;
 use bitcraps_protocol::chain::TableId;
@@ -15,6 +16,9 @@ use super::{
     elsewhere, parse,
 };
 use crate::sys::sync::{StdArc, lock};
+
+/// How long a bet waits for the history before the budget is checked without the newest blocks.
+const HISTORY_TIMEOUT: Duration = Duration::from_secs(1);
 
 impl Service {
     /// Updates a plugin's entry in the node's status.
@@ -95,8 +99,32 @@ impl Service {
             Ok::<_, Failure>(Wanted { player, table: id.0, price, stakes, height })
         };
         let wanted = ask::query(&self.handle, find).await??;
-        history.catch_up(wanted.height).await;
-        let hub = self.hub.clone();
-        elsewhere(move || purse.reserve(&wanted, &history, &hub)).await
+        let reserve = || {
+            let (purse, history, hub) = (purse.clone(), history.clone(), self.hub.clone());
+            elsewhere(move || purse.reserve(&wanted, &history, &hub))
+        };
+        history.catch_up_within(wanted.height, HISTORY_TIMEOUT).await;
+        match reserve().await {
+            Err(failure) if failure.code == Code::Busy => {
+                history.catch_up(wanted.height).await;
+                reserve().await
+            }
+            reserved => reserved,
+        }
+    }
+
+    /// Updates the plugins' remaining budgets from the history, as far as it is indexed.
+    pub(super) async fn count_budgets(&self) {
+        let purses: Vec<_> =
+            lock(&self.plugins).iter().filter_map(|(_, guest)| guest.purse().cloned()).collect();
+        let Some(history) = self.handle.history().filter(|_| !purses.is_empty()) else { return };
+        let (status, hub) = (self.handle.status(), self.hub.clone());
+        let (player, height) = (status.peer, status.height.0);
+        let count =
+            move || purses.iter().try_for_each(|it| it.count(player, height, &history, &hub));
+        // The status must not depend on the history; it then shows the previous count.
+        if let Err(failure) = elsewhere(count).await {
+            tracing::debug!(error = failure.message, "cannot count the plugins' budgets");
+        }
     }
 }
