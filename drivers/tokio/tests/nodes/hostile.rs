@@ -40,6 +40,7 @@ use tokio::process::Child;
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 
 use crate::cluster::{Cluster, Member, TIMEOUT, until};
+use crate::support::has_loopback_aliases;
 
 /// Bytes by which a node's resident memory may have grown after everything.
 const GROWTH: u64 = 48 * 1024 * 1024;
@@ -349,6 +350,9 @@ async fn is_well(cluster: &Cluster, member: &Member, before: u64) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn whoever_does_not_speak_the_protocol_loses_the_connection() {
+    if !has_loopback_aliases() {
+        return;
+    }
     let cluster = Cluster::start(1).await;
     let member = &cluster.members[0];
     member.open_table(1000).await;
@@ -393,6 +397,9 @@ async fn whoever_does_not_speak_the_protocol_loses_the_connection() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_false_handshake_is_a_fault_by_name() {
+    if !has_loopback_aliases() {
+        return;
+    }
     let cluster = Cluster::start(1).await;
     let member = &cluster.members[0];
     let before = (cluster.level().await, resident_bytes(member));
@@ -448,6 +455,9 @@ async fn expect(events: &mut Events, mut stream: TcpStream, fault: &str) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn whoever_stalls_or_dribbles_loses_the_connection_in_time() {
+    if !has_loopback_aliases() {
+        return;
+    }
     let cluster = Cluster::start(1).await;
     let member = &cluster.members[0];
     let before = (cluster.level().await, resident_bytes(member));
@@ -485,6 +495,9 @@ async fn whoever_stalls_or_dribbles_loses_the_connection_in_time() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_flood_of_connections_is_held_off_and_leaves_the_validators_linked() {
+    if !has_loopback_aliases() {
+        return;
+    }
     let cluster = Cluster::start(4).await;
     let member = &cluster.members[0];
     cluster.members[1].pay(&member.address().await).await;
@@ -518,6 +531,9 @@ async fn a_flood_of_connections_is_held_off_and_leaves_the_validators_linked() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_admitted_cheat_loses_its_link_and_moves_nothing() {
+    if !has_loopback_aliases() {
+        return;
+    }
     let cluster = Cluster::start(4).await;
     let member = &cluster.members[0];
     member.open_table(1000).await;
@@ -602,6 +618,9 @@ async fn an_admitted_cheat_loses_its_link_and_moves_nothing() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn whoever_is_denied_or_banned_is_kept_out_and_status_says_so() {
+    if !has_loopback_aliases() {
+        return;
+    }
     let (cheat, denied) = (keypair(1), format!("peer:{}", keypair(5).peer()));
     let deny = format!("address:127.0.0.6,{denied}");
     let flags = ["--deny", &deny, "--allow", "address:127.0.0.1"];
@@ -646,6 +665,9 @@ fn same_bytes<T: Serialize + for<'a> Deserialize<'a>>(parts: &impl Serialize) ->
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_flood_of_messages_costs_the_link_or_is_borne() {
+    if !has_loopback_aliases() {
+        return;
+    }
     let cluster = Cluster::start(4).await;
     let member = &cluster.members[0];
     let before = (cluster.level().await, resident_bytes(member));
@@ -710,6 +732,9 @@ const HONEST_SHARE_PERCENT: u32 = 10;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn honest_traffic_keeps_its_share_through_floods() {
+    if !has_loopback_aliases() {
+        return;
+    }
     let cluster = Cluster::start(4).await;
     let (member, to) = (&cluster.members[0], cluster.members[1].address().await);
     let before = (cluster.level().await, resident_bytes(member));
@@ -754,6 +779,9 @@ async fn honest_traffic_keeps_its_share_through_floods() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_replayed_transaction_moves_its_chips_once() {
+    if !has_loopback_aliases() {
+        return;
+    }
     let cluster = Cluster::start(4).await;
     let (member, other) = (&cluster.members[0], &cluster.members[1]);
     let player = keypair(1);
@@ -820,6 +848,9 @@ async fn a_replayed_transaction_moves_its_chips_once() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_validator_that_contradicts_itself_is_marked_and_left_out_without_a_vote() {
+    if !has_loopback_aliases() {
+        return;
+    }
     let mut cluster = Cluster::start(4).await;
     let traitor = Identity::load(&cluster.members[3].data_dir, None).unwrap().unwrap();
     cluster.kill(3).await;

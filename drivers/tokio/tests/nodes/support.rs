@@ -28,6 +28,18 @@ pub(crate) fn has(program: &str, what: &str) -> bool {
     found
 }
 
+/// Returns whether sockets can bind 127.0.0.2 and above, and reports it if not. By default, macOS
+/// has only 127.0.0.1.
+pub(crate) fn has_loopback_aliases() -> bool {
+    let found =
+        ["127.0.0.2:0", "127.0.0.254:0"].iter().all(|it| std::net::UdpSocket::bind(it).is_ok());
+    if !found {
+        let reason = "a test that needs more loopback addresses; see .github/CONTRIBUTING.md";
+        writeln!(std::io::stderr(), "LEFT OUT: {reason}").unwrap();
+    }
+    found
+}
+
 /// The data directory of the only validator of a network, with a million chips.
 pub(crate) fn one_validator(directory: &Path) -> (PathBuf, Address) {
     let node = directory.join("node");
