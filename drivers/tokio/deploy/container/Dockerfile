@@ -5,19 +5,21 @@ FROM rust:1.95.0-slim-bookworm AS build
 ENV RUSTUP_TOOLCHAIN=1.95.0
 WORKDIR /source
 COPY . .
-RUN cargo build --profile dist --locked --package bitcraps-tokio \
+RUN cargo build --profile dist --locked --package bitcraps-tokio --features s3,internet \
     && install -D -t /image/usr/local/bin target/dist/bitcraps target/dist/bitcraps-player \
     && install -d -m 0700 -o 65532 -g 65532 /image/data
 
 FROM gcr.io/distroless/cc-debian12:nonroot
 COPY --from=build --chown=65532:65532 /image/data /data
 COPY --from=build /image/usr/local/bin/ /usr/local/bin/
+# Without BITCRAPS_LISTEN, a node that has joined picks a random port.
 ENV BITCRAPS_DATA_DIR=/data \
+    BITCRAPS_LISTEN=0.0.0.0:7711 \
     BITCRAPS_PROFILE=server \
     BITCRAPS_MONITOR=0.0.0.0:7714
 USER 65532:65532
 VOLUME /data
-EXPOSE 7711 7714
+EXPOSE 7711 7713 7714
 HEALTHCHECK --interval=30s --timeout=10s --start-period=30m CMD ["/usr/local/bin/bitcraps", "health", "live"]
 ENTRYPOINT ["/usr/local/bin/bitcraps"]
 CMD ["node"]

@@ -1,4 +1,4 @@
-# Four validators that form a network by themselves: kubectl apply -f bitcraps.yaml
+# Four validators that form a network by themselves. See drivers/tokio/docs/deploying.md.
 apiVersion: v1
 kind: Service
 metadata:
@@ -12,6 +12,53 @@ spec:
   ports:
     - { name: peers, port: 7711 }
     - { name: monitor, port: 7714 }
+---
+# One Service for each validator, for players outside the cluster.
+apiVersion: v1
+kind: Service
+metadata:
+  name: bitcraps-0-public
+  labels: { app: bitcraps }
+spec:
+  type: NodePort
+  selector: { statefulset.kubernetes.io/pod-name: bitcraps-0 }
+  ports:
+    - { name: peers, port: 7711, nodePort: 30720 }
+    # Browsers must always reach the same node, which keeps their spare keys.
+    - { name: web, port: 7713, nodePort: 30713 }
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: bitcraps-1-public
+  labels: { app: bitcraps }
+spec:
+  type: NodePort
+  selector: { statefulset.kubernetes.io/pod-name: bitcraps-1 }
+  ports:
+    - { name: peers, port: 7711, nodePort: 30721 }
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: bitcraps-2-public
+  labels: { app: bitcraps }
+spec:
+  type: NodePort
+  selector: { statefulset.kubernetes.io/pod-name: bitcraps-2 }
+  ports:
+    - { name: peers, port: 7711, nodePort: 30722 }
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: bitcraps-3-public
+  labels: { app: bitcraps }
+spec:
+  type: NodePort
+  selector: { statefulset.kubernetes.io/pod-name: bitcraps-3 }
+  ports:
+    - { name: peers, port: 7711, nodePort: 30723 }
 ---
 apiVersion: apps/v1
 kind: StatefulSet
@@ -33,6 +80,7 @@ spec:
         prometheus.io/port: "7714"
     spec:
       automountServiceAccountToken: false
+      enableServiceLinks: false
       terminationGracePeriodSeconds: 15
       securityContext:
         runAsNonRoot: true
@@ -55,11 +103,19 @@ spec:
           imagePullPolicy: IfNotPresent
           args: [node]
           env:
-            - name: POD
+            # The host at which players reach the node ports.
+            - name: PUBLIC_HOST
               valueFrom:
-                fieldRef: { fieldPath: metadata.name }
+                fieldRef: { fieldPath: status.hostIP }
+            - name: INDEX
+              valueFrom:
+                fieldRef: { fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']" }
             - name: BITCRAPS_ADVERTISE
-              value: $(POD).bitcraps:7711
+              value: $(PUBLIC_HOST):3072$(INDEX)
+            - name: BITCRAPS_WEB
+              value: 0.0.0.0:7713
+            - name: BITCRAPS_WEB_URL
+              value: http://$(PUBLIC_HOST):30713/
             - name: BITCRAPS_FOUND
               value: bitcraps-0.bitcraps:7714,bitcraps-1.bitcraps:7714,bitcraps-2.bitcraps:7714,bitcraps-3.bitcraps:7714
             - name: BITCRAPS_PEERS
@@ -69,6 +125,7 @@ spec:
               value: /data/node
           ports:
             - { name: peers, containerPort: 7711 }
+            - { name: web, containerPort: 7713 }
             - { name: monitor, containerPort: 7714 }
           startupProbe:
             httpGet: { path: /health/startup, port: monitor }
@@ -122,8 +179,8 @@ spec:
     matchLabels: { app: bitcraps }
   policyTypes: [Ingress, Egress]
   ingress:
-    # Other nodes, wherever they are.
-    - ports: [{ port: peers }]
+    # Nodes and browsers, from anywhere.
+    - ports: [{ port: peers }, { port: web }]
     # Health and metrics, for this cluster alone.
     - from:
         - namespaceSelector: {}
@@ -132,6 +189,11 @@ spec:
     - ports:
         - { port: 53, protocol: UDP }
         - { port: 53, protocol: TCP }
-    - ports:
-        - { port: 7711 }
-        - { port: 7714 }
+    - to:
+        - podSelector:
+            matchLabels: { app: bitcraps }
+      ports: [{ port: peers }, { port: monitor }]
+    # Players, who listen on random ports, and HTTPS for buckets, gateways and webhooks.
+    - to:
+        - ipBlock: { cidr: 0.0.0.0/0, except: [169.254.0.0/16] }
+        - ipBlock: { cidr: "2000::/3" }

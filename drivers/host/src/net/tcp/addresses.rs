@@ -18,6 +18,8 @@ pub struct Addresses {
     advertised: Vec<String>,
     /// The bootstrap peers.
     peers: Vec<String>,
+    /// Hosts that players cannot reach, and that tickets therefore omit.
+    internal: Vec<String>,
     /// The data directory that stores the port, if the port is automatic.
     port_store: Option<DataDir>,
 }
@@ -45,7 +47,9 @@ impl Addresses {
             && data_dir.was_invited()
             && config.listen.value.is_some_and(|listen| listen.port() == 0);
         let port_store = is_automatic.then(|| data_dir.clone());
-        Ok(Self { advertised: config.advertise.value.clone(), peers, port_store })
+        let advertised = config.advertise.value.clone();
+        let internal = internal_hosts(&config.found.value, &advertised);
+        Ok(Self { advertised, peers, internal, port_store })
     }
 
     /// Returns the configuration of a transport that listens on `listen`.
@@ -105,7 +109,8 @@ impl Addresses {
     /// outlives network changes. Resolve each with [`public_address`] when a ticket is created.
     pub fn lasting_hints(self, listens: Option<SocketAddr>) -> Vec<String> {
         let mut hints = self.own(listens);
-        hints.extend(self.peers);
+        let is_public = |peer: &String| !self.internal.iter().any(|it| it == host_of(peer));
+        hints.extend(self.peers.into_iter().filter(is_public));
         hints
     }
 
@@ -149,6 +154,18 @@ fn reachable(listens: SocketAddr) -> SocketAddr {
     routable_address(listens).unwrap_or(here)
 }
 
+/// Returns the founders' hosts if this node advertises another one. They are then names within a
+/// container network.
+fn internal_hosts(founders: &[String], advertised: &[String]) -> Vec<String> {
+    let hosts: Vec<String> = founders.iter().map(|founder| host_of(founder).into()).collect();
+    let is_other = |own: &String| !hosts.iter().any(|host| host == host_of(own));
+    if advertised.iter().any(is_other) { hosts } else { Vec::new() }
+}
+
+fn host_of(endpoint: &str) -> &str {
+    endpoint.rsplit_once(':').map_or(endpoint, |(host, _)| host)
+}
+
 /// Guesses the public address of a wildcard socket: the source address that the operating system
 /// would use for outgoing connections. No packet is sent.
 fn routable_address(listens: SocketAddr) -> Option<SocketAddr> {
@@ -179,6 +196,7 @@ mod tests {
         let addresses = |advertised: &[&str]| Addresses {
             advertised: advertised.iter().map(|it| (*it).to_owned()).collect(),
             peers: vec!["b.example:1".to_owned()],
+            internal: vec![],
             port_store: None,
         };
         assert_eq!(addresses(&[]).hints(None), ["b.example:1"]);
@@ -198,11 +216,27 @@ mod tests {
     }
 
     #[test]
+    fn hints_omit_the_founders_if_they_are_known_by_another_name_outside() {
+        let hints = |own: &str| {
+            let advertised = vec![own.to_owned()];
+            let internal = internal_hosts(&["a:7714".into(), "b:7714".into()], &advertised);
+            let peers = vec!["b:7711".into(), "c.example:1".into()];
+            Addresses { advertised, peers, internal, port_store: None }.hints(None)
+        };
+        assert_eq!(hints("a.example:2"), ["a.example:2", "c.example:1"]);
+        assert_eq!(hints("a:7711"), ["a:7711", "b:7711", "c.example:1"]);
+    }
+
+    #[test]
     fn the_last_port_is_reused_unless_it_is_taken() {
         let home = tempfile::tempdir().unwrap();
         let data_dir = DataDir::new(home.path());
-        let addresses =
-            Addresses { advertised: vec![], peers: vec![], port_store: Some(data_dir.clone()) };
+        let addresses = Addresses {
+            advertised: vec![],
+            peers: vec![],
+            internal: vec![],
+            port_store: Some(data_dir.clone()),
+        };
         let any = SocketAddr::from(([127, 0, 0, 1], 0));
         let chosen = || addresses.tcp(Some(any)).listen.unwrap();
         assert_eq!(chosen(), any);
