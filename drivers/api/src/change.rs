@@ -9,11 +9,12 @@ use alloc::vec::Vec;
 
 use bitcraps_protocol::beacon::threshold;
 use bitcraps_protocol::chain::{
-    Change, Council, Operation, Preparation, Proposal, State, ValidatorCard, rules,
+    Change, Council, Operation, PROPOSAL_MS, Preparation, Proposal, State, ValidatorCard, rules,
 };
 use bitcraps_protocol::event::Command;
 use bitcraps_protocol::identity::PeerId;
 use bitcraps_protocol::node::{Marked, Node};
+use bitcraps_protocol::time::BlockTime;
 use bitcraps_protocol::wire::List;
 use serde::{Deserialize, Serialize};
 
@@ -101,6 +102,10 @@ pub struct ChangesView {
     /// This node's own application, or the outcome of its last one since it started.
     #[serde(default)]
     pub application: Option<ApplicationView>,
+    /// In the response to a request: the id of its transaction, if the wait ended before that was
+    /// final. The other fields then do not include the request.
+    #[serde(default)]
+    pub pending: Option<String>,
 }
 
 /// A validator with proven misbehaviour.
@@ -156,6 +161,26 @@ pub struct ProposalView {
     pub joiners_missing: Vec<PersonView>,
     /// A human-readable summary.
     pub state: String,
+    /// The proposal's progress.
+    #[serde(default)]
+    pub stage: ProposalStage,
+}
+
+/// The progress of a proposal. One that takes effect is no longer listed.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum ProposalStage {
+    /// It awaits approvals.
+    #[default]
+    Open,
+    /// It is approved, and the next validators are generating their dice key.
+    Preparing,
+    /// Its preparation timed out, or another change displaced it. It can be approved again.
+    Lapsed,
+    /// It is older than 14 days, and must be proposed again.
+    Expired,
 }
 
 /// An approved change whose validators are generating their dice key.
@@ -303,8 +328,8 @@ pub fn changes(node: &Node) -> ChangesView {
     let council = state.council();
     let validators: Vec<PeerId> = council.map_or_else(founders, |it| it.peers().collect());
     let proposals = council.into_iter().flat_map(|council| {
-        let names = &names;
-        state.proposals().map(move |(peer, it)| ProposalView::of(peer, it, council, names))
+        let (names, now) = (&names, node.status().time);
+        state.proposals().map(move |(peer, it)| ProposalView::of(peer, it, council, names, now))
     });
     let preparing = council.and_then(|council| {
         let preparation = council.preparing.as_ref()?;
@@ -321,6 +346,7 @@ pub fn changes(node: &Node) -> ChangesView {
         preparing,
         applicants: Applications::of(node).views(&names),
         application: None,
+        pending: None,
         marked: node.standing().marked.iter().map(MarkView::of).collect(),
     }
 }
@@ -339,8 +365,14 @@ impl MarkView {
 }
 
 impl ProposalView {
-    fn of(proposer: PeerId, proposal: &Proposal, council: &Council, names: &Names<'_>) -> Self {
-        let Proposal { change, approvals, .. } = proposal;
+    fn of(
+        proposer: PeerId,
+        proposal: &Proposal,
+        council: &Council,
+        names: &Names<'_>,
+        now: BlockTime,
+    ) -> Self {
+        let Proposal { change, approvals, made } = proposal;
         let join: Vec<PeerId> = change.join.iter().map(|card| card.address.peer).collect();
         let (missing, unapproved) = council.lacks(proposal);
         let called = |peers: &[PeerId]| {
@@ -367,10 +399,27 @@ impl ProposalView {
         if !unapproved.is_empty() {
             awaited.push(called(&unapproved));
         }
-        let state = if awaited.is_empty() {
-            format!("{}: approved", list(&parts))
+        let stage = if council.preparing.as_ref().is_some_and(|it| it.change == change.hash()) {
+            ProposalStage::Preparing
+        } else if now > made.plus_millis(PROPOSAL_MS) {
+            ProposalStage::Expired
+        } else if awaited.is_empty() || !approvals.contains(&proposer) {
+            // Rules 2 keep the approvals of a failed change; rules 3 clear even the proposer's.
+            ProposalStage::Lapsed
         } else {
-            format!("{}, once approved by {}", list(&parts), list(&awaited))
+            ProposalStage::Open
+        };
+        let (what, who) = (list(&parts), list(&awaited));
+        let state = match stage {
+            ProposalStage::Open => format!("{what}, once approved by {who}"),
+            ProposalStage::Preparing => format!("{what}: approved, but not in effect yet"),
+            ProposalStage::Lapsed => format!(
+                "{what}, but it did not happen: the new validators were not ready in time, or \
+                 another change came first. To try again, {} must run: bitcraps network approve {}",
+                if who.is_empty() { "a validator" } else { &who },
+                proposer.short()
+            ),
+            ProposalStage::Expired => format!("{what}, but the proposal expired: propose it again"),
         };
         Self {
             proposer: names.person(&proposer),
@@ -382,6 +431,7 @@ impl ProposalView {
             approvals_missing: u16::try_from(missing).unwrap_or(u16::MAX),
             joiners_missing: names.people(&unapproved),
             state,
+            stage,
         }
     }
 }

@@ -54,7 +54,8 @@ pub use change::applicants::{
     ApplicantView, ApplicationStage, ApplicationView, Applications, Goal,
 };
 pub use change::{
-    ChangeRequest, ChangesView, MarkView, Names, PersonView, PreparationView, ProposalView, changes,
+    ChangeRequest, ChangesView, MarkView, Names, PersonView, PreparationView, ProposalStage,
+    ProposalView, changes,
 };
 pub use chat::{ChatRequest, ChatView, LineView, LinesView, lines, shown};
 pub use event::{EventLine, EventView, event};

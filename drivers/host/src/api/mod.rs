@@ -60,8 +60,8 @@ pub use bitcraps_api::{
     peer, receipt, receipt_material, status, supply, table, tables,
 };
 pub use bitcraps_api::{
-    ApplicantView, ApplicationStage, ApplicationView, Applications, ProposalView, TrustView,
-    TrustedVerdict,
+    ApplicantView, ApplicationStage, ApplicationView, Applications, ProposalStage, ProposalView,
+    TrustView, TrustedVerdict,
 };
 pub use bitcraps_api::{EscrowedSupply, HostedSummary, HostedTable, HostingView};
 pub use bitcraps_api::{

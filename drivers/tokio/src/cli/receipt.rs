@@ -10,7 +10,7 @@ use bitcraps_host::saved_text::decoded;
 use bitcraps_protocol::block::Header;
 use bitcraps_protocol::chain::TableId;
 use bitcraps_protocol::craps::Round;
-use bitcraps_protocol::receipt::{Asked, ENDS_BYTES, Passed, RECEIPT_BYTES, Trust};
+use bitcraps_protocol::receipt::{Asked, ENDS_BYTES, Passed, RECEIPT_BYTES, Step, Trust};
 use bitcraps_protocol::wire::{decode, is_cut_short};
 use bitcraps_tokio::data_dir::{DataDir, read_genesis, write_whole};
 
@@ -95,6 +95,13 @@ pub(crate) fn verify(
     output.answer(&result, || verdict_words(&result))?;
     match result.verdict.failed {
         None => Ok(()),
+        Some(FailedView { step, why }) if genesis.is_none() && step == Step::Validators.to_string() => {
+            Err(No(format!(
+                "{step}: {why}. A header vouches only for the validators of its own epoch, and they \
+                 may have changed since this roll: verify with --genesis FILE instead"
+            ))
+            .into())
+        }
         Some(FailedView { step, why }) => Err(No(format!("{step}: {why}")).into()),
     }
 }

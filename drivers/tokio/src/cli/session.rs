@@ -113,7 +113,14 @@ impl Session {
         let until = validity(&operation);
         let client = self.client.with_idempotency_key(change.idempotency_key);
         let sent = client.submit(operation, false).await?;
-        if change.no_wait { Ok(sent.into()) } else { self.settled(&sent.id, &until).await }
+        if change.no_wait {
+            return Ok(sent.into());
+        }
+        match self.settled(&sent.id, &until).await {
+            // A repeated idempotency key can name a transaction that the node no longer tracks.
+            Err(_) if matches!(sent.state, TransactionState::Final { .. }) => Ok(sent.into()),
+            settled => settled,
+        }
     }
 
     /// Waits until a transaction is final and, for a roll, settled. Reports stalls, and explains
@@ -169,7 +176,12 @@ pub(crate) async fn wait_until_final(client: &Client, id: &str) -> Result<Played
             TransactionState::Failed { reason } => {
                 return Err(Failure::new(Code::Failed, reason).into());
             }
-            TransactionState::Final { .. } | TransactionState::Unknown => return Ok(view),
+            TransactionState::Final { .. } => return Ok(view),
+            TransactionState::Unknown => {
+                let message = "the node no longer tracks this transaction, which may or may not \
+                               be final: check `bitcraps history` before you repeat it";
+                return Err(Failure::new(Code::NotFound, message).into());
+            }
         }
     }
 }

@@ -1,7 +1,7 @@
 //! `GET /v1/changes` and `POST /v1/changes`: the validator set, applicants and upgrades.
 
 use bitcraps_api::{Applications, ChangeRequest, ChangesView, Goal};
-use bitcraps_protocol::chain::{Operation, rules};
+use bitcraps_protocol::chain::{Operation, TransactionId, rules};
 use bitcraps_protocol::event::Command;
 use bitcraps_protocol::node::Node;
 
@@ -13,6 +13,9 @@ use crate::sys::sync::lock;
 
 /// The maximum number of transactions for one request.
 const MAX_STEPS: usize = 16;
+
+/// A request's transaction, if the wait ended before it was final.
+type Pending = Option<TransactionId>;
 
 impl Service {
     pub(super) async fn changes(&self) -> Result<ChangesView, Failure> {
@@ -30,10 +33,10 @@ impl Service {
         request: ChangeRequest,
         timeout: Timeout<'_>,
     ) -> Result<ChangesView, Failure> {
-        match request {
+        let pending = match request {
             ChangeRequest::Propose { .. } | ChangeRequest::Approve { .. } => {
                 let command = move |node: &Node| request.command(node.state());
-                self.execute(ask::query(&self.handle, command).await??, timeout).await?;
+                self.execute(ask::query(&self.handle, command).await??, timeout).await?
             }
             ChangeRequest::Upgrade {} => self.upgrade(timeout).await?,
             ChangeRequest::Withdraw { proposer } => {
@@ -44,7 +47,7 @@ impl Service {
                 }
                 let operation =
                     self.inspect(move |it| it.withdrawal(proposer.as_deref())).await??;
-                self.execute(Command::Operate(operation), timeout).await?;
+                self.execute(Command::Operate(operation), timeout).await?
             }
             ChangeRequest::Apply { withdraw: false } => {
                 self.inspect(|it| it.may_apply()).await??;
@@ -55,7 +58,7 @@ impl Service {
                 if applied.is_err() {
                     self.request(Phase::Ending)?;
                 }
-                applied?;
+                applied?
             }
             ChangeRequest::Apply { withdraw: true } => {
                 let own = self.handle.status().peer;
@@ -66,21 +69,23 @@ impl Service {
                     return Err(Failure::new(Code::NotFound, "this node has not applied"));
                 }
                 self.request(Phase::Ending)?;
-                self.pursue(goal, timeout).await?;
+                self.pursue(goal, timeout).await?
             }
             ChangeRequest::Confirm { applicants } => {
                 let goal = self.inspect(move |it| it.confirm(&applicants)).await??;
-                self.pursue(goal, timeout).await?;
+                self.pursue(goal, timeout).await?
             }
             ChangeRequest::Decline { applicant } => {
                 let goal = self.inspect(move |it| it.decline(&applicant)).await??;
-                self.pursue(goal, timeout).await?;
+                self.pursue(goal, timeout).await?
             }
-        }
-        self.changes().await
+        };
+        let mut view = self.changes().await?;
+        view.pending = pending.map(|id| id.to_string());
+        Ok(view)
     }
 
-    async fn upgrade(&self, timeout: Timeout<'_>) -> Result<(), Failure> {
+    async fn upgrade(&self, timeout: Timeout<'_>) -> Result<Pending, Failure> {
         let is_done = |node: &Node| node.state().rules() >= rules::NEWEST;
         // In release 0.2.0, the request succeeds on any node of a network with rules 2.
         let has_no_vote = |node: &Node| {
@@ -88,9 +93,9 @@ impl Service {
         };
         let id = match ask::submit(&self.handle, Command::Upgrade).await {
             Ok(id) => id,
-            Err(_) if ask::query(&self.handle, has_no_vote).await? => return Ok(()),
+            Err(_) if ask::query(&self.handle, has_no_vote).await? => return Ok(None),
             // Other validators may already have completed the upgrade.
-            Err(_) if ask::query(&self.handle, is_done).await? => return Ok(()),
+            Err(_) if ask::query(&self.handle, is_done).await? => return Ok(None),
             Err(failure) => return Err(failure),
         };
         // Under rules 1, or while a change is being prepared, the id belongs to no transaction.
@@ -102,28 +107,26 @@ impl Service {
             Outcome::Failed { reason } if !ask::query(&self.handle, is_done).await? => {
                 Err(Failure::new(Code::Failed, reason))
             }
-            Outcome::Failed { .. }
-            | Outcome::Final { .. }
-            | Outcome::Waiting
-            | Outcome::Unknown => Ok(()),
+            Outcome::Waiting => Ok(Some(id)),
+            Outcome::Failed { .. } | Outcome::Final { .. } | Outcome::Unknown => Ok(None),
         }
     }
 
     /// Sends transactions until this node has done its part of `goal`, or the wait times out.
-    async fn pursue(&self, goal: Goal, mut timeout: Timeout<'_>) -> Result<(), Failure> {
+    async fn pursue(&self, goal: Goal, mut timeout: Timeout<'_>) -> Result<Pending, Failure> {
         let mut failed: Option<(Operation, Failure)> = None;
         for _ in 0..MAX_STEPS {
             let goal = goal.clone();
             let Some(operation) = self.inspect(move |it| it.next(&goal)).await? else {
-                return Ok(());
+                return Ok(None);
             };
             // A failure counts only if the step is still needed: another node may have raced it.
             if let Some((_, failure)) = failed.take().filter(|(last, _)| *last == operation) {
                 return Err(failure);
             }
             match self.execute(Command::Operate(operation.clone()), timeout.as_mut()).await {
-                Ok(Outcome::Waiting) => return Ok(()),
-                Ok(_) => {}
+                Ok(Some(pending)) => return Ok(Some(pending)),
+                Ok(None) => {}
                 Err(failure) => failed = Some((operation, failure)),
             }
         }
@@ -131,12 +134,13 @@ impl Service {
     }
 
     /// Submits a transaction and waits for its outcome.
-    async fn execute(&self, command: Command, timeout: Timeout<'_>) -> Result<Outcome, Failure> {
+    async fn execute(&self, command: Command, timeout: Timeout<'_>) -> Result<Pending, Failure> {
         let id = ask::submit(&self.handle, command).await?;
         self.hub.expect(id, None);
         match self.hub.settled(id, timeout).await {
             Outcome::Failed { reason } => Err(Failure::new(Code::Failed, reason)),
-            outcome => Ok(outcome),
+            Outcome::Final { .. } => Ok(None),
+            Outcome::Waiting | Outcome::Unknown => Ok(Some(id)),
         }
     }
 
