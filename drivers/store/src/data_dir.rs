@@ -89,7 +89,8 @@ pub enum DataDirError {
     /// The data directory belongs to another network.
     #[error(
         "the data directory {directory} belongs to the network \"{name}\" ({there}), not to \
-         {wanted}; choose another --data-dir",
+         {wanted}; choose another --data-dir. If that is its successor, keep your key and chips \
+         with `bitcraps network successor join`",
         directory = directory.display(), there = there.short(), wanted = wanted.short()
     )]
     OtherNetwork {

@@ -5,7 +5,7 @@
  * @module
  */
 
-import { listOf } from './company-text.js';
+import { listOf, words as companyWords } from './company-text.js';
 import { plain } from './game.js';
 import { words } from './table-text.js';
 import { say } from './text.js';
@@ -29,7 +29,8 @@ const names = (people) => listOf(people, 'conjunction', 3);
 /** A problem with the connection or the network, or an empty string. @param {Game} game */
 export function warningOf(game) {
   if (game.node.condition.deceived) return status.deceived;
-  return game.isOffline ? status.offline : (game.scene?.stall?.text ?? '');
+  if (game.isOffline) return status.offline;
+  return game.scene?.stall ? `${game.scene.stall.text} ${companyWords.stall.ifLost}` : '';
 }
 
 /**

@@ -70,7 +70,7 @@ export const words = {
     connecting: 'Connecting to the table…',
     slow: 'Still connecting. Check that the host’s computer is on and that you are on its Wi-Fi.',
     noTable: 'Pick a table from the menu.',
-    offline: 'Reconnecting… Your bets are safe.',
+    offline: 'Reconnecting… Your bets stay up.',
     unverified: 'Waiting for an answer that can be verified.',
     deceived: 'The computer that serves this page sent a false proof. The page ignored it, and your chips are safe. To play on, write down your 24 words (menu, “Your key”) and enter them at another member’s link.',
     rolling: 'The dice are rolling.',
@@ -98,7 +98,7 @@ export const words = {
   /** The main button: its label, and the note below. */
   go: {
     connecting: ['Connecting…', ''],
-    offline: ['Reconnecting…', 'Your bets are safe'],
+    offline: ['Reconnecting…', 'Your bets stay up'],
     noTable: ['Pick a table', ''],
     watching: ['Watching', 'You have no chips'],
     removed: ['Watching', 'The host removed you'],

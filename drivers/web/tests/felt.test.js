@@ -162,7 +162,7 @@ test('each state says what happens next', () =>
 
     const { places } = await measure(page);
     await show(page, scene('point', { round: 9, status: { online: false } }));
-    await page.locator('#banner', { hasText: 'Reconnecting… Your bets are safe.' }).waitFor();
+    await page.locator('#banner', { hasText: 'Reconnecting… Your bets stay up.' }).waitFor();
     assert.deepEqual(await measure(page), { faults: [], places });
     await show(page, scene('point', { round: 9, status: { halted: 'another tab plays' } }));
     await page.locator('#halted', { hasText: 'Another tab plays' }).getByRole('button', { name: 'Reload' }).waitFor();

@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use super::TableId;
 use super::card::{BadCard, ValidatorCard};
+use super::inheritance::Inheritance;
 use super::overlay::{Overlay, Writes};
 use super::state::{Meta, State, StateEntry, StateKey};
 use crate::beacon::generation::{self, Generation, Member};
@@ -33,7 +34,7 @@ pub struct Genesis {
     pub proof_of_work_bits: u8,
     /// The validators of epoch 0, in index order.
     pub validators: List<ValidatorCard, { limits::VALIDATORS }>,
-    /// The initial accounts and balances, which fix the total supply of chips.
+    /// The initial accounts and balances, apart from inherited ones; see [`Genesis::accounts`].
     pub allocations: List<(Address, Chips), { limits::GENESIS_ALLOCATIONS }>,
     /// The source of epoch 0's dice key.
     pub dice: DiceSetup,
@@ -41,7 +42,7 @@ pub struct Genesis {
     pub dice_release: DiceRelease,
 }
 
-/// The source of epoch 0's dice key.
+/// The source of epoch 0's dice key and, for a successor, of its accounts.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum DiceSetup {
     /// The creator of the genesis dealt the key, and could predict every roll. Only for development
@@ -50,6 +51,9 @@ pub enum DiceSetup {
     /// The validators run a distributed key generation (DKG) in the first blocks, so that nobody
     /// knows the key. No dice can be rolled until it completes.
     OnChain,
+    /// Like [`OnChain`](Self::OnChain), for a network that continues a halted one. Only releases
+    /// with rules 3 can decode it. It is a variant because the fields of a genesis cannot change.
+    Successor(Box<Inheritance>),
 }
 
 /// The reason why a genesis is invalid.
@@ -177,7 +181,7 @@ impl Genesis {
     pub const fn is_insecure(&self) -> bool {
         match self.dice {
             DiceSetup::InsecureDealer(_) => true,
-            DiceSetup::OnChain => false,
+            DiceSetup::OnChain | DiceSetup::Successor(_) => false,
         }
     }
 
@@ -200,8 +204,23 @@ impl Genesis {
     pub const fn dealt(&self) -> Option<&Dealt> {
         match &self.dice {
             DiceSetup::InsecureDealer(dealt) => Some(dealt),
-            DiceSetup::OnChain => None,
+            DiceSetup::OnChain | DiceSetup::Successor(_) => None,
         }
+    }
+
+    /// The accounts taken over from a predecessor, if this is a successor network.
+    pub fn inheritance(&self) -> Option<&Inheritance> {
+        match &self.dice {
+            DiceSetup::Successor(inheritance) => Some(inheritance),
+            DiceSetup::InsecureDealer(_) | DiceSetup::OnChain => None,
+        }
+    }
+
+    /// All initial balances, allocated or inherited. They fix the total supply of chips.
+    pub fn accounts(&self) -> impl Iterator<Item = (PeerId, Chips)> + '_ {
+        let allocated = self.allocations.iter().map(|(address, chips)| (address.peer, *chips));
+        let heirs = self.inheritance().into_iter().flat_map(|it| &it.heirs);
+        allocated.chain(heirs.map(|heir| (heir.peer, heir.balance)))
     }
 
     /// K = n − f, the number of shares needed for a coin.
@@ -222,8 +241,8 @@ impl Genesis {
 
     /// The state before the first block.
     pub(super) fn state(&self) -> State {
-        let supply = ledger::total(self.allocations.iter().map(|(_, amount)| *amount))
-            .expect("a checked genesis");
+        let supply =
+            ledger::total(self.accounts().map(|(_, amount)| amount)).expect("a checked genesis");
         let key = self.dealt().map(|dealt| &dealt.key);
         let meta = Meta {
             supply,
@@ -246,8 +265,13 @@ impl Genesis {
             None => writes
                 .set(StateKey::Generation, StateEntry::Generation(Box::new(self.generation()))),
         }
-        for (address, amount) in self.allocations.iter() {
-            writes.set_account(address.peer, Account::holding(*amount));
+        for (peer, amount) in self.accounts() {
+            writes.set_account(peer, Account::holding(amount));
+        }
+        for heir in self.inheritance().iter().flat_map(|it| &it.heirs) {
+            if let Some(name) = &heir.name {
+                writes.set(StateKey::Name(heir.peer), StateEntry::Name(name.clone()));
+            }
         }
         let (delta, _) = writes.finish();
         state.apply(delta, &Hooks::default());
@@ -273,10 +297,10 @@ impl Genesis {
                 }
                 dealt.key.table().map_err(GenesisRefusal::DiceKey)?;
             }
-            DiceSetup::OnChain if size > generation::MEMBERS => {
+            DiceSetup::OnChain | DiceSetup::Successor(_) if size > generation::MEMBERS => {
                 return Err(GenesisRefusal::TooManyForKeyGeneration);
             }
-            DiceSetup::OnChain => {}
+            DiceSetup::OnChain | DiceSetup::Successor(_) => {}
         }
         Ok(())
     }
@@ -305,7 +329,11 @@ impl Genesis {
                 return Err(GenesisRefusal::TooLittleWork(address.peer));
             }
         }
-        ledger::total(self.allocations.iter().map(|(_, amount)| *amount))
+        let mut heirs = self.inheritance().into_iter().flat_map(|it| &it.heirs);
+        if let Some(heir) = heirs.find(|heir| !seen.insert(heir.peer)) {
+            return Err(GenesisRefusal::SameAccount(heir.peer));
+        }
+        ledger::total(self.accounts().map(|(_, amount)| amount))
             .map(|_| ())
             .ok_or(GenesisRefusal::TooManyChips)
     }

@@ -108,6 +108,18 @@ impl Follower {
         }
     }
 
+    /// Starts from `genesis` and a light node's saved state, as far as that verifies.
+    pub fn restored(genesis: Genesis, saved: &[u8]) -> Self {
+        let mut follower = Self::new(genesis);
+        follower.resume(saved);
+        follower
+    }
+
+    /// The verified ends of all earlier epochs, oldest first.
+    pub fn ends(&self) -> &[Decided] {
+        &self.ends
+    }
+
     pub(crate) fn with_hooks(self, hooks: Hooks) -> Self {
         Self { validators: self.validators.with_hooks(hooks), ..self }
     }

@@ -16,7 +16,7 @@ pub(super) struct Ledger {
 
 impl Ledger {
     pub(super) fn new(genesis: &Genesis) -> Self {
-        let supply = genesis.allocations.iter().map(|(_, chips)| u128::from(chips.0)).sum();
+        let supply = genesis.accounts().map(|(_, chips)| u128::from(chips.0)).sum();
         Self { supply, roots: Known::new() }
     }
 

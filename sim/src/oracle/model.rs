@@ -101,15 +101,16 @@ pub(crate) struct Executed {
 impl Model {
     /// The state before the first block.
     pub(crate) fn new(genesis: &Genesis, stand_in: Option<[u8; 32]>) -> Self {
-        let accounts = genesis.allocations.iter().map(|(address, balance)| {
-            (address.peer, Account { balance: *balance, ..Account::default() })
-        });
+        let accounts = genesis
+            .accounts()
+            .map(|(peer, balance)| (peer, Account { balance, ..Account::default() }));
+        let heirs = genesis.inheritance().into_iter().flat_map(|it| &it.heirs);
         let mut model = Self {
             verifier: Verifier { network: hash("genesis", genesis), stand_in },
             work_bits: genesis.proof_of_work_bits,
             features: rules::FIRST,
             slot: Slot { time: genesis.time, ..Slot::default() },
-            supply: Chips(genesis.allocations.iter().map(|(_, chips)| chips.0).sum()),
+            supply: Chips(genesis.accounts().map(|(_, chips)| chips.0).sum()),
             epoch: Epoch(0),
             cards: genesis.validators.to_vec().into(),
             validators: hash("validators", &peers(&genesis.validators)),
@@ -118,7 +119,7 @@ impl Model {
             account_limits: ACCOUNT_LIMITS,
             games: BTreeMap::new(),
             applicants: Vec::new(),
-            names: BTreeMap::new(),
+            names: heirs.filter_map(|heir| Some((heir.peer, heir.name.clone()?))).collect(),
             tables: BTreeMap::new(),
             next_table: TableId(1),
             pending: Vec::new(),

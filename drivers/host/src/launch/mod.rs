@@ -3,6 +3,7 @@
 pub mod exit;
 pub mod group;
 pub mod redeem;
+pub mod successor;
 
 use std::net::SocketAddr;
 use std::ops::ControlFlow;

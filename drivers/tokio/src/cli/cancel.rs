@@ -25,7 +25,7 @@ fn outcome(view: &TransactionView) -> String {
         TransactionState::Failed { .. } => format!("{id}: cancelled, it will never be executed"),
         TransactionState::Waiting { .. } | TransactionState::Unknown => format!(
             "{id}: cancelled on this node, but peers may still have a copy. The outcome is decided \
-             when the network makes progress. Your chips are safe."
+             when the network makes progress; if it does not, see `bitcraps status`."
         ),
     }
 }

@@ -1,10 +1,11 @@
 //! `network …`: creates a network, prints its latest header, and changes its validators and key.
 
-use std::path::PathBuf;
-use std::time::Duration;
+use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
-use bitcraps_host::api::{ApplicationStage, ChangeRequest, ChangesView, NewKeyRequest, StatusView};
+use bitcraps_host::api::{
+    ApplicationStage, ChangeRequest, ChangesView, NewKeyRequest, ProposalStage, StatusView,
+};
 use bitcraps_protocol::chain::{Genesis, ValidatorCard};
 use bitcraps_protocol::craps::Chips;
 use bitcraps_protocol::identity::ProofOfWork;
@@ -12,20 +13,14 @@ use bitcraps_protocol::keyring::NetworkKey;
 use bitcraps_protocol::rng::Rng;
 use bitcraps_protocol::time::BlockTime;
 use bitcraps_protocol::wire::Text;
-use bitcraps_tokio::client::Client;
 use bitcraps_tokio::data_dir::{DataDir, write_whole};
 use serde::Serialize;
-use tokio::time::{Instant, sleep};
 
-use super::args::{Confirm, Network, NewNetwork};
+use super::args::{Network, NewNetwork};
 use super::exit::Usage;
 use super::output::{Output, aside, words};
 use super::session::Session;
-use super::{rotate, validators};
-
-/// The longest wait for an approved change to take effect.
-const CHANGE_TIMEOUT: Duration = Duration::from_secs(20);
-const POLL_INTERVAL: Duration = Duration::from_millis(200);
+use super::{change, rotate, successor, validators};
 
 pub(crate) async fn run(
     data_dir: &DataDir,
@@ -46,20 +41,25 @@ pub(crate) async fn run(
         }
         Network::Endorse { rotation } => rotate::endorse(session, rotation).await,
         Network::Changes => show(session, &session.client.changes().await?).await,
-        Network::Change { add, remove, rules } => {
-            change(session, ChangeRequest::Propose { add, remove, rules }).await
+        Network::Change { add, remove, rules, yes } => {
+            change::vote(session, ChangeRequest::Propose { add, remove, rules }, yes).await
         }
-        Network::Approve { proposer } => change(session, ChangeRequest::Approve { proposer }).await,
+        Network::Approve { proposer, yes } => {
+            change::vote(session, ChangeRequest::Approve { proposer }, yes).await
+        }
         Network::Withdraw { proposer } => {
-            change(session, ChangeRequest::Withdraw { proposer }).await
+            change::run(session, ChangeRequest::Withdraw { proposer }).await
         }
-        Network::Apply { withdraw } => change(session, ChangeRequest::Apply { withdraw }).await,
-        Network::Confirm(arguments) => confirm(session, arguments).await,
+        Network::Apply { withdraw } => {
+            change::run(session, ChangeRequest::Apply { withdraw }).await
+        }
+        Network::Confirm(arguments) => change::confirm(session, arguments).await,
         Network::Decline { applicant } => {
-            change(session, ChangeRequest::Decline { applicant }).await
+            change::run(session, ChangeRequest::Decline { applicant }).await
         }
+        Network::Successor(command) => successor::run(data_dir, command, session.output),
         Network::Upgrade => {
-            let view = session.client.change(&ChangeRequest::Upgrade {}).await?;
+            let view = change::send(session, &ChangeRequest::Upgrade {}).await?;
             if view.rules >= view.known_rules || session.client.status().await?.validator.is_none()
             {
                 return show(session, &view).await;
@@ -77,42 +77,7 @@ pub(crate) async fn run(
     }
 }
 
-/// Confirms applicants. If no other validator's approval is missing, waits for the change to take
-/// effect, so that the next confirmation starts from the new validator set.
-pub(crate) async fn confirm(session: &Session, arguments: Confirm) -> anyhow::Result<()> {
-    let Confirm { applicants } = arguments;
-    let client = &session.client;
-    wait_while(client, client.changes().await?, |view| view.preparing.is_some()).await?;
-    let view = client.change(&ChangeRequest::Confirm { applicants }).await?;
-    let is_under_way = |view: &ChangesView| {
-        view.preparing.is_some() || view.proposals.iter().any(|it| it.approvals_missing == 0)
-    };
-    show(session, &wait_while(client, view, is_under_way).await?).await
-}
-
-/// Polls the changes while `condition` holds, for at most [`CHANGE_TIMEOUT`].
-async fn wait_while(
-    client: &Client,
-    mut view: ChangesView,
-    condition: impl Fn(&ChangesView) -> bool,
-) -> anyhow::Result<ChangesView> {
-    let deadline = Instant::now() + CHANGE_TIMEOUT;
-    if condition(&view) {
-        aside("waiting for the new validators' nodes…");
-    }
-    while condition(&view) && Instant::now() < deadline {
-        sleep(POLL_INTERVAL).await;
-        view = client.changes().await?;
-    }
-    Ok(view)
-}
-
-/// Sends a request, and prints the resulting state.
-async fn change(session: &Session, request: ChangeRequest) -> anyhow::Result<()> {
-    show(session, &session.client.change(&request).await?).await
-}
-
-async fn show(session: &Session, view: &ChangesView) -> anyhow::Result<()> {
+pub(crate) async fn show(session: &Session, view: &ChangesView) -> anyhow::Result<()> {
     let status = session.client.status().await?;
     session.output.answer(view, || describe(view, &status))
 }
@@ -142,6 +107,9 @@ fn describe(view: &ChangesView, status: &StatusView) -> String {
     }
     for proposal in &view.proposals {
         lines.push(format!("proposed by {}: {}", proposal.proposer.called, proposal.state));
+        if matches!(proposal.stage, ProposalStage::Open | ProposalStage::Preparing) {
+            lines.extend(change::proposal_warning(view, proposal));
+        }
     }
     lines.extend(applicants(view, &status.peer));
     lines.extend(view.marked.iter().map(words::mark));
@@ -171,11 +139,7 @@ struct View {
 
 fn new(data_dir: &DataDir, network: NewNetwork, output: Output) -> anyhow::Result<()> {
     let NewNetwork { validators, name, chips, out, insecure_dealer, private } = network;
-    let cards = validators.iter().map(|card| {
-        let parsed = card.parse::<ValidatorCard>();
-        parsed.map_err(|error| Usage(format!("the card {}… {error}", words::short(card))))
-    });
-    let cards = cards.collect::<Result<Vec<_>, _>>()?;
+    let cards = cards(&validators)?;
     let allocations = cards.iter().map(|card| (card.address, Chips(chips))).collect();
     let name = Text::new(name).map_err(|error| Usage(format!("the network's name is {error}")))?;
     let count = cards.len();
@@ -198,9 +162,7 @@ fn new(data_dir: &DataDir, network: NewNetwork, output: Output) -> anyhow::Resul
     };
     let network_key = if private {
         let key = NetworkKey::first(&mut entropy()?);
-        let mut key_path = path.clone().into_os_string();
-        key_path.push(".key");
-        let key_path = PathBuf::from(key_path);
+        let key_path = key_path(&path);
         write_whole(&key_path, format!("{key}\n").as_bytes())?;
         if path == data_dir.genesis_path() {
             data_dir.adopt_key(key)?;
@@ -218,12 +180,7 @@ fn new(data_dir: &DataDir, network: NewNetwork, output: Output) -> anyhow::Resul
         genesis: path.display().to_string(),
         network_key,
     };
-    if count <= 3 {
-        aside(&format!(
-            "warning: a network of {count} tolerates no faulty validator: it stops if one of them \
-             stops, and cannot outvote one that cheats. Four validators tolerate one"
-        ));
-    }
+    warn_of_few(count);
     if insecure_dealer {
         aside(
             "warning: the dice key was generated on this machine, and whoever runs it could \
@@ -246,6 +203,32 @@ fn new(data_dir: &DataDir, network: NewNetwork, output: Output) -> anyhow::Resul
             words::short(&view.network),
         )
     })
+}
+
+/// Parses the cards given with `--validator`.
+pub(crate) fn cards(validators: &[String]) -> Result<Vec<ValidatorCard>, Usage> {
+    let cards = validators.iter().map(|card| {
+        let parsed = card.parse::<ValidatorCard>();
+        parsed.map_err(|error| Usage(format!("the card {}… {error}", words::short(card))))
+    });
+    cards.collect()
+}
+
+/// Returns the path of a private network's key, next to the file that founds it.
+pub(crate) fn key_path(file: &Path) -> PathBuf {
+    let mut path = file.as_os_str().to_owned();
+    path.push(".key");
+    path.into()
+}
+
+/// Warns if a new network with `count` validators tolerates no fault.
+pub(crate) fn warn_of_few(count: usize) {
+    if count <= 3 {
+        aside(&format!(
+            "warning: a network of {count} tolerates no faulty validator: it stops if one of them \
+             stops, and cannot outvote one that cheats. Four validators tolerate one"
+        ));
+    }
 }
 
 /// Returns the wall-clock time, for the genesis.

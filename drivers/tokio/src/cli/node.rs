@@ -82,6 +82,13 @@ pub(crate) async fn join(
             .await
             .context("cannot fetch the network's genesis from the nodes in the ticket")?;
         data_dir.adopt(&genesis)?;
+        if let Some(inherited) = genesis.inheritance() {
+            aside(&format!(
+                "note: this network claims to continue {}. Your chips from there belong to your \
+                 old key: see `bitcraps network successor --help`",
+                inherited.network.short()
+            ));
+        }
     }
     match arguments.ticket.parse::<GroupTicket>() {
         Ok(group) => data_dir.accept_group(&group)?,

@@ -53,6 +53,7 @@ pub(crate) async fn run(session: &Session) -> anyhow::Result<()> {
         for peer in absence::unreachable(&condition) {
             text.push_str(&format!("cannot reach {peer}\n"));
         }
+        text.push_str(&absence::advice(&condition));
         text.push_str(&super::rotate::member_status(&condition, &labels));
         text.push_str(&requests);
         if let Some(changes) = changes {

@@ -46,6 +46,7 @@ mod requests;
 mod sampling;
 mod seat;
 mod smol;
+mod successor;
 mod support;
 mod terminal;
 mod validate;

@@ -45,6 +45,18 @@ Examples:
   bitcraps network change --add card1… --remove anna
   bitcraps network approve";
 
+pub(super) const SUCCESSOR_HELP: &str = "\
+A network stops while too many validators are away. If they can return, start them or restore their
+keys instead. Otherwise any full node can found a successor with new validators: it has every balance
+and name of the last final block, and open bets, banks and escrow go back to their owners. Each
+player verifies it and chooses whether to join. The old data is kept.
+
+Example:
+  bitcraps key card                        on each new validator
+  bitcraps network successor found --validator card1AAA… --validator card1BBB…
+  bitcraps network successor join network.successor --into NEW_DIR       on every node
+  bitcraps --data-dir NEW_DIR node --peers HOST:PORT";
+
 pub(super) const UPGRADE_HELP: &str = "\
 A network keeps its protocol rules until its validators upgrade them. Rules 2 add names and changes
 of validators; rules 3 add hosted games and `join --validate`. The upgrade takes effect once the

@@ -24,7 +24,9 @@ use help::{
 pub(crate) use dev::{Dev, Fault};
 pub(crate) use history::History;
 pub(crate) use host::Host;
-pub(crate) use network::{Confirm, Invite, Network, NewNetwork};
+pub(crate) use network::{
+    Confirm, FoundSuccessor, Invite, JoinSuccessor, Network, NewNetwork, Successor, SuccessorFile,
+};
 pub(crate) use node::{
     Audit, Backup, BackupTarget, Join, JoinAs, Key, NewPassphrase, NodeArgs, Settings, Store,
 };

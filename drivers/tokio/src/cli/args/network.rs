@@ -6,7 +6,7 @@ use bitcraps_host::api::IdempotencyKey;
 use clap::{Args, Subcommand};
 
 use super::any_chips;
-use super::help::{CHANGE_HELP, NETWORK_EXAMPLES, ROTATE_HELP, UPGRADE_HELP};
+use super::help::{CHANGE_HELP, NETWORK_EXAMPLES, ROTATE_HELP, SUCCESSOR_HELP, UPGRADE_HELP};
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum Network {
@@ -53,11 +53,17 @@ pub(crate) enum Network {
         /// Switch to this version of the protocol rules; see `network changes`
         #[arg(long, value_name = "NUMBER")]
         rules: Option<u32>,
+        /// Skip the confirmation prompt when the change lowers the fault tolerance
+        #[arg(long)]
+        yes: bool,
     },
     /// Approve a change that another validator proposed
     Approve {
         /// The proposer; optional if there is only one proposal
         proposer: Option<String>,
+        /// Skip the confirmation prompt when the change lowers the fault tolerance
+        #[arg(long)]
+        yes: bool,
     },
     /// Withdraw this node's approval of a change, or its own proposal
     Withdraw {
@@ -80,6 +86,65 @@ pub(crate) enum Network {
     /// Vote to upgrade to the newest protocol rules (validators only)
     #[command(after_help = UPGRADE_HELP)]
     Upgrade,
+    /// Continue a network that has lost too many validators, with the same balances and names
+    #[command(subcommand, after_help = SUCCESSOR_HELP)]
+    Successor(Successor),
+}
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum Successor {
+    /// Found a successor on this full node's last final state, and write it to a file
+    Found(FoundSuccessor),
+    /// Verify a successor file against the old network
+    Verify {
+        #[command(flatten)]
+        source: SuccessorFile,
+        /// Show this account (an address or key) instead of your own
+        #[arg(long, value_name = "ADDRESS")]
+        account: Option<String>,
+    },
+    /// Verify a successor file, and set up a data directory for it with your key
+    Join(JoinSuccessor),
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct FoundSuccessor {
+    /// A new validator's card, from `key card`; repeat the flag for each validator
+    #[arg(long = "validator", value_name = "CARD", required = true)]
+    pub(crate) validators: Vec<String>,
+    /// The successor's name [default: the old network's]
+    #[arg(long)]
+    pub(crate) name: Option<String>,
+    /// Where to write the successor file
+    #[arg(long, value_name = "FILE", default_value = "network.successor")]
+    pub(crate) out: PathBuf,
+    /// Make the successor private, with a new key in FILE.key [default: if the old network is]
+    #[arg(long)]
+    pub(crate) private: bool,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct SuccessorFile {
+    /// The file from `network successor found`
+    pub(crate) file: PathBuf,
+    /// The old network: its id, its genesis file or any of its tickets [default: this node's]
+    #[arg(long, value_name = "OLD")]
+    pub(crate) network: Option<String>,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct JoinSuccessor {
+    #[command(flatten)]
+    pub(crate) source: SuccessorFile,
+    /// The new data directory; required if the current one has a network
+    #[arg(long, value_name = "DIR")]
+    pub(crate) into: Option<PathBuf>,
+    /// The key file of a private successor
+    #[arg(long, value_name = "FILE")]
+    pub(crate) network_key: Option<PathBuf>,
+    /// Join even if this node has a later or a different final block
+    #[arg(long)]
+    pub(crate) force: bool,
 }
 
 #[derive(Debug, Args)]

@@ -64,7 +64,8 @@ fn quorum(condition: &ConditionView) -> Finding {
         return Ok(state);
     }
     let missing = absence::waiting_for(condition);
-    let next = "start them or check connectivity; nothing becomes final until then";
+    let next = "start them or check connectivity; nothing becomes final until then. If their keys \
+                are lost, see `bitcraps network successor --help`";
     Err((format!("{state}; {missing}"), next))
 }
 

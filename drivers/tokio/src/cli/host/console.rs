@@ -13,7 +13,7 @@ use crate::cli::args::{Confirm, Invite, Network};
 use crate::cli::exit::{self, Usage};
 use crate::cli::output::{Output, aside, plain};
 use crate::cli::session::Session;
-use crate::cli::{game, invite, network, standings, status};
+use crate::cli::{change, game, invite, network, standings, status};
 
 /// The maximum length of a line; the rest is read as another line.
 const LINE_BYTES: u64 = 4096;
@@ -70,7 +70,7 @@ pub(super) async fn run(
             }
             Some(Ok(Command::Standings(arguments))) => standings::run(session, arguments).await,
             Some(Ok(Command::Game(command))) => game::run(session, command).await,
-            Some(Ok(Command::Confirm(arguments))) => network::confirm(session, arguments).await,
+            Some(Ok(Command::Confirm(arguments))) => change::confirm(session, arguments).await,
             // A prompt would compete with this console for the input.
             Some(Ok(Command::Network(Network::Rotate { dry_run: false, yes: false, .. }))) => {
                 Err(Usage("check the members with --dry-run, then add --yes".into()).into())

@@ -4,7 +4,11 @@ use bitcraps_host::api::{AwayView, ConditionView, UnreachableView};
 use bitcraps_tokio::client::Client;
 use jiff::{Timestamp, ZonedDateTime};
 
+use super::grouped;
 use crate::cli::labels::Labels;
+
+/// Ends the one-line description of a network without a quorum.
+const IF_LOST: &str = "If they are gone for good, see `bitcraps network successor --help`.";
 
 /// Formats one line per unreachable peer.
 pub(crate) fn unreachable(view: &ConditionView) -> Vec<String> {
@@ -46,7 +50,28 @@ fn sentence(view: &ConditionView, labels: &Labels, now: &ZonedDateTime) -> Strin
     };
     let names: Vec<String> = view.away.iter().map(name).collect();
     let any = if needed < names.len() { format!("{needed} of: ") } else { String::new() };
-    format!("Waiting for {any}{}. Your chips are safe.", names.join(", "))
+    format!("Waiting for {any}{}. {IF_LOST}", names.join(", "))
+}
+
+/// Explains a network without a quorum and the ways out; empty while there is a quorum.
+pub(crate) fn advice(view: &ConditionView) -> String {
+    let status = &view.status;
+    let here = usize::from(status.validators).saturating_sub(view.away.len());
+    let is_left_out = status.private.as_ref().is_some_and(|private| private.left_out);
+    if here >= usize::from(status.quorum) || status.halted.is_some() || is_left_out {
+        return String::new();
+    }
+    format!(
+        "this node reaches {here} of {} validators, and {} are needed: nothing becomes final, and \
+         all chips stay as of block {}\n  \
+         if they are offline: check the connection and start them; play then resumes\n  \
+         if a machine is lost: restore its key from the 24 words with `bitcraps key import`\n  \
+         if their keys are lost: this network cannot continue. Carry all balances over to a new \
+         one: bitcraps network successor --help\n",
+        status.validators,
+        status.quorum,
+        grouped(status.height)
+    )
 }
 
 /// Formats a local time, with the date unless it is today.
@@ -93,12 +118,16 @@ mod tests {
         );
         assert_eq!(
             sentence(&condition(4, &[anna]), &Labels::default(), &now),
-            "Waiting for aaaaaaaa (not reachable since 07:43). Your chips are safe."
+            format!("Waiting for aaaaaaaa (not reachable since 07:43). {IF_LOST}")
         );
         assert_eq!(
             sentence(&condition(3, &[anna, bert]), &Labels::default(), &now),
-            "Waiting for 1 of: aaaaaaaa (not reachable since 07:43), bbbbbbbb (not reachable since \
-             04:13 on 14 January 2027). Your chips are safe."
+            format!(
+                "Waiting for 1 of: aaaaaaaa (not reachable since 07:43), bbbbbbbb (not reachable since \
+             04:13 on 14 January 2027). {IF_LOST}"
+            )
         );
+        assert_eq!(advice(&condition(3, &[anna])), "");
+        assert!(advice(&condition(3, &[anna, bert])).starts_with("this node reaches 2 of 4"));
     }
 }

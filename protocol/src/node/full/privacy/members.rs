@@ -91,6 +91,8 @@ pub struct Roster {
     state: State,
     sponsors: Sponsors,
     founders: BTreeSet<PeerId>,
+    /// Whether the founders are inherited accounts, which include excluded members.
+    is_successor: bool,
     validators: BTreeSet<PeerId>,
     is_first_key: bool,
     /// Empty if this node has no list.
@@ -224,7 +226,8 @@ impl Roster {
         Ok(Self {
             state: state.clone(),
             sponsors: sponsors.clone(),
-            founders: genesis.allocations.iter().map(|(address, _)| address.peer).collect(),
+            founders: genesis.accounts().map(|(peer, _)| peer).collect(),
+            is_successor: genesis.inheritance().is_some(),
             validators,
             is_first_key: key.version() == 0,
             listed: keyring.members().into_iter().flatten().collect(),
@@ -349,6 +352,7 @@ impl Planner<'_> {
             Membership::Ticket
         } else if listed.contains(peer)
             || *is_first_key
+                && !(is_founder && self.roster.is_successor)
                 && (is_founder || self.changes.without.is_empty() && !may_be_unapproved)
         {
             Membership::Listed
