@@ -58,7 +58,10 @@ pub(crate) fn advice(view: &ConditionView) -> String {
     let status = &view.status;
     let here = usize::from(status.validators).saturating_sub(view.away.len());
     let is_left_out = status.private.as_ref().is_some_and(|private| private.left_out);
-    if here >= usize::from(status.quorum) || status.halted.is_some() || is_left_out {
+    // Blocks can reach a player from validators that it does not see.
+    let mut reasons = view.life.iter().flat_map(|life| &life.reasons);
+    let is_served = status.validator.is_none() && reasons.all(|reason| reason.part != "blocks");
+    if here >= usize::from(status.quorum) || is_served || status.halted.is_some() || is_left_out {
         return String::new();
     }
     format!(
@@ -129,5 +132,8 @@ mod tests {
         );
         assert_eq!(advice(&condition(3, &[anna])), "");
         assert!(advice(&condition(3, &[anna, bert])).starts_with("this node reaches 2 of 4"));
+        let mut distant_player = condition(3, &[anna, bert]);
+        distant_player.status.validator = None;
+        assert_eq!(advice(&distant_player), "");
     }
 }
