@@ -31,6 +31,9 @@ pub struct ConditionView {
     /// Validators with neither a direct nor a relayed connection.
     #[serde(default)]
     pub away: Vec<AwayView>,
+    /// Validators that are connected, but whose votes do not arrive although blocks are finalized.
+    #[serde(default)]
+    pub silent: Vec<AwayView>,
     /// The URL of the web page, if the node serves it.
     #[serde(default)]
     pub web: Option<String>,
@@ -119,7 +122,7 @@ pub struct UnreachableView {
     pub since_ms: u64,
 }
 
-/// A disconnected validator.
+/// A validator that is disconnected or does not vote.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[non_exhaustive]
@@ -128,7 +131,7 @@ pub struct AwayView {
     pub validator: u16,
     /// The validator's public key.
     pub peer: String,
-    /// The time of the last connection, or else of this node's start, in Unix milliseconds.
+    /// The time when it was last seen, or else of this node's start, in Unix milliseconds.
     pub since_ms: u64,
 }
 
@@ -322,6 +325,7 @@ impl ConditionView {
             status,
             unreachable,
             away,
+            silent: Vec::new(),
             web: None,
             life: None,
             marked: Vec::new(),

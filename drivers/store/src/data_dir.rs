@@ -198,12 +198,12 @@ impl DataDir {
 
     /// Returns the peers that earlier runs were given or connected to, as `HOST:PORT`.
     pub fn remembered_peers(&self) -> Result<Vec<String>, DataDirError> {
-        Ok(self.remembered()?.into_iter().map(|(_, peer)| peer).collect())
+        Ok(self.remembered().into_iter().map(|(_, peer)| peer).collect())
     }
 
     /// Stores the peers given to this run, replacing earlier ones that were never reached.
     pub fn remember_given_peers(&self, peers: &[String]) -> Result<(), DataDirError> {
-        let before = self.remembered()?;
+        let before = self.remembered();
         let reached: Vec<_> =
             before.iter().filter(|(is_reached, _)| *is_reached).cloned().collect();
         let is_new = |peer: &&String| reached.iter().all(|(_, other)| other != *peer);
@@ -214,7 +214,7 @@ impl DataDir {
 
     /// Records a successful connection to `peer`.
     pub fn remember_peer(&self, peer: &str) -> Result<(), DataDirError> {
-        let mut known = self.remembered()?;
+        let mut known = self.remembered();
         if !is_endpoint(peer)
             || known.iter().any(|(is_reached, other)| *is_reached && other == peer)
         {
@@ -226,13 +226,14 @@ impl DataDir {
     }
 
     /// Returns the stored peers, each with whether it was ever reached.
-    fn remembered(&self) -> Result<Vec<(bool, String)>, DataDirError> {
-        let text = self.read(REMEMBERED)?.unwrap_or_default();
+    fn remembered(&self) -> Vec<(bool, String)> {
+        // The addresses are learned again, so a damaged file must not prevent a start.
+        let text = self.read(REMEMBERED).ok().flatten().unwrap_or_default();
         let peer = |line: &str| {
             let (word, peer) = line.split_once(' ')?;
             is_endpoint(peer).then(|| (word == "reached", peer.to_owned()))
         };
-        Ok(text.lines().filter_map(peer).take(MAX_REMEMBERED).collect())
+        text.lines().filter_map(peer).take(MAX_REMEMBERED).collect()
     }
 
     fn write_remembered(&self, peers: &[(bool, String)]) -> Result<(), DataDirError> {

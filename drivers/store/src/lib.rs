@@ -8,6 +8,8 @@
 //!
 //! Hidden items are public only for `bitcraps-host`, and may change in any release.
 
+#[doc(hidden)]
+pub mod access;
 pub mod backup;
 pub mod data_dir;
 #[doc(hidden)]
@@ -17,6 +19,8 @@ pub mod history;
 pub mod identity;
 pub mod journal;
 pub mod lock;
+#[doc(hidden)]
+pub mod role;
 pub mod secret;
 #[doc(hidden)]
 pub mod tilde;

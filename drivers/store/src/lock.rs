@@ -5,7 +5,9 @@ use std::fs::{File, TryLockError};
 use std::io::{self, Read as _, Seek as _, Write as _};
 use std::path::{Path, PathBuf};
 
-use crate::files;
+use crate::{access, files};
+
+const FILE: &str = "lock";
 
 /// An exclusive lock on a data directory, released on drop or when the process dies.
 #[derive(Debug)]
@@ -41,26 +43,38 @@ fn holder(process: Option<&str>) -> String {
 impl Lock {
     /// Locks `data_dir`. Creates it, for the owner only, if it does not exist.
     pub fn take(data_dir: &Path) -> Result<Self, LockError> {
-        let path = data_dir.join("lock");
+        let path = data_dir.join(FILE);
         let failed = |source| LockError::Io { path: path.clone(), source };
         files::create_private_directory(data_dir).map_err(failed)?;
-        let mut file = files::private()
-            .read(true)
-            .write(true)
-            .create(true)
-            .truncate(false)
-            .open(&path)
-            .map_err(failed)?;
-        match file.try_lock() {
-            Ok(()) => {}
-            Err(TryLockError::WouldBlock) => {
-                let process = read_process(&mut file);
-                return Err(LockError::Held { path: data_dir.to_owned(), process });
+        let mut options = files::private();
+        let file = options.read(true).write(true).create(true).truncate(false).open(&path);
+        let mut lock = Self::acquire(file.map_err(failed)?, data_dir)?;
+        write_process(&mut lock.file).map_err(failed)?;
+        Ok(lock)
+    }
+
+    /// Fails if [`take`](Self::take) would. It creates and changes nothing.
+    pub fn check(data_dir: &Path) -> Result<(), LockError> {
+        let path = data_dir.join(FILE);
+        let failed = |source| LockError::Io { path: path.clone(), source };
+        match File::options().read(true).write(true).open(&path) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => {
+                access::directory(data_dir).map_err(failed)
             }
-            Err(TryLockError::Error(source)) => return Err(failed(source)),
+            file => Self::acquire(file.map_err(failed)?, data_dir).map(drop),
         }
-        write_process(&mut file).map_err(failed)?;
-        Ok(Self { file })
+    }
+
+    fn acquire(mut file: File, data_dir: &Path) -> Result<Self, LockError> {
+        match file.try_lock() {
+            Ok(()) => Ok(Self { file }),
+            Err(TryLockError::WouldBlock) => {
+                Err(LockError::Held { path: data_dir.to_owned(), process: read_process(&mut file) })
+            }
+            Err(TryLockError::Error(source)) => {
+                Err(LockError::Io { path: data_dir.join(FILE), source })
+            }
+        }
     }
 }
 

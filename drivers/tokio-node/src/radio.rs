@@ -32,6 +32,11 @@ pub struct Heard {
     pub rssi: Option<i16>,
 }
 
+/// Fails if this build has no Bluetooth support.
+pub(crate) const fn check() -> Result<(), RadioError> {
+    if cfg!(feature = "bluetooth") { Ok(()) } else { Err(RadioError::NotBuilt) }
+}
+
 pub use built::{Radio, look_around};
 
 #[cfg(not(feature = "bluetooth"))]

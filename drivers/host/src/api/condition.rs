@@ -13,6 +13,8 @@ pub fn condition(handle: &Handle) -> ConditionView {
     let status = status(&handle.status());
     let view = ConditionView::new(status, unreachable.collect(), away.collect());
     let mut view = view.with_standing(&handle.standing());
+    let silent = handle.silent().into_iter();
+    view.silent = silent.map(|it| AwayView::new(it.validator, it.peer, it.since_ms)).collect();
     view.life = Some(handle.life());
     view
 }

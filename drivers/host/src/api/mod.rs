@@ -93,5 +93,5 @@ pub use table_name::table_named;
 
 pub use crate::observe::health::{CheckView, HealthView, Probe};
 pub use crate::runtime::{PAGE_BLOCKS, PAGE_BYTES};
-pub use crate::sys::socket::{ShortPath, listen};
+pub use crate::sys::socket::{ShortPath, check_socket, listen};
 use bitcraps_api::{hex, unhex};

@@ -4,6 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::path::{Path, PathBuf};
 
+use bitcraps_store::data_dir::DataDir;
+use bitcraps_store::role::{self, Role};
 use bitcraps_store::tilde::expand;
 use serde::Serialize;
 
@@ -129,7 +131,7 @@ pub(super) fn explain_with(
         (Source::Environment, environment.layer),
         (Source::File(file.value), from_file),
     ];
-    let (checked, chosen) = choose(data_dir, &layers);
+    let (checked, chosen) = choose_with_role(data_dir, &layers);
     let profile = chosen.iter().find(|it| it.name == "profile");
     let profile = profile.and_then(|it| Defaults::named(&it.value));
     let all = paths.into_iter().chain(chosen);
@@ -149,6 +151,23 @@ pub(super) fn explain_with(
         }
     };
     (loaded, choices)
+}
+
+/// Like [`choose`], but a light node stays one, unless a setting says otherwise or needs a full
+/// node.
+fn choose_with_role(
+    data_dir: Sourced<PathBuf>,
+    layers: &[(Source, Layer)],
+) -> (Result<Config, Vec<String>>, Vec<Chosen>) {
+    let directory = &data_dir.value;
+    if !directory.as_os_str().is_empty() && Role::of(&DataDir::new(directory)) == Role::Light {
+        let light = Layer { light: Some("on".into()), ..Layer::default() };
+        let layers = [layers, &[(Source::File(directory.join(role::FILE)), light)]].concat();
+        if let chosen @ (Ok(_), _) = choose(data_dir.clone(), &layers) {
+            return chosen;
+        }
+    }
+    choose(data_dir, layers)
 }
 
 /// Replaces control characters, which a terminal would interpret. Preserves line and column

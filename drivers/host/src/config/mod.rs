@@ -101,6 +101,11 @@ impl Config {
         let layer = Layer { listen: off(), lan: off(), bluetooth: off(), ..Layer::default() };
         check::choose(data_dir, &[(Source::Flag, layer)]).0.expect("the defaults are valid")
     }
+
+    /// Returns whether `light` is on only because the last run in the data directory was light.
+    pub fn has_remembered_role(&self) -> bool {
+        self.light.source == Source::File(self.data_dir.value.join(bitcraps_store::role::FILE))
+    }
 }
 
 /// Returns the mesh connection policy that the settings describe.

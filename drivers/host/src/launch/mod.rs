@@ -2,6 +2,7 @@
 
 pub mod exit;
 pub mod group;
+pub mod preflight;
 pub mod redeem;
 
 use std::net::SocketAddr;
@@ -16,6 +17,7 @@ use bitcraps_store::Identity;
 use bitcraps_store::data_dir::{DataDir, DataDirError};
 use bitcraps_store::identity::{IdentityError, Passphrase};
 
+use self::preflight::{Purpose, Report};
 pub use crate::config::mesh_policy;
 use crate::config::{Config, Options, Security, Source, Sourced};
 use crate::observe::audit;
@@ -78,21 +80,14 @@ impl Launched {
         accept_lost_journal: bool,
         has_keys: impl FnOnce(),
     ) -> Result<Self, LaunchError> {
+        let role = preflight::role(config);
+        Report::<LaunchError>::of(config, role, passphrase, Purpose::Start).into_result()?;
         let home = DataDir::new(&config.data_dir.value);
         let genesis = home.genesis()?;
         let bits = genesis.proof_of_work_bits;
         let (identity, _) = Identity::load_or_create(home.directory(), bits, passphrase)?;
-        let is_sealed = Identity::outside(home.directory())?.is_some_and(|it| it.is_sealed);
-        let security = &config.security;
-        if let Some(what) = security.value.unmet_by_keys(is_sealed, genesis.is_insecure()).first() {
-            return Err(security_error(security, what));
-        }
         let (address, keypair) = (identity.address(), identity.keypair.clone());
-        let mut options = Options::new(home.directory(), genesis.clone(), identity);
-        options.config.mesh = mesh_policy(config);
-        options.accept_lost_journal = accept_lost_journal;
-        options.history = config.history.value;
-        options.light = config.light.value;
+        let options = Options { accept_lost_journal, ..options(config, &genesis, identity) };
         has_keys();
         let host = Host::start(options)?;
         log_notices(&host.handle(), address);
@@ -133,13 +128,24 @@ impl Launched {
         let data_dir = self.home.directory();
         if let Err(error) = audit::start(data_dir, keypair, network, handle, events, first) {
             if config.security.value.requires_audit() {
-                let what = format!("an audit log, and {error}; {}", audit::AUDIT_ADVICE);
-                return Err(security_error(&config.security, &what));
+                return Err(audit_error(config, &error));
             }
             handle.services().fails("audit", error.to_string(), audit::AUDIT_ADVICE);
         }
         Ok(())
     }
+}
+
+fn options(config: &Config, genesis: &Genesis, identity: Identity) -> Options {
+    let mut options = Options::new(&config.data_dir.value, genesis.clone(), identity);
+    options.config.mesh = mesh_policy(config);
+    options.history = config.history.value;
+    options.light = config.light.value;
+    options
+}
+
+fn audit_error(config: &Config, error: &audit::AuditError) -> LaunchError {
+    security_error(&config.security, &format!("an audit log, and {error}; {}", audit::AUDIT_ADVICE))
 }
 
 fn security_error(security: &Sourced<Security>, what: &str) -> LaunchError {

@@ -11,7 +11,7 @@ use bitcraps_protocol::node::{LightNode, NoProof, Node, NotTaken, Standing, Stat
 use bitcraps_store::history::History;
 use bytes::Bytes;
 
-use crate::runtime::contacts::{Away, Unreachable};
+use crate::runtime::contacts::{Away, Roster, Unreachable};
 use crate::runtime::inbox::{Input, Shared};
 use crate::runtime::life::Phase;
 use crate::runtime::links::Links;
@@ -132,19 +132,29 @@ impl Handle {
         self.status.read()
     }
 
-    /// Returns the validators' standing, published with the status. Empty for a light node.
+    /// Returns the validators' standing, published with the status. A light node knows only their
+    /// keys.
     pub fn standing(&self) -> Arc<Standing> {
         self.status.standing()
     }
 
-    /// Returns the suggested peers that the node cannot reach.
+    /// Returns the suggested peers that the node cannot reach, except those that it no longer
+    /// needs, such as former validators.
     pub fn unreachable(&self) -> Vec<Unreachable> {
-        self.inbox.contacts.unreachable()
+        let (status, standing) = self.status.both();
+        self.inbox.contacts.unreachable(&Roster::of(&status, &standing))
     }
 
-    /// Returns the validators that are reachable neither directly nor through a relay.
+    /// Returns the current validators that are reachable neither directly nor through a relay.
     pub fn away(&self) -> Vec<Away> {
-        self.inbox.contacts.away(&self.status())
+        let (status, standing) = self.status.both();
+        self.inbox.contacts.away(&Roster::of(&status, &standing))
+    }
+
+    /// Returns the connected validators whose votes do not arrive although blocks are finalized.
+    pub fn silent(&self) -> Vec<Away> {
+        let (status, standing) = self.status.both();
+        self.inbox.contacts.silent(&Roster::of(&status, &standing))
     }
 
     pub(crate) fn registry(&self) -> &StdArc<Metrics> {

@@ -7,7 +7,7 @@ use std::thread::{self, JoinHandle};
 use bitcraps_protocol::chain::{Genesis, ValidatorCard};
 use bitcraps_protocol::identity::PeerId;
 use bitcraps_protocol::node::{
-    CannotStart, LightNode, LightSetup, Node, Past, Relay, RelaySetup, Setup,
+    CannotStart, LightNode, LightSetup, Node, Past, Relay, RelaySetup, Setup, Status,
 };
 use bitcraps_store::data_dir::{DataDir, DataDirError};
 use bitcraps_store::history::Indexer;
@@ -97,67 +97,27 @@ impl Host {
     /// A missing journal is treated as lost, so a validator abstains. For a key that has never
     /// been used, see [`Identity::mark_as_new`](bitcraps_store::Identity::mark_as_new).
     pub fn start(options: Options) -> Result<Self, StartError> {
-        if options.light {
-            return Self::start_light(options);
-        }
-        let Options {
-            data_dir, genesis, keypair, proof, config, accept_lost_journal, history, ..
-        } = options;
-        let lock = Lock::take(&data_dir)?;
-        let seed = draw_seed()?;
-        let origin = Origin { network: genesis.network(), peer: keypair.peer() };
-        let directory = journal::directory(&data_dir);
-        let mut recovery = Recovery::open(&directory, origin)?.keeping(history.blocks());
-        let opened = recovery.opened();
-        let past = match (opened.journal_lost, accept_lost_journal) {
-            (false, false) => Past::Known,
-            (false, true) => Past::Accepted,
-            (true, false) => Past::Lost,
-            (true, true) => Past::Overridden,
+        let data_dir = DataDir::new(&options.data_dir);
+        let lock = Lock::take(data_dir.directory())?;
+        let (genesis, clock) = (options.genesis.clone(), Clock::start());
+        let card = ValidatorCard::new(&options.keypair, options.proof);
+        let (machine, recovery) = load(options, &clock)?;
+        let Some(recovery) = recovery else {
+            return Self::run(machine, None, NO_JOURNAL, clock, data_dir, lock);
         };
-        let clock = Clock::start();
-        let begins = recovery.begins();
-        let data_dir = DataDir::new(&data_dir);
-        let keys = data_dir.keys()?;
-        let validators = validators(&genesis);
-        let chain = genesis.clone();
-        let card = ValidatorCard::new(&keypair, proof);
-        let setup = Setup { genesis, keypair, proof, seed, config, past, begins, keys };
-        let node = Node::new(setup, clock.now(), recovery.by_ref());
-        // If the journal is damaged, that is why the node refuses it: report the damage first.
+        let opened = recovery.opened();
         let journal = recovery.finish()?;
-        let mut node = node.map_err(|CannotStart(reason)| {
-            StartError::Refused(format!("{reason}; run: bitcraps store check"))
-        })?;
-        node.begin_with_newest_rules();
-        let machine = Machine::Full(Box::new(node));
-        let history = Indexer::start(data_dir.directory(), chain).map_err(StartError::Thread)?;
-        let kept = Some((journal, history));
-        let mut host = Self::run(machine, validators, kept, opened, clock, data_dir, lock)?;
+        let history = Indexer::start(data_dir.directory(), genesis).map_err(StartError::Thread)?;
+        let mut host = Self::run(machine, Some((journal, history)), opened, clock, data_dir, lock)?;
         host.handle = host.handle().with_card(card);
         Ok(host)
     }
 
-    fn start_light(options: Options) -> Result<Self, StartError> {
-        let Options { data_dir, genesis, keypair, proof, config, .. } = options;
-        let me = keypair.peer();
-        if genesis.validators.iter().any(|card| card.address.peer == me) {
-            return Err(StartError::Refused(
-                "this is the key of a validator, and a light node does not vote; run the light \
-                 node with another --data-dir"
-                    .into(),
-            ));
-        }
-        let lock = Lock::take(&data_dir)?;
-        let seed = draw_seed()?;
-        let clock = Clock::start();
-        let kept = StateFile::of_headers(&data_dir).read();
-        let data_dir = DataDir::new(&data_dir);
-        let (mesh, keys) = (config.mesh, data_dir.keys()?);
-        let validators = validators(&genesis);
-        let setup = LightSetup { genesis, keypair, proof, seed, mesh, kept, keys };
-        let machine = Machine::Light(Box::new(LightNode::new(setup, clock.now())));
-        Self::run(machine, validators, None, NO_JOURNAL, clock, data_dir, lock)
+    /// Loads the node as [`start`](Self::start) does, and returns its status instead of running it.
+    /// It writes and sends nothing.
+    pub(crate) fn dry_run(options: Options) -> Result<Status, StartError> {
+        let mut status = load(options, &Clock::start())?.0.status();
+        status.halted.take().map_or(Ok(status), |reason| Err(StartError::Refused(reason)))
     }
 
     /// Starts a relay. It needs no genesis, and stores only its lock and peer penalties in
@@ -169,25 +129,24 @@ impl Host {
         let clock = Clock::start();
         let setup = RelaySetup { network, work_bits, keypair, proof, seed, mesh };
         let machine = Machine::Relay(Box::new(Relay::new(setup, clock.now())));
-        Self::run(machine, Vec::new(), None, NO_JOURNAL, clock, DataDir::new(data_dir), lock)
+        Self::run(machine, None, NO_JOURNAL, clock, DataDir::new(data_dir), lock)
     }
 
     fn run(
         mut machine: Machine,
-        validators: Vec<PeerId>,
         kept: Option<(Journal, Indexer)>,
         opened: Opened,
         clock: Clock,
         data_dir: DataDir,
         lock: Lock,
     ) -> Result<Self, StartError> {
-        if let Some(milestone) = data_dir.milestone()? {
-            machine.expect_milestone(milestone);
+        if let Err(error) = machine.role().remember(&data_dir) {
+            tracing::warn!(%error, "cannot store the node's role for the next start; check the disk");
         }
         let faults = Faults::restore(data_dir.directory(), &mut machine, clock.now());
         let status = Arc::new(StatusCell::new(machine.status(), machine.standing()));
         let inbox = Inbox::new();
-        inbox.shared().contacts.watch(validators);
+        inbox.shared().contacts.start();
         let history = kept.as_ref().map(|(_, keeper)| keeper.history());
         let handle = Handle::new(inbox.shared(), status.clone()).with_history(history);
         let outputs = (status, handle.registry().clone());
@@ -237,8 +196,65 @@ fn wait(thread: JoinHandle<Exit>) -> Exit {
     })
 }
 
-fn validators(genesis: &Genesis) -> Vec<PeerId> {
-    genesis.validators.iter().map(|card| card.address.peer).collect()
+/// Restores a full or light node from its data directory, which it only reads. For a full node, it
+/// also returns the journal, read to its end.
+fn load(options: Options, clock: &Clock) -> Result<(Machine, Option<Recovery>), StartError> {
+    let data_dir = DataDir::new(&options.data_dir);
+    let (mut machine, recovery) = if options.light {
+        (load_light(options, clock)?, None)
+    } else {
+        let (machine, recovery) = load_full(options, clock)?;
+        (machine, Some(recovery))
+    };
+    if let Some(milestone) = data_dir.milestone()? {
+        machine.expect_milestone(milestone);
+    }
+    Ok((machine, recovery))
+}
+
+fn load_full(options: Options, clock: &Clock) -> Result<(Machine, Recovery), StartError> {
+    let Options { data_dir, genesis, keypair, proof, config, accept_lost_journal, history, .. } =
+        options;
+    let origin = Origin { network: genesis.network(), peer: keypair.peer() };
+    let directory = journal::directory(&data_dir);
+    let mut recovery = Recovery::open(&directory, origin)?.keeping(history.blocks());
+    let past = match (recovery.opened().journal_lost, accept_lost_journal) {
+        (false, false) => Past::Known,
+        (false, true) => Past::Accepted,
+        (true, false) => Past::Lost,
+        (true, true) => Past::Overridden,
+    };
+    let (seed, begins, keys) = (draw_seed()?, recovery.begins(), DataDir::new(&data_dir).keys()?);
+    let setup = Setup { genesis, keypair, proof, seed, config, past, begins, keys };
+    let node = Node::new(setup, clock.now(), recovery.by_ref());
+    // If the journal is damaged, that is why the node refuses it: report the damage first.
+    let recovery = recovery.verified()?;
+    let mut node = node.map_err(|CannotStart(reason)| {
+        StartError::Refused(format!("{reason}; run: bitcraps store check"))
+    })?;
+    node.begin_with_newest_rules();
+    Ok((Machine::Full(Box::new(node)), recovery))
+}
+
+fn load_light(options: Options, clock: &Clock) -> Result<Machine, StartError> {
+    let Options { data_dir, genesis, keypair, proof, config, .. } = options;
+    check_light_key(&genesis, keypair.peer())?;
+    let kept = StateFile::of_headers(&data_dir).read();
+    let (seed, mesh, keys) = (draw_seed()?, config.mesh, DataDir::new(&data_dir).keys()?);
+    let setup = LightSetup { genesis, keypair, proof, seed, mesh, kept, keys };
+    Ok(Machine::Light(Box::new(LightNode::new(setup, clock.now()))))
+}
+
+/// Fails if a light node must not use the key of `peer`.
+pub(crate) fn check_light_key(genesis: &Genesis, peer: PeerId) -> Result<(), StartError> {
+    if genesis.validators.iter().any(|card| card.address.peer == peer) {
+        return Err(StartError::Refused(
+            "this is the key of a validator, and a light node does not vote; run the light node \
+             with another --data-dir"
+                .into(),
+        ));
+    }
+    Ok(())
 }
 
 fn draw_seed() -> Result<[u8; 32], StartError> {

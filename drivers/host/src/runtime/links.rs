@@ -79,6 +79,11 @@ impl Links {
         drop(self.inbox.request(Input::Event(Event::Discovered { endpoint })));
     }
 
+    /// Marks `endpoint` as coming from a ticket or an earlier run, not from the settings.
+    pub(crate) fn remembered(&self, endpoint: Endpoint) {
+        self.inbox.contacts.remember(endpoint);
+    }
+
     /// Reports that others can reach this node at `endpoint`. Ignored if the host is overloaded.
     pub fn reachable(&self, endpoint: Endpoint) {
         drop(self.inbox.request(Input::Event(Event::Reachable { endpoint })));

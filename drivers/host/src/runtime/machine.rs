@@ -10,6 +10,7 @@ use bitcraps_protocol::node::{
 };
 use bitcraps_protocol::time::Time;
 use bitcraps_protocol::wire::Malformed;
+use bitcraps_store::role::Role;
 
 /// The state machine that the loop drives.
 pub(crate) enum Machine {
@@ -30,11 +31,24 @@ impl Machine {
         }
     }
 
-    /// Returns the validators' standing, which only a full node tracks.
+    pub(crate) const fn role(&self) -> Role {
+        match self {
+            Self::Full(_) => Role::Full,
+            Self::Light(_) => Role::Light,
+            Self::Relay(_) => Role::Relay,
+        }
+    }
+
+    /// Returns the validators' standing. A light node knows only their keys.
     pub(crate) fn standing(&self) -> Standing {
         match self {
             Self::Full(node) => node.standing(),
-            Self::Light(_) | Self::Relay(_) => Standing::default(),
+            Self::Light(node) => {
+                let (set, mut standing) = (node.follower().validators(), Standing::default());
+                standing.validators = set.indexes().filter_map(|index| set.peer(index)).collect();
+                standing
+            }
+            Self::Relay(_) => Standing::default(),
         }
     }
 

@@ -23,6 +23,7 @@ mod trail;
 
 pub use contacts::{Away, Unreachable};
 pub use handle::{Handle, PAGE_BLOCKS, PAGE_BYTES};
+pub(crate) use host::check_light_key;
 pub use host::{Exit, FailureKind, Host, StartError};
 pub use links::{LinkInbound, LinkOutbound, LinkSink, Links};
 pub use services::{Service, Services, Trouble};

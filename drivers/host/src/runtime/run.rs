@@ -14,6 +14,7 @@ use bitcraps_protocol::block::Height;
 use bitcraps_protocol::event::{
     Action, CloseReason, Command, Direction, Endpoint, Event, LinkId, Notice, RecordKey,
 };
+use bitcraps_protocol::identity::PeerId;
 use bitcraps_protocol::light::Subject;
 use bitcraps_protocol::node::{LightOutput, NotTaken, QuestionId, SubmissionId};
 use bitcraps_protocol::time::Time;
@@ -246,7 +247,8 @@ impl Loop {
             self.wall_clock_at = now + WALL_CLOCK_INTERVAL;
             self.status.heartbeat.beat();
             self.handle(Event::WallClock { unix_ms: clock::unix_ms() })?;
-            self.shared.contacts.see(&self.status.read());
+            let (status, standing) = self.status.both();
+            self.shared.contacts.see(&contacts::Roster::of(&status, &standing));
             self.machine.reached().iter().for_each(|it| self.shared.contacts.reaches(it));
             self.measure(now);
             self.remember_validators();
@@ -260,7 +262,11 @@ impl Loop {
 
     fn remember_validators(&mut self) {
         if let Some(node) = self.machine.full() {
-            self.known_validators.update(node.validator_endpoints());
+            let endpoints = node.validator_endpoints();
+            for (peer, endpoints) in &endpoints {
+                endpoints.iter().for_each(|endpoint| self.shared.contacts.owns(*peer, endpoint));
+            }
+            self.known_validators.update(endpoints);
         }
     }
 
@@ -504,11 +510,12 @@ impl Loop {
     }
 
     /// Records that a link's handshake has completed.
-    fn note_peer(&mut self, link: LinkId) {
+    fn note_peer(&mut self, peer: PeerId, link: LinkId) {
         let Some(endpoint) = self.opening.remove(&link) else {
             return self.metrics.counted.inbound_connected();
         };
         self.shared.contacts.reaches(&endpoint);
+        self.shared.contacts.owns(peer, &endpoint);
         if endpoint.transport == TRANSPORT
             && let Err(error) = self.data_dir.remember_peer(&peer_of(&endpoint))
         {
@@ -520,8 +527,8 @@ impl Loop {
     }
 
     fn notify(&mut self, notice: Notice) -> Result<(), Exit> {
-        if let Notice::PeerUp { link, .. } = notice {
-            self.note_peer(link);
+        if let Notice::PeerUp { peer, link } = notice {
+            self.note_peer(peer, link);
         }
         if let Notice::Misbehaved { .. } | Notice::Suspicious { .. } = notice {
             self.faults.mark_changed();

@@ -54,6 +54,11 @@ impl StatusCell {
         lock(&self.newest).1.clone()
     }
 
+    /// Returns a status and the standing of the same moment.
+    pub(crate) fn both(&self) -> Published {
+        lock(&self.newest).clone()
+    }
+
     /// Publishes a status. Returns `false` if a reader holds the lock; retry later.
     pub(crate) fn try_publish(&self, status: Status, standing: Standing) -> bool {
         let (failures, last_failure) =

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use bitcraps_protocol::time::Time;
 use bitcraps_store::files::create_whole;
+use bitcraps_store::role::HEADER_FILE;
 use bytes::Bytes;
 
 const WRITE_INTERVAL: Duration = Duration::from_secs(60);
@@ -23,7 +24,7 @@ pub(crate) struct StateFile {
 impl StateFile {
     /// Returns the file of the latest header certified by a quorum.
     pub(crate) fn of_headers(data_dir: &Path) -> Self {
-        Self::new(data_dir.join("light"), "the latest header")
+        Self::new(data_dir.join(HEADER_FILE), "the latest header")
     }
 
     /// Returns the file of peer scores and bans.

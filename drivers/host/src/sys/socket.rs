@@ -8,6 +8,7 @@ use std::os::unix::fs::{PermissionsExt as _, symlink};
 use std::os::unix::net::UnixListener;
 use std::path::{Path, PathBuf};
 
+use bitcraps_store::access;
 use bitcraps_store::files::ignore_missing;
 
 /// The maximum socket path length on all systems: 103 bytes on macOS, 107 on Linux.
@@ -55,6 +56,12 @@ impl Drop for ShortPath {
             drop(std::fs::remove_file(link));
         }
     }
+}
+
+/// Fails if [`listen`] could not create a socket at `path`. It changes nothing.
+pub fn check_socket(path: &Path) -> io::Result<()> {
+    access::replaceable(&path.with_extension("new"))?;
+    access::replaceable(path)
 }
 
 /// Creates the API's socket at `path`, in non-blocking mode. Replaces the socket of an earlier

@@ -38,11 +38,23 @@ impl HistoryError {
             Self::Closed | Self::Journal(_) | Self::Reading(_) => false,
         }
     }
+
+    /// Returns whether the file cannot be opened because of its owner, mode or type.
+    pub(super) fn is_inaccessible(&self) -> bool {
+        use io::ErrorKind::{IsADirectory, PermissionDenied};
+        let Self::Store(redb::Error::Io(error)) = self else { return false };
+        matches!(error.kind(), PermissionDenied | IsADirectory)
+    }
 }
 
 impl From<HistoryError> for Failure {
     fn from(error: HistoryError) -> Self {
-        Self::new(Code::Busy, format!("{error}; see the node's log for details"))
+        let next = if error.is_damage() {
+            "it is being rebuilt, so try again in a moment"
+        } else {
+            "see the node's log for details"
+        };
+        Self::new(Code::Busy, format!("{error}; {next}"))
     }
 }
 

@@ -55,6 +55,9 @@ const SYNC_INTERVAL: Duration = Duration::from_secs(10);
 /// below the client's timeout.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(15);
 
+/// The maximum number of rebuilds in one run. More point to a failing disk or a bug.
+const MAX_REBUILDS: u32 = 16;
+
 /// The history of one node.
 pub struct History {
     store: Store,
@@ -69,6 +72,13 @@ struct Waiter {
     height: u64,
     until: Instant,
     reply: oneshot::Sender<()>,
+}
+
+/// The state of the indexing thread that outlasts a rebuild.
+struct Progress {
+    waiting: Vec<Waiter>,
+    /// Whether a rebuild is under way. If that fails too, another would not help.
+    is_rebuilding: bool,
 }
 
 /// Owns the indexing thread, and stops it on drop.
@@ -139,11 +149,12 @@ impl History {
     /// Indexes the journal until the node stops.
     fn run(&self, incoming: &Receiver<Waiter>) {
         lower_thread_priority();
-        let mut was_replaced = false;
+        let mut progress = Progress { waiting: Vec::new(), is_rebuilding: false };
         let mut opened = self.store.open();
-        while let Err(error) = opened.and_then(|()| self.follow(incoming)) {
-            if error.is_damage() && !was_replaced {
-                was_replaced = true;
+        while let Err(error) = opened.and_then(|()| self.follow(incoming, &mut progress)) {
+            if error.is_damage() && !progress.is_rebuilding && self.store.rebuilds() < MAX_REBUILDS
+            {
+                progress.is_rebuilding = true;
                 opened = self.store.replace(&error);
                 continue;
             }
@@ -157,16 +168,22 @@ impl History {
         self.store.close();
     }
 
-    fn follow(&self, incoming: &Receiver<Waiter>) -> Result<(), HistoryError> {
+    fn follow(
+        &self,
+        incoming: &Receiver<Waiter>,
+        progress: &mut Progress,
+    ) -> Result<(), HistoryError> {
         let mut facts = self.store.facts()?;
         let beginning = self.beginning(facts)?;
         let mut replay = Replay::new(&self.journal, &self.genesis, beginning);
-        let mut waiting: Vec<Waiter> = Vec::new();
+        let Progress { waiting, is_rebuilding } = progress;
         let (mut durable_at, mut is_durable) = (Instant::now(), true);
         while !self.is_stopped.load(Ordering::Relaxed) {
+            self.store.check_reads()?;
             let before = facts;
             let durable = Instant::now() >= durable_at;
             let is_all = self.write_batch(&mut replay, &mut facts, durable)?;
+            *is_rebuilding &= !is_all;
             if facts != before {
                 is_durable = durable;
                 if durable {

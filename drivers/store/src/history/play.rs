@@ -15,12 +15,17 @@ pub struct Played {
     next: u64,
     /// The net change in balance from play. Stakes on the table count as spent.
     pub change: i128,
+    /// The value of `change` before the first update.
+    initial: i128,
+    /// The number of rebuilds when `next` was set. A rebuild may renumber the entries.
+    rebuilds: u32,
 }
 
 impl Played {
     /// Starts with `up` chips on the table, which count as spent.
     pub fn with_stakes(up: u64) -> Self {
-        Self { next: 0, change: -i128::from(up) }
+        let initial = -i128::from(up);
+        Self { next: 0, change: initial, initial, rebuilds: 0 }
     }
 }
 
@@ -36,6 +41,10 @@ impl History {
     ) -> Result<u64, HistoryError> {
         let Some(facts) = self.store.facts()? else { return Ok(0) };
         self.store.read(|reading| {
+            let rebuilds = self.store.rebuilds();
+            if played.rebuilds != rebuilds {
+                *played = Played { next: 0, change: played.initial, rebuilds, ..*played };
+            }
             let Some(book) = book(reading, Owner::Account(player))? else { return Ok(()) };
             let entries = reading.open_table(ENTRIES)?;
             let entry = |number: u64| -> Result<Entry, HistoryError> {

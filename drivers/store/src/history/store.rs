@@ -1,8 +1,10 @@
 //! The history database: its schema and lifecycle.
 
-use std::fs;
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::sync::{PoisonError, RwLock};
+use std::{fs, io};
 
 use bitcraps_protocol::identity::NetworkId;
 use bitcraps_protocol::wire::{decode, encode};
@@ -24,6 +26,10 @@ const VERSION: u32 = 1;
 
 /// The size of the database's cache. The operating system caches the rest.
 const CACHE_BYTES: usize = 2 << 20;
+
+/// The largest file whose checksums are verified when it is opened, which reads all of it. redb
+/// does not verify them on ordinary reads.
+const MAX_VERIFIED_BYTES: u64 = 256 << 20;
 
 /// [`Coverage`].
 const FACTS: TableDefinition<'_, (), &[u8]> = TableDefinition::new("facts");
@@ -74,18 +80,28 @@ pub(super) struct Store {
     path: PathBuf,
     network: NetworkId,
     database: RwLock<Option<Database>>,
+    /// Whether a read has met damage since the file was opened.
+    is_damaged: AtomicBool,
+    rebuilds: AtomicU32,
 }
 
 impl Store {
     /// Creates a handle for the file in `data_dir`, without opening it.
     pub(super) fn new(data_dir: &Path, network: NetworkId) -> Self {
-        Self { path: data_dir.join(FILE), network, database: RwLock::new(None) }
+        Self {
+            path: data_dir.join(FILE),
+            network,
+            database: RwLock::new(None),
+            is_damaged: AtomicBool::new(false),
+            rebuilds: AtomicU32::new(0),
+        }
     }
 
-    /// Opens the file, or resets it if it is damaged or has another version or network.
+    /// Opens the file, or resets it if it is damaged, is inaccessible, or has another version or
+    /// network.
     pub(super) fn open(&self) -> Result<(), HistoryError> {
         match self.try_open() {
-            Err(error) if error.is_damage() => self.replace(&error),
+            Err(error) if error.is_damage() || error.is_inaccessible() => self.replace(&error),
             opened => opened,
         }
     }
@@ -94,15 +110,39 @@ impl Store {
     pub(super) fn replace(&self, why: &HistoryError) -> Result<(), HistoryError> {
         tracing::warn!(%why, "rebuilding the history from the blocks; no action is needed");
         self.close();
-        crate::files::ignore_missing(fs::remove_file(&self.path))?;
+        self.is_damaged.store(false, Ordering::SeqCst);
+        self.rebuilds.fetch_add(1, Ordering::SeqCst);
+        remove(&self.path)?;
         self.try_open()
+    }
+
+    /// Returns the number of times that the file was replaced since the node started.
+    pub(super) fn rebuilds(&self) -> u32 {
+        self.rebuilds.load(Ordering::SeqCst)
+    }
+
+    /// Fails if a read on any thread has met damage.
+    pub(super) fn check_reads(&self) -> Result<(), HistoryError> {
+        if self.is_damaged.load(Ordering::SeqCst) {
+            return Err(HistoryError::Damaged("a query met damaged data"));
+        }
+        Ok(())
     }
 
     fn try_open(&self) -> Result<(), HistoryError> {
         // Created here, so that only the owner can read it.
         let file = crate::files::private().read(true).write(true).create(true).open(&self.path)?;
+        let bytes = file.metadata()?.len();
         drop(file);
-        let database = Database::builder().set_cache_size(CACHE_BYTES).create(&self.path)?;
+        let database = contained(|| {
+            let mut database =
+                Database::builder().set_cache_size(CACHE_BYTES).create(&self.path)?;
+            if (1..=MAX_VERIFIED_BYTES).contains(&bytes) {
+                // A repair returns to an earlier commit, from which indexing continues.
+                database.check_integrity()?;
+            }
+            Ok(database)
+        })?;
         *self.database.write().unwrap_or_else(PoisonError::into_inner) = Some(database);
         let facts = self.facts()?;
         match facts {
@@ -116,7 +156,9 @@ impl Store {
 
     /// Closes the file. Later reads fail with [`HistoryError::Closed`].
     pub(super) fn close(&self) {
-        drop(self.database.write().unwrap_or_else(PoisonError::into_inner).take());
+        let database = self.database.write().unwrap_or_else(PoisonError::into_inner).take();
+        // Closing commits, which may meet damage. The next start finds it too.
+        drop(catch_unwind(AssertUnwindSafe(|| drop(database))));
     }
 
     /// Returns the indexed range, or `None` before the first state.
@@ -127,12 +169,18 @@ impl Store {
         })
     }
 
+    /// Runs a query. Damage that it meets makes the indexing thread rebuild the file.
     pub(super) fn read<T>(
         &self,
         read: impl FnOnce(&ReadTransaction) -> Result<T, HistoryError>,
     ) -> Result<T, HistoryError> {
         let database = self.database.read().unwrap_or_else(PoisonError::into_inner);
-        read(&database.as_ref().ok_or(HistoryError::Closed)?.begin_read()?)
+        let database = database.as_ref().ok_or(HistoryError::Closed)?;
+        let result = contained(|| read(&database.begin_read()?));
+        if result.as_ref().is_err_and(HistoryError::is_damage) {
+            self.is_damaged.store(true, Ordering::SeqCst);
+        }
+        result
     }
 
     /// Writes a batch atomically. A crash may lose the batches since the last `durable` one, which
@@ -143,24 +191,42 @@ impl Store {
         write: impl FnOnce(&mut BatchWriter<'_>) -> Result<T, HistoryError>,
     ) -> Result<T, HistoryError> {
         let database = self.database.read().unwrap_or_else(PoisonError::into_inner);
-        let mut writing = database.as_ref().ok_or(HistoryError::Closed)?.begin_write()?;
-        let durability = if durable { Durability::Immediate } else { Durability::None };
-        writing.set_durability(durability)?;
-        // Avoids a scan of the whole file after a crash.
-        writing.set_quick_repair(durable);
-        let mut writer = BatchWriter::open(&writing)?;
-        let written = write(&mut writer)?;
-        let facts = writer.finish()?;
-        if let Some(facts) = facts {
-            writing.open_table(FACTS)?.insert((), &*encode(&facts))?;
-        }
-        writing.commit()?;
-        Ok(written)
+        let database = database.as_ref().ok_or(HistoryError::Closed)?;
+        contained(|| {
+            let mut writing = database.begin_write()?;
+            let durability = if durable { Durability::Immediate } else { Durability::None };
+            writing.set_durability(durability)?;
+            // Avoids a scan of the whole file after a crash.
+            writing.set_quick_repair(durable);
+            let mut writer = BatchWriter::open(&writing)?;
+            let written = write(&mut writer)?;
+            let facts = writer.finish()?;
+            if let Some(facts) = facts {
+                writing.open_table(FACTS)?.insert((), &*encode(&facts))?;
+            }
+            writing.commit()?;
+            Ok(written)
+        })
     }
 
     pub(super) const fn network(&self) -> NetworkId {
         self.network
     }
+}
+
+/// Runs `work`, and reports a panic as damage: redb panics on pages that it cannot parse. The
+/// database is then replaced, so its state after the panic does not matter.
+fn contained<T>(work: impl FnOnce() -> Result<T, HistoryError>) -> Result<T, HistoryError> {
+    let damaged = HistoryError::Damaged("a page cannot be read");
+    catch_unwind(AssertUnwindSafe(work)).unwrap_or(Err(damaged))
+}
+
+/// Removes the file, or an empty directory in its place.
+fn remove(path: &Path) -> io::Result<()> {
+    if path.is_dir() {
+        return fs::remove_dir(path);
+    }
+    crate::files::ignore_missing(fs::remove_file(path))
 }
 
 pub(super) fn stored<T: Serialize + DeserializeOwned>(bytes: &[u8]) -> Result<T, HistoryError> {

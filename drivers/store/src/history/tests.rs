@@ -494,3 +494,67 @@ fn history_accounts_for_every_movement_of_a_hosted_game() {
     let rest = history.activity(first.height, usize::MAX).unwrap();
     assert_eq!((first.events.len(), [first.events, rest.events].concat()), (1, log));
 }
+
+/// Returns the offsets of the pages in use, after the header.
+fn used_pages(file: &[u8]) -> Vec<usize> {
+    let pages = file.chunks(PAGE_BYTES).enumerate().skip(1);
+    let used = pages.filter(|(_, page)| page.iter().any(|byte| *byte != 0));
+    used.map(|(index, _)| index * PAGE_BYTES).collect()
+}
+
+const PAGE_BYTES: usize = 4096;
+
+#[test]
+fn any_damaged_page_is_rebuilt_at_the_next_start() {
+    let mut world = World::new();
+    world.open_table();
+    world.play(3);
+    let keeper = world.keep();
+    world.adds_up(&keeper.history());
+    let entries = all(&keeper.history(), Owner::Bank(1)).entries;
+    drop(keeper);
+    let path = world.directory.path().join(store::FILE);
+    let intact = fs::read(&path).unwrap();
+    let damages: [fn(&mut [u8]); 2] = [|page| page.fill(0), |page| page[40] ^= 1];
+    let mut rebuilds = 0;
+    for (at, damage) in used_pages(&intact).into_iter().zip(damages.iter().cycle()) {
+        let mut file = intact.clone();
+        damage(&mut file[at..][..PAGE_BYTES]);
+        fs::write(&path, file).unwrap();
+        let keeper = world.keep();
+        world.adds_up(&keeper.history());
+        assert_eq!(all(&keeper.history(), Owner::Bank(1)).entries, entries, "byte {at}");
+        rebuilds += keeper.history().store.rebuilds();
+    }
+    assert!(rebuilds > 0);
+}
+
+#[test]
+fn damage_that_a_query_meets_is_rebuilt_each_time() {
+    let mut world = World::new();
+    world.open_table();
+    world.play(3);
+    let keeper = world.keep();
+    let history = keeper.history();
+    for round in 1..=2 {
+        world.adds_up(&history);
+        // The reply shows that the thread has seen the end of the journal.
+        for _ in 0..2 {
+            let (reply, mut done) = oneshot::channel();
+            history.waiters.send(Waiter { height: 0, until: Instant::now(), reply }).unwrap();
+            while done.try_recv().unwrap().is_none() {
+                thread::sleep(FAST_POLL);
+            }
+        }
+        let error = history.store.read::<()>(|_| panic!("as redb does")).unwrap_err();
+        assert_eq!(error.to_string(), "the history database is unusable: a page cannot be read");
+        let end = Instant::now() + Duration::from_secs(60);
+        while history.store.rebuilds() < round {
+            assert!(Instant::now() < end, "the history is not rebuilt");
+            let (reply, _) = oneshot::channel();
+            history.waiters.send(Waiter { height: 0, until: Instant::now(), reply }).unwrap();
+            thread::sleep(FAST_POLL);
+        }
+    }
+    world.adds_up(&history);
+}

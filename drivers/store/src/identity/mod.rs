@@ -216,15 +216,23 @@ impl Identity {
             }
             return Ok((identity, false));
         }
+        Self::check_creation(data_dir)?;
         let journal = journal::directory(data_dir);
         let failed = |source| IdentityError::Io { path: journal.clone(), source };
-        if !journal::is_unused(&journal).map_err(failed)? {
-            return Err(IdentityError::Missing { path: data_dir.join(FILE) });
-        }
         let identity = Self::generate(bits)?;
         journal::prepare_for(&journal, identity.keypair.peer()).map_err(failed)?;
         identity.store(data_dir, passphrase, Cost::RECOMMENDED)?;
         Ok((identity, true))
+    }
+
+    /// Fails if `data_dir`, which has no identity, must not get a new one because it has a journal.
+    pub fn check_creation(data_dir: &Path) -> Result<(), IdentityError> {
+        let journal = journal::directory(data_dir);
+        match journal::is_unused(&journal) {
+            Ok(true) => Ok(()),
+            Ok(false) => Err(IdentityError::Missing { path: data_dir.join(FILE) }),
+            Err(source) => Err(IdentityError::Io { path: journal, source }),
+        }
     }
 
     /// Generates a key from the operating system's entropy, with a proof of work of `bits`,

@@ -33,7 +33,7 @@ use bitcraps_protocol::identity::PeerId;
 use bitcraps_protocol::journal;
 use bytes::Bytes;
 
-use crate::files;
+use crate::{access, files};
 #[doc(hidden)]
 pub use background::Background;
 #[doc(hidden)]
@@ -49,6 +49,8 @@ use index::Index;
 pub use power::cut_power;
 pub use recovery::{Opened, Recovery};
 pub(crate) use trial::SnapshotFilter;
+#[doc(hidden)]
+pub use trial::replay;
 pub use trial::{check_start, repair_start};
 use watermark::Watermark;
 
@@ -234,6 +236,16 @@ pub fn directory(data_dir: &Path) -> PathBuf {
 /// Returns the size in bytes of the journal at `directory`.
 pub fn bytes(directory: &Path) -> u64 {
     files::bytes_in(directory)
+}
+
+/// Fails if the journal at `directory` cannot be written. It changes nothing.
+pub fn check_access(directory: &Path) -> Result<(), JournalError> {
+    access::directory(directory).map_err(JournalError::io(directory, "write to"))?;
+    let firsts = segments(directory).map_err(JournalError::io(directory, "read"))?;
+    let Some(last) = firsts.last() else { return Ok(()) };
+    [segment_path(directory, *last), directory.join(watermark::NAME)]
+        .iter()
+        .try_for_each(|path| access::writable(path).map_err(JournalError::io(path, "open")))
 }
 
 /// Prepares an empty journal at `directory` for a key that has never been used.

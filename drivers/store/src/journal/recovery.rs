@@ -21,7 +21,7 @@ use crate::files;
 /// It reads from the newest usable checkpoint to the first error, which `finish` returns.
 #[derive(Debug)]
 pub struct Recovery {
-    directory: PathBuf,
+    pub(super) directory: PathBuf,
     pub(super) origin: Origin,
     pub(super) opened: Opened,
     segment_bytes: u64,
@@ -137,17 +137,22 @@ impl Recovery {
         self.opened
     }
 
-    /// Reads the rest, truncates a torn record at the end, and opens the journal for appending.
-    /// Syncs everything first, since a killed process or a failed sync may have left data in the
-    /// page cache only.
-    pub fn finish(mut self) -> Result<Journal, JournalError> {
+    /// Reads the remaining records without changing anything, and fails if they are damaged.
+    pub fn verified(mut self) -> Result<Self, JournalError> {
         while !self.is_at_end {
             self.next();
         }
-        match (self.failure.take(), self.current.take()) {
-            (Some(failure), _) => Err(failure),
-            (None, Some(last)) => self.continue_segment(last),
-            (None, None) => self.begin(),
+        self.failure.take().map_or(Ok(self), Err)
+    }
+
+    /// Reads the rest, truncates a torn record at the end, and opens the journal for appending.
+    /// Syncs everything first, since a killed process or a failed sync may have left data in the
+    /// page cache only.
+    pub fn finish(self) -> Result<Journal, JournalError> {
+        let mut recovery = self.verified()?;
+        match recovery.current.take() {
+            Some(last) => recovery.continue_segment(last),
+            None => recovery.begin(),
         }
     }
 

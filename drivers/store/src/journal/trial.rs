@@ -36,24 +36,10 @@ pub fn check_start(
         return Err(JournalError::Foreign { path: directory, origin });
     }
     if findings.damage.is_none() {
-        let mut recovery = Recovery::open(&directory, origin)?;
-        let mut unreadable = None;
-        let records =
-            (recovery.begins().0..).zip(recovery.by_ref()).filter(|(position, record)| {
-                let entry = Entry::from_bytes(&record.bytes).inspect_err(|malformed| {
-                    unreadable
-                        .get_or_insert(CannotStart(format!("record {position} is {malformed}")));
-                });
-                entry.is_ok_and(|entry| entry.proves_itself())
-            });
-        let started = start(&genesis, records.map(|(_, record)| record));
-        let started = unreadable.map_or(started, Err);
-        if let Some(failure) = recovery.into_failure() {
-            return Err(failure);
-        }
-        let Err(reason) = started else { return Ok(findings) };
-        let source = io::Error::new(io::ErrorKind::InvalidData, reason);
-        findings.damage = Some(JournalError::io(&directory, "start from")(source));
+        let Err(reason) = try_start(&genesis, Recovery::open(&directory, origin)?)? else {
+            return Ok(findings);
+        };
+        findings.damage = Some(refusal(&directory, reason));
     }
     findings.records = usable_records(&directory, &genesis, findings.records)?;
     (findings.blocks, findings.newest_block) = (0, None);
@@ -64,6 +50,32 @@ pub fn check_start(
         }
     }
     Ok(findings)
+}
+
+/// Starts a trial node from the records of `recovery`, and fails if it rejects them.
+pub fn replay(genesis: &Genesis, recovery: Recovery) -> Result<(), JournalError> {
+    let directory = recovery.directory.clone();
+    try_start(genesis, recovery)?.map_err(|reason| refusal(&directory, reason))
+}
+
+/// Returns the trial node's verdict on the records, unless they cannot be read.
+fn try_start(
+    genesis: &Genesis,
+    mut recovery: Recovery,
+) -> Result<Result<(), CannotStart>, JournalError> {
+    let mut unreadable = None;
+    let records = (recovery.begins().0..).zip(recovery.by_ref()).filter(|(position, record)| {
+        let entry = Entry::from_bytes(&record.bytes).inspect_err(|malformed| {
+            unreadable.get_or_insert(CannotStart(format!("record {position} is {malformed}")));
+        });
+        entry.is_ok_and(|entry| entry.proves_itself())
+    });
+    let started = start(genesis, records.map(|(_, record)| record));
+    recovery.into_failure().map_or(Ok(unreadable.map_or(started, Err)), Err)
+}
+
+fn refusal(directory: &Path, reason: CannotStart) -> JournalError {
+    JournalError::io(directory, "start from")(io::Error::new(io::ErrorKind::InvalidData, reason))
 }
 
 /// Like [`repair`](super::repair), for everything that [`check_start`] finds.

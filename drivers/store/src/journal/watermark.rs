@@ -16,7 +16,7 @@ use bitcraps_protocol::wire::Hash;
 use super::Origin;
 use crate::files;
 
-const NAME: &str = "durable";
+pub(super) const NAME: &str = "durable";
 const CHECKSUM_BYTES: usize = 16;
 const BYTES: usize = 8 + CHECKSUM_BYTES;
 

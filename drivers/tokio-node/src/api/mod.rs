@@ -90,6 +90,24 @@ const GUEST_CONNECTIONS: usize = 8;
 /// The interval at which the lifecycle state is polled for `GET /v1/life`.
 const LIFE_POLL_INTERVAL: Duration = Duration::from_secs(1);
 
+/// Fails if the API cannot be served on `tcp` because of the address or the stored token. It
+/// changes nothing.
+pub(crate) fn check_tcp(
+    data_dir: &std::path::Path,
+    tcp: Option<SocketAddr>,
+) -> Result<(), ApiError> {
+    let Some(address) = tcp else { return Ok(()) };
+    if !address.ip().is_loopback() {
+        return Err(ApiError::NotLoopback(address));
+    }
+    let path = data_dir.join(TOKEN_NAME);
+    if path.symlink_metadata().is_ok() {
+        let at = |source| ApiError::Io { at: path.display().to_string(), source };
+        guard::token(&path).map_err(at)?;
+    }
+    Ok(())
+}
+
 impl Api {
     /// Serves the API of the node behind `handle`. Replaces a stale socket, so the caller must
     /// hold the data directory's lock.
@@ -109,9 +127,7 @@ impl Api {
 
         let mut tcp = None;
         if let Some(address) = configured {
-            if !address.ip().is_loopback() {
-                return Err(ApiError::NotLoopback(address));
-            }
+            check_tcp(&data_dir, configured)?;
             let at = |source| ApiError::Io { at: address.to_string(), source };
             let token = guard::token(&data_dir.join(TOKEN_NAME)).map_err(at)?;
             let listener = RebindingListener::open(address).map_err(at)?;

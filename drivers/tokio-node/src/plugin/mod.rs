@@ -20,7 +20,7 @@ use self::child::Ended;
 use crate::api::{Api, ApiError};
 
 /// The plugins' parent directory within the data directory.
-const PLUGINS_DIR: &str = "plugins";
+pub(crate) const PLUGINS_DIR: &str = "plugins";
 /// The bounds of the restart delay, which doubles after each failure.
 const MIN_BACKOFF: Duration = Duration::from_secs(1);
 const MAX_BACKOFF: Duration = Duration::from_secs(60);

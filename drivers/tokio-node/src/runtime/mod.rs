@@ -3,6 +3,7 @@
 
 mod found;
 mod monitor;
+mod preflight;
 
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr};
@@ -20,6 +21,7 @@ pub use bitcraps_host::identity::Passphrase;
 use bitcraps_host::lan::Lan;
 pub use bitcraps_host::launch::LaunchError;
 pub use bitcraps_host::launch::group::{ClaimState, GroupClaim};
+use bitcraps_host::launch::preflight::{Purpose, Role, role};
 use bitcraps_host::launch::{Launched, mesh_policy};
 use bitcraps_host::net::tcp::{Addresses, Limits, TcpConfig};
 pub use bitcraps_host::redeem::{Chips, Claim, TakeError};
@@ -34,6 +36,7 @@ use tokio::time::sleep;
 
 use self::found::found;
 use self::monitor::Monitor;
+pub use self::preflight::preflight;
 use crate::api::{Api, ApiError, ApiOptions};
 use crate::backup::target::{self, TargetError};
 use crate::backup::{Source, run_schedule};
@@ -128,6 +131,7 @@ impl Running {
         accept_lost_journal: bool,
     ) -> Result<Self, RunError> {
         let began = Instant::now();
+        preflight(config, role(config), passphrase.as_ref(), Purpose::Start).into_result()?;
         let monitor = start_monitor(config)?;
         if let Some(monitor) = monitor.as_ref().filter(|_| !config.found.value.is_empty()) {
             found(config, passphrase.as_ref(), &monitor.founding).await?;
@@ -201,6 +205,7 @@ impl Running {
         identity: Identity,
     ) -> Result<Self, RunError> {
         let began = Instant::now();
+        preflight(config, Role::Relay, None, Purpose::Start).into_result()?;
         let monitor = start_monitor(config)?;
         let data_dir = DataDir::new(&config.data_dir.value);
         let address = identity.address();

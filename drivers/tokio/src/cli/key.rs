@@ -135,15 +135,20 @@ fn has_letters(text: &str) -> bool {
 /// Returns the passphrase of an encrypted identity, from the environment or a prompt. For an
 /// identity that does not exist yet, only the environment is used.
 pub(crate) fn passphrase(data_dir: &DataDir) -> anyhow::Result<Option<Passphrase>> {
-    let outside = Identity::outside(data_dir.directory())?;
-    if outside.is_some_and(|outside| !outside.is_sealed) {
-        return Ok(None);
-    }
-    let given = given_passphrase()?;
-    if given.is_some() || outside.is_none() || !io::stdin().is_terminal() {
+    let given = unattended_passphrase(data_dir)?;
+    let is_sealed = Identity::outside(data_dir.directory())?.is_some_and(|it| it.is_sealed);
+    if given.is_some() || !is_sealed || !io::stdin().is_terminal() {
         return Ok(given);
     }
     Ok(Some(parse_zeroizing(read("Passphrase: ")?)?))
+}
+
+/// Like [`passphrase`], but never prompts.
+pub(crate) fn unattended_passphrase(data_dir: &DataDir) -> anyhow::Result<Option<Passphrase>> {
+    if Identity::outside(data_dir.directory())?.is_some_and(|outside| !outside.is_sealed) {
+        return Ok(None);
+    }
+    Ok(given_passphrase()?)
 }
 
 /// Reads a new passphrase from a file, the environment (if `environment`) or a double prompt.

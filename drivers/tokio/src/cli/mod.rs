@@ -66,10 +66,30 @@ pub(crate) fn main() -> ExitCode {
     let names = TableNames::default();
     let cli = Cli::read(&names);
     let output = Output { json: cli.global.json, plain: false };
+    let is_stream = prints_stream(&cli.command);
     match run(cli, &names.unknown(), output) {
         Ok(()) => ExitCode::SUCCESS,
-        Err(error) => exit::report(&error, output),
+        Err(error) => {
+            // A command that fails after printing its result must not print a second document.
+            let json = output.json && (is_stream || !output::has_printed_json());
+            exit::report(&error, Output { json, ..output })
+        }
     }
+}
+
+/// Returns whether `command` prints a JSON document per event instead of a single result.
+const fn prints_stream(command: &Command) -> bool {
+    matches!(
+        command,
+        Command::Dev(_)
+            | Command::Host(_)
+            | Command::Node(_)
+            | Command::Join(_)
+            | Command::Relay(_)
+            | Command::Screen(_)
+            | Command::Table(args::Table::Watch { .. })
+            | Command::Chat(args::Chat { follow: true, .. })
+    )
 }
 
 /// Executes the command. `tables` lists the table names that must be resolved first.
@@ -87,7 +107,7 @@ fn run(cli: Cli, tables: &[String], output: Output) -> anyhow::Result<()> {
         }
         _ => {}
     }
-    let Loaded { config, warnings } = config::load(flags, variables())?;
+    let Loaded { config, warnings } = load_settings(&cli, flags)?;
     for warning in &warnings {
         aside(&format!("warning: {warning}"));
     }
@@ -106,6 +126,21 @@ fn run(cli: Cli, tables: &[String], output: Output) -> anyhow::Result<()> {
     // Blocking tasks that are still running have no state left to save.
     runtime.shutdown_timeout(std::time::Duration::from_secs(1));
     done
+}
+
+/// Loads the settings. A command that needs a full node overrides a remembered light role.
+fn load_settings(cli: &Cli, flags: config::Flags) -> Result<Loaded, config::Problems> {
+    let loaded = config::load(flags, variables())?;
+    let needs_full_node = matches!(
+        cli.command,
+        Command::Host(_) | Command::Join(args::JoinAs { validate: true, .. })
+    );
+    if !needs_full_node || !loaded.config.has_remembered_role() {
+        return Ok(loaded);
+    }
+    let mut flags = cli.flags();
+    flags.layer.light = Some("off".into());
+    config::load(flags, variables())
 }
 
 fn start_runtime() -> std::io::Result<tokio::runtime::Runtime> {

@@ -6,6 +6,7 @@ use std::time::Duration;
 use anyhow::Context as _;
 use bitcraps_host::api::{TrustView, apply_on_start};
 use bitcraps_host::launch::choose_port;
+use bitcraps_host::launch::preflight::Role;
 use bitcraps_tokio::config::Config;
 use bitcraps_tokio::data_dir::{DataDir, read_genesis};
 use bitcraps_tokio::fetch::fetch_genesis;
@@ -180,6 +181,9 @@ pub(crate) async fn serve_with(
             "warning: the identity has no passphrase: anyone who can read its file can spend its \
              chips. Set one with: bitcraps key seal",
         );
+    }
+    if !config.light.value && Role::of(&data_dir) == Role::Light {
+        aside("note: this was a light node; it now runs as a full node, and downloads the blocks");
     }
     prepare(&identity)?;
     // Replaying a long journal takes minutes, and can be interrupted at any time.

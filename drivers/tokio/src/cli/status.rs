@@ -42,6 +42,7 @@ pub(crate) async fn run(session: &Session) -> anyhow::Result<()> {
     let keys = peers.iter().map(|it| &it.peer).chain(condition.members.iter().flatten());
     let labels = Labels::fetch(&session.client, keys.chain(proposed)).await;
     let waiting_for = absence::waiting_for_whom(&session.client, &condition).await;
+    let silent = absence::silent(&session.client, &condition).await;
     session.output.answer(&view, || {
         let mut status = condition.status.clone();
         status.waiting_for = waiting_for;
@@ -52,6 +53,9 @@ pub(crate) async fn run(session: &Session) -> anyhow::Result<()> {
         }
         for peer in absence::unreachable(&condition) {
             text.push_str(&format!("cannot reach {peer}\n"));
+        }
+        for validator in silent {
+            text.push_str(&format!("{validator}; {}\n", absence::SILENT_ADVICE));
         }
         text.push_str(&super::rotate::member_status(&condition, &labels));
         text.push_str(&requests);

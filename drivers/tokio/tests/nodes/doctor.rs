@@ -10,9 +10,9 @@ use std::time::{Duration, SystemTime};
 
 use serde_json::Value;
 
-use crate::cluster::free_place;
+use crate::cluster::{block_until, free_place};
 use crate::operate::{alone, starts};
-use crate::support::{command, json};
+use crate::support::{command, json, run};
 
 /// A way to break the set-up of a validator, and what the doctor says about it.
 struct Case {
@@ -65,7 +65,7 @@ fn examine(home: &Path, variables: &[(&str, String)]) -> (Value, Option<i32>) {
     (view.unwrap_or_else(|error| panic!("{error}: {said}")), output.status.code())
 }
 
-const CASES: [Case; 12] = [
+const CASES: [Case; 15] = [
     Case {
         name: "a setting is wrong",
         breaks: |home, _| {
@@ -138,6 +138,30 @@ const CASES: [Case; 12] = [
         },
         check: "ports",
         cause: "Address already in use",
+    },
+    Case {
+        name: "two settings name the same port",
+        breaks: |_, _| {
+            let place = free_place();
+            vec![("BITCRAPS_LISTEN", place.clone()), ("BITCRAPS_MONITOR", place)]
+        },
+        check: "ports",
+        cause: "Address already in use",
+    },
+    Case {
+        name: "a validator is configured as a light node",
+        breaks: |_, _| vec![("BITCRAPS_LIGHT", "on".into())],
+        check: "role",
+        cause: "the key of a validator",
+    },
+    Case {
+        name: "the identity does not meet the security level",
+        breaks: |home, _| {
+            let place = home.with_file_name("backups").display().to_string();
+            vec![("BITCRAPS_SECURITY", "production".into()), ("BITCRAPS_BACKUP", place)]
+        },
+        check: "security",
+        cause: "requires a sealed identity",
     },
     Case {
         name: "nobody is where the peers should be",
@@ -218,7 +242,7 @@ fn the_doctor_names_the_cause_in_each_broken_set_up_and_nothing_in_a_sound_one()
 }
 
 /// Copies a stopped node with the permissions of its files.
-fn copy(from: &Path, to: &Path) {
+pub(crate) fn copy(from: &Path, to: &Path) {
     fs::create_dir_all(to).unwrap();
     for entry in fs::read_dir(from).unwrap() {
         let entry = entry.unwrap();
@@ -229,6 +253,26 @@ fn copy(from: &Path, to: &Path) {
             fs::copy(entry.path(), to).unwrap();
         }
     }
+}
+
+#[test]
+fn health_prints_one_document_and_names_failing_parts() {
+    let directory = tempfile::tempdir().unwrap();
+    let cards = ["one", "two"].map(|name| json(&directory.path().join(name), &["key", "card"]));
+    let [one, two] = cards.each_ref().map(|it| it["card"].as_str().unwrap());
+    let home = directory.path().join("one");
+    json(&home, &["network", "new", "--validator", one, "--validator", two]);
+    let mut node = command(&home, &["node", "--listen", "off", "--lan", "off", "--backup"]);
+    node.arg(home.join("genesis").join("backups"));
+    let _node = Broken { node: Some(quiet(node)), listener: None };
+    starts(&home);
+    let (view, code) = block_until("the backup fails", || {
+        let output = run(&home, &["health", "ready", "--json"]);
+        let view: Value = serde_json::from_slice(&output.stdout).unwrap();
+        view["failing"].is_array().then_some((view, output.status.code()))
+    });
+    assert_eq!((&view["ok"], code), (&Value::Bool(false), Some(1)));
+    assert_eq!(view["failing"][0]["part"], "backup");
 }
 
 #[test]

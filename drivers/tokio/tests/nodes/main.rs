@@ -12,6 +12,7 @@ mod bucket;
 mod chat;
 mod closing;
 mod cluster;
+mod damage;
 mod disk;
 mod doctor;
 mod embedded;

@@ -18,6 +18,8 @@ pub struct Addresses {
     advertised: Vec<String>,
     /// The bootstrap peers.
     peers: Vec<String>,
+    /// Those of them that are not in the settings.
+    remembered: Vec<String>,
     /// The data directory that stores the port, if the port is automatic.
     port_store: Option<DataDir>,
 }
@@ -25,10 +27,9 @@ pub struct Addresses {
 impl Addresses {
     /// Collects the addresses from the settings, the accepted invitation and earlier runs.
     pub fn of(config: &Config, data_dir: &DataDir) -> Result<Self, DataDirError> {
-        let mut peers = config.peers.value.clone();
         if matches!(config.peers.source, Source::Flag | Source::Environment) {
             // The next start may omit them. Failing to store them is not fatal.
-            if let Err(error) = data_dir.remember_given_peers(&peers) {
+            if let Err(error) = data_dir.remember_given_peers(&config.peers.value) {
                 tracing::warn!(
                     %error,
                     "cannot store the peer addresses for the next start; check the free space and \
@@ -36,6 +37,12 @@ impl Addresses {
                 );
             }
         }
+        Self::read(config, data_dir)
+    }
+
+    /// Like [`of`](Self::of), but does not store the given peers for the next start.
+    pub fn read(config: &Config, data_dir: &DataDir) -> Result<Self, DataDirError> {
+        let mut peers = config.peers.value.clone();
         peers.extend(data_dir.peers()?);
         peers.extend(data_dir.remembered_peers()?);
         peers.extend(KnownValidators::load(data_dir).addresses());
@@ -45,7 +52,9 @@ impl Addresses {
             && data_dir.was_invited()
             && config.listen.value.is_some_and(|listen| listen.port() == 0);
         let port_store = is_automatic.then(|| data_dir.clone());
-        Ok(Self { advertised: config.advertise.value.clone(), peers, port_store })
+        let remembered = peers.iter().filter(|peer| !config.peers.value.contains(peer));
+        let remembered = remembered.cloned().collect();
+        Ok(Self { advertised: config.advertise.value.clone(), peers, remembered, port_store })
     }
 
     /// Returns the configuration of a transport that listens on `listen`.
@@ -74,6 +83,7 @@ impl Addresses {
     /// machine is offline, reports them once it is online. Stores an automatic port for the next
     /// run.
     pub fn tell(&self, links: &Links, listens: Option<SocketAddr>) {
+        self.remembered.iter().for_each(|peer| links.remembered(endpoint_of(peer)));
         if let Some((data_dir, listens)) = self.port_store.as_ref().zip(listens)
             && let Err(error) = data_dir.remember_port(listens.port())
         {

@@ -4,9 +4,9 @@ use std::fs::{self, File};
 use std::io::{self, Read as _, Seek as _, SeekFrom, Write as _};
 use std::path::{Path, PathBuf};
 
-use bitcraps_protocol::identity::{Keypair, NetworkId};
+use bitcraps_protocol::identity::{Keypair, NetworkId, PeerId};
 use bitcraps_protocol::wire::Hash;
-use bitcraps_store::files;
+use bitcraps_store::{access, files};
 
 use super::line::{self, Entry};
 use super::verify::Reader;
@@ -38,21 +38,14 @@ impl Log {
     ) -> Result<Self, AuditError> {
         let directory = data_dir.join(DIRECTORY);
         files::create_private_directory(&directory).map_err(failed(&directory))?;
-        let mut end = None;
-        let mut all = log_files(&directory)?;
-        while let Some(last) = all.pop().filter(|_| end.is_none()) {
-            if drop_torn_line(&last).map_err(failed(&last))? == 0 {
-                fs::remove_file(&last).map_err(failed(&last))?;
-                continue;
-            }
-            let mut reader = Reader::open(&last, keypair.peer(), network)?;
-            while reader.next()?.is_some() {}
-            end = Some((last, reader.next_number, reader.previous));
+        let End { path, bytes, number, previous, empty } =
+            End::find(data_dir, keypair.peer(), network)?;
+        for path in empty {
+            fs::remove_file(&path).map_err(failed(&path))?;
         }
-        let (path, number, previous) =
-            end.unwrap_or_else(|| (directory.join(file_name(0)), 0, Hash::default()));
         let file = append_to(&path)?;
-        let bytes = file.metadata().map_err(failed(&path))?.len();
+        // Drops a partial last line left by a crash.
+        file.set_len(bytes).map_err(failed(&path))?;
         let file_bytes = FILE_BYTES;
         Ok(Self { directory, keypair, network, path, file, bytes, file_bytes, number, previous })
     }
@@ -78,6 +71,44 @@ impl Log {
     }
 }
 
+/// The place at which a log continues.
+pub(super) struct End {
+    path: PathBuf,
+    /// The length of the file's complete lines.
+    bytes: u64,
+    number: u64,
+    previous: Hash,
+    /// Later files without a complete line.
+    empty: Vec<PathBuf>,
+}
+
+impl End {
+    /// Finds the last complete line, and checks that `peer` can continue after it. It changes
+    /// nothing.
+    pub(super) fn find(
+        data_dir: &Path,
+        peer: PeerId,
+        network: NetworkId,
+    ) -> Result<Self, AuditError> {
+        let directory = data_dir.join(DIRECTORY);
+        access::directory(&directory).map_err(failed(&directory))?;
+        let mut empty = Vec::new();
+        for path in log_files(&directory)?.into_iter().rev() {
+            let bytes = complete_bytes(&path).map_err(failed(&path))?;
+            if bytes == 0 {
+                empty.push(path);
+                continue;
+            }
+            let mut reader = Reader::open(&path, peer, network)?.up_to(bytes);
+            while reader.next()?.is_some() {}
+            let (number, previous) = (reader.next_number, reader.previous);
+            return Ok(Self { path, bytes, number, previous, empty });
+        }
+        let path = directory.join(file_name(0));
+        Ok(Self { path, bytes: 0, number: 0, previous: Hash::default(), empty })
+    }
+}
+
 /// A file is named after the number of its first line.
 fn file_name(number: u64) -> String {
     format!("{number:020}.log")
@@ -87,8 +118,8 @@ fn append_to(path: &Path) -> Result<File, AuditError> {
     files::private().append(true).create(true).open(path).map_err(failed(path))
 }
 
-/// Truncates a partial last line left by a crash. Returns the file's new length.
-fn drop_torn_line(path: &Path) -> io::Result<u64> {
+/// Returns the length of a file without a partial last line. Fails if it is not writable.
+fn complete_bytes(path: &Path) -> io::Result<u64> {
     let mut file = File::options().read(true).write(true).open(path)?;
     let length = file.metadata()?.len();
     let start = length.saturating_sub(LINE_BYTES);
@@ -96,9 +127,5 @@ fn drop_torn_line(path: &Path) -> io::Result<u64> {
     let mut tail = Vec::new();
     file.read_to_end(&mut tail)?;
     let whole = tail.iter().rposition(|byte| *byte == b'\n').map_or(0, |at| at + 1);
-    let whole_length = start + whole as u64;
-    if whole < tail.len() {
-        file.set_len(whole_length)?;
-    }
-    Ok(whole_length)
+    Ok(start + whole as u64)
 }

@@ -16,7 +16,7 @@ use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
 use std::sync::mpsc::{Receiver, TrySendError};
 
-use bitcraps_protocol::identity::{Keypair, NetworkId};
+use bitcraps_protocol::identity::{Keypair, NetworkId, PeerId};
 
 pub use auditor::{Auditor, Waiting};
 pub use bitcraps_store::data_dir::AUDIT_DIRECTORY as DIRECTORY;
@@ -77,7 +77,12 @@ pub(crate) fn last_port(data_dir: &Path) -> Option<u16> {
 }
 
 pub(crate) const AUDIT_ADVICE: &str = "check the disk and the permissions of `audit/` in the data \
-    directory, and restart the node";
+    directory, or move a damaged `audit/` away; then restart the node";
+
+/// Fails if [`start`] could not continue the log. It changes nothing.
+pub(crate) fn check(data_dir: &Path, peer: PeerId, network: NetworkId) -> Result<(), AuditError> {
+    log::End::find(data_dir, peer, network).map(drop)
+}
 
 /// Logs `first`, then the notices of the node behind `handle` and the events from `auditor`. The
 /// writer thread exits when the node has stopped and every [`Auditor`] is dropped.

@@ -1,7 +1,7 @@
 //! Reads and verifies the audit log.
 
 use std::fs::File;
-use std::io::{BufRead as _, BufReader, Read as _};
+use std::io::{BufRead as _, BufReader, Read as _, Take};
 use std::path::{Path, PathBuf};
 
 use bitcraps_protocol::identity::{NetworkId, PeerId};
@@ -41,7 +41,7 @@ pub fn verify(
 
 pub(super) struct Reader {
     path: PathBuf,
-    lines: BufReader<File>,
+    lines: BufReader<Take<File>>,
     peer: PeerId,
     network: NetworkId,
     /// The current line number in the file, starting at 1.
@@ -61,7 +61,7 @@ impl Reader {
         let file = File::open(path).map_err(failed(path))?;
         Ok(Self {
             path: path.to_owned(),
-            lines: BufReader::new(file),
+            lines: BufReader::new(file.take(u64::MAX)),
             peer,
             network,
             line: 0,
@@ -69,6 +69,12 @@ impl Reader {
             previous: Hash::default(),
             knows_previous: next_number == 0,
         })
+    }
+
+    /// Reads only the first `bytes` of the file.
+    pub(super) fn up_to(mut self, bytes: u64) -> Self {
+        self.lines.get_mut().set_limit(bytes);
+        self
     }
 
     /// The next entry and its line; `None` at the end of the file.

@@ -87,6 +87,7 @@ pub(crate) struct Counters {
 /// The views in which this node took part.
 #[derive(Default)]
 struct Views {
+    offset: super::clock_offset::ClockOffset,
     entered: BTreeMap<View, Instant>,
     /// Views whose outcome is undecided.
     open: BTreeSet<View>,
@@ -242,8 +243,9 @@ impl Counters {
         if let Some((parent, seen)) = before
             && parent.next() == height
             && views.entered.contains_key(&view)
+            && let Some(offset) = views.offset.sample(seen, time.as_millis())
         {
-            self.clock_offset.set((seen as f64 - time.as_millis() as f64) / 1000.0);
+            self.clock_offset.set(offset);
         }
     }
 

@@ -4,6 +4,7 @@
 //! The node's thread updates the [`Counters`]. Each scrape refreshes the [`Gauges`] from the
 //! status.
 
+mod clock_offset;
 mod counters;
 mod gauges;
 

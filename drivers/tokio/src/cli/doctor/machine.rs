@@ -1,89 +1,46 @@
-//! Checks that do not need the node: its files, disk, backups and the system clock.
+//! Checks that do not need the node: its disk, its backups and the system clock.
 
 use std::fs;
 use std::time::{Duration, SystemTime};
 
 use bitcraps_host::api::CheckView;
 use bitcraps_host::backup::{self, Listing};
-use bitcraps_host::identity::{IdentityError, given_passphrase};
+use bitcraps_host::launch::preflight::Role;
 use bitcraps_host::{Identity, exit, journal};
 use bitcraps_tokio::backup::{EVERY, target, unix_seconds};
 use bitcraps_tokio::config::Config;
-use bitcraps_tokio::data_dir::{DataDir, DataDirError};
+use bitcraps_tokio::data_dir::DataDir;
 
 use super::{Finding, check};
 use crate::cli::exit::sentence;
 
 /// The minimum free disk space; a month of play can use this much.
 const MIN_FREE_BYTES: u64 = 2_000_000_000;
+/// The same for a light node or relay, which stores no blocks.
+const MIN_FREE_BYTES_WITHOUT_BLOCKS: u64 = 50_000_000;
 /// How far in the future a modification time may be, since file systems round timestamps.
 const MTIME_TOLERANCE: Duration = Duration::from_secs(5);
 /// The maximum age of the newest backup, and of the last verification.
 const MAX_BACKUP_AGE_SECS: u64 = 2 * EVERY.as_secs();
 const VERIFIED_DAYS: u64 = 35;
+const DAY_SECS: u64 = 86_400;
 
-pub(super) fn checks(config: &Config, data_dir: &DataDir) -> Vec<CheckView> {
-    let mut checks = vec![
-        check("identity", identity(data_dir)),
-        check("network", network(data_dir)),
-        check("disk", disk(data_dir)),
-        check("clock", clock(data_dir)),
-    ];
-    if config.backup.value.is_some() {
+pub(super) fn checks(config: &Config, data_dir: &DataDir, role: Role) -> Vec<CheckView> {
+    let mut checks = vec![check("disk", disk(data_dir, role)), check("clock", clock(data_dir))];
+    if config.backup.value.is_some() && role == Role::Full {
         checks.push(check("backups", backups(config, data_dir)));
     }
     checks
 }
 
-fn identity(data_dir: &DataDir) -> Finding {
-    let next = "see the error; `bitcraps key import` restores it from its recovery phrase";
-    match Identity::outside(data_dir.directory()) {
-        Ok(None) => Ok("none yet; the first start creates one".into()),
-        Ok(Some(outside)) if !outside.is_sealed => Ok("not sealed; see `bitcraps key seal`".into()),
-        Ok(Some(_)) => match given_passphrase() {
-            Ok(Some(passphrase)) => match Identity::load(data_dir.directory(), Some(&passphrase)) {
-                Ok(_) => Ok("sealed, and the passphrase is correct".into()),
-                Err(error) => Err((error.to_string(), next)),
-            },
-            Ok(None) => Ok("sealed; the passphrase is needed at startup".into()),
-            Err(error) => {
-                let next = "fix BITCRAPS_PASSPHRASE_FILE or BITCRAPS_PASSPHRASE";
-                Err((exit::sentence(anyhow::Chain::new(&error)), next))
-            }
-        },
-        Err(error @ IdentityError::Exposed { .. }) => {
-            Err((error.to_string(), "if anyone else has read it, create a new identity instead"))
-        }
-        Err(error) => Err((error.to_string(), next)),
-    }
-}
-
-fn network(data_dir: &DataDir) -> Finding {
-    match data_dir.genesis() {
-        Ok(genesis) => Ok(format!("\"{}\", {}", genesis.name, genesis.network().short())),
-        Err(error @ DataDirError::NoNetwork { .. }) => {
-            Err((error.to_string(), "join a network, or check --data-dir"))
-        }
-        Err(error) => {
-            Err((error.to_string(), "copy the file `genesis` from another node of the network"))
-        }
-    }
-}
-
-fn disk(data_dir: &DataDir) -> Finding {
+fn disk(data_dir: &DataDir, role: Role) -> Finding {
     let directory = data_dir.directory();
     if matches!(directory.try_exists(), Ok(false)) {
         return Ok(format!("{} does not exist yet", directory.display()));
     }
-    let probe = directory.join("doctor");
-    let written = fs::write(&probe, "written");
-    if let Err(error) = written.and_then(|()| fs::remove_file(&probe)) {
-        let state = format!("cannot write to {}: {error}", directory.display());
-        return Err((state, "fix the data directory's permissions, or use another --data-dir"));
-    }
     let free = data_dir.free_bytes();
     let state = format!("{} MB free", free / 1_000_000);
-    if free < MIN_FREE_BYTES {
+    if free < if role == Role::Full { MIN_FREE_BYTES } else { MIN_FREE_BYTES_WITHOUT_BLOCKS } {
         return Err((state, "free up space: a node stops when its disk is full"));
     }
     Ok(state)
@@ -127,12 +84,32 @@ fn backups(config: &Config, data_dir: &DataDir) -> Finding {
         let state = format!("the newest, {}, is {} hours old", newest.name, age / 3600);
         return Err((state, "start the node, or run `bitcraps backup create`"));
     }
-    let verified = data_dir.verified_at().map(|at| unix_seconds().saturating_sub(at) / 86_400);
-    match verified {
-        Some(days) if days <= VERIFIED_DAYS => Ok(format!("up to date, verified {days} days ago")),
-        Some(_) | None => {
-            let state = format!("up to date, but not verified in the last {VERIFIED_DAYS} days");
-            Err((state, "run `bitcraps backup verify`, which replays the newest one"))
-        }
+    let oldest = backups.iter().find(|backup| Some(backup.origin.peer) == own).unwrap_or(newest);
+    let days = |at| unix_seconds().saturating_sub(at) / DAY_SECS;
+    verification(data_dir.verified_at().map(days), days(oldest.created))
+}
+
+/// Judges the days since the last verification, given the age of the oldest backup in days.
+fn verification(days: Option<u64>, oldest_days: u64) -> Finding {
+    let next = "run `bitcraps backup verify`, which replays the newest one";
+    match days {
+        Some(days @ ..=VERIFIED_DAYS) => Ok(format!("up to date, verified {days} days ago")),
+        Some(days) => Err((format!("up to date, but last verified {days} days ago"), next)),
+        None if oldest_days == 0 => Ok(format!("up to date, not verified yet; {next}")),
+        None => Err(("up to date, but never verified".into(), next)),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn backups_need_a_verification_after_their_first_day() {
+        let problem = |days, oldest| verification(days, oldest).err().map(|(state, _)| state);
+        assert_eq!(problem(None, 0), None);
+        assert_eq!(problem(None, 1).unwrap(), "up to date, but never verified");
+        assert_eq!(problem(Some(35), 30), None);
+        assert_eq!(problem(Some(36), 30).unwrap(), "up to date, but last verified 36 days ago");
     }
 }

@@ -2,9 +2,12 @@
 
 mod machine;
 mod running;
+mod start;
 mod stopped;
 
-use bitcraps_host::api::{CheckView, HealthView};
+use bitcraps_host::api::{CheckView, HealthView, StatusView};
+use bitcraps_host::launch::choose_port;
+use bitcraps_host::launch::preflight::{Purpose, Role};
 use bitcraps_tokio::client::Client;
 use bitcraps_tokio::config::{self, Choice, Config, Flags, Loaded, Problems};
 use bitcraps_tokio::data_dir::DataDir;
@@ -33,7 +36,8 @@ pub(crate) async fn run(flags: Flags, output: Output) -> anyhow::Result<()> {
 pub(super) async fn diagnose(flags: Flags) -> Diagnosis {
     let (loaded, settings) = config::explain(flags, variables());
     let mut checks = Vec::new();
-    let config = match loaded {
+    let has_valid_settings = loaded.is_ok();
+    let mut config = match loaded {
         Ok(Loaded { config, warnings }) => {
             let state = if warnings.is_empty() { "valid".into() } else { warnings.join("; ") };
             checks.push(CheckView::passed("settings", &state));
@@ -44,15 +48,29 @@ pub(super) async fn diagnose(flags: Flags) -> Diagnosis {
             checks.push(CheckView::failed("settings", problems.join("; "), None, next));
             // Run the remaining checks with the defaults and only the data directory set.
             let data_dir = settings.iter().find(|it| it.name == "data_dir");
-            Config::embedded(data_dir.map(|it| it.value.clone()).unwrap_or_default())
+            let mut config =
+                Config::embedded(data_dir.map(|it| it.value.clone()).unwrap_or_default());
+            config.light.value = Role::of(&DataDir::new(&config.data_dir.value)) == Role::Light;
+            config
         }
     };
     let data_dir = DataDir::new(&config.data_dir.value);
-    checks.extend(machine::checks(&config, &data_dir));
+    choose_port(&mut config, &data_dir);
     let client = Client::new(data_dir.directory());
-    match client.condition().await {
+    let condition = client.condition().await;
+    let (role, purpose) = match &condition {
+        Ok(condition) => (running_role(&condition.status), Purpose::Restart),
+        Err(_) => (stopped_role(&config, &data_dir), Purpose::DryRun),
+    };
+    let mut start = start::check(&config, role, purpose);
+    if !has_valid_settings {
+        start.obstacles.insert(0, "settings".into());
+    }
+    checks.append(&mut start.checks);
+    checks.extend(machine::checks(&config, &data_dir, role));
+    match condition {
         Ok(condition) => checks.extend(running::checks(&client, &condition).await),
-        Err(error) => checks.extend(stopped::checks(&config, &data_dir, &error).await),
+        Err(error) => checks.extend(stopped::checks(&config, role, &start, &error).await),
     }
     if let Ok(copies) = client.key_copies().await {
         let finding = match copies.problem {
@@ -63,6 +81,22 @@ pub(super) async fn diagnose(flags: Flags) -> Diagnosis {
     }
     let health = HealthView { ok: checks.iter().all(|check| check.ok), checks };
     Diagnosis { health, settings, config }
+}
+
+fn running_role(status: &StatusView) -> Role {
+    match (&status.relay, status.light) {
+        (Some(_), _) => Role::Relay,
+        (None, true) => Role::Light,
+        (None, false) => Role::Full,
+    }
+}
+
+fn stopped_role(config: &Config, data_dir: &DataDir) -> Role {
+    match (Role::of(data_dir), config.light.value) {
+        (Role::Relay, _) => Role::Relay,
+        (Role::Full | Role::Light, true) => Role::Light,
+        (Role::Full | Role::Light, false) => Role::Full,
+    }
 }
 
 fn words(health: &HealthView) -> String {

@@ -26,8 +26,12 @@ pub(super) async fn checks(client: &Client, condition: &ConditionView) -> Vec<Ch
         let state = reason.reason.clone();
         checks.push(CheckView::failed(&reason.part, state, reason.since_ms, &reason.next));
     }
-    if condition.status.validators > 0 {
-        checks.push(check("quorum", quorum(condition)));
+    // A light node talks only to its own peers, and a relay does not know the validators.
+    if condition.status.validators > 0 && !condition.status.light {
+        checks.push(check("quorum", quorum(client, condition).await));
+    }
+    for silent in absence::silent(client, condition).await {
+        checks.push(check("votes", Err((silent, absence::SILENT_ADVICE))));
     }
     if let Some(trust) = condition.status.trust() {
         checks.push(check("trust", Ok(validators::sentences(&trust))));
@@ -55,15 +59,20 @@ pub(super) async fn checks(client: &Client, condition: &ConditionView) -> Vec<Ch
     checks
 }
 
-fn quorum(condition: &ConditionView) -> Finding {
+async fn quorum(client: &Client, condition: &ConditionView) -> Finding {
     let status = &condition.status;
-    let (all, away) = (usize::from(status.validators), condition.away.len());
-    let state =
-        format!("{} of {all} validators are reachable, {} needed", all - away, status.quorum);
-    if all - away >= usize::from(status.quorum) {
+    let all = usize::from(status.validators);
+    let reachable = all.saturating_sub(condition.away.len());
+    let state = format!("{reachable} of {all} validators are reachable, {} needed", status.quorum);
+    if reachable >= usize::from(status.quorum) {
         return Ok(state);
     }
-    let missing = absence::waiting_for(condition);
+    // Blocks can reach a player over more hops than it keeps track of.
+    let mut reasons = condition.life.iter().flat_map(|life| &life.reasons);
+    if status.validator.is_none() && reasons.all(|reason| reason.part != "blocks") {
+        return Ok(format!("{reachable} of {all} validators are nearby, and blocks are recent"));
+    }
+    let missing = absence::waiting_for_whom(client, condition).await;
     let next = "start them or check connectivity; nothing becomes final until then";
     Err((format!("{state}; {missing}"), next))
 }
@@ -82,7 +91,7 @@ fn peers(condition: &ConditionView) -> Finding {
     let unreachable = absence::unreachable(condition);
     let connected = condition.status.peers.len();
     // A peer with an inbound connection may still be listed as a failed dial.
-    let is_well_connected = connected > 0 && condition.away.is_empty();
+    let is_well_connected = connected > 0 && (condition.away.is_empty() || condition.status.light);
     if unreachable.is_empty() || is_well_connected {
         return Ok(format!("{connected} connected"));
     }
@@ -106,7 +115,7 @@ fn reachability(condition: &ConditionView, inbound: f64) -> Finding {
         return Ok("has accepted inbound connections".into());
     }
     let is_alone = condition.status.peers.is_empty();
-    if is_alone || condition.status.validator.is_none() || condition.status.validators == 1 {
+    if is_alone || condition.status.validator.is_none() || condition.away.is_empty() {
         return Ok("no inbound connections, and none are needed".into());
     }
     let state = "no other node has connected to this validator since it started".into();

@@ -120,7 +120,7 @@ async fn wait_for_network(client: &Client) -> anyhow::Result<String> {
         }
         if reported.elapsed() >= PROGRESS_INTERVAL {
             reported = Instant::now();
-            let reason = absence::waiting_for(&condition);
+            let reason = absence::waiting_for_whom(client, &condition).await;
             aside(if reason.is_empty() { &status.waiting_for } else { &reason });
         }
         sleep(POLL_INTERVAL).await;

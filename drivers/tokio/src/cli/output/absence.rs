@@ -15,13 +15,23 @@ pub(crate) fn unreachable(view: &ConditionView) -> Vec<String> {
     view.unreachable.iter().map(line).collect()
 }
 
-/// Describes what blocks progress: the unreachable validators if there is no quorum, otherwise the
-/// node's own explanation.
-pub(crate) fn waiting_for(view: &ConditionView) -> String {
-    sentence(view, &Labels::default(), &ZonedDateTime::now())
+/// The suggested fix for a validator that [`silent`] lists.
+pub(crate) const SILENT_ADVICE: &str = "run `bitcraps doctor` on its machine: it may be catching \
+    up, abstaining, or on a network that drops large packets";
+
+/// Formats one line per validator that is connected but does not vote.
+pub(crate) async fn silent(client: &Client, view: &ConditionView) -> Vec<String> {
+    let labels = Labels::fetch(client, view.silent.iter().map(|it| &it.peer)).await;
+    let now = ZonedDateTime::now();
+    let line = |it: &AwayView| {
+        let (name, since) = (labels.of(&it.peer), local_time(it.since_ms, &now));
+        format!("validator {name} is connected, but has not voted since {since}")
+    };
+    view.silent.iter().map(line).collect()
 }
 
-/// As [`waiting_for`], with the validators' labels in place of their keys.
+/// Describes what blocks progress: the labels of the unreachable validators if there is no quorum,
+/// otherwise the node's own explanation.
 pub(crate) async fn waiting_for_whom(client: &Client, view: &ConditionView) -> String {
     let away: Vec<_> = view.away.iter().map(|away| &away.peer).collect();
     sentence(view, &Labels::fetch(client, away).await, &ZonedDateTime::now())

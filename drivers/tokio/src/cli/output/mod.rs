@@ -7,10 +7,14 @@ pub(crate) mod seat;
 pub(crate) mod words;
 
 use std::io::{self, IsTerminal as _, Write as _};
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use serde::Serialize;
 
 use super::shell::pasteable;
+
+/// Whether a JSON document has been printed to standard output.
+static HAS_JSON: AtomicBool = AtomicBool::new(false);
 
 /// Standard output, as text or JSON.
 #[derive(Clone, Copy, Debug)]
@@ -28,6 +32,7 @@ impl Output {
         words: impl FnOnce() -> String,
     ) -> anyhow::Result<()> {
         if self.json {
+            HAS_JSON.store(true, Ordering::Relaxed);
             return Ok(print(&serde_json::to_string(value).map_err(io::Error::from)?)?);
         }
         Ok(print(&pasteable(words().trim_end()))?)
@@ -54,6 +59,11 @@ impl Output {
         out.write_all(format!("{HOME}{}{CLEAR_BELOW}", lines.collect::<String>()).as_bytes())?;
         out.flush()
     }
+}
+
+/// Returns whether a result has been printed as JSON.
+pub(crate) fn has_printed_json() -> bool {
+    HAS_JSON.load(Ordering::Relaxed)
 }
 
 /// Prints a notice to standard error.

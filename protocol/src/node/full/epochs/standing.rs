@@ -42,6 +42,10 @@ pub struct Standing {
     pub light_clients: u32,
     /// The number of those that have a subscription.
     pub subscribers: u32,
+    /// The validators of the current epoch, by index.
+    pub validators: Vec<PeerId>,
+    /// The indexes of the validators from which no vote for a recent view has arrived.
+    pub inactive: Vec<u16>,
 }
 
 /// A validator that provably broke the rules. The next validator change removes it.
@@ -87,6 +91,8 @@ impl Node {
             evictions: self.chain.evictions(),
             light_clients: self.light_links().count() as u32,
             subscribers: self.sync.subscribers() as u32,
+            validators: self.validator_peers().collect(),
+            inactive: self.consensus.inactive().map(|index| index.0).collect(),
             ..Standing::default()
         };
         let Some(council) = state.council() else { return standing };

@@ -1,0 +1,79 @@
+//! The checks that precede every start of [`Running`](super::Running), and that `doctor` reports:
+//! those of [the data directory](bitcraps_host::launch::preflight), then those of this driver's
+//! services. They change nothing.
+
+use std::path::Path;
+
+use bitcraps_host::api::{SOCKET_NAME, check_socket};
+use bitcraps_host::config::Config;
+use bitcraps_host::identity::Passphrase;
+use bitcraps_host::launch::preflight::{FIX_PERMISSIONS, Purpose, Report, Role};
+use bitcraps_host::net::tcp::listen;
+
+use super::RunError;
+use crate::api::{self, ApiError};
+use crate::backup::target;
+use crate::plugin::{self, PLUGINS_DIR};
+use crate::radio;
+
+/// Checks everything that can prevent the node of `config` from starting in this `role`.
+pub fn preflight(
+    config: &Config,
+    role: Role,
+    passphrase: Option<&Passphrase>,
+    purpose: Purpose,
+) -> Report<RunError> {
+    let mut report = Report::of(config, role, passphrase, purpose);
+    let data_dir = &config.data_dir.value;
+    let api = socket(data_dir).and_then(|()| api::check_tcp(data_dir, config.api.value));
+    report.require("api", api.map(|()| "can be served".into()), FIX_PERMISSIONS);
+    if purpose == Purpose::DryRun {
+        let next = "stop the process using the port (see `ss -ltnp`), or choose another address";
+        report.require("ports", ports(config, role), next);
+    }
+    if config.bluetooth.value {
+        let supported = radio::check().map(|()| "supported by this build".into());
+        report.require("bluetooth", supported, "install a build with Bluetooth, or turn it off");
+    }
+    if role == Role::Relay {
+        return report;
+    }
+    if let Some(place) = &config.backup.value {
+        let opened = target::open(place, data_dir).map(|target| target.place());
+        report.require("backup target", opened, "fix the `backup` setting, or its credentials");
+    }
+    plugins(config, &mut report);
+    report
+}
+
+fn socket(directory: &Path) -> Result<(), ApiError> {
+    let path = directory.join(SOCKET_NAME);
+    check_socket(&path).map_err(|source| ApiError::Io { at: path.display().to_string(), source })
+}
+
+/// Binds all addresses at once, in the order of a start, so that a port used twice is found too.
+fn ports(config: &Config, role: Role) -> Result<String, RunError> {
+    let bind = |at| listen(at).map_err(|source| RunError::Listen { at, source });
+    let _monitor = config.monitor.value.map(bind).transpose()?;
+    let _peers = config.listen.value.map(bind).transpose()?;
+    let api = |at| listen(at).map_err(|source| ApiError::Io { at: at.to_string(), source });
+    let _api = config.api.value.map(api).transpose()?;
+    config.web.value.filter(|_| role != Role::Relay).map(bind).transpose()?;
+    Ok("free".into())
+}
+
+fn plugins(config: &Config, report: &mut Report<RunError>) {
+    let enabled: Vec<_> = config.plugins.value.iter().filter(|plugin| plugin.enabled).collect();
+    if enabled.is_empty() {
+        return;
+    }
+    let folder = config.data_dir.value.join(PLUGINS_DIR);
+    let sockets = enabled.iter().try_for_each(|plugin| socket(&folder.join(&plugin.name)));
+    let missing = plugin::missing(config);
+    if sockets.is_ok() && !missing.is_empty() {
+        let next = "install the program, or fix `run` in the configuration file";
+        return report.degrade("plugins", missing.join("; "), next);
+    }
+    let found = sockets.map(|()| format!("{} enabled", enabled.len()));
+    report.require("plugins", found, FIX_PERMISSIONS);
+}
