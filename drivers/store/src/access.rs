@@ -30,7 +30,8 @@ pub fn writable(path: &Path) -> io::Result<()> {
 /// Checks that another file can be renamed to `path`.
 pub fn replaceable(path: &Path) -> io::Result<()> {
     if fs::symlink_metadata(path).is_ok_and(|found| found.is_dir()) {
-        return Err(io::ErrorKind::IsADirectory.into());
+        // Opening it for writing yields the operating system's own error.
+        return File::options().write(true).open(path).map(drop);
     }
     path.parent().map_or(Ok(()), directory)
 }

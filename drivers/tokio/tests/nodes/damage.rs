@@ -11,6 +11,7 @@ use std::process::{Child, Command, Stdio};
 
 use rustix::process::{Pid, Signal, geteuid, kill_process};
 use serde_json::Value;
+use tokio::net::TcpSocket;
 
 use crate::cluster::block_until;
 use crate::doctor::copy;
@@ -88,6 +89,8 @@ impl Drop for Node {
 struct Network {
     directory: PathBuf,
     relay_ticket: String,
+    /// Reserves the nodes' former ports, so that restarted nodes do not dial those of other tests.
+    ports: Vec<TcpSocket>,
 }
 
 impl Network {
@@ -102,7 +105,7 @@ impl Network {
         }
         let card = json(validator, &["key", "card"]);
         json(validator, &["network", "new", "--private", "--validator", text(&card["card"])]);
-        let start = |home, arguments: &[&str]| Node::start(command(home, arguments)).unwrap().0;
+        let start = |home, arguments: &[&str]| Node::start(command(home, arguments)).unwrap();
         let mut nodes = vec![start(validator, &["node"])];
         // Tickets of later epochs leave a milestone.
         block_until("epoch 1", || (json(validator, &["status"])["epoch"] != 0).then_some(()));
@@ -118,9 +121,16 @@ impl Network {
                 run(home, &["health", "ready"]).status.success().then_some(())
             });
         }
-        let network = Self { directory, relay_ticket };
+        let mut network = Self { directory, relay_ticket, ports: Vec::new() };
         while_running(&network);
-        nodes.into_iter().rev().for_each(Node::stop);
+        for (node, ready) in nodes.into_iter().rev() {
+            node.stop();
+            let socket = TcpSocket::new_v4().unwrap();
+            socket.set_reuseaddr(true).unwrap();
+            // Best effort: another process may have taken it already.
+            let _ = socket.bind(text(&ready["listen"]).parse().unwrap());
+            network.ports.push(socket);
+        }
         network
     }
 
