@@ -187,6 +187,7 @@ mod tests {
     fn hints_use_advertised_addresses_or_else_the_listen_address() {
         let listens = SocketAddr::from(([127, 0, 0, 1], 7711));
         let addresses = |advertised: &[&str]| Addresses {
+            remembered: vec![],
             advertised: advertised.iter().map(|it| (*it).to_owned()).collect(),
             peers: vec!["b.example:1".to_owned()],
             port_store: None,
@@ -211,8 +212,12 @@ mod tests {
     fn the_last_port_is_reused_unless_it_is_taken() {
         let home = tempfile::tempdir().unwrap();
         let data_dir = DataDir::new(home.path());
-        let addresses =
-            Addresses { advertised: vec![], peers: vec![], port_store: Some(data_dir.clone()) };
+        let addresses = Addresses {
+            advertised: vec![],
+            peers: vec![],
+            remembered: vec![],
+            port_store: Some(data_dir.clone()),
+        };
         let any = SocketAddr::from(([127, 0, 0, 1], 0));
         let chosen = || addresses.tcp(Some(any)).listen.unwrap();
         assert_eq!(chosen(), any);
