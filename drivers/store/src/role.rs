@@ -20,21 +20,24 @@ pub enum Role {
 }
 
 impl Role {
-    /// Returns the role of the last run in `data_dir`. A directory with a journal, or one that is
-    /// still unused, is a full node's.
+    /// Returns the role of the last run in `data_dir`. A directory with a genesis and a journal, or
+    /// one that is still unused, is a full node's.
     pub fn of(data_dir: &DataDir) -> Self {
         let directory = data_dir.directory();
+        let has = |name| directory.join(name).exists();
+        let stored = Self::stored(data_dir);
+        // Every other node has a genesis, and an audit log once it has run.
+        let may_be_relay = !data_dir.has_genesis() && !has(AUDIT_DIRECTORY);
+        if may_be_relay && (stored == Some(Self::Relay) || data_dir.was_invited()) {
+            return Self::Relay;
+        }
         if journal::is_unused(&journal::directory(directory)).is_ok_and(|unused| !unused) {
             return Self::Full;
         }
-        let has = |name| directory.join(name).exists();
-        let may_be_relay = !data_dir.has_genesis() && !has(AUDIT_DIRECTORY);
-        match Self::stored(data_dir) {
-            Some(Self::Relay) if may_be_relay => Self::Relay,
+        match stored {
             Some(role @ (Self::Full | Self::Light)) => role,
             // Earlier releases did not record the role.
             Some(Self::Relay) | None if has(HEADER_FILE) => Self::Light,
-            None if may_be_relay && data_dir.was_invited() => Self::Relay,
             Some(Self::Relay) | None => Self::Full,
         }
     }
@@ -79,6 +82,7 @@ mod tests {
         assert_eq!(role(&[]), Role::Full);
         assert_eq!(role(&[genesis, peers]), Role::Full);
         assert_eq!(role(&[peers]), Role::Relay);
+        assert_eq!(role(&[peers, (FILE, "full\n"), ("journal/0.journal", "")]), Role::Relay);
         assert_eq!(role(&[(FILE, "relay\n")]), Role::Relay);
         assert_eq!(role(&[(FILE, "relay\n"), genesis]), Role::Full);
         assert_eq!(role(&[genesis, header]), Role::Light);

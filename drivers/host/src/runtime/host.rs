@@ -208,6 +208,10 @@ fn load(options: Options, clock: &Clock) -> Result<(Machine, Option<Recovery>), 
     };
     if let Some(milestone) = data_dir.milestone()? {
         machine.expect_milestone(milestone);
+        // Otherwise the node would report that it is ready, and then halt.
+        if let Some(reason) = machine.status().halted {
+            return Err(StartError::Refused(reason));
+        }
     }
     Ok((machine, recovery))
 }

@@ -324,6 +324,11 @@ impl User {
     }
 }
 
+/// The text of a failed check before its first command, which standard error shows with flags.
+fn cause(check: &Value) -> &str {
+    text(&check["state"]).split("bitcraps ").next().unwrap()
+}
+
 /// Returns whether the node starts, or how `doctor` disagrees with it.
 fn compare(network: &Network, user: &User, home: &Path, role: &str) -> Result<bool, String> {
     let before = snapshot(home);
@@ -339,7 +344,7 @@ fn compare(network: &Network, user: &User, home: &Path, role: &str) -> Result<bo
         Ok(_) if can_start => Ok(true),
         Ok(_) => Err(format!("it starts, but doctor says {alarms:?}")),
         Err(log) if can_start => Err(format!("doctor finds no obstacle, but: {log}")),
-        Err(log) if alarms.iter().any(|it| log.contains(text(&it["state"]))) => Ok(false),
+        Err(log) if alarms.iter().any(|it| log.contains(cause(it))) => Ok(false),
         Err(log) => Err(format!("doctor says {alarms:?}, but the start says: {log}")),
     }
 }

@@ -37,9 +37,9 @@ impl Log {
         network: NetworkId,
     ) -> Result<Self, AuditError> {
         let directory = data_dir.join(DIRECTORY);
-        files::create_private_directory(&directory).map_err(failed(&directory))?;
         let End { path, bytes, number, previous, empty } =
             End::find(data_dir, keypair.peer(), network)?;
+        files::create_private_directory(&directory).map_err(failed(&directory))?;
         for path in empty {
             fs::remove_file(&path).map_err(failed(&path))?;
         }
