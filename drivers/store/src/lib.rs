@@ -8,6 +8,8 @@
 //!
 //! Hidden items are public only for `bitcraps-host`, and may change in any release.
 
+#[doc(hidden)]
+pub mod access;
 pub mod backup;
 pub mod data_dir;
 #[doc(hidden)]
@@ -18,6 +20,8 @@ pub mod identity;
 pub mod journal;
 pub mod lock;
 mod owner;
+#[doc(hidden)]
+pub mod role;
 pub mod secret;
 #[doc(hidden)]
 pub mod tilde;

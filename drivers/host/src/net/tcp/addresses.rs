@@ -20,6 +20,8 @@ pub struct Addresses {
     peers: Vec<String>,
     /// Hosts that players cannot reach, and that tickets therefore omit.
     internal: Vec<String>,
+    /// The bootstrap peers that are not in the settings.
+    remembered: Vec<String>,
     /// The data directory that stores the port, if the port is automatic.
     port_store: Option<DataDir>,
 }
@@ -27,10 +29,9 @@ pub struct Addresses {
 impl Addresses {
     /// Collects the addresses from the settings, the accepted invitation and earlier runs.
     pub fn of(config: &Config, data_dir: &DataDir) -> Result<Self, DataDirError> {
-        let mut peers = config.peers.value.clone();
         if matches!(config.peers.source, Source::Flag | Source::Environment) {
             // The next start may omit them. Failing to store them is not fatal.
-            if let Err(error) = data_dir.remember_given_peers(&peers) {
+            if let Err(error) = data_dir.remember_given_peers(&config.peers.value) {
                 tracing::warn!(
                     %error,
                     "cannot store the peer addresses for the next start; check the free space and \
@@ -38,6 +39,12 @@ impl Addresses {
                 );
             }
         }
+        Self::read(config, data_dir)
+    }
+
+    /// Like [`of`](Self::of), but does not store the given peers for the next start.
+    pub fn read(config: &Config, data_dir: &DataDir) -> Result<Self, DataDirError> {
+        let mut peers = config.peers.value.clone();
         peers.extend(data_dir.peers()?);
         peers.extend(data_dir.remembered_peers()?);
         peers.extend(KnownValidators::load(data_dir).addresses());
@@ -49,7 +56,9 @@ impl Addresses {
         let port_store = is_automatic.then(|| data_dir.clone());
         let advertised = config.advertise.value.clone();
         let internal = internal_hosts(&config.found.value, &advertised);
-        Ok(Self { advertised, peers, internal, port_store })
+        let remembered = peers.iter().filter(|peer| !config.peers.value.contains(peer));
+        let remembered = remembered.cloned().collect();
+        Ok(Self { advertised, peers, internal, remembered, port_store })
     }
 
     /// Returns the configuration of a transport that listens on `listen`.
@@ -78,6 +87,7 @@ impl Addresses {
     /// machine is offline, reports them once it is online. Stores an automatic port for the next
     /// run.
     pub fn tell(&self, links: &Links, listens: Option<SocketAddr>) {
+        self.remembered.iter().for_each(|peer| links.remembered(endpoint_of(peer)));
         if let Some((data_dir, listens)) = self.port_store.as_ref().zip(listens)
             && let Err(error) = data_dir.remember_port(listens.port())
         {
@@ -194,6 +204,7 @@ mod tests {
     fn hints_use_advertised_addresses_or_else_the_listen_address() {
         let listens = SocketAddr::from(([127, 0, 0, 1], 7711));
         let addresses = |advertised: &[&str]| Addresses {
+            remembered: vec![],
             advertised: advertised.iter().map(|it| (*it).to_owned()).collect(),
             peers: vec!["b.example:1".to_owned()],
             internal: vec![],
@@ -235,6 +246,7 @@ mod tests {
             advertised: vec![],
             peers: vec![],
             internal: vec![],
+            remembered: vec![],
             port_store: Some(data_dir.clone()),
         };
         let any = SocketAddr::from(([127, 0, 0, 1], 0));

@@ -8,12 +8,16 @@ pub(crate) mod seat;
 pub(crate) mod words;
 
 use std::io::{self, IsTerminal as _, Write as _};
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use bitcraps_host::user_text;
 pub(crate) use bitcraps_host::user_text::line as plain;
 use serde::Serialize;
 
 use super::shell::pasteable;
+
+/// Whether a JSON document has been printed to standard output.
+static HAS_JSON: AtomicBool = AtomicBool::new(false);
 
 /// Standard output, as text or JSON.
 #[derive(Clone, Copy, Debug)]
@@ -31,6 +35,7 @@ impl Output {
         words: impl FnOnce() -> String,
     ) -> anyhow::Result<()> {
         if self.json {
+            HAS_JSON.store(true, Ordering::Relaxed);
             return Ok(print(&json(value)?)?);
         }
         Ok(print(&pasteable(words().trim_end()))?)
@@ -58,6 +63,11 @@ impl Output {
         out.write_all(format!("{HOME}{}{CLEAR_BELOW}", lines.collect::<String>()).as_bytes())?;
         out.flush()
     }
+}
+
+/// Returns whether a result has been printed as JSON.
+pub(crate) fn has_printed_json() -> bool {
+    HAS_JSON.load(Ordering::Relaxed)
 }
 
 /// Prints a notice to standard error.
