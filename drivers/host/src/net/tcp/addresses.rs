@@ -232,7 +232,8 @@ mod tests {
             let advertised = vec![own.to_owned()];
             let internal = internal_hosts(&["a:7714".into(), "b:7714".into()], &advertised);
             let peers = vec!["b:7711".into(), "c.example:1".into()];
-            Addresses { advertised, peers, internal, port_store: None }.hints(None)
+            Addresses { remembered: vec![], advertised, peers, internal, port_store: None }
+                .hints(None)
         };
         assert_eq!(hints("a.example:2"), ["a.example:2", "c.example:1"]);
         assert_eq!(hints("a:7711"), ["a:7711", "b:7711", "c.example:1"]);
