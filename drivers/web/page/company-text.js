@@ -37,7 +37,7 @@ export const words = {
     all: 'Waiting for the computers of {names}…',
     some: 'Waiting for at least {n} of {names} to reconnect…',
     unknown: 'Waiting for the computers that run the game…',
-    ifLost: 'Gone for good? Ask the host for a successor network.',
+    ifLost: 'If they are gone for good, the host can move everyone’s chips to a new game.',
   },
 
   chat: {

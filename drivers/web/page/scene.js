@@ -99,7 +99,7 @@ export class Scenes {
   async #describeStall() {
     const validators = (this.#validators ??= await this.validators().catch(() => null)) ?? [];
     const { peers = [], quorum } = this.#node.condition;
-    return stallOf(await this.people(validators), peers.map(({ peer }) => peer), quorum);
+    return stallOf(await this.people(validators), peers.map(({ peer }) => peer), quorum, this.#stall.isLong);
   }
 
   /** Returns a player with the cached name. @param {string} key @returns {Person} */

@@ -89,9 +89,8 @@ impl Setup {
             && server.network != network.to_string()
         {
             return Err(bad(&format!(
-                "the ticket is for the network {:?}, and this page belongs to {:?}; open the link that \
-                 came with the ticket",
-                &*ticket.name, server.name
+                "this link to {:?} is out of date, or for another game; ask the host for a new one",
+                &*ticket.name
             )));
         }
         // State stored for another network, or by another version, is fetched again.

@@ -10,7 +10,7 @@ import { Book } from '../page/book.js';
 import { findTables } from '../page/lobby.js';
 import { whoCouldKnow } from '../page/proof.js';
 import { Scenes } from '../page/scene.js';
-import { STALL_MS, StallDetector, stallOf } from '../page/stall.js';
+import { LONG_STALL_MS, STALL_MS, StallDetector, stallOf } from '../page/stall.js';
 
 const people = ['anna', 'bert', 'chloe', 'dev'].map((name, colour) => ({ key: String(colour).padEnd(64, 'a'), name, colour, isYou: false }));
 const keys = people.map(({ key }) => key);
@@ -95,6 +95,15 @@ test('only a connected page without new blocks reports a stall', (context) => {
   assert.deepEqual(
     [after(true, 1, STALL_MS - 1), after(true, 2, STALL_MS - 1), after(true, 2, 1), after(true, 3, 0), after(false, 3, 2 * STALL_MS), after(true, 3, 1)],
     [false, false, true, false, false, false],
+  );
+  const isLongAfter = (/** @type {number} */ height, /** @type {number} */ ms) => after(true, height, ms) && detector.isLong;
+  assert.deepEqual(
+    [isLongAfter(4, STALL_MS), isLongAfter(4, LONG_STALL_MS - STALL_MS - 1), isLongAfter(4, 1), isLongAfter(5, STALL_MS)],
+    [false, false, true, false],
+  );
+  assert.equal(
+    stallOf(people.slice(0, 1), [], 1, true).text,
+    "Waiting for anna's computer… If they are gone for good, the host can move everyone’s chips to a new game.",
   );
 });
 

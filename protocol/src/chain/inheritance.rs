@@ -1,8 +1,9 @@
 //! The accounts that a successor network takes over from its predecessor's last final state
-//! (`docs/epochs.md`, N1 and N2). Whether that state was final is the concern of `succession`.
+//! (`docs/epochs.md`, N1, N2 and N6). Whether that state was final is the concern of `succession`.
 
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
+use core::cmp::Reverse;
 
 use serde::{Deserialize, Serialize};
 
@@ -10,6 +11,7 @@ use super::state::{Name, State, StateEntry, StateKey};
 use crate::block::{BlockHash, Header, Height};
 use crate::craps::Chips;
 use crate::identity::{NetworkId, PeerId};
+use crate::wire::encode;
 
 /// The part of a successor's genesis that continues its predecessor.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -20,7 +22,7 @@ pub struct Inheritance {
     pub height: Height,
     /// The hash of that block.
     pub block: BlockHash,
-    /// Every account with chips or a name, in key order.
+    /// The accounts with chips or a name, in key order. A full genesis lacks the smallest ones.
     pub heirs: Vec<Heir>,
 }
 
@@ -55,6 +57,20 @@ impl Inheritance {
             block: header.hash(),
             heirs: balances.into_iter().map(heir).collect(),
         }
+    }
+
+    /// Leaves out accounts in order of balance and key, until the encoding is `bytes` shorter.
+    /// Otherwise one player could prevent every successor by spreading chips over many keys.
+    pub(super) fn shrink_by(&mut self, bytes: usize) {
+        let prefix_bytes = |count: usize| encode(&(count as u64)).len();
+        let (count, mut freed) = (self.heirs.len(), 0);
+        self.heirs.sort_unstable_by_key(|heir| Reverse((heir.balance, heir.peer)));
+        while freed + prefix_bytes(count) - prefix_bytes(self.heirs.len()) < bytes
+            && let Some(smallest) = self.heirs.pop()
+        {
+            freed += encode(&smallest).len();
+        }
+        self.heirs.sort_unstable_by_key(|heir| heir.peer);
     }
 
     /// The inherited account with this key, if there is one.

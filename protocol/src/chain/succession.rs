@@ -17,6 +17,7 @@ use super::{DiceSetup, Genesis, GenesisRefusal, Inheritance, ValidatorCard};
 use crate::block::{Closing, Header, Milestone};
 use crate::consensus::{Decided, Finalization, ValidatorSet};
 use crate::identity::{Context, Epoch, NetworkId, PeerId};
+use crate::keyring::KeyId;
 use crate::wire::{List, Text, decode, encode, limits};
 
 /// The first line of a successor file.
@@ -38,6 +39,8 @@ pub struct Succession {
     pub finality: Finality,
     /// The state after it, in key order. It includes the ends of all earlier epochs.
     pub entries: Vec<(StateKey, StateEntry)>,
+    /// The id of the successor's first network key, if it is private. The founder chooses it.
+    pub key: Option<KeyId>,
 }
 
 /// A proof that a block is final.
@@ -98,11 +101,12 @@ pub enum BadSuccession {
 
 impl Succession {
     /// Founds a successor on `state`, the state after the final block with this `header`. The same
-    /// arguments always give the same network.
+    /// arguments always give the same network. If the genesis would exceed
+    /// [`limits::GENESIS_BYTES`], the smallest accounts are left out.
     ///
     /// # Errors
     ///
-    /// If the validators are invalid, or the accounts exceed [`limits::GENESIS_BYTES`].
+    /// If the validators are invalid.
     pub fn found(
         predecessor: &Genesis,
         (header, finality, state): (Header, Finality, &State),
@@ -114,7 +118,7 @@ impl Succession {
         genesis.check()?;
         let entries = state.entries_from(StateKey::Meta).map(|(key, it)| (*key, it.clone()));
         let (predecessor, entries) = (predecessor.clone(), entries.collect());
-        Ok(Self { genesis, predecessor, header, finality, entries })
+        Ok(Self { genesis, predecessor, header, finality, entries, key: None })
     }
 
     /// Encodes the file.
@@ -231,7 +235,7 @@ fn successor(
     name: Text<{ limits::NAME_BYTES }>,
     validators: List<ValidatorCard, { limits::VALIDATORS }>,
 ) -> Genesis {
-    Genesis {
+    let mut genesis = Genesis {
         name,
         time: header.time,
         proof_of_work_bits: predecessor.proof_of_work_bits,
@@ -239,7 +243,12 @@ fn successor(
         allocations: List::new(Vec::new()).expect("an empty list fits"),
         dice: DiceSetup::Successor(Box::new(Inheritance::of(header, state))),
         dice_release: predecessor.dice_release,
+    };
+    let excess = genesis.encode().len().saturating_sub(limits::GENESIS_BYTES);
+    if let DiceSetup::Successor(inheritance) = &mut genesis.dice {
+        inheritance.shrink_by(excess);
     }
+    genesis
 }
 
 /// Finds an account that differs between two successors.

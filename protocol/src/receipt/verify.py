@@ -511,7 +511,7 @@ def read_genesis(data):
     r.text(), r.int(), r.take(1)
     validators = r.list(lambda: (r.hash(), r.int(), r.take(32 + 64 + 64))[0])
     r.list(lambda: (r.hash(), r.int(), r.int()))
-    return dict(network=derive("genesis", data), epoch=0, insecure=r.tag(2) == 0,
+    return dict(network=derive("genesis", data), epoch=0, insecure=r.tag(3) == 0,
                 validators=hash_of(validators), peers=validators)
 
 

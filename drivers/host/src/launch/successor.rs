@@ -95,16 +95,18 @@ pub fn compare(data_dir: &DataDir, succession: &Succession) -> Result<Comparison
 
 /// Copies the key of `peer` and the portable files from `old` into the empty directory `new`.
 ///
-/// Returns whether this is the key's first directory for `genesis`. Otherwise it may have voted in
-/// another one, so the new journal counts as lost.
+/// Only the predecessor's directory records which successors its key has joined. So only the first
+/// copy from there gets a fresh journal; any other counts as lost, because the key may have voted.
 pub fn copy_key(
     old: &DataDir,
     new: &DataDir,
     peer: PeerId,
     genesis: &Genesis,
-) -> Result<bool, DataDirError> {
+) -> Result<(), DataDirError> {
     let (joined, network) = (old.read(JOINED)?.unwrap_or_default(), genesis.network().to_string());
-    let is_first = joined.lines().all(|line| line != network);
+    let is_predecessor =
+        genesis.inheritance().map(|it| it.network) == Some(old.genesis()?.network());
+    let is_first = is_predecessor && joined.lines().all(|line| line != network);
     files::create_private_directory(new.directory()).map_err(failed(new.directory()))?;
     for name in PORTABLE {
         if let Some(bytes) = read(&old.directory().join(name))? {
@@ -116,7 +118,13 @@ pub fn copy_key(
         let journal = journal::directory(new.directory());
         journal::prepare_for(&journal, peer).map_err(failed(&journal))?;
     }
-    Ok(is_first)
+    Ok(())
+}
+
+/// Returns whether the journal of a directory that has not run yet counts as lost.
+pub fn has_lost_journal(data_dir: &DataDir, peer: PeerId) -> Result<bool, DataDirError> {
+    let journal = journal::directory(data_dir.directory());
+    Ok(!journal::is_prepared_for(&journal, peer).map_err(failed(&journal))?)
 }
 
 /// Rewrites for the successor the tickets whose chips are unclaimed: the one that `old` accepted,

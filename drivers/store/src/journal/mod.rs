@@ -256,7 +256,7 @@ fn write_marker(directory: &Path, text: &str) -> io::Result<()> {
 }
 
 /// Returns whether an empty journal was prepared at `directory` for the key of `peer`.
-fn is_prepared_for(directory: &Path, peer: PeerId) -> io::Result<bool> {
+pub fn is_prepared_for(directory: &Path, peer: PeerId) -> io::Result<bool> {
     match fs::read(directory.join(UNUSED)) {
         Ok(text) => {
             Ok(text == UNUSED_TEXT.as_bytes()

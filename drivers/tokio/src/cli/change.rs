@@ -1,34 +1,58 @@
 //! Changes of the validators: `network change`, `approve`, `confirm` and their relatives. A command
 //! succeeds only once its request is final, and warns before a change lowers the fault tolerance.
 
+use std::collections::BTreeSet;
 use std::io::{self, IsTerminal as _};
 use std::time::Duration;
 
 use anyhow::{bail, ensure};
-use bitcraps_host::api::{ChangeRequest, ChangesView, ProposalStage, ProposalView};
+use bitcraps_host::api::{self, ChangeRequest, ChangesView, ProposalStage, ProposalView};
 use bitcraps_tokio::client::Client;
 use tokio::time::{Instant, sleep};
 
 use super::args::Confirm;
+use super::exit::Usage;
 use super::network::show;
 use super::output::words::short;
-use super::output::{absence, aside};
+use super::output::{absence, aside, plain};
 use super::session::Session;
 
 /// The longest wait for an approved change to take effect.
 const CHANGE_TIMEOUT: Duration = Duration::from_secs(60);
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
-/// Proposes or approves a change. In a terminal, a warning must be confirmed unless `yes` is set.
+/// The way to accept a warning.
+#[derive(Clone, Copy)]
+pub(crate) enum Consent {
+    /// The user passed `--yes`.
+    Given,
+    /// Ask in a terminal, and otherwise continue.
+    Prompt,
+    /// Fail and ask for `--yes`, because another reader holds standard input.
+    Flag,
+}
+
+impl Consent {
+    pub(crate) const fn unless(self, yes: bool) -> Self {
+        if yes { Self::Given } else { self }
+    }
+}
+
+/// Proposes or approves a change, once any warning is accepted.
 pub(crate) async fn vote(
     session: &Session,
     request: ChangeRequest,
-    yes: bool,
+    consent: Consent,
 ) -> anyhow::Result<()> {
     let view = session.client.changes().await?;
     if let Some(warning) = warning_for(&view, &request) {
         aside(&warning);
-        if !yes && session.output.is_screen() && io::stdin().is_terminal() {
+        let must_ask = match consent {
+            Consent::Given => false,
+            Consent::Prompt => session.output.is_screen() && io::stdin().is_terminal(),
+            Consent::Flag => bail!(Usage("nothing was sent; to continue, add --yes".into())),
+        };
+        if must_ask {
             aside("Continue? [y/N]");
             let reply = tokio::task::spawn_blocking(|| io::stdin().lines().next()).await?;
             let reply = reply.transpose()?.unwrap_or_default().trim().to_lowercase();
@@ -73,7 +97,7 @@ pub(crate) async fn confirm(session: &Session, arguments: Confirm) -> anyhow::Re
     {
         aside(&warning);
     }
-    let view = send(session, &ChangeRequest::Confirm { applicants }).await?;
+    let view = send(session, &ChangeRequest::Confirm { applicants: applicants.clone() }).await?;
     let is_decided = |it: &ProposalView| {
         it.stage == ProposalStage::Open
             && it.approvals_missing == 0
@@ -83,7 +107,7 @@ pub(crate) async fn confirm(session: &Session, arguments: Confirm) -> anyhow::Re
         view.epoch == before.epoch
             && (view.preparing.is_some() || view.proposals.iter().any(is_decided))
     };
-    if !is_under_way(&view) {
+    if view.epoch == before.epoch && !is_under_way(&view) {
         return show(session, &view).await;
     }
     let view = wait_while(client, view, is_under_way).await?;
@@ -92,7 +116,37 @@ pub(crate) async fn confirm(session: &Session, arguments: Confirm) -> anyhow::Re
         "your confirmation is final, but the validators have not changed: a new validator is not \
          ready. Check that its node runs, then see `bitcraps network changes`"
     );
+    if let Some(who) = applicants.iter().find(|who| !has_joined(&before, &view, who)) {
+        bail!(
+            "another change took effect first, and {} is not a validator. See `bitcraps network \
+             changes`, then confirm again",
+            plain(who)
+        );
+    }
     show(session, &view).await
+}
+
+/// Returns whether the applicant `who` has become a validator.
+fn has_joined(before: &ChangesView, after: &ChangesView, who: &str) -> bool {
+    let meant = before.applicants.iter().filter(|it| is_meant(who, &it.peer, &it.called));
+    let meant: Vec<&String> = meant.map(|it| &it.peer).collect();
+    let mut joined = after
+        .validators
+        .iter()
+        .filter(|new| before.validators.iter().all(|it| it.peer != new.peer));
+    // The node accepts more spellings of a name, so an unknown one may mean any new validator.
+    joined.any(|it| meant.is_empty() || meant.contains(&&it.peer))
+}
+
+/// Returns whether `who` is the address, key, key prefix, label or name of an account.
+fn is_meant(who: &str, peer: &str, called: &str) -> bool {
+    if let Ok(key) = api::peer(who.trim()) {
+        return key.to_string() == peer;
+    }
+    let (who, called) = (who.trim().to_lowercase(), called.to_lowercase());
+    let label = called.rsplit_once(" (").map_or(&*called, |(label, _)| label);
+    let name = label.rsplit_once('#').map_or(label, |(name, _)| name);
+    [&*called, label, name].contains(&&*who) || who.len() >= 4 && peer.starts_with(&who)
 }
 
 /// Polls the changes while `condition` holds, for at most [`CHANGE_TIMEOUT`].
@@ -117,15 +171,17 @@ fn warning_for(view: &ChangesView, request: &ChangeRequest) -> Option<String> {
     let count = view.validators.len();
     if let ChangeRequest::Propose { add, remove, .. } = request {
         // Marked validators leave too, whether or not they are among those named.
-        let leaving = remove.len().max(view.marked.len());
-        return warning(count, (count + add.len()).saturating_sub(leaving));
+        let named = remove.iter().map(|who| {
+            let found = view.validators.iter().find(|it| is_meant(who, &it.peer, &it.called));
+            found.map_or(who, |it| &it.peer)
+        });
+        let marked = view.marked.iter().map(|mark| &mark.validator.peer);
+        let leaving: BTreeSet<&String> = named.chain(marked).collect();
+        return warning(count, (count + add.len()).saturating_sub(leaving.len()));
     }
     let ChangeRequest::Approve { proposer } = request else { return None };
     let is_named = |it: &&ProposalView| {
-        let is_meant = |who: &String| {
-            it.proposer.called.eq_ignore_ascii_case(who) || it.proposer.peer.starts_with(who)
-        };
-        proposer.as_ref().is_some_and(is_meant)
+        proposer.as_ref().is_some_and(|who| is_meant(who, &it.proposer.peer, &it.proposer.called))
     };
     match view.proposals.iter().find(is_named) {
         Some(proposal) => proposal_warning(view, proposal),
@@ -160,7 +216,40 @@ fn warning(before: usize, after: usize) -> Option<String> {
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+
     use super::*;
+
+    /// A view in which each letter is a person called `pLETTER`.
+    fn view(validators: &str, marked: &str, applicants: &str) -> ChangesView {
+        let people = |letters: &str| -> Vec<_> {
+            let person = |it: char| json!({"peer": it.to_string().repeat(64), "called": format!("p{it}"), "expires_ms": 0});
+            letters.chars().map(person).collect()
+        };
+        let marked: Vec<_> =
+            people(marked).iter().map(|it| json!({"validator": it, "what": ""})).collect();
+        let view = json!({
+            "rules": 3, "known_rules": 3, "epoch": 1, "approvals_needed": 1, "proposals": [],
+            "validators": people(validators), "marked": marked, "applicants": people(applicants),
+        });
+        serde_json::from_value(view).unwrap()
+    }
+
+    #[test]
+    fn named_and_marked_validators_each_leave_once() {
+        let warns = |who: &str| {
+            let request =
+                ChangeRequest::Propose { add: vec![], remove: vec![who.into()], rules: None };
+            warning_for(&view("abcde", "a", ""), &request).is_some()
+        };
+        assert_eq!(["pb", "PA", "aaaa", &"a".repeat(64)].map(warns), [true, false, false, false]);
+    }
+
+    #[test]
+    fn another_applicants_change_does_not_confirm_this_one() {
+        let (before, after) = (view("a", "", "bc"), view("ac", "", "b"));
+        assert_eq!(["pb", "pc"].map(|who| has_joined(&before, &after, who)), [false, true]);
+    }
 
     #[test]
     fn only_changes_that_make_the_network_more_fragile_get_a_warning() {

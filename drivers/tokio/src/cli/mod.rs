@@ -154,7 +154,9 @@ async fn dispatch(command: Command, config: Config, output: Output) -> anyhow::R
         Command::Verify(arguments) => receipt::verify(&data_dir, arguments, output),
         Command::Hand(command) => hand::run(&session, command).await,
         Command::Invite(arguments) => invite::run(&session, arguments).await,
-        Command::Network(command) => network::run(&data_dir, &session, command).await,
+        Command::Network(command) => {
+            network::run(&data_dir, &session, command, change::Consent::Prompt).await
+        }
         Command::Key(command) => key::run(&data_dir, command, output),
         Command::Store(command) => store::run(&data_dir, &session, command).await,
         Command::Backup(command) => backup::run(&config, command, output),

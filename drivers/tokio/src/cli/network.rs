@@ -17,6 +17,7 @@ use bitcraps_tokio::data_dir::{DataDir, write_whole};
 use serde::Serialize;
 
 use super::args::{Network, NewNetwork};
+use super::change::Consent;
 use super::exit::Usage;
 use super::output::{Output, aside, words};
 use super::session::Session;
@@ -26,6 +27,7 @@ pub(crate) async fn run(
     data_dir: &DataDir,
     session: &Session,
     command: Network,
+    consent: Consent,
 ) -> anyhow::Result<()> {
     match command {
         Network::New(network) => new(data_dir, network, session.output),
@@ -42,10 +44,15 @@ pub(crate) async fn run(
         Network::Endorse { rotation } => rotate::endorse(session, rotation).await,
         Network::Changes => show(session, &session.client.changes().await?).await,
         Network::Change { add, remove, rules, yes } => {
-            change::vote(session, ChangeRequest::Propose { add, remove, rules }, yes).await
+            change::vote(
+                session,
+                ChangeRequest::Propose { add, remove, rules },
+                consent.unless(yes),
+            )
+            .await
         }
         Network::Approve { proposer, yes } => {
-            change::vote(session, ChangeRequest::Approve { proposer }, yes).await
+            change::vote(session, ChangeRequest::Approve { proposer }, consent.unless(yes)).await
         }
         Network::Withdraw { proposer } => {
             change::run(session, ChangeRequest::Withdraw { proposer }).await

@@ -10,7 +10,7 @@ use bitcraps_host::api::names::Directory;
 use bitcraps_host::api::{self, PersonView, TrustView};
 use bitcraps_host::launch::successor::{self, Comparison, LastFinal};
 use bitcraps_protocol::chain::{
-    Genesis, GenesisRefusal, Inheritance, OwnBlock, SUCCESSION_BYTES, State, Succession,
+    BadSuccession, Heir, Inheritance, OwnBlock, SUCCESSION_BYTES, State, Succession,
 };
 use bitcraps_protocol::identity::{NetworkId, PeerId};
 use bitcraps_protocol::keyring::{NetworkKey, StoredKeys};
@@ -22,7 +22,7 @@ use serde::Serialize;
 use super::args::{FoundSuccessor, JoinSuccessor, Successor, SuccessorFile};
 use super::exit::{No, Usage};
 use super::output::words::short;
-use super::output::{Output, aside, grouped, plain};
+use super::output::{Output, grouped, plain};
 use super::{network, shell, validators};
 
 /// A verified successor, as seen from one data directory.
@@ -35,9 +35,13 @@ struct View {
     predecessor: String,
     height: u64,
     block: String,
+    private: bool,
     accounts: usize,
     names: usize,
     supply: u64,
+    /// The smallest accounts, which did not fit in the genesis.
+    left_out_accounts: usize,
+    left_out_chips: u64,
     /// The chips that were at tables or in escrow.
     returned: u64,
     /// The rolls that were thrown but not settled.
@@ -57,6 +61,10 @@ struct AccountView {
     balance: u64,
     /// Its chips at this node's own latest final block; absent on a light node.
     own_balance: Option<u64>,
+    /// Whether it did not fit in the genesis.
+    left_out: bool,
+    /// Whether it hosted a game on the old network.
+    was_host: bool,
 }
 
 #[derive(Serialize)]
@@ -72,6 +80,8 @@ struct Joined {
     #[serde(flatten)]
     view: View,
     data_dir: String,
+    /// Whether this is a validator that starts with a lost journal.
+    journal_lost: bool,
     /// Replacements for the unclaimed tickets that this node issued.
     tickets: Vec<TicketView>,
 }
@@ -88,7 +98,8 @@ pub(crate) fn run(data_dir: &DataDir, command: Successor, output: Output) -> any
         Successor::Verify { source, account } => {
             let account = account.map(|it| api::peer(&it)).transpose();
             let account = account.map_err(|failure| Usage(failure.message))?;
-            let (_, view) = verify(data_dir, &source, account)?;
+            let succession = decode(&read(&source.file, SUCCESSION_BYTES)?)?;
+            let view = examine(data_dir, &succession, trusted(data_dir, &source)?, account)?;
             output.answer(&view, || describe(&view))?;
             view.objection.map_or(Ok(()), |objection| Err(No(objection).into()))
         }
@@ -97,7 +108,7 @@ pub(crate) fn run(data_dir: &DataDir, command: Successor, output: Output) -> any
 }
 
 fn found(data_dir: &DataDir, arguments: FoundSuccessor, output: Output) -> anyhow::Result<()> {
-    let FoundSuccessor { validators, name, out, private } = arguments;
+    let FoundSuccessor { validators, name, out, private, drop_smallest } = arguments;
     let (old, cards) = (data_dir.genesis()?, network::cards(&validators)?);
     let name = Text::new(name.unwrap_or_else(|| old.name.to_string()));
     let name = name.map_err(|error| Usage(format!("the network's name is {error}")))?;
@@ -112,20 +123,17 @@ fn found(data_dir: &DataDir, arguments: FoundSuccessor, output: Output) -> anyho
         return Err(Usage(text.into()).into());
     };
     let succession = Succession::found(&old, (header, finality, &state), name, cards);
-    let succession = succession.map_err(|refusal| match refusal {
-        GenesisRefusal::TooLarge => Usage(format!(
-            "{} accounts and {} validators do not fit in a genesis of {} KiB",
-            grouped(Inheritance::of(&header, &state).heirs.len() as u64),
-            validators.len(),
-            limits::GENESIS_BYTES / 1024
-        )),
-        refusal => Usage(refusal.to_string()),
-    })?;
+    let mut succession = succession.map_err(|refusal| Usage(refusal.to_string()))?;
+    let key = NetworkKey::first(&mut network::entropy()?);
+    succession.key = key_path.as_ref().map(|_| key.id(succession.genesis.network()));
     // The founder runs the players' checks, so that nobody is handed a file that fails them.
     let bytes = succession.encode();
-    let (_, view) = examine(data_dir, &bytes, old.network(), None)?;
+    let view = examine(data_dir, &decode(&bytes)?, old.network(), None)?;
+    if let Some(left_out) = left_out(&view).filter(|_| !drop_smallest) {
+        let text = format!("this would leave out {left_out}. To accept that, add --drop-smallest");
+        return Err(Usage(text).into());
+    }
     if let Some(path) = &key_path {
-        let key = NetworkKey::first(&mut network::entropy()?);
         write_whole(path, format!("{key}\n").as_bytes())?;
     }
     write_whole(&out, &bytes)?;
@@ -148,7 +156,14 @@ fn found(data_dir: &DataDir, arguments: FoundSuccessor, output: Output) -> anyho
 
 fn join(old: &DataDir, arguments: JoinSuccessor, output: Output) -> anyhow::Result<()> {
     let JoinSuccessor { source, into, network_key, force } = arguments;
-    let (Succession { genesis, .. }, view) = verify(old, &source, None)?;
+    let succession = decode(&read(&source.file, SUCCESSION_BYTES)?)?;
+    let genesis = &succession.genesis;
+    if old.has_genesis() && old.genesis()?.network() == genesis.network() {
+        let (directory, start) = (old.directory().display(), shell::start(Some(old.directory())));
+        let text = format!("{directory} has already joined this successor; run: {start} node");
+        return Err(Usage(text).into());
+    }
+    let view = examine(old, &succession, trusted(old, &source)?, None)?;
     if let Some(objection) = view.objection.as_ref().filter(|_| !force) {
         output.answer(&view, || describe(&view))?;
         return Err(No(format!("{objection}. To join it anyway, add --force")).into());
@@ -162,27 +177,22 @@ fn join(old: &DataDir, arguments: JoinSuccessor, output: Output) -> anyhow::Resu
         return Err(Usage(text).into());
     };
     let key = network_key.as_deref().map(read_key).transpose()?;
-    if key.is_none() && is_private(old)? {
-        let text = "the old network is private: ask the founder for the successor's key file, and \
-                    add --network-key FILE";
-        return Err(Usage(text.into()).into());
-    }
+    check_key(&succession, key.as_ref(), is_private(old)? && !force)?;
     let new = destination(old, into.as_deref())?;
-    if into.is_some() && !successor::copy_key(old, &new, peer, &genesis)? {
-        aside(
-            "warning: this key has joined the successor before. Run only one of its data \
-             directories; as a validator, this one starts like a node that has lost its journal",
-        );
+    if into.is_some() {
+        successor::copy_key(old, &new, peer, genesis)?;
     }
+    let is_validator = genesis.validators.iter().any(|card| card.address.peer == peer);
+    let journal_lost = is_validator && successor::has_lost_journal(&new, peer)?;
     if let Some(key) = &key {
         new.adopt_key(key.clone())?;
     }
-    let tickets = successor::renew_tickets(old, &new, &genesis, key.as_ref())?.into_iter();
+    let tickets = successor::renew_tickets(old, &new, genesis, key.as_ref())?.into_iter();
     let tickets = tickets.map(|(it, chips)| TicketView { ticket: it.to_string(), chips: chips.0 });
     // Written last, so that no node starts from a partial directory.
-    new.adopt(&genesis)?;
+    new.adopt(genesis)?;
     let data_dir = new.directory().display().to_string();
-    let joined = Joined { view, data_dir, tickets: tickets.collect() };
+    let joined = Joined { view, data_dir, journal_lost, tickets: tickets.collect() };
     output.answer(&joined, || {
         let mut lines = vec![describe(&joined.view)];
         lines.extend(joined.tickets.iter().map(|TicketView { ticket, chips }| {
@@ -197,8 +207,45 @@ fn join(old: &DataDir, arguments: JoinSuccessor, output: Output) -> anyhow::Resu
         }
         let start = shell::start(Some(new.directory()));
         lines.push(format!("joined. Stop your old node, then run: {start} node --peers HOST:PORT"));
+        if joined.view.account.as_ref().is_some_and(|it| it.was_host) {
+            lines.push(
+                "You hosted a game, and its link no longer works. Run `host` in place of `node`, \
+                 and send everybody the new link"
+                    .into(),
+            );
+        }
+        if journal_lost {
+            lines.push(format!(
+                "warning: this key may have voted from another directory, so this validator \
+                 abstains until enough others tell it when. With three or fewer validators, or \
+                 too many in this state, that never happens. Only if this key has never run the \
+                 successor anywhere else, and never will, run once: {start} node --accept-lost-journal"
+            ));
+        }
         lines.join("\n")
     })
+}
+
+/// Checks that `key` is the successor's network key, or that neither exists.
+fn check_key(
+    succession: &Succession,
+    key: Option<&NetworkKey>,
+    must_be_private: bool,
+) -> Result<(), Usage> {
+    let text = match (succession.key, key.map(|key| key.id(succession.genesis.network()))) {
+        (Some(_), None) => {
+            "the successor is private: ask the founder for its key file, and add --network-key FILE"
+        }
+        (Some(wanted), Some(given)) if wanted != given => {
+            "--network-key is not this successor's key: ask the founder for its key file"
+        }
+        (None, Some(_)) => "the successor is not private: leave out --network-key",
+        (None, None) if must_be_private => {
+            "the old network is private, but the successor is not. To join it anyway, add --force"
+        }
+        (Some(_), Some(_)) | (None, None) => return Ok(()),
+    };
+    Err(Usage(text.into()))
 }
 
 /// Returns the successor's data directory: an empty one, or `old` if that has no network.
@@ -219,41 +266,52 @@ fn destination(old: &DataDir, into: Option<&Path>) -> Result<DataDir, Usage> {
     }
 }
 
-fn verify(
-    data_dir: &DataDir,
-    source: &SuccessorFile,
-    account: Option<PeerId>,
-) -> anyhow::Result<(Succession, View)> {
-    let trusted = match &source.network {
-        Some(text) => network_id(text)?,
-        None if data_dir.has_genesis() => data_dir.genesis()?.network(),
+/// Returns the id of the old network.
+fn trusted(data_dir: &DataDir, source: &SuccessorFile) -> anyhow::Result<NetworkId> {
+    match &source.network {
+        Some(text) => network_id(text),
+        None if data_dir.has_genesis() => Ok(data_dir.genesis()?.network()),
         None => {
             let text = "this data directory has no network; name the old one with --network and \
                         its id, genesis file or any of its tickets";
-            return Err(Usage(text.into()).into());
+            Err(Usage(text.into()).into())
         }
-    };
-    examine(data_dir, &read(&source.file, SUCCESSION_BYTES)?, trusted, account)
+    }
 }
 
-/// Verifies a successor file against the network `trusted`, and compares it with `data_dir`.
+fn decode(bytes: &[u8]) -> anyhow::Result<Succession> {
+    Succession::decode(bytes).map_err(refused)
+}
+
+fn refused(why: BadSuccession) -> anyhow::Error {
+    anyhow::anyhow!("the successor is refused: {why}. Do not join it")
+}
+
+/// Verifies a successor against the network `trusted`, and compares it with `data_dir`.
 fn examine(
     data_dir: &DataDir,
-    bytes: &[u8],
+    succession: &Succession,
     trusted: NetworkId,
     account: Option<PeerId>,
-) -> anyhow::Result<(Succession, View)> {
-    let verified = Succession::decode(bytes).and_then(|it| Ok((it.verify(trusted)?, it)));
-    let (state, succession) = verified
-        .map_err(|why| anyhow::anyhow!("the successor is refused: {why}. Do not join it"))?;
+) -> anyhow::Result<View> {
+    let state = succession.verify(trusted).map_err(refused)?;
     let has_chain = data_dir.has_genesis() && data_dir.genesis()?.network() == trusted;
-    let own = has_chain.then(|| successor::compare(data_dir, &succession)).transpose()?;
-    let view = view(&succession.genesis, &state, own.as_ref(), account.or(own_key(data_dir)?));
-    Ok((succession, view))
+    let own = has_chain.then(|| successor::compare(data_dir, succession)).transpose()?;
+    Ok(view(succession, &state, own.as_ref(), account.or(own_key(data_dir)?)))
 }
 
-fn view(genesis: &Genesis, old: &State, own: Option<&Comparison>, peer: Option<PeerId>) -> View {
+fn view(
+    succession: &Succession,
+    old: &State,
+    own: Option<&Comparison>,
+    peer: Option<PeerId>,
+) -> View {
+    let genesis = &succession.genesis;
     let inherited = genesis.inheritance().expect("a verified successor has an inheritance");
+    let complete = Inheritance::of(&succession.header, old);
+    let left_out: Vec<&Heir> =
+        complete.heirs.iter().filter(|it| inherited.heir(&it.peer).is_none()).collect();
+    let left_out_chips: u64 = left_out.iter().map(|it| it.balance.0).sum();
     let names = Directory::of(old);
     let person = |peer: PeerId| PersonView::new(peer, names.label(&peer));
     let own_accounts = own.and_then(|it| it.inheritance.as_ref());
@@ -268,18 +326,23 @@ fn view(genesis: &Genesis, old: &State, own: Option<&Comparison>, peer: Option<P
         height: inherited.height.0,
         block: inherited.block.to_string(),
         accounts: inherited.heirs.len(),
-        names: old.names().count(),
-        supply: old.supply().0,
+        private: succession.key.is_some(),
+        names: inherited.heirs.iter().filter(|it| it.name.is_some()).count(),
+        supply: old.supply().0 - left_out_chips,
+        left_out_accounts: left_out.len(),
+        left_out_chips,
         returned: old.supply().0 - in_accounts,
         void_rolls: old.meta().pending.len(),
         account: peer.map(|peer| AccountView {
             person: person(peer),
             balance: inherited.balance(&peer).0,
             own_balance: own_accounts.map(|it| it.balance(&peer).0),
+            left_out: left_out.iter().any(|it| it.peer == peer),
+            was_host: old.game(&peer).is_some(),
         }),
         own_block: own.and_then(|it| it.position),
         own_height: own.and_then(|it| Some(it.header?.height.0)),
-        objection: own.and_then(|own| objection(inherited, old, own)),
+        objection: own.and_then(|own| objection(&complete, old, own)),
     }
 }
 
@@ -315,7 +378,7 @@ fn describe(view: &View) -> String {
         format!("successor   \"{}\" ({})", plain(&view.name), view.network),
         format!("continues   {} from final block {}", view.predecessor, grouped(view.height)),
         format!(
-            "verified    {} accounts, {} names and all {} chips, {} of them returned from tables \
+            "verified    {} accounts, {} names and {} chips, {} of them returned from tables \
              and invitations",
             grouped(view.accounts as u64),
             grouped(view.names as u64),
@@ -325,10 +388,14 @@ fn describe(view: &View) -> String {
         format!("validators  {}", validators.join(", ")),
         format!("trust       {}", validators::sentences(&view.trust)),
     ];
+    lines.extend(left_out(view).map(|it| format!("left out    {it}")));
+    if view.private {
+        lines.push("private     joining needs the founder's key file".into());
+    }
     if view.void_rolls > 0 {
         lines.push(format!("void rolls  {} thrown but not settled", view.void_rolls));
     }
-    if let Some(AccountView { person, balance, own_balance }) = &view.account {
+    if let Some(AccountView { person, balance, own_balance, .. }) = &view.account {
         let differs = own_balance.filter(|own| own != balance);
         let differs = differs.map(|own| format!(", but {} at this node's block", grouped(own)));
         let (who, differs) = (keyed(person), differs.unwrap_or_default());
@@ -349,6 +416,24 @@ fn describe(view: &View) -> String {
     };
     lines.push(format!("this node   {position}"));
     lines.join("\n")
+}
+
+/// Describes the accounts that did not fit in the genesis, if there are any.
+fn left_out(view: &View) -> Option<String> {
+    let own = view.account.as_ref().map(|it| {
+        let verb = if it.left_out { "IS" } else { "is not" };
+        format!("; the account {} {verb} among them", it.person.called)
+    });
+    (view.left_out_accounts > 0).then(|| {
+        format!(
+            "the {} smallest accounts with {} chips in all, which do not fit in a genesis of {} \
+             KiB{}",
+            grouped(view.left_out_accounts as u64),
+            grouped(view.left_out_chips),
+            limits::GENESIS_BYTES / 1024,
+            own.unwrap_or_default()
+        )
+    })
 }
 
 /// Parses a network id, or takes it from a ticket or a genesis file.

@@ -29,7 +29,7 @@ fn answer(arguments: &[&str]) -> (String, Option<i32>) {
 }
 
 /// A Python with what the verifier needs, if there is one.
-fn python() -> Option<String> {
+pub(crate) fn python() -> Option<String> {
     let named = std::env::var("BITCRAPS_PYTHON").ok();
     let python = named.clone().unwrap_or_else(|| "python3".into());
     let imports = Command::new(&python).args(["-c", "import blake3, nacl"]).output();
@@ -45,7 +45,11 @@ fn python() -> Option<String> {
     None
 }
 
-fn verify_in_python(python: &str, receipt: &Path, arguments: &[&str]) -> (String, Option<i32>) {
+pub(crate) fn verify_in_python(
+    python: &str,
+    receipt: &Path,
+    arguments: &[&str],
+) -> (String, Option<i32>) {
     let mut command = Command::new(python);
     let output = command.arg(VERIFIER).arg(receipt).args(arguments).output().unwrap();
     (String::from_utf8_lossy(&output.stdout).into_owned(), output.status.code())

@@ -14,13 +14,14 @@ use bitcraps_protocol::chain::{
 use bitcraps_protocol::craps::Chips;
 use bitcraps_protocol::identity::{Epoch, PeerId};
 use bitcraps_protocol::time::BlockTime;
-use bitcraps_protocol::wire::{Hash, List, Text};
+use bitcraps_protocol::wire::{Hash, List, Text, encode, limits};
 use bitcraps_tokio::client::Client;
 use bitcraps_tokio::data_dir::DataDir;
 use bitcraps_tokio::ticket::Ticket;
 use serde_json::Value;
 
 use crate::cluster::{Agreement, BITCRAPS, CHIPS, Cluster, answer, command, fails, until};
+use crate::receipts::{python, verify_in_python};
 use crate::support::one_validator;
 
 fn read(path: &str) -> Succession {
@@ -106,9 +107,18 @@ async fn two_of_four_keys_are_lost_and_a_successor_keeps_every_chip() {
         let old = home.with_extension("old");
         fs::rename(home, &old).unwrap();
         let join = ["network", "successor", "join", file, "--into", home.to_str().unwrap()];
-        tickets.extend(json(&old, &join).await["tickets"].as_array().unwrap().clone());
+        let joined = json(&old, &join).await;
+        tickets.extend(joined["tickets"].as_array().unwrap().clone());
+        assert_eq!(joined["journal_lost"], false);
+        assert_eq!(joined["account"]["was_host"], index == 0);
         assert_eq!(DataDir::new(&old).genesis().unwrap(), honest.predecessor);
     }
+    // A key never gets a second fresh journal.
+    let again = ["network", "successor", "join", file, "--into", refused.to_str().unwrap()];
+    let said = fails(&homes[1], &[&again[..], &["--network", &old]].concat()).await;
+    assert!(said.contains("already joined") && !refused.exists(), "{said}");
+    let said = answer(&homes[1].with_extension("old"), &again).await;
+    assert!(said.contains("--accept-lost-journal"), "{said}");
     let [renewed] = &tickets[..] else { panic!("{tickets:?}") };
     let renewed: Ticket = renewed["ticket"].as_str().unwrap().parse().unwrap();
     assert_eq!((renewed.network, renewed.voucher), (honest.genesis.network(), Some(voucher)));
@@ -128,6 +138,13 @@ async fn two_of_four_keys_are_lost_and_a_successor_keeps_every_chip() {
     cluster.says(1, &["bet", "1", "pass", "10"]).await;
     cluster.says(1, &["roll", "1"]).await;
     assert_eq!(cluster.members[1].client.table(1).await.unwrap().round, 2);
+    if let Some(python) = python() {
+        let (receipt, genesis) = (cluster.home("receipt"), homes[1].join("genesis"));
+        cluster.says(1, &["receipt", "1:1", "--out", receipt.to_str().unwrap()]).await;
+        let (text, code) =
+            verify_in_python(&python, &receipt, &["--genesis", genesis.to_str().unwrap()]);
+        assert_eq!(code, Some(0), "{text}");
+    }
     cluster.level().await;
     cluster.agreement.holds();
 }
@@ -194,7 +211,7 @@ fn refuses_every_forgery(honest: &Succession, founder: PeerId, victim: PeerId) {
 }
 
 #[tokio::test]
-async fn five_thousand_named_accounts_are_inherited_from_a_stopped_nodes_snapshot() {
+async fn full_genesis_is_inherited_from_a_snapshot_and_overflows_by_its_smallest_accounts() {
     let directory = tempfile::tempdir().unwrap();
     let (home, _) = one_validator(directory.path());
     let mut genesis = DataDir::new(&home).genesis().unwrap();
@@ -206,10 +223,17 @@ async fn five_thousand_named_accounts_are_inherited_from_a_stopped_nodes_snapsho
             since: BlockTime(1 << 40),
         }),
     };
-    let mut expected: Vec<Heir> = (0..5000).map(heir).collect();
     let (network, block) = (Hash::default(), Hash::default());
-    let inheritance = Inheritance { network, height: Height(1), block, heirs: expected.clone() };
-    genesis.dice = DiceSetup::Successor(Box::new(inheritance));
+    let mut size_with = |heirs: &[Heir]| {
+        let inheritance = Inheritance { network, height: Height(1), block, heirs: heirs.to_vec() };
+        genesis.dice = DiceSetup::Successor(Box::new(inheritance));
+        genesis.encode().len()
+    };
+    // The room that is left is enough for the next genesis, but not for a second validator.
+    let mut expected: Vec<Heir> = (0..5000).map(heir).collect();
+    let room = limits::GENESIS_BYTES - 32 - size_with(&expected);
+    expected.extend((5000..).map(heir).take(room / encode(&heir(5000)).len()));
+    assert!(size_with(&expected) < limits::GENESIS_BYTES);
     fs::write(home.join("genesis"), genesis.encode()).unwrap();
     let card: ValidatorCard = genesis.validators[0];
     expected.push(Heir { peer: card.address.peer, balance: Chips(CHIPS), name: None });
@@ -236,6 +260,32 @@ async fn five_thousand_named_accounts_are_inherited_from_a_stopped_nodes_snapsho
         files.push(read(out));
     }
     assert!(files[0] == files[1] && *heirs(&mut files[0]) == expected);
+
+    let (other, file) = (directory.path().join("other"), directory.path().join("overflow"));
+    let (card, second) = (card.to_string(), answer(&other, &["key", "card"]).await);
+    let out = file.to_str().unwrap();
+    let validators = ["--validator", &card, "--validator", &second];
+    let found =
+        [&["network", "successor", "found", "--private", "--out", out], &validators[..]].concat();
+    let said = fails(&home, &found).await;
+    assert!(said.contains("--drop-smallest") && !file.exists(), "{said}");
+    let view = json(&home, &[&found[..], &["--drop-smallest"]].concat()).await;
+    let (mut overflow, dropped) = (read(out), view["left_out_accounts"].as_u64().unwrap());
+    expected.retain(|heir| heir.balance.0 >= dropped);
+    assert!(*heirs(&mut overflow) == expected);
+    assert_eq!(view["left_out_chips"], (0..dropped).sum::<u64>());
+    let one_more = overflow.genesis.encode().len() + encode(&heir(dropped - 1)).len();
+    assert!(one_more > limits::GENESIS_BYTES);
+
+    let (old, smallest) = (genesis.network().to_string(), heir(0).peer.to_string());
+    let verify = ["network", "successor", "verify", out, "--network", &old, "--account", &smallest];
+    assert_eq!(json(&other, &verify).await["account"]["left_out"], true);
+    let join = ["network", "successor", "join", out, "--network", &old];
+    let said = fails(&other, &join).await;
+    assert!(said.contains("the successor is private"), "{said}");
+    let key = view["network_key"].as_str().unwrap();
+    let said = answer(&other, &[&join[..], &["--network-key", key]].concat()).await;
+    assert!(said.contains("is not among them") && !said.contains("lost-journal"), "{said}");
 }
 
 /// The file was written by a network with an open bet, whose four validators started with 1,000

@@ -121,6 +121,9 @@ pub(crate) struct FoundSuccessor {
     /// Make the successor private, with a new key in FILE.key [default: if the old network is]
     #[arg(long)]
     pub(crate) private: bool,
+    /// Leave out the smallest accounts if not all fit in the genesis; their chips are lost
+    #[arg(long)]
+    pub(crate) drop_smallest: bool,
 }
 
 #[derive(Debug, Args)]
@@ -142,7 +145,8 @@ pub(crate) struct JoinSuccessor {
     /// The key file of a private successor
     #[arg(long, value_name = "FILE")]
     pub(crate) network_key: Option<PathBuf>,
-    /// Join even if this node has a later or a different final block
+    /// Join even if this node has a later or different final block, or the successor is no longer
+    /// private
     #[arg(long)]
     pub(crate) force: bool,
 }

@@ -81,7 +81,9 @@ pub(super) async fn run(
                     Err(error) => Err(error.into()),
                 }
             }
-            Some(Ok(Command::Network(command))) => network::run(data_dir, session, command).await,
+            Some(Ok(Command::Network(command))) => {
+                network::run(data_dir, session, command, change::Consent::Flag).await
+            }
             Some(Ok(Command::Link)) => print_link().await,
             Some(Ok(Command::Status)) => status::run(session).await,
             Some(Ok(Command::Quit)) => return Ok(()),
