@@ -1,1 +1,203 @@
-//! The BitCraps gateway: an iroh relay, the web page and HTTPS by ACME.
+//! A public meeting point for nodes and browsers behind routers. One HTTPS port serves an iroh relay
+//! and the web page, and a UDP port tells nodes their public address. A gateway forwards encrypted
+//! frames and holds no key of a player or a network.
+
+mod access;
+mod serve;
+mod tls;
+
+use std::io;
+use std::net::SocketAddr;
+use std::num::NonZeroU32;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::Duration;
+
+use bitcraps_host::net::tcp::{ConnectionLimiter, listen};
+use bytes::Bytes;
+use http_body_util::Full;
+use hyper::http::request::Parts;
+use iroh_relay::KeyCache;
+use iroh_relay::defaults::DEFAULT_RELAY_QUIC_PORT;
+use iroh_relay::server::{ClientRateLimit, QuicConfig, RelayService, Server, ServerConfig};
+use tokio::net::TcpListener;
+use tokio::sync::watch;
+use tokio::task::JoinSet;
+
+use self::access::Admission;
+use self::serve::Site;
+use self::tls::Tls;
+
+/// The directory URL of Let's Encrypt.
+pub const LETS_ENCRYPT: &str = tokio_rustls_acme::acme::LETS_ENCRYPT_PRODUCTION_DIRECTORY;
+
+/// Responds to every request that is not for the relay.
+pub type PageHandler = fn(&Parts) -> hyper::Response<Full<Bytes>>;
+
+/// The configuration of a gateway.
+#[non_exhaustive]
+pub struct Config {
+    /// The TCP address to listen on.
+    pub listen: SocketAddr,
+    /// The source of certificates. Without it, the gateway serves plain HTTP for a reverse proxy:
+    /// it has no address discovery, and no limits per client address.
+    pub acme: Option<Acme>,
+    /// The token that relay clients must present. Without it, everybody is admitted.
+    pub token: Option<String>,
+    /// Serves the web page.
+    pub page: Option<PageHandler>,
+    /// The resource limits.
+    pub limits: Limits,
+}
+
+impl Config {
+    /// Returns the configuration of an open relay on plain HTTP, without a page.
+    pub fn new(listen: SocketAddr) -> Self {
+        Self { listen, acme: None, token: None, page: None, limits: Limits::default() }
+    }
+}
+
+/// The settings for ordering certificates by ACME's TLS-ALPN-01 challenge.
+#[derive(Clone, Debug)]
+pub struct Acme {
+    /// The gateway's domain name.
+    pub domain: String,
+    /// The directory URL of the certificate authority, such as [`LETS_ENCRYPT`].
+    pub directory: String,
+    /// Additional root certificates for the authority's own HTTPS, in PEM.
+    pub roots: Option<Vec<u8>>,
+    /// The contact address for the account.
+    pub email: Option<String>,
+    /// The directory for the account key and the certificate.
+    pub cache: PathBuf,
+}
+
+/// The resource limits of a gateway.
+#[derive(Clone, Copy, Debug)]
+#[non_exhaustive]
+pub struct Limits {
+    /// The maximum number of relay clients.
+    pub clients: usize,
+    /// The maximum number of relay clients from one IPv4 address or IPv6 /64 network.
+    pub clients_per_address: usize,
+    /// The rate at which the relay reads from one client.
+    pub bytes_per_second: NonZeroU32,
+    /// The time allowed for the TLS handshake, for a request's head, and for the relay's handshake.
+    pub handshake_timeout: Duration,
+}
+
+impl Default for Limits {
+    fn default() -> Self {
+        Self {
+            clients: 512,
+            clients_per_address: 128,
+            bytes_per_second: const { NonZeroU32::new(2_000_000).expect("it is not zero") },
+            handshake_timeout: Duration::from_secs(10),
+        }
+    }
+}
+
+/// The reason why a gateway did not start.
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum StartError {
+    /// The TCP port could not be bound.
+    #[error("cannot listen on {address}{}", advice(source))]
+    Listen {
+        /// The requested address.
+        address: SocketAddr,
+        /// The system's error.
+        source: io::Error,
+    },
+    /// The UDP port could not be bound.
+    #[error("cannot listen on UDP {0} for address discovery: {1}")]
+    Discovery(SocketAddr, String),
+    /// [`Acme::cache`] could not be created.
+    #[error("cannot create {}", path.display())]
+    Cache {
+        /// The directory.
+        path: PathBuf,
+        /// The system's error.
+        source: io::Error,
+    },
+    /// [`Acme::roots`] is not usable.
+    #[error("the ACME root certificates are not usable: {0}")]
+    Roots(String),
+}
+
+fn advice(error: &io::Error) -> &'static str {
+    match error.kind() {
+        io::ErrorKind::PermissionDenied => " (ports below 1024 need root or CAP_NET_BIND_SERVICE)",
+        io::ErrorKind::AddrInUse => " (to run behind another web server, use --plain-http)",
+        _ => "",
+    }
+}
+
+/// A running gateway. Dropping it closes all its connections.
+pub struct Gateway {
+    address: SocketAddr,
+    has_certificate: watch::Receiver<bool>,
+    _tasks: JoinSet<()>,
+    _discovery: Option<Server>,
+}
+
+impl Gateway {
+    /// Starts to listen, and orders a certificate in the background if there is none.
+    pub async fn start(config: Config) -> Result<Self, StartError> {
+        let Config { listen: requested, acme, token, page, mut limits } = config;
+        let failed = |source| StartError::Listen { address: requested, source };
+        let listener = listen(requested).and_then(TcpListener::from_std).map_err(failed)?;
+        let address = listener.local_addr().map_err(failed)?;
+
+        let mut tasks = JoinSet::new();
+        let (issued, has_certificate) = watch::channel(acme.is_none());
+        let tls = acme.map(|acme| Tls::start(acme, issued, &mut tasks)).transpose()?;
+        let discovery = match &tls {
+            Some(tls) => Some(start_discovery(address, tls).await?),
+            None => {
+                limits.clients_per_address = limits.clients;
+                None
+            }
+        };
+
+        let admission = Arc::new(Admission::new(token, &limits));
+        let mut rate = ClientRateLimit::new(limits.bytes_per_second);
+        rate.max_burst_bytes = Some(limits.bytes_per_second);
+        let relay = RelayService::new(
+            Default::default(),
+            hyper::HeaderMap::new(),
+            Some(rate),
+            KeyCache::new(limits.clients),
+            admission.clone(),
+            Arc::default(),
+        );
+        // Counted separately from relay clients, so that strangers cannot displace those.
+        let visitors = ConnectionLimiter::new(limits.clients * 2, limits.clients_per_address * 2);
+        let site = Site { tls, relay, admission, page, timeout: limits.handshake_timeout };
+        tasks.spawn(serve::accept(listener, visitors, Arc::new(site)));
+        Ok(Self { address, has_certificate, _tasks: tasks, _discovery: discovery })
+    }
+
+    /// Returns the bound TCP address.
+    pub fn local_addr(&self) -> SocketAddr {
+        self.address
+    }
+
+    /// Waits until clients can connect: with ACME, until there is a certificate.
+    pub async fn ready(&mut self) {
+        // The sender lives as long as `self`, unless the value was true from the start.
+        let _ = self.has_certificate.wait_for(|has| *has).await;
+    }
+}
+
+/// Starts iroh's QUIC address discovery, without which hole punching fails.
+async fn start_discovery(tcp: SocketAddr, tls: &Tls) -> Result<Server, StartError> {
+    let address = SocketAddr::new(tcp.ip(), DEFAULT_RELAY_QUIC_PORT);
+    let mut quic = QuicConfig::new(address);
+    quic.server_config = Some(tls.server_config().clone());
+    let mut config = ServerConfig::default();
+    config.quic = Some(quic);
+    Server::spawn(config)
+        .await
+        .map_err(|error| StartError::Discovery(address, format!("{error:#}")))
+}

@@ -9,6 +9,7 @@
 //!
 //! * `cli` (default): the `bitcraps` and `bitcraps-player` binaries. Not needed to embed a node.
 //! * `bluetooth`, `bluetooth-vendored`: Bluetooth LE links, with the system's or a bundled libdbus.
+//! * `internet`: links over iroh through routers, and the `gateway` command.
 //! * `s3`: backups to an S3-compatible store.
 
 pub mod client;

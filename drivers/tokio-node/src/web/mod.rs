@@ -10,6 +10,7 @@ mod guard;
 mod link;
 mod respond;
 mod routes;
+mod standalone;
 
 use std::io;
 use std::net::SocketAddr;
@@ -32,6 +33,7 @@ pub use self::files::fingerprint;
 use self::guard::AllowedHosts;
 use self::respond::Site;
 use self::routes::Routes;
+pub use self::standalone::{export_page, page_response};
 use crate::tcp::{RebindingListener, until};
 
 /// The maximum lifetime of a connection other than a WebSocket: long enough to load the page over

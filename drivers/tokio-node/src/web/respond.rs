@@ -29,7 +29,7 @@ use crate::tcp::until;
 const LINK: &str = "/link";
 const NETWORK: &str = "/network.json";
 
-type HttpResponse = Response<Full<Bytes>>;
+pub(super) type HttpResponse = Response<Full<Bytes>>;
 
 pub(super) struct Site {
     links: Links,
@@ -83,10 +83,7 @@ impl Site {
             return json_response(answer.unwrap_or_else(Answer::from));
         }
         if !matches!(*request.method(), Method::GET | Method::HEAD) {
-            let mut answer =
-                error_response(StatusCode::METHOD_NOT_ALLOWED, "only GET and HEAD are allowed");
-            answer.headers_mut().insert(ALLOW, HeaderValue::from_static("GET, HEAD"));
-            return answer;
+            return method_not_allowed();
         }
         let mut answer = match request.uri().path() {
             LINK => return self.link(request, &host, client),
@@ -174,7 +171,7 @@ impl Site {
 }
 
 /// Responds with a file, or with 304 if the browser's cached copy is current.
-fn file_response(file: &File, headers: &HeaderMap) -> HttpResponse {
+pub(super) fn file_response(file: &File, headers: &HeaderMap) -> HttpResponse {
     let has = |name, wanted: &str| {
         let values =
             headers.get_all(name).iter().filter_map(|value: &HeaderValue| value.to_str().ok());
@@ -226,7 +223,14 @@ fn json_response(answer: Answer) -> HttpResponse {
     with_security_headers(response)
 }
 
-fn error_response(status: StatusCode, why: &'static str) -> HttpResponse {
+pub(super) fn method_not_allowed() -> HttpResponse {
+    let mut answer =
+        error_response(StatusCode::METHOD_NOT_ALLOWED, "only GET and HEAD are allowed");
+    answer.headers_mut().insert(ALLOW, HeaderValue::from_static("GET, HEAD"));
+    answer
+}
+
+pub(super) fn error_response(status: StatusCode, why: &'static str) -> HttpResponse {
     let mut answer = Response::new(Full::new(Bytes::from(format!("{why}\n"))));
     *answer.status_mut() = status;
     let text = HeaderValue::from_static("text/plain; charset=utf-8");
@@ -234,7 +238,7 @@ fn error_response(status: StatusCode, why: &'static str) -> HttpResponse {
     with_security_headers(answer)
 }
 
-fn with_security_headers(mut answer: HttpResponse) -> HttpResponse {
+pub(super) fn with_security_headers(mut answer: HttpResponse) -> HttpResponse {
     let headers = answer.headers_mut();
     headers.insert(X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"));
     headers.insert(REFERRER_POLICY, HeaderValue::from_static("no-referrer"));

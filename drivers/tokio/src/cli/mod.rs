@@ -18,7 +18,10 @@ mod dev;
 mod doctor;
 mod events;
 mod exit;
+mod export_page;
 mod game;
+#[cfg(feature = "internet")]
+mod gateway;
 mod hand;
 mod health;
 mod history;
@@ -130,6 +133,14 @@ async fn dispatch(command: Command, config: Config, output: Output) -> anyhow::R
         Command::Node(arguments) => node::run(config, arguments, output).await,
         Command::Join(arguments) => node::join(config, arguments, output).await,
         Command::Relay(arguments) => node::relay(config, arguments, output).await,
+        #[cfg(feature = "internet")]
+        Command::Gateway(arguments) => gateway::run(data_dir.directory(), arguments, output).await,
+        #[cfg(not(feature = "internet"))]
+        Command::Gateway(_) => {
+            Err(Usage("this build has no gateway; install it with `--features internet`".into())
+                .into())
+        }
+        Command::ExportPage { directory } => export_page::run(&directory, output),
         Command::Nearby { seconds } => nearby::run(seconds, output).await,
         Command::Status => status::run(&session).await,
         Command::Health { probe } => health::run(&session, probe).await,

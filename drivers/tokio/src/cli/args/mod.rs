@@ -2,6 +2,7 @@
 
 mod dev;
 pub(crate) mod game;
+pub(crate) mod gateway;
 mod help;
 mod history;
 mod host;
@@ -68,6 +69,7 @@ impl Cli {
             self.command,
             Command::Dev(_)
                 | Command::Nearby { .. }
+                | Command::ExportPage { .. }
                 | Command::Completions { .. }
                 | Command::Man { .. }
         ) || matches!(&self.command, Command::Verify(verify) if verify.has_trust_anchor());
@@ -206,6 +208,15 @@ pub(crate) enum Command {
     Network(Network),
     /// Relay a private network's encrypted traffic; takes a ticket from `invite --relay`
     Relay(Join),
+    /// Run a gateway on a public server, so that nodes and browsers behind routers can meet
+    #[command(after_help = gateway::EXAMPLES)]
+    Gateway(gateway::Gateway),
+    /// Write the web page as static files for any HTTPS host
+    #[command(after_help = gateway::EXPORT_HELP)]
+    ExportPage {
+        /// The directory to write to
+        directory: PathBuf,
+    },
     /// Manage this node's identity: validator card, passphrase and recovery phrase
     #[command(subcommand)]
     Key(Key),

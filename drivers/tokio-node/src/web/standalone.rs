@@ -1,0 +1,39 @@
+//! The page without a node behind it, for a gateway or a static host.
+
+use std::io;
+use std::path::Path;
+
+use bitcraps_web::ASSETS;
+use hyper::header::{CONTENT_SECURITY_POLICY, HeaderValue};
+use hyper::http::request::Parts;
+use hyper::{Method, StatusCode};
+
+use super::files;
+use super::respond::{
+    HttpResponse, error_response, file_response, method_not_allowed, with_security_headers,
+};
+
+/// Supplements the content security policy in the page's own markup, which cannot set this.
+const POLICY: &str = "frame-ancestors 'none'";
+
+/// Responds to a request for one of the page's files.
+pub fn page_response(request: &Parts) -> HttpResponse {
+    if !matches!(request.method, Method::GET | Method::HEAD) {
+        return method_not_allowed();
+    }
+    let Some(file) = files::find(request.uri.path()) else {
+        return error_response(StatusCode::NOT_FOUND, "not found");
+    };
+    let mut response = file_response(file, &request.headers);
+    response.headers_mut().insert(CONTENT_SECURITY_POLICY, HeaderValue::from_static(POLICY));
+    with_security_headers(response)
+}
+
+/// Writes the page's files to `directory`, replacing files of the same name. Returns their number.
+pub fn export_page(directory: &Path) -> io::Result<usize> {
+    std::fs::create_dir_all(directory)?;
+    for asset in ASSETS {
+        std::fs::write(directory.join(asset.name), asset.bytes)?;
+    }
+    Ok(ASSETS.len())
+}
