@@ -30,8 +30,9 @@ export function find(...names) {
  * A browser with a new profile, which talks to nobody but the page's server.
  *
  * @param {string} [namespace] The network namespace in which it runs.
+ * @param {string[]} [flags] Further options of Chromium.
  */
-export async function launch(namespace) {
+export async function launch(namespace, flags = []) {
   const isRoot = process.getuid?.() === 0;
   let program = find('chromium', 'chromium-browser', 'google-chrome', 'google-chrome-stable');
   if (namespace) {
@@ -43,7 +44,7 @@ export async function launch(namespace) {
     executablePath: program,
     args: [
       '--headless', '--disable-gpu', '--disable-quic', '--no-first-run', '--disable-background-networking',
-      '--disable-component-update', '--disable-sync', ...(isRoot ? ['--no-sandbox'] : []),
+      '--disable-component-update', '--disable-sync', ...(isRoot ? ['--no-sandbox'] : []), ...flags,
     ],
   });
 }
