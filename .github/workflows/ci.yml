@@ -37,6 +37,7 @@ jobs:
           path: |
             ~/.cargo/registry
             ~/.cache/bitcraps/target/debug
+            ~/.cache/bitcraps/target/checks
             ~/.cache/bitcraps/target/tools/bin
           key: ${{ matrix.os }}-${{ hashFiles('Cargo.lock', 'rust-toolchain.toml', '.ci/run') }}
       - if: runner.os == 'Linux'
