@@ -13,7 +13,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use bitcraps_host::net::tcp::{ConnectionLimiter, listen};
+use bitcraps_host::net::tcp::listen;
 use bytes::Bytes;
 use http_body_util::Full;
 use hyper::http::request::Parts;
@@ -171,10 +171,8 @@ impl Gateway {
             admission.clone(),
             Arc::default(),
         );
-        // Counted separately from relay clients, so that strangers cannot displace those.
-        let visitors = ConnectionLimiter::new(limits.clients * 2, limits.clients_per_address * 2);
         let site = Site { tls, relay, admission, page, timeout: limits.handshake_timeout };
-        tasks.spawn(serve::accept(listener, visitors, Arc::new(site)));
+        tasks.spawn(serve::accept(listener, Arc::new(site)));
         Ok(Self { address, has_certificate, _tasks: tasks, _discovery: discovery })
     }
 

@@ -2,12 +2,12 @@
 
 use std::error::Error;
 use std::io;
-use std::net::{IpAddr, Shutdown};
+use std::net::Shutdown;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use bitcraps_host::net::tcp::{ACCEPT_PAUSE, ConnectionLimiter, ConnectionPermit};
+use bitcraps_host::net::tcp::ACCEPT_PAUSE;
 use bytes::Bytes;
 use http_body_util::Full;
 use hyper::body::Incoming;
@@ -22,11 +22,12 @@ use iroh_relay::server::http_server::{BytesBody, RelayServiceWithNotify};
 use iroh_relay::server::streams::MaybeTlsStream;
 use socket2::{SockRef, Socket};
 use tokio::net::{TcpListener, TcpStream};
+use tokio::sync::oneshot;
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 
 use crate::PageHandler;
-use crate::access::{Admission, Applicant};
+use crate::access::{Admission, Applicant, Disconnected};
 use crate::tls::Tls;
 
 /// The maximum lifetime of a connection other than a relay client's: long enough to load the page
@@ -34,8 +35,6 @@ use crate::tls::Tls;
 const HTTP_CONNECTION_TIMEOUT: Duration = Duration::from_secs(180);
 /// The maximum size of a request head.
 const HEAD_BYTES: usize = 16 * 1024;
-/// The time for which a refused client's socket stays open, so that it gets the reason.
-const REFUSAL_GRACE: Duration = Duration::from_secs(1);
 
 type Failure = Box<dyn Error + Send + Sync>;
 
@@ -58,7 +57,7 @@ impl Drop for ShutdownGuard {
     }
 }
 
-pub(crate) async fn accept(listener: TcpListener, visitors: ConnectionLimiter, site: Arc<Site>) {
+pub(crate) async fn accept(listener: TcpListener, site: Arc<Site>) {
     let mut connections = JoinSet::new();
     loop {
         let accepted = listener.accept().await;
@@ -72,13 +71,9 @@ pub(crate) async fn accept(listener: TcpListener, visitors: ConnectionLimiter, s
             }
         };
         let source = source.ip().to_canonical();
-        let Some(permit) = visitors.take(source) else {
-            tracing::warn!(%source, "too many connections");
-            continue;
-        };
-        let site = site.clone();
+        let (site, registration) = (site.clone(), site.admission.register(source));
         connections.spawn(async move {
-            if let Err(error) = site.serve(stream, source, permit).await {
+            if let Err(error) = site.serve(stream, registration).await {
                 tracing::debug!(%source, %error, "a connection ended");
             }
         });
@@ -90,24 +85,38 @@ impl Site {
     async fn serve(
         &self,
         stream: TcpStream,
-        source: IpAddr,
-        visitor: ConnectionPermit,
+        (applicant, mut admitted): (Applicant, oneshot::Receiver<Disconnected>),
     ) -> Result<(), Failure> {
         stream.set_nodelay(true)?;
         let _guard = ShutdownGuard(SockRef::from(&stream).try_clone()?);
+        let disconnected = tokio::select! {
+            verdict = &mut admitted => verdict?,
+            served = self.serve_http(stream, &applicant) => {
+                let is_upgraded = served?;
+                if !is_upgraded {
+                    return Ok(());
+                }
+                timeout(self.timeout, admitted).await??
+            }
+        };
+        // Nothing is ever sent: the sender is dropped.
+        let _ = disconnected.await;
+        Ok(())
+    }
+
+    /// Answers requests. Returns whether the connection was handed over to the relay.
+    async fn serve_http(&self, stream: TcpStream, applicant: &Applicant) -> Result<bool, Failure> {
         // The relay fails at run time on any other type of stream.
         let stream = match &self.tls {
             None => MaybeTlsStream::Plain(stream),
             Some(tls) => match timeout(self.timeout, tls.accept(stream)).await?? {
                 Some(stream) => stream,
-                None => return Ok(()),
+                None => return Ok(false),
             },
         };
-
-        let (applicant, admitted) = self.admission.register(source);
         let is_upgraded = AtomicBool::new(false);
         let service = service_fn(|request| {
-            let response = self.respond(request, &applicant);
+            let response = self.respond(request, applicant);
             if response.as_ref().is_ok_and(|it| it.status() == StatusCode::SWITCHING_PROTOCOLS) {
                 is_upgraded.store(true, Ordering::Relaxed);
             }
@@ -117,25 +126,13 @@ impl Site {
         http.timer(TokioTimer::new()).header_read_timeout(self.timeout).max_buf_size(HEAD_BYTES);
         let connection = http.serve_connection(TokioIo::new(stream), service).with_upgrades();
         timeout(HTTP_CONNECTION_TIMEOUT, connection).await??;
-        if !is_upgraded.load(Ordering::Relaxed) {
-            return Ok(());
-        }
-
-        match timeout(self.timeout, admitted).await? {
-            Ok(disconnected) => {
-                drop(visitor);
-                // Nothing is ever sent: the sender is dropped.
-                let _ = disconnected.await;
-            }
-            Err(_) => sleep(REFUSAL_GRACE).await,
-        }
-        Ok(())
+        Ok(is_upgraded.load(Ordering::Relaxed))
     }
 
     fn respond(
         &self,
         mut request: Request<Incoming>,
-        applicant: &Applicant<'_>,
+        applicant: &Applicant,
     ) -> Result<Response<BytesBody>, Failure> {
         let mut response = match (request.uri().path(), self.page) {
             (RELAY_PATH, _) => {

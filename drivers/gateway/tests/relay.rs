@@ -96,3 +96,21 @@ async fn a_client_that_stalls_in_the_relay_handshake_is_disconnected() {
     tokio::time::timeout(Duration::from_secs(60), closed).await.unwrap().unwrap();
     assert!(received.starts_with(b"HTTP/1.1 101"), "{}", String::from_utf8_lossy(&received));
 }
+
+#[tokio::test]
+async fn idle_strangers_neither_lock_out_nor_displace_clients() {
+    let gateway = start(|config| {
+        config.limits.clients = 2;
+        config.limits.handshake_timeout = Duration::from_secs(3600);
+    })
+    .await;
+    let mut early = connect(&gateway, 1, "secret").await.unwrap();
+    let mut strangers = Vec::new();
+    for _ in 0..20 {
+        strangers.push(TcpStream::connect(gateway.local_addr()).await.unwrap());
+    }
+    ping(&mut connect(&gateway, 2, "secret").await.unwrap()).await;
+    ping(&mut early).await;
+    let closed = strangers[0].read_u8();
+    assert!(tokio::time::timeout(Duration::from_secs(60), closed).await.unwrap().is_err());
+}

@@ -9,12 +9,13 @@ use anyhow::Context as _;
 use bitcraps_gateway::{Acme, Config, Gateway, LETS_ENCRYPT};
 use bitcraps_tokio::data_dir::write_whole;
 use bitcraps_tokio::web::{fingerprint, page_response};
+use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use serde::Serialize;
 
 use super::args::gateway::Gateway as Arguments;
 use super::exit::Usage;
 use super::node::Signals;
-use super::output::Output;
+use super::output::{Output, aside};
 
 /// The subdirectory of the data directory for the token and the certificate.
 const DIRECTORY: &str = "gateway";
@@ -72,6 +73,7 @@ pub(crate) async fn run(
     if let Some(acme) = &config.acme {
         output.words(&format!("getting a certificate for {}", acme.domain))?;
     }
+    raise_file_limit(arguments.clients);
     let mut signals = Signals::new()?;
     let started = Gateway::start(config).await;
     let mut gateway = started.map_err(|error| Usage(super::exit::sentence(&error.into())))?;
@@ -90,6 +92,19 @@ pub(crate) async fn run(
     output.answer(&ready, || format!("ready: gateway on {listen}\n{hint}"))?;
     signals.recv().await;
     Ok(())
+}
+
+/// Raises the open file limit. Each client and each of twice as many other connections needs two.
+fn raise_file_limit(clients: u16) {
+    let needed = u64::from(clients) * 6 + 64;
+    let limit = getrlimit(Resource::Nofile);
+    if limit.current.is_some_and(|current| current < needed)
+        && setrlimit(Resource::Nofile, Rlimit { current: Some(needed), ..limit }).is_err()
+    {
+        aside(&format!(
+            "warning: cannot open {needed} files; raise `ulimit -Hn` or lower --clients"
+        ));
+    }
 }
 
 /// Returns port 443 on all addresses, including IPv6 if the system has it.
