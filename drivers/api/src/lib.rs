@@ -18,6 +18,7 @@ pub mod endpoint;
 mod event;
 mod failure;
 mod game;
+pub mod gateway;
 pub mod group;
 mod hosting;
 pub mod house;

@@ -1,6 +1,6 @@
 //! Tickets: invitations encoded as one copyable string. A ticket contains the network id, node
 //! addresses, and optionally a table, the key of a private network, and a one-time key that holds
-//! chips or the secret of a group invitation.
+//! chips or the secret of a group invitation, and routes through gateways.
 //!
 //! Anyone who has the ticket can claim the chips, so treat it like cash. The nodes at its
 //! addresses need not be trusted: their responses are verified against the network id.
@@ -19,6 +19,7 @@ use bitcraps_protocol::wire::{BadText, Hash, List, Text, armor, encode, limits, 
 use serde::{Deserialize, Serialize};
 
 use crate::endpoint::is_endpoint;
+use crate::gateway::Routes;
 
 /// The maximum number of addresses in a ticket.
 pub const HINTS: usize = 8;
@@ -33,6 +34,9 @@ const MILESTONE_TICKET_BYTES: usize = TICKET_BYTES + 10 + 32;
 const GROUP_PREFIX: &str = "ticket3";
 /// The maximum size of a ticket plus an optional milestone and a [`GroupPass`].
 const GROUP_TICKET_BYTES: usize = MILESTONE_TICKET_BYTES + 1 + 32 + 16;
+const ROUTED_PREFIX: &str = "ticket4";
+/// The maximum size of a group ticket plus [`Routes`].
+const ROUTED_TICKET_BYTES: usize = GROUP_TICKET_BYTES + 1200;
 /// The number of blocks for which a voucher payment is valid. A retry signs a new payment.
 const EXPIRES_AFTER: u64 = 1000;
 
@@ -73,6 +77,18 @@ pub struct GroupTicket {
     pub invitation: Invitation,
     /// The right to claim a place in the game.
     pub pass: GroupPass,
+}
+
+/// Everything that a ticket of any version can hold. Displays as `ticket4…` if it has a gateway,
+/// and otherwise in the oldest version that fits.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct RoutedTicket {
+    /// The invitation to the network.
+    pub invitation: Invitation,
+    /// The right to claim a place in a hosted game.
+    pub pass: Option<GroupPass>,
+    /// The gateways, and the keys of nodes behind them.
+    pub routes: Routes,
 }
 
 /// The secret with which each player of a group claims a place in a hosted game.
@@ -187,23 +203,10 @@ impl fmt::Display for Invitation {
 impl FromStr for Invitation {
     type Err = BadText;
 
-    /// Parses a ticket of any version and discards its pass; [`GroupTicket`] retains it.
+    /// Parses a ticket of any version and discards its pass and routes; [`RoutedTicket`] retains
+    /// them.
     fn from_str(text: &str) -> Result<Self, BadText> {
-        match text.parse::<GroupTicket>() {
-            Err(BadText::Prefix(_)) => {}
-            group => return group.map(|group| group.invitation),
-        }
-        let text = strip_url(text);
-        match read_armored(MILESTONE_PREFIX, text, MILESTONE_TICKET_BYTES) {
-            Ok((ticket, milestone)) => {
-                Ok(Self { ticket: Ticket::check(ticket)?, milestone: Some(milestone) })
-            }
-            Err(BadText::Prefix(_)) => {
-                let ticket = read_armored::<Ticket>(PREFIX, text, TICKET_BYTES)?.check()?;
-                Ok(Self { ticket, milestone: None })
-            }
-            Err(error) => Err(error),
-        }
+        text.parse::<RoutedTicket>().map(|routed| routed.invitation)
     }
 }
 
@@ -218,9 +221,52 @@ impl FromStr for GroupTicket {
     type Err = BadText;
 
     fn from_str(text: &str) -> Result<Self, BadText> {
-        let (ticket, milestone, pass) =
-            read_armored(GROUP_PREFIX, strip_url(text), GROUP_TICKET_BYTES)?;
-        Ok(Self { invitation: Invitation { ticket: Ticket::check(ticket)?, milestone }, pass })
+        match text.parse() {
+            Ok(RoutedTicket { invitation, pass: Some(pass), .. }) => Ok(Self { invitation, pass }),
+            Ok(_) | Err(BadText::Prefix(_)) => Err(BadText::Prefix(GROUP_PREFIX)),
+            Err(error) => Err(error),
+        }
+    }
+}
+
+impl fmt::Display for RoutedTicket {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { invitation, pass, routes } = self;
+        let Invitation { ticket, milestone } = invitation;
+        let text = match pass {
+            _ if !routes.is_empty() => {
+                armor(ROUTED_PREFIX, &encode(&(ticket, milestone, pass, routes)))
+            }
+            Some(pass) => armor(GROUP_PREFIX, &encode(&(ticket, milestone, pass))),
+            None => return invitation.fmt(formatter),
+        };
+        formatter.write_str(&text)
+    }
+}
+
+impl FromStr for RoutedTicket {
+    type Err = BadText;
+
+    fn from_str(text: &str) -> Result<Self, BadText> {
+        let text = strip_url(text);
+        let is_absent = |read: &Result<_, _>| matches!(read, Err(BadText::Prefix(_)));
+        let mut read = read_armored(ROUTED_PREFIX, text, ROUTED_TICKET_BYTES);
+        if is_absent(&read) {
+            read = read_armored(GROUP_PREFIX, text, GROUP_TICKET_BYTES).map(
+                |(ticket, milestone, pass)| (ticket, milestone, Some(pass), Routes::default()),
+            );
+        }
+        if is_absent(&read) {
+            read = read_armored(MILESTONE_PREFIX, text, MILESTONE_TICKET_BYTES)
+                .map(|(ticket, milestone)| (ticket, Some(milestone), None, Routes::default()));
+        }
+        if is_absent(&read) {
+            read = read_armored(PREFIX, text, TICKET_BYTES)
+                .map(|ticket| (ticket, None, None, Routes::default()));
+        }
+        let (ticket, milestone, pass, routes) = read?;
+        let invitation = Invitation { ticket: Ticket::check(ticket)?, milestone };
+        Ok(Self { invitation, pass, routes })
     }
 }
 
@@ -239,6 +285,9 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
+    use crate::gateway::{
+        HOST_BYTES, NodeKeys, RelayKey, TICKET_GATEWAYS, TICKET_NODES, TOKEN_BYTES,
+    };
 
     fn ticket() -> Ticket {
         Ticket {
@@ -296,6 +345,33 @@ mod tests {
             let single = invitation.to_string().parse::<GroupTicket>();
             assert_eq!(single, Err(BadText::Prefix("ticket3")));
             assert_eq!(link.parse(), Ok(invitation));
+        }
+    }
+
+    #[test]
+    fn routes_can_be_added_to_every_kind_of_ticket() {
+        let gateway = format!("{}:65535?token={}", "a".repeat(HOST_BYTES), "T".repeat(TOKEN_BYTES));
+        let node = NodeKeys { link: RelayKey([1; 32]), door: Some(RelayKey([2; 32])) };
+        let largest = Routes {
+            gateways: List::new(vec![gateway.parse().unwrap(); TICKET_GATEWAYS]).unwrap(),
+            nodes: List::new(vec![node; TICKET_NODES]).unwrap(),
+        };
+        assert!(encode(&largest).len() < ROUTED_TICKET_BYTES - GROUP_TICKET_BYTES);
+        let pass = GroupPass { host: PeerId([5; 32]), secret: [171; 16] };
+        let first = Invitation { milestone: None, ..with_milestone() };
+        for (invitation, pass, prefix) in [
+            (first, None, "ticket1"),
+            (with_milestone(), None, "ticket2"),
+            (with_milestone(), Some(pass), "ticket3"),
+        ] {
+            let local = RoutedTicket { invitation, pass, routes: Routes::default() };
+            assert_eq!(&local.to_string()[..7], prefix);
+            assert_eq!(local.to_string().parse(), Ok(local.clone()));
+            let routed = RoutedTicket { routes: largest.clone(), ..local.clone() };
+            let link = format!("https://example.org/#{routed}");
+            assert_eq!(link.parse(), Ok(routed));
+            assert_eq!(link.parse::<GroupTicket>().ok().map(|group| group.pass), local.pass);
+            assert_eq!(link.parse(), Ok(local.invitation));
         }
     }
 
