@@ -39,6 +39,18 @@ pub struct Endpoint {
     pub bytes: Bytes,
 }
 
+impl Endpoint {
+    /// The transport that dials nodes by key, through gateways. Other streams take precedence.
+    pub const IROH: u8 = 2;
+    /// The transport by which pages reach nodes. Nodes share such endpoints, and never dial them.
+    pub const PAGE: u8 = 3;
+
+    /// Whether a link of this kind at this endpoint is a radio: slow, and expensive to dial.
+    pub(crate) fn is_radio(&self, kind: LinkKind) -> bool {
+        kind == LinkKind::Datagram && !matches!(self.transport, Self::IROH | Self::PAGE)
+    }
+}
+
 /// The reason the core closes a link.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum CloseReason {

@@ -19,9 +19,9 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use crate::endpoint::is_endpoint;
 
 /// The transport number of an [`IrohEndpoint`].
-pub const IROH_TRANSPORT: u8 = 2;
+pub const IROH_TRANSPORT: u8 = Endpoint::IROH;
 /// The transport number of a [`PageEndpoint`].
-pub const PAGE_TRANSPORT: u8 = 3;
+pub const PAGE_TRANSPORT: u8 = Endpoint::PAGE;
 /// The maximum length of a gateway's host name, in bytes, so that every endpoint fits in 128.
 pub const HOST_BYTES: usize = 80;
 /// The maximum length of an access token, in bytes.

@@ -99,6 +99,10 @@ impl Mesh {
         }
         let Some(known) = self.links.get_mut(&link) else { return };
         known.admit(now, address, self.admissions);
+        let acknowledges = !self.is_client && !known.is_radio();
+        if acknowledges {
+            known.liveness.start_acknowledging();
+        }
         self.linked.entry(address.peer).or_default().insert(link);
         self.schedule_check(link);
         self.admissions += 1;
@@ -107,6 +111,9 @@ impl Mesh {
         self.tell_plumtree(now, broadcast::Input::LinkUp { link, peer, is_extra });
         self.tell_membership(now, membership::Input::Met { link, peer: address.peer });
         self.announcing.changed(now);
+        if acknowledges {
+            self.acknowledge(now, link);
+        }
     }
 
     /// Notes that `link`'s peer is alive, and closes duplicate links to it that are now
@@ -118,6 +125,10 @@ impl Mesh {
         // With as many peers as links there are no duplicates.
         if self.linked.len() == self.links.len() {
             return;
+        }
+        let stalled = self.links_to(peer).filter(|(_, known)| known.liveness.is_stalled());
+        for stalled in stalled.map(|(link, _)| link).collect::<Vec<_>>() {
+            self.close(now, stalled, CloseReason::TimedOut);
         }
         for duplicate in self.duplicates(peer) {
             self.close(now, duplicate, CloseReason::Duplicate);
@@ -138,7 +149,8 @@ impl Mesh {
                     Direction::Inbound => peer,
                     Direction::Outbound => own,
                 };
-                let rank = (known.is_radio(), initiator, Reverse(there.admission));
+                let is_iroh = known.endpoint.transport == Endpoint::IROH;
+                let rank = (known.has_datagrams(), is_iroh, initiator, Reverse(there.admission));
                 Some((rank, link, known.direction, there))
             })
             .collect();

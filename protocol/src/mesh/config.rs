@@ -7,7 +7,7 @@ use super::broadcast::{ANNOUNCED_BYTES, DIGESTS, ID_BYTES, SIGHT_BYTES};
 use super::budget::{Allowance, Rate};
 use super::datagrams;
 use super::lanes::LANES;
-use super::membership::{ADDRESS_BOOK_BYTES, ENDPOINT_BYTES, REACHABLE};
+use super::membership::{ADDRESS_BOOK_BYTES, ENDPOINT_BYTES, OWN_ENDPOINTS};
 use super::neighbours::AUTHORS;
 use super::packet::Shorthand;
 use super::reputation::REPUTATION_BYTES;
@@ -36,7 +36,8 @@ pub struct Config {
     /// before the peer's `silence_timeout`.
     pub ping_after: Duration,
     /// A link is closed if nothing arrives, or a frame stays unsent, for this long. The default of
-    /// 45 s is well above the longest stall of a busy machine or a congested radio.
+    /// 45 s is well above the longest stall of a busy machine or a congested radio. While an
+    /// answer is due, a link that is not a radio is given up much sooner.
     pub silence_timeout: Duration,
     /// The minimum interval between neighbour announcements; it backs off while many neighbours
     /// keep changing. With the default of 100 ms, startup needs only two announcements.
@@ -89,7 +90,7 @@ impl Config {
         let arriving = MESSAGE_BYTES;
         let datagrams = 2 * (MESSAGE_BYTES + datagrams::FRAME_BYTES);
         let said = ANNOUNCED_BYTES + DIGESTS * ID_BYTES + NEIGHBOURS * Shorthand::BYTES;
-        waiting + under_way + arriving + datagrams + said + REACHABLE * ENDPOINT_BYTES
+        waiting + under_way + arriving + datagrams + said + OWN_ENDPOINTS * ENDPOINT_BYTES
     }
 
     /// Maximum memory shared by all links, in bytes: seen and cached messages, addresses and peer

@@ -78,6 +78,21 @@ pub(super) enum Packet {
 }
 
 impl Packet {
+    /// An acknowledgement: an empty announcement, which older releases ignore.
+    pub(super) fn acknowledgement() -> Self {
+        Self::Announce(List::default())
+    }
+
+    /// The notice that a large message follows: an empty request, which older releases ignore.
+    pub(super) fn large_follows() -> Self {
+        Self::Graft(List::default())
+    }
+
+    /// Whether an encoded packet is a `Payload` or `Gossip`, which its receiver must answer.
+    pub(super) const fn needs_answer(bytes: &[u8]) -> bool {
+        matches!(bytes, [2 | 3, ..])
+    }
+
     pub(super) fn encode(&self) -> Bytes {
         encode_exact(self)
     }

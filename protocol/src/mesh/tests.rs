@@ -2,6 +2,7 @@ mod crowd;
 mod floods;
 mod gathering;
 mod keeping_out;
+mod liveness;
 mod relays;
 mod spreading;
 
@@ -129,7 +130,7 @@ fn announcements_are_coalesced() {
     world.join_all(0, 1..9);
     world.settle();
     let before = world.frames.len();
-    assert_eq!(before, 8 * 3, "handshakes only: the first peer is no news to itself");
+    assert_eq!(before, 8 * (3 + 2), "handshakes and acknowledgements: one peer is no news");
     world.pass(Duration::from_secs(1));
     assert_eq!(world.frames.len(), before + 8);
 }
@@ -277,9 +278,9 @@ fn a_flooding_link_is_closed() {
         world.settle();
     }
     let outputs = world.forget_of(1);
-    // The responder has spent two frames on the handshake.
-    assert_eq!(outputs.len(), 18 + 3);
-    assert_eq!(outputs[18..], closed_for(link, Some(peer(0)), Fault::Flooding));
+    // The responder has spent three frames on the handshake and the first acknowledgement.
+    assert_eq!(outputs.len(), 17 + 3);
+    assert_eq!(outputs[17..], closed_for(link, Some(peer(0)), Fault::Flooding));
 }
 
 #[test]
@@ -304,7 +305,7 @@ fn no_more_leaves_than_the_window_admits_and_urgent_messages_go_first() {
 
     let (mut world, _) = stuck_link();
     (0..5).for_each(|number| send(&mut world, Lane::Sync, number, 20_000));
-    assert_eq!(world.frames.len(), 3, "64 KiB, not 16 frames");
+    assert_eq!(world.frames.len(), 2 * 3, "64 KiB, each message after its notice");
 }
 
 #[test]
@@ -313,7 +314,7 @@ fn a_message_larger_than_the_window_leaves_alone() {
     world.tell(near, Lane::Sync, Bytes::from(vec![0; PAYLOAD_BYTES]));
     world.tell(near, Lane::Votes, Bytes::from("vote"));
     let frames = world.frames.len();
-    assert_eq!(frames, PAYLOAD_BYTES.div_ceil(65_000));
+    assert_eq!(frames, 1 + PAYLOAD_BYTES.div_ceil(65_000));
     for _ in 0..frames - 1 {
         world.input(0, Input::Sent { link: near.1 });
     }

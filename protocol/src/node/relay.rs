@@ -5,8 +5,11 @@
 //! gossip unchecked, within a rate limit per link, and forwards direct messages like any other
 //! node. A malicious relay can drop, delay and replay messages, as any network can, but nothing
 //! more.
+//!
+//! A newcomer needs the genesis before it can run a node. The relay names a few members to it, and
+//! forwards its sealed request and their responses.
 
-use alloc::collections::VecDeque;
+use alloc::collections::{BTreeSet, VecDeque};
 use alloc::string::ToString;
 use alloc::vec::Vec;
 use core::time::Duration;
@@ -20,7 +23,7 @@ use super::common::status::{DiceStatus, RelayStatus, Status};
 use crate::event::{Action, Endpoint, Event, Fault, LinkId, Notice};
 use crate::identity::{Address, Keypair, NetworkId, PeerId, ProofOfWork};
 use crate::mesh::direct::{self, DirectMessages};
-use crate::mesh::{self, Attempt, Buckets, CircuitRole, Mesh, Rate};
+use crate::mesh::{self, Attempt, Buckets, CircuitRole, Lane, Mesh, Rate};
 use crate::rng::Rng;
 use crate::session::LocalIdentity;
 use crate::time::Time;
@@ -38,6 +41,11 @@ const CIRCUIT_RATE: Rate = Rate { burst: 4 * 1024 * 1024, per_second: 512 * 1024
 const MIN_CIRCUIT_BYTES: usize = 256;
 /// The maximum number of links tracked for the rate limits.
 const MAX_LINKS: usize = 128;
+
+/// The number of members that a newcomer is told about.
+const INTRODUCED_MEMBERS: usize = 3;
+/// The work charged for that.
+const INTRODUCTION_COST: u64 = 500;
 
 /// The parameters for starting a [`Relay`].
 #[derive(Debug)]
@@ -66,6 +74,8 @@ pub struct Relay {
     direct: DirectMessages,
     gossip_budgets: Buckets<LinkId>,
     circuit_budgets: Buckets<LinkId>,
+    /// The links whose peers have asked for the genesis.
+    newcomers: BTreeSet<LinkId>,
     carried: u64,
     refused: u64,
     in_the_clear: u64,
@@ -95,6 +105,7 @@ impl Relay {
             direct: DirectMessages::new(now, author, rng.fork("post")),
             gossip_budgets: Buckets::new(GOSSIP_RATE, MAX_LINKS),
             circuit_budgets: Buckets::new(CIRCUIT_RATE, MAX_LINKS),
+            newcomers: BTreeSet::new(),
             carried: 0,
             refused: 0,
             in_the_clear: 0,
@@ -201,6 +212,7 @@ impl Relay {
             }
             FromMesh::Peer(FromPeer::Down { link, peer }) => {
                 self.direct.handle(self.now, direct::Input::LinkDown { link });
+                self.newcomers.remove(&link);
                 if !self.mesh.is_linked(peer) {
                     self.act(Action::Notify(Notice::PeerDown { peer }));
                 }
@@ -228,6 +240,9 @@ impl Relay {
                 self.direct.handle(self.now, direct::Input::Received { link, parcel });
             }
             (Ok(Packet::Relayed { peer, message }), None) => self.forward(link, peer, message),
+            (Ok(Packet::AskGenesis), None) if !self.mesh.has_role(link, CircuitRole::End) => {
+                self.introduce(link);
+            }
             // Members send requests until they know that this is a relay.
             (Ok(Packet::Sealed { .. }), None) => self.charge(link, 1),
             (Ok(_), _) => {
@@ -238,6 +253,19 @@ impl Relay {
         }
     }
 
+    /// Names members to a newcomer, each in an empty circuit message.
+    fn introduce(&mut self, link: LinkId) {
+        self.newcomers.insert(link);
+        let members = self.mesh.peers().filter(|it| self.mesh.has_role(it.link, CircuitRole::End));
+        let members = members.map(|it| it.address.peer).take(INTRODUCED_MEMBERS);
+        for peer in members.collect::<Vec<_>>() {
+            let message = Packet::Relayed { peer, message: Bytes::new() }.encode();
+            let input = mesh::Input::Unicast { link, lane: Lane::Control, message };
+            self.mesh.handle(self.now, input);
+        }
+        self.charge(link, INTRODUCTION_COST);
+    }
+
     /// Forwards a sealed circuit message to its recipient, if that is still connected.
     fn forward(&mut self, link: LinkId, to: PeerId, message: Bytes) {
         let Ok(Packet::Sealed { lane, .. }) = Packet::decode(&message) else {
@@ -245,7 +273,8 @@ impl Relay {
             return self.charge(link, 1);
         };
         let is_target = |link: &LinkId| {
-            self.mesh.peer(*link) == Some(to) && self.mesh.has_role(*link, CircuitRole::End)
+            self.mesh.peer(*link) == Some(to)
+                && (self.mesh.has_role(*link, CircuitRole::End) || self.newcomers.contains(link))
         };
         let target = self.mesh.peers().map(|known| known.link).find(is_target);
         let (Some(target), Some(peer)) = (target, self.mesh.peer(link)) else { return };

@@ -17,7 +17,7 @@ const ENTRY_BYTES: usize = size_of::<(Endpoint, Entry)>();
 pub(in crate::mesh) const ADDRESS_BOOK_BYTES: usize =
     PLACES * (super::ENDPOINT_BYTES + ENTRY_BYTES);
 
-/// Maximum endpoints per peer.
+/// Maximum endpoints per peer and transport.
 const PLACES_OF_ONE: usize = 4;
 
 /// The backoff after the first failure.
@@ -152,8 +152,7 @@ impl AddressBook {
             Some(entry) if entry.peer.is_none() => entry.peer = Some(peer),
             Some(_) => {}
             None => {
-                let of_peer = self.entries.values().filter(|entry| entry.peer == Some(peer));
-                if of_peer.count() < PLACES_OF_ONE {
+                if self.has_room_for(peer, endpoint.transport) {
                     self.add(now, endpoint, Some(peer), false, rng);
                 }
             }
@@ -170,16 +169,21 @@ impl AddressBook {
         rng: &mut Rng,
     ) {
         for endpoint in endpoints {
-            if !self.knows(endpoint)
-                && self.endpoints_where(|it| it.peer == Some(peer)).len() >= PLACES_OF_ONE
-            {
+            if !self.knows(endpoint) && !self.has_room_for(peer, endpoint.transport) {
                 self.entries.retain(|other, entry| {
                     let is_in_use = entry.is_own || !matches!(entry.state, State::Idle { .. });
-                    entry.peer != Some(peer) || is_in_use || endpoints.contains(other)
+                    let is_rival =
+                        entry.peer == Some(peer) && other.transport == endpoint.transport;
+                    !is_rival || is_in_use || endpoints.contains(other)
                 });
             }
             self.heard(now, endpoint.clone(), peer, rng);
         }
+    }
+
+    fn has_room_for(&self, peer: PeerId, transport: u8) -> bool {
+        let of_peer = self.entries.iter().filter(|(_, entry)| entry.peer == Some(peer));
+        of_peer.filter(|(endpoint, _)| endpoint.transport == transport).count() < PLACES_OF_ONE
     }
 
     fn add(
@@ -250,9 +254,7 @@ impl AddressBook {
 
     /// Notes the peer that a handshake proved.
     pub(super) fn met(&mut self, link: LinkId, peer: PeerId) {
-        let linked =
-            |it: &&mut Entry| matches!(it.state, State::Linked { link: id, .. } if id == link);
-        if let Some(entry) = self.entries.values_mut().find(linked) {
+        if let Some(entry) = self.entries.values_mut().find(|it| it.holds(link)) {
             entry.peer = Some(peer);
             (entry.is_proven, entry.was_met) = (true, true);
         }
@@ -260,10 +262,20 @@ impl AddressBook {
 
     /// Notes that a link went down.
     pub(super) fn unlinked(&mut self, now: Time, link: LinkId, ending: Ending, rng: &mut Rng) {
-        let linked =
-            |entry: &Entry| matches!(entry.state, State::Linked { link: it, .. } if it == link);
-        for endpoint in self.endpoints_where(linked) {
+        for endpoint in self.endpoints_where(|it| it.holds(link)) {
             self.end(now, &endpoint, ending, rng);
+        }
+    }
+
+    /// Whether the link leads to an endpoint in the address book.
+    pub(super) fn holds(&self, link: LinkId) -> bool {
+        self.entries.values().any(|it| it.holds(link))
+    }
+
+    /// Allows the endpoint of a stalled link to be dialled again at once.
+    pub(super) fn release(&mut self, now: Time, link: LinkId) {
+        if let Some(entry) = self.entries.values_mut().find(|it| it.holds(link)) {
+            (entry.state, entry.failures, entry.rests_until) = (State::Idle { until: now }, 0, now);
         }
     }
 
@@ -311,6 +323,10 @@ impl AddressBook {
 }
 
 impl Entry {
+    fn holds(&self, link: LinkId) -> bool {
+        matches!(self.state, State::Linked { link: it, .. } if it == link)
+    }
+
     fn end(&mut self, now: Time, ending: Ending, is_urgent: bool, rng: &mut Rng) {
         let lived = match self.state {
             State::Linked { since, .. } => now.since(since),

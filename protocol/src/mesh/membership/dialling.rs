@@ -1,10 +1,12 @@
 //! Schedules dials to the endpoints in the address book.
 
+use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 use core::time::Duration;
 
 use super::address_book::Entry;
 use super::{Membership, Output};
+use crate::identity::PeerId;
 use crate::link::Endpoint;
 use crate::time::Time;
 
@@ -16,13 +18,21 @@ impl Membership {
     /// Dials one endpoint, if one is due; returns the time of the next check.
     pub(super) fn dial(&mut self, now: Time) -> Option<Time> {
         let dials = self.book.dials();
-        let peers = self.peers();
+        let stalled = self.neighbours.values().filter(|it| it.is_stalled);
+        let works = |peer| self.neighbours.values().any(|it| it.peer == peer && !it.is_stalled);
+        let stalled: BTreeSet<PeerId> =
+            stalled.map(|it| it.peer).filter(|peer| !works(*peer)).collect();
+        let peers = self.peers() - stalled.len();
         let needs_links = self.needs_link();
-        let linked = self.neighbours.values();
+        let linked = self.neighbours.values().filter(|it| !it.is_stalled);
         let validators = linked.filter(|it| self.absentees.is_validator(it.peer)).count();
         let candidates: Vec<(bool, Endpoint, Time)> = self
             .book
             .idle()
+            .filter(|(endpoint, entry, _)| entry.is_own || endpoint.transport != Endpoint::PAGE)
+            .filter(|(_, entry, _)| {
+                entry.peer.is_none_or(|peer| !self.is_linked(peer) || stalled.contains(&peer))
+            })
             .filter_map(|(endpoint, entry, from)| {
                 let preferred = self.prefers(now, entry, peers + dials, validators + dials)?;
                 let is_missed = entry.peer.is_some_and(|peer| self.absentees.is_missed(now, peer));
@@ -63,7 +73,7 @@ impl Membership {
     /// peers and dials, `kept` only validators and dials.
     fn prefers(&self, now: Time, entry: &Entry, busy: usize, kept: usize) -> Option<bool> {
         match entry.peer {
-            Some(peer) if peer == self.own || self.is_linked(peer) => None,
+            Some(peer) if peer == self.own => None,
             Some(peer) if self.absentees.is_missed(now, peer) => Some(true),
             Some(peer) if self.is_validator() && self.absentees.is_validator(peer) => {
                 // Links to non-validators are closed to make room for it.

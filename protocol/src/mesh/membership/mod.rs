@@ -32,8 +32,11 @@ use crate::rng::Rng;
 use crate::time::Time;
 use crate::wire::List;
 
-/// Maximum endpoints that a node can announce for itself.
-pub(super) const REACHABLE: usize = 4;
+/// Maximum endpoints in an introduction.
+const REACHABLE: usize = 4;
+/// Maximum endpoints that a node can announce for itself. Those that do not fit its introduction
+/// follow as a sample, because older releases reject a longer list.
+pub(super) const OWN_ENDPOINTS: usize = REACHABLE + SAMPLE;
 /// Maximum size of an exchanged endpoint, in bytes.
 pub(super) const ENDPOINT_BYTES: usize = 128;
 /// Maximum contacts per exchange.
@@ -97,6 +100,10 @@ pub(super) enum Input {
     Client { link: LinkId },
     /// A link went down.
     LinkDown { link: LinkId, ending: Ending },
+    /// An answer is overdue on this link, so its peer should be dialled again.
+    Stalled { link: LinkId },
+    /// A stalled link delivers again.
+    Recovered { link: LinkId },
     /// A neighbour sent a message.
     Told { link: LinkId, message: MembershipMessage },
     /// The driver discovered a possible peer.
@@ -165,6 +172,7 @@ struct Neighbour {
     needs_link: bool,
     /// The last time it was first to deliver a message; initially, when it came up.
     useful: Time,
+    is_stalled: bool,
     told: Bucket,
 }
 
@@ -199,9 +207,8 @@ impl Membership {
                     Direction::Outbound => self.book.linked(now, &endpoint, link),
                     Direction::Inbound => {}
                 }
-                match kind {
-                    LinkKind::Datagram => self.book.mark_expensive(endpoint.transport),
-                    LinkKind::Stream => {}
+                if endpoint.is_radio(kind) {
+                    self.book.mark_expensive(endpoint.transport);
                 }
             }
             Input::Met { link, peer } => self.met(now, link, peer),
@@ -217,6 +224,14 @@ impl Membership {
                 self.forget(link);
                 self.keep_introduced();
                 self.look_around(now);
+            }
+            Input::Stalled { link } => {
+                self.neighbours.entry(link).and_modify(|it| it.is_stalled = true);
+                self.book.release(now, link);
+                self.look_around(now);
+            }
+            Input::Recovered { link } => {
+                self.neighbours.entry(link).and_modify(|it| it.is_stalled = false);
             }
             Input::Told { link, message } => self.told(now, link, message),
             Input::Discovered { endpoint } => {
@@ -281,6 +296,11 @@ impl Membership {
         self.neighbours.values().filter(move |it| it.peer == peer).flat_map(|it| &it.reachable)
     }
 
+    /// Whether the link resulted from a dial to the address book.
+    pub(super) fn has_dialled(&self, link: LinkId) -> bool {
+        self.book.holds(link)
+    }
+
     fn is_linked(&self, peer: PeerId) -> bool {
         self.linked.contains_key(&peer)
     }
@@ -324,8 +344,15 @@ impl Membership {
         let probation = (is_extra && !replaces).then(|| now + PROBATION);
         self.refuse_at = self.refuse_at.into_iter().chain(probation).min();
         let (reachable, told) = (Vec::new(), Bucket::new(now, TOLD));
-        let neighbour =
-            Neighbour { peer, reachable, probation, needs_link: false, useful: now, told };
+        let neighbour = Neighbour {
+            peer,
+            reachable,
+            probation,
+            needs_link: false,
+            useful: now,
+            is_stalled: false,
+            told,
+        };
         self.neighbours.insert(link, neighbour);
         *self.linked.entry(peer).or_default() += 1;
         self.introduce(link, is_sought);
@@ -382,9 +409,16 @@ impl Membership {
         if !self.exchanges || (self.reachable.is_empty() && !needs_link) {
             return;
         }
-        let reachable = List::new(self.reachable.clone()).expect("the list is bounded");
+        let (first, rest) = self.reachable.split_at(self.reachable.len().min(REACHABLE));
+        let reachable = List::new(first.to_vec()).expect("the list is bounded");
         let message = MembershipMessage::Introduction { needs_link, reachable };
         self.outputs.push_back(Output::Tell { link, message });
+        if !rest.is_empty() {
+            let rest = rest.iter().map(|it| Contact { peer: self.own, endpoint: it.clone() });
+            let rest = List::new(rest.collect()).expect("the list is bounded");
+            let message = MembershipMessage::Exchanged(rest);
+            self.outputs.push_back(Output::Tell { link, message });
+        }
     }
 
     /// Whether this node has too few links to lose one.
@@ -410,20 +444,14 @@ impl Membership {
     }
 
     fn reachable(&mut self, endpoint: Endpoint) {
-        if self.reachable.contains(&endpoint) || self.reachable.len() >= REACHABLE {
+        if self.reachable.contains(&endpoint) || self.reachable.len() >= OWN_ENDPOINTS {
             return;
         }
         self.reachable.push(endpoint);
-        if !self.exchanges {
-            return;
-        }
-        let reachable = List::new(self.reachable.clone()).expect("the list is bounded");
-        let needs_link = self.needs_link();
-        for &link in self.neighbours.keys() {
-            let reachable = reachable.clone();
-            let message = MembershipMessage::Introduction { needs_link, reachable };
-            self.outputs.push_back(Output::Tell { link, message });
-        }
+        // The first one is spread furthest, so endpoints for pages come last.
+        self.reachable.sort_by_key(|it| it.transport == Endpoint::PAGE);
+        let links: Vec<LinkId> = self.neighbours.keys().copied().collect();
+        links.into_iter().for_each(|link| self.introduce(link, false));
     }
 
     fn told(&mut self, now: Time, link: LinkId, message: MembershipMessage) {
@@ -458,7 +486,23 @@ impl Membership {
                 });
                 self.learn(now, sample.into_vec());
             }
-            MembershipMessage::Exchanged(sample) => self.learn(now, sample.into_vec()),
+            MembershipMessage::Exchanged(sample) => {
+                self.extend_introduction(link, &sample);
+                self.learn(now, sample.into_vec());
+            }
+        }
+    }
+
+    /// Adds the neighbour's own endpoints in `sample` to those of its introduction.
+    fn extend_introduction(&mut self, link: LinkId, sample: &[Contact]) {
+        for Contact { peer, endpoint } in sample {
+            if self.is_to_be_told(endpoint)
+                && let Some(it) = self.neighbours.get_mut(&link).filter(|it| it.peer == *peer)
+                && (REACHABLE..OWN_ENDPOINTS).contains(&it.reachable.len())
+                && !it.reachable.contains(endpoint)
+            {
+                it.reachable.push(endpoint.clone());
+            }
         }
     }
 

@@ -5,7 +5,8 @@ use bytes::Bytes;
 use crate::chain::Genesis;
 use crate::identity::{Context, Epoch, Keypair, NetworkId, PeerId};
 use crate::keyring::{Keyring, NetworkKey, StoredKeys};
-use crate::mesh::Lane;
+use crate::link::LinkId;
+use crate::mesh::{CircuitRole, Lane, Mesh};
 use crate::node::common::packet::Packet;
 use crate::node::common::sealing::{Scope, Unsealed, seal, unseal};
 use crate::time::Time;
@@ -35,12 +36,25 @@ impl Introduction {
 
     /// Encodes the request for the genesis of the network agreed in the handshake.
     pub fn request(&self) -> Bytes {
-        self.seal(&Packet::AskGenesis)
+        self.seal(&Packet::AskGenesis, self.peer)
+    }
+
+    /// Encodes the request that a relay understands, once the peer at `link` has announced that it
+    /// is one. Pass its responses to [`relayed_request`](Self::relayed_request).
+    pub fn relay_request(&self, mesh: &Mesh, link: LinkId) -> Option<Bytes> {
+        mesh.has_role(link, CircuitRole::Relay).then(|| Packet::AskGenesis.encode())
+    }
+
+    /// If a relay names a member in `message`, encodes the request for it to forward there.
+    pub fn relayed_request(&self, message: &[u8]) -> Option<Bytes> {
+        let Ok(Packet::Relayed { peer, message }) = Packet::decode(message) else { return None };
+        let request = || Packet::Relayed { peer, message: self.seal(&Packet::AskGenesis, peer) };
+        message.is_empty().then(|| request().encode())
     }
 
     /// Encodes the response.
     pub fn answer(&self, genesis: &Genesis) -> Bytes {
-        self.seal(&Packet::Genesis(genesis.encode().into()))
+        self.seal(&Packet::Genesis(genesis.encode().into()), self.peer)
     }
 
     /// Decodes a response; returns `None` for any other message. The caller must check that the
@@ -61,12 +75,16 @@ impl Introduction {
         self.open(message) == Ok(Some(Packet::AskGenesis))
     }
 
-    fn seal(&self, packet: &Packet) -> Bytes {
-        let scope = Scope::Between { from: self.own, to: self.peer };
+    fn seal(&self, packet: &Packet, to: PeerId) -> Bytes {
+        let scope = Scope::Between { from: self.own, to };
         seal(&self.keyring, None, Lane::Control, scope, packet.encode())
     }
 
     fn open(&self, message: Bytes) -> Result<Option<Packet>, OldKey> {
+        let (from, message) = match Packet::decode(&message) {
+            Ok(Packet::Relayed { peer, message }) => (peer, message),
+            _ => (self.peer, message),
+        };
         if self.keyring.key().is_none() {
             let packet = Packet::decode(&message);
             return if let Ok(Packet::Sealed { .. }) = packet {
@@ -75,7 +93,7 @@ impl Introduction {
                 Ok(packet.ok())
             };
         }
-        let scope = Scope::Between { from: self.peer, to: self.own };
+        let scope = Scope::Between { from, to: self.own };
         match unseal(&self.keyring, Time::ZERO, scope, message) {
             Unsealed::Open { message, .. } => Ok(Packet::decode(&message).ok()),
             Unsealed::Foreign => Err(OldKey),

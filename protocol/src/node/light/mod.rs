@@ -117,6 +117,7 @@ impl LightNode {
         let bits = genesis.proof_of_work_bits;
         let peers: Vec<PeerId> = genesis.validators.iter().map(|card| card.address.peer).collect();
         let mut mesh = Mesh::new(identity, rng.fork("mesh"), mesh);
+        mesh.become_client();
         let validators = mesh::Input::Validators { peers: peers.iter().copied().collect() };
         mesh.handle(now, validators);
         let context = Context { network: genesis.network(), epoch: Epoch(0) };

@@ -16,6 +16,7 @@ mod headers;
 mod keyring;
 mod light;
 mod links;
+mod liveness;
 mod members;
 mod mempool;
 mod neighbours;
@@ -59,6 +60,7 @@ const GROUPS: [&[Test]; 6] = [
     ],
     &[
         ("links", links::test),
+        ("liveness", liveness::test),
         ("admission", admission::test),
         ("light node", light::test),
         ("snapshots", snapshots::creation),

@@ -187,6 +187,8 @@ pub(super) struct Neighbour {
     session: Session,
     inbox: Vec<Wire>,
     pub(super) closed: Option<CloseReason>,
+    /// The number of acknowledgements that it has received.
+    pub(super) acknowledgements: usize,
     /// Whether it sends no pings.
     pub(super) is_silent: bool,
     /// While the link is stalled, the number of frames that the driver has not completed.
@@ -218,7 +220,7 @@ impl<M: Machine> Rig<M> {
         let identity = LocalIdentity::in_the_clear(peer.address, self.network, WORK_BITS);
         let (session, first) = Session::initiate(&identity, Rng::new([0; 32]), MTU, kind);
         let neighbour =
-            Neighbour { session, inbox: Vec::new(), closed: None, is_silent: false, stalled: None };
+            Neighbour { session, inbox: Vec::new(), closed: None, acknowledgements: 0, is_silent: false, stalled: None };
         self.neighbours.insert(link, neighbour);
         let endpoint = Endpoint { transport: 0, bytes: format!("{host}:{link}").into() };
         self.give(Event::LinkUp { link, kind, mtu: MTU, direction: Direction::Inbound, endpoint })?;
@@ -360,7 +362,11 @@ impl<M: Machine> Rig<M> {
                     self.machine.give(self.now, Event::Received { link, frame })
                 }
                 Outcome::Message(bytes) if bytes.first() != Some(&MEMBERSHIP) => {
-                    neighbour.inbox.push(decode(&bytes, usize::MAX)?);
+                    match decode(&bytes, usize::MAX)? {
+                        Wire::Announce(ids) if ids.is_empty() => neighbour.acknowledgements += 1,
+                        Wire::Graft(ids) if ids.is_empty() => {}
+                        packet => neighbour.inbox.push(packet),
+                    }
                 }
                 Outcome::Message(_) | Outcome::Established(_) => {}
             }

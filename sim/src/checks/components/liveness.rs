@@ -1,0 +1,50 @@
+//! Checks that a mesh gives up a link that silently stops delivering, and no other.
+
+use anyhow::{Result, ensure};
+use bitcraps_protocol::event::{CloseReason, LinkId};
+use bitcraps_protocol::mesh::{Config, Input, Lane, Mesh};
+use bitcraps_protocol::rng::Rng;
+use bytes::Bytes;
+
+use super::fixture::Identity;
+use super::neighbours::{Rig, Wire};
+use super::same;
+
+pub(super) fn test(rng: &mut Rng) -> Result<()> {
+    let config = Config { exchanges_contacts: false, ..Config::default() };
+    let (mut rig, peers) = (Rig::of_mesh(config, rng), Identity::many(5, rng));
+    let links = peers.iter().map(|peer| rig.connect(peer)).collect::<Result<Vec<_>>>()?;
+    let [released, replaced, dead, late, loaded] = links[..] else { unreachable!("five peers") };
+    rig.wait_ms(1_000 + rng.below(5_000))?;
+    for link in [replaced, dead, late, loaded] {
+        rig.send(link, &Wire::Announce(Vec::new()))?;
+    }
+    rig.send(loaded, &Wire::Graft(Vec::new()))?;
+    for &link in &links {
+        rig.neighbour(link).is_silent = true;
+        rig.input(Input::Unicast { link, lane: Lane::Votes, message: Bytes::from_static(b"?") })?;
+    }
+    rig.wait_ms(4_000)?;
+    let fresh = rig.connect(&peers[1])?;
+    same("a replaced silent link", rig.closed(replaced), Some(CloseReason::TimedOut))?;
+    rig.wait_ms(11_999)?;
+    same("a silent link before 16 s", rig.closed(dead), None)?;
+    rig.send(late, &Wire::Ping)?;
+    rig.wait_ms(1)?;
+    same("a silent link after 16 s", rig.closed(dead), Some(CloseReason::TimedOut))?;
+    rig.wait_ms(15_000)?;
+    for (link, what) in
+        [(released, "an older release"), (late, "a late peer"), (loaded, "a sender")]
+    {
+        ensure!(rig.closed(link).is_none(), "the link to {what} is closed");
+    }
+    acknowledgements(&mut rig, fresh)
+}
+
+/// A message is acknowledged after one second, and a ping is not.
+fn acknowledgements(rig: &mut Rig<Mesh>, link: LinkId) -> Result<()> {
+    same("acknowledgements after the handshake", rig.neighbour(link).acknowledgements, 1)?;
+    rig.send(link, &Wire::Payload(Bytes::from_static(b"?")))?;
+    rig.wait_ms(1_000)?;
+    same("acknowledgements after a message", rig.neighbour(link).acknowledgements, 2)
+}
