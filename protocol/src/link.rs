@@ -42,7 +42,7 @@ pub struct Endpoint {
 impl Endpoint {
     /// The transport that dials nodes by key, through gateways. Other streams take precedence.
     pub const IROH: u8 = 2;
-    /// The transport by which pages reach nodes. Nodes share such endpoints, and never dial them.
+    /// The transport by which pages reach nodes. Nodes tell only neighbours of such endpoints.
     pub const PAGE: u8 = 3;
 
     /// Whether a link of this kind at this endpoint is a radio: slow, and expensive to dial.

@@ -93,6 +93,11 @@ impl Gateway {
             || (is_numeric && self.host.starts_with("127."))
     }
 
+    /// Whether the gateway serves the web page. The public relays of iroh's makers do not.
+    pub fn serves_page(&self) -> bool {
+        !self.host.trim_end_matches('.').ends_with(".iroh.link")
+    }
+
     /// Returns the access token.
     pub fn token(&self) -> Option<&str> {
         self.token.as_deref()

@@ -34,6 +34,9 @@ pub struct ConditionView {
     /// The URL of the web page, if the node serves it.
     #[serde(default)]
     pub web: Option<String>,
+    /// The URL with which invitation links start, if there is a page that can reach the node.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub link_page: Option<String>,
     /// The node's lifecycle state and failing components.
     #[serde(default)]
     pub life: Option<LifeView>,
@@ -323,6 +326,7 @@ impl ConditionView {
             unreachable,
             away,
             web: None,
+            link_page: None,
             life: None,
             marked: Vec::new(),
             leaving: None,

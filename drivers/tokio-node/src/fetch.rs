@@ -1,13 +1,16 @@
 //! Fetches a network's genesis from any of its nodes. The network id is the hash of the genesis, so
 //! the node need not be trusted.
 
-use std::io;
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
+use std::{fmt, io};
 
 use bitcraps_host::clock::Clock;
+use bitcraps_host::gateway::IrohEndpoint;
 use bitcraps_host::net::tcp::frame;
 use bitcraps_protocol::chain::{Genesis, GenesisRefusal};
-use bitcraps_protocol::event::{CloseReason, Direction, Fault, LinkId, LinkKind};
+use bitcraps_protocol::event::{CloseReason, Direction, Endpoint, Fault, LinkId, LinkKind};
 use bitcraps_protocol::identity::{Keypair, NetworkId, ProofOfWork};
 use bitcraps_protocol::keyring::NetworkKey;
 use bitcraps_protocol::mesh::{Config, Input, Lane, Mesh, Output};
@@ -15,13 +18,16 @@ use bitcraps_protocol::node::{Introduction, OldKey};
 use bitcraps_protocol::rng::Rng;
 use bitcraps_protocol::session::LocalIdentity;
 use bytes::{Bytes, BytesMut};
-use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
-use tokio::net::TcpStream;
-use tokio::time::timeout;
+use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
+use tokio::task::JoinSet;
+use tokio::time::{sleep, timeout};
 
+use crate::internet;
 use crate::tcp::{FRAME_BYTES, Limits, connect, endpoint_of};
 
 const FETCH_TIMEOUT: Duration = Duration::from_secs(15);
+/// The delay between the starts of two attempts on one transport.
+const STAGGER: Duration = Duration::from_millis(250);
 
 /// The id of the only link.
 const LINK: LinkId = LinkId(1);
@@ -49,6 +55,8 @@ enum Failure {
     Broken(#[from] io::Error),
     #[error("timed out")]
     TimedOut,
+    #[error("is a relay, and no member answered: none is online, or the ticket's key is outdated")]
+    NoMember,
     #[error("is on another network")]
     OtherNetwork,
     #[error("does not speak this protocol ({0:?})")]
@@ -57,9 +65,9 @@ enum Failure {
     Invalid(GenesisRefusal),
 }
 
-/// Fetches and verifies the genesis of `network`, trying each `host:port` in `endpoints` in turn. A
-/// private network needs its `key`. Must be called within a tokio runtime with I/O and time
-/// enabled.
+/// Fetches and verifies the genesis of `network`, trying each `host:port` in `endpoints`
+/// concurrently. A private network needs its `key`. Must be called within a tokio runtime with I/O
+/// and time enabled.
 ///
 /// Connects with a temporary identity that has the default proof of work, so networks that require
 /// more do not respond.
@@ -68,36 +76,99 @@ pub async fn fetch_genesis(
     network: NetworkId,
     key: Option<&NetworkKey>,
 ) -> Result<Genesis, FetchError> {
-    if endpoints.is_empty() {
-        return Err(FetchError::NoEndpoints);
-    }
-    let mut reasons = Vec::new();
-    for endpoint in endpoints {
-        match fetch_from(endpoint, network, key).await {
-            Ok(genesis) => return Ok(genesis),
-            Err(failure) => reasons.push(format!("{endpoint} {failure}")),
-        }
-    }
-    Err(FetchError::NobodyAnswered(reasons))
+    fetch_genesis_via(endpoints, &[], None, network, key).await
 }
 
-async fn fetch_from(
-    endpoint: &str,
+/// Like [`fetch_genesis`], but also tries the `iroh` endpoints, whose gateways must carry their
+/// tokens. `roots` is a PEM file with further root certificates for them.
+pub async fn fetch_genesis_via(
+    tcp: &[String],
+    iroh: &[IrohEndpoint],
+    roots: Option<&Path>,
     network: NetworkId,
     key: Option<&NetworkKey>,
-) -> Result<Genesis, Failure> {
-    let stream = connect(endpoint, &Limits::default()).await.map_err(Failure::Unreachable)?;
-    let mut seed = [0; 32];
-    getrandom::fill(&mut seed).map_err(|error| io::Error::other(error.to_string()))?;
-    let fetcher = Fetcher::new(stream, endpoint, network, key, Rng::new(seed));
-    let genesis =
-        timeout(FETCH_TIMEOUT, fetcher.request()).await.map_err(|_| Failure::TimedOut)??;
-    if genesis.network() != network {
-        return Err(Failure::OtherNetwork);
+) -> Result<Genesis, FetchError> {
+    let tcp = tcp.iter().cloned().map(Source::Tcp);
+    let iroh = iroh.iter().map(|peer| Source::Iroh(peer.clone(), roots.map(Into::into)));
+    let mut attempts = JoinSet::new();
+    for (order, (rank, source)) in (0u32..).zip(tcp).chain((0..).zip(iroh)).enumerate() {
+        let key = key.cloned();
+        attempts.spawn(async move {
+            sleep(STAGGER * rank).await;
+            let fetched = source.fetch(network, key.as_ref()).await;
+            fetched.map_err(|failure| (order, format!("{source} {failure}")))
+        });
     }
-    genesis.check().map_err(Failure::Invalid)?;
-    Ok(genesis)
+    let mut reasons = Vec::new();
+    while let Some(result) = attempts.join_next().await {
+        match result.expect("an attempt neither panics nor is cancelled") {
+            Ok(genesis) => return Ok(genesis),
+            Err(reason) => reasons.push(reason),
+        }
+    }
+    reasons.sort();
+    let mut reasons: Vec<String> = reasons.into_iter().map(|(_, reason)| reason).collect();
+    let mut seen = BTreeSet::new();
+    reasons.retain(|reason| seen.insert(reason.clone()));
+    Err(if reasons.is_empty() {
+        FetchError::NoEndpoints
+    } else {
+        FetchError::NobodyAnswered(reasons)
+    })
 }
+
+/// A node that may have the genesis.
+enum Source {
+    Tcp(String),
+    /// An endpoint, and the file with further root certificates for its gateway.
+    Iroh(IrohEndpoint, Option<PathBuf>),
+}
+
+impl Source {
+    async fn fetch(
+        &self,
+        network: NetworkId,
+        key: Option<&NetworkKey>,
+    ) -> Result<Genesis, Failure> {
+        let (stream, endpoint): (Box<dyn Stream>, _) = match self {
+            Self::Tcp(address) => {
+                let stream = connect(address, &Limits::default()).await;
+                (Box::new(stream.map_err(Failure::Unreachable)?), endpoint_of(address))
+            }
+            Self::Iroh(peer, roots) => {
+                let stream = internet::connect(peer, roots.as_deref()).await;
+                (Box::new(stream.map_err(Failure::Unreachable)?), peer.to_endpoint())
+            }
+        };
+        let mut seed = [0; 32];
+        getrandom::fill(&mut seed).map_err(|error| io::Error::other(error.to_string()))?;
+        let mut fetcher = Fetcher::new(stream, endpoint, network, key, Rng::new(seed));
+        let genesis = match timeout(FETCH_TIMEOUT, fetcher.request()).await {
+            Ok(result) => result?,
+            Err(_) if fetcher.has_asked_relay => return Err(Failure::NoMember),
+            Err(_) => return Err(Failure::TimedOut),
+        };
+        if genesis.network() != network {
+            return Err(Failure::OtherNetwork);
+        }
+        genesis.check().map_err(Failure::Invalid)?;
+        Ok(genesis)
+    }
+}
+
+impl fmt::Display for Source {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Tcp(address) => formatter.write_str(address),
+            Self::Iroh(peer, _) => write!(formatter, "a node at {}", peer.gateway),
+        }
+    }
+}
+
+/// A TCP or iroh stream.
+trait Stream: AsyncRead + AsyncWrite + Unpin + Send {}
+
+impl<S: AsyncRead + AsyncWrite + Unpin + Send> Stream for S {}
 
 /// A mesh with a single link, used to request the genesis.
 struct Fetcher {
@@ -106,16 +177,17 @@ struct Fetcher {
     keypair: Keypair,
     /// Set once the peer's identity is known.
     introduction: Option<Introduction>,
+    has_asked_relay: bool,
     mesh: Mesh,
     clock: Clock,
-    stream: TcpStream,
+    stream: Box<dyn Stream>,
     received: BytesMut,
 }
 
 impl Fetcher {
     fn new(
-        stream: TcpStream,
-        endpoint: &str,
+        stream: Box<dyn Stream>,
+        endpoint: Endpoint,
         network: NetworkId,
         key: Option<&NetworkKey>,
         rng: Rng,
@@ -133,14 +205,24 @@ impl Fetcher {
                 kind: LinkKind::Stream,
                 mtu: u32::try_from(FRAME_BYTES).expect("a frame's length is a u32"),
                 direction: Direction::Outbound,
-                endpoint: endpoint_of(endpoint),
+                endpoint,
             },
         );
         let (key, introduction, received) = (key.cloned(), None, BytesMut::new());
-        Self { network, key, keypair, introduction, mesh, clock, stream, received }
+        Self {
+            network,
+            key,
+            keypair,
+            introduction,
+            has_asked_relay: false,
+            mesh,
+            clock,
+            stream,
+            received,
+        }
     }
 
-    async fn request(mut self) -> Result<Genesis, Failure> {
+    async fn request(&mut self) -> Result<Genesis, Failure> {
         loop {
             while let Some(output) = self.mesh.poll() {
                 if let Some(genesis) = self.perform(output).await? {
@@ -149,7 +231,17 @@ impl Fetcher {
             }
             let input = self.next_input().await?;
             self.mesh.handle(self.clock.now(), input);
+            let introduction = self.introduction.as_ref().filter(|_| !self.has_asked_relay);
+            if let Some(request) = introduction.and_then(|it| it.relay_request(&self.mesh, LINK)) {
+                self.has_asked_relay = true;
+                self.send(request);
+            }
         }
+    }
+
+    fn send(&mut self, message: Bytes) {
+        let request = Input::Unicast { link: LINK, lane: Lane::Control, message };
+        self.mesh.handle(self.clock.now(), request);
     }
 
     async fn perform(&mut self, output: Output) -> Result<Option<Genesis>, Failure> {
@@ -158,17 +250,20 @@ impl Fetcher {
                 self.write(&frame).await?;
                 self.mesh.handle(self.clock.now(), Input::Sent { link });
             }
-            Output::PeerUp { link, peer } => {
+            Output::PeerUp { peer, .. } => {
                 let (key, peer) = (self.key.clone(), peer.peer);
                 let introduction = Introduction::new(self.network, key, &self.keypair, peer);
-                let message = introduction.request();
+                self.send(introduction.request());
                 self.introduction = Some(introduction);
-                let request = Input::Unicast { link, lane: Lane::Control, message };
-                self.mesh.handle(self.clock.now(), request);
             }
             Output::Deliver { message, .. } => {
                 let Some(introduction) = &self.introduction else { return Ok(None) };
-                return introduction.read_answer(message).map_err(|OldKey| Failure::OldKey);
+                match introduction.relayed_request(&message) {
+                    Some(request) => self.send(request),
+                    None => {
+                        return introduction.read_answer(message).map_err(|OldKey| Failure::OldKey);
+                    }
+                }
             }
             Output::Misbehaved { fault: Fault::WrongNetwork, .. } => {
                 return Err(Failure::OtherNetwork);

@@ -1,14 +1,20 @@
 //! `POST /v1/invitations`: creates a ticket for the network, optionally with chips. This node's
-//! account pays the chips to a new one-time key in the ticket.
+//! account pays the chips to a new one-time key in the ticket. A ticket also names validators, so
+//! that it works when this node is gone.
 
 use std::collections::BTreeSet;
 use std::io::{self, Write as _};
 use std::path::{Path, PathBuf};
 
-use bitcraps_api::ticket::{HINTS, Invitation, Ticket, Voucher};
+use bitcraps_api::endpoint::is_endpoint;
+use bitcraps_api::gateway::{
+    IrohEndpoint, NodeKeys, PageEndpoint, Routes, TICKET_GATEWAYS, TICKET_NODES,
+};
+use bitcraps_api::ticket::{HINTS, Invitation, RoutedTicket, Ticket, Voucher};
 use bitcraps_protocol::chain::{Operation, TableId};
 use bitcraps_protocol::consensus::Decided;
 use bitcraps_protocol::craps::Chips;
+use bitcraps_protocol::event::Endpoint;
 use bitcraps_protocol::identity::{Keypair, PeerId, ProofOfWork};
 use bitcraps_protocol::wire::{List, Text};
 use bitcraps_store::files;
@@ -16,12 +22,14 @@ use serde::{Deserialize, Serialize};
 
 use super::elsewhere::elsewhere;
 use super::{Code, Failure, InvitationRequest, ask};
-use crate::net::tcp::public_address;
+use crate::net::tcp::{TRANSPORT, peer_of, public_address};
 use crate::runtime::Handle;
 
 /// The file in the data directory that lists all tickets with chips, so that none is lost if the
 /// process exits between the payment and the response.
 const RECORD_NAME: &str = "invitations";
+const NOT_PRIVATE: &str = "a relay forwards only the traffic of a private network, and this one \
+                           is open: run a full node there instead, or use --via GATEWAY";
 
 /// An invitation.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -79,17 +87,17 @@ impl Inviter {
             let message = "a relay has no use for chips or a table: invite it without them";
             return Err(Failure::new(Code::BadRequest, message));
         }
-        let (mut invitation, addresses) = self.ticket(handle, table, relay).await?;
-        let bits = invitation.ticket.work_bits;
+        let (mut routed, addresses) = self.ticket(handle, table, relay).await?;
+        let bits = routed.invitation.ticket.work_bits;
         let mut payment = None;
         if chips > 0 {
             let voucher = elsewhere(move || make_voucher(bits, chips).map_err(internal)).await?;
             let to = voucher.address();
-            invitation.ticket.voucher = Some(voucher);
-            record(&self.record, &invitation).map_err(internal)?;
+            routed.invitation.ticket.voucher = Some(voucher);
+            record(&self.record, &routed).map_err(internal)?;
             payment = Some(Operation::Transfer { to, amount: Chips(chips) });
         }
-        Ok((InvitationView { ticket: invitation.to_string(), chips, hints: addresses }, payment))
+        Ok((InvitationView { ticket: routed.to_string(), chips, hints: addresses }, payment))
     }
 
     /// Creates a ticket without chips, and returns it with its addresses.
@@ -98,20 +106,24 @@ impl Inviter {
         handle: &Handle,
         table: Option<TableId>,
         relay: bool,
-    ) -> Result<(Invitation, Vec<String>), Failure> {
-        let (network, name, bits, key, milestone) = ask::query(handle, move |node| {
+    ) -> Result<(RoutedTicket, Vec<String>), Failure> {
+        let (network, name, bits, key, milestone, validators) = ask::query(handle, move |node| {
             if let Some(table) = table {
                 super::table(node.state(), table)?;
+            }
+            if relay && node.network_key().is_none() {
+                return Err(Failure::new(Code::Refused, NOT_PRIVATE));
             }
             let genesis = node.genesis();
             let key = node.network_key().filter(|_| !relay).cloned();
             let bits = genesis.proof_of_work_bits;
             let milestone = node.state().ends().last().and_then(Decided::as_end);
             let milestone = milestone.map(|closing| closing.milestone());
-            Ok::<_, Failure>((genesis.network(), node.status().name, bits, key, milestone))
+            let validators: Vec<_> = node.validator_endpoints().into_values().collect();
+            Ok((genesis.network(), node.status().name, bits, key, milestone, validators))
         })
         .await??;
-        let addresses: Vec<String> = self.hints.iter().map(|hint| public_address(hint)).collect();
+        let addresses = self.addresses(&validators);
         let hints =
             addresses.iter().filter_map(|address| Text::new(address.as_str()).ok()).collect();
         let ticket = Ticket {
@@ -123,7 +135,42 @@ impl Inviter {
             key,
             work_bits: bits,
         };
-        Ok((Invitation { ticket, milestone }, addresses))
+        let (invitation, routes) = (Invitation { ticket, milestone }, routes(handle, &validators));
+        Ok((RoutedTicket { invitation, pass: None, routes }, addresses))
+    }
+
+    /// Returns this node's and its bootstrap peers' TCP addresses, and those of a few connected
+    /// validators, which displace the last of the others.
+    fn addresses(&self, validators: &[Vec<Endpoint>]) -> Vec<String> {
+        let mut addresses: Vec<String> = self.hints.iter().map(|it| public_address(it)).collect();
+        let tcp =
+            validators.iter().filter_map(|all| all.iter().find(|it| it.transport == TRANSPORT));
+        let tcp = tcp.map(|it| peer_of(it).into_owned()).filter(|it| is_endpoint(it));
+        let mut others: Vec<String> = tcp.take(TICKET_NODES).collect();
+        addresses.truncate(HINTS - others.len());
+        others.retain(|other| !addresses.contains(other));
+        addresses.append(&mut others);
+        addresses
+    }
+}
+
+/// Returns this node's gateways, its own keys there, and those of a few connected validators.
+fn routes(handle: &Handle, validators: &[Vec<Endpoint>]) -> Routes {
+    let Some(own) = handle.gateways().keys() else { return Routes::default() };
+    let keys = |endpoints: &Vec<Endpoint>| {
+        let link = endpoints.iter().find_map(IrohEndpoint::from_endpoint)?.key;
+        let door =
+            endpoints.iter().filter_map(PageEndpoint::from_endpoint).find_map(|it| match it {
+                PageEndpoint::Door { key, .. } => Some(key),
+                PageEndpoint::Local(_) => None,
+            });
+        Some(NodeKeys { link, door })
+    };
+    let nodes = [own].into_iter().chain(validators.iter().filter_map(keys)).take(TICKET_NODES);
+    let gateways = handle.gateways().with_tokens().into_iter().take(TICKET_GATEWAYS);
+    Routes {
+        gateways: List::new(gateways.collect()).expect("the list is capped"),
+        nodes: List::new(nodes.collect()).expect("the list is capped"),
     }
 }
 
@@ -139,7 +186,7 @@ fn make_voucher(bits: u8, chips: u64) -> io::Result<Voucher> {
     Ok(Voucher { seed, proof, amount: Chips(chips) })
 }
 
-fn record(path: &Path, invitation: &Invitation) -> io::Result<()> {
+fn record(path: &Path, invitation: &RoutedTicket) -> io::Result<()> {
     let mut file = files::private().append(true).create(true).open(path)?;
     writeln!(file, "{invitation}")?;
     files::sync_data(&file)

@@ -59,6 +59,7 @@ pub struct Service {
     is_light: bool,
     is_relay: bool,
     page: OnceLock<String>,
+    link_page: OnceLock<String>,
     keys: OnceLock<keys::Keys>,
     host_links: Mutex<host_tools::HostLinks>,
     max_games: OnceLock<usize>,
@@ -86,6 +87,7 @@ impl Service {
             is_light: status.light,
             is_relay: status.relay.is_some(),
             page: OnceLock::new(),
+            link_page: OnceLock::new(),
             keys: OnceLock::new(),
             host_links: Mutex::default(),
             max_games: OnceLock::new(),
@@ -98,6 +100,17 @@ impl Service {
     pub fn serves_page_at(&self, url: String) {
         // The URL does not change while the node runs.
         let _ = self.page.set(url);
+    }
+
+    /// Makes invitation links start with `url` instead of the node's own page.
+    pub fn links_to_page_at(&self, url: String) {
+        // The URL does not change while the node runs.
+        let _ = self.link_page.set(url);
+    }
+
+    /// Returns the URL with which invitation links start.
+    pub fn link_page(&self) -> Option<&str> {
+        self.link_page.get().or(self.page.get()).map(String::as_str)
     }
 
     /// Limits the number of open tables that the node's player may own.
@@ -143,6 +156,7 @@ impl Service {
     fn condition(&self) -> ConditionView {
         let mut view = super::condition(&self.handle);
         view.web = self.page.get().cloned();
+        view.link_page = self.link_page().map(Into::into);
         let plugins = lock(&self.plugins).clone();
         for (mut plugin, guest) in plugins {
             plugin.left = guest.left();

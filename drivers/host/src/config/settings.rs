@@ -106,6 +106,11 @@ settings! {
     web_url: Option<String> = optional(|text| {
         parse::page_url(text).ok_or("is not a URL such as https://craps.example/")
     });
+    /// The URL of the page that invitation links open if the node has gateways, such as a static
+    /// export. The default is `web_url`, or else the first gateway.
+    link_page: Option<String> = optional(|text| {
+        parse::page_url(text).ok_or("is not a URL such as https://craps.example/")
+    });
     /// Whether chat is enabled for this node's player.
     chat: bool = text("on", parse::switch);
     /// The plugins to run. Can be set only in the configuration file.

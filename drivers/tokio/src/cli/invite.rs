@@ -8,6 +8,7 @@ use serde::Serialize;
 use super::args::Invite;
 use super::exit::Usage;
 use super::output::{aside, grouped, qr};
+use super::reach;
 use super::session::Session;
 
 #[derive(Serialize)]
@@ -16,6 +17,8 @@ struct Invited<'a, T> {
     invitation: &'a T,
     #[serde(skip_serializing_if = "Option::is_none")]
     link: Option<&'a str>,
+    /// Whether the link, or else the ticket, works only on the local network.
+    local_only: bool,
 }
 
 /// Prints a ticket or a link that contains it, optionally with a QR code.
@@ -42,10 +45,12 @@ pub(crate) async fn run(session: &Session, invite: Invite) -> anyhow::Result<()>
 }
 
 async fn page(session: &Session) -> anyhow::Result<String> {
-    let web = session.client.condition().await?.web;
-    let missing = "this node does not serve the web page; start it with --web, or set `web` in \
-                   bitcraps.toml";
-    Ok(web.ok_or_else(|| Usage(missing.into()))?)
+    let condition = session.client.condition().await?;
+    let missing = match condition.gateways.is_empty() {
+        true => "this node does not serve the web page; start it with --web, or with --via GATEWAY",
+        false => reach::NO_PUBLIC_PAGE,
+    };
+    Ok(condition.link_page.or(condition.web).ok_or_else(|| Usage(missing.into()))?)
 }
 
 pub(crate) fn group_request(invite: &Invite) -> GroupInvitationRequest {
@@ -89,8 +94,11 @@ fn print(
     if with_qr {
         aside(&qr::code(page.as_deref(), ticket)?);
     }
+    let limit = reach::limit(page.as_deref(), ticket);
+    limit.iter().for_each(|limit| aside(&format!("note: {limit}")));
     // Browsers do not send the fragment, so no server or proxy sees the ticket.
     let link = page.map(|page| format!("{page}#{ticket}"));
     let link = link.as_deref();
-    session.output.answer(&Invited { invitation, link }, || link.unwrap_or(ticket).to_owned())
+    let view = Invited { invitation, link, local_only: limit.is_some() };
+    session.output.answer(&view, || link.unwrap_or(ticket).to_owned())
 }

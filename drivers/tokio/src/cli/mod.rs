@@ -33,6 +33,7 @@ mod node;
 mod odds;
 mod output;
 mod play;
+mod reach;
 mod receipt;
 mod rotate;
 mod screen;

@@ -241,7 +241,9 @@ fn new(data_dir: &DataDir, network: NewNetwork, output: Output) -> anyhow::Resul
         };
         format!(
             "created the network \"{}\" ({}) with {count} validators: {files}\n{give}; each runs: \
-             bitcraps node --genesis FILE{flag}",
+             bitcraps node --genesis FILE{flag}\nbehind routers, start the first with `bitcraps \
+             node --via GATEWAY`; the others pass the ticket from its `bitcraps invite` to \
+             `bitcraps join`",
             view.name,
             words::short(&view.network),
         )

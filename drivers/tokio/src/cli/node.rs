@@ -5,12 +5,15 @@ use std::time::Duration;
 
 use anyhow::Context as _;
 use bitcraps_host::api::{TrustView, apply_on_start};
+use bitcraps_host::gateway::{IrohEndpoint, Routes};
 use bitcraps_host::launch::choose_port;
+use bitcraps_protocol::chain::Genesis;
 use bitcraps_tokio::config::Config;
 use bitcraps_tokio::data_dir::{DataDir, read_genesis};
-use bitcraps_tokio::fetch::fetch_genesis;
+use bitcraps_tokio::fetch::fetch_genesis_via;
+use bitcraps_tokio::internet::Via;
 use bitcraps_tokio::runtime::{Claim, Identity, Running};
-use bitcraps_tokio::ticket::{GroupTicket, Invitation, Ticket};
+use bitcraps_tokio::ticket::{GroupTicket, RoutedTicket, Ticket};
 use bitcraps_tokio::web::fingerprint;
 use serde::Serialize;
 use tokio::signal::unix::{Signal, SignalKind, signal};
@@ -71,22 +74,21 @@ pub(crate) async fn join(
     if validate {
         validators::check_settings(&config)?;
     }
-    let invitation = read(&arguments)?;
+    let RoutedTicket { invitation, pass, routes } = read(&arguments)?;
     let ticket = &invitation.ticket;
     let data_dir = DataDir::new(&config.data_dir.value);
     data_dir.check_network(ticket.network)?;
     output.words(&format!("joining \"{}\" ({})", ticket.name, ticket.network.short()))?;
     if !data_dir.has_genesis() {
-        let hints = ticket.hints.iter().map(|hint| hint.to_string()).collect::<Vec<_>>();
-        let genesis = fetch_genesis(&hints, ticket.network, ticket.key.as_ref())
-            .await
-            .context("cannot fetch the network's genesis from the nodes in the ticket")?;
-        data_dir.adopt(&genesis)?;
+        data_dir.adopt(&fetch(&config, &data_dir, ticket, &routes).await?)?;
     }
-    match arguments.ticket.parse::<GroupTicket>() {
-        Ok(group) => data_dir.accept_group(&group)?,
-        Err(_) => data_dir.accept_invitation(&invitation)?,
+    match pass {
+        Some(pass) => {
+            data_dir.accept_group(&GroupTicket { invitation: invitation.clone(), pass })?
+        }
+        None => data_dir.accept_invitation(&invitation)?,
     }
+    accept_routes(&data_dir, &routes)?;
     if let Some(table) = ticket.table {
         output.words(&format!(
             "you are invited to table {0}; play there with: bitcraps play {0}",
@@ -99,7 +101,45 @@ pub(crate) async fn join(
     serve(config, false, name, output).await
 }
 
-fn read(arguments: &Join) -> Result<Invitation, Usage> {
+/// Fetches the genesis from the nodes in the settings and in the ticket. It stores nothing, so a
+/// failed join leaves no gateway behind for later starts to contact.
+async fn fetch(
+    config: &Config,
+    data_dir: &DataDir,
+    ticket: &Ticket,
+    routes: &Routes,
+) -> anyhow::Result<Genesis> {
+    let via = Via::with_ticket(config, data_dir, &routes.gateways)?;
+    let (mut tcp, mut keys) = (Vec::new(), Vec::new());
+    for peer in &config.peers.value {
+        match peer.parse::<IrohEndpoint>() {
+            Ok(peer) => keys.push(peer.key),
+            Err(_) => tcp.push(peer.clone()),
+        }
+    }
+    tcp.extend(ticket.hints.iter().map(ToString::to_string));
+    keys.extend(routes.nodes.iter().map(|node| node.link));
+    let at_each =
+        |key| via.gateways.iter().cloned().map(move |gateway| IrohEndpoint { key, gateway });
+    let iroh: Vec<IrohEndpoint> = keys.into_iter().flat_map(at_each).collect();
+    let (roots, key) = (via.roots.as_deref(), ticket.key.as_ref());
+    fetch_genesis_via(&tcp, &iroh, roots, ticket.network, key).await.context(
+        "cannot fetch the network's genesis from the nodes in the ticket (ask for a new ticket, \
+         or name a running node with --peers)",
+    )
+}
+
+/// Stores a ticket's gateways and nodes for this and later starts.
+fn accept_routes(data_dir: &DataDir, routes: &Routes) -> anyhow::Result<()> {
+    Via::accept(&routes.gateways, data_dir)?;
+    // A dial tries a key at every gateway.
+    for peer in routes.iroh_endpoints().filter(|it| Some(&it.gateway) == routes.gateways.first()) {
+        data_dir.remember_peer(&peer.to_string())?;
+    }
+    Ok(())
+}
+
+fn read(arguments: &Join) -> Result<RoutedTicket, Usage> {
     arguments.ticket.parse().map_err(|error| Usage(format!("the ticket {error}")))
 }
 
@@ -108,7 +148,8 @@ pub(crate) async fn relay(
     arguments: Join,
     output: Output,
 ) -> anyhow::Result<()> {
-    let ticket = read(&arguments)?.ticket;
+    let RoutedTicket { invitation, pass, routes } = read(&arguments)?;
+    let ticket = invitation.ticket;
     let data_dir = DataDir::new(&config.data_dir.value);
     if data_dir.has_genesis() {
         let directory = data_dir.directory().display();
@@ -116,8 +157,7 @@ pub(crate) async fn relay(
             format!("{directory} belongs to a node; choose another --data-dir for the relay");
         return Err(Usage(text).into());
     }
-    let is_for_group = arguments.ticket.parse::<GroupTicket>().is_ok();
-    if ticket.key.is_some() || ticket.voucher.is_some() || is_for_group {
+    if ticket.key.is_some() || ticket.voucher.is_some() || pass.is_some() {
         aside(
             "warning: this ticket is for a member; the relay uses neither its key nor its chips. \
              Create a relay ticket with: bitcraps invite --relay",
@@ -128,6 +168,7 @@ pub(crate) async fn relay(
     }
     let for_relay = Ticket { key: None, voucher: None, ..ticket };
     data_dir.accept(&for_relay)?;
+    accept_routes(&data_dir, &routes)?;
     let mut signals = Signals::new()?;
     choose_port(&mut config, &data_dir);
     let passphrase = key::passphrase(&data_dir)?;

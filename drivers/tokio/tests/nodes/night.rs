@@ -80,6 +80,41 @@ impl Terminal {
     }
 }
 
+#[cfg(feature = "internet")]
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_link_through_a_gateway_admits_a_validator_whose_ticket_names_both() {
+    use bitcraps_gateway::{Config, Gateway};
+    use bitcraps_tokio::ticket::RoutedTicket;
+
+    let mut config = Config::new("127.0.0.1:0".parse().unwrap());
+    config.token = Some("secret".into());
+    let gateway = Gateway::start(config).await.unwrap();
+    let page = format!("http://{}/", gateway.local_addr());
+    let (via, directory) = (format!("{page}?token=secret"), tempfile::tempdir().unwrap());
+    let flags = ["host", "--via", &via, "--listen", "off", "--web", "off", "--no-qr"];
+    let mut host = Terminal::start(directory.path(), "host", &flags);
+    let link = host.prints(&format!("{page}#ticket4")).await;
+    until("the host is at the gateway", async || {
+        host.client.condition().await.unwrap().gateways[0].connected.then_some(())
+    })
+    .await;
+
+    let flags = ["join", link.trim(), "--name", "ben", "--validate", "--listen", "off"];
+    let ben = Terminal::start(directory.path(), "ben", &flags);
+    ben.prints("your name is ben").await;
+    host.prints("wants to validate").await;
+    host.types(&format!("confirm {}", ben.key().await)).await;
+    until("ben validates", async || ben.client.status().await.unwrap().validator).await;
+    until("ben's link names both validators", async || {
+        let link = ben.runs(&["invite", "--link"]).await;
+        assert!(link.starts_with(&page), "{link}");
+        (link.parse::<RoutedTicket>().unwrap().routes.nodes.len() == 2).then_some(())
+    })
+    .await;
+    let refusal = fails(&host.home, &["invite", "--relay"]).await;
+    assert!(refusal.contains("only the traffic of a private network"), "{refusal}");
+}
+
 async fn record(name: &str, stream: impl AsyncRead + Unpin, printed: Arc<Mutex<String>>) {
     let mut lines = BufReader::new(stream).lines();
     while let Ok(Some(line)) = lines.next_line().await {

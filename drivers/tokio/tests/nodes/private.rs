@@ -7,7 +7,9 @@ use std::process::Stdio;
 use crate::cluster::{BITCRAPS, Cluster, answer, command, fails, free_place, until};
 use bitcraps_host::api::{NewKeyRequest, NewKeyView, RelayView, StatusView};
 use bitcraps_protocol::identity::ProofOfWork;
+use bitcraps_protocol::wire::List;
 use bitcraps_tokio::client::Client;
+use bitcraps_tokio::ticket::Ticket;
 use tokio::io::{AsyncBufReadExt as _, BufReader};
 use tokio::process::Child;
 
@@ -75,6 +77,11 @@ async fn members_play_through_a_relay_and_change_the_key() {
     assert!(refused.contains("does not hold its newest key"), "{refused}");
     let mut joined = start(&player, &player_flags).await;
     joined.kill().await.unwrap();
+
+    // A ticket whose nodes cannot be reached still works through the relay.
+    let hidden = Ticket { hints: List::default(), ..ticket.parse().unwrap() }.to_string();
+    let flags = ["join", &hidden, "--peers", &middle, "--exchange", "off", "--listen", "off"];
+    start(&cluster.home("remote"), &flags).await.kill().await.unwrap();
 
     let made = answer(&first.data_dir, &["--json", "network", "rotate"]).await;
     let id = serde_json::from_str::<serde_json::Value>(&made).unwrap()["id"].clone();

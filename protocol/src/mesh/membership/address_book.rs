@@ -151,6 +151,7 @@ impl AddressBook {
         match self.entries.get_mut(&endpoint) {
             Some(entry) if entry.peer.is_none() => entry.peer = Some(peer),
             Some(_) => {}
+            None if endpoint.transport == Endpoint::PAGE => {}
             None => {
                 if self.has_room_for(peer, endpoint.transport) {
                     self.add(now, endpoint, Some(peer), false, rng);

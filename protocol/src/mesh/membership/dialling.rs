@@ -29,7 +29,6 @@ impl Membership {
         let candidates: Vec<(bool, Endpoint, Time)> = self
             .book
             .idle()
-            .filter(|(endpoint, entry, _)| entry.is_own || endpoint.transport != Endpoint::PAGE)
             .filter(|(_, entry, _)| {
                 entry.peer.is_none_or(|peer| !self.is_linked(peer) || stalled.contains(&peer))
             })

@@ -611,7 +611,7 @@ impl Membership {
         let all: BTreeSet<(PeerId, &Endpoint)> = known.chain(near).collect();
         let mut all: Vec<(bool, PeerId, &Endpoint)> = all
             .into_iter()
-            .filter(|(peer, _)| Some(*peer) != there)
+            .filter(|(peer, place)| Some(*peer) != there && place.transport != Endpoint::PAGE)
             .map(|(peer, endpoint)| (self.absentees.is_validator(peer), peer, endpoint))
             .collect();
         let mut sample = Vec::new();

@@ -219,8 +219,14 @@ impl<M: Machine> Rig<M> {
         let (link, kind) = (LinkId(self.neighbours.len() as u64), LinkKind::Stream);
         let identity = LocalIdentity::in_the_clear(peer.address, self.network, WORK_BITS);
         let (session, first) = Session::initiate(&identity, Rng::new([0; 32]), MTU, kind);
-        let neighbour =
-            Neighbour { session, inbox: Vec::new(), closed: None, acknowledgements: 0, is_silent: false, stalled: None };
+        let neighbour = Neighbour {
+            session,
+            inbox: Vec::new(),
+            closed: None,
+            acknowledgements: 0,
+            is_silent: false,
+            stalled: None,
+        };
         self.neighbours.insert(link, neighbour);
         let endpoint = Endpoint { transport: 0, bytes: format!("{host}:{link}").into() };
         self.give(Event::LinkUp { link, kind, mtu: MTU, direction: Direction::Inbound, endpoint })?;

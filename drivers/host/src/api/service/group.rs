@@ -1,6 +1,6 @@
 //! `POST /v1/group-invitations`: creates or renews the invitation to this node's game.
 
-use bitcraps_api::ticket::GroupTicket;
+use bitcraps_api::ticket::RoutedTicket;
 use bitcraps_protocol::chain::TableId;
 use bitcraps_protocol::chain::game::{Game, GameOperation, InvitationTerms, MEMBERS};
 use bitcraps_protocol::craps::Chips;
@@ -49,8 +49,8 @@ impl Service {
             _ => self.finalize(GameOperation::Invite(terms), timeout).await?,
         }
         // The ticket names no table, so it stays the same when the game moves to another one.
-        let (invitation, hints) = self.inviter.ticket(&self.handle, None, false).await?;
-        let ticket = GroupTicket { invitation, pass }.to_string();
+        let (ticket, hints) = self.inviter.ticket(&self.handle, None, false).await?;
+        let ticket = RoutedTicket { pass: Some(pass), ..ticket }.to_string();
         let is_new_link = current.is_none_or(|current| current.terms.key != terms.key);
         Ok(GroupInvitationView::new(ticket, table.0, terms, is_new_link, hints))
     }

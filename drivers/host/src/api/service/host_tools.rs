@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::pin::pin;
 
-use bitcraps_api::ticket::GroupTicket;
+use bitcraps_api::ticket::RoutedTicket;
 use bitcraps_protocol::chain::game::Game;
 use bitcraps_protocol::identity::PeerId;
 use bitcraps_protocol::node::Node;
@@ -90,14 +90,11 @@ impl Service {
         };
         let (current, game) = ask::query(&self.handle, read).await?;
         let pass = self.group_link.current_pass(self.handle.status().peer, current.as_ref());
-        let (invitation, _) = self.inviter.ticket(&self.handle, None, false).await?;
+        let (ticket, _) = self.inviter.ticket(&self.handle, None, false).await?;
         let state = HostState {
-            page: self.page.get().ok_or_else(no_page)?.clone(),
+            page: self.link_page().ok_or_else(no_page)?.to_owned(),
             is_group_ticket: pass.is_some(),
-            ticket: match pass {
-                Some(pass) => GroupTicket { invitation, pass }.to_string(),
-                None => invitation.to_string(),
-            },
+            ticket: RoutedTicket { pass, ..ticket }.to_string(),
             game,
             returns: self.key_copies().await?.waiting,
         };

@@ -126,7 +126,7 @@ pub(crate) struct Invite {
     /// Create a ticket for `bitcraps relay`; it omits a private network's key
     #[arg(long)]
     pub(crate) relay: bool,
-    /// Print a link for playing in a browser; the node must run with `--web`
+    /// Print a link for playing in a browser; the node must run with `--web` or `--via`
     #[arg(long, conflicts_with = "relay")]
     pub(crate) link: bool,
     /// Also show the ticket or link as a QR code; needs about 70 columns and 36 lines

@@ -90,6 +90,10 @@ pub(crate) struct NodeFlags {
     /// BITCRAPS_WEB_URL=] [default: the --web address]
     #[arg(long, value_name = "URL")]
     pub(crate) web_url: Option<String>,
+    /// With --via, the URL of the page that links open, such as a copy from `export-page` [env:
+    /// BITCRAPS_LINK_PAGE=] [default: --web-url, or else the first gateway]
+    #[arg(long, value_name = "URL")]
+    pub(crate) link_page: Option<String>,
     /// Send and show chat messages [env: BITCRAPS_CHAT=] [default: on]
     #[arg(long, value_name = "on|off")]
     pub(crate) chat: Option<String>,
@@ -123,6 +127,7 @@ impl NodeFlags {
             monitor: flags.monitor,
             web: flags.web,
             web_url: flags.web_url,
+            link_page: flags.link_page,
             chat: flags.chat,
             plugins: None,
             lan: flags.lan,

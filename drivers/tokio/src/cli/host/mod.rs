@@ -27,7 +27,7 @@ use super::exit::Usage;
 use super::network::{entropy, now};
 use super::output::{aside, grouped, plain, qr};
 use super::session::Session;
-use super::{invite, node, shell, table, validators};
+use super::{invite, node, reach, shell, table, validators};
 
 const DEFAULT_NAME: &str = "game night";
 /// The total supply of a new network, which starts in the host's account.
@@ -42,6 +42,8 @@ struct Announcement {
     night: u32,
     /// The URL for browsers, or the ticket if the page is not served; `None` if it was revoked.
     link: Option<String>,
+    /// Whether the link works only on the local network.
+    local_only: bool,
     /// The private link to the host's tools, if the page is served on a loopback address.
     host_link: Option<String>,
     #[serde(flatten)]
@@ -134,7 +136,7 @@ async fn announce(
     is_new: bool,
     with_qr: bool,
 ) -> anyhow::Result<Option<String>> {
-    let (client, page) = (session.client.with_retries(night::RETRIES), running.page_url());
+    let (client, page) = (session.client.with_retries(night::RETRIES), running.link_page());
     let status = client.status().await?;
     let game = client.game(&status.peer).await?;
     let request = GroupInvitationRequest { keep_current: true, ..Default::default() };
@@ -147,7 +149,7 @@ async fn announce(
         aside(&qr::code(page, &invitation.ticket).unwrap_or_else(|it| format!("warning: {it}")));
     }
     let (hosting, trust) = (plain(&status.name), status.trust());
-    let private = match page {
+    let private = match running.page_url() {
         Some(_) => match client.host_link(&HostLinkRequest::default()).await {
             Err(ClientError::Refused(failure)) if failure.code == Code::Refused => None,
             result => Some(result?),
@@ -155,7 +157,10 @@ async fn announce(
         None => None,
     };
     let host_link = private.as_ref().map(|it| it.link.clone());
-    let view = Announcement { hosting, night: game.night, link, host_link, invitation, trust };
+    let limit = invitation.as_ref().and_then(|it| reach::limit(page, &it.ticket));
+    let local_only = limit.is_some();
+    let view =
+        Announcement { hosting, night: game.night, link, local_only, host_link, invitation, trust };
     session.output.answer(&view, || {
         let mut lines = vec![format!(
             "hosting \"{}\": night {} {} at table {}, with a bank of {} chips",
@@ -168,6 +173,7 @@ async fn announce(
         if let Some((link, invitation)) = view.link.as_ref().zip(view.invitation.as_ref()) {
             lines.push(format!("Send this link to the whole group:\n\n  {link}\n"));
             lines.push(invite::terms(invitation));
+            lines.extend(limit.map(|limit| format!("note: {limit}")));
         }
         let obstacle = game.invitation.as_ref().and_then(|it| match it {
             _ if view.link.is_none() => Some("was revoked"),
@@ -181,7 +187,7 @@ async fn announce(
         lines
             .push("A friend with a laptop becomes a validator with `join LINK --validate`.".into());
         lines.extend(private.as_ref().map(super::game::page::describe_link));
-        if page.is_some() && private.is_none() {
+        if running.page_url().is_some() && private.is_none() {
             lines.push(NO_LOCAL_LINK.into());
         }
         lines.push("To play in another terminal, run: bitcraps play".into());
