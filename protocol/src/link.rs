@@ -1,12 +1,13 @@
 //! Links between nodes, protocol violations by peers, and the responses to them.
 
+use alloc::string::String;
 use core::fmt;
 use core::time::Duration;
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
-use crate::wire::Malformed;
+use crate::wire::{Hash, Malformed};
 
 /// The driver's id for a connection between two nodes; never reused within a process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -37,6 +38,26 @@ pub struct Endpoint {
     pub transport: u8,
     /// The address, in the transport's own encoding.
     pub bytes: Bytes,
+}
+
+/// The transports whose endpoints hold a binary key and a gateway's address.
+const IROH: u8 = 2;
+const PAGE: u8 = 3;
+
+/// Formats the address for people: `KEY@GATEWAY` if it holds a key, or else its bytes as text.
+impl fmt::Display for Endpoint {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let keyed = match (self.transport, &self.bytes[..]) {
+            (IROH, bytes) | (PAGE, [0, bytes @ ..]) => bytes.split_first_chunk(),
+            _ => None,
+        };
+        match keyed {
+            Some((key, gateway)) => {
+                write!(formatter, "{}@{}", Hash(*key), String::from_utf8_lossy(gateway))
+            }
+            None => formatter.write_str(&String::from_utf8_lossy(&self.bytes)),
+        }
+    }
 }
 
 /// The reason the core closes a link.

@@ -1,6 +1,13 @@
-//! Validation of `HOST:PORT` strings.
+//! Validation of peer addresses.
 
 use core::net::Ipv6Addr;
+
+use crate::gateway::IrohEndpoint;
+
+/// Whether `text` is a peer's address: `HOST:PORT`, or the `KEY@GATEWAY` of an [`IrohEndpoint`].
+pub fn is_peer_address(text: &str) -> bool {
+    is_endpoint(text) || text.parse::<IrohEndpoint>().is_ok()
+}
 
 /// Whether `text` is a host name, IPv4 address or bracketed IPv6 address with a port.
 pub fn is_endpoint(text: &str) -> bool {

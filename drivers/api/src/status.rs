@@ -9,6 +9,7 @@ use bitcraps_protocol::node::{Leaving, PrivateStatus, RelayStatus, Standing, Sta
 use serde::{Deserialize, Serialize};
 
 use crate::change::MarkView;
+use crate::gateway::{IROH_TRANSPORT, IrohEndpoint, PAGE_TRANSPORT};
 use crate::life::LifeView;
 use crate::trust::TrustView;
 
@@ -70,6 +71,37 @@ pub struct ConditionView {
     /// The number of those to which this node pushes changes.
     #[serde(default)]
     pub subscribers: u32,
+    /// The gateways through which the node plays across the internet.
+    #[serde(default)]
+    pub gateways: Vec<GatewayView>,
+}
+
+/// The node's connection to one of its gateways.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[non_exhaustive]
+pub struct GatewayView {
+    /// The gateway's address, without its token.
+    pub gateway: String,
+    /// The node's own address at this gateway, as `KEY@GATEWAY`. Other nodes take it in `peers`.
+    pub endpoint: String,
+    /// Whether the node is connected to the gateway.
+    pub connected: bool,
+    /// The reason why it is not, once known.
+    pub problem: Option<GatewayProblem>,
+}
+
+/// The reason why a gateway cannot be used.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[non_exhaustive]
+pub struct GatewayProblem {
+    /// The step that failed: `name`, `connection`, `certificate`, `protocol` or `access`.
+    pub kind: String,
+    /// A short description of the cause.
+    pub reason: String,
+    /// The suggested fix.
+    pub next: String,
 }
 
 /// The status of a plugin process.
@@ -237,6 +269,10 @@ pub enum Path {
     Relayed,
     /// Over an unknown transport.
     Other,
+    /// Over iroh, on a direct UDP path.
+    Direct,
+    /// Relayed by a gateway.
+    Gateway,
 }
 
 /// An active ban.
@@ -334,6 +370,7 @@ impl ConditionView {
             members: None,
             light_clients: 0,
             subscribers: 0,
+            gateways: Vec::new(),
         }
     }
 
@@ -383,6 +420,21 @@ impl UnreachableView {
     /// Creates a view of a peer that has been unreachable since `since_ms`.
     pub fn new(endpoint: String, reason: String, since_ms: u64) -> Self {
         Self { endpoint, reason, since_ms }
+    }
+}
+
+impl GatewayView {
+    /// Creates a view of the gateway of the node's own `endpoint`, which is not connected yet.
+    pub fn new(endpoint: &IrohEndpoint) -> Self {
+        let gateway = endpoint.gateway.to_string();
+        Self { gateway, endpoint: endpoint.to_string(), connected: false, problem: None }
+    }
+}
+
+impl GatewayProblem {
+    /// Creates a problem of the given `kind`, with the suggested fix `next`.
+    pub fn new(kind: &str, reason: String, next: &str) -> Self {
+        Self { kind: kind.into(), reason, next: next.into() }
     }
 }
 
@@ -464,6 +516,8 @@ impl Path {
         match transport {
             0 => Self::Tcp,
             1 => Self::Ble,
+            // Only the driver knows whether an iroh link has become direct.
+            IROH_TRANSPORT | PAGE_TRANSPORT => Self::Gateway,
             _ => Self::Other,
         }
     }

@@ -25,7 +25,7 @@
 //!
 //! * [`launch`] starts the node of a data directory from its settings.
 //! * [`api`] serves the local API.
-//! * [`net`] has the shared TCP transport code and local peer discovery.
+//! * [`net`] has the shared TCP transport code, local peer discovery and the choice of gateways.
 //! * [`observe`] has the signed audit log, health checks, logging and metrics.
 //! * [`runtime`] runs the node's thread. [`Host`] starts and stops it, and [`Handle`] talks to it
 //!   from any thread. A transport opens links through [`Links`], passes received frames to each
@@ -46,10 +46,11 @@ pub mod observe;
 pub mod runtime;
 pub mod sys;
 
+pub use bitcraps_api::gateway;
 pub use bitcraps_store::Identity;
 pub use compat::*;
 pub use config::{History, Options, RelayOptions};
 pub use runtime::{
-    Away, Exit, FailureKind, Handle, Host, LinkInbound, LinkOutbound, LinkSink, Links, Service,
-    Services, StartError, Trouble, Unreachable,
+    Away, Exit, FailureKind, Gateways, Handle, Host, LinkInbound, LinkOutbound, LinkSink, Links,
+    Route, Service, Services, StartError, Trouble, Unreachable,
 };

@@ -38,6 +38,7 @@ const TOKIO_NODE: &str = "
     runtime
     plugin web
     api fetch
+    internet
     backup radio tcp
     task";
 

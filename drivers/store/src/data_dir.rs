@@ -4,7 +4,7 @@
 use std::io::{self, Read as _};
 use std::path::{Path, PathBuf};
 
-use bitcraps_api::endpoint::is_endpoint;
+use bitcraps_api::endpoint::{is_endpoint, is_peer_address};
 use bitcraps_api::ticket::{GroupPass, GroupTicket, HINTS, Invitation, Ticket};
 use bitcraps_protocol::block::Milestone;
 use bitcraps_protocol::chain::{Genesis, GenesisRefusal};
@@ -196,7 +196,8 @@ impl DataDir {
         Ok(lines.take(HINTS).map(Into::into).collect())
     }
 
-    /// Returns the peers that earlier runs were given or connected to, as `HOST:PORT`.
+    /// Returns the peers that earlier runs were given or connected to, as `HOST:PORT` or
+    /// `KEY@GATEWAY`.
     pub fn remembered_peers(&self) -> Result<Vec<String>, DataDirError> {
         Ok(self.remembered()?.into_iter().map(|(_, peer)| peer).collect())
     }
@@ -215,7 +216,7 @@ impl DataDir {
     /// Records a successful connection to `peer`.
     pub fn remember_peer(&self, peer: &str) -> Result<(), DataDirError> {
         let mut known = self.remembered()?;
-        if !is_endpoint(peer)
+        if !is_peer_address(peer)
             || known.iter().any(|(is_reached, other)| *is_reached && other == peer)
         {
             return Ok(());
@@ -230,7 +231,7 @@ impl DataDir {
         let text = self.read(REMEMBERED)?.unwrap_or_default();
         let peer = |line: &str| {
             let (word, peer) = line.split_once(' ')?;
-            is_endpoint(peer).then(|| (word == "reached", peer.to_owned()))
+            is_peer_address(peer).then(|| (word == "reached", peer.to_owned()))
         };
         Ok(text.lines().filter_map(peer).take(MAX_REMEMBERED).collect())
     }

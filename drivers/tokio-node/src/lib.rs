@@ -5,6 +5,7 @@
 pub mod api;
 pub mod backup;
 pub mod fetch;
+pub mod internet;
 pub mod plugin;
 pub mod radio;
 pub mod runtime;

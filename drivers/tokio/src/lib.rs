@@ -9,12 +9,13 @@
 //!
 //! * `cli` (default): the `bitcraps` and `bitcraps-player` binaries. Not needed to embed a node.
 //! * `bluetooth`, `bluetooth-vendored`: Bluetooth LE links, with the system's or a bundled libdbus.
+//! * `internet`: links across routers through gateways, over iroh.
 //! * `s3`: backups to an S3-compatible store.
 
 pub mod client;
 mod compat;
 
 pub use bitcraps_host::{audit, config, data_dir, hands, house, lan, strategy, ticket};
-pub use bitcraps_tokio_node::{api, backup, fetch, plugin, radio, runtime, tcp, web};
+pub use bitcraps_tokio_node::{api, backup, fetch, internet, plugin, radio, runtime, tcp, web};
 
 pub use self::compat::*;

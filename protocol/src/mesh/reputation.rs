@@ -6,7 +6,7 @@
 //! could have altered them.
 
 use alloc::collections::BTreeMap;
-use alloc::string::String;
+use alloc::string::{String, ToString as _};
 use core::fmt;
 use core::time::Duration;
 
@@ -158,9 +158,10 @@ impl Reputation {
     /// The active bans.
     pub(super) fn bans(&self, now: Time) -> impl Iterator<Item = Ban> + '_ {
         let peers = self.peers.iter().map(|(peer, record)| (Culprit::Peer(*peer), record));
-        let hosts = self.hosts.iter().map(|(host, record)| {
-            (Culprit::Address(String::from_utf8_lossy(&host.name).into_owned()), record)
-        });
+        let hosts = self
+            .hosts
+            .iter()
+            .map(|(host, record)| (Culprit::Address(host.endpoint().to_string()), record));
         let banned = peers.chain(hosts).filter(move |(_, record)| record.until > now);
         banned.map(move |(culprit, record)| Ban { culprit, remaining: record.until.since(now) })
     }
@@ -273,7 +274,6 @@ impl fmt::Display for Culprit {
 mod tests {
     use alloc::vec;
     use alloc::vec::Vec;
-    use std::string::ToString;
 
     use super::*;
 

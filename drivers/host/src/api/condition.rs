@@ -1,6 +1,6 @@
 //! `GET /v1/status`: the node's status.
 
-use super::{AwayView, ConditionView, UnreachableView, status};
+use super::{AwayView, ConditionView, Path, UnreachableView, status};
 use crate::runtime::Handle;
 
 /// Returns the node's status, with its unreachable peers and lifecycle state.
@@ -10,9 +10,18 @@ pub fn condition(handle: &Handle) -> ConditionView {
         unreachable.map(|it| UnreachableView::new(it.endpoint, it.reason, it.since_ms));
     let away = handle.away().into_iter();
     let away = away.map(|it| AwayView::new(it.validator, it.peer, it.since_ms));
-    let status = status(&handle.status());
+    let core = handle.status();
+    let mut status = status(&core);
+    // The view lists the linked peers first, in the same order.
+    for (view, peer) in status.peers.iter_mut().zip(&core.peers) {
+        if let Some(route) = handle.gateways().route(peer.link) {
+            view.path = if route.is_direct { Path::Direct } else { Path::Gateway };
+            view.endpoint = route.endpoint.to_string();
+        }
+    }
     let view = ConditionView::new(status, unreachable.collect(), away.collect());
     let mut view = view.with_standing(&handle.standing());
+    view.gateways = handle.gateways().views();
     view.life = Some(handle.life());
     view
 }

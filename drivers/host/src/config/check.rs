@@ -2,6 +2,7 @@
 
 use std::path::PathBuf;
 
+use super::parse::hide_tokens;
 use super::plugin::PLUGIN;
 use super::profile::Defaults;
 use super::{Config, Layer, Plugin, Source, Sourced, settings};
@@ -79,7 +80,7 @@ impl Checker {
         parse: impl FnOnce(Vec<String>) -> Result<T, Vec<String>>,
     ) -> Option<Sourced<T>> {
         let Sourced { value: items, source } = self.first_or(field, Vec::new());
-        let value = items.join(",");
+        let value = hide_tokens(&items.join(","));
         self.chosen.push(Chosen { name, value, is_list: true, source: source.clone() });
         let parsed = parse(items).inspect_err(|errors| {
             self.problems.extend(errors.iter().map(|error| format!("{name}: {error} ({source})")));

@@ -2,7 +2,8 @@
 
 use std::fmt::Display;
 
-use bitcraps_api::endpoint::is_endpoint;
+use bitcraps_api::endpoint::{is_endpoint, is_peer_address};
+use bitcraps_api::gateway::Gateway;
 use bitcraps_protocol::fuzzing::assert_printable;
 use toml::{Table, Value};
 
@@ -45,7 +46,8 @@ fn check_limits(config: &Config) {
     assert!((18..=510).contains(&config.frame.value) && (1..=512).contains(&config.links.value));
     assert!(config.max_games.value != Some(0) && config.max_bandwidth_mbps.value != Some(0));
     assert!(config.session_timeout.value.is_none_or(|timeout| !timeout.is_zero()));
-    let lists = [&config.peers, &config.advertise, &config.found];
+    assert!(config.peers.value.iter().all(|peer| is_peer_address(peer)));
+    let lists = [&config.advertise, &config.found];
     assert!(lists.iter().flat_map(|list| &list.value).all(|endpoint| is_endpoint(endpoint)));
     assert!(config.found.value.is_empty() || config.monitor.value.is_some());
     if let Some(url) = &config.web_url.value {
@@ -75,11 +77,17 @@ fn to_file(config: &Config) -> String {
     fn list(items: &[impl Display]) -> Value {
         items.iter().map(ToString::to_string).collect::<Vec<_>>().into()
     }
+    // As URLs, because a host may be named `off` or `public`.
+    let url =
+        |it: &Gateway| it.url() + &it.token().map_or(String::new(), |it| format!("?token={it}"));
+    let gateways = |all: &[Gateway]| list(&all.iter().map(url).collect::<Vec<_>>());
     let name = |variant: &dyn std::fmt::Debug| format!("{variant:?}").to_lowercase().into();
-    let settings: [(&str, Value); 28] = [
+    let settings: [(&str, Value); 30] = [
         ("profile", name(&config.profile.value)),
         ("listen", or(config.listen.value, OFF)),
         ("peers", list(&config.peers.value)),
+        ("via", config.via.value.as_deref().map_or(OFF.into(), gateways)),
+        ("via_roots", or(config.via_roots.value.as_ref().map(|path| path.display()), "")),
         ("advertise", list(&config.advertise.value)),
         ("api", or(config.api.value, "")),
         ("monitor", or(config.monitor.value, OFF)),

@@ -9,6 +9,7 @@ use serde::Serialize;
 
 use super::check::{Chosen, choose};
 use super::layer::{Setting, Value};
+use super::parse::hide_tokens;
 use super::plugin::{self, PLUGIN};
 use super::profile::Defaults;
 use super::{Config, FILE_NAME, Flags, Layer, Source, Sourced, settings};
@@ -136,6 +137,12 @@ pub(super) fn explain_with(
     let choices = all.map(|it| it.explained(profile, &environment.names)).collect();
     let checked = checked.map(|mut config| {
         expand_backup(&mut config.backup, home, &mut problems);
+        if let Some(roots) = &mut config.via_roots.value {
+            let mut path =
+                Sourced { value: roots.clone(), source: config.via_roots.source.clone() };
+            expand_path("via_roots", &mut path, home, &mut problems);
+            *roots = path.value;
+        }
         config
     });
     let warnings = printable(&environment.warnings);
@@ -152,7 +159,7 @@ pub(super) fn explain_with(
 }
 
 /// Replaces control characters, which a terminal would interpret. Preserves line and column
-/// positions, because TOML errors refer to them.
+/// positions, because TOML errors refer to them, up to a gateway's token, which it hides.
 fn printable(messages: &[String]) -> Vec<String> {
     let replace = |symbol: char| match symbol {
         '\n' => symbol,
@@ -160,7 +167,7 @@ fn printable(messages: &[String]) -> Vec<String> {
         _ if symbol.is_control() => char::REPLACEMENT_CHARACTER,
         _ => symbol,
     };
-    messages.iter().map(|message| message.chars().map(replace).collect()).collect()
+    messages.iter().map(|message| hide_tokens(message).chars().map(replace).collect()).collect()
 }
 
 /// Names the variable in an error about a setting that was set through an alias.

@@ -7,6 +7,7 @@ use std::str::FromStr;
 use std::time::Duration;
 
 use bitcraps_api::endpoint::is_endpoint;
+use bitcraps_api::gateway::{Gateway, IrohEndpoint, TICKET_GATEWAYS};
 use bitcraps_protocol::mesh::Pattern;
 use tracing_subscriber::EnvFilter;
 
@@ -15,6 +16,9 @@ use super::OFF;
 /// The maximum number of patterns in each of `allow` and `deny`. Every link is matched against
 /// all.
 const MAX_PATTERNS: usize = 256;
+
+/// The relays of iroh's makers that `via = "public"` stands for, in North America and Europe.
+const PUBLIC_RELAYS: [&str; 2] = ["use1-1.relay.n0.iroh.link", "euc1-1.relay.n0.iroh.link"];
 
 pub(super) fn switch(text: &str) -> Result<bool, &'static str> {
     match text {
@@ -87,6 +91,62 @@ pub(super) fn endpoints(items: Vec<String>) -> Result<Vec<String>, Vec<String>> 
     if errors.is_empty() { Ok(items) } else { Err(errors) }
 }
 
+/// Peer addresses. A `KEY@GATEWAY` is normalized, which drops any token.
+pub(super) fn peers(items: Vec<String>) -> Result<Vec<String>, Vec<String>> {
+    let (mut peers, mut errors) = (Vec::new(), Vec::new());
+    for item in items {
+        match item.parse::<IrohEndpoint>() {
+            Ok(endpoint) => peers.push(endpoint.to_string()),
+            Err(_) if is_endpoint(&item) => peers.push(item),
+            Err(error) if item.contains('@') => errors.push(format!("{item:?} {error}")),
+            Err(_) => errors.push(format!("{item:?} is not HOST:PORT")),
+        }
+    }
+    if errors.is_empty() { Ok(peers) } else { Err(errors) }
+}
+
+/// Gateways, where `public` stands for iroh's public relays; `None` for `off`.
+pub(super) fn gateways(items: Vec<String>) -> Result<Option<Vec<Gateway>>, Vec<String>> {
+    if items == [OFF] {
+        return Ok(None);
+    }
+    let (mut gateways, mut errors) = (Vec::<Gateway>::new(), Vec::new());
+    let expanded = items.iter().flat_map(|item| match item.as_str() {
+        "public" => PUBLIC_RELAYS.to_vec(),
+        item => vec![item],
+    });
+    for item in expanded {
+        match item.parse::<Gateway>() {
+            _ if item == OFF => errors.push("\"off\" cannot be combined with gateways".into()),
+            Ok(gateway) if gateways.iter().any(|it| it.is_same(&gateway)) => {
+                errors.push(format!("{item:?} is listed twice"));
+            }
+            Ok(gateway) => gateways.push(gateway),
+            Err(error) => errors.push(format!("{item:?} {error}")),
+        }
+    }
+    if gateways.len() > TICKET_GATEWAYS {
+        errors.push(format!("more than {TICKET_GATEWAYS} gateways; public counts as two"));
+    }
+    if errors.is_empty() { Ok(Some(gateways)) } else { Err(errors) }
+}
+
+/// Replaces the query of each URL in `text` with `…`, because a gateway's holds its token.
+pub(super) fn hide_tokens(text: &str) -> String {
+    let mut is_query = false;
+    let mut hidden = String::new();
+    for symbol in text.chars() {
+        is_query &= !symbol.is_whitespace() && !"\"',".contains(symbol);
+        if !is_query {
+            hidden.push(symbol);
+            is_query = symbol == '?';
+        } else if hidden.ends_with('?') {
+            hidden.push('…');
+        }
+    }
+    hidden
+}
+
 pub(super) fn patterns(items: Vec<String>) -> Result<Vec<Pattern>, Vec<String>> {
     let (mut patterns, mut errors) = (Vec::new(), Vec::new());
     if items.len() > MAX_PATTERNS {
@@ -116,6 +176,41 @@ pub(super) fn page_url(text: &str) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn gateways_are_listed_public_or_off() {
+        let parse = |text: &str| gateways(crate::config::layer::items(text));
+        let hosts = |text| parse(text).unwrap().map(|all| format!("{all:?}"));
+        assert_eq!(hosts("off"), None);
+        assert_eq!(hosts("").as_deref(), Some("[]"));
+        assert_eq!(
+            hosts("a.org?token=T, public").unwrap(),
+            "[Gateway(a.org), Gateway(use1-1.relay.n0.iroh.link), \
+             Gateway(euc1-1.relay.n0.iroh.link)]"
+        );
+        for invalid in ["off,a.org", "a.org,https://a.org/", "http://a.org", "a,b,c,public"] {
+            assert_eq!(parse(invalid).unwrap_err().len(), 1, "{invalid}");
+        }
+    }
+
+    #[test]
+    fn tokens_appear_in_no_listing_or_error() {
+        use crate::config::{Flags, load::explain_with};
+
+        let peer = format!("peers = ['{}@a.org?token=SECRET']", "ab".repeat(32));
+        let files = [
+            "via = ['a.org?token=SECRET', 'https://b.org/?token=SECRET']",
+            "via = 'a.org/path?tokn=SECRET'",
+            "via = [a.org?token=SECRET]",
+            "advertise = 'a.org?token=SECRET'",
+            &peer,
+        ];
+        for file in files {
+            let flags = Flags { data_dir: Some("somewhere".into()), ..Flags::default() };
+            let shown = format!("{:?}", explain_with(flags, [], &|_| Ok(file.into())));
+            assert!(shown.contains("?…") && !shown.contains("SECRET"), "{shown}");
+        }
+    }
 
     #[test]
     fn page_url_is_validated_and_ends_with_a_slash() {

@@ -9,6 +9,7 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::time::Duration;
 
+use bitcraps_api::gateway::Gateway;
 use bitcraps_protocol::mesh::Pattern;
 
 use super::check::Checker;
@@ -77,8 +78,14 @@ settings! {
     light: bool = text(OFF, parse::switch);
     /// The TCP listen address for peers, if any.
     listen: Option<SocketAddr> = text(default_listen(is_on(&light)), parse::address_or_off);
-    /// Bootstrap peers, each `HOST:PORT`. The node discovers further peers from these.
-    peers: Vec<String> = list(parse::endpoints);
+    /// Bootstrap peers, each `HOST:PORT` or `KEY@GATEWAY`. The node discovers further peers from
+    /// these.
+    peers: Vec<String> = list(parse::peers);
+    /// The gateways through which to play across the internet, or `None` for `off`. See
+    /// [`Via`](crate::net::via::Via) for those that a node adds from its data directory.
+    via: Option<Vec<Gateway>> = list(parse::gateways);
+    /// A PEM file with further root certificates to trust for gateways.
+    via_roots: Option<PathBuf> = optional(|text| Ok(text.into()));
     /// The public addresses of this node, each `HOST:PORT`, also included in invitations. Defaults
     /// to the `listen` address.
     advertise: Vec<String> = list(parse::endpoints);
@@ -159,7 +166,7 @@ settings! {
     max_games: Option<usize> = text(OFF, |text| parse::limit(text, 1..=usize::MAX));
     /// The maximum lifetime of an inbound connection. The peer may reconnect.
     session_timeout: Option<Duration> = text(OFF, parse::duration_or_off);
-    /// The total TCP bandwidth limit in each direction, in megabits per second.
+    /// The total bandwidth limit of TCP and iroh links in each direction, in megabits per second.
     max_bandwidth_mbps: Option<u32> = text(OFF, |text| parse::limit(text, 1..=100_000));
     /// The security requirements checked at startup.
     security: Security = text(Security::default().name(), |text| {

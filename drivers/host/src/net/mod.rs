@@ -2,3 +2,4 @@
 
 pub mod lan;
 pub mod tcp;
+pub mod via;

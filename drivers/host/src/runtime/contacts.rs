@@ -8,7 +8,6 @@ use bitcraps_protocol::event::{CloseReason, Endpoint, Fault};
 use bitcraps_protocol::identity::PeerId;
 use bitcraps_protocol::node::Status;
 
-use crate::runtime::endpoint::peer_of;
 use crate::sys::clock::unix_ms;
 use crate::sys::sync::{Mutex, lock};
 
@@ -95,7 +94,7 @@ impl Contacts {
         }
         drop(known);
         tracing::warn!(
-            peer = %peer_of(endpoint), reason,
+            peer = %endpoint, reason,
             "cannot reach a peer; retrying. Check its address and that it is running"
         );
     }
@@ -119,7 +118,7 @@ impl Contacts {
         let troubles =
             known.wanted.iter().filter_map(|(endpoint, it)| Some((endpoint, it.as_ref()?)));
         let troubles = troubles.map(|(endpoint, trouble)| Unreachable {
-            endpoint: peer_of(endpoint).into_owned(),
+            endpoint: endpoint.to_string(),
             reason: trouble.reason.clone(),
             since_ms: trouble.since_ms,
         });

@@ -12,6 +12,7 @@ use bitcraps_store::history::History;
 use bytes::Bytes;
 
 use crate::runtime::contacts::{Away, Unreachable};
+use crate::runtime::gateways::Gateways;
 use crate::runtime::inbox::{Input, Shared};
 use crate::runtime::life::Phase;
 use crate::runtime::links::Links;
@@ -158,6 +159,11 @@ impl Handle {
     /// Returns the health registry of the node's services.
     pub fn services(&self) -> &Services {
         &self.inbox.services
+    }
+
+    /// Returns the node's gateways and their state.
+    pub fn gateways(&self) -> &Gateways {
+        &self.inbox.gateways
     }
 
     /// Records the time of the latest backup, in Unix seconds.

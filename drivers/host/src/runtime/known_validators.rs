@@ -1,20 +1,21 @@
-//! The last known TCP addresses of the validators, stored for the next start.
+//! The last known addresses of the validators, stored for the next start.
 //!
 //! `known-peers` holds only addresses that this node dialled, and players evict them. Here both
 //! ends of a link store the other's announced address, so they reconnect even if one has moved.
 
 use std::collections::BTreeMap;
 
-use bitcraps_api::endpoint::is_endpoint;
+use bitcraps_api::endpoint::is_peer_address;
+use bitcraps_api::gateway::{IrohEndpoint, RelayKey};
 use bitcraps_protocol::event::Endpoint;
 use bitcraps_protocol::identity::PeerId;
 use bitcraps_store::data_dir::DataDir;
 
-use crate::runtime::endpoint::{TRANSPORT, peer_of};
+use crate::runtime::endpoint::lasting_address;
 
 const FILE: &str = "known-validators";
 /// The maximum number of stored validators; the rest are discovered through them. With four
-/// 128-byte addresses each, the file stays below the 16 KiB read limit.
+/// 160-byte addresses each, the file stays below the 16 KiB read limit.
 const MAX_VALIDATORS: usize = 16;
 
 /// The content of the file: one line per validator, with its key and its addresses.
@@ -30,7 +31,7 @@ impl KnownValidators {
         let lines = text.lines().filter_map(|line| {
             let mut words = line.split(' ');
             let peer = bitcraps_api::peer(words.next()?).ok()?;
-            Some((peer, words.filter(|word| is_endpoint(word)).map(Into::into).collect()))
+            Some((peer, words.filter(|word| is_peer_address(word)).map(Into::into).collect()))
         });
         Self { data_dir: data_dir.clone(), addresses: lines.take(MAX_VALIDATORS).collect() }
     }
@@ -39,12 +40,16 @@ impl KnownValidators {
         self.addresses.into_values().flatten()
     }
 
+    /// Returns the iroh keys in the stored addresses.
+    pub(crate) fn link_keys(&self) -> impl Iterator<Item = RelayKey> {
+        let addresses = self.addresses.values().flatten();
+        addresses.filter_map(|address| Some(address.parse::<IrohEndpoint>().ok()?.key))
+    }
+
     /// Stores the current validators' announcements. One that is offline keeps its last addresses.
     pub(crate) fn update(&mut self, validators: BTreeMap<PeerId, Vec<Endpoint>>) {
         let known = validators.into_iter().filter_map(|(peer, endpoints)| {
-            let tcp = endpoints.iter().filter(|endpoint| endpoint.transport == TRANSPORT);
-            let new: Vec<String> =
-                tcp.map(peer_of).filter(|it| is_endpoint(it)).map(Into::into).collect();
+            let new: Vec<String> = endpoints.iter().filter_map(lasting_address).collect();
             Some((peer, if new.is_empty() { self.addresses.get(&peer)?.clone() } else { new }))
         });
         let addresses: BTreeMap<_, _> = known.take(MAX_VALIDATORS).collect();
@@ -81,5 +86,17 @@ mod tests {
         assert_eq!(after(1, &[]), "a.example:1");
         assert_eq!(after(1, &["a.example:2"]), "a.example:2");
         assert_eq!(after(2, &[]), "");
+    }
+
+    #[test]
+    fn iroh_endpoints_are_stored_as_text() {
+        let home = tempfile::tempdir().unwrap();
+        let data_dir = DataDir::new(home.path());
+        let iroh = IrohEndpoint { key: RelayKey([10; 32]), gateway: "a.example".parse().unwrap() };
+        let announced = [(PeerId([1; 32]), vec![iroh.to_endpoint()])];
+        KnownValidators::load(&data_dir).update(announced.into());
+        let stored = KnownValidators::load(&data_dir);
+        assert_eq!(stored.link_keys().collect::<Vec<_>>(), [iroh.key]);
+        assert_eq!(stored.addresses().collect::<Vec<_>>(), [iroh.to_endpoint().to_string()]);
     }
 }

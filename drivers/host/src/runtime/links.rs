@@ -3,6 +3,7 @@
 use bitcraps_protocol::event::{CloseReason, Direction, Endpoint, Event, LinkId, LinkKind};
 use bytes::Bytes;
 
+use crate::runtime::gateways::{Gateways, Route};
 use crate::runtime::inbox::{Dialer, Inbox, Input, LinkUp, Shared};
 use crate::runtime::services::Services;
 use crate::sys::sync::{Arc, StdArc};
@@ -89,6 +90,11 @@ impl Links {
         &self.inbox.services
     }
 
+    /// Returns the registry in which the iroh transport reports its state.
+    pub fn gateways(&self) -> &Gateways {
+        &self.inbox.gateways
+    }
+
     /// Whether the host has stopped and accepts no more links.
     pub fn are_over(&self) -> bool {
         self.inbox.is_closed()
@@ -116,6 +122,13 @@ impl LinkInbound {
         self.0.link.map_or(Ok(()), |link| self.0.inbox.receive(link, frame))
     }
 
+    /// Reports the current route of an iroh link, for the status.
+    pub fn set_route(&self, route: Route) {
+        if let Some(link) = self.0.link {
+            self.0.inbox.gateways.set_route(link, route);
+        }
+    }
+
     /// The handle with which the sending side of the transport calls [`LinkOutbound::sent`].
     pub fn outbound(&self) -> LinkOutbound {
         self.0.clone()
@@ -140,6 +153,7 @@ impl LinkOutbound {
 impl Drop for LinkInbound {
     fn drop(&mut self) {
         if let Some(link) = self.0.link {
+            self.0.inbox.gateways.remove_route(link);
             self.0.inbox.link_down(link);
         }
     }

@@ -4,6 +4,7 @@
 mod contacts;
 pub(crate) mod endpoint;
 mod faults;
+mod gateways;
 mod handle;
 mod host;
 pub mod inbox;
@@ -22,6 +23,7 @@ mod tests;
 mod trail;
 
 pub use contacts::{Away, Unreachable};
+pub use gateways::{Gateways, Route};
 pub use handle::{Handle, PAGE_BLOCKS, PAGE_BYTES};
 pub use host::{Exit, FailureKind, Host, StartError};
 pub use links::{LinkInbound, LinkOutbound, LinkSink, Links};

@@ -10,6 +10,7 @@ use std::io;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
+use bitcraps_api::gateway::IrohEndpoint;
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::event::{
     Action, CloseReason, Command, Direction, Endpoint, Event, LinkId, Notice, RecordKey,
@@ -24,7 +25,7 @@ use bitcraps_store::lock::Lock;
 use bytes::Bytes;
 
 use crate::runtime::contacts;
-use crate::runtime::endpoint::{TRANSPORT, peer_of};
+use crate::runtime::endpoint::lasting_address;
 use crate::runtime::faults::Faults;
 use crate::runtime::handle::{PAGE_BLOCKS, PAGE_BYTES};
 use crate::runtime::host::{Exit, FailureKind};
@@ -259,9 +260,12 @@ impl Loop {
     }
 
     fn remember_validators(&mut self) {
-        if let Some(node) = self.machine.full() {
-            self.known_validators.update(node.validator_endpoints());
-        }
+        let Some(node) = self.machine.full() else { return };
+        let announced = node.validator_endpoints();
+        let iroh = announced.values().flatten().filter_map(IrohEndpoint::from_endpoint);
+        let keys = iroh.map(|endpoint| endpoint.key).chain(self.known_validators.link_keys());
+        self.shared.gateways.set_validators(keys.collect());
+        self.known_validators.update(announced);
     }
 
     fn prioritize_links(&mut self) {
@@ -509,8 +513,8 @@ impl Loop {
             return self.metrics.counted.inbound_connected();
         };
         self.shared.contacts.reaches(&endpoint);
-        if endpoint.transport == TRANSPORT
-            && let Err(error) = self.data_dir.remember_peer(&peer_of(&endpoint))
+        if let Some(address) = lasting_address(&endpoint)
+            && let Err(error) = self.data_dir.remember_peer(&address)
         {
             tracing::warn!(
                 %error,

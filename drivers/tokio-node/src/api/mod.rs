@@ -22,13 +22,13 @@ use bitcraps_host::api::route::CONNECTIONS;
 pub use bitcraps_host::api::{
     AccountView, AwayView, BanView, BetView, BlockView, BlocksView, ChatRequest, ChatView,
     CheckView, ClosedView, Code, ConditionView, DecidedView, DiceKeyView, DiceView, EntryView,
-    EventView, Failure, FailureBody, HandLine, HeaderView, HealthView, HistoryQuery, HistoryView,
-    IdempotencyKey, InvitationRequest, InvitationView, LedgerView, LineView, LinesView, MemberView,
-    NewKeyRequest, NewKeyView, OddsView, OperationRequest, Path, PeerView, PendingKeyView,
-    PlayedView, PlayerView, PrivateView, ReceiptView, RelayView, ResultView, RolledView,
-    RotationRequest, RotationView, SeatView, SessionView, Share, SnapshotView, StandingView,
-    StatusView, SupplyView, TableSummary, TableView, TransactionRequest, TransactionState,
-    TransactionView, TrustView, UnreachableView,
+    EventView, Failure, FailureBody, GatewayProblem, GatewayView, HandLine, HeaderView, HealthView,
+    HistoryQuery, HistoryView, IdempotencyKey, InvitationRequest, InvitationView, LedgerView,
+    LineView, LinesView, MemberView, NewKeyRequest, NewKeyView, OddsView, OperationRequest, Path,
+    PeerView, PendingKeyView, PlayedView, PlayerView, PrivateView, ReceiptView, RelayView,
+    ResultView, RolledView, RotationRequest, RotationView, SeatView, SessionView, Share,
+    SnapshotView, StandingView, StatusView, SupplyView, TableSummary, TableView,
+    TransactionRequest, TransactionState, TransactionView, TrustView, UnreachableView,
 };
 pub use bitcraps_host::api::{
     ActivityEvent, ActivityView, EscrowedSupply, HostedSummary, HostedTable, HostingView,

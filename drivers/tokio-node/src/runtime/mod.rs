@@ -27,7 +27,7 @@ use bitcraps_host::redeem::{claim, take_chips};
 use bitcraps_host::ticket::Ticket;
 pub use bitcraps_host::{Exit, FailureKind, Handle, Identity};
 use bitcraps_host::{Host, RelayOptions};
-use bitcraps_protocol::identity::Address;
+use bitcraps_protocol::identity::{Address, Keypair};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::sleep;
@@ -37,6 +37,7 @@ use self::monitor::Monitor;
 use crate::api::{Api, ApiError, ApiOptions};
 use crate::backup::target::{self, TargetError};
 use crate::backup::{Source, run_schedule};
+use crate::internet::{self, Internet, InternetConfig, InternetError, Via};
 use crate::plugin::Plugins;
 use crate::radio::{Radio, RadioError};
 use crate::task::blocking;
@@ -76,6 +77,7 @@ struct WebServer {
 /// A node's links, discovery and API.
 struct Services {
     tcp: Tcp,
+    internet: Option<Internet>,
     lan: Option<Lan>,
     radio: Option<Radio>,
     listens_on: Option<SocketAddr>,
@@ -112,6 +114,9 @@ pub enum RunError {
     /// Bluetooth is configured, but cannot be started.
     #[error(transparent)]
     Radio(#[from] RadioError),
+    /// Gateways are configured, but the links through them cannot be started.
+    #[error(transparent)]
+    Internet(#[from] InternetError),
 }
 
 impl Running {
@@ -151,7 +156,8 @@ impl Running {
         let handle = launched.host.handle();
 
         let (data_dir, auditor) = (&launched.home, launched.auditor.clone());
-        let services = Self::start_services(config, data_dir, &handle, auditor).await;
+        let services =
+            Self::start_services(config, data_dir, &handle, &launched.keypair, auditor).await;
         let mut services = match services {
             Ok(services) => services,
             Err(error) => return abort_start(launched.host, error).await,
@@ -207,7 +213,7 @@ impl Running {
         let options = RelayOptions {
             network: ticket.network,
             work_bits: ticket.work_bits,
-            keypair: identity.keypair,
+            keypair: identity.keypair.clone(),
             proof: identity.proof,
             mesh: mesh_policy(config),
         };
@@ -215,7 +221,8 @@ impl Running {
         let handle = host.handle();
         // A relay writes no audit log.
         let (auditor, _) = Auditor::new();
-        let services = Self::start_services(config, &data_dir, &handle, auditor).await;
+        let services =
+            Self::start_services(config, &data_dir, &handle, &identity.keypair, auditor).await;
         let services = match services {
             Ok(services) => services,
             Err(error) => return abort_start(host, error).await,
@@ -241,6 +248,7 @@ impl Running {
         config: &Config,
         data_dir: &DataDir,
         handle: &Handle,
+        keypair: &Keypair,
         auditor: Auditor,
     ) -> Result<Services, RunError> {
         let addresses = Addresses::of(config, data_dir)?;
@@ -253,6 +261,15 @@ impl Running {
             tcp.map_err(|source| RunError::Listen { at: at.unwrap_or(unspecified), source })?;
         let listens_on = tcp.local_addr();
         addresses.tell(&handle.links(), listens_on);
+        let internet = InternetConfig {
+            via: Via::of(config, data_dir)?,
+            keypair,
+            network: handle.status().network,
+            peers: addresses.iroh_peers().to_vec(),
+            limits: limits.clone(),
+            max_strangers: config.links.value,
+        };
+        let internet = start_internet(config, data_dir, handle, internet).await?;
         let options = ApiOptions {
             data_dir: data_dir.directory().to_owned(),
             tcp: config.api.value,
@@ -268,7 +285,7 @@ impl Running {
         }
         let lan = listens_on.and_then(|address| Lan::join(config, handle, address));
         let radio = Radio::start(config, handle)?;
-        Ok(Services { tcp, lan, radio, listens_on, api, limits })
+        Ok(Services { tcp, internet, lan, radio, listens_on, api, limits })
     }
 
     /// Returns the node's account address.
@@ -364,9 +381,36 @@ impl Running {
                 page.web.shut_down().await;
             }
         };
-        tokio::join!(radio, self.services.api.stop(), page, self.services.tcp.shut_down());
+        let internet = async {
+            if let Some(internet) = self.services.internet {
+                internet.shut_down().await;
+            }
+        };
+        tokio::join!(
+            radio,
+            internet,
+            self.services.api.stop(),
+            page,
+            self.services.tcp.shut_down()
+        );
         exit
     }
+}
+
+/// Starts the links through gateways, and remembers the settings once they have proved usable.
+async fn start_internet(
+    config: &Config,
+    data_dir: &DataDir,
+    handle: &Handle,
+    internet: InternetConfig<'_>,
+) -> Result<Option<Internet>, InternetError> {
+    // A ticket's gateways are optional, because its TCP addresses may work.
+    if !internet::IS_BUILT && config.via.value.as_ref().is_some_and(|via| !via.is_empty()) {
+        return Err(InternetError::NotBuilt);
+    }
+    let internet = internet::start(handle.links(), internet).await?;
+    Via::remember(config, data_dir)?;
+    Ok(internet)
 }
 
 /// Stops a node whose services failed to start, and returns `error`.

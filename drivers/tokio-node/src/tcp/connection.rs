@@ -1,4 +1,4 @@
-//! Runs one TCP connection as a link of the node.
+//! Runs one byte stream, such as a TCP connection, as a link of the node.
 
 use std::io;
 use std::sync::Arc;
@@ -10,9 +10,8 @@ use bitcraps_host::net::tcp::{
 use bitcraps_host::{LinkInbound, Links};
 use bitcraps_protocol::event::{Direction, Endpoint, LinkKind};
 use bytes::{Bytes, BytesMut};
-use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
 use tokio::net::TcpStream;
-use tokio::net::tcp::{ReadHalf, WriteHalf};
 use tokio::sync::{Notify, mpsc};
 use tokio::time::{sleep, timeout};
 
@@ -24,6 +23,25 @@ pub(super) async fn serve(
     links: &Links,
     limits: &Limits,
 ) {
+    let prepared = prepare(&stream);
+    // A link is opened even on failure, which answers the node's dial.
+    let watch = async |_: &LinkInbound| match prepared {
+        Ok(()) => std::future::pending().await,
+        Err(error) => error,
+    };
+    serve_halves(stream.split(), direction, endpoint, links, limits, watch).await;
+}
+
+/// Serves the halves of a byte stream as a link, until the stream ends, the node closes the link,
+/// or `watch` returns an error.
+pub(crate) async fn serve_halves(
+    (reader, writer): (impl AsyncRead + Unpin, impl AsyncWrite + Unpin),
+    direction: Direction,
+    endpoint: Endpoint,
+    links: &Links,
+    limits: &Limits,
+    watch: impl AsyncFnOnce(&LinkInbound) -> io::Error,
+) {
     let began = Instant::now();
     let (outgoing, frames) = mpsc::channel(OUTGOING_FRAMES);
     let sink = Box::new(Sink::new(move |frame| outgoing.try_send(frame).is_ok()));
@@ -33,16 +51,11 @@ pub(super) async fn serve(
     let mtu = u32::try_from(FRAME_BYTES).expect("a frame's length is a u32");
     let on_credit = move || on_credit.notify_one();
     let inbound = links.open(LinkKind::Stream, mtu, direction, endpoint, sink, on_credit);
-    let result = match prepare(&stream) {
-        Err(error) => Err(error),
-        Ok(()) => {
-            let (reader, writer) = stream.split();
-            tokio::select! {
-                result = receive(reader, &inbound, &credit, &limits.receiving) => result,
-                result = send(writer, frames, &inbound, limits) => result,
-                () = sleep(limits.lifetime(direction)) => Ok(()),
-            }
-        }
+    let result = tokio::select! {
+        result = receive(reader, &inbound, &credit, &limits.receiving) => result,
+        result = send(writer, frames, &inbound, limits) => result,
+        error = watch(&inbound) => Err(error),
+        () = sleep(limits.lifetime(direction)) => Ok(()),
     };
     let lived = began.elapsed();
     tracing::debug!(?result, ?lived, reason = ?reason.get(), "connection ended");
@@ -50,7 +63,7 @@ pub(super) async fn serve(
 
 /// Reads frames, with backpressure from the node, until the peer closes the connection.
 async fn receive(
-    mut reader: ReadHalf<'_>,
+    mut reader: impl AsyncRead + Unpin,
     inbound: &LinkInbound,
     credit: &Notify,
     limiter: &RateLimiter,
@@ -87,7 +100,7 @@ pub(crate) async fn deliver(mut frame: Bytes, inbound: &LinkInbound, credit: &No
 
 /// Writes the node's frames in batches until the node closes the link.
 async fn send(
-    mut writer: WriteHalf<'_>,
+    mut writer: impl AsyncWrite + Unpin,
     mut frames: mpsc::Receiver<Bytes>,
     inbound: &LinkInbound,
     limits: &Limits,

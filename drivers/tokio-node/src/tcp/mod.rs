@@ -11,6 +11,8 @@ use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
 
+#[cfg(feature = "internet")]
+pub(crate) use self::connection::serve_halves;
 pub(crate) use self::connection::{deliver, throttle};
 pub(crate) use self::listener::RebindingListener;
 pub use bitcraps_host::Links;

@@ -95,7 +95,10 @@ fn code_of(error: &(dyn std::error::Error + 'static)) -> Option<u8> {
             RunError::Launch(error) => exit::code_of(error),
             RunError::Home(error) => exit::code_of(error),
             RunError::Target(error) => Some(target(error)),
-            RunError::Listen { .. } | RunError::Api(_) | RunError::Radio(_) => Some(USAGE),
+            RunError::Listen { .. }
+            | RunError::Api(_)
+            | RunError::Radio(_)
+            | RunError::Internet(_) => Some(USAGE),
         };
     }
     exit::code_of(error)

@@ -46,6 +46,7 @@ pub(crate) async fn run(session: &Session) -> anyhow::Result<()> {
         let mut status = condition.status.clone();
         status.waiting_for = waiting_for;
         let mut text = words::status(&status, &labels);
+        text.push_str(&words::gateways(&condition.gateways));
         if condition.light_clients > 0 {
             let (all, subscribed) = (condition.light_clients, condition.subscribers);
             text.push_str(&format!("pages and light nodes: {all}, subscribed: {subscribed}\n"));

@@ -199,7 +199,7 @@ impl Status {
             link: known.link,
             transport: known.endpoint.transport,
             round_trip: known.round_trip,
-            endpoint: String::from_utf8_lossy(&known.endpoint.bytes).into_owned(),
+            endpoint: known.endpoint.to_string(),
             validator: index(&known.address.peer).map(|index| index.0),
             points: known.points,
         };

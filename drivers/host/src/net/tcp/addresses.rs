@@ -3,6 +3,7 @@
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, UdpSocket};
 use std::thread;
 
+use bitcraps_api::gateway::IrohEndpoint;
 use bitcraps_store::data_dir::{DataDir, DataDirError};
 
 use super::{REMIND, TcpConfig, endpoint_of};
@@ -16,8 +17,10 @@ use crate::runtime::known_validators::KnownValidators;
 pub struct Addresses {
     /// The configured public addresses; may be empty.
     advertised: Vec<String>,
-    /// The bootstrap peers.
+    /// The bootstrap peers on TCP.
     peers: Vec<String>,
+    /// The bootstrap peers behind gateways.
+    iroh_peers: Vec<IrohEndpoint>,
     /// The data directory that stores the port, if the port is automatic.
     port_store: Option<DataDir>,
 }
@@ -41,11 +44,18 @@ impl Addresses {
         peers.extend(KnownValidators::load(data_dir).addresses());
         peers.sort();
         peers.dedup();
+        let iroh_peers = peers.iter().filter_map(|peer| peer.parse().ok()).collect();
+        peers.retain(|peer| peer.parse::<IrohEndpoint>().is_err());
         let is_automatic = config.listen.source == Source::Default
             && data_dir.was_invited()
             && config.listen.value.is_some_and(|listen| listen.port() == 0);
         let port_store = is_automatic.then(|| data_dir.clone());
-        Ok(Self { advertised: config.advertise.value.clone(), peers, port_store })
+        Ok(Self { advertised: config.advertise.value.clone(), peers, iroh_peers, port_store })
+    }
+
+    /// Returns the bootstrap peers behind gateways.
+    pub fn iroh_peers(&self) -> &[IrohEndpoint] {
+        &self.iroh_peers
     }
 
     /// Returns the configuration of a transport that listens on `listen`.
@@ -179,6 +189,7 @@ mod tests {
         let addresses = |advertised: &[&str]| Addresses {
             advertised: advertised.iter().map(|it| (*it).to_owned()).collect(),
             peers: vec!["b.example:1".to_owned()],
+            iroh_peers: vec![],
             port_store: None,
         };
         assert_eq!(addresses(&[]).hints(None), ["b.example:1"]);
@@ -198,11 +209,28 @@ mod tests {
     }
 
     #[test]
+    fn iroh_peers_are_remembered_but_are_neither_tcp_peers_nor_hints() {
+        let home = tempfile::tempdir().unwrap();
+        let data_dir = DataDir::new(home.path());
+        let iroh = format!("{}@gateway.example:8443", "ab".repeat(32));
+        data_dir.remember_peer(&iroh).unwrap();
+        data_dir.remember_peer("a.example:1").unwrap();
+        let addresses = Addresses::of(&Config::embedded(home.path()), &data_dir).unwrap();
+        assert_eq!(addresses.iroh_peers(), [iroh.parse().unwrap()]);
+        assert_eq!(addresses.tcp(None).peers, ["a.example:1"]);
+        assert_eq!(addresses.hints(None), ["a.example:1"]);
+    }
+
+    #[test]
     fn the_last_port_is_reused_unless_it_is_taken() {
         let home = tempfile::tempdir().unwrap();
         let data_dir = DataDir::new(home.path());
-        let addresses =
-            Addresses { advertised: vec![], peers: vec![], port_store: Some(data_dir.clone()) };
+        let addresses = Addresses {
+            advertised: vec![],
+            peers: vec![],
+            iroh_peers: vec![],
+            port_store: Some(data_dir.clone()),
+        };
         let any = SocketAddr::from(([127, 0, 0, 1], 0));
         let chosen = || addresses.tcp(Some(any)).listen.unwrap();
         assert_eq!(chosen(), any);

@@ -18,6 +18,10 @@ use crate::config::{Config, Source};
 use lines::Lines;
 use repeats::{RateLimit, Repeats};
 
+/// Libraries that warn about routine events, such as a router that blocks UDP. A filter enables
+/// them by naming them.
+const QUIET: &str = "iroh=off,noq=off,netwatch=off,n0_dns_resolver=off";
+
 /// Installs the global logger. `default` replaces the filter if `config` does not set one.
 ///
 /// # Panics
@@ -28,7 +32,8 @@ pub fn start(config: &Config, default: Option<&str>) {
         Some(default) if config.log.source == Source::Default => default,
         Some(_) | None => &config.log.value,
     };
-    let filter = EnvFilter::try_new(filter).expect("the configuration checked it");
+    let filter =
+        EnvFilter::try_new(format!("{QUIET},{filter}")).expect("the configuration checked it");
     subscriber(filter, config.log_format.value, std::io::stderr, is_colourful()).init();
 }
 

@@ -21,6 +21,7 @@ use bitcraps_protocol::node::{LightNode, NoProof, Node, NotTaken};
 use bytes::Bytes;
 
 use crate::runtime::contacts::Contacts;
+use crate::runtime::gateways::Gateways;
 use crate::runtime::life::Phase;
 use crate::runtime::links::LinkSink;
 use crate::runtime::services::Services;
@@ -140,6 +141,7 @@ pub(crate) struct Shared {
     arrived: Condvar,
     /// Peer reachability, for the status and the log.
     pub(crate) contacts: Contacts,
+    pub(crate) gateways: Gateways,
     pub(crate) services: Services,
     pub(crate) phase: Phase,
 }

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
+use bitcraps_api::gateway::{IROH_TRANSPORT, PAGE_TRANSPORT};
 use bitcraps_protocol::node::Status;
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
@@ -10,8 +11,8 @@ use prometheus_client::metrics::info::Info;
 use prometheus_client::registry::Unit;
 
 use super::{FloatGauge, IntGauge, Label, OptionalGauge, Registrar};
-use crate::runtime::Handle;
 use crate::runtime::contacts::present;
+use crate::runtime::{Gateways, Handle};
 use crate::sys::{memory, process};
 
 /// Gauges that follow the node's status.
@@ -21,6 +22,8 @@ pub(super) struct Gauges {
     epoch: IntGauge,
     peers: IntGauge,
     links: Family<Label, IntGauge>,
+    gateways: Family<Label, IntGauge>,
+    iroh_refusals: Counter,
     light_clients: IntGauge,
     subscribers: IntGauge,
     final_block: OptionalGauge,
@@ -57,6 +60,9 @@ impl Gauges {
             epoch: reg.add("epoch", "Current validator set epoch"),
             peers: reg.add("peers", "Connected peers"),
             links: reg.add("links", "Connected peers by transport"),
+            gateways: reg.add("gateway_connected", "Whether a gateway is connected, 1 or 0"),
+            iroh_refusals: reg
+                .add("iroh_refusals", "Inbound iroh connections refused because of a limit"),
             light_clients: reg.add("light_clients", "Connected light nodes, including pages"),
             subscribers: reg.add("subscribers", "Light nodes to which changes are pushed"),
             final_block: reg.optional(
@@ -101,6 +107,7 @@ impl Gauges {
         let status = handle.status();
         let is_fresh = parts.iter().any(|(name, is_healthy)| name == "blocks" && *is_healthy);
         self.follow(&status, is_fresh);
+        self.follow_gateways(&status, handle.gateways());
         let standing = handle.standing();
         self.build_failures
             .inc_by(standing.build_failures.saturating_sub(self.build_failures.get()));
@@ -116,6 +123,24 @@ impl Gauges {
         self.memory.set(memory::resident_bytes().unwrap_or_default());
         self.files.set(process::open_files().unwrap_or_default());
         guard
+    }
+
+    fn follow_gateways(&self, status: &Status, gateways: &Gateways) {
+        let views = gateways.views();
+        if views.is_empty() {
+            return;
+        }
+        for view in views {
+            self.gateways.get_or_create(&[("gateway", view.gateway)]).set(view.connected.into());
+        }
+        let transports = [IROH_TRANSPORT, PAGE_TRANSPORT];
+        let links = status.peers.iter().filter(|peer| transports.contains(&peer.transport));
+        let (direct, relayed): (Vec<_>, Vec<_>) =
+            links.partition(|peer| gateways.route(peer.link).is_some_and(|it| it.is_direct));
+        for (name, links) in [("direct", direct), ("gateway", relayed)] {
+            self.links.get_or_create(&[("transport", name.to_owned())]).set(links.len() as u64);
+        }
+        self.iroh_refusals.inc_by(gateways.refusals().saturating_sub(self.iroh_refusals.get()));
     }
 
     /// Applies `status`. A recent block proves that a quorum exists, even if it is not connected

@@ -21,9 +21,19 @@ pub(crate) struct NodeFlags {
     /// or after `join` a free port that later starts reuse, or off if mobile]
     #[arg(long, value_name = "IP:PORT")]
     pub(crate) listen: Option<String>,
-    /// Initial peers to connect to, comma-separated [env: BITCRAPS_PEERS=]
+    /// Initial peers to connect to, comma-separated; with --via also KEY@GATEWAY, as their `status`
+    /// shows it [env: BITCRAPS_PEERS=]
     #[arg(long, value_name = "HOST:PORT", value_delimiter = ',', alias = "peer")]
     pub(crate) peers: Option<Vec<String>>,
+    /// Play across the internet through these gateways, comma-separated, each such as example.org
+    /// or 'example.org?token=TOKEN'. `public` selects the public relays of iroh's makers, and `off`
+    /// none. Remembered for later starts [env: BITCRAPS_VIA=] [default: those of the ticket]
+    #[arg(long, value_name = "GATEWAY|public|off", value_delimiter = ',')]
+    pub(crate) via: Option<Vec<String>>,
+    /// Also trust the root certificates in this PEM file for gateways. Remembered for later starts
+    /// [env: BITCRAPS_VIA_ROOTS=]
+    #[arg(long, value_name = "FILE")]
+    pub(crate) via_roots: Option<String>,
     /// Public addresses of this node, comma-separated; included in tickets [env:
     /// BITCRAPS_ADVERTISE=] [default: the listen address]
     #[arg(long, value_name = "HOST:PORT", value_delimiter = ',')]
@@ -104,7 +114,7 @@ pub(crate) struct NodeFlags {
     /// BITCRAPS_SESSION_TIMEOUT=] [default: off]
     #[arg(long, value_name = "TIME")]
     pub(crate) session_timeout: Option<String>,
-    /// Bandwidth limit for all TCP connections together, in megabits per second in each direction
+    /// Bandwidth limit for all TCP and iroh links together, in megabits per second in each direction
     /// [env: BITCRAPS_MAX_BANDWIDTH_MBPS=] [default: off]
     #[arg(long, value_name = "MBPS")]
     pub(crate) max_bandwidth_mbps: Option<String>,
@@ -118,6 +128,8 @@ impl NodeFlags {
             profile: flags.profile,
             listen: flags.listen,
             peers: flags.peers,
+            via: flags.via,
+            via_roots: flags.via_roots,
             advertise: flags.advertise,
             api: flags.api,
             monitor: flags.monitor,

@@ -1,5 +1,6 @@
 //! `doctor`: diagnoses a running or stopped node and its machine, and suggests fixes.
 
+mod gateways;
 mod machine;
 mod running;
 mod stopped;
@@ -54,6 +55,7 @@ pub(super) async fn diagnose(flags: Flags) -> Diagnosis {
         Ok(condition) => checks.extend(running::checks(&client, &condition).await),
         Err(error) => checks.extend(stopped::checks(&config, &data_dir, &error).await),
     }
+    checks.extend(gateways::checks(&client, &config, &data_dir).await);
     if let Ok(copies) = client.key_copies().await {
         let finding = match copies.problem {
             Some(problem) => Err((problem, super::game::page::REPAIR)),

@@ -105,6 +105,9 @@ fn reachability(condition: &ConditionView, inbound: f64) -> Finding {
     if inbound > 0.0 {
         return Ok("has accepted inbound connections".into());
     }
+    if condition.gateways.iter().any(|gateway| gateway.connected) {
+        return Ok("reachable through a gateway".into());
+    }
     let is_alone = condition.status.peers.is_empty();
     if is_alone || condition.status.validator.is_none() || condition.status.validators == 1 {
         return Ok("no inbound connections, and none are needed".into());

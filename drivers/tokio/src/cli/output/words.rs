@@ -2,6 +2,7 @@
 
 use std::fmt::Write as _;
 
+use bitcraps_host::api::GatewayView;
 use bitcraps_host::api::{
     HostedSummary, MarkView, Path, PeerView, PluginView, SeatView, StatusView, TableView,
     TransactionState, TransactionView,
@@ -114,6 +115,21 @@ pub(crate) fn status(view: &StatusView, labels: &Labels) -> String {
     text
 }
 
+/// Formats the state of each gateway, with the node's own address there.
+pub(crate) fn gateways(views: &[GatewayView]) -> String {
+    let mut text = String::new();
+    for view in views {
+        let state = match &view.problem {
+            Some(problem) => format!("{}; {}", problem.reason, problem.next),
+            None if view.connected => "connected".to_owned(),
+            None => "connecting".to_owned(),
+        };
+        line(&mut text, "gateway", &format!("{}: {state}", view.gateway));
+        line(&mut text, "", &format!("this node is {}", view.endpoint));
+    }
+    text
+}
+
 /// Formats a peer with its transport and round-trip time.
 fn peer(view: &PeerView, labels: &Labels) -> String {
     let role = view.validator.map_or(String::new(), |index| format!(", validator {index}"));
@@ -122,6 +138,11 @@ fn peer(view: &PeerView, labels: &Labels) -> String {
         Path::Ble => format!("at {}, ble", view.endpoint),
         Path::Other => format!("at {}", view.endpoint),
         Path::Relayed => "relayed".to_owned(),
+        Path::Direct => "direct, over iroh".to_owned(),
+        Path::Gateway => {
+            let gateway = view.endpoint.split_once('@').map_or("", |(_, gateway)| gateway);
+            format!("relayed by the gateway {gateway}")
+        }
     };
     let tenths = view.round_trip_us.map(|micros| micros.div_ceil(100));
     let time = tenths.map_or(String::new(), |it| format!(", {}.{} ms", it / 10, it % 10));

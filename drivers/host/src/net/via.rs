@@ -1,0 +1,122 @@
+//! The gateways that a node uses: those that its user named, and those of its ticket. A node
+//! contacts no others.
+
+use std::path::PathBuf;
+
+use bitcraps_api::gateway::{Gateway, TICKET_GATEWAYS};
+use bitcraps_store::data_dir::{DataDir, DataDirError};
+
+use crate::config::{Config, Source};
+
+/// The file with the last `via` from a flag or variable: one gateway per line, or [`OFF`].
+const GIVEN: &str = "via";
+/// The file with the path of the last `via_roots` from a flag or variable.
+const ROOTS: &str = "via-roots";
+/// The file with the gateways of the accepted ticket.
+const INVITED: &str = "ticket-gateways";
+const OFF: &str = "off";
+
+/// A node's gateways, from the settings, earlier runs and the accepted ticket.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Via {
+    /// The gateways, with their tokens; at most [`TICKET_GATEWAYS`].
+    pub gateways: Vec<Gateway>,
+    /// A PEM file with further root certificates.
+    pub roots: Option<PathBuf>,
+}
+
+impl Via {
+    /// Collects the gateways. The settings replace those of earlier runs, and precede the ticket's.
+    pub fn of(config: &Config, data_dir: &DataDir) -> Result<Self, DataDirError> {
+        let named = match config.via.value.clone() {
+            Some(none) if none.is_empty() => read(data_dir, GIVEN)?,
+            named => named,
+        };
+        let Some(mut gateways) = named else { return Ok(Self::default()) };
+        for invited in read(data_dir, INVITED)?.unwrap_or_default() {
+            match gateways.iter_mut().find(|named| named.is_same(&invited)) {
+                Some(named) if named.token().is_none() => *named = invited,
+                Some(_) => {}
+                None => gateways.push(invited),
+            }
+        }
+        gateways.truncate(TICKET_GATEWAYS);
+        let roots = match config.via_roots.source {
+            Source::Default if config.via_roots.value.is_none() => {
+                data_dir.read(ROOTS)?.filter(|path| !path.is_empty()).map(Into::into)
+            }
+            Source::Default | Source::Flag | Source::Environment | Source::File(_) => {
+                config.via_roots.value.clone()
+            }
+        };
+        Ok(Self { gateways, roots })
+    }
+
+    /// Stores the settings that came from a flag or variable, which the next start may omit.
+    pub fn remember(config: &Config, data_dir: &DataDir) -> Result<(), DataDirError> {
+        let is_given = |source: &Source| matches!(source, Source::Flag | Source::Environment);
+        if is_given(&config.via.source) {
+            let text = config.via.value.as_deref().map_or(OFF.into(), lines);
+            data_dir.write(GIVEN, text.as_bytes())?;
+        }
+        if is_given(&config.via_roots.source) {
+            // The next start may have another working directory.
+            let path = config.via_roots.value.as_ref().and_then(|it| it.canonicalize().ok());
+            data_dir.write(ROOTS, path.unwrap_or_default().to_string_lossy().as_bytes())?;
+        }
+        Ok(())
+    }
+
+    /// Stores the gateways of an accepted ticket. They replace those of an earlier ticket, and a
+    /// remembered `off`.
+    pub fn accept(gateways: &[Gateway], data_dir: &DataDir) -> Result<(), DataDirError> {
+        if gateways.is_empty() {
+            return Ok(());
+        }
+        if read(data_dir, GIVEN)?.is_none() {
+            data_dir.write(GIVEN, b"")?;
+        }
+        data_dir.write(INVITED, lines(gateways).as_bytes())
+    }
+}
+
+/// Reads a list of gateways, which is empty if the file is missing; `None` for `off`.
+fn read(data_dir: &DataDir, name: &str) -> Result<Option<Vec<Gateway>>, DataDirError> {
+    let text = data_dir.read(name)?.unwrap_or_default();
+    Ok((text != OFF).then(|| text.lines().filter_map(|line| line.parse().ok()).collect()))
+}
+
+fn lines(gateways: &[Gateway]) -> String {
+    gateways.iter().map(|gateway| gateway.with_token() + "\n").collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::config::{Flags, load};
+
+    #[test]
+    fn flag_is_remembered_and_precedes_the_ticket() {
+        let home = tempfile::tempdir().unwrap();
+        let data_dir = DataDir::new(home.path());
+        let start = |via: Option<&str>| {
+            let mut flags = Flags { data_dir: Some(home.path().into()), ..Flags::default() };
+            flags.layer.via = via.map(|via| vec![via.into()]);
+            let config = load(flags, []).unwrap().config;
+            Via::remember(&config, &data_dir).unwrap();
+            let gateways = Via::of(&config, &data_dir).unwrap().gateways;
+            gateways.iter().map(Gateway::with_token).collect::<Vec<_>>().join(" ")
+        };
+        let accept = || Via::accept(&["t.org?token=T".parse().unwrap()], &data_dir).unwrap();
+        assert_eq!(start(None), "");
+        assert_eq!(start(Some("a.org?token=A")), "a.org?token=A");
+        accept();
+        assert_eq!(start(None), "a.org?token=A t.org?token=T");
+        assert_eq!(start(Some("t.org")), "t.org?token=T");
+        assert_eq!(start(Some("t.org?token=NEW")), "t.org?token=NEW");
+        assert_eq!([start(Some("off")), start(None)], ["", ""]);
+        accept();
+        assert_eq!(start(None), "t.org?token=T");
+    }
+}

@@ -1,0 +1,122 @@
+//! The state of the iroh transport that the core does not know: the connection to each gateway,
+//! and whether each link is direct. The transport writes it, and the status and metrics read it.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use bitcraps_api::gateway::{Gateway, IrohEndpoint, NodeKeys, RelayKey};
+use bitcraps_api::{GatewayProblem, GatewayView};
+use bitcraps_protocol::event::LinkId;
+
+use crate::sys::sync::{Mutex, lock};
+
+/// A node's gateways and the routes of its iroh links. Empty if it has no gateway.
+#[derive(Debug, Default)]
+pub struct Gateways(Mutex<State>);
+
+#[derive(Debug, Default)]
+struct State {
+    keys: Option<NodeKeys>,
+    gateways: Vec<(Gateway, GatewayView)>,
+    routes: BTreeMap<LinkId, Route>,
+    validators: BTreeSet<RelayKey>,
+    refused: u64,
+}
+
+/// The route of an iroh link.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Route {
+    /// The peer's key, and the gateway at which the link was opened.
+    pub endpoint: IrohEndpoint,
+    /// Whether packets bypass the gateway.
+    pub is_direct: bool,
+}
+
+impl Gateways {
+    /// Records that the node starts connecting to `gateways` under `keys`.
+    pub fn start(&self, keys: NodeKeys, gateways: &[Gateway]) {
+        let entry = |gateway: &Gateway| {
+            let own = IrohEndpoint { key: keys.link, gateway: gateway.clone() };
+            (gateway.clone(), GatewayView::new(&own))
+        };
+        let mut state = lock(&self.0);
+        state.keys = Some(keys);
+        state.gateways = gateways.iter().map(entry).collect();
+    }
+
+    /// Returns the node's own keys, if it has a gateway.
+    pub fn keys(&self) -> Option<NodeKeys> {
+        lock(&self.0).keys
+    }
+
+    /// Returns the gateways with their tokens, for tickets.
+    pub fn with_tokens(&self) -> Vec<Gateway> {
+        lock(&self.0).gateways.iter().map(|(gateway, _)| gateway.clone()).collect()
+    }
+
+    /// Returns the state of each gateway.
+    pub fn views(&self) -> Vec<GatewayView> {
+        lock(&self.0).gateways.iter().map(|(_, view)| view.clone()).collect()
+    }
+
+    /// Records whether the node is connected to `gateway`, and clears its problem.
+    pub fn set_connected(&self, gateway: &Gateway, is_connected: bool) {
+        self.update(gateway, is_connected, None);
+        if is_connected {
+            tracing::info!(%gateway, "connected to a gateway");
+        }
+    }
+
+    /// Records why `gateway` cannot be used. Warns once per outage and kind of problem.
+    pub fn fails(&self, gateway: &Gateway, problem: &GatewayProblem) {
+        let before = self.update(gateway, false, Some(problem.clone()));
+        if before.is_none_or(|before| before.kind != problem.kind) {
+            let (reason, next) = (problem.reason.as_str(), problem.next.as_str());
+            tracing::warn!(%gateway, reason, next, "cannot use a gateway; retrying");
+        }
+    }
+
+    /// Updates a gateway's state, and returns its previous problem.
+    fn update(
+        &self,
+        gateway: &Gateway,
+        is_connected: bool,
+        problem: Option<GatewayProblem>,
+    ) -> Option<GatewayProblem> {
+        let mut state = lock(&self.0);
+        let (_, view) = state.gateways.iter_mut().find(|(known, _)| known.is_same(gateway))?;
+        view.connected = is_connected;
+        std::mem::replace(&mut view.problem, problem)
+    }
+
+    /// Whether a current validator has announced the link key `key`, in this or an earlier run.
+    pub fn is_validator(&self, key: RelayKey) -> bool {
+        lock(&self.0).validators.contains(&key)
+    }
+
+    pub(crate) fn set_validators(&self, keys: BTreeSet<RelayKey>) {
+        lock(&self.0).validators = keys;
+    }
+
+    /// Counts an inbound connection that was refused because of a limit.
+    pub fn count_refusal(&self) {
+        lock(&self.0).refused += 1;
+    }
+
+    /// Returns the number of inbound connections that were refused because of a limit.
+    pub fn refusals(&self) -> u64 {
+        lock(&self.0).refused
+    }
+
+    /// Returns the route of `link`, if it is an open iroh link.
+    pub fn route(&self, link: LinkId) -> Option<Route> {
+        lock(&self.0).routes.get(&link).cloned()
+    }
+
+    pub(crate) fn set_route(&self, link: LinkId, route: Route) {
+        lock(&self.0).routes.insert(link, route);
+    }
+
+    pub(crate) fn remove_route(&self, link: LinkId) {
+        lock(&self.0).routes.remove(&link);
+    }
+}

@@ -1,0 +1,115 @@
+//! Keeps a node connected to one gateway, and reports why it is not.
+//!
+//! iroh reconnects by itself, but its backoff grows to half a minute and cannot be reset. So the
+//! supervisor probes a lost gateway, and replaces the socket if the gateway is back before iroh is.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use bitcraps_host::Links;
+use bitcraps_host::api::GatewayProblem;
+use bitcraps_host::gateway::Gateway;
+use iroh::SecretKey;
+use tokio::sync::watch;
+use tokio::task::JoinSet;
+use tokio::time::{sleep, timeout};
+
+use crate::client::{Client, no_connection};
+use crate::socket::Socket;
+use crate::transport::Acceptor;
+
+/// The time that iroh gets to connect by itself, before a probe and after a successful one.
+const HEAD_START: Duration = Duration::from_millis(500);
+/// The interval between probes of an unreachable gateway, and of one that answers but is unusable.
+const RETRY_UNREACHABLE: Duration = Duration::from_secs(1);
+const RETRY_UNUSABLE: Duration = Duration::from_secs(5);
+/// The time for a new socket to come online. Without UDP, iroh first probes for 3 s.
+const ONLINE_TIMEOUT: Duration = Duration::from_secs(10);
+/// The time for which a replaced socket keeps its direct links, so that their peers are back at
+/// the gateway when they are dialled again.
+const HANDOVER: Duration = Duration::from_secs(8);
+
+/// The current socket of a gateway.
+#[derive(Clone)]
+pub(crate) struct Uplink {
+    pub(crate) socket: Arc<Socket>,
+    /// Whether the socket is offline and a probe has failed.
+    pub(crate) is_down: bool,
+}
+
+/// The task of one gateway.
+pub(crate) struct Supervisor {
+    pub(crate) client: Client,
+    pub(crate) gateway: Gateway,
+    pub(crate) key: SecretKey,
+    pub(crate) is_relay_only: bool,
+    pub(crate) links: Links,
+    pub(crate) acceptor: Acceptor,
+    pub(crate) uplink: watch::Sender<Uplink>,
+}
+
+impl Supervisor {
+    /// Runs until it is cancelled.
+    pub(crate) async fn run(self) {
+        let mut tasks = JoinSet::new();
+        loop {
+            let socket = self.uplink.borrow().socket.clone();
+            tasks.spawn(self.acceptor.clone().run(socket.clone(), self.uplink.subscribe()));
+            let replacement = self.follow(&socket).await;
+            self.uplink.send_replace(Uplink { socket: Arc::new(replacement), is_down: false });
+            tasks.spawn(async move {
+                // Once online, it would take the gateway's traffic from its replacement.
+                let _ = timeout(HANDOVER, socket.until_online(true)).await;
+                socket.endpoint.close().await;
+            });
+            while tasks.try_join_next().is_some() {}
+        }
+    }
+
+    /// Reports the state of `socket` until another one has come online in its place.
+    async fn follow(&self, socket: &Socket) -> Socket {
+        loop {
+            tokio::select! {
+                biased;
+                () = socket.until_online(true) => {}
+                replacement = self.recover() => return replacement,
+            }
+            self.uplink.send_modify(|uplink| uplink.is_down = false);
+            self.links.gateways().set_connected(&self.gateway, true);
+            socket.until_online(false).await;
+            self.links.gateways().set_connected(&self.gateway, false);
+        }
+    }
+
+    /// Waits until the gateway is usable, and returns a new socket that is online.
+    async fn recover(&self) -> Socket {
+        sleep(HEAD_START).await;
+        loop {
+            let problem = match self.reconnect().await {
+                Ok(socket) => return socket,
+                Err(problem) => problem,
+            };
+            self.uplink.send_modify(|uplink| uplink.is_down = true);
+            self.links.gateways().fails(&self.gateway, &problem);
+            let is_unreachable = matches!(problem.kind.as_str(), "name" | "connection");
+            sleep(if is_unreachable { RETRY_UNREACHABLE } else { RETRY_UNUSABLE }).await;
+        }
+    }
+
+    async fn reconnect(&self) -> Result<Socket, GatewayProblem> {
+        self.client.check(&self.gateway).await?;
+        sleep(HEAD_START).await;
+        let socket =
+            Socket::bind(&self.client, &self.gateway, self.key.clone(), self.is_relay_only);
+        let socket = socket.await.map_err(|error| no_connection(error.to_string()))?;
+        timeout(ONLINE_TIMEOUT, socket.until_online(true)).await.map_err(|_| {
+            let next = "check that any proxy in front of the gateway passes /ping and /relay";
+            GatewayProblem::new(
+                "protocol",
+                "it admits clients, but iroh cannot use it".into(),
+                next,
+            )
+        })?;
+        Ok(socket)
+    }
+}

@@ -1,0 +1,185 @@
+//! Tests with iroh's relay server on loopback.
+
+use std::net::{Ipv4Addr, SocketAddr};
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
+use std::sync::atomic::Ordering::Relaxed;
+use std::time::Duration;
+
+use bitcraps_host::Links;
+use bitcraps_host::gateway::{Gateway, IrohEndpoint};
+use bitcraps_host::inbox::Inbox;
+use bitcraps_protocol::identity::Keypair;
+use bitcraps_protocol::wire::Hash;
+use iroh_relay::server::{Access, AccessControl, ClientRequest, RelayConfig, Server, ServerConfig};
+use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+use tokio::sync::mpsc;
+use tokio::time::{sleep, timeout};
+
+use crate::{Client, Iroh, IrohConfig, Keys, Stream, connect};
+
+/// The timeout of every wait.
+const TIMEOUT: Duration = Duration::from_secs(60);
+
+/// Admits the token `right` while the flag is set.
+#[derive(Debug)]
+struct Admission(Arc<AtomicBool>);
+
+impl AccessControl for Admission {
+    async fn on_connect(&self, request: &ClientRequest) -> Access {
+        match self.0.load(Relaxed) && request.auth_token().as_deref() == Some("right") {
+            true => Access::Allow,
+            false => Access::Deny { reason: request.auth_token() },
+        }
+    }
+}
+
+struct Relay {
+    server: Server,
+    at: SocketAddr,
+    is_open: Arc<AtomicBool>,
+}
+
+impl Relay {
+    async fn start() -> Self {
+        let is_open = Arc::new(AtomicBool::new(true));
+        let mut relay = RelayConfig::new((Ipv4Addr::LOCALHOST, 0));
+        relay.access = Arc::new(Admission(is_open.clone()));
+        let mut config = ServerConfig::default();
+        config.relay = Some(relay);
+        let server = Server::spawn(config).await.unwrap();
+        Self { at: server.http_addr().unwrap(), server, is_open }
+    }
+
+    fn gateway(&self, token: &str) -> Gateway {
+        format!("http://{}?token={token}", self.at).parse().unwrap()
+    }
+}
+
+struct Node {
+    iroh: Iroh,
+    streams: mpsc::Receiver<Stream>,
+    links: Links,
+    _inbox: Inbox,
+}
+
+impl Node {
+    /// Starts a node without UDP that admits one stranger.
+    async fn start(seed: u8, gateways: &[Gateway]) -> Self {
+        let keys = Keys::derive(&Keypair::from_seed([seed; 32]), Hash([0; 32]));
+        let mut config = IrohConfig::new(Client::new(None).unwrap(), keys, gateways.to_vec());
+        (config.is_relay_only, config.max_strangers) = (true, 1);
+        let inbox = Inbox::new();
+        let links = Links::of(&inbox);
+        let (iroh, streams) = Iroh::start(links.clone(), config).await.unwrap();
+        Self { iroh, streams, links, _inbox: inbox }
+    }
+
+    async fn online(seed: u8, gateways: &[Gateway]) -> Self {
+        let node = Self::start(seed, gateways).await;
+        until(|| node.links.gateways().views().iter().all(|it| it.connected).then_some(())).await;
+        node
+    }
+
+    fn at(&self, gateway: &Gateway) -> IrohEndpoint {
+        IrohEndpoint { key: self.links.gateways().keys().unwrap().link, gateway: gateway.clone() }
+    }
+
+    /// Accepts the other end of `dialled`, and checks that bytes flow both ways.
+    async fn accept(&mut self, dialled: &mut Stream) -> Stream {
+        dialled.write_u8(1).await.unwrap();
+        let mut accepted = timeout(TIMEOUT, self.streams.recv()).await.unwrap().unwrap();
+        accepted.write_u8(2).await.unwrap();
+        assert_eq!([accepted.read_u8().await.unwrap(), dialled.read_u8().await.unwrap()], [1, 2]);
+        accepted
+    }
+}
+
+async fn until<T>(mut condition: impl FnMut() -> Option<T>) -> T {
+    let wait = async {
+        loop {
+            match condition() {
+                Some(value) => return value,
+                None => sleep(Duration::from_millis(10)).await,
+            }
+        }
+    };
+    timeout(TIMEOUT, wait).await.unwrap()
+}
+
+#[tokio::test]
+async fn stream_without_a_node_carries_more_than_its_window() {
+    let relay = Relay::start().await;
+    let gateways = [relay.gateway("right")];
+    let mut node = Node::online(1, &gateways).await;
+    let mut dialled = connect(&Client::new(None).unwrap(), &node.at(&gateways[0])).await.unwrap();
+    let mut accepted = node.accept(&mut dialled).await;
+    let (sent, mut received) = (vec![7; 300_000], Vec::new());
+    let send = async {
+        dialled.write_all(&sent).await.unwrap();
+        dialled.shutdown().await.unwrap();
+    };
+    tokio::join!(send, accepted.read_to_end(&mut received)).1.unwrap();
+    assert!(sent == received);
+}
+
+#[tokio::test]
+async fn wrong_token_is_reported_but_not_shown() {
+    let relay = Relay::start().await;
+    let node = Node::start(1, &[relay.gateway("wrong")]).await;
+    let problem = until(|| node.links.gateways().views().remove(0).problem).await;
+    assert_eq!(problem.kind, "access");
+    assert_eq!(problem.reason, "it denies access with this token (…)");
+}
+
+#[tokio::test]
+async fn gateway_that_is_unusable_at_the_start_is_picked_up() {
+    let relay = Relay::start().await;
+    let gateways = [relay.gateway("right")];
+    relay.is_open.store(false, Relaxed);
+    let mut late = Node::start(1, &gateways).await;
+    until(|| late.links.gateways().views().remove(0).problem).await;
+    relay.is_open.store(true, Relaxed);
+    until(|| late.links.gateways().views()[0].connected.then_some(())).await;
+    let other = Node::online(2, &gateways).await;
+    late.accept(&mut other.iroh.connect(&late.at(&gateways[0])).await.unwrap()).await;
+}
+
+#[tokio::test]
+async fn stranger_beyond_the_limit_is_refused() {
+    let relay = Relay::start().await;
+    let gateways = [relay.gateway("right")];
+    let (mut full, first, second) = tokio::join!(
+        Node::online(1, &gateways),
+        Node::online(2, &gateways),
+        Node::online(3, &gateways)
+    );
+    let at = full.at(&gateways[0]);
+    let mut dialled = first.iroh.connect(&at).await.unwrap();
+    let accepted = full.accept(&mut dialled).await;
+    let refused = async { second.iroh.connect(&at).await?.read_u8().await };
+    assert!(refused.await.is_err());
+    assert_eq!(full.links.gateways().refusals(), 1);
+    drop(accepted);
+    full.accept(&mut second.iroh.connect(&at).await.unwrap()).await;
+}
+
+#[tokio::test]
+async fn relayed_stream_is_given_up_with_its_gateway_and_the_redial_uses_the_other() {
+    let (doomed, other) = tokio::join!(Relay::start(), Relay::start());
+    let gateways = [doomed.gateway("right"), other.gateway("right")];
+    let (mut callee, caller) =
+        tokio::join!(Node::online(1, &gateways[..1]), Node::online(2, &gateways));
+    let at = callee.at(&gateways[0]);
+    let mut dialled = caller.iroh.connect(&at).await.unwrap();
+    let _accepted = callee.accept(&mut dialled).await;
+    doomed.server.shutdown().await.unwrap();
+    let mut routes = Vec::new();
+    timeout(TIMEOUT, dialled.route().watch(|route| routes.push(route.is_direct))).await.unwrap();
+    assert_eq!(routes, [false]);
+
+    let mut callee = Node::online(1, &gateways[1..]).await;
+    let mut dialled = caller.iroh.connect(&at).await.unwrap();
+    callee.accept(&mut dialled).await;
+    assert!(dialled.endpoint().gateway.is_same(&gateways[1]));
+}
