@@ -40,15 +40,23 @@ pub struct Endpoint {
     pub bytes: Bytes,
 }
 
-/// The transports whose endpoints hold a binary key and a gateway's address.
-const IROH: u8 = 2;
-const PAGE: u8 = 3;
+impl Endpoint {
+    /// The transport that dials nodes by key, through gateways. Other streams take precedence.
+    pub const IROH: u8 = 2;
+    /// The transport by which pages reach nodes. Nodes share such endpoints, and never dial them.
+    pub const PAGE: u8 = 3;
+
+    /// Whether a link of this kind at this endpoint is a radio: slow, and expensive to dial.
+    pub(crate) fn is_radio(&self, kind: LinkKind) -> bool {
+        kind == LinkKind::Datagram && !matches!(self.transport, Self::IROH | Self::PAGE)
+    }
+}
 
 /// Formats the address for people: `KEY@GATEWAY` if it holds a key, or else its bytes as text.
 impl fmt::Display for Endpoint {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         let keyed = match (self.transport, &self.bytes[..]) {
-            (IROH, bytes) | (PAGE, [0, bytes @ ..]) => bytes.split_first_chunk(),
+            (Self::IROH, bytes) | (Self::PAGE, [0, bytes @ ..]) => bytes.split_first_chunk(),
             _ => None,
         };
         match keyed {

@@ -14,9 +14,11 @@ use bitcraps_store::data_dir::DataDir;
 use crate::runtime::endpoint::lasting_address;
 
 const FILE: &str = "known-validators";
-/// The maximum number of stored validators; the rest are discovered through them. With four
-/// 160-byte addresses each, the file stays below the 16 KiB read limit.
+/// The maximum number of stored validators; the rest are discovered through them.
 const MAX_VALIDATORS: usize = 16;
+/// The maximum number of addresses of each. At 152 bytes, the file stays below the 16 KiB read
+/// limit.
+const MAX_ADDRESSES: usize = 6;
 
 /// The content of the file: one line per validator, with its key and its addresses.
 pub(crate) struct KnownValidators {
@@ -49,7 +51,8 @@ impl KnownValidators {
     /// Stores the current validators' announcements. One that is offline keeps its last addresses.
     pub(crate) fn update(&mut self, validators: BTreeMap<PeerId, Vec<Endpoint>>) {
         let known = validators.into_iter().filter_map(|(peer, endpoints)| {
-            let new: Vec<String> = endpoints.iter().filter_map(lasting_address).collect();
+            let new: Vec<String> =
+                endpoints.iter().filter_map(lasting_address).take(MAX_ADDRESSES).collect();
             Some((peer, if new.is_empty() { self.addresses.get(&peer)?.clone() } else { new }))
         });
         let addresses: BTreeMap<_, _> = known.take(MAX_VALIDATORS).collect();

@@ -41,13 +41,12 @@ impl Internet {
         config.max_strangers = max_strangers;
         let started = Iroh::start(links.clone(), config).await;
         let (iroh, streams) = started.map_err(InternetError::Start)?;
-        if let Some((own, gateway)) = links.gateways().keys().zip(via.gateways.first().cloned()) {
-            // One endpoint is enough, because a dial tries its key at all gateways.
-            links.reachable(IrohEndpoint { key: own.link, gateway }.to_endpoint());
+        if let Some(own) = links.gateways().keys() {
+            for gateway in via.gateways {
+                links.reachable(IrohEndpoint { key: own.link, gateway }.to_endpoint());
+            }
             peers.retain(|peer| peer.key != own.link);
         }
-        peers.sort_by_key(|peer| peer.key);
-        peers.dedup_by_key(|peer| peer.key);
         let shared = Arc::new(Shared { iroh, links, limits });
         let internet = Self { shared: shared.clone(), stop: Arc::new(watch::Sender::new(())) };
         internet.register_dialer();
