@@ -1,12 +1,13 @@
 //! Links between nodes, protocol violations by peers, and the responses to them.
 
+use alloc::string::String;
 use core::fmt;
 use core::time::Duration;
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
-use crate::wire::Malformed;
+use crate::wire::{Hash, Malformed};
 
 /// The driver's id for a connection between two nodes; never reused within a process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -48,6 +49,22 @@ impl Endpoint {
     /// Whether a link of this kind at this endpoint is a radio: slow, and expensive to dial.
     pub(crate) fn is_radio(&self, kind: LinkKind) -> bool {
         kind == LinkKind::Datagram && !matches!(self.transport, Self::IROH | Self::PAGE)
+    }
+}
+
+/// Formats the address for people: `KEY@GATEWAY` if it holds a key, or else its bytes as text.
+impl fmt::Display for Endpoint {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let keyed = match (self.transport, &self.bytes[..]) {
+            (Self::IROH, bytes) | (Self::PAGE, [0, bytes @ ..]) => bytes.split_first_chunk(),
+            _ => None,
+        };
+        match keyed {
+            Some((key, gateway)) => {
+                write!(formatter, "{}@{}", Hash(*key), String::from_utf8_lossy(gateway))
+            }
+            None => formatter.write_str(&String::from_utf8_lossy(&self.bytes)),
+        }
     }
 }
 
