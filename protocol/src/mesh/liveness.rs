@@ -141,7 +141,7 @@ impl Mesh {
     pub(super) fn check_liveness(&mut self, now: Time, link: LinkId) {
         while let Some(expiry) = self.links.get_mut(&link).and_then(|it| it.liveness.expire(now)) {
             match expiry {
-                Expiry::Acknowledge => self.acknowledge(now, link),
+                Expiry::Acknowledge => self.acknowledge_if_idle(now, link),
                 Expiry::Stalled => self.stalled(now, link),
                 Expiry::Dead => self.close(now, link, CloseReason::TimedOut),
             }
@@ -170,6 +170,14 @@ impl Mesh {
     pub(super) fn links_to(&self, peer: PeerId) -> impl Iterator<Item = (LinkId, &Link)> {
         let links = self.linked.get(&peer).into_iter().flatten();
         links.filter_map(|link| Some((*link, &**self.links.get(link)?)))
+    }
+
+    /// Sends an acknowledgement, or postpones it while it would only queue behind other frames.
+    fn acknowledge_if_idle(&mut self, now: Time, link: LinkId) {
+        match self.links.get_mut(&link) {
+            Some(known) if known.is_sending() => known.liveness.received(now),
+            Some(_) | None => self.acknowledge(now, link),
+        }
     }
 
     pub(super) fn acknowledge(&mut self, now: Time, link: LinkId) {

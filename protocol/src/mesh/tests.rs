@@ -103,6 +103,8 @@ fn everybody_on_a_ring_hears_everybody_once() {
     world.forget();
     for node in 0..6 {
         world.say(node, 0, "here");
+        // Authors that share a tree may have pruned it apart, which a graft repairs.
+        world.pass(Duration::from_secs(2));
         for other in (0..6).filter(|other| *other != node) {
             assert_eq!(world.read(other), [words(node, "here")]);
         }

@@ -82,7 +82,7 @@ fn to_file(config: &Config) -> String {
         |it: &Gateway| it.url() + &it.token().map_or(String::new(), |it| format!("?token={it}"));
     let gateways = |all: &[Gateway]| list(&all.iter().map(url).collect::<Vec<_>>());
     let name = |variant: &dyn std::fmt::Debug| format!("{variant:?}").to_lowercase().into();
-    let settings: [(&str, Value); 30] = [
+    let settings: [(&str, Value); 31] = [
         ("profile", name(&config.profile.value)),
         ("listen", or(config.listen.value, OFF)),
         ("peers", list(&config.peers.value)),
@@ -93,6 +93,7 @@ fn to_file(config: &Config) -> String {
         ("monitor", or(config.monitor.value, OFF)),
         ("web", or(config.web.value, OFF)),
         ("web_url", or(config.web_url.value.as_ref(), "")),
+        ("link_page", or(config.link_page.value.as_ref(), "")),
         ("chat", config.chat.value.into()),
         ("backup", or(config.backup.value.as_ref(), "")),
         ("history", name(&config.history.value)),

@@ -29,12 +29,28 @@ pub struct Via {
 impl Via {
     /// Collects the gateways. The settings replace those of earlier runs, and precede the ticket's.
     pub fn of(config: &Config, data_dir: &DataDir) -> Result<Self, DataDirError> {
+        Self::with_ticket(config, data_dir, &[])
+    }
+
+    /// Returns the result of [`of`](Self::of) after accepting a ticket's gateways, without storing
+    /// them.
+    pub fn with_ticket(
+        config: &Config,
+        data_dir: &DataDir,
+        ticket: &[Gateway],
+    ) -> Result<Self, DataDirError> {
         let named = match config.via.value.clone() {
-            Some(none) if none.is_empty() => read(data_dir, GIVEN)?,
+            Some(none) if none.is_empty() => {
+                read(data_dir, GIVEN)?.or_else(|| (!ticket.is_empty()).then(Vec::new))
+            }
             named => named,
         };
         let Some(mut gateways) = named else { return Ok(Self::default()) };
-        for invited in read(data_dir, INVITED)?.unwrap_or_default() {
+        let invited = match ticket {
+            [] => read(data_dir, INVITED)?.unwrap_or_default(),
+            ticket => ticket.to_vec(),
+        };
+        for invited in invited {
             match gateways.iter_mut().find(|named| named.is_same(&invited)) {
                 Some(named) if named.token().is_none() => *named = invited,
                 Some(_) => {}

@@ -277,6 +277,9 @@ impl Running {
             auditor,
         };
         let api = Api::start(handle.clone(), options).await?;
+        if let Some(page) = link_page(config, handle) {
+            api.service().links_to_page_at(page);
+        }
         if let Some(most) = config.max_games.value {
             api.service().limits_games(most);
         }
@@ -326,6 +329,11 @@ impl Running {
     /// Returns the public URL of the web page, if it is served.
     pub fn page_url(&self) -> Option<&str> {
         self.web.as_ref().map(|page| page.url.as_str())
+    }
+
+    /// Returns the URL with which invitation links start: a gateway's page, or the node's own.
+    pub fn link_page(&self) -> Option<&str> {
+        self.services.api.service().link_page()
     }
 
     /// Returns the address of the unauthenticated health and metrics listener, if any.
@@ -411,6 +419,14 @@ async fn start_internet(
     let internet = internet::start(handle.links(), internet).await?;
     Via::remember(config, data_dir)?;
     Ok(internet)
+}
+
+/// Returns the page for invitation links, if the node has gateways and it is not the node's own.
+fn link_page(config: &Config, handle: &Handle) -> Option<String> {
+    let gateways = handle.gateways().with_tokens();
+    let is_proxied = config.web.value.is_some() && config.web_url.value.is_some();
+    let served = gateways.iter().find(|it| it.serves_page() && !is_proxied).map(|it| it.url());
+    config.link_page.value.clone().filter(|_| !gateways.is_empty()).or(served)
 }
 
 /// Stops a node whose services failed to start, and returns `error`.
