@@ -326,7 +326,7 @@ impl Neighbour {
 fn mesh_messages_are_unchanged() {
     const ID: &str = "36e75f70fcfbab9fe080c0f01da81930";
     let mut neighbour = Neighbour::meet();
-    assert_eq!(neighbour.poll(), (vec!["07000100".into()], vec![]), "an introduction");
+    assert_eq!(neighbour.poll().0, ["07000100", "0400"], "an introduction and an acknowledgement");
     let message = b"one"[..].into();
     neighbour.handle(mesh::Input::Unicast { link: LINK, lane: Lane::Control, message });
     neighbour.broadcast(b"all");
@@ -343,9 +343,15 @@ fn mesh_messages_are_unchanged() {
     neighbour.say(&[3, 7, 1, 0, 1, 8]);
     let delivered = vec![(Bytes::from_static(&[9]), None), (Bytes::from_static(&[8]), Some(7))];
     assert_eq!(neighbour.poll(), (vec![], delivered));
+    neighbour.now = neighbour.now + Duration::from_secs(1);
+    neighbour.handle(mesh::Input::Tick);
+    assert_eq!(neighbour.poll().0, ["0400"], "an acknowledgement");
     neighbour.now = neighbour.now + Duration::from_secs(20);
     neighbour.handle(mesh::Input::Tick);
     assert_eq!(neighbour.poll().0, ["00"], "a ping");
+    let message = vec![0; 20_000].into();
+    neighbour.handle(mesh::Input::Unicast { link: LINK, lane: Lane::Sync, message });
+    assert_eq!(neighbour.poll().0[0], "0500", "the notice of a large message");
 }
 
 #[test]

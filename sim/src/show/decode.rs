@@ -164,6 +164,8 @@ fn mesh(packet: &Bytes) -> Option<(Payload, String)> {
         [3, attempt, hops, _tree, rest @ ..] => {
             Some((message(rest)?, format!("gossip, hop count {hops}, attempt {attempt}")))
         }
+        [4, 0] => Some(other(Topic::Link, "Acknowledgement")),
+        [5, 0] => Some(other(Topic::Link, "Notice of a large message")),
         [4, rest @ ..] => list("Announcement of gossip messages", rest),
         [5, rest @ ..] => list("Graft: request for gossip messages", rest),
         [6, tree] => Some(other(Topic::Link, &format!("Prune gossip tree {tree}"))),
