@@ -37,7 +37,7 @@ pub struct Config {
     pub ping_after: Duration,
     /// A link is closed if nothing arrives, or a frame stays unsent, for this long. The default of
     /// 45 s is well above the longest stall of a busy machine or a congested radio. While an
-    /// answer is due, a link that is not a radio is given up much sooner.
+    /// answer is due, a link that is not a radio is redialled much sooner.
     pub silence_timeout: Duration,
     /// The minimum interval between neighbour announcements; it backs off while many neighbours
     /// keep changing. With the default of 100 ms, startup needs only two announcements.

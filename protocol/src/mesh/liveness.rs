@@ -10,7 +10,7 @@
 //!
 //! A link whose answer is overdue is *stalled*. It may merely lead to an overloaded machine, so it
 //! stays open while the peer is dialled again. It is closed once another link to the peer works, or
-//! after [`STALLED`]. Radio links have only the silence timeout.
+//! by the silence timeout, which is all that radio links have.
 
 use core::time::Duration;
 
@@ -27,8 +27,6 @@ const ACKNOWLEDGE: Duration = Duration::from_secs(1);
 const ANSWER: Duration = Duration::from_millis(3_500);
 /// A second timer after that one. If this node was suspended, it reads its backlog meanwhile.
 const CONFIRM: Duration = Duration::from_millis(500);
-/// How long a stalled link stays open if no other replaces it.
-const STALLED: Duration = Duration::from_secs(12);
 /// Messages above this size, in bytes, are announced. It takes 3 s at 44 kbit/s.
 pub(super) const LARGE_BYTES: usize = 16 * 1024;
 
@@ -42,14 +40,14 @@ pub(super) struct Liveness {
     /// Whether a large message is arriving.
     is_receiving: bool,
     acknowledge_at: Option<Time>,
-    wait: Option<(Wait, Time)>,
+    wait: Option<Wait>,
 }
 
 /// The stage of waiting for an answer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Wait {
-    Due,
-    Overdue,
+    Due { until: Time },
+    Overdue { until: Time },
     Stalled,
 }
 
@@ -60,8 +58,6 @@ pub(super) enum Expiry {
     Acknowledge,
     /// The link has stalled.
     Stalled,
-    /// Close the link.
-    Dead,
 }
 
 impl Liveness {
@@ -99,32 +95,34 @@ impl Liveness {
         if self.is_receiving {
             self.received(now);
         } else if needs_answer && self.is_acknowledged {
-            self.wait.get_or_insert((Wait::Due, now + ANSWER + round_trip.saturating_mul(2)));
+            self.wait
+                .get_or_insert(Wait::Due { until: now + ANSWER + round_trip.saturating_mul(2) });
         }
     }
 
     pub(super) const fn is_stalled(&self) -> bool {
-        matches!(self.wait, Some((Wait::Stalled, _)))
+        matches!(self.wait, Some(Wait::Stalled))
     }
 
     pub(super) fn deadline(&self) -> Option<Time> {
-        self.wait.map(|(_, until)| until).into_iter().chain(self.acknowledge_at).min()
+        let until = match self.wait {
+            Some(Wait::Due { until } | Wait::Overdue { until }) => Some(until),
+            Some(Wait::Stalled) | None => None,
+        };
+        until.into_iter().chain(self.acknowledge_at).min()
     }
 
     /// Runs one expired timer.
     pub(super) fn expire(&mut self, now: Time) -> Option<Expiry> {
-        if let Some((wait, _)) = self.wait.filter(|(_, until)| *until <= now) {
-            match wait {
-                Wait::Due => self.wait = Some((Wait::Overdue, now + CONFIRM)),
-                Wait::Overdue => {
-                    self.wait = Some((Wait::Stalled, now + STALLED));
-                    return Some(Expiry::Stalled);
-                }
-                Wait::Stalled => {
-                    self.wait = None;
-                    return Some(Expiry::Dead);
-                }
+        match self.wait {
+            Some(Wait::Due { until }) if until <= now => {
+                self.wait = Some(Wait::Overdue { until: now + CONFIRM });
             }
+            Some(Wait::Overdue { until }) if until <= now => {
+                self.wait = Some(Wait::Stalled);
+                return Some(Expiry::Stalled);
+            }
+            Some(Wait::Due { .. } | Wait::Overdue { .. } | Wait::Stalled) | None => {}
         }
         self.acknowledge_at.take_if(|at| *at <= now).map(|_| Expiry::Acknowledge)
     }
@@ -143,7 +141,6 @@ impl Mesh {
             match expiry {
                 Expiry::Acknowledge => self.acknowledge_if_idle(now, link),
                 Expiry::Stalled => self.stalled(now, link),
-                Expiry::Dead => self.close(now, link, CloseReason::TimedOut),
             }
         }
     }

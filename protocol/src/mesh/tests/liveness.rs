@@ -53,20 +53,14 @@ fn silent_link_is_redialled_within_five_seconds_and_replaced_from_either_side() 
 }
 
 #[test]
-fn stalled_link_survives_an_overloaded_peer_but_not_a_dead_one() {
+fn stalled_link_survives_an_overloaded_peer() {
     let (mut world, near, far, _) = dialled();
     world.tell(near, Lane::Votes, Bytes::from("vote"));
-    for (end, frame) in pass_without(&mut world, 13_000, &[near, far]) {
+    for (end, frame) in pass_without(&mut world, 40_000, &[near, far]) {
         world.transit.entry(end).or_default().push_back(frame);
     }
     world.pass(Duration::from_secs(60));
     assert_eq!(world.links(0), [near.1]);
-
-    world.tell(near, Lane::Votes, Bytes::from("vote"));
-    pass_without(&mut world, 15_900, &[near, far]);
-    world.forget();
-    pass_without(&mut world, 200, &[near, far]);
-    assert!(world.outputs[0].ends_with(&timed_out(near)), "{:?}", world.outputs[0]);
 }
 
 #[test]

@@ -12,11 +12,11 @@ use super::same;
 
 pub(super) fn test(rng: &mut Rng) -> Result<()> {
     let config = Config { exchanges_contacts: false, ..Config::default() };
-    let (mut rig, peers) = (Rig::of_mesh(config, rng), Identity::many(5, rng));
+    let (mut rig, peers) = (Rig::of_mesh(config, rng), Identity::many(4, rng));
     let links = peers.iter().map(|peer| rig.connect(peer)).collect::<Result<Vec<_>>>()?;
-    let [released, replaced, dead, late, loaded] = links[..] else { unreachable!("five peers") };
+    let [released, replaced, late, loaded] = links[..] else { unreachable!("four peers") };
     rig.wait_ms(1_000 + rng.below(5_000))?;
-    for link in [replaced, dead, late, loaded] {
+    for link in [replaced, late, loaded] {
         rig.send(link, &Wire::Announce(Vec::new()))?;
     }
     rig.send(loaded, &Wire::Graft(Vec::new()))?;
@@ -27,15 +27,12 @@ pub(super) fn test(rng: &mut Rng) -> Result<()> {
     rig.wait_ms(4_000)?;
     let fresh = rig.connect(&peers[1])?;
     same("a replaced silent link", rig.closed(replaced), Some(CloseReason::TimedOut))?;
-    rig.wait_ms(11_999)?;
-    same("a silent link before 16 s", rig.closed(dead), None)?;
+    rig.wait_ms(12_000)?;
     rig.send(late, &Wire::Ping)?;
-    rig.wait_ms(1)?;
-    same("a silent link after 16 s", rig.closed(dead), Some(CloseReason::TimedOut))?;
     rig.wait_ms(15_000)?;
-    for (link, what) in
-        [(released, "an older release"), (late, "a late peer"), (loaded, "a sender")]
-    {
+    rig.connect(&peers[3])?;
+    same("a link that is busy, not silent", rig.closed(loaded), Some(CloseReason::Duplicate))?;
+    for (link, what) in [(released, "an older release"), (late, "a late peer")] {
         ensure!(rig.closed(link).is_none(), "the link to {what} is closed");
     }
     acknowledgements(&mut rig, fresh)
