@@ -27,7 +27,7 @@ pub(super) fn test(rng: &mut Rng) -> Result<()> {
     rig.wait_ms(4_000)?;
     let fresh = rig.connect(&peers[1])?;
     same("a replaced silent link", rig.closed(replaced), Some(CloseReason::TimedOut))?;
-    rig.wait_ms(12_000)?;
+    rig.wait_ms(10_000)?;
     rig.send(late, &Wire::Ping)?;
     rig.wait_ms(15_000)?;
     rig.connect(&peers[3])?;
@@ -38,7 +38,7 @@ pub(super) fn test(rng: &mut Rng) -> Result<()> {
     acknowledgements(&mut rig, fresh)
 }
 
-/// A message is acknowledged after one second, and a ping is not.
+/// A message is acknowledged after one second.
 fn acknowledgements(rig: &mut Rig<Mesh>, link: LinkId) -> Result<()> {
     same("acknowledgements after the handshake", rig.neighbour(link).acknowledgements, 1)?;
     rig.send(link, &Wire::Payload(Bytes::from_static(b"?")))?;
