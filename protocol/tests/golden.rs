@@ -541,8 +541,13 @@ fn subscription_messages_are_unchanged() {
         entries: List::new(vec![EntryProof::SameState, same]).unwrap(),
         receipts: List::new(vec![]).unwrap(),
     };
+    let page = bitcraps_protocol::event::Endpoint { transport: 3, bytes: b"\x01a:1"[..].into() };
     for (message, bytes) in [
         (PushMessage::Offer, vec![127, 0]),
+        (
+            PushMessage::Directory(List::new(vec![(PeerId([9; 32]), page)]).unwrap()),
+            [&[127, 3, 1][..], &[9; 32], &[3, 4, 1], b"a:1"].concat(),
+        ),
         (PushMessage::Subscribe(subscription), vec![127, 1, 2, 9, 2, 0, 5, 7, 1, 7, 1, 172, 2]),
         (
             PushMessage::Push(push.into()),

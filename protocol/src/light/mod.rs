@@ -33,8 +33,8 @@ use crate::receipt::Receipt;
 use crate::wire::List;
 
 pub use follower::{Follower, HEADERS, Judged, Lie, Proven};
-pub(crate) use push::PUSHED_RECEIPTS;
-pub use push::{EntryProof, Push, PushMessage, SUBSCRIBED_KEYS, Subscription};
+pub use push::{DIRECTORY_ENTRIES, EntryProof, Push, PushMessage, SUBSCRIBED_KEYS, Subscription};
+pub(crate) use push::{PUSHED_RECEIPTS, is_page_endpoint};
 pub use reaction::{Objection, Reaction, Reason, Settled};
 pub use recent::Recent;
 

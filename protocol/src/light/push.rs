@@ -13,6 +13,8 @@ use super::Trail;
 use crate::block::Height;
 use crate::chain::{Part, StateEntry, StateKey, StateProof, TableId};
 use crate::craps::Round;
+use crate::identity::PeerId;
+use crate::link::Endpoint;
 use crate::mesh::PAYLOAD_BYTES;
 use crate::receipt::Receipt;
 use crate::wire::{Hash, List, Malformed, decode, encode};
@@ -21,6 +23,12 @@ use crate::wire::{Hash, List, Malformed, decode, encode};
 pub const SUBSCRIBED_KEYS: usize = 4;
 /// The maximum number of receipts in a push. Further ones follow in the next push.
 pub(crate) const PUSHED_RECEIPTS: usize = 4;
+/// The maximum number of entries in a [`PushMessage::Directory`].
+pub const DIRECTORY_ENTRIES: usize = 32;
+/// The transport number of the endpoints at which pages reach a node.
+const PAGE_TRANSPORT: u8 = 3;
+/// The maximum size of such an endpoint, in bytes.
+const PAGE_ENDPOINT_BYTES: usize = 128;
 /// The first byte of a [`PushMessage`]. No other packet starts with it.
 const TAG: u8 = 127;
 
@@ -34,6 +42,14 @@ pub enum PushMessage {
     Subscribe(Subscription),
     /// The subscribed data after a final block.
     Push(Box<Push>),
+    /// The endpoints at which pages reach the sender and its neighbours. Sent in response to a
+    /// probe, and again after changes.
+    Directory(List<(PeerId, Endpoint), DIRECTORY_ENTRIES>),
+}
+
+/// Whether an endpoint belongs in a [`PushMessage::Directory`].
+pub(crate) fn is_page_endpoint(endpoint: &Endpoint) -> bool {
+    endpoint.transport == PAGE_TRANSPORT && endpoint.bytes.len() <= PAGE_ENDPOINT_BYTES
 }
 
 /// The data that a light node wants pushed.

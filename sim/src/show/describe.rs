@@ -58,6 +58,7 @@ pub(super) fn push_message(message: &PushMessage) -> Content {
     let summary = match message {
         PushMessage::Subscribe(_) => "Light node's subscription",
         PushMessage::Push(_) => "Push to a light node",
+        PushMessage::Directory(_) => "Directory of page endpoints",
         _ => "Offer of pushes",
     };
     Content { topic: Topic::Sync, summary: summary.to_owned(), fields: debug(message) }

@@ -41,6 +41,11 @@ pub(crate) const READS_SLICES: Packet =
 /// [`Offer`](light::PushMessage::Offer). Older releases treat it like [`READS_SLICES`].
 pub(crate) const PUSH_PROBE: Packet = Packet::AskPart { block: Hash([1; 32]), part: PartId::ROOT };
 
+/// Requests the receiver's [`Directory`](light::PushMessage::Directory) and its later changes.
+/// Older releases treat it like [`READS_SLICES`].
+pub(crate) const DIRECTORY_PROBE: Packet =
+    Packet::AskPart { block: Hash([2; 32]), part: PartId::ROOT };
+
 /// One message between two nodes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(not(feature = "simulation"), expect(unreachable_pub, reason = "for simulations"))]

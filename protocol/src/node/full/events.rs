@@ -4,6 +4,7 @@ use super::Node;
 use crate::consensus;
 use crate::event::{Event, RecordKey};
 use crate::journal::Entry;
+use crate::light::is_page_endpoint;
 use crate::mesh::{self, direct};
 use crate::node::common::mesh_io::mesh_input;
 use crate::time::{BlockTime, Time};
@@ -29,6 +30,9 @@ impl Node {
             }
             Event::SnapshotWanted => self.sync.request_snapshot(),
             Event::Tick => self.tick([true; 4]),
+            Event::Reachable { endpoint } if is_page_endpoint(&endpoint) => {
+                self.add_page_endpoint(endpoint);
+            }
             Event::LinkUp { .. }
             | Event::LinkDown { .. }
             | Event::Received { .. }
@@ -63,7 +67,7 @@ impl Node {
                 self.tick(due);
                 continue;
             }
-            if self.serve_subscribers() {
+            if self.serve_subscribers() || self.update_directory() {
                 continue;
             }
             self.update_rolls();

@@ -80,6 +80,7 @@ impl Node {
         match event {
             FromPeer::Up { link, peer } => {
                 self.on_member_up(link, peer.peer);
+                self.ask_for_directory(link);
                 if !self.privacy.is_private() {
                     self.on_link_up(link, peer.peer);
                 }

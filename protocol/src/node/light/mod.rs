@@ -85,6 +85,10 @@ pub struct LightNode {
     /// Queries for the node's own use, whose answers the driver does not get.
     internal: BTreeMap<QuestionId, Subject>,
     subscriber: Subscriber,
+    /// Whether new peers are asked for their directory.
+    wants_directory: bool,
+    /// The latest directory that the driver has not polled.
+    directory: Option<Vec<(PeerId, Endpoint)>>,
     pub(super) outbox: Outbox,
     messenger: Messenger,
     mutes: chat::Mutes,
@@ -142,6 +146,8 @@ impl LightNode {
             next_query: QuestionId(0),
             internal: BTreeMap::new(),
             subscriber: Subscriber::default(),
+            wants_directory: false,
+            directory: None,
             outbox: Outbox::new(signer.clone(), gap, now),
             messenger: Messenger::new(signer.clone(), bits, rng.fork("post"), now),
             signer,
@@ -165,6 +171,17 @@ impl LightNode {
         if let Err(Lie::Contradiction(reason)) = self.follower.expect_milestone(milestone) {
             self.halt(reason);
         }
+    }
+
+    /// Asks every peer that connects from now on for the endpoints at which pages reach it and its
+    /// neighbours. [`poll_directory`](Self::poll_directory) returns the responses.
+    pub const fn request_directories(&mut self) {
+        self.wants_directory = true;
+    }
+
+    /// Returns the latest list of page endpoints, once. It is a peer's unverified claim.
+    pub const fn poll_directory(&mut self) -> Option<Vec<(PeerId, Endpoint)>> {
+        self.directory.take()
     }
 
     /// See [`Node::faults`](super::Node::faults).

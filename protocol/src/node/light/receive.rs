@@ -10,7 +10,7 @@ use crate::keyring::{Heard, NetworkKey};
 use crate::light::PushMessage;
 use crate::mesh::{self, direct};
 use crate::node::common::mesh_io::{Delivery, FromMesh, FromPeer, suspicion};
-use crate::node::common::packet::Packet;
+use crate::node::common::packet::{DIRECTORY_PROBE, Packet};
 use crate::node::common::sealing::{Scope, Unsealed, learn_ends, unseal};
 
 impl LightNode {
@@ -28,6 +28,9 @@ impl LightNode {
                 self.notify(Notice::PeerUp { peer: peer.peer, link });
                 // The first request also identifies this node as a light node.
                 self.request_headers(link);
+                if self.wants_directory {
+                    self.unicast(link, &DIRECTORY_PROBE);
+                }
             }
             FromMesh::Peer(FromPeer::Down { link, peer }) => {
                 self.remove_peer(link);

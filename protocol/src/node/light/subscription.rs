@@ -16,7 +16,7 @@ use crate::craps::{Round, Table};
 use crate::event::{Fault, LinkId};
 use crate::light::{
     Found, Judged, Lie, LightAnswer, Proven, Push, PushMessage, SUBSCRIBED_KEYS, Subject,
-    Subscription,
+    Subscription, is_page_endpoint,
 };
 use crate::mesh::{self, Lane};
 use crate::node::common::packet::PUSH_PROBE;
@@ -30,6 +30,8 @@ const LEASE: Duration = Duration::from_secs(15);
 const RETRY_DELAY: Duration = Duration::from_secs(1);
 /// The work charged to a link for a receipt, in multiples of a header's: a quorum's signatures.
 const RECEIPT_COST: usize = 3;
+/// The work charged for a directory. A full node sends at most one per second.
+const DIRECTORY_COST: u64 = 500;
 /// The number of rounds that are remembered, and of receipts that wait for the driver.
 const ROUNDS: usize = 2 * Table::HISTORY;
 
@@ -205,6 +207,13 @@ impl LightNode {
                     feed.suspend(now);
                 }
             }
+            PushMessage::Directory(entries) if self.wants_directory => {
+                let mut entries = entries.into_vec();
+                entries.retain(|(_, endpoint)| is_page_endpoint(endpoint));
+                self.directory = Some(entries);
+                self.mesh.handle(now, mesh::Input::Spent { link, work: DIRECTORY_COST });
+            }
+            PushMessage::Directory(_) => self.penalise(link, Fault::Unsolicited),
             // Another light node can only send this after an offer.
             PushMessage::Subscribe(_) => self.penalise(link, Fault::Unsolicited),
             PushMessage::Push(push) if push.id == 0 || push.id > feed.id => {

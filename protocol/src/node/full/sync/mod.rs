@@ -2,6 +2,7 @@
 //! journal (`recovery.rs`), and serving light nodes (`serve_light.rs`) and their [`Subscribers`].
 
 mod clients;
+mod directory;
 mod fetcher;
 mod proofs;
 mod recovery;
@@ -19,10 +20,11 @@ use crate::consensus::{self, Block, Certified, Decided, Finalization};
 use crate::event::{Fault, LinkId, Notice};
 use crate::hooks::Hooks;
 use crate::identity::{NetworkId, PeerId};
-use crate::node::common::packet::{PUSH_PROBE, Packet, READS_SLICES};
+use crate::node::common::packet::{DIRECTORY_PROBE, PUSH_PROBE, Packet, READS_SLICES};
 use crate::receipt::Rolls;
 use crate::time::Time;
 use clients::LightClients;
+use directory::Directory;
 use fetcher::Fetcher;
 use proofs::ProofCache;
 pub use snapshots::SnapshotConfig;
@@ -37,6 +39,7 @@ pub(crate) struct StateSync {
     proofs: ProofCache,
     clients: LightClients,
     subscribers: Subscribers,
+    directory: Directory,
 }
 
 impl StateSync {
@@ -47,12 +50,14 @@ impl StateSync {
         hooks: Hooks,
     ) -> Self {
         let (snapshots, fetcher) = (Snapshots::new(config), Fetcher::new(config, network, hooks));
-        let (clients, subscribers) = Default::default();
-        Self { snapshots, fetcher, proofs: ProofCache::new(founders), clients, subscribers }
+        let (clients, subscribers, directory) = Default::default();
+        let proofs = ProofCache::new(founders);
+        Self { snapshots, fetcher, proofs, clients, subscribers, directory }
     }
 
     pub(crate) fn deadline(&self) -> Option<Time> {
-        self.fetcher.deadline().into_iter().chain(self.subscribers.deadline()).min()
+        let pushes = self.subscribers.deadline().into_iter().chain(self.directory.deadline());
+        pushes.chain(self.fetcher.deadline()).min()
     }
 
     /// Whether there may be something to push to subscribers.
@@ -169,6 +174,9 @@ impl Node {
         if (Packet::AskPart { block, part: id }) == PUSH_PROBE {
             return self.offer_pushes(link);
         }
+        if (Packet::AskPart { block, part: id }) == DIRECTORY_PROBE {
+            return self.on_directory_probe(link);
+        }
         let (part, refusal, searched) = self.sync.snapshots.part(self.now, link, block, id);
         let packet = part.map(|part| Packet::Part { block, answer: PartAnswer::Part(part) });
         if !packet.is_some_and(|packet| self.respond(link, &packet)) {
@@ -231,6 +239,7 @@ impl Node {
         self.drive_download(download::Input::LinkDown { link });
         self.sync.clients.remove(link);
         self.sync.subscribers.remove(link);
+        self.sync.directory.remove(link);
     }
 
     fn drive_download(&mut self, input: download::Input) {

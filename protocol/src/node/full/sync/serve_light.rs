@@ -73,6 +73,9 @@ impl Node {
     }
 
     pub(crate) fn on_push_message(&mut self, link: LinkId, message: PushMessage) {
+        if let PushMessage::Directory(entries) = message {
+            return self.on_directory(link, entries.into_vec());
+        }
         // Light nodes have no circuits, and only they are sent the other messages.
         let (PushMessage::Subscribe(subscription), Some(peer)) = (message, self.mesh.peer(link))
         else {

@@ -1,0 +1,137 @@
+//! The directory of page endpoints, with which a page finds other nodes.
+//!
+//! A node learns its own from [`Event::Reachable`](crate::event::Event::Reachable). Once a light
+//! node has asked for the directory, it asks its neighbours for theirs. Nodes never dial these
+//! endpoints, so they stay out of the mesh's address book. They are hints: nothing is signed.
+
+use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::vec::Vec;
+use core::time::Duration;
+
+use crate::event::{Endpoint, LinkId};
+use crate::identity::PeerId;
+use crate::light::{DIRECTORY_ENTRIES, PushMessage, is_page_endpoint};
+use crate::mesh::Lane;
+use crate::node::Node;
+use crate::node::common::packet::DIRECTORY_PROBE;
+use crate::time::Time;
+use crate::wire::List;
+
+/// The maximum number of endpoints of one node: its address, and a door at each gateway.
+const NODE_ENDPOINTS: usize = 5;
+/// The minimum interval between updates, so that a neighbour cannot flood the pages.
+const UPDATE_INTERVAL: Duration = Duration::from_secs(1);
+/// The work charged for a neighbour's list.
+const LIST_COST: u64 = 5;
+
+/// The page endpoints of this node and its neighbours, and the links that want them.
+#[derive(Debug, Default)]
+pub(super) struct Directory {
+    own: Vec<Endpoint>,
+    /// Whether a light node has ever asked.
+    is_wanted: bool,
+    /// The links that were asked, each with its peer's endpoints.
+    heard: BTreeMap<LinkId, Vec<Endpoint>>,
+    /// The links that have asked, and can therefore decode the response.
+    readers: BTreeSet<LinkId>,
+    /// Whether `own` has changed since the last update.
+    has_own_news: bool,
+    due: Option<Time>,
+    not_before: Time,
+}
+
+impl Directory {
+    pub(super) const fn deadline(&self) -> Option<Time> {
+        self.due
+    }
+
+    pub(super) fn remove(&mut self, link: LinkId) {
+        self.heard.remove(&link);
+        self.readers.remove(&link);
+    }
+
+    fn schedule_update(&mut self, now: Time) {
+        if !self.readers.is_empty() {
+            self.due = Some(self.not_before.max(now));
+        }
+    }
+}
+
+impl Node {
+    pub(crate) fn add_page_endpoint(&mut self, endpoint: Endpoint) {
+        let it = &mut self.sync.directory;
+        if it.own.len() < NODE_ENDPOINTS && !it.own.contains(&endpoint) {
+            it.own.push(endpoint);
+            it.has_own_news = true;
+            it.schedule_update(self.now);
+        }
+    }
+
+    /// Requests a neighbour's page endpoints, if a light node wants them.
+    pub(crate) fn ask_for_directory(&mut self, link: LinkId) {
+        let is_neighbour = self.mesh.peer(link).is_some() && !self.sync.is_light_link(link);
+        if self.sync.directory.is_wanted && is_neighbour {
+            self.sync.directory.heard.entry(link).or_default();
+            self.unicast(link, &DIRECTORY_PROBE);
+        }
+    }
+
+    pub(super) fn on_directory_probe(&mut self, link: LinkId) {
+        if self.mesh.peer(link).is_none() || !self.sync.directory.readers.insert(link) {
+            return;
+        }
+        self.send_directory(link);
+        if self.sync.is_light_link(link)
+            && !core::mem::replace(&mut self.sync.directory.is_wanted, true)
+        {
+            for link in self.links_and_circuits() {
+                self.ask_for_directory(link);
+            }
+        }
+    }
+
+    /// Stores the endpoints that a neighbour lists for itself.
+    pub(super) fn on_directory(&mut self, link: LinkId, entries: Vec<(PeerId, Endpoint)>) {
+        let sender = self.mesh.peer(link);
+        let own = entries.into_iter().filter(|it| Some(it.0) == sender && is_page_endpoint(&it.1));
+        let endpoints: Vec<Endpoint> = own.map(|it| it.1).take(NODE_ENDPOINTS).collect();
+        let it = &mut self.sync.directory;
+        if let Some(known) = it.heard.get_mut(&link).filter(|known| **known != endpoints) {
+            *known = endpoints;
+            it.schedule_update(self.now);
+        }
+        self.charge(link, LIST_COST);
+    }
+
+    /// Sends the update that is due. Returns whether one was.
+    pub(crate) fn update_directory(&mut self) -> bool {
+        let (now, it) = (self.now, &mut self.sync.directory);
+        if it.due.take_if(|due| *due <= now).is_none() {
+            return false;
+        }
+        it.not_before = now + UPDATE_INTERVAL;
+        let has_own_news = core::mem::take(&mut it.has_own_news);
+        for link in it.readers.clone() {
+            if has_own_news || self.sync.is_light_link(link) {
+                self.send_directory(link);
+            }
+        }
+        true
+    }
+
+    /// Sends this node's endpoints and, to a light node, its neighbours', validators first.
+    fn send_directory(&mut self, link: LinkId) {
+        let it = &self.sync.directory;
+        let mut nodes = Vec::new();
+        if self.sync.is_light_link(link) {
+            let heard = it.heard.iter().filter(|it| !it.1.is_empty());
+            let heard = heard.filter(|(link, _)| !self.sync.is_light_link(**link));
+            nodes.extend(heard.filter_map(|(link, known)| Some((self.mesh.peer(*link)?, known))));
+            nodes.sort_by_key(|(peer, _)| self.consensus.validators().index(peer).is_none());
+        }
+        let nodes = [(self.signer.peer(), &it.own)].into_iter().chain(nodes);
+        let entries = nodes.flat_map(|(peer, all)| all.iter().map(move |one| (peer, one.clone())));
+        let entries = List::new(entries.take(DIRECTORY_ENTRIES).collect()).expect("it is capped");
+        self.send(link, Lane::Sync, true, PushMessage::Directory(entries).encode());
+    }
+}
