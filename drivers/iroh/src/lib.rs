@@ -8,6 +8,7 @@
 //! The crate contacts only the given gateways, peers met there, and the system's name servers.
 
 mod client;
+mod door;
 mod keys;
 mod pool;
 mod socket;

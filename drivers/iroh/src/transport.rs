@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use bitcraps_host::Links;
 use bitcraps_host::gateway::{Gateway, IrohEndpoint, NodeKeys, RelayKey};
+use bitcraps_host::net::tcp::Limits;
 use futures_util::future::{join_all, select_ok};
 use iroh::SecretKey;
 use iroh::endpoint::{Incoming, IncomingAddr};
@@ -14,6 +15,7 @@ use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 
 use crate::client::Client;
+use crate::door;
 use crate::keys::{Keys, relay_key};
 use crate::pool::{Holder, Permit, Pool};
 use crate::socket::Socket;
@@ -46,6 +48,9 @@ pub struct IrohConfig {
     pub max_strangers: usize,
     /// Whether to open no UDP socket, so that every stream is relayed. Off by default.
     pub is_relay_only: bool,
+    /// The limits for web pages, if they are admitted, which only a full node can do. Off by
+    /// default.
+    pub pages: Option<Limits>,
 }
 
 /// A node's connections to its gateways. Dropping it stops accepting streams.
@@ -58,7 +63,7 @@ pub struct Iroh {
 impl IrohConfig {
     /// Returns a configuration with the default limits.
     pub fn new(client: Client, keys: Keys, gateways: Vec<Gateway>) -> Self {
-        Self { client, keys, gateways, max_strangers: 64, is_relay_only: false }
+        Self { client, keys, gateways, max_strangers: 64, is_relay_only: false, pages: None }
     }
 }
 
@@ -70,8 +75,9 @@ impl Iroh {
         links: Links,
         config: IrohConfig,
     ) -> io::Result<(Self, mpsc::Receiver<Stream>)> {
-        let IrohConfig { client, keys, gateways, max_strangers, is_relay_only } = config;
-        let own = NodeKeys { link: relay_key(keys.link.public()), door: None };
+        let IrohConfig { client, keys, gateways, max_strangers, is_relay_only, pages } = config;
+        let door = pages.is_some().then(|| relay_key(keys.door.public()));
+        let own = NodeKeys { link: relay_key(keys.link.public()), door };
         links.gateways().start(own, &gateways);
         let (accepted, streams) = mpsc::channel(1);
         let (handshakes, connections) = (Pool::new(HANDSHAKES), Pool::new(max_strangers));
@@ -83,6 +89,10 @@ impl Iroh {
             let socket = socket.map_err(|error| io::Error::other(format!("{gateway}: {error}")))?;
             let uplink = watch::Sender::new(Uplink { socket: Arc::new(socket), is_down: false });
             uplinks.push(uplink.subscribe());
+            if let Some(limits) = pages.clone() {
+                let (links, client, key) = (links.clone(), client.clone(), keys.door.clone());
+                tasks.spawn(door::serve(links, client, gateway.clone(), key, limits));
+            }
             let (client, links, acceptor) = (client.clone(), links.clone(), acceptor.clone());
             let supervisor =
                 Supervisor { client, gateway, key, is_relay_only, links, acceptor, uplink };

@@ -35,10 +35,19 @@ impl Internet {
         links: Links,
         config: InternetConfig<'_>,
     ) -> Result<Self, InternetError> {
-        let InternetConfig { via, keypair, network, mut peers, limits, max_strangers } = config;
+        let InternetConfig {
+            via,
+            keypair,
+            network,
+            mut peers,
+            limits,
+            max_strangers,
+            admits_pages,
+        } = config;
         let keys = Keys::derive(keypair, network);
         let mut config = IrohConfig::new(client(via.roots.as_deref())?, keys, via.gateways.clone());
         config.max_strangers = max_strangers;
+        config.pages = admits_pages.then(|| limits.clone());
         let started = Iroh::start(links.clone(), config).await;
         let (iroh, streams) = started.map_err(InternetError::Start)?;
         if let Some(own) = links.gateways().keys() {

@@ -60,6 +60,8 @@ pub(crate) struct InternetConfig<'a> {
     pub(crate) limits: Limits,
     /// The maximum number of inbound connections, not counting those of known validators.
     pub(crate) max_strangers: usize,
+    /// Whether pages may connect through the gateways.
+    pub(crate) admits_pages: bool,
 }
 
 /// Starts the links through the gateways in `config`, if there are any.

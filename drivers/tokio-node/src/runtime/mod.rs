@@ -261,13 +261,15 @@ impl Running {
             tcp.map_err(|source| RunError::Listen { at: at.unwrap_or(unspecified), source })?;
         let listens_on = tcp.local_addr();
         addresses.tell(&handle.links(), listens_on);
+        let status = handle.status();
         let internet = InternetConfig {
             via: Via::of(config, data_dir)?,
             keypair,
-            network: handle.status().network,
+            network: status.network,
             peers: addresses.iroh_peers().to_vec(),
             limits: limits.clone(),
             max_strangers: config.links.value,
+            admits_pages: !status.light && status.relay.is_none(),
         };
         let internet = start_internet(config, data_dir, handle, internet).await?;
         let options = ApiOptions {
@@ -461,6 +463,7 @@ impl WebServer {
         let web = web.map_err(|source| RunError::Listen { at, source })?;
         // Use the actual port, in case port 0 was requested.
         let url = url(web.local_addr());
+        Web::announce(&launched.host.handle().links(), &url);
         service.serves_page_at(url.clone());
         service.listens_for_pages_on(web.local_addr());
         Ok(Some(Self { web, url }))

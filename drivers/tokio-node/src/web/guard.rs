@@ -1,5 +1,5 @@
-//! Access control for the web page: a `Host` check against DNS rebinding, and a same-origin check
-//! for its WebSocket and its JSON routes.
+//! Access control for the web page: a `Host` check against DNS rebinding, a same-origin check for
+//! its JSON routes, and a check that admits the pages of nearby nodes to its WebSocket.
 
 use std::net::IpAddr;
 
@@ -29,7 +29,6 @@ impl AllowedHosts {
     /// another site could point its own name here (DNS rebinding) and so become same-origin.
     pub(super) fn host<'a>(&self, headers: &'a HeaderMap) -> Result<&'a str, &'static str> {
         let host = single_header(headers, &HOST).ok_or("the Host header is missing or invalid")?;
-        // The host is echoed in the content security policy, where `;` and `'` are syntax.
         let is_safe = |byte: u8| byte.is_ascii_alphanumeric() || b"-._:[]".contains(&byte);
         let name = host_name(host).filter(|name| !name.is_empty() && name.bytes().all(is_safe));
         if name.is_some_and(|name| self.allows(&name)) {
@@ -55,6 +54,53 @@ pub(super) fn is_same_origin(headers: &HeaderMap, host: &str) -> bool {
     origin.is_some_and(|(scheme, from)| {
         matches!(scheme, "http" | "https") && from.eq_ignore_ascii_case(host)
     })
+}
+
+/// Whether the page that sent the request may open a link: it is this node's, or comes from the
+/// local network, where another node may have served it.
+///
+/// A link carries no cookies or other rights, so the check only stops a site from reaching, through
+/// its visitor's browser, a node that it cannot reach itself.
+pub(super) fn may_link(headers: &HeaderMap, host: &str) -> bool {
+    let origin = single_header(headers, &ORIGIN).and_then(|it| it.strip_prefix("http://"));
+    let scope = |host| host_name(host).map_or(Scope::Public, |name| Scope::of(&name));
+    is_same_origin(headers, host)
+        || origin.is_some_and(|origin| scope(origin) <= scope(host).min(Scope::Local))
+}
+
+/// Whether `HOST:PORT` is on this machine or the local network.
+pub(super) fn is_local(address: &str) -> bool {
+    host_name(address).is_some_and(|name| Scope::of(&name) <= Scope::Local)
+}
+
+/// The extent of the network in which a host name is valid. `page/routes.js` has the same rule.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Scope {
+    Loopback,
+    Local,
+    Public,
+}
+
+impl Scope {
+    fn of(name: &str) -> Self {
+        let (is_loopback, is_local) = match name.trim_matches(['[', ']']).parse() {
+            Ok(IpAddr::V4(ip)) => {
+                // RFC 6598, which VPNs such as Tailscale use.
+                let is_shared = matches!(ip.octets(), [100, 64..128, ..]);
+                (ip.is_loopback(), ip.is_private() || ip.is_link_local() || is_shared)
+            }
+            Ok(IpAddr::V6(ip)) => (ip.is_loopback(), ip.is_unique_local()),
+            Err(_) => (
+                name == "localhost" || name.ends_with(".localhost"),
+                !name.contains('.') || LOCAL_SUFFIXES.iter().any(|it| name.ends_with(it)),
+            ),
+        };
+        match (is_loopback, is_local) {
+            (true, _) => Self::Loopback,
+            (false, true) => Self::Local,
+            (false, false) => Self::Public,
+        }
+    }
 }
 
 /// Returns a header's value if it occurs exactly once and is ASCII.
@@ -96,7 +142,30 @@ mod tests {
     }
 
     #[test]
-    fn websocket_requires_the_same_origin() {
+    fn links_are_for_pages_from_no_further_away_than_the_node() {
+        for (origin, host, is_allowed) in [
+            ("https://craps.example", "craps.example", true),
+            ("http://192.168.1.2:7713", "192.168.1.3:7713", true),
+            ("http://pi.local:7713", "[fd00::1]:7713", true),
+            ("http://127.0.0.1:1", "127.0.0.1:2", true),
+            ("http://localhost:1", "10.0.0.1:7713", true),
+            ("http://192.168.1.2:7713", "127.0.0.1:7713", false),
+            ("http://192.0.2.1:7713", "192.168.1.3:7713", false),
+            ("http://[2001:db8::1]", "192.168.1.3:7713", false),
+            ("http://10.0.0.1.other.example", "10.0.0.1:7713", false),
+            ("http://other.example", "craps.example", false),
+            ("null", "10.0.0.1:7713", false),
+        ] {
+            assert_eq!(
+                may_link(&headers(&[(ORIGIN, origin)]), host),
+                is_allowed,
+                "{origin} {host}"
+            );
+        }
+    }
+
+    #[test]
+    fn json_routes_require_the_same_origin() {
         let accepts = |origin| is_same_origin(&headers(&[(ORIGIN, origin)]), "192.0.2.1:7713");
         assert!(accepts("http://192.0.2.1:7713"));
         for origin in ["http://192.0.2.1", "http://evil.example", "null", "file://192.0.2.1:7713"] {

@@ -19,6 +19,7 @@ use std::time::Duration;
 
 use bitcraps_host::api::Service;
 use bitcraps_host::api::route::HEAD_TIMEOUT;
+use bitcraps_host::gateway::PageEndpoint;
 use bitcraps_host::net::tcp::{ACCEPT_PAUSE, ConnectionLimiter, Limits};
 use bitcraps_host::{Handle, Links};
 use bitcraps_protocol::chain::Genesis;
@@ -103,6 +104,19 @@ impl Web {
         let accepting = accept(listener, services, limiter, Arc::new(site), stop.subscribe());
         tokio::spawn(until(stop.subscribe(), accepting));
         Ok(Self { at, stop })
+    }
+
+    /// Lists the page's `url` in the node's directory if it is plain HTTP on the local network, so
+    /// that pages of other nodes can switch to this one.
+    pub(crate) fn announce(links: &Links, url: &str) {
+        let Some(host) = url.strip_prefix("http://").map(|it| it.trim_end_matches('/')) else {
+            return;
+        };
+        let has_port = host.rsplit_once(':').is_some_and(|(_, port)| port.parse::<u16>().is_ok());
+        let address = if has_port { host.to_owned() } else { format!("{host}:80") };
+        if guard::is_local(&address) {
+            links.reachable(PageEndpoint::Local(address).to_endpoint());
+        }
     }
 
     /// Returns the bound address.

@@ -21,13 +21,18 @@ use serde::Serialize;
 use tokio_tungstenite::tungstenite::handshake::derive_accept_key;
 
 use super::files::{self, File};
-use super::guard::{AllowedHosts, is_same_origin, single_header};
+use super::guard::{AllowedHosts, may_link, single_header};
 use super::routes::{PageRoute, Routes};
 use super::{Client, link};
 use crate::tcp::until;
 
 const LINK: &str = "/link";
 const NETWORK: &str = "/network.json";
+/// The content security policy, which `index.html` repeats for static hosts. Code and data come only
+/// from this origin. WebSockets may go anywhere, because tickets and peers name their addresses.
+const POLICY: &str = "default-src 'none'; script-src 'self' 'wasm-unsafe-eval'; style-src 'self'; \
+    img-src 'self' data: blob:; media-src 'self'; font-src 'self'; manifest-src 'self'; \
+    connect-src 'self' ws: wss:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
 
 pub(super) type HttpResponse = Response<Full<Bytes>>;
 
@@ -99,8 +104,7 @@ impl Site {
                 None => return error_response(StatusCode::NOT_FOUND, "not found"),
             },
         };
-        let policy = HeaderValue::from_str(&policy(&host)).expect("the host was checked");
-        answer.headers_mut().insert(CONTENT_SECURITY_POLICY, policy);
+        answer.headers_mut().insert(CONTENT_SECURITY_POLICY, HeaderValue::from_static(POLICY));
         with_security_headers(answer)
     }
 
@@ -122,10 +126,10 @@ impl Site {
             answer.headers_mut().insert(UPGRADE, HeaderValue::from_static("websocket"));
             return answer;
         };
-        if !is_same_origin(headers, host) {
+        if !may_link(headers, host) {
             return error_response(
                 StatusCode::FORBIDDEN,
-                "cross-origin WebSockets are not allowed",
+                "only pages of this node or of its local network may connect",
             );
         }
         let accept = derive_accept_key(key.as_bytes());
@@ -198,17 +202,6 @@ pub(super) fn file_response(file: &File, headers: &HeaderMap) -> HttpResponse {
     answer
 }
 
-/// Returns a content security policy that allows only this origin. The WebSocket is listed because
-/// not every browser counts it as `'self'`.
-fn policy(host: &str) -> String {
-    format!(
-        "default-src 'none'; script-src 'self' 'wasm-unsafe-eval'; style-src 'self'; \
-         img-src 'self' data: blob:; media-src 'self'; font-src 'self'; manifest-src 'self'; \
-         connect-src 'self' ws://{host} wss://{host}; base-uri 'none'; form-action 'none'; \
-         frame-ancestors 'none'"
-    )
-}
-
 fn json_response(answer: Answer) -> HttpResponse {
     let (Ok(status), Body::Json(json)) = (StatusCode::from_u16(answer.status), answer.body) else {
         unreachable!("the page's routes respond with JSON")
@@ -245,4 +238,17 @@ pub(super) fn with_security_headers(mut answer: HttpResponse) -> HttpResponse {
     let resource = HeaderName::from_static("cross-origin-resource-policy");
     headers.insert(resource, HeaderValue::from_static("same-origin"));
     answer
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn markup_has_the_same_policy_as_the_header() {
+        let page = str::from_utf8(&files::find("/").unwrap().plain).unwrap();
+        // Browsers ignore this directive in markup.
+        let policy = POLICY.strip_suffix("; frame-ancestors 'none'").unwrap();
+        assert!(page.contains(&format!("\"Content-Security-Policy\" content=\"{policy}\"")));
+    }
 }

@@ -75,7 +75,7 @@ async fn the_page_is_served_whole_guarded_and_only_under_names_of_its_own() {
     .await;
     let (head, page) = site.get("/", "").await;
     assert!(head.starts_with("http/1.1 200") && head.contains("content-type: text/html"), "{head}");
-    assert!(head.contains("default-src 'none'") && head.contains("ws://127.0.0.1 wss://127.0.0.1"));
+    assert!(head.contains("default-src 'none'") && head.contains("connect-src 'self' ws: wss:;"));
     assert!(page.starts_with(b"<!doctype html>"));
 
     let (head, packed) = site.get("/node.wasm", "Accept-Encoding: gzip, br\r\n").await;

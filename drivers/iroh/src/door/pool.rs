@@ -1,0 +1,217 @@
+//! The pages at one gateway. They show no IP address and their keys are free, so they share a
+//! bounded pool and one rate limit for new links.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use bitcraps_host::Links;
+use bitcraps_host::net::tcp::Limits;
+use iroh::EndpointId;
+use iroh_relay::protos::relay::ClientToRelayMsg;
+use tokio::sync::mpsc;
+use tokio::time::Instant;
+
+use super::datagram::Datagram;
+use super::page::Page;
+
+/// The maximum number of pages at one gateway. As many may connect at once.
+pub(super) const PAGES: usize = 128;
+/// The interval between new links after such a burst. It matches the node's limit per address.
+const OPEN_INTERVAL: Duration = Duration::from_millis(50);
+
+pub(super) struct Pool {
+    links: Links,
+    limits: Limits,
+    frames: mpsc::Sender<ClientToRelayMsg>,
+    control: mpsc::Sender<ClientToRelayMsg>,
+    pages: BTreeMap<EndpointId, Page>,
+    /// The time at which the whole burst of new links is available again.
+    refilled_at: Instant,
+}
+
+impl Pool {
+    pub(super) fn new(
+        links: Links,
+        limits: Limits,
+        frames: mpsc::Sender<ClientToRelayMsg>,
+        control: mpsc::Sender<ClientToRelayMsg>,
+    ) -> Self {
+        Self { links, limits, frames, control, pages: BTreeMap::new(), refilled_at: Instant::now() }
+    }
+
+    /// Handles a datagram. Anything but the next frame of an open or a new link closes that link.
+    pub(super) fn receive(&mut self, now: Instant, key: EndpointId, datagram: &[u8]) {
+        let (sequence, frame) = match Datagram::decode(datagram) {
+            Some(Datagram::Frame { sequence, frame }) => (sequence, frame),
+            Some(Datagram::Close) => return self.remove(key),
+            None => return self.close(key),
+        };
+        if sequence == 0 && !self.pages.contains_key(&key) && self.admit(now) {
+            let page = Page::open(now, key, &self.links, self.limits.clone(), self.frames.clone());
+            self.pages.insert(key, page);
+        }
+        if !self.pages.get_mut(&key).is_some_and(|page| page.receive(sequence, frame)) {
+            self.close(key);
+        }
+    }
+
+    /// Takes down the link of a page that has gone.
+    pub(super) fn remove(&mut self, key: EndpointId) {
+        self.pages.remove(&key);
+    }
+
+    /// Takes down a page's link, if it has one, and tells the page.
+    pub(super) fn close(&mut self, key: EndpointId) {
+        self.remove(key);
+        // Half of the queue stays free, so that a flood of strangers cannot displace a pong.
+        if self.control.capacity() > self.control.max_capacity() / 2 {
+            self.tell_relay(Datagram::Close.addressed_to(key));
+        }
+    }
+
+    /// Sends a message ahead of the frames, or drops it if the relay does not keep up.
+    pub(super) fn tell_relay(&self, message: ClientToRelayMsg) {
+        drop(self.control.try_send(message));
+    }
+
+    pub(super) fn keys(&self) -> impl Iterator<Item = EndpointId> {
+        self.pages.keys().copied()
+    }
+
+    /// Whether a new link may open. In a full pool, it replaces the oldest unfinished handshake.
+    fn admit(&mut self, now: Instant) -> bool {
+        let refilled_at = self.refilled_at.max(now) + OPEN_INTERVAL;
+        if refilled_at > now + OPEN_INTERVAL * PAGES as u32 {
+            return false;
+        }
+        self.refilled_at = refilled_at;
+        self.pages.retain(|_, page| !page.has_ended());
+        if self.pages.len() >= PAGES {
+            let unfinished = self.pages.iter().filter(|(_, page)| page.is_in_handshake());
+            let Some((&key, _)) = unfinished.min_by_key(|(_, page)| page.since) else {
+                return false;
+            };
+            self.close(key);
+        }
+        true
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use bitcraps_host::runtime::inbox::{Inbox, Input, Taken};
+    use bitcraps_protocol::event::{CloseReason, Event};
+    use iroh::SecretKey;
+
+    use super::super::datagram::MTU;
+    use super::super::page::QUEUED_FRAMES;
+    use super::*;
+
+    /// A pool between a node's inbox and the queues for the relay.
+    struct Door {
+        now: Instant,
+        pool: Pool,
+        inbox: Inbox,
+        frames: mpsc::Receiver<ClientToRelayMsg>,
+        control: mpsc::Receiver<ClientToRelayMsg>,
+    }
+
+    fn key(page: usize) -> EndpointId {
+        SecretKey::from_bytes(&[page as u8; 32]).public()
+    }
+
+    impl Door {
+        fn new() -> Self {
+            let inbox = Inbox::new();
+            let ((to_frames, frames), (to_control, control)) =
+                (mpsc::channel(8), mpsc::channel(16));
+            let pool = Pool::new(Links::of(&inbox), Limits::default(), to_frames, to_control);
+            Self { now: Instant::now(), pool, inbox, frames, control }
+        }
+
+        fn receive(&mut self, page: usize, sequence: u32, frame: &[u8]) {
+            self.pool.receive(self.now, key(page), &Datagram::Frame { sequence, frame }.encode());
+        }
+
+        /// Asserts that exactly these pages were told to close.
+        #[track_caller]
+        fn has_closed(&mut self, pages: &[usize]) {
+            let sent: Vec<_> = std::iter::from_fn(|| self.control.try_recv().ok()).collect();
+            let close = |page: &usize| Datagram::Close.addressed_to(key(*page));
+            assert_eq!(sent, pages.iter().map(close).collect::<Vec<_>>());
+        }
+
+        /// Waits for this many inputs of the node.
+        async fn inputs(&mut self, count: usize) -> Vec<Input> {
+            let mut all = Vec::new();
+            while all.len() < count {
+                tokio::task::yield_now().await;
+                let Taken::Inputs(inputs) = self.inbox.take(Duration::ZERO) else { panic!() };
+                all.extend(inputs);
+            }
+            all
+        }
+    }
+
+    #[tokio::test]
+    async fn lost_datagram_takes_the_link_down_before_the_node_sees_a_gap() {
+        let mut door = Door::new();
+        door.receive(1, 0, b"first");
+        let inputs = door.inputs(2).await;
+        let [Input::LinkUp(_), Input::Event(Event::Received { frame, .. })] = &inputs[..] else {
+            panic!("the link opens with its first frame")
+        };
+        assert_eq!(&frame[..], b"first");
+        door.receive(1, 2, b"third");
+        door.has_closed(&[1]);
+        assert!(matches!(door.inputs(1).await[..], [Input::Event(Event::LinkDown { .. })]));
+    }
+
+    #[tokio::test]
+    async fn frames_of_the_node_are_numbered_and_end_with_a_close() {
+        let mut door = Door::new();
+        door.receive(1, 0, b"first");
+        let Input::LinkUp(mut up) = door.inputs(1).await.remove(0) else { panic!() };
+        up.sink.send("a".into());
+        up.sink.send("b".into());
+        up.sink.close(CloseReason::Full);
+        drop(up);
+        for bytes in [&b"\0\0\0\0\0a"[..], b"\0\x01\0\0\0b", b"\x01"] {
+            let (dst_endpoint_id, datagrams) = (key(1), bytes.into());
+            let expected = ClientToRelayMsg::Datagrams { dst_endpoint_id, datagrams };
+            assert_eq!(door.frames.recv().await, Some(expected));
+        }
+    }
+
+    #[tokio::test]
+    async fn unknown_malformed_and_overflowing_links_are_closed() {
+        let mut door = Door::new();
+        door.receive(1, 7, b"from before a restart");
+        door.receive(2, 0, b"");
+        door.receive(3, 0, &[0; MTU as usize + 1]);
+        // Nothing is delivered while this task does not yield.
+        (0..8).for_each(|sequence| door.receive(4, sequence, &[0; MTU as usize]));
+        (0..QUEUED_FRAMES as u32).for_each(|sequence| door.receive(5, sequence, b"a"));
+        door.has_closed(&[1, 2, 3]);
+        door.receive(4, 8, b"a");
+        door.receive(5, QUEUED_FRAMES as u32, b"a");
+        door.has_closed(&[4, 5]);
+        assert_eq!(door.pool.keys().count(), 0);
+    }
+
+    #[tokio::test]
+    async fn full_pool_limits_new_links_and_evicts_only_unfinished_handshakes() {
+        let mut door = Door::new();
+        (0..PAGES).for_each(|page| door.receive(page, 0, b"a"));
+        (1..PAGES).for_each(|page| door.receive(page, 1, b"a"));
+        door.receive(200, 0, b"too soon");
+        door.has_closed(&[200]);
+        door.now += 2 * OPEN_INTERVAL;
+        door.receive(201, 0, b"a");
+        door.receive(201, 1, b"a");
+        door.has_closed(&[0]);
+        door.receive(202, 0, b"no room");
+        door.has_closed(&[202]);
+        assert_eq!(door.pool.keys().count(), PAGES);
+    }
+}
