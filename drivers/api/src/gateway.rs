@@ -11,7 +11,7 @@ use alloc::vec::Vec;
 use core::fmt;
 use core::str::FromStr;
 
-use bitcraps_protocol::link::Endpoint;
+use bitcraps_protocol::event::Endpoint;
 use bitcraps_protocol::wire::{Hash, List};
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};

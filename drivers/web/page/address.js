@@ -17,6 +17,8 @@ export function parseLink(link) {
   return {
     ticket: parts.find((part) => /ticket\d/i.test(part)) ?? null,
     table: Number(value('table')) || null,
+    /** The id of a network that this browser has joined, where one address serves many. */
+    game: value('game'),
     /** The secret of a host link. */
     host: value('host'),
     /** The key in a return link. */
@@ -34,9 +36,10 @@ export function askForTv(isOn) {
   location.hash = [...ownParts().filter((part) => part !== 'tv'), ...(isOn ? ['tv'] : [])].join('&');
 }
 
-/** Removes parts of the fragment, and optionally names a table in it. @param {RegExp} pattern @param {number | null} [table] */
-export function tidyAddress(pattern, table = null) {
-  const parts = ownParts().filter((part) => !pattern.test(part) && !(table && /^table=/i.test(part)));
+/** Removes parts of the fragment, and optionally names a table and a network in it. @param {RegExp} pattern @param {number | null} [table] @param {string | null} [game] */
+export function tidyAddress(pattern, table = null, game = null) {
+  const parts = ownParts().filter((part) => !pattern.test(part) && !(table && /^table=/i.test(part)) && !(game && /^game=/i.test(part)));
+  if (game) parts.unshift(`game=${game}`);
   if (table) parts.unshift(`table=${table}`);
   history.replaceState(null, '', location.pathname + location.search + (parts.length ? `#${parts.join('&')}` : ''));
 }

@@ -11,6 +11,7 @@ export const doorText = {
   copyByHand: 'Selected: copy it now',
   unreachable: 'The host’s computer is not answering. Check the Wi-Fi, then try again.',
   unsupported: 'The host’s version of BitCraps cannot do this.',
+  standalone: 'This works only on the page that the host’s own computer serves.',
 
   join: {
     invited: 'You’re invited to play',
@@ -21,6 +22,7 @@ export const doorText = {
     more: 'and {n} more',
     connecting: 'Finding the table…',
     slow: 'Still connecting. Check that the host’s computer is on, and that you’re on the same Wi-Fi.',
+    slowRelayed: 'Still connecting. Check your internet connection, and that the host’s computer is on.',
     join: 'Join with {n} chips',
     ask: 'Ask to join',
     take: 'Take {n} chips',
@@ -58,6 +60,11 @@ export const doorText = {
     noWasm: 'WebAssembly is switched off. On an iPhone in Lockdown Mode, allow this site under Website Settings in Safari’s page menu. Or open the link in another browser.',
     badLinkTitle: 'This link doesn’t work',
     badLink: 'Check that you have the whole link, or ask for it again.',
+    denied: 'The gateway is full, or no longer accepts this invitation. Try again, or ask the host for a new link.',
+    noGameTitle: 'You need an invitation',
+    noGame: 'Ask the host for a link, and open it in this browser. To host a game yourself, run “bitcraps host --via” with a gateway.',
+    noRoute: 'This invitation only works on the host’s local network. Open the link as the host sent it, or ask for one that was made with “--via”.',
+    framed: 'This page does not run inside another page. Open it in its own tab.',
     failedTitle: 'The table can’t be opened',
   },
 
@@ -74,6 +81,7 @@ export const doorText = {
   recovery: {
     title: 'Get your chips back',
     how: 'New phone, new browser or new address? The host can give you your chips back.',
+    standalone: 'The host has no spare keys for this address. Use the return link or the 24 words that you saved.',
     name: 'The name you played under',
     fullLabel: 'If others have your name, type it as the table shows it, such as Maya#1234.',
     ask: 'Ask the host',
@@ -110,6 +118,7 @@ export const doorText = {
     uncopied: 'The host has no spare key. With one, the host can give you your chips back, but could also use them. Never share the key of an installed node.',
     copyGone: 'The host no longer has your spare key. You can leave a new one under “Key and recovery” in the menu.',
     noCopies: 'This host keeps no spare keys. Save your return link or your 24 words.',
+    standalone: 'At this address, the host cannot keep a spare key for you. Save your return link or your 24 words.',
     addCopy: 'Leave a spare key with the host',
     removeCopy: 'Remove the spare key',
     secret: 'Anyone who sees this can take your chips.',
@@ -157,6 +166,7 @@ export const doorText = {
   host: {
     title: 'Host tools',
     stale: 'This host link no longer works. Open the one in the host’s terminal.',
+    standalone: 'Host tools work only on the page that your own computer serves. Open the host link in your terminal.',
     requests: 'Requests',
     noRequests: 'Nobody is waiting.',
     wantsIn: '{name} wants to join.',

@@ -15,9 +15,10 @@ import { rememberLink } from './invite.js';
 import { askToPersist, consentOf, copyState, findHolders, peerOf, reloadWithKey, setConsent, setCopy, switchKey, wasCopyRemoved } from './keys.js';
 import { findTables } from './lobby.js';
 import { PageNode } from './node.js';
+import { temporaryStore } from './profile.js';
 import { Recovery, describe, switchNotice } from './recovery.js';
 import { hasCode, retry, sleep } from './server.js';
-import { lasting } from './stored.js';
+import { lasting, setScope } from './stored.js';
 import { chips, say, sentence } from './text.js';
 import { Welcome } from './welcome.js';
 
@@ -29,11 +30,11 @@ import { Welcome } from './welcome.js';
 const POLL_MS = 1000;
 /** The delay after which the screen explains a slow connection. */
 const SLOW_MS = 10_000;
-/** The stored values that a spectator's node shares with the player's. */
-const OF_NETWORK = ['server', 'network', 'genesis', 'trail', 'keys'];
+/** The stored values that a spectator's node does not share with the player's. */
+const OF_PLAYER = /\.(key|proof|claims)$/;
 
 const words = doorText.join;
-const hadKey = lasting.get('key') !== null;
+const hadKey = (lasting.get('key') ?? lasting.get('latest')) !== null;
 /** The ticket that the node was opened with. */
 let ticket = arrival.ticket;
 
@@ -43,15 +44,13 @@ let ticket = arrival.ticket;
  * @param {boolean} isSpectator A spectator gets a temporary key, so that the player's tab plays on.
  */
 async function openNode(isSpectator) {
-  if (isSpectator) {
-    const items = new Map(OF_NETWORK.map((name) => [`bitcraps.${name}`, lasting.get(name)]));
-    /** @type {import('./node.js').Store} */
-    const store = { getItem: (name) => items.get(name) ?? null, setItem: (name, value) => void items.set(name, value), removeItem: (name) => void items.delete(name) };
-    return PageNode.open({ ticket, store, isExclusive: false });
-  }
-  if (hostLink.isHeld && !ticket && !arrival.table) ticket = (await hostLink.read().catch(() => null))?.ticket ?? null;
-  const node = await PageNode.open({ ticket });
-  if (!hadKey) setConsent(node, 'new');
+  if (!isSpectator && hostLink.isHeld && !ticket && !arrival.table) ticket = (await hostLink.read().catch(() => null))?.ticket ?? null;
+  const shared = (/** @type {string} */ name) => (OF_PLAYER.test(name) ? null : lasting.get(name.replace('bitcraps.', '')));
+  const node = await PageNode.open({ ticket, network: arrival.game, ...(isSpectator && { store: temporaryStore(shared), isExclusive: false }) });
+  setScope(node.scope ?? '');
+  // This drops a host link that cannot work here.
+  if (node.isStandalone && hostLink.isHeld) await hostLink.read().catch(() => {});
+  if (node.hasNewKey && !isSpectator) setConsent(node, 'new');
   return node;
 }
 
@@ -68,7 +67,8 @@ export async function enter(isSpectator) {
   /** @type {PageNode | undefined} */
   let node;
   window.addEventListener('hashchange', () => {
-    const { ticket: invitation, host, seed } = parseLink(location.hash);
+    const { ticket: invitation, host, seed, game } = parseLink(location.hash);
+    if (game && node?.isStandalone && game !== node.condition.network) return location.reload();
     // A spectator's key is temporary, so leaving the TV view needs the player's.
     if (isSpectator ? wantsTv() : !invitation && !host && !seed) return;
     if (!node || isSpectator) location.reload();
@@ -81,16 +81,20 @@ export async function enter(isSpectator) {
     screen.show({ asksName, button: words.connecting });
   }
   try {
+    // A static host may not send the header that forbids frames, in which another site could steer the player's taps.
+    if (window.top !== window) throw new Error(words.framed);
     node = await openNode(isSpectator);
     watchPrivacy(node, screen);
     const { table, greeting } = await (isSpectator ? watch(node) : new Entrance(node, screen).pass());
     // A link that is copied from the address bar must not carry the ticket on.
-    if (ticket && !isSpectator && node.key.isKept) tidyAddress(/ticket\d/i, table);
+    const game = node.isStandalone ? node.condition.network : null;
+    if ((ticket || game) && !isSpectator && node.key.isKept) tidyAddress(/ticket\d/i, table, game);
     screen.close();
     const isStale = arrival.host && !hostLink.isHeld;
-    return { node, table: table ?? (await onlyTable(node)), greeting: isStale ? doorText.host.stale : greeting };
+    return { node, table: table ?? (await onlyTable(node)), greeting: isStale ? doorText.host[node.isStandalone ? 'standalone' : 'stale'] : greeting };
   } catch (error) {
     if (typeof WebAssembly === 'undefined') screen.stop(words.noWasmTitle, words.noWasm);
+    else if (hasCode(error, 'no_game')) screen.stop(words.noGameTitle, sentence(error));
     else if (hasCode(error, 'bad_request')) screen.stop(words.badLinkTitle, `${sentence(error)} ${words.badLink}`);
     else screen.stop(words.failedTitle, sentence(error));
     return new Promise(() => {});
@@ -105,13 +109,14 @@ async function offerKey(node, seed) {
   await recovery.use(seed, 'link').catch((error) => recovery.fail(error));
 }
 
-/** Explains a private network to a page without its key. It causes no traffic. @param {PageNode} node @param {Welcome} screen */
+/** Explains a private network to a page without its key, and a gateway's refusal. It causes no traffic. @param {PageNode} node @param {Welcome} screen */
 function watchPrivacy(node, screen) {
   const timer = setInterval(() => {
-    const { trust, halted, waiting_for: cause } = node.condition;
+    const { trust, online, halted, waiting_for: cause } = node.condition;
     const isShutOut = /network is private/.test(cause);
     if (isShutOut) screen.stop(words.privateTitle, words.private);
-    if (isShutOut || trust || halted) clearInterval(timer);
+    else if (node.isRefused) screen.stop(words.failedTitle, words.denied);
+    if (isShutOut || node.isRefused || (trust && online) || halted) clearInterval(timer);
   }, 250);
 }
 
@@ -183,7 +188,7 @@ class Entrance {
   /** Reads the invitation's state and acts on it. Returns `null` to start over. @returns {Promise<Entry | null>} */
   async #step() {
     const { node, screen } = this;
-    const slow = setTimeout(() => screen.error(words.slow), SLOW_MS);
+    const slow = setTimeout(() => screen.error(node.isStandalone ? words.slowRelayed : words.slow), SLOW_MS);
     const [offer, own] = await Promise.all([retry(() => node.offer()), describe(node, node.key.peer)]);
     clearTimeout(slow);
     screen.error('');

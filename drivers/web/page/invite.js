@@ -10,8 +10,9 @@ import { isLoopback, pageUrl } from './address.js';
 import { copyable } from './device.js';
 import { h, s } from './dom.js';
 import { doorText } from './door-text.js';
+import { ticketFor } from './keys.js';
 import { retry } from './server.js';
-import { lasting } from './stored.js';
+import { ofGame } from './stored.js';
 
 /** @typedef {import('./node.js').PageNode} PageNode */
 
@@ -25,7 +26,7 @@ let known = null;
 /** Stores the group link, or with `null` forgets it. @param {string | null} link */
 export function rememberLink(link) {
   known = link;
-  lasting.set('link', link);
+  ofGame.set('link', link);
 }
 
 /**
@@ -35,7 +36,7 @@ export function rememberLink(link) {
  * @returns {Promise<{link: string, code: SVGSVGElement} | null>}
  */
 export async function joinCode(node) {
-  const link = lasting.get('link') ?? known;
+  const link = ofGame.get('link') ?? known;
   if (!link || !(await retry(() => node.isLinkOpen(link)).catch(() => false))) return null;
   return { link, code: qrCode(node, link, words.code) };
 }
@@ -65,5 +66,6 @@ export async function invitation(node, table) {
   const group = await joinCode(node);
   if (group) return [h('p', {}, words.group), ...shareable(node, 'invite-link', group.link)];
   if (node.privateTicket()) return [h('p', {}, words.private)];
-  return [h('p', {}, words.watch), ...shareable(node, 'invite-link', pageUrl() + (table === null ? '' : `#table=${table}`))];
+  const fragment = [table !== null && `table=${table}`, ticketFor(node)].filter(Boolean).join('&');
+  return [h('p', {}, words.watch), ...shareable(node, 'invite-link', pageUrl() + (fragment && `#${fragment}`))];
 }

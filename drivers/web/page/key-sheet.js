@@ -11,7 +11,7 @@ import { h, put } from './dom.js';
 import { doorText } from './door-text.js';
 import { action } from './forms.js';
 import { qrCode } from './invite.js';
-import { consentOf, copyState, formerKeys, peerOf, reloadWithKey, returnLink, setConsent, setCopy, wasCopyRemoved } from './keys.js';
+import { consentOf, copyState, otherKeys, peerOf, reloadWithKey, returnLink, setConsent, setCopy, wasCopyRemoved } from './keys.js';
 import { Recovery, describe } from './recovery.js';
 import { Sheet } from './sheet.js';
 import { chips, say, sentence } from './text.js';
@@ -101,14 +101,14 @@ export class KeySheet {
       this.#copy.querySelector('button')?.focus();
     };
     put(this.#copy,
-      h('p', { id: 'copy-state', role: 'status' }, isStored ? words.copied : state?.enabled ? words.uncopied : words.noCopies),
+      h('p', { id: 'copy-state', role: 'status' }, isStored ? words.copied : state?.enabled ? words.uncopied : node.isStandalone ? words.standalone : words.noCopies),
       (isStored || state?.enabled) && action(this.#sheet, isStored ? words.removeCopy : words.addCopy, toggle, { id: 'copy-toggle', class: isStored ? null : 'primary' }));
   }
 
   async #drawFormer() {
     const { node } = this.game;
     const buttons = [];
-    for (const seed of formerKeys()) {
+    for (const seed of otherKeys(node)) {
       const { exists, name, balance } = await describe(node, peerOf(node, seed));
       if (exists) buttons.push(action(this.#sheet, say(words.switchTo, { name, n: chips(balance) }), () => this.#recovery().use(seed)));
     }

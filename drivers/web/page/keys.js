@@ -13,7 +13,7 @@ import { pageUrl } from './address.js';
 import { doorText } from './door-text.js';
 import { Refused } from './node.js';
 import { hasCode, post, retry, sleep } from './server.js';
-import { lasting } from './stored.js';
+import { lasting, ofGame } from './stored.js';
 
 /** @typedef {import('./node.js').PageNode} PageNode */
 /** @typedef {{peer: string, called: string}} Holder A player whose key the server has. */
@@ -32,21 +32,21 @@ const random = () => Array.from(crypto.getRandomValues(new Uint8Array(32)), (byt
 /** @param {PageNode} node @param {Consent} value */
 export function setConsent(node, value) {
   consent = `${node.key.peer} ${value}`;
-  lasting.set('copy', consent);
+  ofGame.set('copy', consent);
 }
 
 /** Returns `null` for a key of unknown origin. @param {PageNode} node */
 export function consentOf(node) {
-  const [peer, value] = (consent ?? lasting.get('copy') ?? '').split(' ');
+  const [peer, value] = (consent ?? ofGame.get('copy') ?? '').split(' ');
   return peer === node.key.peer ? /** @type {Consent} */ (value) : null;
 }
 
 /** The copies that this browser has seen stored, each as the player's key and the server's. */
-const seenCopies = () => lasting.get('copies-seen')?.split(' ') ?? [];
+const seenCopies = () => ofGame.get('copies-seen')?.split(' ') ?? [];
 
 /** @param {string} peer @param {string} to The server's key for deposits. */
 function rememberCopy(peer, to) {
-  lasting.set('copies-seen', [...new Set([...seenCopies(), `${peer}@${to}`])].slice(-MAX_SEEN).join(' '));
+  ofGame.set('copies-seen', [...new Set([...seenCopies(), `${peer}@${to}`])].slice(-MAX_SEEN).join(' '));
 }
 
 /**
@@ -125,13 +125,29 @@ export const seedOf = (node) => node.seedOf(node.key.words());
 /** Throws if the seed is damaged. @param {PageNode} node @param {string} seed @returns {string} */
 export const peerOf = (node, seed) => node.tool({ tool: 'key', seed }).peer;
 
-/** Returns a link that contains the player's key and, in a private network, a ticket. @param {PageNode} node @param {number | null} table */
+/** The ticket without which a link to this page does not lead into the network, if any. @param {PageNode} node */
+export const ticketFor = (node) => (node.isStandalone ? node.accessTicket() : node.privateTicket());
+
+/** Returns a link that contains the player's key and any ticket that it needs to reach the network. @param {PageNode} node @param {number | null} table */
 export function returnLink(node, table) {
-  return `${pageUrl()}#${[`key=${seedOf(node)}`, table && `table=${table}`, node.privateTicket()].filter(Boolean).join('&')}`;
+  return `${pageUrl()}#${[`key=${seedOf(node)}`, table && `table=${table}`, ticketFor(node)].filter(Boolean).join('&')}`;
 }
 
+/** @param {string} text */
+const isSeed = (text) => /^[\da-f]{64}$/.test(text);
+
 /** The seeds of the keys that this browser used before. @returns {string[]} */
-export const formerKeys = () => (lasting.get('former') ?? '').split(' ').filter((seed) => /^[\da-f]{64}$/.test(seed));
+const formerKeys = () => (ofGame.get('former') ?? '').split(' ').filter(isSeed);
+
+/**
+ * The former keys and, where networks have keys of their own, the one from when a node served this address.
+ *
+ * @param {PageNode} node
+ */
+export function otherKeys(node) {
+  const shared = node.scope ? [lasting.get('key'), lasting.get('former')].join(' ').split(' ').filter(isSeed) : [];
+  return [...new Set([...formerKeys(), ...shared])].filter((seed) => seed !== seedOf(node));
+}
 
 /**
  * Plays on with another key. The current one is listed in {@link formerKeys}, even if it has no account
@@ -144,10 +160,10 @@ export async function switchKey(node, seed) {
   if (node.condition.halted) throw new Refused('halted', doorText.recovery.halted);
   const [current, { words }] = [seedOf(node), node.tool({ tool: 'key', seed })];
   if (seed === current) return;
-  const former = [...new Set([...formerKeys(), current, lasting.get('key') ?? current])];
-  if (!lasting.set('former', former.join(' ')) && node.key.isKept) throw new Refused('failed', doorText.recovery.storageFull);
+  const former = [...new Set([...formerKeys(), current, ofGame.get('key') ?? current])];
+  if (!ofGame.set('former', former.join(' ')) && node.key.isKept) throw new Refused('failed', doorText.recovery.storageFull);
   await node.key.restore(words);
-  if (node.key.isKept) lasting.set('former', former.filter((other) => other !== seed).join(' '));
+  if (node.key.isKept) ofGame.set('former', former.filter((other) => other !== seed).join(' '));
   askToPersist();
 }
 
@@ -160,7 +176,7 @@ export function askToPersist() {
 export function reloadWithKey(node, fragment = location.hash.slice(1)) {
   // Without storage, only the address survives a reload.
   if (!node.key.isKept && !/(^|&)key=/i.test(fragment)) {
-    const parts = [fragment, `key=${seedOf(node)}`, !/ticket\d/i.test(fragment) && node.privateTicket()];
+    const parts = [fragment, `key=${seedOf(node)}`, !/ticket\d/i.test(fragment) && ticketFor(node)];
     history.replaceState(null, '', `#${parts.filter(Boolean).join('&')}`);
   }
   location.reload();

@@ -1,13 +1,21 @@
 // @ts-check
 /**
  * The page's own node: its key, the chain's headers, proofs, signed bets and receipts. Everything in
- * it is checked by the core, compiled to WebAssembly; this file moves bytes between that, one
- * WebSocket and the store. The types of its answers are in `types.js`.
+ * it is checked by the core, compiled to WebAssembly; this file moves bytes between that, its
+ * links and the store. The types of its answers are in `types.js`.
  *
  * @module
  */
 
+import { Core, Refused, encode, load, random, unhex } from './core.js';
+import { doorText } from './door-text.js';
+import { Links } from './links.js';
+import { findServer } from './origin.js';
+import { OF_NETWORK, Profile } from './profile.js';
+import { Routes } from './routes.js';
 import { Scenes } from './scene.js';
+
+export { Refused };
 
 /** @typedef {import('../types.js').Condition} Condition */
 /** @typedef {import('../types.js').Invitation} Invitation */
@@ -20,121 +28,10 @@ import { Scenes } from './scene.js';
 /** @typedef {import('../types.js').TableView} TableView */
 /** @typedef {import('../types.js').Verdict} Verdict */
 
-/**
- * Keeps texts under names. `localStorage` is one.
- *
- * @typedef {Pick<Storage, 'getItem' | 'setItem' | 'removeItem'>} Store
- */
+/** @typedef {import('./profile.js').Store} Store */
 
-/** Why something was refused: `code` as in the local API, and a message for people. */
-export class Refused extends Error {
-  /** @param {string} code @param {string} message */
-  constructor(code, message) {
-    super(message);
-    this.name = 'Refused';
-    this.code = code;
-  }
-}
-
-/** The node's exports; `src/abi.rs` says what each does. @typedef {Record<string, any>} Exports */
-
-/** One instance of the core. Bytes go in and come out; JSON is text in them. */
-class Core {
-  #exports;
-
-  /** @param {WebAssembly.Instance} instance */
-  constructor(instance) {
-    this.#exports = /** @type {Exports} */ (instance.exports);
-  }
-
-  /** @param {WebAssembly.Module} module */
-  static async of(module) {
-    return new Core(await WebAssembly.instantiate(module, {}));
-  }
-
-  /**
-   * Calls a function whose answer is not in the output.
-   *
-   * @param {string} name
-   * @param {number[]} numbers
-   * @param {Uint8Array} [input]
-   * @returns {number}
-   */
-  run(name, numbers = [], input = new Uint8Array()) {
-    const at = this.#exports.input(input.length);
-    new Uint8Array(this.#exports.memory.buffer, at, input.length).set(input);
-    return this.#exports[name](...numbers);
-  }
-
-  /** The last call's bytes. */
-  output() {
-    const { memory, output, output_length } = this.#exports;
-    return new Uint8Array(memory.buffer, output(), output_length()).slice();
-  }
-
-  /** The last call's bytes, which are JSON. */
-  json() {
-    return JSON.parse(decoder.decode(this.output()));
-  }
-
-  /**
-   * Calls a function that answers in JSON, or refuses.
-   *
-   * @param {string} name
-   * @param {number[]} [numbers]
-   * @param {Uint8Array} [input]
-   */
-  call(name, numbers, input) {
-    const refuses = this.run(name, numbers, input) !== 0;
-    const answer = this.json();
-    if (refuses) throw new Refused(answer.code, answer.message);
-    return answer;
-  }
-}
-
-const decoder = new TextDecoder();
-const encoder = new TextEncoder();
-
-/** Before every name in the store. */
-const PREFIX = 'bitcraps.';
-/** What is only good for one network. */
-const OF_NETWORK = ['genesis', 'trail', 'keys'];
-/** The pause before a broken connection is made again, doubled up to the longest. */
-const FIRST_PAUSE_MS = 250;
-const LONGEST_PAUSE_MS = 15_000;
 /** How many claimed tickets are remembered. */
 const CLAIMS = 32;
-
-/** @param {Uint8Array} bytes */
-const hex = (bytes) => Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join('');
-/** @param {string} digits */
-const unhex = (digits) =>
-  Uint8Array.from(digits.match(/../g) ?? [], (pair) => Number.parseInt(pair, 16));
-/** Works on pages without HTTPS, too. */
-const random = () => hex(crypto.getRandomValues(new Uint8Array(32)));
-
-/** A store for browsers that keep nothing, as in some private windows. @returns {Store} */
-function forgetful() {
-  /** @type {Map<string, string>} */
-  const items = new Map();
-  return {
-    getItem: (name) => items.get(name) ?? null,
-    setItem: (name, text) => void items.set(name, text),
-    removeItem: (name) => void items.delete(name),
-  };
-}
-
-/** The browser's store, if it has one. @returns {Store | null} */
-function kept() {
-  try {
-    const name = `${PREFIX}test`;
-    localStorage.setItem(name, '');
-    localStorage.removeItem(name);
-    return localStorage;
-  } catch {
-    return null;
-  }
-}
 
 /**
  * The node of this page.
@@ -149,22 +46,20 @@ function kept() {
  * All promises reject with {@link Refused}.
  */
 export class PageNode extends EventTarget {
-  /** @type {Store} */ #store;
-  /** @type {string} The WebSocket's address. */ #link;
+  /** @type {Profile} */ #profile;
+  /** @type {Routes} */ #routes;
+  /** @type {Links} */ #links;
   /** @type {WebAssembly.Module} */ #module;
   /** @type {Core} */ #core;
-  /** @type {object} What every start of the core is given. */ #setup;
-  /** @type {boolean} */ #isKept;
+  /** @type {{ticket?: string, server: import('./origin.js').Network}} What every start of the core is given. */ #setup;
+  /** Whether this visit has created the key. */
+  hasNewKey = false;
   /** @type {string | null} */ #halted = null;
   /** @type {number | null} */ #followed = null;
   /** @type {Invitation | null} */ #invitation = null;
   /** @type {string | null} The key of the ticket's chips. */ #voucher = null;
 
-  /** @type {WebSocket | null} */ #socket = null;
-  #number = 0;
-  #pause = FIRST_PAUSE_MS;
   /** @type {ReturnType<typeof setTimeout> | undefined} */ #timer;
-  /** @type {ReturnType<typeof setTimeout> | undefined} */ #retry;
 
   #questions = 0;
   /** @type {Map<number, {resolve: (answer: any) => void, reject: (why: Refused) => void}>} */
@@ -175,26 +70,34 @@ export class PageNode extends EventTarget {
   /**
    * Use {@link PageNode.open}.
    *
-   * @param {{store: Store, isKept: boolean, link: string, module: WebAssembly.Module, core: Core,
-   *   setup: object}} parts
+   * @param {{profile: Profile, routes: Routes, module: WebAssembly.Module, core: Core,
+   *   setup: {ticket?: string, server: import('./origin.js').Network}}} parts
    */
-  constructor({ store, isKept, link, module, core, setup }) {
+  constructor({ profile, routes, module, core, setup }) {
     super();
-    this.#store = store;
-    this.#isKept = isKept;
-    this.#link = link;
+    this.#profile = profile;
+    this.#routes = routes;
     this.#module = module;
     this.#core = core;
     this.#setup = setup;
+    this.#links = new Links(routes, {
+      opened: (link, route, mtu) => this.#run('open_link', [link, mtu], encode(route)),
+      received: (link, frame) => this.#happened(2, link, frame),
+      closed: (link) => this.#happened(1, link),
+      peerAt: (link) => this.#core.call('peer', [link]),
+      prove: (seed, challenge) => this.tool({ tool: 'relay_proof', seed, challenge }),
+    });
   }
 
   /**
-   * Makes or finds the page's key, and links to the node that serves the page. Resolves when
-   * `condition` can be read; the node may still be offline then, and goes on trying.
+   * Makes or finds the page's key, and links to the network's nodes. Resolves when `condition` can be
+   * read; the node may still be offline then, and goes on trying. Rejects with the code `no_game` if it
+   * does not know a network, and with `no_route` if it knows no way to any node.
    *
    * @param {object} [options]
    * @param {string | null} [options.ticket] A ticket as people paste it, also a whole link. Without
-   *   one, the page joins the network of its server.
+   *   one, the page joins the network of its server, or else one that it has joined before.
+   * @param {string | null} [options.network] The id of that earlier network; the latest if missing.
    * @param {string} [options.origin] Where the WebSocket is, such as `ws://192.0.2.1:7713`; where the
    *   page is if missing.
    * @param {Store} [options.store] Where the key is kept; `localStorage` if missing.
@@ -202,16 +105,21 @@ export class PageNode extends EventTarget {
    *   newest plays.
    * @returns {Promise<PageNode>}
    */
-  static async open({ ticket = null, origin, store, isExclusive = true } = {}) {
-    const keeps = store ?? kept();
-    const items = keeps ?? forgetful();
-    const base = new URL(origin ? `${origin}/` : './', origin ?? import.meta.url);
-    const here = new URL(base.href.replace(/^ws/, 'http'));
-    const [module, server] = await Promise.all([load(), network(here, items)]);
-    const link = new URL('link', base.href.replace(/^http/, 'ws')).href;
-    const setup = { ticket: ticket || undefined, server, endpoint: endpoint(here) };
+  static async open({ ticket = null, network = null, origin, store, isExclusive = true } = {}) {
+    const here = new URL(origin ? `${origin.replace(/^ws/, 'http')}/` : './', origin ?? import.meta.url);
+    const profile = new Profile(store);
+    const [module, served] = await Promise.all([load(), findServer(here).catch(() => profile.server())]);
     const core = await Core.of(module);
-    const node = new PageNode({ store: items, isKept: keeps !== null, link, module, core, setup });
+    const named = ticket ? core.tool({ tool: 'routes', text: ticket }) : null;
+    const server = served ?? named?.server ?? profile.earlier(network);
+    if (!server) throw new Refused('no_game', doorText.join.noGame);
+    profile.select(server.network, Boolean(served));
+    const routes = new Routes(profile, served ? here : null);
+    // The core refuses a ticket for another network than the server's.
+    if (named?.server.network === server.network) routes.addTicket(named);
+    if (routes.isEmpty) throw new Refused('no_route', doorText.join.noRoute);
+    const node = new PageNode({ profile, routes, module, core, setup: { ticket: ticket || undefined, server } });
+    node.hasNewKey = profile.read('key') === null;
     node.#start();
     if (isExclusive) node.#watchTabs();
     globalThis.addEventListener?.('online', node.#hurry);
@@ -220,45 +128,35 @@ export class PageNode extends EventTarget {
   }
 
   /** Starts the core with what the store has. @param {string} [seed] */
-  #start(seed = this.#read('key') ?? random()) {
-    const setup = /** @type {Record<string, unknown>} */ ({ ...this.#setup, entropy: random() });
-    setup.seed = seed;
-    this.#write('key', seed);
-    const proof = this.#read('proof');
+  #start(seed = this.#profile.read('key') ?? random()) {
+    const [profile, { server }] = [this.#profile, this.#setup];
+    const setup = /** @type {Record<string, unknown>} */ ({ ...this.#setup, seed, entropy: random(), endpoint: '' });
+    profile.write('key', seed);
+    const proof = profile.read('proof');
     if (proof !== null) setup.proof = Number(proof);
-    const of = this.#read('network');
-    if (of !== null) setup.kept_for = of;
-    for (const name of OF_NETWORK) setup[name] = this.#read(name) ?? undefined;
-    this.#core.call('start', [performance.now()], encoder.encode(JSON.stringify(setup)));
-    const { network } = this.#core.call('condition');
-    if (network !== of) {
-      for (const name of OF_NETWORK) this.#remove(name);
-      this.#write('network', network);
-    }
+    setup.kept_for = server.network;
+    for (const name of OF_NETWORK) setup[name] = profile.read(name) ?? undefined;
+    this.#core.call('start', [performance.now()], encode(JSON.stringify(setup)));
+    profile.write('server', JSON.stringify(server));
+    if (setup.genesis) profile.markLatest();
     this.#readInvitation();
     this.#happened(5, Date.now());
     if (this.#followed !== null) this.follow(this.#followed);
   }
 
-  /** @param {string} name */
-  #read(name) {
-    return this.#store.getItem(PREFIX + name);
+  /** The prefix, after `bitcraps.`, of the names under which this network's values are stored. */
+  get scope() {
+    return this.#profile.scope;
   }
 
-  /** @param {string} name @param {string} text */
-  #write(name, text) {
-    try {
-      this.#store.setItem(PREFIX + name, text);
-    } catch (error) {
-      // Everything but the key is found again.
-      if (name === 'key') this.#isKept = false;
-      console.warn(`cannot store ${name}`, error);
-    }
+  /** Whether no node serves the page, which a gateway or a static host then does. */
+  get isStandalone() {
+    return !this.#routes.server;
   }
 
-  /** @param {string} name */
-  #remove(name) {
-    this.#store.removeItem(PREFIX + name);
+  /** Whether every gateway has denied access, and there is no other way to a node. */
+  get isRefused() {
+    return this.#links.areRefused;
   }
 
   /** The page's key. @returns {Key} */
@@ -267,15 +165,15 @@ export class PageNode extends EventTarget {
     return {
       address,
       peer,
-      isKept: this.#isKept,
+      isKept: this.#profile.isKept,
       words: () => this.#core.call('words'),
       restore: async (words) => {
         const seed = this.seedOf(words);
         const core = await Core.of(this.#module);
         this.#end('the page plays with another key now');
-        this.#remove('proof');
-        this.#remove('claims');
-        this.#write('key', seed);
+        this.#profile.remove('proof');
+        this.#profile.remove('claims');
+        this.#profile.write('key', seed);
         this.#core = core;
         this.#start(seed);
         this.dispatchEvent(new Event('change'));
@@ -295,7 +193,7 @@ export class PageNode extends EventTarget {
   }
 
   /**
-   * The table that the page shows. The server pushes its changes, and those of its game and of the
+   * The table that the page shows. Its nodes push its changes, and those of its game and of the
    * player's account; `change` and `event` report them. `null` for none.
    *
    * @param {number | null} id
@@ -421,7 +319,7 @@ export class PageNode extends EventTarget {
   /** Claims the ticket's chips or place, or returns the state of that claim. @returns {Promise<import('../types.js').Claim>} */
   async claim() {
     const claim = await this.#ask({ ask: 'claim' });
-    if (claim.state === 'received') this.#write('claims', JSON.stringify([...this.#claims(), [this.#voucher, claim.amount]].slice(-CLAIMS)));
+    if (claim.state === 'received') this.#profile.write('claims', JSON.stringify([...this.#claims(), [this.#voucher, claim.amount]].slice(-CLAIMS)));
     return claim.state === 'taken_before' ? this.#taken() : claim;
   }
 
@@ -440,20 +338,38 @@ export class PageNode extends EventTarget {
     return this.#ask({ ask: 'is_link_open', ticket });
   }
 
+  /** Whether only the holders of a ticket can follow the network. */
+  get isPrivate() {
+    return this.#ticket({}) !== null;
+  }
+
   /** Returns a ticket without chips if the network is private. @returns {string | null} */
   privateTicket() {
-    const [keys, server] = [this.#read('keys'), JSON.parse(this.#read('server') ?? 'null')];
-    return keys && server ? this.tool({ tool: 'ticket', server, keys }) : null;
+    return this.isPrivate ? this.accessTicket() : null;
+  }
+
+  /**
+   * Returns a ticket without chips, with the network's key and gateways, or `null` if it has neither.
+   *
+   * @returns {string | null}
+   */
+  accessTicket() {
+    return this.#ticket(this.#routes.forTicket());
+  }
+
+  /** @param {object} routes */
+  #ticket(routes) {
+    return this.tool({ tool: 'ticket', server: this.#setup.server, keys: this.#profile.read('keys') ?? '', ...routes });
   }
 
   /** Decodes a recovery phrase. @param {string} words @returns {string} */
   seedOf(words) {
-    return this.#core.call('seed', [], encoder.encode(words));
+    return this.#core.call('seed', [], encode(words));
   }
 
   /** Calls one of the stateless functions in `src/tool.rs`. @param {{tool: string} & Record<string, unknown>} call */
   tool(call) {
-    return this.#core.call('tool', [], encoder.encode(JSON.stringify(call)));
+    return this.#core.tool(call);
   }
 
   /** @param {number} id A table. @returns {Promise<import('../types.js').Membership | null>} */
@@ -461,7 +377,7 @@ export class PageNode extends EventTarget {
     return this.#ask({ ask: 'membership', id });
   }
 
-  /** Ends the link and all waiting. */
+  /** Ends the links and all waiting. */
   close() {
     this.#halt('the page was closed');
   }
@@ -472,7 +388,7 @@ export class PageNode extends EventTarget {
     const number = ++this.#questions;
     const asked = new Promise((resolve, reject) => this.#waiting.set(number, { resolve, reject }));
     try {
-      const input = encoder.encode(JSON.stringify(question));
+      const input = encode(JSON.stringify(question));
       this.#core.call('ask', [performance.now(), number], input);
     } catch (error) {
       this.#waiting.delete(number);
@@ -494,7 +410,7 @@ export class PageNode extends EventTarget {
 
   /** The vouchers that this browser has claimed, with their chips. @returns {[string, number][]} */
   #claims() {
-    return JSON.parse(this.#read('claims') ?? '[]');
+    return JSON.parse(this.#profile.read('claims') ?? '[]');
   }
 
   /** The state of a ticket whose chips are gone. @returns {import('../types.js').Claim} */
@@ -505,8 +421,8 @@ export class PageNode extends EventTarget {
 
   /** Two tabs with one key would push each other out: the newest stays. */
   #watchTabs() {
-    if (!this.#isKept || !globalThis.BroadcastChannel) return;
-    this.#tabs = new BroadcastChannel('bitcraps');
+    if (!this.#profile.isKept || !globalThis.BroadcastChannel) return;
+    this.#tabs = new BroadcastChannel(`bitcraps${this.scope}`);
     this.#tabs.postMessage('open');
     this.#tabs.onmessage = () => {
       this.#halt('the table was opened in another tab; load this page again to play here');
@@ -515,8 +431,13 @@ export class PageNode extends EventTarget {
 
   /** @param {number} what @param {number} number @param {Uint8Array} [frame] */
   #happened(what, number, frame) {
+    this.#run('handle', [what, number], frame);
+  }
+
+  /** Passes an event to the core. @param {string} name @param {number[]} numbers @param {Uint8Array} [input] */
+  #run(name, numbers, input) {
     if (this.#halted) return;
-    this.#core.run('handle', [performance.now(), what, number], frame);
+    this.#core.run(name, [performance.now(), ...numbers], input);
     this.#turn();
   }
 
@@ -532,15 +453,10 @@ export class PageNode extends EventTarget {
           continue;
         }
         const [link, bytes] = [this.#core.run('output_link'), this.#core.output()];
-        if (link !== this.#number || !this.#socket) continue;
-        if (kind === 1) {
-          if (this.#socket.readyState === WebSocket.OPEN) this.#socket.send(bytes);
-          this.#core.run('handle', [performance.now(), 3, link]);
-        } else {
-          this.#disconnect();
-        }
+        if (kind === 2) this.#links.close(link);
+        else if (this.#links.send(link, bytes)) this.#core.run('handle', [performance.now(), 3, link]);
       }
-      if (!this.#socket && !this.#retry && this.#core.run('wants_link')) this.#connect();
+      this.#links.want(this.#core.run('wants_link') !== 0);
       clearTimeout(this.#timer);
       const wait = this.#core.run('deadline') - performance.now();
       if (wait < 2 ** 31) this.#timer = setTimeout(() => this.#happened(4, 0), Math.max(0, wait));
@@ -561,53 +477,35 @@ export class PageNode extends EventTarget {
     } else if ('event' in message) {
       events.push(new CustomEvent('event', { detail: message.event }));
     } else if ('keep' in message) {
-      this.#write(message.keep, String(message.value));
+      this.#keep(message.keep, message.value);
     } else {
       events.push(new Event('change'));
     }
   }
 
-  #connect() {
-    const [socket, link] = [new WebSocket(this.#link), ++this.#number];
-    socket.binaryType = 'arraybuffer';
-    this.#socket = socket;
-    const isCurrent = () => this.#socket === socket;
-    socket.onopen = () => isCurrent() && this.#happened(0, link);
-    socket.onmessage = ({ data }) => {
-      if (!isCurrent()) return;
-      this.#pause = FIRST_PAUSE_MS;
-      this.#happened(2, link, new Uint8Array(data));
-    };
-    socket.onclose = () => {
-      if (!isCurrent()) return;
-      this.#disconnect();
-      this.#happened(1, link);
-    };
+  /** @param {string} name @param {any} value */
+  #keep(name, value) {
+    if (name === 'directory') {
+      this.#routes.addDirectory(value);
+      return this.#links.review();
+    }
+    this.#profile.write(name, String(value));
+    if (name !== 'genesis') return;
+    this.#profile.markLatest();
+    // The core starts over with new links, which need no retry delay.
+    this.#links.want(false);
   }
 
-  /** Gives the connection up. The next one is made after a pause. */
-  #disconnect() {
-    this.#socket?.close();
-    this.#socket = null;
-    this.#retry = setTimeout(this.#hurry, this.#pause);
-    this.#pause = Math.min(2 * this.#pause, LONGEST_PAUSE_MS);
-  }
-
-  /** Connects at once: the pause is over, or the device is back. */
+  /** Connects at once, because the device is back. */
   #hurry = () => {
-    clearTimeout(this.#retry);
-    this.#retry = undefined;
+    this.#links.hurry();
     this.#happened(5, Date.now());
   };
 
-  /** Ends the connection and all waiting. @param {string} why */
+  /** Ends the links and all waiting. @param {string} why */
   #end(why) {
-    const socket = this.#socket;
-    this.#socket = null;
-    socket?.close();
+    this.#links.want(false);
     clearTimeout(this.#timer);
-    clearTimeout(this.#retry);
-    this.#retry = undefined;
     const waiting = [...this.#waiting.values()];
     this.#waiting.clear();
     for (const { reject } of waiting) reject(new Refused('halted', why));
@@ -624,35 +522,4 @@ export class PageNode extends EventTarget {
     this.dispatchEvent(new CustomEvent('event', { detail: { type: 'halted', reason: why } }));
     this.dispatchEvent(new Event('change'));
   }
-}
-
-/** The core's program. */
-async function load() {
-  const answer = await fetch(new URL('node.wasm', import.meta.url));
-  if (!answer.ok) throw new Refused('unreachable', 'the server does not have the page\'s program');
-  return WebAssembly.compile(await answer.arrayBuffer());
-}
-
-/**
- * The network of the server, or the one that it had when the page was last loaded.
- *
- * @param {URL} here
- * @param {Store} store
- */
-async function network(here, store) {
-  const name = `${PREFIX}server`;
-  try {
-    const answer = await fetch(new URL('network.json', here));
-    const text = await answer.text();
-    const network = JSON.parse(text);
-    store.setItem(name, text);
-    return network;
-  } catch {
-    return JSON.parse(store.getItem(name) ?? 'null') ?? undefined;
-  }
-}
-
-/** The server as `HOST:PORT`. @param {URL} here */
-function endpoint({ hostname, port, protocol }) {
-  return `${hostname}:${port || (protocol === 'https:' ? 443 : 80)}`;
 }

@@ -64,6 +64,6 @@ export class OwnedTables {
   /** @param {number} id */
   #visit(id) {
     this.#sheet.close();
-    location.hash = `table=${id}`;
+    location.hash = [`table=${id}`, ...(location.hash.match(/game=\w+/) ?? [])].join('&');
   }
 }

@@ -57,7 +57,7 @@ export class Recovery {
 
   /** @param {string} [name] The name that the player has typed. */
   open(name = '') {
-    const sheet = this.#sheet;
+    const [sheet, { isStandalone }] = [this.#sheet, this.node];
     const find = async (/** @type {Record<string, string>} */ { former = '' }) => {
       const holders = await findHolders(former).catch((error) => (hasCode(error, 'unsupported') ? [] : Promise.reject(error)));
       if (!holders[0]) throw new Refused('not_found', say(words.unknown, { name: former }));
@@ -65,9 +65,9 @@ export class Recovery {
       else void this.#ask(holders[0]);
     };
     this.#show(
-      h('p', {}, words.how),
-      form(sheet, words.ask, find, field(words.name, { name: 'former', value: name, maxlength: 80, autocomplete: 'nickname' }), h('p', { class: 'quiet' }, words.fullLabel)),
-      h('details', {}, h('summary', {}, words.other), form(sheet, words.use, ({ secret = '' }) => this.use(this.#parse(secret), parseLink(secret).seed === null ? 'player' : 'link'),
+      h('p', {}, isStandalone ? words.standalone : words.how),
+      !isStandalone && form(sheet, words.ask, find, field(words.name, { name: 'former', value: name, maxlength: 80, autocomplete: 'nickname' }), h('p', { class: 'quiet' }, words.fullLabel)),
+      h('details', { open: isStandalone }, h('summary', {}, words.other), form(sheet, words.use, ({ secret = '' }) => this.use(this.#parse(secret), parseLink(secret).seed === null ? 'player' : 'link'),
         field(words.paste, { name: 'secret', rows: 3, autocapitalize: 'none', spellcheck: 'false' }), h('p', { class: 'quiet' }, words.installed))),
     );
   }

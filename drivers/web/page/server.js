@@ -8,6 +8,7 @@
 
 import { doorText } from './door-text.js';
 import { Refused } from './node.js';
+import { findServer } from './origin.js';
 
 /** Longer than the server's long poll. */
 const TIMEOUT_MS = 40_000;
@@ -20,7 +21,7 @@ export const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
 export const hasCode = (error, ...codes) => error instanceof Refused && codes.includes(error.code);
 
 /**
- * Rejects with the API's code, with `unreachable`, or with `unsupported` if the server lacks the route.
+ * Rejects with the API's code, with `unreachable`, or with `unsupported` if the server lacks the route or is not a node.
  *
  * @param {string} path
  * @param {object} body
@@ -28,6 +29,9 @@ export const hasCode = (error, ...codes) => error instanceof Refused && codes.in
  * @returns {Promise<any>}
  */
 export async function post(path, body, secret) {
+  // A gateway or a static host must not be sent a host link's secret.
+  const server = await findServer(new URL('./', import.meta.url)).catch(() => Promise.reject(new Refused('unreachable', doorText.unreachable)));
+  if (!server) throw new Refused('unsupported', doorText.standalone);
   const headers = { 'content-type': 'application/json', ...(secret && { authorization: `Bearer ${secret}` }) };
   // Under the page's own referrer policy, browsers may send `Origin: null`, which the server refuses.
   const request = fetch(new URL(path, import.meta.url), {

@@ -5,12 +5,20 @@
  * @module
  */
 
-/** Wraps a storage that may be blocked or full. `null` removes a value. @param {() => Storage} storage */
-const guarded = (storage) => ({
+/** The prefix of the current network's names; see `profile.js`. */
+let scope = '';
+
+/** @param {string} prefix */
+export function setScope(prefix) {
+  scope = prefix;
+}
+
+/** Wraps a storage that may be blocked or full. `null` removes a value. @param {() => Storage} storage @param {() => string} [prefix] */
+const guarded = (storage, prefix = () => '') => ({
   /** @param {string} name */
   get(name) {
     try {
-      return storage().getItem(`bitcraps.${name}`);
+      return storage().getItem(`bitcraps.${prefix()}${name}`);
     } catch {
       return null;
     }
@@ -18,8 +26,8 @@ const guarded = (storage) => ({
   /** @param {string} name @param {string | null} value @returns {boolean} Whether it was stored. */
   set(name, value) {
     try {
-      if (value === null) storage().removeItem(`bitcraps.${name}`);
-      else storage().setItem(`bitcraps.${name}`, value);
+      if (value === null) storage().removeItem(`bitcraps.${prefix()}${name}`);
+      else storage().setItem(`bitcraps.${prefix()}${name}`, value);
       return true;
     } catch {
       return false;
@@ -29,6 +37,8 @@ const guarded = (storage) => ({
 
 /** Values that last between visits. */
 export const lasting = guarded(() => localStorage);
+/** Lasting values that are stored beside the current network's key. */
+export const ofGame = guarded(() => localStorage, () => scope);
 /** Values of this tab only. */
 export const ofTab = guarded(() => sessionStorage);
 

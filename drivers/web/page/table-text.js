@@ -72,7 +72,7 @@ export const words = {
     noTable: 'Pick a table from the menu.',
     offline: 'Reconnecting… Your bets are safe.',
     unverified: 'Waiting for an answer that can be verified.',
-    deceived: 'The computer that serves this page sent a false proof. The page ignored it, and your chips are safe. To play on, write down your 24 words (menu, “Your key”) and enter them at another member’s link.',
+    deceived: 'A computer in this game sent a false proof. The page ignored it, and your chips are safe. If you cannot play on, write down your 24 words (menu, “Key and recovery”) and enter them at another member’s link.',
     rolling: 'The dice are rolling.',
     noChips: 'You’re watching. To play, ask the host for an invitation or a friend for chips.',
     broke: 'You’re out of chips. Ask the host for more.',

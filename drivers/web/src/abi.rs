@@ -134,6 +134,21 @@ pub extern "C" fn handle(now: f64, what: u32, number: f64) {
     );
 }
 
+/// Reports that a link is up, on the route that the input buffer names.
+#[unsafe(no_mangle)]
+pub extern "C" fn open_link(now: f64, link: f64, mtu: u32) {
+    let Instance { input, page: Some(page), .. } = instance() else { return };
+    page.open_link(time(now), LinkId(link as u64), &String::from_utf8_lossy(input), mtu);
+}
+
+/// Outputs the key of the node at a link, or `null` until the handshake is done.
+#[unsafe(no_mangle)]
+pub extern "C" fn peer(link: f64) -> u32 {
+    let instance = instance();
+    let peer = instance.page().map(|page| page.peer(LinkId(link as u64)));
+    instance.answer(peer.map(|peer| json!(peer.map(|it| bitcraps_api::hex(&it.0)))))
+}
+
 /// Starts the [`Question`](crate::Question) in the input buffer, with `number` as its id.
 #[unsafe(no_mangle)]
 pub extern "C" fn ask(now: f64, number: u32) -> u32 {
@@ -187,7 +202,7 @@ pub extern "C" fn deadline() -> f64 {
     due.map_or(f64::INFINITY, |due| due.as_micros() as f64 / 1000.0)
 }
 
-/// Whether the script should open a WebSocket.
+/// Whether the script should open links.
 #[unsafe(no_mangle)]
 pub extern "C" fn wants_link() -> u32 {
     u32::from(instance().page.as_ref().is_some_and(Page::wants_link))

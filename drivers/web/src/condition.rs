@@ -13,7 +13,7 @@ use crate::setup::Start;
 pub struct Condition {
     /// Whether the node is connected to a full node.
     pub online: bool,
-    /// Whether the server sent an invalid proof or signature. Such data is discarded.
+    /// Whether a node sent an invalid proof or signature. Such data is discarded.
     pub deceived: bool,
     /// The status, as in `GET /v1/status`.
     #[serde(flatten)]

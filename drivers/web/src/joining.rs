@@ -1,11 +1,12 @@
-//! Fetches the network's genesis from the page's server. Its hash is the network id, so the server
-//! need not be trusted.
+//! Fetches the network's genesis from whichever node answers first. Its hash is the network id, so
+//! the node need not be trusted.
 
+use alloc::collections::BTreeMap;
 use alloc::string::String;
 
 use bitcraps_protocol::chain::Genesis;
-use bitcraps_protocol::event::{LinkId, LinkKind};
-use bitcraps_protocol::identity::{Keypair, NetworkId, ProofOfWork};
+use bitcraps_protocol::event::{Event, LinkId};
+use bitcraps_protocol::identity::{Keypair, NetworkId, PeerId, ProofOfWork};
 use bitcraps_protocol::keyring::NetworkKey;
 use bitcraps_protocol::mesh::{self, Input, Lane, Mesh};
 use bitcraps_protocol::node::Introduction;
@@ -14,7 +15,7 @@ use bitcraps_protocol::session::LocalIdentity;
 use bitcraps_protocol::time::Time;
 use bytes::Bytes;
 
-use crate::page::{FRAME_BYTES, Happened, Output, endpoint};
+use crate::boundary::Output;
 
 /// A page that does not have the genesis yet.
 #[derive(Debug)]
@@ -23,7 +24,7 @@ pub(crate) struct Joining {
     key: Option<NetworkKey>,
     keypair: Keypair,
     mesh: Mesh,
-    introduction: Option<Introduction>,
+    introductions: BTreeMap<LinkId, Introduction>,
     /// The cause of the last failed attempt.
     pub(crate) failed: Option<&'static str>,
 }
@@ -31,7 +32,8 @@ pub(crate) struct Joining {
 #[derive(Debug)]
 pub(crate) enum Next {
     Do(Output),
-    Joined(LinkId, Genesis),
+    Met(LinkId, PeerId),
+    Joined(Genesis),
 }
 
 impl Joining {
@@ -45,22 +47,19 @@ impl Joining {
         let identity = LocalIdentity::new(&keypair, proof, network, 0);
         let config = mesh::Config { exchanges_contacts: false, ..mesh::Config::default() };
         let mesh = Mesh::new(identity, rng.fork("newcomer"), config);
-        Self { network, key, keypair, mesh, introduction: None, failed: None }
+        Self { network, key, keypair, mesh, introductions: BTreeMap::new(), failed: None }
     }
 
-    pub(crate) fn handle(&mut self, now: Time, happened: Happened, server: &str) {
-        let input = match happened {
-            Happened::Up { link } => Input::LinkUp {
-                link,
-                kind: LinkKind::Stream,
-                mtu: FRAME_BYTES,
-                direction: bitcraps_protocol::event::Direction::Outbound,
-                endpoint: endpoint(server),
-            },
-            Happened::Down { link } => Input::LinkDown { link },
-            Happened::Received { link, frame } => Input::Received { link, frame },
-            Happened::Sent { link } => Input::Sent { link },
-            Happened::Tick | Happened::Clock { .. } => Input::Tick,
+    pub(crate) fn handle(&mut self, now: Time, event: Event) {
+        let input = match event {
+            Event::LinkUp { link, kind, mtu, direction, endpoint } => {
+                Input::LinkUp { link, kind, mtu, direction, endpoint }
+            }
+            Event::LinkDown { link } => Input::LinkDown { link },
+            Event::Received { link, frame } => Input::Received { link, frame },
+            Event::Sent { link } => Input::Sent { link },
+            // A page has no other events that concern the mesh.
+            _ => Input::Tick,
         };
         self.mesh.handle(now, input);
     }
@@ -83,12 +82,14 @@ impl Joining {
                     let introduction =
                         Introduction::new(self.network, key, &self.keypair, peer.peer);
                     let message = introduction.request();
-                    self.introduction = Some(introduction);
+                    self.introductions.insert(link, introduction);
                     self.mesh.handle(now, Input::Unicast { link, lane: Lane::Control, message });
+                    return Some(Next::Met(link, peer.peer));
                 }
+                From::PeerDown { link, .. } => drop(self.introductions.remove(&link)),
                 From::Deliver { link, message, .. } => {
-                    if let Some(genesis) = self.read(message) {
-                        return Some(Next::Joined(link, genesis));
+                    if let Some(genesis) = self.read(link, message) {
+                        return Some(Next::Joined(genesis));
                     }
                 }
                 // Other outputs are irrelevant while fetching the genesis.
@@ -98,8 +99,8 @@ impl Joining {
         None
     }
 
-    fn read(&mut self, message: Bytes) -> Option<Genesis> {
-        match self.introduction.as_ref()?.read_answer(message) {
+    fn read(&mut self, link: LinkId, message: Bytes) -> Option<Genesis> {
+        match self.introductions.get(&link)?.read_answer(message) {
             Ok(Some(genesis)) if genesis.network() == self.network && genesis.check().is_ok() => {
                 Some(genesis)
             }

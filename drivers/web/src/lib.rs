@@ -4,7 +4,7 @@
 //! receipts.
 //!
 //! [`Page`] is a state machine like those of the core: events go in, [`Output`]s come out, and time is
-//! a parameter. The page's script (`page/node.js`) moves frames between it and one WebSocket, and
+//! a parameter. The page's script (`page/node.js`) moves frames between it and its WebSockets, and
 //! persists its state. Requests and responses use the JSON of a node's local API.
 //!
 //! ```text
@@ -18,12 +18,14 @@ extern crate alloc;
 mod abi;
 #[cfg(not(target_arch = "wasm32"))]
 mod assets;
+mod boundary;
 mod bridge;
 mod condition;
 mod group;
 mod joining;
 mod page;
 mod question;
+mod routes;
 mod scene;
 mod setup;
 #[cfg(test)]
@@ -34,8 +36,9 @@ mod watch;
 
 #[cfg(not(target_arch = "wasm32"))]
 pub use assets::{ASSETS, Asset};
+pub use boundary::{Happened, Output};
 pub use condition::Condition;
-pub use page::{Happened, Output, Page, seed_of};
+pub use page::{Page, seed_of};
 pub use question::Question;
 pub use setup::{Server, Setup};
 pub use tool::run_tool;

@@ -13,6 +13,7 @@ use core::pin::Pin;
 use core::task::{Context, Poll, Waker};
 use core::time::Duration;
 
+use bitcraps_api::gateway::PAGE_TRANSPORT;
 use bitcraps_api::ticket::Ticket;
 use bitcraps_api::{Code, EventView, Failure, TrustedVerdict, VerdictView, check, hex, phrase};
 use bitcraps_protocol::chain::{Genesis, TableId};
@@ -20,7 +21,7 @@ use bitcraps_protocol::chat::Room;
 use bitcraps_protocol::event::{
     Action, Direction, Endpoint, Event, Fault, LinkId, LinkKind, Notice,
 };
-use bitcraps_protocol::identity::{Address, ProofOfWork};
+use bitcraps_protocol::identity::{Address, PeerId, ProofOfWork};
 use bitcraps_protocol::mesh;
 use bitcraps_protocol::node::{
     LightNode, LightOutput, LightSetup, NoProof, QuestionId, SubmissionId,
@@ -32,15 +33,19 @@ use bitcraps_protocol::wire::List;
 use bytes::Bytes;
 use serde_json::{Value, json};
 
+use crate::boundary::{Happened, Output};
 use crate::bridge::{Bridge, Request, Slot};
 use crate::condition::Condition;
 use crate::group::GroupClaim;
 use crate::joining::{Joining, Next};
 use crate::question::{Question, RequestContext};
+use crate::routes::directory;
 use crate::setup::{Setup, Start, bad};
 use crate::watch::watch;
 
-pub(crate) const FRAME_BYTES: u32 = 65_535;
+const FRAME_BYTES: u32 = 65_535;
+/// The transport number of `HOST:PORT` endpoints.
+const TCP: u8 = 0;
 /// The number of proof-of-work attempts per tick: a few milliseconds of work.
 const MINING_BATCH: u64 = 8192;
 /// The maximum number of pending requests. Further ones are refused.
@@ -48,83 +53,14 @@ const MAX_PENDING_REQUESTS: usize = 64;
 /// The minimum interval between writes of the latest headers.
 const TRAIL_WRITE_INTERVAL: Duration = Duration::from_secs(5);
 
-/// An input event of a [`Page`].
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Happened {
-    /// The WebSocket opened.
-    Up {
-        /// The link.
-        link: LinkId,
-    },
-    /// The WebSocket closed.
-    Down {
-        /// The link.
-        link: LinkId,
-    },
-    /// A message arrived.
-    Received {
-        /// The link.
-        link: LinkId,
-        /// The message, which is one frame.
-        frame: Bytes,
-    },
-    /// The oldest queued frame was sent.
-    Sent {
-        /// The link.
-        link: LinkId,
-    },
-    /// A reading of the device's wall clock.
-    Clock {
-        /// The time, in Unix milliseconds.
-        unix_ms: u64,
-    },
-    /// The deadline has passed.
-    Tick,
-}
-
-/// An action for the page's script.
-#[derive(Clone, Debug, PartialEq)]
-pub enum Output {
-    /// Send a frame as one message.
-    Send {
-        /// The link.
-        link: LinkId,
-        /// The frame.
-        frame: Bytes,
-    },
-    /// Close the WebSocket, and open another.
-    Close {
-        /// The link.
-        link: LinkId,
-        /// The cause.
-        reason: String,
-    },
-    /// Deliver the response to a request.
-    Answer {
-        /// The request's id.
-        question: u32,
-        /// The response.
-        answer: Result<Value, Failure>,
-    },
-    /// Deliver an event, as in `GET /v1/events`.
-    Event(EventView),
-    /// The displayed state may have changed.
-    Changed,
-    /// Store a value for the next start, replacing any value with the same name.
-    Keep {
-        /// The field of [`Setup`].
-        name: &'static str,
-        /// Its value.
-        value: Value,
-    },
-}
-
 /// The node of a page.
 pub struct Page {
     start: Start,
     rng: Rng,
     now: Time,
     stage: Stage,
+    /// The open links, each with its node once the handshake is done.
+    links: BTreeMap<LinkId, Option<PeerId>>,
     genesis: Rc<OnceCell<Genesis>>,
     /// The page's address. It is shared because requests can start before its proof of work is
     /// found.
@@ -132,7 +68,7 @@ pub struct Page {
     group: Option<Rc<GroupClaim>>,
     /// The last wall clock reading, and the time at which it was taken.
     clock: Option<(u64, Time)>,
-    /// Whether the server sent an invalid proof or signature.
+    /// Whether a node sent an invalid proof or signature.
     is_deceived: bool,
     /// Whether the page subscribes to the followed table.
     wants_pushes: bool,
@@ -171,6 +107,7 @@ impl Page {
             start,
             now,
             stage: Stage::Mining(0),
+            links: BTreeMap::new(),
             genesis: Rc::new(genesis),
             address: Rc::new(Cell::new(address)),
             clock: None,
@@ -203,9 +140,37 @@ impl Page {
 
     /// Handles an event. `now` must not be earlier than in the previous call.
     pub fn handle(&mut self, now: Time, happened: Happened) {
+        let event = match happened {
+            Happened::Up { link } => link_up(link, TCP, &self.start.endpoint, FRAME_BYTES),
+            Happened::Down { link } => Event::LinkDown { link },
+            Happened::Received { link, frame } => Event::Received { link, frame },
+            Happened::Sent { link } => Event::Sent { link },
+            Happened::Clock { unix_ms } => {
+                self.clock = Some((unix_ms, now));
+                Event::WallClock { unix_ms }
+            }
+            Happened::Tick => Event::Tick,
+        };
+        self.on_event(now, event);
+    }
+
+    /// Like [`Happened::Up`], for a link to any node. Faults count against `route`, which names the
+    /// node's address. `mtu` is the maximum frame size in bytes.
+    pub fn open_link(&mut self, now: Time, link: LinkId, route: &str, mtu: u32) {
+        self.on_event(now, link_up(link, PAGE_TRANSPORT, route, mtu));
+    }
+
+    /// Returns the node at the other end of a link, once the handshake has proved it.
+    pub fn peer(&self, link: LinkId) -> Option<PeerId> {
+        self.links.get(&link).copied().flatten()
+    }
+
+    fn on_event(&mut self, now: Time, event: Event) {
         self.now = now;
-        if let Happened::Clock { unix_ms } = happened {
-            self.clock = Some((unix_ms, now));
+        if let Event::LinkUp { link, .. } = event {
+            self.links.insert(link, None);
+        } else if let Event::LinkDown { link } = event {
+            self.links.remove(&link);
         }
         match &mut self.stage {
             Stage::Mining(from) => {
@@ -219,27 +184,8 @@ impl Page {
                     self.start_node();
                 }
             }
-            Stage::Joining(joining) => joining.handle(now, happened, &self.start.endpoint),
-            Stage::Following(node) => {
-                let link_up = |link| Event::LinkUp {
-                    link,
-                    kind: LinkKind::Stream,
-                    mtu: FRAME_BYTES,
-                    direction: Direction::Outbound,
-                    endpoint: endpoint(&self.start.endpoint),
-                };
-                node.handle(
-                    now,
-                    match happened {
-                        Happened::Up { link } => link_up(link),
-                        Happened::Down { link } => Event::LinkDown { link },
-                        Happened::Received { link, frame } => Event::Received { link, frame },
-                        Happened::Sent { link } => Event::Sent { link },
-                        Happened::Clock { unix_ms } => Event::WallClock { unix_ms },
-                        Happened::Tick => Event::Tick,
-                    },
-                );
-            }
+            Stage::Joining(joining) => joining.handle(now, event),
+            Stage::Following(node) => node.handle(now, event),
         }
         self.run_until_idle();
     }
@@ -279,7 +225,11 @@ impl Page {
 
     /// Returns the next action for the page's script.
     pub fn poll(&mut self) -> Option<Output> {
-        self.outputs.pop_front()
+        let output = self.outputs.pop_front();
+        if let Some(Output::Close { link, .. }) = &output {
+            self.links.remove(link);
+        }
+        output
     }
 
     /// Returns the time at which to handle the next [`Happened::Tick`].
@@ -292,7 +242,7 @@ impl Page {
         of_node.into_iter().chain(self.bridge.wake_at()).min()
     }
 
-    /// Whether the script should open a WebSocket.
+    /// Whether the script should open links.
     pub fn wants_link(&self) -> bool {
         !matches!(self.stage, Stage::Mining(_))
     }
@@ -377,6 +327,7 @@ impl Page {
             )
         };
         let mut node = LightNode::new(setup, self.now);
+        node.request_directories();
         if let Some(milestone) = self.start.milestone {
             node.expect_milestone(milestone);
         }
@@ -461,8 +412,9 @@ impl Page {
                 while let Some(next) = joining.poll(self.now) {
                     match next {
                         Next::Do(output) => self.outputs.push_back(output),
-                        Next::Joined(link, genesis) => {
-                            self.join(link, genesis);
+                        Next::Met(link, peer) => drop(self.links.insert(link, Some(peer))),
+                        Next::Joined(genesis) => {
+                            self.join(genesis);
                             return true;
                         }
                     }
@@ -472,6 +424,9 @@ impl Page {
                 let updates = core::iter::from_fn(|| node.poll_update()).collect();
                 may_progress = self.bridge.note_pushes(updates, node.is_subscribed());
                 let outputs: Vec<_> = core::iter::from_fn(|| node.poll_output()).collect();
+                if let Some(entries) = node.poll_directory() {
+                    self.keep("directory", directory(&entries));
+                }
                 for output in outputs {
                     may_progress |= self.on_node(output);
                 }
@@ -480,12 +435,13 @@ impl Page {
         may_progress
     }
 
-    /// Stores the genesis and closes the link, so that the light node opens its own.
-    fn join(&mut self, link: LinkId, genesis: Genesis) {
+    /// Stores the genesis and closes the links, so that the light node opens its own.
+    fn join(&mut self, genesis: Genesis) {
         self.keep("genesis", json!(hex(&genesis.encode())));
         self.genesis.set(genesis.clone()).expect("there was none");
         self.start.genesis = Some(genesis);
-        self.outputs.push_back(Output::Close { link, reason: "the genesis is there".into() });
+        let close = |&link| Output::Close { link, reason: "the genesis is there".into() };
+        self.outputs.extend(self.links.keys().map(close));
         if self.has_proof_of_work() {
             self.start_node();
         } else {
@@ -525,7 +481,7 @@ impl Page {
                 self.outputs.push_back(Output::Close { link, reason: format!("{reason:?}") });
                 self.bridge.changed();
             }
-            // A page can only connect to its server.
+            // The page's script chooses the links.
             Action::Dial { endpoint } => {
                 if let Stage::Following(node) = &mut self.stage {
                     node.handle(self.now, Event::DialFailed { endpoint });
@@ -535,6 +491,8 @@ impl Page {
             Action::Notify(notice) => {
                 if let Notice::Misbehaved { fault, .. } = notice {
                     self.is_deceived |= is_forgery(fault);
+                } else if let Notice::PeerUp { link, peer } = notice {
+                    self.links.insert(link, Some(peer));
                 }
                 self.bridge.note(&notice);
                 let event = bitcraps_api::event(&notice);
@@ -592,7 +550,7 @@ pub fn seed_of(words: &str) -> Result<String, Failure> {
     }
 }
 
-/// The server's end of a link.
-pub(crate) fn endpoint(server: &str) -> Endpoint {
-    Endpoint { transport: 0, bytes: Bytes::copy_from_slice(server.as_bytes()) }
+fn link_up(link: LinkId, transport: u8, address: &str, mtu: u32) -> Event {
+    let endpoint = Endpoint { transport, bytes: Bytes::copy_from_slice(address.as_bytes()) };
+    Event::LinkUp { link, kind: LinkKind::Stream, mtu, direction: Direction::Outbound, endpoint }
 }

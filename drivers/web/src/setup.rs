@@ -5,7 +5,7 @@ use alloc::format;
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
-use bitcraps_api::ticket::{GroupPass, GroupTicket, Invitation, Ticket};
+use bitcraps_api::ticket::{GroupPass, RoutedTicket, Ticket};
 use bitcraps_api::{Code, Failure, unhex};
 use bitcraps_protocol::block::Milestone;
 use bitcraps_protocol::chain::Genesis;
@@ -35,7 +35,8 @@ pub struct Setup {
     pub trail: Option<String>,
     /// The stored keys of a private network, if any.
     pub keys: Option<String>,
-    /// The WebSocket's server, as `HOST:PORT`.
+    /// The server of the links that come up by [`Happened::Up`](crate::Happened::Up), as
+    /// `HOST:PORT`.
     pub endpoint: String,
 }
 
@@ -71,9 +72,8 @@ pub(crate) struct Start {
 
 impl Setup {
     pub(crate) fn check(self) -> Result<Start, Failure> {
-        let invitation = self.ticket.as_deref().map(str::parse::<Invitation>).transpose();
-        let invitation = invitation.map_err(|error| bad(&format!("the ticket {error}")))?;
-        let group = self.ticket.as_deref().and_then(|text| text.parse::<GroupTicket>().ok());
+        let routed = self.ticket.as_deref().map(read_ticket).transpose()?;
+        let (invitation, pass) = routed.map(|it| (it.invitation, it.pass)).unzip();
         let milestone = invitation.as_ref().and_then(|it| it.milestone);
         let ticket = invitation.map(|it| it.ticket);
         let (network, name, work_bits) = match (&ticket, &self.server) {
@@ -114,7 +114,7 @@ impl Setup {
             entropy: bytes32(&self.entropy)?,
             proof: self.proof.map(ProofOfWork),
             ticket,
-            pass: group.map(|group| group.pass),
+            pass: pass.flatten(),
             milestone,
             network,
             name,
@@ -136,6 +136,10 @@ impl Start {
     pub(crate) fn address(&self) -> Address {
         Address { peer: self.keypair.peer(), proof: self.proof.unwrap_or(ProofOfWork(0)) }
     }
+}
+
+pub(crate) fn read_ticket(text: &str) -> Result<RoutedTicket, Failure> {
+    text.parse().map_err(|error| bad(&format!("the ticket {error}")))
 }
 
 fn bytes32(digits: &str) -> Result<[u8; 32], Failure> {

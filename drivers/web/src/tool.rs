@@ -1,4 +1,5 @@
-//! Stateless functions for the page's script: the messages of key copies, QR codes and tickets.
+//! Stateless functions for the page's script: the messages of key copies and of a gateway's
+//! handshake, QR codes and tickets.
 //! Browsers withhold their own cryptography from pages that are served over plain HTTP.
 
 use alloc::string::{String, ToString as _};
@@ -6,7 +7,7 @@ use alloc::vec;
 use alloc::vec::Vec;
 
 use bitcraps_api::key_copy::{Deposit, Recipient};
-use bitcraps_api::ticket::Ticket;
+use bitcraps_api::ticket::{Invitation, RoutedTicket, Ticket};
 use bitcraps_api::{Failure, hex, phrase, unhex};
 use bitcraps_protocol::identity::Keypair;
 use bitcraps_protocol::keyring::{NetworkKey, StoredKeys};
@@ -15,7 +16,8 @@ use qrcodegen_no_heap::{QrCode, QrCodeEcc, Version};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use crate::setup::{Server, bad};
+use crate::routes::{describe, relay_proof, routes};
+use crate::setup::{Server, bad, read_ticket};
 
 /// A call of a stateless function. Bytes are hex-encoded.
 #[derive(Deserialize)]
@@ -31,8 +33,20 @@ enum Tool {
     Key { seed: String },
     /// Returns the rows of a QR code, with `1` for a dark module.
     Qr { text: String },
-    /// Returns a ticket without chips if the stored keys are those of a private network.
-    Ticket { server: Server, keys: String },
+    /// Returns a ticket without chips if the stored keys are those of a private network, or if
+    /// there are gateways. `nodes` has the link key and then the door key of each node.
+    Ticket {
+        server: Server,
+        keys: String,
+        #[serde(default)]
+        gateways: Vec<String>,
+        #[serde(default)]
+        nodes: Vec<String>,
+    },
+    /// Returns the network and the routes of a ticket.
+    Routes { text: String },
+    /// Answers a gateway's challenge.
+    RelayProof { seed: String, challenge: String },
 }
 
 /// Runs the stateless function that the JSON in `call` describes.
@@ -56,7 +70,19 @@ pub fn run_tool(call: &[u8]) -> Result<Value, Failure> {
             json!({ "peer": peer, "words": *phrase::of(&seed) })
         }
         Tool::Qr { text } => json!(qr_rows(&text)?),
-        Tool::Ticket { server, keys } => json!(ticket(server, &keys).map(|it| it.to_string())),
+        Tool::Ticket { server, keys, gateways, nodes } => {
+            let nodes = nodes.iter().map(|key| bytes(key)).collect::<Result<Vec<_>, _>>()?;
+            let routes = routes(&gateways, &nodes)?;
+            let ticket = ticket(server, &keys).filter(|it| it.key.is_some() || !routes.is_empty());
+            json!(ticket.map(|ticket| {
+                let invitation = Invitation { ticket, milestone: None };
+                RoutedTicket { invitation, pass: None, routes }.to_string()
+            }))
+        }
+        Tool::Routes { text } => describe(&read_ticket(&text)?),
+        Tool::RelayProof { seed, challenge } => {
+            json!(hex(&relay_proof(bytes(&seed)?, bytes(&challenge)?)))
+        }
     })
 }
 
@@ -76,14 +102,14 @@ fn qr_rows(text: &str) -> Result<Vec<String>, Failure> {
 }
 
 fn ticket(server: Server, keys: &str) -> Option<Ticket> {
-    let stored = StoredKeys::decode(&unhex(keys)?).ok()?;
+    let stored = StoredKeys::decode(&unhex(keys)?).unwrap_or_else(|_| StoredKeys::nothing());
     Some(Ticket {
         network: server.network.parse().ok()?,
         name: Text::new(server.name).ok()?,
         hints: List::new(Vec::new()).ok()?,
         table: None,
         voucher: None,
-        key: Some(stored.keys.iter().cloned().max_by_key(NetworkKey::version)?),
+        key: stored.keys.iter().cloned().max_by_key(NetworkKey::version),
         work_bits: server.work_bits,
     })
 }
@@ -102,6 +128,24 @@ mod tests {
         assert!(rows.len() == 25 && rows.iter().all(|row| row.len() == 25));
         assert!(rows[0].starts_with("11111110") && rows[0].ends_with("01111111"));
         assert!(qr_rows(&"a".repeat(5000)).is_err());
+    }
+
+    #[test]
+    fn ticket_keeps_the_gateways_and_doors_that_it_was_given() {
+        let server = json!({ "network": "ab".repeat(32), "name": "kitchen", "work_bits": 8 });
+        let ticket = |gateways: &[&str], nodes: &[&str]| {
+            run(json!({
+                "tool": "ticket", "server": server, "keys": "", "gateways": gateways, "nodes": nodes,
+            }))
+        };
+        assert_eq!(ticket(&[], &[]), Ok(Value::Null));
+        let (link, door) = ("01".repeat(32), "02".repeat(32));
+        let text = ticket(&["https://a.example/?token=T"], &[&link, &door]).unwrap();
+        let gateways = json!([{ "url": "https://a.example/", "token": "T" }]);
+        let nodes = json!([{ "link": link, "door": door }]);
+        let routes = json!({ "server": server, "gateways": gateways, "nodes": nodes });
+        assert_eq!(run(json!({ "tool": "routes", "text": text })), Ok(routes));
+        assert!(ticket(&["http://a.example/"], &[]).is_err());
     }
 
     #[test]

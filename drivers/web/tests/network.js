@@ -48,7 +48,7 @@ const READY_MS = 60_000;
  * @property {string} line The line in which it said that it is ready.
  * @property {(line: string) => void} tell Writes a line to its input.
  * @property {() => Promise<string>} nextLine Resolves with the next line that it prints.
- * @property {() => Promise<void>} stop
+ * @property {(signal?: NodeJS.Signals) => Promise<void>} stop
  */
 
 /**
@@ -81,10 +81,10 @@ export async function start([program = PROGRAM, ...words], ready) {
     line,
     tell: (words) => void child.stdin.write(`${words}\n`),
     nextLine: () => new Promise((resolve) => lines.once('line', resolve)),
-    async stop() {
+    async stop(signal = 'SIGINT') {
       if (child.exitCode !== null || child.signalCode !== null) return;
       const over = new Promise((resolve) => child.once('exit', resolve));
-      child.kill('SIGINT');
+      child.kill(signal);
       await over;
     },
   };

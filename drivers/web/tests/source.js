@@ -18,10 +18,15 @@ function place(path) {
   return built && path.startsWith('built/') ? join(built, path.slice('built/'.length)) : new URL(`../${path}`, import.meta.url);
 }
 
+/** The page's files, each by its name in the browser. */
+export async function pageFiles() {
+  const list = await readFile(new URL('../files.txt', import.meta.url), 'utf8');
+  return new Map([...list.matchAll(/serve!\("(.+)", "(.+)"\)/g)].map(([, name = '', path = '']) => [name, place(path)]));
+}
+
 /** @param {number} port The node's. @returns {Promise<{port: number, close: () => void}>} */
 export async function fromSource(port) {
-  const list = await readFile(new URL('../files.txt', import.meta.url), 'utf8');
-  const files = new Map([...list.matchAll(/serve!\("(.+)", "(.+)"\)/g)].map(([, name = '', path = '']) => [name, path]));
+  const files = await pageFiles();
   const server = createServer((request, response) => {
     const name = (request.url ?? '').slice(1).replace(/[?#].*/, '') || 'index.html';
     const path = files.get(name);
@@ -31,7 +36,7 @@ export async function fromSource(port) {
     // A new connection each time, closed at once: the node admits only so many from one address.
     headers.connection = 'close';
     const asked = ask({ host: '127.0.0.1', port, path: request.url, method: request.method, headers, agent: false }, async (answer) => {
-      const body = path && (await readFile(place(path)));
+      const body = path && (await readFile(path));
       const { etag, 'content-length': length, ...others } = answer.headers;
       // A file that the node does not have yet gets its type here.
       if (body && answer.statusCode === 404) response.writeHead(200, { 'content-type': name.endsWith('.css') ? 'text/css' : 'text/javascript' });

@@ -1,0 +1,187 @@
+// @ts-check
+/**
+ * Keeps the page linked to two nodes, and to the one that serves it: chooses routes, dials, and retries. The core
+ * runs the handshakes and notices links that have gone silent.
+ *
+ * @module
+ */
+
+import { connectByRelay, connectDirectly } from './relay.js';
+import { isSameNode } from './routes.js';
+
+/** @typedef {import('./routes.js').Route} Route */
+
+/**
+ * The core's side of the links, which have numbers.
+ *
+ * @typedef {object} Owner
+ * @property {(link: number, route: string, mtu: number) => void} opened
+ * @property {(link: number, frame: Uint8Array) => void} received
+ * @property {(link: number) => void} closed
+ * @property {(link: number) => string | null} peerAt The node at a link, once the handshake is done.
+ * @property {(seed: string, challenge: string) => string} prove
+ */
+
+/**
+ * @typedef {object} Link
+ * @property {Route} route
+ * @property {import('./relay.js').Connection | null} connection
+ * @property {number} since When it was dialled.
+ * @property {boolean} isUp Whether the handshake is done.
+ */
+
+const WANTED_LINKS = 2;
+const MAX_LINKS = 3;
+/** The limit on links and pending dials together. */
+const MAX_CONNECTIONS = 6;
+/** The time after which a pending dial no longer holds up the next. A gateway does not say that a node is absent. */
+const HEAD_START_MS = 1000;
+/** The timeout for connecting and the handshake. */
+const DIAL_TIMEOUT_MS = 10_000;
+/** The delay before a route is dialled again. It doubles up to a limit, which is lower while no link is up. */
+const [RETRY_MS, MAX_RETRY_OFFLINE_MS, MAX_RETRY_MS] = [250, 4000, 30_000];
+/** A link that lasts this long resets that delay. */
+const STABLE_MS = 5000;
+
+export class Links {
+  #routes;
+  #owner;
+  /** @type {Map<number, Link>} */
+  #links = new Map();
+  /** The consecutive failures of each route, and the time of the last. @type {WeakMap<Route, {count: number, at: number}>} */
+  #failures = new WeakMap();
+  #number = 0;
+  #isWanted = false;
+  /** @type {ReturnType<typeof setTimeout> | undefined} */
+  #timer;
+  /** The URLs of the gateways that have denied access. @type {Set<string>} */
+  #refusing = new Set();
+
+  /** @param {import('./routes.js').Routes} routes @param {Owner} owner */
+  constructor(routes, owner) {
+    this.#routes = routes;
+    this.#owner = owner;
+  }
+
+  /** Whether every route leads through a gateway that has denied access. */
+  get areRefused() {
+    return this.#routes.all.every(({ url }) => this.#refusing.has(url));
+  }
+
+  /** Starts dialling, or closes all links without reporting them. @param {boolean} isWanted */
+  want(isWanted) {
+    if (isWanted === this.#isWanted) return;
+    this.#isWanted = isWanted;
+    if (!isWanted) for (const number of this.#links.keys()) this.close(number);
+    this.hurry();
+  }
+
+  /** Returns whether the link is open. @param {number} number @param {Uint8Array} frame */
+  send(number, frame) {
+    this.#links.get(number)?.connection?.send(frame);
+    return this.#links.has(number);
+  }
+
+  /** Closes a link without reporting it. @param {number} number */
+  close(number) {
+    const link = this.#links.get(number);
+    if (!link) return;
+    this.#links.delete(number);
+    link.connection?.close();
+    const at = performance.now();
+    const earlier = link.isUp && at - link.since > STABLE_MS ? 0 : (this.#failures.get(link.route)?.count ?? 0);
+    this.#failures.set(link.route, { count: earlier + 1, at });
+    this.review();
+  }
+
+  /** Ends all retry delays. */
+  hurry() {
+    this.#failures = new WeakMap();
+    this.review();
+  }
+
+  /** Schedules a check for dials that are due or have timed out. @param {number} [delay] */
+  review(delay = 0) {
+    clearTimeout(this.#timer);
+    if (this.#isWanted && delay < Infinity) this.#timer = setTimeout(() => this.#check(), delay);
+  }
+
+  #check() {
+    const now = performance.now();
+    const links = [...this.#links.values()];
+    const late = [...this.#links].find(([, { isUp, since }]) => !isUp && now >= since + DIAL_TIMEOUT_MS);
+    if (late) return this.#drop(late[0]);
+
+    const up = links.filter(({ isUp }) => isUp);
+    const active = links.filter(({ isUp, since }) => isUp || now < since + HEAD_START_MS);
+    const { server } = this.#routes;
+    // The server first gets time to name its own door, which would only duplicate the link.
+    const awaitsServer = links.some(({ route, since }) => route === server && now < since + HEAD_START_MS && !this.#failures.has(route));
+    const isWanted = (/** @type {Route} */ route) => active.length < (route === server ? MAX_LINKS : awaitsServer ? 0 : WANTED_LINKS);
+    const isTaken = (/** @type {Route} */ route) => links.some((link) => link.route === route) || active.some((link) => isSameNode(link.route, route));
+    const free = links.length < MAX_CONNECTIONS ? this.#routes.all.filter((route) => isWanted(route) && !isTaken(route)) : [];
+    const dueAt = (/** @type {Route} */ route) => {
+      const { count, at } = this.#failures.get(route) ?? { count: 0, at: -Infinity };
+      return at + Math.min(RETRY_MS * 2 ** (count - 1), up.length ? MAX_RETRY_MS : MAX_RETRY_OFFLINE_MS);
+    };
+    const [best] = free.filter((route) => dueAt(route) <= now).map((route) => ({ route, cost: this.#cost(route, links) })).sort((a, b) => a.cost - b.cost);
+    if (best) return this.#dial(best.route, now);
+    const times = [...free.map(dueAt), ...links.flatMap(({ isUp, since }) => [since + HEAD_START_MS, isUp ? Infinity : since + DIAL_TIMEOUT_MS])];
+    this.review(Math.min(...times.filter((time) => time > now)) - now);
+  }
+
+  /** Ranks a route: the server first, then those that fail least, direct ones, and gateways that are not in use. @param {Route} route @param {Link[]} links */
+  #cost(route, links) {
+    if (route === this.#routes.server) return -1;
+    const sharing = links.filter((link) => link.route.url === route.url).length;
+    const isHearsay = !route.isProved && !route.link;
+    return 4 * (this.#failures.get(route)?.count ?? 0) + 2 * sharing + Number(Boolean(route.door)) + Number(isHearsay) + Math.random();
+  }
+
+  /** @param {Route} route @param {number} now */
+  #dial(route, now) {
+    const [number, { url, door }] = [++this.#number, route];
+    /** @type {Link} */
+    const link = { route, connection: null, since: now, isUp: false };
+    this.#links.set(number, link);
+    /** @type {import('./relay.js').Listener} */
+    const listener = {
+      opened: (mtu) => {
+        this.#refusing.delete(url);
+        this.#owner.opened(number, url + (door ?? ''), mtu);
+      },
+      received: (frame) => {
+        this.#owner.received(number, frame);
+        if (!link.isUp && this.#links.has(number)) this.#identify(number, link);
+      },
+      closed: (isRefused) => {
+        if (isRefused) this.#refusing.add(url);
+        this.#drop(number);
+      },
+    };
+    try {
+      link.connection = door ? connectByRelay({ url, door, token: this.#routes.tokenFor(route) }, this.#owner.prove, listener) : connectDirectly(url, listener);
+    } catch {
+      // Browsers refuse some URLs outright, such as `ws:` on an HTTPS page.
+      this.close(number);
+    }
+    this.review();
+  }
+
+  /** Notes the end of a link's handshake. @param {number} number @param {Link} link */
+  #identify(number, link) {
+    const peer = this.#owner.peerAt(number);
+    if (!peer) return;
+    const up = [...this.#links.values()].filter(({ isUp }) => isUp);
+    this.#routes.prove(link.route, peer);
+    link.isUp = true;
+    if (up.length >= MAX_LINKS) this.#drop(number);
+    this.review();
+  }
+
+  /** Closes a link, and tells the core. @param {number} number */
+  #drop(number) {
+    this.close(number);
+    this.#owner.closed(number);
+  }
+}
