@@ -31,7 +31,9 @@ impl Node {
             Event::SnapshotWanted => self.sync.request_snapshot(),
             Event::Tick => self.tick([true; 4]),
             Event::Reachable { endpoint } if is_page_endpoint(&endpoint) => {
-                self.add_page_endpoint(endpoint);
+                self.add_page_endpoint(endpoint.clone());
+                // Neighbours put it into their tickets.
+                self.mesh.handle(self.now, mesh::Input::Reachable { endpoint });
             }
             Event::LinkUp { .. }
             | Event::LinkDown { .. }
