@@ -16,6 +16,6 @@ pub mod client;
 mod compat;
 
 pub use bitcraps_host::{audit, config, data_dir, hands, house, lan, strategy, ticket};
-pub use bitcraps_tokio_node::{api, backup, fetch, plugin, radio, runtime, tcp, web};
+pub use bitcraps_tokio_node::{api, backup, fetch, internet, plugin, radio, runtime, tcp, web};
 
 pub use self::compat::*;
