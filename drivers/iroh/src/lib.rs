@@ -13,8 +13,6 @@ mod pool;
 mod socket;
 mod stream;
 mod supervisor;
-#[cfg(test)]
-mod tests;
 mod transport;
 
 pub use client::{Client, RootsError, relay_url};

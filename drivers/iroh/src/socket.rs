@@ -2,6 +2,7 @@
 //! to leave a dead one.
 
 use std::io;
+use std::sync::Arc;
 use std::time::Duration;
 
 use bitcraps_host::gateway::{Gateway, RelayKey};
@@ -29,6 +30,8 @@ const WINDOW_BYTES: u32 = 256 * 1024;
 pub(crate) struct Socket {
     pub(crate) endpoint: Endpoint,
     pub(crate) gateway: Gateway,
+    /// Cloned by each stream, to count them.
+    pub(crate) streams: Arc<()>,
     url: RelayUrl,
     runtime: Runtime,
 }
@@ -66,7 +69,13 @@ impl Socket {
             builder = builder.clear_ip_transports();
         }
         let endpoint = builder.bind().await.map_err(io::Error::other)?;
-        Ok(Self { endpoint, gateway: gateway.without_token(), url, runtime: Runtime::current() })
+        Ok(Self {
+            endpoint,
+            gateway: gateway.without_token(),
+            streams: Arc::default(),
+            url,
+            runtime: Runtime::current(),
+        })
     }
 
     /// Connects to the node with the link key `key` at this socket's gateway.
@@ -74,6 +83,11 @@ impl Socket {
         let key = PublicKey::from_bytes(&key.0).map_err(|_| io::Error::other("invalid key"))?;
         let address = EndpointAddr::new(key).with_relay_url(self.url.clone());
         self.endpoint.connect(address, ALPN).await.map_err(io::Error::other)
+    }
+
+    /// Whether the socket has no stream.
+    pub(crate) fn is_idle(&self) -> bool {
+        Arc::strong_count(&self.streams) == 1
     }
 
     /// Waits until the relay connection is up or, if `is_online` is false, down.

@@ -33,6 +33,7 @@ pub struct Stream {
     /// The state of the gateway, if a node watches it.
     pub(crate) uplink: Option<watch::Receiver<Uplink>>,
     pub(crate) permit: Option<Permit>,
+    _counted: Arc<()>,
     _socket: Arc<Socket>,
 }
 
@@ -44,7 +45,16 @@ impl Stream {
     ) -> Self {
         let key = relay_key(connection.remote_id());
         let endpoint = IrohEndpoint { key, gateway: socket.gateway.clone() };
-        Self { send, receive, connection, endpoint, uplink: None, permit: None, _socket: socket }
+        Self {
+            send,
+            receive,
+            connection,
+            endpoint,
+            uplink: None,
+            permit: None,
+            _counted: socket.streams.clone(),
+            _socket: socket,
+        }
     }
 
     /// Returns the peer's key, and the gateway at which the stream was opened.

@@ -1,7 +1,8 @@
 //! Keeps a node connected to one gateway, and reports why it is not.
 //!
 //! iroh reconnects by itself, but its backoff grows to half a minute and cannot be reset. So the
-//! supervisor probes a lost gateway, and replaces the socket if the gateway is back before iroh is.
+//! supervisor probes a lost gateway, and binds a new socket if the gateway is back before iroh is.
+//! The old socket keeps its direct links, and takes over again unless the new one is in use.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -9,6 +10,7 @@ use std::time::Duration;
 use bitcraps_host::Links;
 use bitcraps_host::api::GatewayProblem;
 use bitcraps_host::gateway::Gateway;
+use futures_util::future::OptionFuture;
 use iroh::SecretKey;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
@@ -25,9 +27,6 @@ const RETRY_UNREACHABLE: Duration = Duration::from_secs(1);
 const RETRY_UNUSABLE: Duration = Duration::from_secs(5);
 /// The time for a new socket to come online. Without UDP, iroh first probes for 3 s.
 const ONLINE_TIMEOUT: Duration = Duration::from_secs(10);
-/// The time for which a replaced socket keeps its direct links, so that their peers are back at
-/// the gateway when they are dialled again.
-const HANDOVER: Duration = Duration::from_secs(8);
 
 /// The current socket of a gateway.
 #[derive(Clone)]
@@ -52,16 +51,36 @@ impl Supervisor {
     /// Runs until it is cancelled.
     pub(crate) async fn run(self) {
         let mut tasks = JoinSet::new();
+        let mut current = self.uplink.borrow().socket.clone();
+        tasks.spawn(self.acceptor.clone().run(current.clone(), self.uplink.subscribe()));
+        // A replaced socket that had streams. It is kept until it is back at the gateway.
+        let mut former: Option<Arc<Socket>> = None;
         loop {
-            let socket = self.uplink.borrow().socket.clone();
-            tasks.spawn(self.acceptor.clone().run(socket.clone(), self.uplink.subscribe()));
-            let replacement = self.follow(&socket).await;
-            self.uplink.send_replace(Uplink { socket: Arc::new(replacement), is_down: false });
-            tasks.spawn(async move {
-                // Once online, it would take the gateway's traffic from its replacement.
-                let _ = timeout(HANDOVER, socket.until_online(true)).await;
-                socket.endpoint.close().await;
-            });
+            let replacement = tokio::select! {
+                replacement = self.follow(&current) => Some(Arc::new(replacement)),
+                Some(()) = OptionFuture::from(former.as_ref().map(|it| it.until_online(true))) => None,
+            };
+            // Two sockets cannot share a key at a gateway. Prefer the one whose streams are in use.
+            let (kept, closed) = match former.take() {
+                Some(former) if current.is_idle() => (former, Some(current)),
+                former => (current, former),
+            };
+            let mut closed = Vec::from_iter(closed);
+            current = match replacement {
+                Some(new) => {
+                    tasks.spawn(self.acceptor.clone().run(new.clone(), self.uplink.subscribe()));
+                    match kept.is_idle() {
+                        true => closed.push(kept),
+                        false => former = Some(kept),
+                    }
+                    new
+                }
+                None => kept,
+            };
+            self.uplink.send_modify(|uplink| uplink.socket = current.clone());
+            for socket in closed {
+                tasks.spawn(async move { socket.endpoint.close().await });
+            }
             while tasks.try_join_next().is_some() {}
         }
     }

@@ -1,5 +1,7 @@
 //! Tests with iroh's relay server on loopback.
 
+#![allow(clippy::unwrap_used, reason = "a test fails where it is surprised")]
+
 use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
@@ -9,14 +11,13 @@ use std::time::Duration;
 use bitcraps_host::Links;
 use bitcraps_host::gateway::{Gateway, IrohEndpoint};
 use bitcraps_host::inbox::Inbox;
+use bitcraps_iroh::{Client, Iroh, IrohConfig, Keys, Stream, connect};
 use bitcraps_protocol::identity::Keypair;
 use bitcraps_protocol::wire::Hash;
 use iroh_relay::server::{Access, AccessControl, ClientRequest, RelayConfig, Server, ServerConfig};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::sync::mpsc;
 use tokio::time::{sleep, timeout};
-
-use crate::{Client, Iroh, IrohConfig, Keys, Stream, connect};
 
 /// The timeout of every wait.
 const TIMEOUT: Duration = Duration::from_secs(60);
