@@ -107,7 +107,10 @@ export class Routes {
 
   /** The arguments of the core's `ticket` tool. */
   forTicket() {
-    const nodes = new Map(this.#others.flatMap(({ door, link }) => (door && link ? [[door, link]] : [])));
+    const doors = this.#others.filter(({ door }) => door);
+    // A ticket's nodes may have gone since. A peer does not name link keys, so the door key stands in; only pages can use it.
+    const ranked = [...doors.filter(({ link }) => link).slice(0, 1), ...doors.filter(({ isProved }) => isProved), ...doors.filter(({ link }) => link)];
+    const nodes = new Map(ranked.map(({ door }) => [door, doors.find((other) => other.door === door && other.link)?.link ?? door]));
     return {
       gateways: this.#gateways.map(({ url, token }) => (token ? `${url}?token=${token}` : url)),
       nodes: [...nodes].slice(0, TICKET_NODES).flatMap(([door, link]) => [link, door]),

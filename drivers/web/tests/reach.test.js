@@ -120,9 +120,9 @@ test('on a local network, a page plays on when the node that served it is killed
   // The gateways are out of reach, so only the directory of its server can lead the page to other nodes.
   await page.addInitScript(() => {
     window.WebSocket = class extends WebSocket {
-      /** @param {string} url */
+      /** @param {string | URL} url */
       constructor(url) {
-        if (!url.endsWith('/link')) throw new Error('blocked');
+        if (!String(url).endsWith('/link')) throw new Error('blocked');
         super(url);
       }
     };

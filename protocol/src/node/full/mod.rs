@@ -266,10 +266,12 @@ impl Node {
     }
 
     /// Returns the other validators, with the endpoints that each announced on its open links. A
-    /// driver stores them and reports them as [`Event::Discovered`] after a restart.
+    /// driver stores them and reports them as [`Event::Discovered`] after a restart, except for the
+    /// page endpoints, which are for tickets.
     pub fn validator_endpoints(&self) -> BTreeMap<PeerId, Vec<Endpoint>> {
         let others = self.validator_peers().filter(|peer| *peer != self.signer.peer());
-        others.map(|peer| (peer, self.mesh.announced_by(peer).cloned().collect())).collect()
+        let endpoints = |peer| self.mesh.announced_by(peer).chain(self.page_endpoints_of(peer));
+        others.map(|peer| (peer, endpoints(peer).cloned().collect())).collect()
     }
 
     /// Returns the links to validators. An overloaded driver should deliver their frames first.

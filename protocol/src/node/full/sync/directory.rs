@@ -1,7 +1,7 @@
 //! The directory of page endpoints, with which a page finds other nodes.
 //!
-//! A node learns its own from [`Event::Reachable`](crate::event::Event::Reachable). Once a light
-//! node has asked for the directory, it asks its neighbours for theirs. Nodes never dial these
+//! A node learns its own from [`Event::Reachable`](crate::event::Event::Reachable). Once it has
+//! one, or a light node has asked, it asks its neighbours for theirs. Nodes never dial these
 //! endpoints, so they stay out of the mesh's address book. They are hints: nothing is signed.
 
 use alloc::collections::{BTreeMap, BTreeSet};
@@ -28,7 +28,7 @@ const LIST_COST: u64 = 5;
 #[derive(Debug, Default)]
 pub(super) struct Directory {
     own: Vec<Endpoint>,
-    /// Whether a light node has ever asked.
+    /// Whether neighbours are asked: for a light node, or for this node's tickets.
     is_wanted: bool,
     /// The links that were asked, each with its peer's endpoints.
     heard: BTreeMap<LinkId, Vec<Endpoint>>,
@@ -64,10 +64,17 @@ impl Node {
             it.own.push(endpoint);
             it.has_own_news = true;
             it.schedule_update(self.now);
+            self.want_directory();
         }
     }
 
-    /// Requests a neighbour's page endpoints, if a light node wants them.
+    /// Returns the page endpoints that a neighbour has listed for itself.
+    pub(crate) fn page_endpoints_of(&self, peer: PeerId) -> impl Iterator<Item = &Endpoint> {
+        let heard = self.sync.directory.heard.iter();
+        heard.filter(move |(link, _)| self.mesh.peer(**link) == Some(peer)).flat_map(|it| it.1)
+    }
+
+    /// Requests a neighbour's page endpoints, if they are wanted.
     pub(crate) fn ask_for_directory(&mut self, link: LinkId) {
         let is_neighbour = self.mesh.peer(link).is_some() && !self.sync.is_light_link(link);
         if self.sync.directory.is_wanted && is_neighbour {
@@ -81,9 +88,13 @@ impl Node {
             return;
         }
         self.send_directory(link);
-        if self.sync.is_light_link(link)
-            && !core::mem::replace(&mut self.sync.directory.is_wanted, true)
-        {
+        if self.sync.is_light_link(link) {
+            self.want_directory();
+        }
+    }
+
+    fn want_directory(&mut self) {
+        if !core::mem::replace(&mut self.sync.directory.is_wanted, true) {
             for link in self.links_and_circuits() {
                 self.ask_for_directory(link);
             }
