@@ -37,6 +37,7 @@ jobs:
           path: |
             ~/.cargo/registry
             ~/.cache/bitcraps/target/debug
+            ~/.cache/bitcraps/target/checks
             ~/.cache/bitcraps/target/tools/bin
           key: ${{ matrix.os }}-${{ hashFiles('Cargo.lock', 'rust-toolchain.toml', '.ci/run') }}
       - if: runner.os == 'Linux'
@@ -56,7 +57,8 @@ jobs:
       - run: |
           version=$(sed -n 's/^rust-version = "\(.*\)"/\1/p' Cargo.toml)
           rustup toolchain install "$version" --profile minimal
-          cargo "+$version" check --locked --workspace --features bitcraps-tokio/bluetooth-vendored,bitcraps-tokio/s3
+          cargo "+$version" check --locked --workspace --exclude bitcraps-iroh --exclude bitcraps-gateway \
+            --features bitcraps-tokio/bluetooth-vendored,bitcraps-tokio/s3
 
   advisories:
     runs-on: ubuntu-24.04

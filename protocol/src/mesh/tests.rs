@@ -2,6 +2,7 @@ mod crowd;
 mod floods;
 mod gathering;
 mod keeping_out;
+mod liveness;
 mod relays;
 mod spreading;
 
@@ -102,6 +103,8 @@ fn everybody_on_a_ring_hears_everybody_once() {
     world.forget();
     for node in 0..6 {
         world.say(node, 0, "here");
+        // Authors that share a tree may have pruned it apart, which a graft repairs.
+        world.pass(Duration::from_secs(2));
         for other in (0..6).filter(|other| *other != node) {
             assert_eq!(world.read(other), [words(node, "here")]);
         }
@@ -129,7 +132,7 @@ fn announcements_are_coalesced() {
     world.join_all(0, 1..9);
     world.settle();
     let before = world.frames.len();
-    assert_eq!(before, 8 * 3, "handshakes only: the first peer is no news to itself");
+    assert_eq!(before, 8 * (3 + 2), "handshakes and acknowledgements: one peer is no news");
     world.pass(Duration::from_secs(1));
     assert_eq!(world.frames.len(), before + 8);
 }
@@ -277,9 +280,9 @@ fn a_flooding_link_is_closed() {
         world.settle();
     }
     let outputs = world.forget_of(1);
-    // The responder has spent two frames on the handshake.
-    assert_eq!(outputs.len(), 18 + 3);
-    assert_eq!(outputs[18..], closed_for(link, Some(peer(0)), Fault::Flooding));
+    // The responder has spent three frames on the handshake and the first acknowledgement.
+    assert_eq!(outputs.len(), 17 + 3);
+    assert_eq!(outputs[17..], closed_for(link, Some(peer(0)), Fault::Flooding));
 }
 
 #[test]
@@ -304,7 +307,7 @@ fn no_more_leaves_than_the_window_admits_and_urgent_messages_go_first() {
 
     let (mut world, _) = stuck_link();
     (0..5).for_each(|number| send(&mut world, Lane::Sync, number, 20_000));
-    assert_eq!(world.frames.len(), 3, "64 KiB, not 16 frames");
+    assert_eq!(world.frames.len(), 2 * 3, "64 KiB, each message after its notice");
 }
 
 #[test]
@@ -313,7 +316,7 @@ fn a_message_larger_than_the_window_leaves_alone() {
     world.tell(near, Lane::Sync, Bytes::from(vec![0; PAYLOAD_BYTES]));
     world.tell(near, Lane::Votes, Bytes::from("vote"));
     let frames = world.frames.len();
-    assert_eq!(frames, PAYLOAD_BYTES.div_ceil(65_000));
+    assert_eq!(frames, 1 + PAYLOAD_BYTES.div_ceil(65_000));
     for _ in 0..frames - 1 {
         world.input(0, Input::Sent { link: near.1 });
     }

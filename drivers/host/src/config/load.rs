@@ -12,6 +12,7 @@ use serde::Serialize;
 use super::check::{Chosen, choose};
 use super::kubernetes::is_service_variable;
 use super::layer::{Setting, Value};
+use super::parse::hide_tokens;
 use super::plugin::{self, PLUGIN};
 use super::profile::Defaults;
 use super::{Config, FILE_NAME, Flags, Layer, Source, Sourced, settings};
@@ -142,6 +143,12 @@ pub(super) fn explain_with(
     let choices = all.map(|it| it.explained(profile, &environment.names)).collect();
     let checked = checked.map(|mut config| {
         expand_backup(&mut config.backup, home, &mut problems);
+        if let Some(roots) = &mut config.via_roots.value {
+            let mut path =
+                Sourced { value: roots.clone(), source: config.via_roots.source.clone() };
+            expand_path("via_roots", &mut path, home, &mut problems);
+            *roots = path.value;
+        }
         config
     });
     let warnings = printable(&environment.warnings);
@@ -175,7 +182,7 @@ fn choose_with_role(
 }
 
 fn printable(messages: &[String]) -> Vec<String> {
-    messages.iter().map(|message| user_text::excerpt(message)).collect()
+    messages.iter().map(|message| user_text::excerpt(&hide_tokens(message))).collect()
 }
 
 /// Names the variable in an error about a setting that was set through an alias.

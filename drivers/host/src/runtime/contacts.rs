@@ -9,7 +9,6 @@ use bitcraps_protocol::event::{CloseReason, Endpoint, Fault};
 use bitcraps_protocol::identity::PeerId;
 use bitcraps_protocol::node::{Standing, Status};
 
-use crate::runtime::endpoint::peer_of;
 use crate::sys::clock::unix_ms;
 use crate::sys::sync::{Mutex, lock};
 
@@ -157,7 +156,7 @@ impl Contacts {
         }
         drop(known);
         tracing::warn!(
-            peer = %peer_of(endpoint), reason,
+            peer = %endpoint, reason,
             "cannot reach a peer; retrying. Check its address and that it is running"
         );
     }
@@ -208,7 +207,7 @@ impl Contacts {
                 || is_complete && known.remembered.contains(endpoint);
             let trouble = trouble.as_ref().filter(|_| !is_obsolete)?;
             Some(Unreachable {
-                endpoint: peer_of(endpoint).into_owned(),
+                endpoint: endpoint.to_string(),
                 reason: trouble.reason.clone(),
                 since_ms: trouble.since_ms,
             })

@@ -29,7 +29,7 @@ use bitcraps_host::redeem::{claim, take_chips};
 use bitcraps_host::ticket::Ticket;
 pub use bitcraps_host::{Exit, FailureKind, Handle, Identity};
 use bitcraps_host::{Host, RelayOptions};
-use bitcraps_protocol::identity::Address;
+use bitcraps_protocol::identity::{Address, Keypair};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::sleep;
@@ -40,6 +40,7 @@ pub use self::preflight::preflight;
 use crate::api::{Api, ApiError, ApiOptions};
 use crate::backup::target::{self, TargetError};
 use crate::backup::{Source, run_schedule};
+use crate::internet::{self, Internet, InternetConfig, InternetError, Via};
 use crate::plugin::Plugins;
 use crate::radio::{Radio, RadioError};
 use crate::task::blocking;
@@ -79,6 +80,7 @@ struct WebServer {
 /// A node's links, discovery and API.
 struct Services {
     tcp: Tcp,
+    internet: Option<Internet>,
     lan: Option<Lan>,
     radio: Option<Radio>,
     listens_on: Option<SocketAddr>,
@@ -115,6 +117,9 @@ pub enum RunError {
     /// Bluetooth is configured, but cannot be started.
     #[error(transparent)]
     Radio(#[from] RadioError),
+    /// Gateways are configured, but the links through them cannot be started.
+    #[error(transparent)]
+    Internet(#[from] InternetError),
 }
 
 impl Running {
@@ -155,7 +160,8 @@ impl Running {
         let handle = launched.host.handle();
 
         let (data_dir, auditor) = (&launched.home, launched.auditor.clone());
-        let services = Self::start_services(config, data_dir, &handle, auditor).await;
+        let services =
+            Self::start_services(config, data_dir, &handle, &launched.keypair, auditor).await;
         let mut services = match services {
             Ok(services) => services,
             Err(error) => return abort_start(launched.host, error).await,
@@ -212,7 +218,7 @@ impl Running {
         let options = RelayOptions {
             network: ticket.network,
             work_bits: ticket.work_bits,
-            keypair: identity.keypair,
+            keypair: identity.keypair.clone(),
             proof: identity.proof,
             mesh: mesh_policy(config),
         };
@@ -220,7 +226,8 @@ impl Running {
         let handle = host.handle();
         // A relay writes no audit log.
         let (auditor, _) = Auditor::new();
-        let services = Self::start_services(config, &data_dir, &handle, auditor).await;
+        let services =
+            Self::start_services(config, &data_dir, &handle, &identity.keypair, auditor).await;
         let services = match services {
             Ok(services) => services,
             Err(error) => return abort_start(host, error).await,
@@ -246,6 +253,7 @@ impl Running {
         config: &Config,
         data_dir: &DataDir,
         handle: &Handle,
+        keypair: &Keypair,
         auditor: Auditor,
     ) -> Result<Services, RunError> {
         let addresses = Addresses::of(config, data_dir)?;
@@ -258,6 +266,17 @@ impl Running {
             tcp.map_err(|source| RunError::Listen { at: at.unwrap_or(unspecified), source })?;
         let listens_on = tcp.local_addr();
         addresses.tell(&handle.links(), listens_on);
+        let status = handle.status();
+        let internet = InternetConfig {
+            via: Via::of(config, data_dir)?,
+            keypair,
+            network: status.network,
+            peers: addresses.iroh_peers().to_vec(),
+            limits: limits.clone(),
+            max_strangers: config.links.value,
+            admits_pages: !status.light && status.relay.is_none(),
+        };
+        let internet = start_internet(config, data_dir, handle, internet).await?;
         let options = ApiOptions {
             data_dir: data_dir.directory().to_owned(),
             tcp: config.api.value,
@@ -265,6 +284,9 @@ impl Running {
             auditor,
         };
         let api = Api::start(handle.clone(), options).await?;
+        if let Some(page) = link_page(config, handle) {
+            api.service().links_to_page_at(page);
+        }
         if let Some(most) = config.max_games.value {
             api.service().limits_games(most);
         }
@@ -273,7 +295,7 @@ impl Running {
         }
         let lan = listens_on.and_then(|address| Lan::join(config, handle, address));
         let radio = Radio::start(config, handle)?;
-        Ok(Services { tcp, lan, radio, listens_on, api, limits })
+        Ok(Services { tcp, internet, lan, radio, listens_on, api, limits })
     }
 
     /// Returns the node's account address.
@@ -314,6 +336,11 @@ impl Running {
     /// Returns the public URL of the web page, if it is served.
     pub fn page_url(&self) -> Option<&str> {
         self.web.as_ref().map(|page| page.url.as_str())
+    }
+
+    /// Returns the URL with which invitation links start: a gateway's page, or the node's own.
+    pub fn link_page(&self) -> Option<&str> {
+        self.services.api.service().link_page()
     }
 
     /// Returns the address of the unauthenticated health and metrics listener, if any.
@@ -369,9 +396,44 @@ impl Running {
                 page.web.shut_down().await;
             }
         };
-        tokio::join!(radio, self.services.api.stop(), page, self.services.tcp.shut_down());
+        let internet = async {
+            if let Some(internet) = self.services.internet {
+                internet.shut_down().await;
+            }
+        };
+        tokio::join!(
+            radio,
+            internet,
+            self.services.api.stop(),
+            page,
+            self.services.tcp.shut_down()
+        );
         exit
     }
+}
+
+/// Starts the links through gateways, and remembers the settings once they have proved usable.
+async fn start_internet(
+    config: &Config,
+    data_dir: &DataDir,
+    handle: &Handle,
+    internet: InternetConfig<'_>,
+) -> Result<Option<Internet>, InternetError> {
+    // A ticket's gateways are optional, because its TCP addresses may work.
+    if !internet::IS_BUILT && config.via.value.as_ref().is_some_and(|via| !via.is_empty()) {
+        return Err(InternetError::NotBuilt);
+    }
+    let internet = internet::start(handle.links(), internet).await?;
+    Via::remember(config, data_dir)?;
+    Ok(internet)
+}
+
+/// Returns the page for invitation links, if the node has gateways and it is not the node's own.
+fn link_page(config: &Config, handle: &Handle) -> Option<String> {
+    let gateways = handle.gateways().with_tokens();
+    let is_proxied = config.web.value.is_some() && config.web_url.value.is_some();
+    let served = gateways.iter().find(|it| it.serves_page() && !is_proxied).map(|it| it.url());
+    config.link_page.value.clone().filter(|_| !gateways.is_empty()).or(served)
 }
 
 /// Stops a node whose services failed to start, and returns `error`.
@@ -407,6 +469,7 @@ impl WebServer {
         let web = web.map_err(|source| RunError::Listen { at, source })?;
         // Use the actual port, in case port 0 was requested.
         let url = url(web.local_addr());
+        Web::announce(&launched.host.handle().links(), &url);
         service.serves_page_at(url.clone());
         service.listens_for_pages_on(web.local_addr());
         Ok(Some(Self { web, url }))

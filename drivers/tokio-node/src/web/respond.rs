@@ -21,7 +21,7 @@ use serde::Serialize;
 use tokio_tungstenite::tungstenite::handshake::derive_accept_key;
 
 use super::files::{self, File};
-use super::guard::{AllowedHosts, single_header};
+use super::guard::{AllowedHosts, may_link, single_header};
 use super::proxy::{ProxyMonitor, TrustedProxies, WrongHeader, is_local};
 use super::routes::{PageRoute, Routes, Sender};
 use super::{Client, link};
@@ -29,8 +29,13 @@ use crate::tcp::until;
 
 const LINK: &str = "/link";
 const NETWORK: &str = "/network.json";
+/// The content security policy, which `index.html` repeats for static hosts. Code and data come only
+/// from this origin. WebSockets may go anywhere, because tickets and peers name their addresses.
+pub(super) const POLICY: &str = "default-src 'none'; script-src 'self' 'wasm-unsafe-eval'; style-src 'self'; \
+    img-src 'self' data: blob:; media-src 'self'; font-src 'self'; manifest-src 'self'; \
+    connect-src 'self' ws: wss:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
 
-type HttpResponse = Response<Full<Bytes>>;
+pub(super) type HttpResponse = Response<Full<Bytes>>;
 
 pub(super) struct Site {
     links: Links,
@@ -95,10 +100,7 @@ impl Site {
             return json_response(answer.unwrap_or_else(Answer::from));
         }
         if !matches!(*request.method(), Method::GET | Method::HEAD) {
-            let mut answer =
-                error_response(StatusCode::METHOD_NOT_ALLOWED, "only GET and HEAD are allowed");
-            answer.headers_mut().insert(ALLOW, HeaderValue::from_static("GET, HEAD"));
-            return answer;
+            return method_not_allowed();
         }
         let target = request.uri().path_and_query().map_or("", |target| target.as_str());
         if let Some(page) = bitcraps_host::link::redirect(target) {
@@ -118,11 +120,7 @@ impl Site {
                 None => return error_response(StatusCode::NOT_FOUND, "not found"),
             },
         };
-        let policy = policy(&host, &self.hosts.public_socket());
-        let Ok(policy) = HeaderValue::from_str(&policy) else {
-            return error_response(StatusCode::INTERNAL_SERVER_ERROR, "the page's URL is invalid");
-        };
-        answer.headers_mut().insert(CONTENT_SECURITY_POLICY, policy);
+        answer.headers_mut().insert(CONTENT_SECURITY_POLICY, HeaderValue::from_static(POLICY));
         with_security_headers(answer)
     }
 
@@ -155,11 +153,11 @@ impl Site {
             answer.headers_mut().insert(UPGRADE, HeaderValue::from_static("websocket"));
             return answer;
         };
-        if !self.hosts.is_own_page(headers, host) {
+        if !self.hosts.is_own_page(headers, host) && !may_link(headers, host) {
             self.monitor.refused(WrongHeader::Origin, headers, peer);
             return error_response(
                 StatusCode::FORBIDDEN,
-                "cross-origin WebSockets are not allowed",
+                "only pages of this node or of its local network may connect",
             );
         }
         let accept = derive_accept_key(key.as_bytes());
@@ -191,7 +189,7 @@ impl Site {
 }
 
 /// Redirects to `location`, which contains a ticket and must not be cached.
-fn redirect(location: &str) -> HttpResponse {
+pub(super) fn redirect(location: &str) -> HttpResponse {
     let Ok(location) = HeaderValue::from_str(location) else {
         return error_response(StatusCode::NOT_FOUND, "not found");
     };
@@ -203,7 +201,7 @@ fn redirect(location: &str) -> HttpResponse {
 }
 
 /// Responds with a file, or with 304 if the browser's cached copy is current.
-fn file_response(file: &File, headers: &HeaderMap) -> HttpResponse {
+pub(super) fn file_response(file: &File, headers: &HeaderMap) -> HttpResponse {
     let has = |name, wanted: &str| {
         let values =
             headers.get_all(name).iter().filter_map(|value: &HeaderValue| value.to_str().ok());
@@ -230,17 +228,6 @@ fn file_response(file: &File, headers: &HeaderMap) -> HttpResponse {
     answer
 }
 
-/// Returns a content security policy that allows only this origin. The WebSocket is listed because
-/// not every browser counts it as `'self'`.
-fn policy(host: &str, public_socket: &str) -> String {
-    format!(
-        "default-src 'none'; script-src 'self' 'wasm-unsafe-eval'; style-src 'self'; \
-         img-src 'self' data: blob:; media-src 'self'; font-src 'self'; manifest-src 'self'; \
-         connect-src 'self' ws://{host} wss://{host} {public_socket}; base-uri 'none'; \
-         form-action 'none'; frame-ancestors 'none'"
-    )
-}
-
 fn json_response(answer: Answer) -> HttpResponse {
     let (Ok(status), Body::Json(json)) = (StatusCode::from_u16(answer.status), answer.body) else {
         unreachable!("the page's routes respond with JSON")
@@ -255,7 +242,14 @@ fn json_response(answer: Answer) -> HttpResponse {
     with_security_headers(response)
 }
 
-fn error_response(status: StatusCode, why: &'static str) -> HttpResponse {
+pub(super) fn method_not_allowed() -> HttpResponse {
+    let mut answer =
+        error_response(StatusCode::METHOD_NOT_ALLOWED, "only GET and HEAD are allowed");
+    answer.headers_mut().insert(ALLOW, HeaderValue::from_static("GET, HEAD"));
+    answer
+}
+
+pub(super) fn error_response(status: StatusCode, why: &'static str) -> HttpResponse {
     let mut answer = Response::new(Full::new(Bytes::from(format!("{why}\n"))));
     *answer.status_mut() = status;
     let text = HeaderValue::from_static("text/plain; charset=utf-8");
@@ -263,11 +257,24 @@ fn error_response(status: StatusCode, why: &'static str) -> HttpResponse {
     with_security_headers(answer)
 }
 
-fn with_security_headers(mut answer: HttpResponse) -> HttpResponse {
+pub(super) fn with_security_headers(mut answer: HttpResponse) -> HttpResponse {
     let headers = answer.headers_mut();
     headers.insert(X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"));
     headers.insert(REFERRER_POLICY, HeaderValue::from_static("no-referrer"));
     let resource = HeaderName::from_static("cross-origin-resource-policy");
     headers.insert(resource, HeaderValue::from_static("same-origin"));
     answer
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn markup_has_the_same_policy_as_the_header() {
+        let page = str::from_utf8(&files::find("/").unwrap().plain).unwrap();
+        // Browsers ignore this directive in markup.
+        let policy = POLICY.strip_suffix("; frame-ancestors 'none'").unwrap();
+        assert!(page.contains(&format!("\"Content-Security-Policy\" content=\"{policy}\"")));
+    }
 }

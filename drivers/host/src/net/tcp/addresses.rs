@@ -3,6 +3,7 @@
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, UdpSocket};
 use std::thread;
 
+use bitcraps_api::gateway::IrohEndpoint;
 use bitcraps_store::data_dir::{DataDir, DataDirError};
 
 use super::{REMIND, TcpConfig, endpoint_of};
@@ -16,12 +17,14 @@ use crate::runtime::known_validators::KnownValidators;
 pub struct Addresses {
     /// The configured public addresses; may be empty.
     advertised: Vec<String>,
-    /// The bootstrap peers.
+    /// The bootstrap peers on TCP.
     peers: Vec<String>,
     /// Hosts that players cannot reach, and that tickets therefore omit.
     internal: Vec<String>,
     /// The bootstrap peers that are not in the settings.
     remembered: Vec<String>,
+    /// The bootstrap peers behind gateways.
+    iroh_peers: Vec<IrohEndpoint>,
     /// The data directory that stores the port, if the port is automatic.
     port_store: Option<DataDir>,
 }
@@ -50,6 +53,8 @@ impl Addresses {
         peers.extend(KnownValidators::load(data_dir).addresses());
         peers.sort();
         peers.dedup();
+        let iroh_peers = peers.iter().filter_map(|peer| peer.parse().ok()).collect();
+        peers.retain(|peer| peer.parse::<IrohEndpoint>().is_err());
         let is_automatic = config.listen.source == Source::Default
             && data_dir.was_invited()
             && config.listen.value.is_some_and(|listen| listen.port() == 0);
@@ -58,7 +63,12 @@ impl Addresses {
         let internal = internal_hosts(&config.found.value, &advertised);
         let remembered = peers.iter().filter(|peer| !config.peers.value.contains(peer));
         let remembered = remembered.cloned().collect();
-        Ok(Self { advertised, peers, internal, remembered, port_store })
+        Ok(Self { advertised, peers, internal, remembered, iroh_peers, port_store })
+    }
+
+    /// Returns the bootstrap peers behind gateways.
+    pub fn iroh_peers(&self) -> &[IrohEndpoint] {
+        &self.iroh_peers
     }
 
     /// Returns the configuration of a transport that listens on `listen`.
@@ -208,6 +218,7 @@ mod tests {
             advertised: advertised.iter().map(|it| (*it).to_owned()).collect(),
             peers: vec!["b.example:1".to_owned()],
             internal: vec![],
+            iroh_peers: vec![],
             port_store: None,
         };
         assert_eq!(addresses(&[]).hints(None), ["b.example:1"]);
@@ -232,11 +243,31 @@ mod tests {
             let advertised = vec![own.to_owned()];
             let internal = internal_hosts(&["a:7714".into(), "b:7714".into()], &advertised);
             let peers = vec!["b:7711".into(), "c.example:1".into()];
-            Addresses { remembered: vec![], advertised, peers, internal, port_store: None }
-                .hints(None)
+            Addresses {
+                remembered: vec![],
+                iroh_peers: vec![],
+                advertised,
+                peers,
+                internal,
+                port_store: None,
+            }
+            .hints(None)
         };
         assert_eq!(hints("a.example:2"), ["a.example:2", "c.example:1"]);
         assert_eq!(hints("a:7711"), ["a:7711", "b:7711", "c.example:1"]);
+    }
+
+    #[test]
+    fn iroh_peers_are_remembered_but_are_neither_tcp_peers_nor_hints() {
+        let home = tempfile::tempdir().unwrap();
+        let data_dir = DataDir::new(home.path());
+        let iroh = format!("{}@gateway.example:8443", "ab".repeat(32));
+        data_dir.remember_peer(&iroh).unwrap();
+        data_dir.remember_peer("a.example:1").unwrap();
+        let addresses = Addresses::of(&Config::embedded(home.path()), &data_dir).unwrap();
+        assert_eq!(addresses.iroh_peers(), [iroh.parse().unwrap()]);
+        assert_eq!(addresses.tcp(None).peers, ["a.example:1"]);
+        assert_eq!(addresses.hints(None), ["a.example:1"]);
     }
 
     #[test]
@@ -248,6 +279,7 @@ mod tests {
             peers: vec![],
             internal: vec![],
             remembered: vec![],
+            iroh_peers: vec![],
             port_store: Some(data_dir.clone()),
         };
         let any = SocketAddr::from(([127, 0, 0, 1], 0));
