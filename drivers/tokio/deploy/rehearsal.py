@@ -21,8 +21,8 @@ from pathlib import Path
 DEPLOY = Path(__file__).parent
 DOCKERFILE = (DEPLOY / "container/Dockerfile").read_text()
 IMAGE_ENVIRONMENT = dict(re.findall(r"(BITCRAPS_\w+)=(\S+)", DOCKERFILE))
-USER = int(re.search(r"^USER (\d+)", DOCKERFILE, re.M)[1])
-CMD = json.loads(re.search(r"^CMD (.*)", DOCKERFILE, re.M)[1])
+USER = int(re.search(r"^USER (\d+)", DOCKERFILE, re.MULTILINE)[1])
+CMD = json.loads(re.search(r"^CMD (.*)", DOCKERFILE, re.MULTILINE)[1])
 BRIDGE, SUBNET = "10.9.0.100", "10.9.0.0/24"
 PUBLIC_HOST, PLAYER = "192.0.2.1", "192.0.2.2"
 TIMEOUT = 120
@@ -50,7 +50,7 @@ def host():
     if "--inside" not in sys.argv:
         # Nothing is left behind: network, mounts and processes end with these namespaces.
         unshare = ["unshare", "--net", "--mount", "--pid", "--fork", "--mount-proc", "--kill-child"]
-        sys.exit(subprocess.run([*unshare, sys.executable, "-B", *sys.argv, "--inside"]).returncode)
+        sys.exit(subprocess.run([*unshare, sys.executable, "-B", *sys.argv, "--inside"], check=False).returncode)
     with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as directory:
         try:
             yield Host(Path(sys.argv[1]).resolve(), Path(directory))
@@ -153,7 +153,7 @@ class Container:
     def command(self, *words, check=True):
         """Runs a command against the container's node, and returns its JSON output."""
         data_dir = self.volume / Path(self.environment["BITCRAPS_DATA_DIR"]).relative_to("/data")
-        done = subprocess.run([self.host.binary, "--json", "--data-dir", data_dir, *map(str, words)],
+        done = subprocess.run([self.host.binary, "--json", "--data-dir", data_dir, *map(str, words)], check=False,
                               capture_output=True, text=True)
         if self.process.poll() is not None:
             sys.exit(f"{self.name} has ended")
@@ -188,7 +188,7 @@ def admit_player(host, validators):
     first.command("table", "open", "rehearsal", 10000)
     invitation = first.command("invite", "--chips", 1000)
     manual = (DEPLOY.parent / "docs/deploying.md").read_text()
-    port, arguments = re.search(r"^docker run .* -p \d+:(\d+) bitcraps (.*)$", manual, re.M).groups()
+    port, arguments = re.search(r"^docker run .* -p \d+:(\d+) bitcraps (.*)$", manual, re.MULTILINE).groups()
     player = Container(host, "player", PLAYER, "outside")
     player.arguments = arguments.replace("TICKET", invitation["ticket"]).split()
     player.start()
