@@ -32,8 +32,8 @@ import { isSameNode } from './routes.js';
 
 const WANTED_LINKS = 2;
 const MAX_LINKS = 3;
-/** The limit on links and pending dials together. */
-const MAX_CONNECTIONS = 6;
+/** The limit on links and pending dials together. It is lower for hearsay, so that forged routes leave room. */
+const [MAX_CONNECTIONS, MAX_FOR_HEARSAY] = [8, 6];
 /** The time after which a pending dial no longer holds up the next. A gateway does not say that a node is absent. */
 const HEAD_START_MS = 1000;
 /** The timeout for connecting and the handshake. */
@@ -42,6 +42,8 @@ const DIAL_TIMEOUT_MS = 10_000;
 const [RETRY_MS, MAX_RETRY_OFFLINE_MS, MAX_RETRY_MS] = [250, 4000, 30_000];
 /** A link that lasts this long resets that delay. */
 const STABLE_MS = 5000;
+
+const isHearsay = (/** @type {Route} */ route) => !route.isProved && !route.link;
 
 export class Links {
   #routes;
@@ -94,6 +96,12 @@ export class Links {
     this.review();
   }
 
+  /** Replaces all links. */
+  renew() {
+    for (const number of [...this.#links.keys()]) this.#drop(number);
+    this.hurry();
+  }
+
   /** Ends all retry delays. */
   hurry() {
     this.#failures = new WeakMap();
@@ -119,7 +127,8 @@ export class Links {
     const awaitsServer = links.some(({ route, since }) => route === server && now < since + HEAD_START_MS && !this.#failures.has(route));
     const isWanted = (/** @type {Route} */ route) => active.length < (route === server ? MAX_LINKS : awaitsServer ? 0 : WANTED_LINKS);
     const isTaken = (/** @type {Route} */ route) => links.some((link) => link.route === route) || active.some((link) => isSameNode(link.route, route));
-    const free = links.length < MAX_CONNECTIONS ? this.#routes.all.filter((route) => isWanted(route) && !isTaken(route)) : [];
+    const fits = (/** @type {Route} */ route) => links.length < (route !== server && isHearsay(route) ? MAX_FOR_HEARSAY : MAX_CONNECTIONS);
+    const free = this.#routes.all.filter((route) => fits(route) && isWanted(route) && !isTaken(route));
     const dueAt = (/** @type {Route} */ route) => {
       const { count, at } = this.#failures.get(route) ?? { count: 0, at: -Infinity };
       return at + Math.min(RETRY_MS * 2 ** (count - 1), up.length ? MAX_RETRY_MS : MAX_RETRY_OFFLINE_MS);
@@ -134,8 +143,7 @@ export class Links {
   #cost(route, links) {
     if (route === this.#routes.server) return -1;
     const sharing = links.filter((link) => link.route.url === route.url).length;
-    const isHearsay = !route.isProved && !route.link;
-    return 4 * (this.#failures.get(route)?.count ?? 0) + 2 * sharing + Number(Boolean(route.door)) + Number(isHearsay) + Math.random();
+    return 4 * (this.#failures.get(route)?.count ?? 0) + 2 * sharing + Number(Boolean(route.door)) + Number(isHearsay(route)) + Math.random();
   }
 
   /** @param {Route} route @param {number} now */

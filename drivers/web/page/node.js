@@ -32,6 +32,8 @@ export { Refused };
 
 /** How many claimed tickets are remembered. */
 const CLAIMS = 32;
+/** @type {(EventTarget & {type?: string}) | undefined} */
+const connection = /** @type {any} */ (globalThis.navigator)?.connection;
 
 /**
  * The node of this page.
@@ -58,6 +60,9 @@ export class PageNode extends EventTarget {
   /** @type {number | null} */ #followed = null;
   /** @type {Invitation | null} */ #invitation = null;
   /** @type {string | null} The key of the ticket's chips. */ #voucher = null;
+  /** @type {string | null} The network's keys, until a response shows that they work. */ #newKeys = null;
+  #hasResponse = false;
+  #medium = connection?.type;
 
   /** @type {ReturnType<typeof setTimeout> | undefined} */ #timer;
 
@@ -118,11 +123,13 @@ export class PageNode extends EventTarget {
     // The core refuses a ticket for another network than the server's.
     if (named?.server.network === server.network) routes.addTicket(named);
     if (routes.isEmpty) throw new Refused('no_route', doorText.join.noRoute);
-    const node = new PageNode({ profile, routes, module, core, setup: { ticket: ticket || undefined, server } });
+    const known = !served && profile.read('genesis') ? profile.earlier(server.network) : null;
+    const node = new PageNode({ profile, routes, module, core, setup: { ticket: ticket || undefined, server: known?.network === server.network ? known : server } });
     node.hasNewKey = profile.read('key') === null;
     node.#start();
     if (isExclusive) node.#watchTabs();
-    globalThis.addEventListener?.('online', node.#hurry);
+    globalThis.addEventListener?.('online', node.#moved);
+    connection?.addEventListener('change', node.#moved);
     globalThis.document?.addEventListener('visibilitychange', node.#hurry);
     return node;
   }
@@ -359,7 +366,7 @@ export class PageNode extends EventTarget {
 
   /** @param {object} routes */
   #ticket(routes) {
-    return this.tool({ tool: 'ticket', server: this.#setup.server, keys: this.#profile.read('keys') ?? '', ...routes });
+    return this.tool({ tool: 'ticket', server: this.#setup.server, keys: this.#newKeys ?? this.#profile.read('keys') ?? '', ...routes });
   }
 
   /** Decodes a recovery phrase. @param {string} words @returns {string} */
@@ -474,6 +481,7 @@ export class PageNode extends EventTarget {
       const { failure } = message;
       if (failure) waiting?.reject(new Refused(failure.code, failure.message));
       else waiting?.resolve(message.answer);
+      this.#hasResponse ||= !failure;
     } else if ('event' in message) {
       events.push(new CustomEvent('event', { detail: message.event }));
     } else if ('keep' in message) {
@@ -481,6 +489,9 @@ export class PageNode extends EventTarget {
     } else {
       events.push(new Event('change'));
     }
+    if (!this.#hasResponse || !this.#newKeys) return;
+    this.#profile.write('keys', this.#newKeys);
+    this.#newKeys = null;
   }
 
   /** @param {string} name @param {any} value */
@@ -489,12 +500,21 @@ export class PageNode extends EventTarget {
       this.#routes.addDirectory(value);
       return this.#links.review();
     }
-    this.#profile.write(name, String(value));
+    if (name === 'keys') this.#newKeys = value;
+    else this.#profile.write(name, String(value));
     if (name !== 'genesis') return;
     this.#profile.markLatest();
     // The core starts over with new links, which need no retry delay.
     this.#links.want(false);
   }
+
+  /** Links from the device's former address would only fall silent. @param {Event} event */
+  #moved = ({ type }) => {
+    if (type === 'change' && connection?.type === this.#medium) return;
+    this.#medium = connection?.type;
+    this.#links.renew();
+    this.#hurry();
+  };
 
   /** Connects at once, because the device is back. */
   #hurry = () => {
@@ -517,7 +537,8 @@ export class PageNode extends EventTarget {
     this.#halted = why;
     this.#end(why);
     this.#tabs?.close();
-    globalThis.removeEventListener?.('online', this.#hurry);
+    globalThis.removeEventListener?.('online', this.#moved);
+    connection?.removeEventListener('change', this.#moved);
     globalThis.document?.removeEventListener('visibilitychange', this.#hurry);
     this.dispatchEvent(new CustomEvent('event', { detail: { type: 'halted', reason: why } }));
     this.dispatchEvent(new Event('change'));

@@ -18,7 +18,7 @@
  * @property {boolean} [isProved] Whether a handshake has shown `peer` there.
  */
 
-/** @typedef {{url: string, token: string | null}} Gateway */
+/** @typedef {{url: string, token: string | null, isProved?: boolean}} Gateway */
 
 /** The limits of a ticket. */
 const [MAX_GATEWAYS, TICKET_NODES] = [4, 3];
@@ -46,6 +46,8 @@ export class Routes {
   #gateways = [];
   /** The newest first. @type {Route[]} */
   #others = [];
+  /** The ticket's gateways. A token replaces a stored one only once it has worked. @type {Gateway[]} */
+  #named = [];
 
   /**
    * @param {Pick<import('./profile.js').Profile, 'read' | 'write'>} profile
@@ -74,13 +76,16 @@ export class Routes {
 
   /** The access token of a route's gateway. @param {Route} route */
   tokenFor({ url }) {
-    return this.#gateways.find((gateway) => gateway.url === url)?.token ?? null;
+    return [...this.#named, ...this.#gateways].find((gateway) => gateway.url === url)?.token ?? null;
   }
 
   /** @param {{gateways: Gateway[], nodes: {link: string, door: string}[]}} ticket */
   addTicket({ gateways, nodes }) {
-    const earlier = this.#gateways.filter(({ url }) => !gateways.some((gateway) => gateway.url === url));
-    this.#gateways = [...gateways, ...earlier].slice(0, MAX_GATEWAYS);
+    // Anybody can write a ticket, so it cannot displace the first gateways that worked.
+    const proved = this.#gateways.filter(({ isProved }) => isProved).slice(-MAX_GATEWAYS);
+    const others = [...gateways, ...this.#gateways].filter(({ url }, at, all) => ![...proved, ...all.slice(0, at)].some((other) => other.url === url));
+    this.#named = gateways;
+    this.#gateways = [...others.slice(0, MAX_GATEWAYS), ...proved];
     for (const { url } of gateways) {
       for (const { link, door } of nodes) this.#add({ url, door }).link = link;
     }
@@ -101,6 +106,7 @@ export class Routes {
   /** Records the node that a handshake has shown. @param {Route} route @param {string} peer */
   prove(route, peer) {
     Object.assign(route, { peer, isProved: true });
+    this.#gateways = this.#gateways.map((it) => (it.url === route.url ? { url: it.url, token: this.tokenFor(it), isProved: true } : it));
     if (this.#others.includes(route)) this.#others = [route, ...this.#others.filter((other) => other !== route)];
     this.#save();
   }
@@ -111,8 +117,9 @@ export class Routes {
     // A ticket's nodes may have gone since. A peer does not name link keys, so the door key stands in; only pages can use it.
     const ranked = [...doors.filter(({ link }) => link).slice(0, 1), ...doors.filter(({ isProved }) => isProved), ...doors.filter(({ link }) => link)];
     const nodes = new Map(ranked.map(({ door }) => [door, doors.find((other) => other.door === door && other.link)?.link ?? door]));
+    const gateways = new Set([...this.#gateways.filter(({ isProved }) => isProved), ...this.#gateways]);
     return {
-      gateways: this.#gateways.map(({ url, token }) => (token ? `${url}?token=${token}` : url)),
+      gateways: [...gateways].slice(0, MAX_GATEWAYS).map(({ url, token }) => (token ? `${url}?token=${token}` : url)),
       nodes: [...nodes].slice(0, TICKET_NODES).flatMap(([door, link]) => [link, door]),
     };
   }

@@ -206,6 +206,26 @@ test('a flood of doors displaces neither those of the ticket nor one that has wo
   assert.deepEqual(all.filter(({ door }) => !door?.startsWith('flood')).map(({ door, peer }) => [door, peer]), [['worked', 'honest'], ['ticket', undefined]]);
 });
 
+test('a ticket displaces neither a gateway that has worked nor its token', () => {
+  const profile = new Profile(temporaryStore());
+  const first = routesAt(null, profile);
+  const route = first.all[0] ?? assert.fail();
+  first.prove(route, 'honest');
+  const open = (/** @type {string[]} */ names, /** @type {string} */ token) => {
+    const routes = new Routes(profile, null);
+    routes.addTicket({ gateways: names.map((name) => ({ url: `https://${name}.example/`, token })), nodes: [{ link: 'other', door: 'other' }] });
+    return routes;
+  };
+  open(['a', 'b', 'c', 'd'], 'wrong');
+  assert.equal(open(['named', 'e', 'f', 'g'], 'wrong').tokenFor(route), 'wrong');
+  const later = new Routes(profile, null);
+  assert.deepEqual(later.all.filter(({ isProved }) => isProved), [route]);
+  const { gateways: shared } = later.forTicket();
+  assert.deepEqual([shared.length, shared[0]], [4, 'https://named.example/?token=T']);
+  open(['named'], 'rotated').prove(route, 'honest');
+  assert.equal(new Routes(profile, null).tokenFor(route), 'rotated');
+});
+
 test('each network at one address has its own key, and a key from a node’s page stays in use', () => {
   const store = temporaryStore((name) => ({ 'bitcraps.key': 'released', 'bitcraps.network': 'old', 'bitcraps.keys': 'private' })[name] ?? null);
   const open = (/** @type {string} */ network, isServed = false) => {

@@ -1,7 +1,7 @@
 //! The pages at one gateway. They show no IP address and their keys are free, so they share a
 //! bounded pool and one rate limit for new links.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
 use bitcraps_host::Links;
@@ -18,6 +18,8 @@ use super::page::Page;
 pub(super) const PAGES: usize = 128;
 /// The interval between new links after such a burst. It matches the node's limit per address.
 const OPEN_INTERVAL: Duration = Duration::from_millis(50);
+/// The number of used keys that are remembered.
+const USED_KEYS: usize = 4 * PAGES;
 
 pub(super) struct Pool {
     links: Links,
@@ -27,6 +29,9 @@ pub(super) struct Pool {
     pages: BTreeMap<EndpointId, Page>,
     /// The time at which the whole burst of new links is available again.
     refilled_at: Instant,
+    /// The keys of the latest links, oldest first. A key opens only one, so that each link costs a
+    /// connection to the gateway, which sees IP addresses.
+    used: VecDeque<EndpointId>,
 }
 
 impl Pool {
@@ -36,7 +41,8 @@ impl Pool {
         frames: mpsc::Sender<ClientToRelayMsg>,
         control: mpsc::Sender<ClientToRelayMsg>,
     ) -> Self {
-        Self { links, limits, frames, control, pages: BTreeMap::new(), refilled_at: Instant::now() }
+        let (pages, used) = (BTreeMap::new(), VecDeque::new());
+        Self { links, limits, frames, control, pages, refilled_at: Instant::now(), used }
     }
 
     /// Handles a datagram. Anything but the next frame of an open or a new link closes that link.
@@ -46,7 +52,7 @@ impl Pool {
             Some(Datagram::Close) => return self.remove(key),
             None => return self.close(key),
         };
-        if sequence == 0 && !self.pages.contains_key(&key) && self.admit(now) {
+        if sequence == 0 && !self.pages.contains_key(&key) && self.admit(now, key) {
             let page = Page::open(now, key, &self.links, self.limits.clone(), self.frames.clone());
             self.pages.insert(key, page);
         }
@@ -79,19 +85,23 @@ impl Pool {
     }
 
     /// Whether a new link may open. In a full pool, it replaces the oldest unfinished handshake.
-    fn admit(&mut self, now: Instant) -> bool {
+    fn admit(&mut self, now: Instant, key: EndpointId) -> bool {
         let refilled_at = self.refilled_at.max(now) + OPEN_INTERVAL;
-        if refilled_at > now + OPEN_INTERVAL * PAGES as u32 {
+        if refilled_at > now + OPEN_INTERVAL * PAGES as u32 || self.used.contains(&key) {
             return false;
         }
+        if self.used.len() == USED_KEYS {
+            self.used.pop_front();
+        }
+        self.used.push_back(key);
         self.refilled_at = refilled_at;
         self.pages.retain(|_, page| !page.has_ended());
         if self.pages.len() >= PAGES {
             let unfinished = self.pages.iter().filter(|(_, page)| page.is_in_handshake());
-            let Some((&key, _)) = unfinished.min_by_key(|(_, page)| page.since) else {
+            let Some((&oldest, _)) = unfinished.min_by_key(|(_, page)| page.since) else {
                 return false;
             };
-            self.close(key);
+            self.close(oldest);
         }
         true
     }
@@ -197,6 +207,17 @@ mod tests {
         door.receive(5, QUEUED_FRAMES as u32, b"a");
         door.has_closed(&[4, 5]);
         assert_eq!(door.pool.keys().count(), 0);
+    }
+
+    #[tokio::test]
+    async fn one_key_cannot_use_up_the_rate_of_new_links() {
+        let mut door = Door::new();
+        for _ in 0..2 * PAGES {
+            door.receive(1, 0, b"a");
+            door.pool.receive(door.now, key(1), &Datagram::Close.encode());
+        }
+        door.receive(2, 0, b"a");
+        assert_eq!(door.pool.keys().collect::<Vec<_>>(), [key(2)]);
     }
 
     #[tokio::test]
