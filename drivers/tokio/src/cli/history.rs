@@ -2,13 +2,15 @@
 //! complete, and printed page by page.
 
 use std::io::{self, Write};
+use std::time::Duration;
 
+use anyhow::ensure;
 use bitcraps_host::api::{
-    self, EntryView, HISTORY_LAST, HistoryCursor, HistoryQuery, HistoryView, LedgerView,
+    self, Code, EntryView, HISTORY_LAST, HistoryCursor, HistoryQuery, HistoryView, LedgerView,
     ResultView, SessionView,
 };
 use bitcraps_host::user_text;
-use bitcraps_tokio::client::Client;
+use bitcraps_tokio::client::{Client, ClientError};
 use jiff::civil::DateTime;
 use jiff::tz::TimeZone;
 use jiff::{Span, Timestamp, ZonedDateTime};
@@ -24,6 +26,11 @@ const COLUMNS: [&str; 14] = [
     "ledger", "time", "event", "change", "balance", "table", "name", "round", "bet", "amount",
     "dice", "results", "peer", "block",
 ];
+
+/// The interval at which an export polls a lagging index.
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
+/// The number of polls in a row without progress after which an export fails.
+const STALLED_POLLS: u32 = 30;
 
 pub(crate) async fn run(session: &Session, arguments: args::History) -> anyhow::Result<()> {
     let args::History { table, last, since, player, csv } = arguments;
@@ -43,14 +50,16 @@ pub(crate) async fn run(session: &Session, arguments: args::History) -> anyhow::
         since,
         player: player.map_err(|failure| Usage(failure.message))?,
     };
-    let view = session.client.history(&query).await?;
-    if view.height < view.newest {
-        aside(&format!(
-            "the node is still indexing its history: at block {} of {}",
-            view.height, view.newest
-        ));
-    }
-    let pages = |ledger, bank| Pages::new(&session.client, &query, ledger, bank);
+    let view = if csv || session.output.json {
+        complete_history(&session.client, &query).await?
+    } else {
+        let view = session.client.history(&query).await?;
+        if view.height < view.newest {
+            report_indexing(view.height, view.newest);
+        }
+        view
+    };
+    let pages = |ledger, bank| Pages::new(&session.client, &query, view.height, ledger, bank);
     let (account, bank) =
         (pages(&view.account, false), view.bank.as_ref().map(|it| pages(it, true)));
     if csv {
@@ -62,10 +71,62 @@ pub(crate) async fn run(session: &Session, arguments: args::History) -> anyhow::
     }
 }
 
+/// Returns the response to `query` once the index has every block that was final at the first one.
+async fn complete_history(client: &Client, query: &HistoryQuery) -> anyhow::Result<HistoryView> {
+    let (mut target, mut progress) = (None, IndexProgress::default());
+    loop {
+        match client.history(query).await {
+            Ok(view) => {
+                let target = *target.get_or_insert(view.newest);
+                if view.height >= target {
+                    return Ok(view);
+                }
+                report_indexing(view.height, target);
+                progress.record(view.height)?;
+            }
+            // The index has no block yet.
+            Err(ClientError::Refused(failure)) if failure.code == Code::Busy => {
+                aside("the node is still indexing its history");
+                progress.record(0)?;
+            }
+            Err(error) => return Err(error.into()),
+        }
+        tokio::time::sleep(POLL_INTERVAL).await;
+    }
+}
+
+fn report_indexing(height: u64, newest: u64) {
+    aside(&format!("the node is still indexing its history: at block {height} of {newest}"));
+}
+
+/// The progress of a lagging index.
+#[derive(Default)]
+struct IndexProgress {
+    highest: u64,
+    stalled_polls: u32,
+}
+
+impl IndexProgress {
+    /// Records the `height` at one poll, and fails if the index has stalled.
+    fn record(&mut self, height: u64) -> anyhow::Result<()> {
+        self.stalled_polls = if height > self.highest { 0 } else { self.stalled_polls + 1 };
+        self.highest = self.highest.max(height);
+        ensure!(
+            self.stalled_polls < STALLED_POLLS,
+            "the node's history index is not advancing past block {}, so the export would be \
+             incomplete; run `bitcraps doctor`, and try again",
+            self.highest
+        );
+        Ok(())
+    }
+}
+
 /// The pages of one ledger, oldest first.
 struct Pages<'a> {
     client: &'a Client,
     query: HistoryQuery,
+    /// The height of the index at the latest response.
+    height: u64,
     /// The whole range, if one response had room for it.
     whole: Option<LedgerView>,
     next: Option<HistoryCursor>,
@@ -74,13 +135,21 @@ struct Pages<'a> {
 }
 
 impl<'a> Pages<'a> {
-    /// Creates the pages of `query`, to which the node has responded with the `newest` entries.
-    fn new(client: &'a Client, query: &HistoryQuery, newest: &LedgerView, bank: bool) -> Self {
+    /// Creates the pages of `query`, to which the node has responded with the `newest` entries,
+    /// from an index at `height`.
+    fn new(
+        client: &'a Client,
+        query: &HistoryQuery,
+        height: u64,
+        newest: &LedgerView,
+        bank: bool,
+    ) -> Self {
         let wanted = query.last.unwrap_or(query.since.map_or(HISTORY_LAST, |_| usize::MAX));
         let is_cut = newest.more && newest.entries.len() < wanted;
         Self {
             client,
             query: HistoryQuery { last: Some(wanted).filter(|it| *it < usize::MAX), ..*query },
+            height,
             whole: (!is_cut).then(|| newest.clone()),
             next: is_cut.then_some(HistoryCursor { bank, from: 0 }),
             sessions: Vec::new(),
@@ -93,6 +162,12 @@ impl<'a> Pages<'a> {
             (None, None) => return Ok(None),
             (None, Some(cursor)) => {
                 let page = self.client.history_page(&self.query, cursor).await?;
+                ensure!(
+                    page.height >= self.height,
+                    "the node began to rebuild its history index, so this output is incomplete; \
+                     run the command again"
+                );
+                self.height = page.height;
                 self.next = page.next.map(|from| HistoryCursor { from, ..cursor });
                 // The end may move, so `last` only finds the first page.
                 self.query.last = None;
@@ -324,6 +399,17 @@ fn csv_rows(ledger: &str, entries: &[EntryView]) -> anyhow::Result<Vec<u8>> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn an_export_waits_only_while_the_index_advances() {
+        let mut progress = IndexProgress::default();
+        for height in 1..=3 {
+            for _ in 0..STALLED_POLLS {
+                progress.record(height).unwrap();
+            }
+        }
+        assert!(progress.record(2).is_err());
+    }
 
     #[test]
     fn since_accepts_dates_times_and_durations() {
