@@ -1,7 +1,8 @@
 // @ts-check
 /**
- * Offers a reload when the server has another version of the page. It asks only after a reconnect, because
- * an upgrade restarts the server.
+ * Offers a reload when the server has another version of the page. It asks after a reconnect, because an
+ * upgrade restarts a node. It also asks periodically: the page may stay online through other nodes meanwhile,
+ * and a static host has no link at all.
  *
  * @module
  */
@@ -11,7 +12,9 @@ import { reloadWithKey } from './keys.js';
 import { Sheet } from './sheet.js';
 import { text } from './text.js';
 
-/** Returns the page's ETag, which a node computes from all its files, or `null` if it is unknown. */
+const CHECK_INTERVAL_MS = 10 * 60 * 1000;
+
+/** Returns the page's ETag, which nodes and gateways compute from all its files, or `null` if it is unknown. */
 async function version() {
   const response = await fetch(new URL('.', import.meta.url), { method: 'HEAD', cache: 'no-store' }).catch(() => null);
   return response?.ok ? (response.headers.get('etag')?.replace(/^W\//, '') ?? null) : null;
@@ -24,14 +27,17 @@ let sheet;
 /** @param {import('./node.js').PageNode} node */
 export async function watchVersion(node) {
   let [known, wasOnline] = [await loaded, node.condition.online];
-  node.addEventListener('change', async () => {
-    const hasReconnected = node.condition.online && !wasOnline;
-    wasOnline = node.condition.online;
-    const served = hasReconnected ? await version() : null;
+  const check = async () => {
+    const served = await version();
     const isNew = known && served && served !== known;
     known = served ?? known;
     if (!isNew) return;
     const reload = h('button', { type: 'button', class: 'primary', onclick: () => reloadWithKey(node) }, text.reload);
     (sheet ??= new Sheet('update', text.updateTitle)).open(h('p', {}, text.update), reload);
+  };
+  node.addEventListener('change', () => {
+    if (node.condition.online && !wasOnline) void check();
+    wasOnline = node.condition.online;
   });
+  setInterval(() => document.hidden || void check(), CHECK_INTERVAL_MS);
 }
