@@ -80,8 +80,9 @@ pub(super) fn is_same_origin(headers: &HeaderMap, host: &str) -> bool {
     })
 }
 
-/// Whether the page that sent the request may open a link: it is this node's, or comes from the
-/// local network, where another node may have served it.
+/// Whether the page that sent the request may open a link: it is at `host`, or comes from the
+/// local network, where another node may have served it. The page at the public URL may also link;
+/// see [`AllowedHosts::is_own_page`].
 ///
 /// A link carries no cookies or other rights, so the check only stops a site from reaching, through
 /// its visitor's browser, a node that it cannot reach itself.
@@ -95,6 +96,11 @@ pub(super) fn may_link(headers: &HeaderMap, host: &str) -> bool {
 /// Whether `HOST:PORT` is on this machine or the local network.
 pub(super) fn is_local(address: &str) -> bool {
     host_name(address).is_some_and(|name| Scope::of(&name) <= Scope::Local)
+}
+
+/// Whether `address` is a loopback or private address.
+pub(super) fn is_nearby(address: IpAddr) -> bool {
+    Scope::of(&address.to_canonical().to_string()) <= Scope::Local
 }
 
 /// The extent of the network in which a host name is valid. `page/routes.js` has the same rule.

@@ -2,7 +2,8 @@
 //! with their configuration.
 //!
 //! A fault is reported as the service `proxy`, so the log, `status` and `doctor` show it. Reports
-//! rest on headers that anybody can send, so they never affect access.
+//! rest on headers that anybody can send, so they never grant access, and only a peer that could be
+//! the owner's proxy causes one.
 
 use std::net::{IpAddr, SocketAddr};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -11,7 +12,7 @@ use bitcraps_host::config::AddressRange;
 use bitcraps_host::{Links, user_text};
 use hyper::header::{HOST, HeaderMap, HeaderName, ORIGIN};
 
-use super::guard::{is_same_origin, single_header};
+use super::guard::{is_nearby, is_same_origin, single_header};
 use crate::api::is_loopback;
 
 const SERVICE: &str = "proxy";
@@ -47,6 +48,11 @@ impl TrustedProxies {
         }
     }
 
+    /// Whether `peer` could be the owner's proxy, even if it is not trusted yet.
+    fn could_be_proxy(&self, peer: IpAddr) -> bool {
+        is_nearby(peer) || self.contains(peer)
+    }
+
     /// Returns the client's address, for limits and bans: the nearest hop that is not a trusted
     /// proxy. The client may have made up the entries before that one.
     pub(super) fn client(&self, headers: &HeaderMap, peer: IpAddr) -> IpAddr {
@@ -68,14 +74,23 @@ fn hop_address(hop: &str) -> Option<IpAddr> {
     hop.parse().ok().or_else(|| hop.parse::<SocketAddr>().ok().map(|address| address.ip()))
 }
 
-/// Whether a request comes straight from a browser on this machine. `peer` is the address of the
-/// connection: no proxy, trusted or not, can make a request local.
-pub(super) fn is_local(headers: &HeaderMap, peer: IpAddr) -> bool {
+/// Whether a request looks like that of a browser on this machine. `peer` is the address of the
+/// connection, never one from a header.
+fn looks_local(headers: &HeaderMap, peer: IpAddr) -> bool {
     let host = single_header(headers, &HOST).unwrap_or_default();
     peer.to_canonical().is_loopback()
         && !is_forwarded(headers)
         && is_loopback(host)
         && is_same_origin(headers, host)
+}
+
+/// Whether a request from the page at `web_url` came through a proxy on this machine that adds no
+/// header. Such a proxy also forwards requests that look local.
+fn reveals_hidden_proxy(headers: &HeaderMap, peer: IpAddr) -> bool {
+    let origin = single_header(headers, &ORIGIN).and_then(|origin| origin.split_once("://"));
+    peer.to_canonical().is_loopback()
+        && !is_forwarded(headers)
+        && origin.is_some_and(|(_, host)| !is_loopback(host))
 }
 
 fn is_forwarded(headers: &HeaderMap) -> bool {
@@ -91,23 +106,51 @@ pub(super) enum WrongHeader {
     Connection,
 }
 
-/// Reports faults in a proxy's configuration.
+/// Reports faults in a proxy's configuration, and decides which requests are local.
 pub(super) struct ProxyMonitor {
     links: Links,
-    /// Whether a page has connected through the proxy. From then on, a wrong `Host` or `Origin` is
-    /// a scanner's or another site's.
+    /// Whether a page has connected through the proxy. From then on, a wrong header is a scanner's
+    /// or another site's.
     has_worked: AtomicBool,
+    /// Whether a proxy on this machine has forwarded a request without saying so. It is never
+    /// reset, because that proxy's clients can send any header themselves.
+    has_hidden_proxy: AtomicBool,
 }
 
 impl ProxyMonitor {
     pub(super) const fn new(links: Links) -> Self {
-        Self { links, has_worked: AtomicBool::new(false) }
+        Self { links, has_worked: AtomicBool::new(false), has_hidden_proxy: AtomicBool::new(false) }
+    }
+
+    /// Notes a request from `peer` whose `Origin` is that of `web_url`.
+    pub(super) fn public_request(&self, headers: &HeaderMap, peer: IpAddr) {
+        if reveals_hidden_proxy(headers, peer)
+            && !self.has_hidden_proxy.swap(true, Ordering::Relaxed)
+        {
+            tracing::warn!(
+                "a proxy on this machine sends no X-Forwarded-For header, so the local host link \
+                 is disabled; let the proxy set that header, then restart the node"
+            );
+        }
+    }
+
+    /// Whether a request comes straight from a browser on this machine.
+    pub(super) fn is_local(&self, headers: &HeaderMap, peer: IpAddr) -> bool {
+        !self.has_hidden_proxy.load(Ordering::Relaxed) && looks_local(headers, peer)
     }
 
     /// Notes a request from `peer` that was refused because of `wrong`.
-    pub(super) fn refused(&self, wrong: WrongHeader, headers: &HeaderMap, peer: IpAddr) {
-        let is_new_proxy = (is_forwarded(headers) || peer.to_canonical().is_loopback())
-            && !self.has_worked.load(Ordering::Relaxed);
+    pub(super) fn refused(
+        &self,
+        trusted: &TrustedProxies,
+        wrong: WrongHeader,
+        headers: &HeaderMap,
+        peer: IpAddr,
+    ) {
+        if !trusted.could_be_proxy(peer) || self.has_worked.load(Ordering::Relaxed) {
+            return;
+        }
+        let is_proxy = is_forwarded(headers) || peer.to_canonical().is_loopback();
         let quoted = |name: &HeaderName| {
             single_header(headers, name).map_or("missing".into(), |value| {
                 let value: String = value.chars().take(QUOTED_CHARACTERS).collect();
@@ -115,7 +158,7 @@ impl ProxyMonitor {
             })
         };
         let (reason, next) = match wrong {
-            WrongHeader::Host | WrongHeader::Origin if !is_new_proxy => return,
+            WrongHeader::Host | WrongHeader::Origin if !is_proxy => return,
             WrongHeader::Host => (
                 format!("a request was refused because its Host header is {}", quoted(&HOST)),
                 "set `web_url` to the page's public URL, and let the proxy pass on Host (nginx: \
@@ -156,19 +199,22 @@ impl ProxyMonitor {
         peer: IpAddr,
         is_public: bool,
     ) {
-        if !is_public && !is_forwarded(headers) {
+        let is_proxied = is_public || is_forwarded(headers);
+        if !is_proxied || !trusted.could_be_proxy(peer) {
             return;
         }
         self.has_worked.store(true, Ordering::Relaxed);
         let services = self.links.services();
         // The node has no TLS, so only a proxy can serve an HTTPS page.
         let is_tls = single_header(headers, &ORIGIN).is_some_and(|it| it.starts_with("https:"));
-        match (is_tls, headers.contains_key(FORWARDED_FOR), trusted.contains(peer)) {
+        let has_proxy = is_tls || (is_public && reveals_hidden_proxy(headers, peer));
+        match (has_proxy, headers.contains_key(FORWARDED_FOR), trusted.contains(peer)) {
             (true, false, _) => services.fails(
                 SERVICE,
                 "the proxy sends no X-Forwarded-For header, so all browsers share one address for \
                  limits and bans",
-                "let the proxy set it (nginx: `proxy_set_header X-Forwarded-For $remote_addr`)",
+                "let the proxy set it (nginx: `proxy_set_header X-Forwarded-For $remote_addr`); if \
+                 the local host link is refused, also restart the node",
             ),
             (true, true, false) => services.fails(
                 SERVICE,
@@ -216,8 +262,31 @@ mod tests {
     }
 
     #[test]
+    fn only_nearby_and_trusted_peers_could_be_the_proxy() {
+        let trusted = TrustedProxies::new(vec!["192.0.2.0/24".parse().unwrap()], true);
+        for peer in ["::1", "::ffff:10.0.0.1", "172.17.0.1", "fd00::1", "192.0.2.9"] {
+            assert!(trusted.could_be_proxy(peer.parse().unwrap()), "{peer}");
+        }
+        for peer in ["198.51.100.1", "::ffff:198.51.100.1", "2001:db8::1"] {
+            assert!(!trusted.could_be_proxy(peer.parse().unwrap()), "{peer}");
+        }
+    }
+
+    #[test]
+    fn a_public_origin_from_loopback_without_proxy_headers_reveals_a_proxy() {
+        let reveals =
+            |pairs: &[_], peer: &str| reveals_hidden_proxy(&headers(pairs), peer.parse().unwrap());
+        let origin = ("origin", "http://craps.example");
+        assert!(reveals(&[origin], "127.0.0.1"));
+        assert!(!reveals(&[origin], "10.0.0.1"));
+        assert!(!reveals(&[origin, (FORWARDED_FOR, "192.0.2.1")], "127.0.0.1"));
+        assert!(!reveals(&[("origin", "http://127.0.0.1:1")], "127.0.0.1"));
+    }
+
+    #[test]
     fn proxied_requests_are_not_local() {
-        let is_local = |pairs: &[_], peer: &str| is_local(&headers(pairs), peer.parse().unwrap());
+        let is_local =
+            |pairs: &[_], peer: &str| looks_local(&headers(pairs), peer.parse().unwrap());
         let (host, origin) = (("host", "127.0.0.1:1"), ("origin", "http://127.0.0.1:1"));
         assert!(is_local(&[host, origin], "::ffff:127.0.0.1"));
         assert!(!is_local(&[host, origin], "192.0.2.1"));

@@ -22,7 +22,7 @@ use tokio_tungstenite::tungstenite::handshake::derive_accept_key;
 
 use super::files::{self, File};
 use super::guard::{AllowedHosts, may_link, single_header};
-use super::proxy::{ProxyMonitor, TrustedProxies, WrongHeader, is_local};
+use super::proxy::{ProxyMonitor, TrustedProxies, WrongHeader};
 use super::routes::{PageRoute, Routes, Sender};
 use super::{Client, link};
 use crate::tcp::until;
@@ -80,10 +80,13 @@ impl Site {
 
     pub(super) async fn answer(&self, request: Request<Incoming>, client: Client) -> HttpResponse {
         let (headers, peer) = (request.headers(), client.source.ip());
+        if self.hosts.is_public_page(headers) {
+            self.monitor.public_request(headers, peer);
+        }
         let host = match self.hosts.host(request.headers()) {
             Ok(host) => host.to_owned(),
             Err(why) => {
-                self.monitor.refused(WrongHeader::Host, headers, peer);
+                self.monitor.refused(&self.proxies, WrongHeader::Host, headers, peer);
                 return error_response(StatusCode::MISDIRECTED_REQUEST, why);
             }
         };
@@ -94,7 +97,7 @@ impl Site {
             let sender = Sender {
                 source: self.proxies.client(headers, peer),
                 is_own_page: self.hosts.is_own_page(headers, &host),
-                is_local: is_local(headers, peer),
+                is_local: self.monitor.is_local(headers, peer),
             };
             let answer = routes.answer(route, request, sender).await;
             return json_response(answer.unwrap_or_else(Answer::from));
@@ -144,7 +147,7 @@ impl Site {
         let (None, Some(key)) = (wrong, key) else {
             // A browser that sends a key also asks for the upgrade, so a proxy has dropped that.
             if let (Some(wrong), Some(_)) = (wrong, key) {
-                self.monitor.refused(wrong, headers, peer);
+                self.monitor.refused(&self.proxies, wrong, headers, peer);
             }
             let mut answer = error_response(
                 StatusCode::UPGRADE_REQUIRED,
@@ -154,7 +157,7 @@ impl Site {
             return answer;
         };
         if !self.hosts.is_own_page(headers, host) && !may_link(headers, host) {
-            self.monitor.refused(WrongHeader::Origin, headers, peer);
+            self.monitor.refused(&self.proxies, WrongHeader::Origin, headers, peer);
             return error_response(
                 StatusCode::FORBIDDEN,
                 "only pages of this node or of its local network may connect",

@@ -365,7 +365,22 @@ async fn a_wrong_proxy_header_is_named_until_a_page_connects() {
     client_async(request, TcpStream::connect(site.at).await.unwrap()).await.unwrap();
     // Another site is refused, which is no fault of the proxy.
     socket_of(site.at, "craps.example", "https://other.example").await.unwrap_err();
+    // Nor is a handmade request, now that the proxy has worked.
+    site.get("/link", key).await;
     assert_eq!(fault().await, "");
+    site.running.stop().await;
+}
+
+#[tokio::test]
+async fn a_plain_http_proxy_that_adds_no_header_is_reported() {
+    let site = Site::start(|config| {
+        config.web_url.value = Some("http://craps.example/".into());
+    })
+    .await;
+    socket(site.at, "http://craps.example").await.unwrap();
+    let reasons = site.client.condition().await.unwrap().life.unwrap().reasons;
+    let fault = reasons.into_iter().find(|it| it.part == "proxy").unwrap();
+    assert!(fault.reason.contains("X-Forwarded-For"), "{}", fault.reason);
     site.running.stop().await;
 }
 
