@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use bitcraps_host::api::GatewayProblem;
 use bitcraps_host::gateway::Gateway;
+use bitcraps_host::user_file;
 use iroh::dns::DnsResolver;
 use iroh::{RelayUrl, SecretKey};
 use iroh_relay::client::{ClientBuilder, ConnectError, DialError};
@@ -55,6 +56,16 @@ impl Client {
         Ok(Self { resolver, roots, tls })
     }
 
+    /// Fails if [`new`](Self::new) would with these `roots`.
+    pub fn check_roots(roots: &Path) -> Result<(), RootsError> {
+        read_roots(roots).map(drop).map_err(|reason| RootsError { path: roots.to_owned(), reason })
+    }
+
+    /// Fails if no URL can have the host of `gateway`. It resolves nothing.
+    pub fn check_name(gateway: &Gateway) -> Result<(), GatewayProblem> {
+        relay_url(gateway).map(drop)
+    }
+
     /// Connects to the relay of `gateway` as `key`, with the gateway's token.
     pub async fn relay(
         &self,
@@ -88,8 +99,9 @@ pub fn relay_url(gateway: &Gateway) -> Result<RelayUrl, GatewayProblem> {
 }
 
 fn read_roots(path: &Path) -> Result<Vec<CertificateDer<'static>>, String> {
-    let roots =
-        CertificateDer::pem_file_iter(path).and_then(Iterator::collect::<Result<Vec<_>, _>>);
+    let text = user_file::read_text(path, user_file::TEXT_BYTES);
+    let text = text.map_err(|error| error.cause.to_string())?;
+    let roots = CertificateDer::pem_slice_iter(text.as_bytes()).collect::<Result<Vec<_>, _>>();
     let roots = roots.map_err(|error| error.to_string())?;
     match RootCertStore::empty().add_parsable_certificates(roots.iter().cloned()) {
         (0, _) => Err("the file has no valid certificate".into()),

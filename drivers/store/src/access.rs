@@ -21,7 +21,7 @@ pub fn directory(path: &Path) -> io::Result<()> {
 
 /// Checks that the file at `path` can be opened for reading and writing, or created.
 pub fn writable(path: &Path) -> io::Result<()> {
-    match File::options().read(true).write(true).open(path) {
+    match crate::owner::open(File::options().read(true).write(true), path) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => replaceable(path),
         opened => opened.map(drop),
     }

@@ -1,5 +1,5 @@
-//! Atomic, durable writes of owner-only files. Files and directories that root creates here belong
-//! to the owner of their parent directory.
+//! Atomic, durable writes of owner-only files. Files and subdirectories that root creates here
+//! belong to the owner of their parent directory.
 
 use std::fs::{self, DirBuilder, File, OpenOptions};
 use std::io::{self, Write as _};
@@ -35,7 +35,7 @@ pub(crate) fn bytes_in(directory: &Path) -> u64 {
     entries.flatten().filter_map(|entry| Some(entry.metadata().ok()?.len())).sum()
 }
 
-/// Durably creates `directory` and any missing parents, accessible to the owner only.
+/// Durably creates `directory` and any missing parents, accessible to the current user only.
 pub fn create_private_directory(directory: &Path) -> io::Result<()> {
     let changed = changed_by_creating(directory);
     let mut builder = DirBuilder::new();
@@ -43,11 +43,20 @@ pub fn create_private_directory(directory: &Path) -> io::Result<()> {
     #[cfg(unix)]
     builder.mode(0o700);
     builder.create(directory)?;
-    #[cfg(unix)]
-    for created in directory.ancestors().take(changed.len()).collect::<Vec<_>>().iter().rev() {
-        owner::inherit(&File::open(created)?, created)?;
-    }
     changed.into_iter().try_for_each(sync_directory)
+}
+
+/// Like [`create_private_directory`], inside an existing data directory. If root creates them, the
+/// new directories belong to the owner of the data directory.
+pub fn create_subdirectory(directory: &Path) -> io::Result<()> {
+    let missing = changed_by_creating(directory).len();
+    create_private_directory(directory)?;
+    if cfg!(unix) {
+        for created in directory.ancestors().take(missing).collect::<Vec<_>>().iter().rev() {
+            owner::inherit(&File::open(created)?, created)?;
+        }
+    }
+    Ok(())
 }
 
 /// Returns the directories that gain an entry when `directory` and its parents are created. Until
@@ -106,9 +115,10 @@ impl PrivateOptions {
         self
     }
 
-    /// Opens the file. If root opens it, it then belongs to the owner of its directory.
+    /// Opens the file. If root opens it in another user's directory, it must not be a symbolic
+    /// link, and then belongs to that user.
     pub fn open(&self, path: impl AsRef<Path>) -> io::Result<File> {
-        let file = self.0.open(&path)?;
+        let file = owner::open(&self.0, path.as_ref())?;
         owner::inherit(&file, path.as_ref())?;
         Ok(file)
     }

@@ -4,10 +4,16 @@
 use std::fs::{File, TryLockError};
 use std::io::{self, Read as _, Seek as _, Write as _};
 use std::path::{Path, PathBuf};
+use std::thread;
+use std::time::Duration;
 
-use crate::{access, files};
+use crate::{access, files, owner};
 
 const FILE: &str = "lock";
+/// A held lock is retried for about 200 ms, because [`Lock::check`] in another process, such as
+/// `doctor`, holds it for a moment.
+const RETRIES: u32 = 20;
+const RETRY_INTERVAL: Duration = Duration::from_millis(10);
 
 /// An exclusive lock on a data directory, released on drop or when the process dies.
 #[derive(Debug)]
@@ -41,7 +47,8 @@ fn holder(process: Option<&str>) -> String {
 }
 
 impl Lock {
-    /// Locks `data_dir`. Creates it, for the owner only, if it does not exist.
+    /// Locks `data_dir`. Creates it, for the owner only, if it does not exist. Blocks for about
+    /// 200 ms if the lock is held.
     pub fn take(data_dir: &Path) -> Result<Self, LockError> {
         let path = data_dir.join(FILE);
         let failed = |source| LockError::Io { path: path.clone(), source };
@@ -57,7 +64,7 @@ impl Lock {
     pub fn check(data_dir: &Path) -> Result<(), LockError> {
         let path = data_dir.join(FILE);
         let failed = |source| LockError::Io { path: path.clone(), source };
-        match File::options().read(true).write(true).open(&path) {
+        match owner::open(File::options().read(true).write(true), &path) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => {
                 access::directory(data_dir).map_err(failed)
             }
@@ -66,7 +73,7 @@ impl Lock {
     }
 
     fn acquire(mut file: File, data_dir: &Path) -> Result<Self, LockError> {
-        match file.try_lock() {
+        match retry(|| file.try_lock()) {
             Ok(()) => Ok(Self { file }),
             Err(TryLockError::WouldBlock) => {
                 Err(LockError::Held { path: data_dir.to_owned(), process: read_process(&mut file) })
@@ -84,6 +91,16 @@ impl Drop for Lock {
         // descriptor. If unlocking fails, the lock is released with the last copy.
         let _ = self.file.unlock();
     }
+}
+
+fn retry(mut try_lock: impl FnMut() -> Result<(), TryLockError>) -> Result<(), TryLockError> {
+    for _ in 0..RETRIES {
+        match try_lock() {
+            Err(TryLockError::WouldBlock) => thread::sleep(RETRY_INTERVAL),
+            result => return result,
+        }
+    }
+    try_lock()
 }
 
 fn write_process(file: &mut File) -> io::Result<()> {
@@ -139,5 +156,20 @@ mod tests {
         std::fs::write(directory.path().join("lock"), "garbage\u{1b}[2J").unwrap();
         let refused = Lock::take(directory.path()).unwrap_err();
         assert!(refused.to_string().contains("in use by another process"), "{refused}");
+    }
+
+    #[test]
+    fn briefly_held_lock_is_retried() {
+        let directory = tempfile::tempdir().unwrap();
+        let mut holder = Some(Lock::take(directory.path()).unwrap());
+        let file = File::open(directory.path().join(FILE)).unwrap();
+        let mut attempts = 0;
+        let locked = retry(|| {
+            attempts += 1;
+            let result = file.try_lock();
+            drop(holder.take());
+            result
+        });
+        assert_eq!((locked.is_ok(), attempts), (true, 2));
     }
 }

@@ -1,9 +1,33 @@
 //! Gives the files that root creates to the owner of their directory, so that a command run with
 //! `sudo` does not lock a service's user out of its data.
 
-use std::fs::File;
+use std::fs::{File, OpenOptions};
 use std::io;
 use std::path::Path;
+
+/// Opens `path`. In another user's directory, root does not follow a symbolic link, with which that
+/// user could make it overwrite any file.
+pub(crate) fn open(options: &OpenOptions, path: &Path) -> io::Result<File> {
+    #[cfg(unix)]
+    if rustix::process::geteuid().is_root() && is_in_foreign_directory(path) {
+        use std::os::unix::fs::OpenOptionsExt as _;
+        let no_follow = rustix::fs::OFlags::NOFOLLOW.bits().cast_signed();
+        return options.clone().custom_flags(no_follow).open(path).map_err(|error| {
+            let reason = "it is a symbolic link in another user's directory; run the command as \
+                          that user, not as root";
+            if path.is_symlink() { io::Error::other(reason) } else { error }
+        });
+    }
+    options.open(path)
+}
+
+/// Returns whether the directory of `path`, or the link to it, belongs to a user other than root.
+#[cfg(unix)]
+fn is_in_foreign_directory(path: &Path) -> bool {
+    use std::os::unix::fs::MetadataExt as _;
+    let parent = Path::new(".").join(path.parent().unwrap_or(path));
+    [parent.metadata(), parent.symlink_metadata()].iter().flatten().any(|it| it.uid() != 0)
+}
 
 /// If this process is root, gives `file`, which it opened at `path`, to the owner and group of the
 /// directory that contains it.
@@ -53,7 +77,7 @@ mod tests {
     use std::io::Write as _;
     use std::os::unix::fs::{MetadataExt as _, chown, symlink};
 
-    use crate::files::{create_private_directory, create_whole, private};
+    use crate::files::{create_private_directory, create_subdirectory, create_whole, private};
 
     const SERVICE: u32 = 65532;
 
@@ -67,11 +91,17 @@ mod tests {
         }
         let owner = |name: &str| fs::metadata(data.join(name)).map(|it| (it.uid(), it.gid()));
         let append = |name: &str| private().append(true).create(true).open(data.join(name));
-        create_private_directory(&data.join("a/b")).unwrap();
+        create_subdirectory(&data.join("a/b")).unwrap();
         create_whole(&data.join("a/b/whole"), b"new").unwrap();
         append("log").unwrap();
         for name in ["a", "a/b", "a/b/whole", "log"] {
             assert_eq!(owner(name).unwrap(), (SERVICE, SERVICE), "{name}");
+        }
+
+        create_private_directory(&data.join("own/node")).unwrap();
+        create_whole(&data.join("own/node/identity"), b"new").unwrap();
+        for name in ["own", "own/node", "own/node/identity"] {
+            assert_eq!(owner(name).unwrap().0, 0, "{name}");
         }
 
         let outside = ["one", "other"].map(|name| home.path().join(name));
@@ -79,7 +109,12 @@ mod tests {
         symlink(&outside[0], data.join("symbolic")).unwrap();
         fs::hard_link(&outside[1], data.join("hard")).unwrap();
         symlink(home.path(), data.join("directory")).unwrap();
-        for name in ["symbolic", "hard", "directory/one"] {
+        append("symbolic").unwrap_err();
+        symlink(&outside[0], data.join("lock")).unwrap();
+        crate::lock::Lock::check(&data).unwrap_err();
+        crate::lock::Lock::take(&data).unwrap_err();
+        assert_eq!(fs::read(&outside[0]).unwrap(), b"root's");
+        for name in ["hard", "directory/one"] {
             append(name).unwrap();
             assert_eq!(owner(name).unwrap().0, 0, "{name}");
         }

@@ -3,7 +3,8 @@
 //! Permission bits alone are not enough. systemd grants a service its credentials through an
 //! access control list (ACL), whose mask appears as the group's permissions. The secrets of Docker
 //! and Kubernetes are readable by the group or by everybody, but only inside the container, where
-//! they cannot be changed.
+//! they cannot be changed. Those are mounts of their own, unlike the files of an ordinary host that
+//! a sandbox makes read-only.
 
 use std::fs::Metadata;
 use std::path::Path;
@@ -21,12 +22,14 @@ pub fn exposed(path: &Path, metadata: &Metadata) -> Option<u32> {
     let Ok(path) = path.canonicalize() else { return Some(mode) };
     let groups = rustix::process::getgroups().unwrap_or_default();
     let mut groups = groups.into_iter().chain([rustix::process::getegid()]);
+    let mounts = std::fs::read("/proc/self/mountinfo").ok();
     let file = SecretFile {
         path: &path,
         mode,
         is_owned_by_root: metadata.uid() == 0,
         has_own_group: groups.any(|group| group.as_raw() == metadata.gid()),
         is_read_only: is_mounted_read_only(&path),
+        mounts: mounts.as_deref(),
     };
     let systemd = std::env::var_os("CREDENTIALS_DIRECTORY");
     let managed = systemd.iter().map(Path::new).chain([Path::new("/run/secrets")]);
@@ -68,6 +71,8 @@ struct SecretFile<'a> {
     has_own_group: bool,
     /// Whether the file is on a read-only mount.
     is_read_only: bool,
+    /// The content of `/proc/self/mountinfo`, if it is readable.
+    mounts: Option<&'a [u8]>,
 }
 
 #[cfg(unix)]
@@ -78,16 +83,45 @@ impl SecretFile<'_> {
         const OTHERS_WRITE: u32 = 0o022;
         let contains = |it: &Path| it.canonicalize().is_ok_and(|it| self.path.starts_with(it));
         let is_protected = self.is_owned_by_root && self.mode & OTHERS_WRITE == 0;
-        (is_protected || self.is_read_only) && directories.any(contains)
+        let is_mounted = self.path.ancestors().take(2).any(|it| self.is_read_only_mount(it));
+        (is_protected || is_mounted) && directories.any(contains)
     }
 
     /// Returns whether the file is in a Secret volume, which keeps its files in a directory called
     /// `..TIMESTAMP`, or is mounted from one for the pod's `fsGroup` alone.
     fn is_from_kubernetes(&self) -> bool {
-        let is_in_volume = self.path.iter().any(|it| it.as_encoded_bytes().starts_with(b".."));
-        let is_for_group = self.has_own_group && self.mode & 0o027 == 0;
-        self.is_owned_by_root && self.is_read_only && (is_in_volume || is_for_group)
+        let is_data =
+            |it: &&Path| it.file_name().is_some_and(|it| it.as_encoded_bytes().starts_with(b".."));
+        let volume = self.path.ancestors().find(is_data).and_then(Path::parent);
+        let is_in_volume = volume.is_some_and(|it| self.is_read_only_mount(it));
+        let is_for_group =
+            self.has_own_group && self.mode & 0o027 == 0 && self.is_read_only_mount(self.path);
+        self.is_owned_by_root && (is_in_volume || is_for_group)
     }
+
+    /// Returns whether the file is read-only and `at` is a mount point. Without a list of mounts,
+    /// any path in a container counts as one.
+    fn is_read_only_mount(&self, at: &Path) -> bool {
+        let is_mount = match self.mounts {
+            Some(mounts) => has_mount_point(mounts, at),
+            None => ["/.dockerenv", "/run/.containerenv"].iter().any(|it| Path::new(it).exists()),
+        };
+        self.is_read_only && is_mount
+    }
+}
+
+/// Returns whether `mountinfo` lists `at`. Mount points are its fifth field, with octal escapes.
+#[cfg(unix)]
+fn has_mount_point(mountinfo: &[u8], at: &Path) -> bool {
+    let mut escaped = Vec::new();
+    for &byte in at.as_os_str().as_encoded_bytes() {
+        match byte {
+            b' ' | b'\t' | b'\n' | b'\\' => escaped.extend(format!("\\{byte:03o}").into_bytes()),
+            _ => escaped.push(byte),
+        }
+    }
+    let mut lines = mountinfo.split(|byte| *byte == b'\n');
+    lines.any(|line| line.split(|byte| *byte == b' ').nth(4) == Some(escaped.as_slice()))
 }
 
 /// Linux ACLs (`linux/posix_acl_xattr.h`): a version, then entries of tag, permissions and id.
@@ -201,7 +235,12 @@ mod tests {
 
     fn world_readable(path: &Path) -> SecretFile<'_> {
         let (is_owned_by_root, has_own_group, is_read_only) = (true, false, false);
-        SecretFile { path, mode: 0o444, is_owned_by_root, has_own_group, is_read_only }
+        let mounts = Some(&b"1 0 8:1 / / ro\n2 1 8:1 /etc /etc ro\n"[..]);
+        SecretFile { path, mode: 0o444, is_owned_by_root, has_own_group, is_read_only, mounts }
+    }
+
+    fn mount(at: &Path) -> Vec<u8> {
+        format!("3 1 0:9 / {} ro\n", at.display().to_string().replace(' ', "\\040")).into_bytes()
     }
 
     #[test]
@@ -216,21 +255,30 @@ mod tests {
         assert!(!trusts(SecretFile { mode: 0o464, ..swarm }));
         let compose =
             SecretFile { mode: 0o664, is_owned_by_root: false, is_read_only: true, ..swarm };
+        assert!(!trusts(compose), "an ordinary host's file, made read-only by a sandbox");
+        let mounts = [mount(&inside), mount(&managed)];
+        assert!(trusts(SecretFile { mounts: Some(&mounts[0]), ..compose }));
+        let compose = SecretFile { mounts: Some(&mounts[1]), ..compose };
         assert!(trusts(compose));
         assert!(!trusts(SecretFile { path: &outside, ..compose }));
     }
 
     #[test]
     fn kubernetes_secret_is_not_exposed_but_other_read_only_files_are() {
-        let volume = world_readable(Path::new("/etc/key/..2026_01_01_00_00_00.1/passphrase"));
+        let volume = world_readable(Path::new("/etc/my key/..2026_01_01_00_00_00.1/passphrase"));
         assert!(!volume.is_from_kubernetes());
         let volume = SecretFile { is_read_only: true, ..volume };
+        assert!(!volume.is_from_kubernetes());
+        let mounts = ["/etc/my key", "/etc/passphrase"].map(|it| mount(Path::new(it)));
+        let sandbox = volume.mounts;
+        let volume = SecretFile { mounts: Some(&mounts[0]), ..volume };
         assert!(volume.is_from_kubernetes());
         assert!(!SecretFile { is_owned_by_root: false, ..volume }.is_from_kubernetes());
         let plain =
             SecretFile { path: Path::new("/etc/passphrase"), has_own_group: true, ..volume };
         assert!(!plain.is_from_kubernetes());
-        let sub_path = SecretFile { mode: 0o440, ..plain };
+        assert!(!SecretFile { mode: 0o640, mounts: sandbox, ..plain }.is_from_kubernetes());
+        let sub_path = SecretFile { mode: 0o440, mounts: Some(&mounts[1]), ..plain };
         assert!(sub_path.is_from_kubernetes());
         assert!(!SecretFile { has_own_group: false, ..sub_path }.is_from_kubernetes());
     }

@@ -2,7 +2,8 @@
 //! where the plugin plays, so that the plugin's bets cannot lose more than the budget.
 
 use std::collections::BTreeMap;
-use std::path::PathBuf;
+use std::mem;
+use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
 use bitcraps_protocol::chain::TransactionId;
@@ -30,14 +31,26 @@ struct State {
     /// The height from which `open` has all of the plugin's bets, once known. Bets from before a
     /// restart are only in the history.
     open_since: Option<u64>,
+    /// The price of the bets that were open at the last stop, until the count has caught up.
+    open_before: u64,
+    /// The price of the bets whose blocks were pruned before they were counted. They count as lost.
+    forfeited: u64,
 }
 
-/// The persistent state, so that a restart does not reset the budget.
+/// The persistent state, so that no restart or history rebuild resets the budget.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 struct Record {
     budget: u64,
     /// The point from which each table is counted.
     tables: BTreeMap<u32, Since>,
+    /// The newest counted height and the net result, by table.
+    #[serde(default)]
+    counted: BTreeMap<u32, (u64, i128)>,
+    /// The price of the bets that `counted` may lack.
+    #[serde(default)]
+    open: u64,
+    #[serde(default)]
+    forfeited: u64,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -78,7 +91,11 @@ impl Purse {
         let record = record.filter(|record| record.budget == budget);
         let record = record.unwrap_or(Record { budget, ..Record::default() });
         let open_since = record.tables.is_empty().then_some(0);
-        let state = State { record, counted: BTreeMap::new(), open: Vec::new(), open_since };
+        let counted = record.counted.iter();
+        let counted =
+            counted.map(|(&table, &(height, change))| (table, Played::resume(height, change)));
+        let (counted, open_before, forfeited) = (counted.collect(), record.open, record.forfeited);
+        let state = State { record, counted, open: Vec::new(), open_since, open_before, forfeited };
         Self { file, state: Mutex::new(state) }
     }
 
@@ -96,7 +113,9 @@ impl Purse {
         history: &History,
         hub: &Hub,
     ) -> Result<(), Failure> {
-        lock(&self.state).count(player, height, history, hub).map(drop)
+        let mut state = lock(&self.state);
+        state.count(player, height, history, hub)?;
+        state.save(&self.file)
     }
 
     /// Reserves chips for a bet. Blocks while it reads the player's history. Fails with
@@ -112,18 +131,17 @@ impl Purse {
         if !state.record.tables.contains_key(&table) {
             let mut record = state.record.clone();
             record.tables.insert(table, Since { height, stakes });
-            let text = serde_json::to_vec(&record).expect("plain data has a JSON form");
-            files::create_whole(&self.file, &text).map_err(|error| {
-                let file = self.file.display();
-                Failure::new(Code::Failed, format!("cannot store the budget in {file}: {error}"))
-            })?;
+            record.write(&self.file)?;
             state.record = record;
         }
         let reached = state.count(player, height, history, hub)?;
-        state.admit(price, reached, height)?;
-        let id = StdArc::new(OnceLock::new());
-        state.open.push(Open { price, id: id.clone() });
-        Ok(Reserved(id))
+        let reserved = state.admit(price, reached, height).map(|()| {
+            let id = StdArc::new(OnceLock::new());
+            state.open.push(Open { price, id: id.clone() });
+            Reserved(id)
+        });
+        state.save(&self.file)?;
+        reserved
     }
 }
 
@@ -145,6 +163,10 @@ impl State {
             let counted = self.counted.entry(table).or_insert_with(begins);
             reached = reached.min(history.follow_play(player, table, since.height, counted)?);
         }
+        self.forfeit_across_gaps();
+        if reached >= height {
+            self.open_before = 0;
+        }
         let mut outcomes = outcomes.into_iter();
         self.open.retain(|_| match outcomes.next().flatten() {
             None | Some(Outcome::Waiting) => true,
@@ -153,6 +175,38 @@ impl State {
             Some(Outcome::Failed { .. }) => false,
         });
         Ok(reached)
+    }
+
+    /// Counts the open bets as lost if the history lacks blocks that may contain them.
+    fn forfeit_across_gaps(&mut self) {
+        let mut has_gap = false;
+        for played in self.counted.values_mut() {
+            has_gap |= mem::take(&mut played.has_gap);
+        }
+        if has_gap {
+            self.forfeited = self.forfeited.saturating_add(self.open_price());
+            self.open_before = 0;
+        }
+    }
+
+    fn open_price(&self) -> u64 {
+        self.open.iter().fold(self.open_before, |sum, open| sum.saturating_add(open.price))
+    }
+
+    /// Stores the counts, if an amount has changed.
+    fn save(&mut self, file: &Path) -> Result<(), Failure> {
+        let counted = self.counted.iter().map(|(&table, it)| (table, (it.height, it.change)));
+        let record = Record {
+            counted: counted.collect(),
+            open: self.open_price(),
+            forfeited: self.forfeited,
+            ..self.record.clone()
+        };
+        if record.amounts() != self.record.amounts() {
+            record.write(file)?;
+            self.record = record;
+        }
+        Ok(())
     }
 
     /// Checks that the budget covers `price`, given counts up to `reached` of `height` blocks.
@@ -180,7 +234,22 @@ impl State {
             .retain_mut(|open| StdArc::get_mut(&mut open.id).is_none_or(|id| id.get().is_some()));
         let played: i128 = self.counted.values().map(|played| played.change).sum();
         let open: i128 = self.open.iter().map(|open| i128::from(open.price)).sum();
-        u64::try_from(i128::from(self.record.budget) + played - open).unwrap_or_default()
+        let spent = open + i128::from(self.forfeited);
+        u64::try_from(i128::from(self.record.budget) + played - spent).unwrap_or_default()
+    }
+}
+
+impl Record {
+    fn amounts(&self) -> (Vec<i128>, u64, u64) {
+        (self.counted.values().map(|(_, change)| *change).collect(), self.open, self.forfeited)
+    }
+
+    fn write(&self, file: &Path) -> Result<(), Failure> {
+        let text = serde_json::to_vec(self).expect("plain data has a JSON form");
+        files::create_whole(file, &text).map_err(|error| {
+            let file = file.display();
+            Failure::new(Code::Failed, format!("cannot store the budget in {file}: {error}"))
+        })
     }
 }
 
@@ -213,5 +282,24 @@ mod tests {
         let restarted = Purse::open(100, file);
         assert_eq!(admit(&restarted, 1, 8, 9), Err(Code::Busy));
         assert_eq!(admit(&restarted, 1, 9, 20), Ok(()));
+    }
+
+    #[test]
+    fn losses_and_bets_in_pruned_blocks_stay_spent_after_a_restart() {
+        let directory = tempfile::tempdir().unwrap();
+        let file = directory.path().join("bot.budget");
+        let first = Purse::open(100, file.clone());
+        let mut state = lock(&first.state);
+        state.counted.insert(1, Played::resume(9, -70));
+        state.open.push(Open { price: 20, id: StdArc::new(OnceLock::new()) });
+        state.save(&file).unwrap();
+
+        let second = Purse::open(100, file.clone());
+        assert_eq!(second.left(), 30);
+        let mut state = lock(&second.state);
+        state.counted.get_mut(&1).unwrap().has_gap = true;
+        state.forfeit_across_gaps();
+        state.save(&file).unwrap();
+        assert_eq!(Purse::open(100, file).left(), 10);
     }
 }

@@ -39,11 +39,9 @@ impl HistoryError {
         }
     }
 
-    /// Returns whether the file cannot be opened because of its owner, mode or type.
-    pub(super) fn is_inaccessible(&self) -> bool {
-        use io::ErrorKind::{IsADirectory, PermissionDenied};
-        let Self::Store(redb::Error::Io(error)) = self else { return false };
-        matches!(error.kind(), PermissionDenied | IsADirectory)
+    /// Returns whether the database's file failed with this `kind` of I/O error.
+    pub(super) fn is_io(&self, kind: io::ErrorKind) -> bool {
+        matches!(self, Self::Store(redb::Error::Io(error)) if error.kind() == kind)
     }
 }
 

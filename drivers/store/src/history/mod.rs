@@ -2,7 +2,7 @@
 //!
 //! A background thread tails the journal, re-executes the blocks (`replay`), and writes their
 //! effects (`books`) to a database in the data directory (`store`), so indexing never delays the
-//! node's thread or a vote. The database is disposable: it is rebuilt from the blocks, as far back
+//! node's thread or a vote. A damaged database is rebuilt from the blocks, as far back
 //! as the journal has them. The effect of missing blocks is recorded as one sum per account, so
 //! that an account's entries always add up to its balance.
 
@@ -165,11 +165,12 @@ impl History {
                 opened = self.store.replace(&error);
                 continue;
             }
-            tracing::error!(
-                %error,
-                "history is disabled until the next start; check the disk. It is safe to delete \
-                 `history.redb`"
-            );
+            let next = if error.is_io(std::io::ErrorKind::PermissionDenied) {
+                "fix the owner and permissions of `history.redb` and its directory"
+            } else {
+                "check the disk. Moving `history.redb` away rebuilds it, without pruned blocks"
+            };
+            tracing::error!(%error, "history is unavailable until the next start; {next}");
             break;
         }
         self.store.close();

@@ -15,8 +15,11 @@ pub struct Played {
     next: u64,
     /// The net change in balance from play. Stakes on the table count as spent.
     pub change: i128,
-    /// The value of `change` before the first update.
-    initial: i128,
+    /// The height of the newest counted block. No block is counted twice, so a rebuild of the index
+    /// does not affect `change`.
+    pub height: u64,
+    /// Set when an update skips blocks that the index lacks. The caller clears it.
+    pub has_gap: bool,
     /// The number of rebuilds when `next` was set. A rebuild may renumber the entries.
     rebuilds: u32,
 }
@@ -24,8 +27,12 @@ pub struct Played {
 impl Played {
     /// Starts with `up` chips on the table, which count as spent.
     pub fn with_stakes(up: u64) -> Self {
-        let initial = -i128::from(up);
-        Self { next: 0, change: initial, initial, rebuilds: 0 }
+        Self::resume(0, -i128::from(up))
+    }
+
+    /// Continues a count that was `change` after the block at `height`.
+    pub fn resume(height: u64, change: i128) -> Self {
+        Self { change, height, ..Self::default() }
     }
 }
 
@@ -39,19 +46,29 @@ impl History {
         since: u64,
         played: &mut Played,
     ) -> Result<u64, HistoryError> {
+        let (since, rebuilds) = (since.max(played.height), self.store.rebuilds());
         let Some(facts) = self.store.facts()? else { return Ok(0) };
         self.store.read(|reading| {
-            let rebuilds = self.store.rebuilds();
-            if played.rebuilds != rebuilds {
-                *played = Played { next: 0, change: played.initial, rebuilds, ..*played };
+            if self.store.rebuilds() != rebuilds {
+                // `facts` may describe the replaced file.
+                return Ok(0);
             }
-            let Some(book) = book(reading, Owner::Account(player))? else { return Ok(()) };
+            let mut now = Played {
+                next: if played.rebuilds == rebuilds { played.next } else { 0 },
+                change: played.change,
+                height: since.max(facts.height),
+                has_gap: played.has_gap || facts.begins > since,
+                rebuilds,
+            };
+            let Some(book) = book(reading, Owner::Account(player))? else {
+                *played = now;
+                return Ok(facts.height);
+            };
             let entries = reading.open_table(ENTRIES)?;
             let entry = |number: u64| -> Result<Entry, HistoryError> {
                 let found = entries.get((book.id, number))?;
                 stored(found.ok_or(HistoryError::Damaged("an entry is missing"))?.value())
             };
-            let mut now = *played;
             if now.next == 0 {
                 now.next = first_since(book.entries, |number| Ok(entry(number)?.height > since))?;
             }
@@ -70,8 +87,7 @@ impl History {
                 now.change += if what.is_play() && height > since { change } else { 0 };
             }
             *played = now;
-            Ok(())
-        })?;
-        Ok(facts.height)
+            Ok(facts.height)
+        })
     }
 }

@@ -19,6 +19,8 @@ use super::HistoryError;
 use super::books::BatchWriter;
 
 pub(super) const FILE: &str = "history.redb";
+/// A replaced file. It may hold the only record of pruned blocks.
+pub(super) const DAMAGED_FILE: &str = "history.redb.damaged";
 
 /// The schema version, which also covers [`BetResult`](bitcraps_protocol::craps::BetResult). A
 /// file of another version is replaced.
@@ -97,22 +99,28 @@ impl Store {
         }
     }
 
-    /// Opens the file, or resets it if it is damaged, is inaccessible, or has another version or
-    /// network.
+    /// Opens the file, or replaces it if it is damaged, is a directory, or has another version or
+    /// network. A file that this user may not open is left alone.
     pub(super) fn open(&self) -> Result<(), HistoryError> {
         match self.try_open() {
-            Err(error) if error.is_damage() || error.is_inaccessible() => self.replace(&error),
+            Err(error) if error.is_damage() || error.is_io(io::ErrorKind::IsADirectory) => {
+                self.replace(&error)
+            }
             opened => opened,
         }
     }
 
     /// Replaces the file with an empty one, and logs `why`.
     pub(super) fn replace(&self, why: &HistoryError) -> Result<(), HistoryError> {
-        tracing::warn!(%why, "rebuilding the history from the blocks; no action is needed");
+        tracing::warn!(
+            %why,
+            "rebuilding the history from the stored blocks. A pruned node loses the bets, rolls \
+             and sessions of older blocks, but no chips. One old file is kept as `{DAMAGED_FILE}`"
+        );
         self.close();
         self.is_damaged.store(false, Ordering::SeqCst);
         self.rebuilds.fetch_add(1, Ordering::SeqCst);
-        remove(&self.path)?;
+        set_aside(&self.path)?;
         self.try_open()
     }
 
@@ -133,10 +141,10 @@ impl Store {
         // Created here, so that only the owner can read it.
         let file = crate::files::private().read(true).write(true).create(true).open(&self.path)?;
         let bytes = file.metadata()?.len();
-        drop(file);
         let database = contained(|| {
-            let mut database =
-                Database::builder().set_cache_size(CACHE_BYTES).create(&self.path)?;
+            let mut database = Database::builder()
+                .set_cache_size(CACHE_BYTES)
+                .create_with_backend(redb::backends::FileBackend::new(file))?;
             if (1..=MAX_VERIFIED_BYTES).contains(&bytes) {
                 // A repair returns to an earlier commit, from which indexing continues.
                 database.check_integrity()?;
@@ -221,12 +229,17 @@ fn contained<T>(work: impl FnOnce() -> Result<T, HistoryError>) -> Result<T, His
     catch_unwind(AssertUnwindSafe(work)).unwrap_or(Err(damaged))
 }
 
-/// Removes the file, or an empty directory in its place.
-fn remove(path: &Path) -> io::Result<()> {
+/// Renames the file to [`DAMAGED_FILE`], or removes an empty directory in its place. The larger of
+/// two damaged files is kept, so that a failed rebuild does not overwrite the original.
+fn set_aside(path: &Path) -> io::Result<()> {
     if path.is_dir() {
         return fs::remove_dir(path);
     }
-    crate::files::ignore_missing(fs::remove_file(path))
+    let kept = path.with_file_name(DAMAGED_FILE);
+    let bytes = |path: &Path| fs::symlink_metadata(path).map_or(0, |it| it.len());
+    let is_smaller = bytes(path) < bytes(&kept);
+    let moved = if is_smaller { fs::remove_file(path) } else { fs::rename(path, kept) };
+    crate::files::ignore_missing(moved)
 }
 
 pub(super) fn stored<T: Serialize + DeserializeOwned>(bytes: &[u8]) -> Result<T, HistoryError> {

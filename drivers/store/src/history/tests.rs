@@ -300,6 +300,35 @@ fn history_adds_up_to_the_balances_through_hundreds_of_rolls_restarts_and_lost_f
         assert_eq!(all(&keeper.history(), player).entries, page.entries);
         assert_eq!(all(&keeper.history(), Owner::Bank(1)).entries, bank.entries);
     }
+    assert!(world.directory.path().join(store::DAMAGED_FILE).is_file());
+}
+
+#[test]
+fn counted_play_survives_a_rebuild_without_the_pruned_blocks() {
+    let mut world = World::new();
+    world.open_table();
+    world.play(30);
+    world = world.restart(Some(INTERVAL));
+    let keeper = world.keep();
+    world.adds_up(&keeper.history());
+    world.play(80);
+    world.adds_up(&keeper.history());
+    let (player, mut played) = (world.keys[1].peer(), Played::with_stakes(0));
+    keeper.history().follow_play(player, TABLE.0, 0, &mut played).unwrap();
+    assert!(!played.has_gap);
+    drop(keeper);
+
+    fs::write(world.directory.path().join(store::FILE), [7; 9000]).unwrap();
+    let keeper = world.keep();
+    world.adds_up(&keeper.history());
+    assert_eq!(fs::read(world.directory.path().join(store::DAMAGED_FILE)).unwrap(), [7; 9000]);
+    for mut again in [played, Played::resume(played.height, played.change)] {
+        keeper.history().follow_play(player, TABLE.0, 0, &mut again).unwrap();
+        assert_eq!((again.change, again.has_gap), (played.change, false));
+    }
+    let mut late = Played::with_stakes(0);
+    keeper.history().follow_play(player, TABLE.0, 0, &mut late).unwrap();
+    assert!(late.has_gap);
 }
 
 #[test]

@@ -262,7 +262,7 @@ pub fn prepare_for(directory: &Path, peer: PeerId) -> io::Result<()> {
 }
 
 fn write_marker(directory: &Path, text: &str) -> io::Result<()> {
-    files::create_private_directory(directory)?;
+    files::create_subdirectory(directory)?;
     files::create_whole(&directory.join(UNUSED), text.as_bytes())?;
     files::sync_directory(directory.parent().unwrap_or(Path::new(".")))
 }

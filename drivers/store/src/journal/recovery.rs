@@ -176,7 +176,7 @@ impl Recovery {
 
     fn begin(self) -> Result<Journal, JournalError> {
         let creating = || JournalError::io(&self.directory, "create");
-        files::create_private_directory(&self.directory).map_err(creating())?;
+        files::create_subdirectory(&self.directory).map_err(creating())?;
         let header = Header {
             version: VERSION,
             origin: self.origin,

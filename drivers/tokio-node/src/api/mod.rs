@@ -167,7 +167,7 @@ impl Api {
     ) -> Result<(), ApiError> {
         let path = directory.join(SOCKET_NAME);
         let at = |source| ApiError::Io { at: path.display().to_string(), source };
-        bitcraps_host::files::create_private_directory(directory).map_err(at)?;
+        bitcraps_host::files::create_subdirectory(directory).map_err(at)?;
         let socket = bitcraps_host::api::listen(&path).and_then(UnixListener::from_std);
         let plugin = Arc::new(ThrottledPlugin::new(guest.clone()));
         let service = Arc::clone(&self.service);

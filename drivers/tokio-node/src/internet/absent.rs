@@ -7,7 +7,7 @@ use bitcraps_host::Links;
 use bitcraps_host::api::GatewayProblem;
 use bitcraps_host::gateway::{Gateway, IrohEndpoint};
 
-use super::{InternetConfig, InternetError};
+use super::{InternetConfig, InternetError, Via};
 
 /// A byte stream to a peer; never created in this build.
 pub type Stream = tokio::io::Empty;
@@ -26,6 +26,11 @@ impl Internet {
     pub(crate) async fn shut_down(self) {
         match self {}
     }
+}
+
+/// Checks the gateways and root certificates; always fails in this build.
+pub(super) fn validate(_via: &Via) -> Result<(), InternetError> {
+    Err(InternetError::NotBuilt)
 }
 
 /// Opens a stream to a peer; always fails in this build.

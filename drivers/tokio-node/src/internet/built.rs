@@ -15,7 +15,7 @@ use tokio::runtime::Handle as Runtime;
 use tokio::sync::{Semaphore, mpsc, watch};
 use tokio::time::sleep;
 
-use super::{InternetConfig, InternetError};
+use super::{InternetConfig, InternetError, Via};
 use crate::tcp::{serve_halves, until};
 
 /// The iroh links of one node. Dropping it closes them all.
@@ -102,6 +102,18 @@ pub async fn check(
     roots: Option<&Path>,
 ) -> Result<Option<GatewayProblem>, InternetError> {
     Ok(client(roots)?.check(gateway).await.err())
+}
+
+/// Checks the root certificates and the gateways' names, without contacting anybody.
+pub(super) fn validate(via: &Via) -> Result<(), InternetError> {
+    if let Some(roots) = &via.roots {
+        Client::check_roots(roots).map_err(|error| InternetError::Roots(error.to_string()))?;
+    }
+    via.gateways.iter().try_for_each(|gateway| {
+        Client::check_name(gateway).map_err(|problem| {
+            InternetError::Start(io::Error::other(format!("{gateway}: {}", problem.reason)))
+        })
+    })
 }
 
 fn client(roots: Option<&Path>) -> Result<Client, InternetError> {

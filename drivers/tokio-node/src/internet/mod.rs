@@ -10,7 +10,8 @@ mod built;
 use std::io;
 
 use bitcraps_host::Links;
-use bitcraps_host::data_dir::DataDirError;
+use bitcraps_host::config::Config;
+use bitcraps_host::data_dir::{DataDir, DataDirError};
 use bitcraps_host::gateway::{IROH_TRANSPORT, IrohEndpoint};
 use bitcraps_host::net::tcp::Limits;
 pub use bitcraps_host::net::via::Via;
@@ -62,6 +63,23 @@ pub(crate) struct InternetConfig<'a> {
     pub(crate) max_strangers: usize,
     /// Whether pages may connect through the gateways.
     pub(crate) admits_pages: bool,
+}
+
+/// Checks the settings as a start does, without contacting anybody. Returns a description of the
+/// gateways, or `None` if the node uses none.
+pub(crate) fn preflight(
+    config: &Config,
+    data_dir: &DataDir,
+) -> Result<Option<String>, InternetError> {
+    let via = Via::of(config, data_dir)?;
+    let is_named = config.via.value.as_ref().is_some_and(|via| !via.is_empty());
+    // A ticket's gateways are optional, because its TCP addresses may work.
+    if via.gateways.is_empty() || !(IS_BUILT || is_named) {
+        return Ok(None);
+    }
+    imp::validate(&via)?;
+    let names: Vec<_> = via.gateways.iter().map(ToString::to_string).collect();
+    Ok(Some(names.join(", ")))
 }
 
 /// Starts the links through the gateways in `config`, if there are any.

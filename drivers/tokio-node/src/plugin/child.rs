@@ -120,7 +120,7 @@ impl Supervisor {
     }
 
     fn start(&self) -> io::Result<Child> {
-        bitcraps_host::files::create_private_directory(&self.directory)?;
+        bitcraps_host::files::create_subdirectory(&self.directory)?;
         // A relative path would be resolved again after the change of directory.
         let directory = std::path::absolute(&self.directory)?;
         let mut command = Command::new(program(&self.plugin, &directory));

@@ -2,10 +2,13 @@
 //! those of [the data directory](bitcraps_host::launch::preflight), then those of this driver's
 //! services. They change nothing.
 
+use std::io;
+use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
 
 use bitcraps_host::api::{SOCKET_NAME, check_socket};
-use bitcraps_host::config::Config;
+use bitcraps_host::config::{Config, Source};
+use bitcraps_host::data_dir::{DataDir, DataDirError};
 use bitcraps_host::identity::Passphrase;
 use bitcraps_host::launch::preflight::{FIX_PERMISSIONS, Purpose, Report, Role};
 use bitcraps_host::net::tcp::listen;
@@ -13,6 +16,7 @@ use bitcraps_host::net::tcp::listen;
 use super::RunError;
 use crate::api::{self, ApiError};
 use crate::backup::target;
+use crate::internet;
 use crate::plugin::{self, PLUGINS_DIR};
 use crate::radio;
 
@@ -35,6 +39,9 @@ pub fn preflight(
         let supported = radio::check().map(|()| "supported by this build".into());
         report.require("bluetooth", supported, "install a build with Bluetooth, or turn it off");
     }
+    if let Some(usable) = internet::preflight(config, &DataDir::new(data_dir)).transpose() {
+        report.require("via", usable, "fix `via` or `via_roots`, or start with --via off");
+    }
     if role == Role::Relay {
         return report;
     }
@@ -42,7 +49,7 @@ pub fn preflight(
         let opened = target::open(place, data_dir).map(|target| target.place());
         report.require("backup target", opened, "fix the `backup` setting, or its credentials");
     }
-    plugins(config, &mut report);
+    plugins(config, purpose, &mut report);
     report
 }
 
@@ -62,10 +69,19 @@ fn ports(config: &Config, role: Role) -> Result<String, RunError> {
     Ok("free".into())
 }
 
-fn plugins(config: &Config, report: &mut Report<RunError>) {
+fn plugins(config: &Config, purpose: Purpose, report: &mut Report<RunError>) {
     let enabled: Vec<_> = config.plugins.value.iter().filter(|plugin| plugin.enabled).collect();
     if enabled.is_empty() {
         return;
+    }
+    // A running node has its own user, whoever asks about it.
+    if purpose != Purpose::Restart
+        && rustix::process::geteuid().is_root()
+        && let Source::File(file) = &config.plugins.source
+        && let Err(error) = owned_by_root(file)
+    {
+        let next = "run the command as the owner of the configuration file, as a service does";
+        return report.require("plugins", Err::<String, _>(error), next);
     }
     let folder = config.data_dir.value.join(PLUGINS_DIR);
     let sockets = enabled.iter().try_for_each(|plugin| socket(&folder.join(&plugin.name)));
@@ -76,4 +92,34 @@ fn plugins(config: &Config, report: &mut Report<RunError>) {
     }
     let found = sockets.map(|()| format!("{} enabled", enabled.len()));
     report.require("plugins", found, FIX_PERMISSIONS);
+}
+
+/// Fails if another user owns the configuration file or the link to it, and could therefore choose
+/// the programs that root runs.
+fn owned_by_root(file: &Path) -> Result<(), DataDirError> {
+    let found = [file.metadata(), file.symlink_metadata()];
+    if found.iter().all(|it| it.as_ref().is_ok_and(|it| it.uid() == 0)) {
+        return Ok(());
+    }
+    let reason = "it belongs to another user, so root does not run its plugins; run the command \
+                  as that user";
+    Err(DataDirError::Io { path: file.to_owned(), source: io::Error::other(reason) })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn configuration_of_another_user_is_not_trusted_by_root() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        if rustix::process::geteuid().is_root() {
+            owned_by_root(file.path()).unwrap();
+            if std::os::unix::fs::chown(file.path(), Some(65_534), None).is_err() {
+                // A user namespace may have no second user.
+                return;
+            }
+        }
+        owned_by_root(file.path()).unwrap_err();
+    }
 }

@@ -12,9 +12,9 @@ RUN cargo build --profile dist --locked --package bitcraps-tokio --features s3,i
 FROM gcr.io/distroless/cc-debian12:nonroot
 COPY --from=build --chown=65532:65532 /image/data /data
 COPY --from=build /image/usr/local/bin/ /usr/local/bin/
-# Without BITCRAPS_LISTEN, a node that has joined picks a random port.
+# Without BITCRAPS_PORT, a node that has joined picks a random port. BITCRAPS_LISTEN overrides it.
 ENV BITCRAPS_DATA_DIR=/data \
-    BITCRAPS_LISTEN=0.0.0.0:7711 \
+    BITCRAPS_PORT=7711 \
     BITCRAPS_PROFILE=server \
     BITCRAPS_MONITOR=0.0.0.0:7714
 USER 65532:65532

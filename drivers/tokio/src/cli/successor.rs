@@ -1,14 +1,13 @@
 //! `network successor …`: founds, verifies and joins a network that continues a halted one. None of
 //! these commands needs a running node.
 
-use std::fs::File;
-use std::io::Read as _;
 use std::path::Path;
 
 use bitcraps_host::Identity;
 use bitcraps_host::api::names::Directory;
 use bitcraps_host::api::{self, PersonView, TrustView};
 use bitcraps_host::launch::successor::{self, Comparison, LastFinal};
+use bitcraps_host::user_file;
 use bitcraps_protocol::chain::{
     BadSuccession, Heir, Inheritance, OwnBlock, SUCCESSION_BYTES, State, Succession,
 };
@@ -460,17 +459,11 @@ fn is_private(data_dir: &DataDir) -> anyhow::Result<bool> {
 }
 
 fn read_key(path: &Path) -> Result<NetworkKey, Usage> {
-    let key = String::from_utf8_lossy(&read(path, 4096)?).parse();
+    let text = user_file::read_text(path, 4096).map_err(|error| Usage(error.to_string()))?;
+    let key = text.parse();
     key.map_err(|reason| Usage(format!("the network key in {} {reason}", path.display())))
 }
 
 fn read(path: &Path, limit: usize) -> Result<Vec<u8>, Usage> {
-    let cannot = |error| Usage(format!("cannot read {}: {error}", path.display()));
-    let (file, mut bytes) = (File::open(path).map_err(cannot)?, Vec::new());
-    if file.metadata().map_err(cannot)?.len() > limit as u64 {
-        let (path, limit) = (path.display(), grouped(limit as u64));
-        return Err(Usage(format!("{path} is the wrong file: it is larger than {limit} bytes")));
-    }
-    file.take(limit as u64).read_to_end(&mut bytes).map_err(cannot)?;
-    Ok(bytes)
+    user_file::read(path, limit).map_err(|error| Usage(error.to_string()))
 }

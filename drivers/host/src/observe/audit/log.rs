@@ -39,7 +39,7 @@ impl Log {
         let directory = data_dir.join(DIRECTORY);
         let End { path, bytes, number, previous, empty } =
             End::find(data_dir, keypair.peer(), network)?;
-        files::create_private_directory(&directory).map_err(failed(&directory))?;
+        files::create_subdirectory(&directory).map_err(failed(&directory))?;
         for path in empty {
             fs::remove_file(&path).map_err(failed(&path))?;
         }

@@ -67,11 +67,17 @@ pub(super) async fn diagnose(flags: Flags) -> Diagnosis {
     if !has_valid_settings {
         start.obstacles.insert(0, "settings".into());
     }
+    if role == Role::Relay {
+        checks.push(CheckView::passed("network", "a relay needs no genesis"));
+    }
     checks.append(&mut start.checks);
     checks.extend(machine::checks(&config, &data_dir, role));
     match condition {
         Ok(condition) => checks.extend(running::checks(&client, &condition).await),
-        Err(error) => checks.extend(stopped::checks(&config, role, &start, &error).await),
+        Err(error) => {
+            let more = stopped::checks(&config, role, &start, &error, &mut checks).await;
+            checks.extend(more);
+        }
     }
     checks.extend(gateways::checks(&client, &config, &data_dir).await);
     if let Ok(copies) = client.key_copies().await {

@@ -20,11 +20,13 @@ use super::{Finding, check};
 const MAX_JOURNAL_BYTES: u64 = 512 * 1024 * 1024;
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 
+/// Returns the remaining checks, and completes the check `journal` among the `earlier` ones.
 pub(super) async fn checks(
     config: &Config,
     role: Role,
     start: &Start,
     error: &ClientError,
+    earlier: &mut Vec<CheckView>,
 ) -> Vec<CheckView> {
     let data_dir = DataDir::new(&config.data_dir.value);
     if let Err(held @ LockError::Held { .. }) = Lock::check(data_dir.directory()) {
@@ -33,10 +35,8 @@ pub(super) async fn checks(
                     again";
         return vec![CheckView::failed("node", state, None, next)];
     }
+    merge(earlier, check("journal", stored_blocks(&data_dir)));
     let mut checks = Vec::new();
-    if role == Role::Full && start.obstacles.is_empty() {
-        checks.push(check("stored blocks", stored_blocks(&data_dir)));
-    }
     // The only validator needs nobody, so its former peers may be offline.
     let is_alone = start.status.as_ref().is_some_and(|it| it.validator.is_some() && it.quorum == 1);
     let peers = match Addresses::read(config, &data_dir) {
@@ -48,6 +48,16 @@ pub(super) async fn checks(
     }
     checks.push(check("node", verdict(role, start)));
     checks
+}
+
+/// Adds `new`, or combines it with the check of the same name. The first failure wins.
+fn merge(checks: &mut Vec<CheckView>, new: CheckView) {
+    match checks.iter_mut().find(|it| it.name == new.name) {
+        None => checks.push(new),
+        Some(old) if old.ok && new.ok => old.state = format!("{}; {}", old.state, new.state),
+        Some(old) if old.ok => *old = new,
+        Some(_) => {}
+    }
 }
 
 fn verdict(role: Role, start: &Start) -> Finding {
@@ -69,6 +79,9 @@ fn verdict(role: Role, start: &Start) -> Finding {
 fn stored_blocks(data_dir: &DataDir) -> Finding {
     let directory = journal::directory(data_dir.directory());
     let length = journal::bytes(&directory);
+    if length == 0 {
+        return Ok("no stored blocks".into());
+    }
     if length > MAX_JOURNAL_BYTES {
         let size = length / 1_000_000;
         return Ok(format!("{size} MB, too large to check here; run `bitcraps store check`"));
@@ -76,7 +89,7 @@ fn stored_blocks(data_dir: &DataDir) -> Finding {
     let next = "run `bitcraps store check`, which shows what is intact and how to recover it";
     match journal::check(&directory, |_| {}) {
         Ok(findings) => match findings.damage {
-            None => Ok(format!("{}, all intact", findings.blocks)),
+            None => Ok(format!("{} stored blocks, all intact", findings.blocks)),
             Some(damage) => Err((damage.to_string(), next)),
         },
         Err(error) => Err((error.to_string(), next)),
@@ -96,4 +109,18 @@ async fn reach(peers: &[String]) -> Finding {
     }
     let next = "check their addresses, that they are running, and this machine's network";
     Err((reasons.join("; "), next))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn damaged_old_block_fails_a_journal_that_replays() {
+        let mut checks = vec![check("journal", Ok("replays".into()))];
+        merge(&mut checks, check("journal", Err(("damaged".into(), "repair it"))));
+        merge(&mut checks, check("journal", Ok("intact".into())));
+        let found: Vec<_> = checks.iter().map(|it| (it.ok, it.state.as_str())).collect();
+        assert_eq!(found, [(false, "damaged")]);
+    }
 }
