@@ -115,6 +115,12 @@ impl Pacemaker {
         self.resend_at = self.resend_at.max(now + self.resend_after);
     }
 
+    /// Brings the next retransmission forward. The delay lets a new link finish its greeting, and
+    /// combines links that come up together.
+    pub(super) fn hurry(&mut self, now: Time) {
+        self.resend_at = self.resend_at.min(now + self.config.answer_timeout);
+    }
+
     /// Backs off after a retransmission.
     pub(super) fn resent(&mut self, now: Time) {
         self.resend_after = (self.resend_after * 3 / 2).min(self.config.resend_max);
@@ -214,5 +220,16 @@ mod tests {
         assert_eq!(pacemaker.times_out_at(false), Time::ZERO + config.idle_quiet + timeout);
         pacemaker.busy(Time::ZERO + Duration::from_millis(3));
         assert_eq!(pacemaker.times_out_at(false), Time::ZERO + Duration::from_millis(3) + timeout);
+    }
+
+    #[test]
+    fn new_link_cuts_the_retransmission_backoff_short_and_never_extends_it() {
+        let config = Config::default();
+        let mut pacemaker = Pacemaker::new(config, Time::ZERO);
+        (0..10).for_each(|_| pacemaker.resent(Time::ZERO));
+        assert_eq!(pacemaker.resend_at(), Time::ZERO + config.resend_max);
+        pacemaker.hurry(Time::ZERO);
+        pacemaker.hurry(Time::ZERO + Duration::from_millis(100));
+        assert_eq!(pacemaker.resend_at(), Time::ZERO + config.answer_timeout);
     }
 }

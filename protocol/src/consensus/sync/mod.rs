@@ -301,6 +301,10 @@ impl Consensus {
         self.sync.links.insert(link, Link::new(peer, self.now));
         self.sync.demote(link);
         self.send_status(link);
+        // Votes may have been lost with the validator's previous link.
+        if self.validators.index(&peer).is_some() && self.has_something_to_resend() {
+            self.pacemaker.hurry(self.now);
+        }
     }
 
     pub(super) fn on_link_down(&mut self, link: LinkId) {

@@ -43,6 +43,10 @@ impl Beacons {
         self.by_key.values_mut().for_each(|beacon| beacon.handle(now, input));
     }
 
+    pub(super) fn hurry(&mut self, now: Time) {
+        self.by_key.values_mut().for_each(|beacon| beacon.hurry(now));
+    }
+
     pub(super) fn poll(&mut self) -> Option<(DiceKeyId, beacon::Output)> {
         self.by_key.iter_mut().find_map(|(key, beacon)| Some((*key, beacon.poll()?)))
     }

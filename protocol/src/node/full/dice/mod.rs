@@ -38,6 +38,11 @@ impl DiceState {
         self.beacons.handle_all(now, input);
     }
 
+    /// Brings the requests for missing shares forward.
+    pub(super) fn hurry(&mut self, now: Time) {
+        self.beacons.hurry(now);
+    }
+
     pub(super) fn poll(&mut self) -> Option<(DiceKeyId, beacon::Output)> {
         self.beacons.poll()
     }

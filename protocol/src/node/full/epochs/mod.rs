@@ -55,6 +55,14 @@ impl Node {
             self.mesh.handle(self.now, mesh::Input::Quiet { link });
         }
         self.consensus.handle(self.now, consensus::Input::LinkUp { link, peer });
+        if self.consensus.validators().index(&peer).is_none() {
+            return;
+        }
+        // Shares and transactions may have been lost with the validator's previous link.
+        self.dice.hurry(self.now);
+        if self.offer_deadline().is_some() {
+            self.pending.hurry(self.now, self.mesh.peers().count());
+        }
     }
 
     pub(super) fn on_member_down(&mut self, link: LinkId) {

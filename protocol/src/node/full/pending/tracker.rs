@@ -136,9 +136,13 @@ impl Pending {
 
     /// Schedules the next offer after one to this many links.
     pub(super) fn back_off(&mut self, now: Time, links: usize) {
-        let factor = (links / LINKS_PER_INTERVAL).max(1) as u32;
-        self.offer_at = now + (self.offer_interval * factor).min(MAX_OFFER_INTERVAL);
+        self.offer_at = now + scaled(self.offer_interval, links);
         self.offer_interval = (self.offer_interval * 2).min(MAX_OFFER_INTERVAL);
+    }
+
+    /// Brings the next offer to this many links forward, to at most the initial interval from now.
+    pub(crate) fn hurry(&mut self, now: Time, links: usize) {
+        self.offer_at = self.offer_at.min(now + scaled(OFFER_INTERVAL, links));
     }
 
     pub(crate) const fn reset_backoff(&mut self) {
@@ -151,9 +155,30 @@ impl Pending {
     }
 }
 
+/// Scales an interval between offers by the number of links.
+fn scaled(interval: Duration, links: usize) -> Duration {
+    let factor = (links / LINKS_PER_INTERVAL).max(1) as u32;
+    (interval * factor).min(MAX_OFFER_INTERVAL)
+}
+
 /// Whether to accept a transaction from a client that already has `pending` here. Overload is
 /// refused where it enters the network, so that relaying nodes have room for everything accepted.
 pub(crate) fn admits(chain: &Chain, transaction: &Transaction, pending: usize) -> bool {
     let is_over_share = chain.is_congested() && pending >= CONGESTED_SHARE;
     chain.has_room(transaction) && (!is_over_share || chain.bypasses_congestion(transaction))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn new_link_cuts_the_offer_backoff_short_and_never_extends_it() {
+        let mut pending = Pending::new(Rate { burst: 1, per_second: 1 }, 0, Time::ZERO);
+        (0..5).for_each(|_| pending.back_off(Time::ZERO, 1));
+        assert_eq!(pending.offer_at(), Time::ZERO + MAX_OFFER_INTERVAL);
+        pending.hurry(Time::ZERO, 1);
+        pending.hurry(Time::ZERO + OFFER_INTERVAL / 2, 1);
+        assert_eq!(pending.offer_at(), Time::ZERO + OFFER_INTERVAL);
+    }
 }
