@@ -80,6 +80,14 @@ pub(super) struct Entry {
     pub(super) rests_until: Time,
 }
 
+/// The state of an entry before its link stalled.
+#[derive(Debug)]
+pub(super) struct Released {
+    endpoint: Endpoint,
+    since: Time,
+    failures: u32,
+}
+
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum State {
     Idle { until: Time },
@@ -273,16 +281,37 @@ impl AddressBook {
         self.entries.values().any(|it| it.holds(link))
     }
 
-    /// Allows the endpoint of a stalled link to be dialled again at once.
-    pub(super) fn release(&mut self, now: Time, link: LinkId) {
-        if let Some(entry) = self.entries.values_mut().find(|it| it.holds(link)) {
-            (entry.state, entry.failures, entry.rests_until) = (State::Idle { until: now }, 0, now);
+    /// Allows the endpoint of a stalled link to be dialled again: at once, unless its links keep
+    /// stalling early.
+    pub(super) fn release(&mut self, now: Time, link: LinkId) -> Option<Released> {
+        let (endpoint, entry) = self.entries.iter_mut().find(|(_, it)| it.holds(link))?;
+        let State::Linked { since, .. } = entry.state else { return None };
+        let is_early = now.since(since) < SUCCESS;
+        let failures = if is_early { entry.failures } else { 0 };
+        let is_urgent = entry.peer.is_some_and(|peer| self.urgent.contains(&peer));
+        let longest = if is_urgent { LONGEST_OF_VALIDATORS } else { LONGEST };
+        let delay = FIRST.saturating_mul((1 << failures.min(16)) - 1).min(longest);
+        (entry.state, entry.rests_until) = (State::Idle { until: now + delay }, now);
+        entry.failures = failures.saturating_add(u32::from(is_early));
+        Some(Released { endpoint: endpoint.clone(), since, failures })
+    }
+
+    /// Gives an endpoint back to its link that has recovered, unless a newer link has it.
+    pub(super) fn relink(&mut self, link: LinkId, released: Released) {
+        let Released { endpoint, since, failures } = released;
+        if let Some(entry) = self.entries.get_mut(&endpoint)
+            && matches!(entry.state, State::Idle { .. } | State::Dialled { .. })
+        {
+            entry.state = State::Linked { link, since };
+            (entry.failures, entry.was_met) = (failures, true);
         }
     }
 
-    /// Notes that a dial failed.
+    /// Notes that a dial failed. That has no effect if a stalled link has recovered meanwhile.
     pub(super) fn failed(&mut self, now: Time, endpoint: &Endpoint, rng: &mut Rng) {
-        self.end(now, endpoint, Ending::Unreachable, rng);
+        if self.entries.get(endpoint).is_some_and(|it| !matches!(it.state, State::Linked { .. })) {
+            self.end(now, endpoint, Ending::Unreachable, rng);
+        }
     }
 
     /// Counts dials without a result as failed.
@@ -521,5 +550,34 @@ mod tests {
         (0..9).for_each(|port| book.heard(Time::ZERO, at(port), peer, rng));
         book.announced(Time::ZERO, &[at(9)], peer, rng);
         assert_eq!(book.known().collect::<Vec<_>>(), [(peer, &at(9))]);
+    }
+
+    #[test]
+    fn links_that_keep_stalling_early_are_redialled_with_a_backoff() {
+        let (mut book, mut now) = (AddressBook::new(), Time::ZERO);
+        book.found(now, endpoint(0), &mut Rng::new([1; 32]));
+        let delays = [4, 4, 4, 4, 60].map(|lived| {
+            book.linked(now, &endpoint(0), LinkId(0));
+            now = now + Duration::from_secs(lived);
+            book.release(now, LinkId(0));
+            waits(&book, now).unwrap()
+        });
+        assert_eq!(delays, [0, 100, 300, 700, 0]);
+    }
+
+    #[test]
+    fn recovered_link_gets_its_entry_back_whenever_the_redial_fails() {
+        let (mut book, rng, peer) = (AddressBook::new(), &mut Rng::new([1; 32]), PeerId([1; 32]));
+        let (now, link, at) = (Time::ZERO, LinkId(0), endpoint(0));
+        book.heard(now, at.clone(), peer, rng);
+        book.linked(now, &at, link);
+        let released = book.release(now, link).unwrap();
+        book.dialled(now, &at);
+        book.failed(now, &at, rng);
+        book.dialled(now, &at);
+        book.relink(link, released);
+        book.failed(now, &at, rng);
+        assert!(book.holds(link));
+        assert_eq!(book.known().collect::<Vec<_>>(), [(peer, &at)]);
     }
 }

@@ -21,8 +21,8 @@ use serde::{Deserialize, Serialize};
 
 use absentees::Absentees;
 pub(super) use address_book::ADDRESS_BOOK_BYTES;
-use address_book::AddressBook;
 pub(super) use address_book::Ending;
+use address_book::{AddressBook, Released};
 
 use super::Config;
 use super::budget::{Bucket, Rate};
@@ -173,6 +173,8 @@ struct Neighbour {
     /// The last time it was first to deliver a message; initially, when it came up.
     useful: Time,
     is_stalled: bool,
+    /// Its entry in the address book, while it is stalled.
+    released: Option<Released>,
     told: Bucket,
 }
 
@@ -226,12 +228,19 @@ impl Membership {
                 self.look_around(now);
             }
             Input::Stalled { link } => {
-                self.neighbours.entry(link).and_modify(|it| it.is_stalled = true);
-                self.book.release(now, link);
+                let released = self.book.release(now, link);
+                if let Some(neighbour) = self.neighbours.get_mut(&link) {
+                    (neighbour.is_stalled, neighbour.released) = (true, released);
+                }
                 self.look_around(now);
             }
             Input::Recovered { link } => {
-                self.neighbours.entry(link).and_modify(|it| it.is_stalled = false);
+                if let Some(neighbour) = self.neighbours.get_mut(&link) {
+                    neighbour.is_stalled = false;
+                    if let Some(released) = neighbour.released.take() {
+                        self.book.relink(link, released);
+                    }
+                }
             }
             Input::Told { link, message } => self.told(now, link, message),
             Input::Discovered { endpoint } => {
@@ -351,6 +360,7 @@ impl Membership {
             needs_link: false,
             useful: now,
             is_stalled: false,
+            released: None,
             told,
         };
         self.neighbours.insert(link, neighbour);
