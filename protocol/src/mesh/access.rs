@@ -7,6 +7,7 @@ use core::str::FromStr;
 
 use super::reputation::Host;
 use crate::identity::PeerId;
+use crate::link::Endpoint;
 
 /// Maximum length of a pattern, in bytes.
 pub const PATTERN_BYTES: usize = 128;
@@ -64,7 +65,10 @@ impl Pattern {
     }
 
     fn matches_host(&self, host: &Host) -> bool {
-        self.of == Of::Address && matches(self.text.as_bytes(), host.name())
+        // These addresses hold keys, which anyone can grind to look like a host. Only `*` matches.
+        let is_keyed = matches!(host.endpoint().transport, Endpoint::IROH | Endpoint::PAGE);
+        let name: &[u8] = if is_keyed { &[] } else { host.name() };
+        self.of == Of::Address && matches(self.text.as_bytes(), name)
     }
 }
 
@@ -130,7 +134,6 @@ mod tests {
     use bytes::Bytes;
 
     use super::*;
-    use crate::link::Endpoint;
 
     fn host(text: &'static str) -> Host {
         Host::of(&Endpoint { transport: 0, bytes: Bytes::from_static(text.as_bytes()) })
@@ -181,5 +184,14 @@ mod tests {
         assert!(!access.denies_host(&host("10.0.0.1:7711")));
         assert!(!access.denies_host(&host("192.168.0.1:7711")));
         assert!(access.allows_host(&host("10.0.0.1:1")));
+    }
+
+    #[test]
+    fn only_a_lone_star_matches_an_address_that_holds_a_key() {
+        for transport in [Endpoint::IROH, Endpoint::PAGE] {
+            let host = Host::of(&Endpoint { transport, bytes: Bytes::from_static(b"10.0.0.1") });
+            let patterns = ["address:10.*", "address:*.1", "address:*"];
+            assert_eq!(patterns.map(|it| pattern(it).matches_host(&host)), [false, false, true]);
+        }
     }
 }
