@@ -17,6 +17,7 @@ use bitcraps_protocol::mesh::{Config, Input, Lane, Mesh, Output};
 use bitcraps_protocol::node::{Introduction, OldKey};
 use bitcraps_protocol::rng::Rng;
 use bitcraps_protocol::session::LocalIdentity;
+use bitcraps_protocol::time::Time;
 use bytes::{Bytes, BytesMut};
 use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
 use tokio::task::JoinSet;
@@ -28,6 +29,8 @@ use crate::tcp::{FRAME_BYTES, Limits, connect, endpoint_of};
 const FETCH_TIMEOUT: Duration = Duration::from_secs(15);
 /// The delay between the starts of two attempts on one transport.
 const STAGGER: Duration = Duration::from_millis(250);
+/// The interval between requests to a relay, which names other members each time.
+const RELAY_RETRY: Duration = Duration::from_secs(2);
 
 /// The id of the only link.
 const LINK: LinkId = LinkId(1);
@@ -145,7 +148,7 @@ impl Source {
         let mut fetcher = Fetcher::new(stream, endpoint, network, key, Rng::new(seed));
         let genesis = match timeout(FETCH_TIMEOUT, fetcher.request()).await {
             Ok(result) => result?,
-            Err(_) if fetcher.has_asked_relay => return Err(Failure::NoMember),
+            Err(_) if fetcher.retry_at.is_some() => return Err(Failure::NoMember),
             Err(_) => return Err(Failure::TimedOut),
         };
         if genesis.network() != network {
@@ -177,7 +180,8 @@ struct Fetcher {
     keypair: Keypair,
     /// Set once the peer's identity is known.
     introduction: Option<Introduction>,
-    has_asked_relay: bool,
+    /// When to repeat the request, once a relay has been asked.
+    retry_at: Option<Time>,
     mesh: Mesh,
     clock: Clock,
     stream: Box<dyn Stream>,
@@ -209,17 +213,7 @@ impl Fetcher {
             },
         );
         let (key, introduction, received) = (key.cloned(), None, BytesMut::new());
-        Self {
-            network,
-            key,
-            keypair,
-            introduction,
-            has_asked_relay: false,
-            mesh,
-            clock,
-            stream,
-            received,
-        }
+        Self { network, key, keypair, introduction, retry_at: None, mesh, clock, stream, received }
     }
 
     async fn request(&mut self) -> Result<Genesis, Failure> {
@@ -231,9 +225,11 @@ impl Fetcher {
             }
             let input = self.next_input().await?;
             self.mesh.handle(self.clock.now(), input);
-            let introduction = self.introduction.as_ref().filter(|_| !self.has_asked_relay);
+            let now = self.clock.now();
+            let is_due = self.retry_at.is_none_or(|at| at <= now);
+            let introduction = self.introduction.as_ref().filter(|_| is_due);
             if let Some(request) = introduction.and_then(|it| it.relay_request(&self.mesh, LINK)) {
-                self.has_asked_relay = true;
+                self.retry_at = Some(now + RELAY_RETRY);
                 self.send(request);
             }
         }
@@ -285,7 +281,8 @@ impl Fetcher {
     }
 
     async fn next_input(&mut self) -> Result<Input, Failure> {
-        let wait = self.mesh.deadline().map(|deadline| deadline.since(self.clock.now()));
+        let deadline = self.mesh.deadline().into_iter().chain(self.retry_at).min();
+        let wait = deadline.map(|deadline| deadline.since(self.clock.now()));
         match timeout(wait.unwrap_or(FETCH_TIMEOUT), self.next_frame()).await {
             Ok(frame) => Ok(Input::Received { link: LINK, frame: frame? }),
             Err(_) => Ok(Input::Tick),

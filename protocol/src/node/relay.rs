@@ -76,6 +76,7 @@ pub struct Relay {
     circuit_budgets: Buckets<LinkId>,
     /// The links whose peers have asked for the genesis.
     newcomers: BTreeSet<LinkId>,
+    rng: Rng,
     carried: u64,
     refused: u64,
     in_the_clear: u64,
@@ -106,6 +107,7 @@ impl Relay {
             gossip_budgets: Buckets::new(GOSSIP_RATE, MAX_LINKS),
             circuit_budgets: Buckets::new(CIRCUIT_RATE, MAX_LINKS),
             newcomers: BTreeSet::new(),
+            rng: rng.fork("introductions"),
             carried: 0,
             refused: 0,
             in_the_clear: 0,
@@ -253,12 +255,16 @@ impl Relay {
         }
     }
 
-    /// Names members to a newcomer, each in an empty circuit message.
+    /// Names members to a newcomer, each in an empty circuit message. The choice is random, because
+    /// a relay cannot tell members from strangers that never respond.
     fn introduce(&mut self, link: LinkId) {
         self.newcomers.insert(link);
         let members = self.mesh.peers().filter(|it| self.mesh.has_role(it.link, CircuitRole::End));
-        let members = members.map(|it| it.address.peer).take(INTRODUCED_MEMBERS);
-        for peer in members.collect::<Vec<_>>() {
+        let mut members: Vec<PeerId> = members.map(|it| it.address.peer).collect();
+        while members.len() > INTRODUCED_MEMBERS {
+            members.swap_remove(self.rng.below(members.len() as u64) as usize);
+        }
+        for peer in members {
             let message = Packet::Relayed { peer, message: Bytes::new() }.encode();
             let input = mesh::Input::Unicast { link, lane: Lane::Control, message };
             self.mesh.handle(self.now, input);
