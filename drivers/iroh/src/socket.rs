@@ -32,6 +32,8 @@ pub(crate) struct Socket {
     pub(crate) gateway: Gateway,
     /// Cloned by each stream, to count them.
     pub(crate) streams: Arc<()>,
+    /// Cloned for each stream while its route is direct.
+    pub(crate) direct_streams: Arc<()>,
     url: RelayUrl,
     runtime: Runtime,
 }
@@ -73,6 +75,7 @@ impl Socket {
             endpoint,
             gateway: gateway.without_token(),
             streams: Arc::default(),
+            direct_streams: Arc::default(),
             url,
             runtime: Runtime::current(),
         })
@@ -88,6 +91,11 @@ impl Socket {
     /// Whether the socket has no stream.
     pub(crate) fn is_idle(&self) -> bool {
         Arc::strong_count(&self.streams) == 1
+    }
+
+    /// Whether the socket has a stream that bypasses the gateway.
+    pub(crate) fn has_direct_stream(&self) -> bool {
+        Arc::strong_count(&self.direct_streams) > 1
     }
 
     /// Waits until the relay connection is up or, if `is_online` is false, down.

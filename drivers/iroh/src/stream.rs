@@ -2,7 +2,7 @@
 
 use std::io;
 use std::pin::Pin;
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 use std::task::{Context, Poll};
 use std::time::Duration;
 
@@ -34,7 +34,7 @@ pub struct Stream {
     pub(crate) uplink: Option<watch::Receiver<Uplink>>,
     pub(crate) permit: Option<Permit>,
     _counted: Arc<()>,
-    _socket: Arc<Socket>,
+    socket: Arc<Socket>,
 }
 
 impl Stream {
@@ -53,7 +53,7 @@ impl Stream {
             uplink: None,
             permit: None,
             _counted: socket.streams.clone(),
-            _socket: socket,
+            socket,
         }
     }
 
@@ -65,7 +65,8 @@ impl Stream {
     /// Returns a watcher of the stream's route.
     pub fn route(&self) -> RouteWatcher {
         let (connection, endpoint) = (self.connection.clone(), self.endpoint.clone());
-        RouteWatcher { connection, endpoint, uplink: self.uplink.clone() }
+        let direct_streams = Arc::downgrade(&self.socket.direct_streams);
+        RouteWatcher { connection, endpoint, uplink: self.uplink.clone(), direct_streams }
     }
 
     /// Closes the stream, and waits briefly until the peer has all written bytes.
@@ -81,18 +82,23 @@ pub struct RouteWatcher {
     connection: Connection,
     endpoint: IrohEndpoint,
     uplink: Option<watch::Receiver<Uplink>>,
+    direct_streams: Weak<()>,
 }
 
 impl RouteWatcher {
     /// Reports the route, and each change of it. Returns when the stream is relayed and its gateway
     /// is down, so that the caller can dial again at once.
     pub async fn watch(self, mut report: impl FnMut(Route)) {
-        let Self { connection, endpoint, uplink } = self;
+        let Self { connection, endpoint, uplink, direct_streams } = self;
+        let mut counted: Option<Arc<()>> = None;
         let mut was_direct = None;
         loop {
             let is_direct = connection.paths().iter().any(|it| it.is_selected() && it.is_ip());
             if was_direct.replace(is_direct) != Some(is_direct) {
                 report(Route { endpoint: endpoint.clone(), is_direct });
+            }
+            if counted.is_some() != is_direct {
+                counted = direct_streams.upgrade().filter(|_| is_direct);
             }
             sleep(PATH_INTERVAL).await;
             let has_direct_path = connection.paths().iter().any(|path| path.is_ip());

@@ -2,7 +2,8 @@
 //!
 //! iroh reconnects by itself, but its backoff grows to half a minute and cannot be reset. So the
 //! supervisor probes a lost gateway, and binds a new socket if the gateway is back before iroh is.
-//! The old socket keeps its direct links, and takes over again unless the new one is in use.
+//! The old socket keeps its direct links, and takes over again unless it has none and the new one
+//! is in use.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -14,7 +15,7 @@ use futures_util::future::OptionFuture;
 use iroh::SecretKey;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep, timeout};
 
 use crate::client::{Client, no_connection};
 use crate::socket::Socket;
@@ -25,6 +26,9 @@ const HEAD_START: Duration = Duration::from_millis(500);
 /// The interval between probes of an unreachable gateway, and of one that answers but is unusable.
 const RETRY_UNREACHABLE: Duration = Duration::from_secs(1);
 const RETRY_UNUSABLE: Duration = Duration::from_secs(5);
+/// The interval for a gateway that has never connected, once that much time has passed. A ticket
+/// can name any host.
+const RETRY_UNPROVEN: Duration = Duration::from_secs(60);
 /// The time for a new socket to come online. Without UDP, iroh first probes for 3 s.
 const ONLINE_TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -55,14 +59,18 @@ impl Supervisor {
         tasks.spawn(self.acceptor.clone().run(current.clone(), self.uplink.subscribe()));
         // A replaced socket that had streams. It is kept until it is back at the gateway.
         let mut former: Option<Arc<Socket>> = None;
+        let mut slows_at = Some(Instant::now() + RETRY_UNPROVEN);
         loop {
             let replacement = tokio::select! {
-                replacement = self.follow(&current) => Some(Arc::new(replacement)),
+                replacement = self.follow(&current, slows_at.take()) => Some(Arc::new(replacement)),
                 Some(()) = OptionFuture::from(former.as_ref().map(|it| it.until_online(true))) => None,
             };
-            // Two sockets cannot share a key at a gateway. Prefer the one whose streams are in use.
+            // Two sockets cannot share a key at a gateway. Prefer the one whose streams are in use,
+            // and never let a gateway cost the older one its direct links.
             let (kept, closed) = match former.take() {
-                Some(former) if current.is_idle() => (former, Some(current)),
+                Some(former) if current.is_idle() || former.has_direct_stream() => {
+                    (former, Some(current))
+                }
                 former => (current, former),
             };
             let mut closed = Vec::from_iter(closed);
@@ -85,14 +93,16 @@ impl Supervisor {
         }
     }
 
-    /// Reports the state of `socket` until another one has come online in its place.
-    async fn follow(&self, socket: &Socket) -> Socket {
+    /// Reports the state of `socket` until another one has come online in its place. Probes
+    /// become rare at `slows_at`, unless the socket has been online by then.
+    async fn follow(&self, socket: &Socket, mut slows_at: Option<Instant>) -> Socket {
         loop {
             tokio::select! {
                 biased;
                 () = socket.until_online(true) => {}
-                replacement = self.recover() => return replacement,
+                replacement = self.recover(slows_at) => return replacement,
             }
+            slows_at = None;
             self.uplink.send_modify(|uplink| uplink.is_down = false);
             self.links.gateways().set_connected(&self.gateway, true);
             socket.until_online(false).await;
@@ -101,7 +111,7 @@ impl Supervisor {
     }
 
     /// Waits until the gateway is usable, and returns a new socket that is online.
-    async fn recover(&self) -> Socket {
+    async fn recover(&self, slows_at: Option<Instant>) -> Socket {
         sleep(HEAD_START).await;
         loop {
             let problem = match self.reconnect().await {
@@ -111,7 +121,9 @@ impl Supervisor {
             self.uplink.send_modify(|uplink| uplink.is_down = true);
             self.links.gateways().fails(&self.gateway, &problem);
             let is_unreachable = matches!(problem.kind.as_str(), "name" | "connection");
-            sleep(if is_unreachable { RETRY_UNREACHABLE } else { RETRY_UNUSABLE }).await;
+            let retry = if is_unreachable { RETRY_UNREACHABLE } else { RETRY_UNUSABLE };
+            let is_slow = slows_at.is_some_and(|at| at <= Instant::now());
+            sleep(if is_slow { RETRY_UNPROVEN } else { retry }).await;
         }
     }
 

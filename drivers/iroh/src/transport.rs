@@ -10,11 +10,11 @@ use bitcraps_host::net::tcp::Limits;
 use futures_util::future::{join_all, select_ok};
 use iroh::SecretKey;
 use iroh::endpoint::{Incoming, IncomingAddr};
-use tokio::sync::{mpsc, watch};
+use tokio::sync::{Notify, mpsc, watch};
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 
-use crate::client::Client;
+use crate::client::{Client, relay_url};
 use crate::door;
 use crate::keys::{Keys, relay_key};
 use crate::pool::{Holder, Permit, Pool};
@@ -70,7 +70,7 @@ impl IrohConfig {
 impl Iroh {
     /// Starts connecting to the gateways, and reports their state to `links`. Returns the
     /// transport and its inbound streams. Fails if it cannot bind a socket, but not if a gateway is
-    /// down.
+    /// down or has an invalid name.
     pub async fn start(
         links: Links,
         config: IrohConfig,
@@ -84,6 +84,10 @@ impl Iroh {
         let acceptor = Acceptor { links: links.clone(), handshakes, connections, accepted };
         let (mut uplinks, mut tasks) = (Vec::new(), JoinSet::new());
         for gateway in gateways {
+            if let Err(problem) = relay_url(&gateway) {
+                links.gateways().fails(&gateway, &problem);
+                continue;
+            }
             let key = keys.link.clone();
             let socket = Socket::bind(&client, &gateway, key.clone(), is_relay_only).await;
             let socket = socket.map_err(|error| io::Error::other(format!("{gateway}: {error}")))?;
@@ -177,7 +181,10 @@ impl Acceptor {
                 IncomingAddr::Relay { endpoint_id, .. } => self.holder(relay_key(endpoint_id)),
                 _ => Holder::Anonymous,
             };
-            let Some(permit) = self.take(&self.handshakes, holder) else {
+            let evicted = Arc::new(Notify::new());
+            let notify = evicted.clone();
+            let Some(permit) = self.take(&self.handshakes, holder, move || notify.notify_one())
+            else {
                 match holder {
                     // The peer also tries the gateway, which shows whether it is a validator.
                     Holder::Anonymous => incoming.ignore(),
@@ -187,7 +194,10 @@ impl Acceptor {
             };
             let (acceptor, socket, uplink) = (self.clone(), socket.clone(), uplink.clone());
             handshakes.spawn(async move {
-                let stream = timeout(HANDSHAKE_TIMEOUT, acceptor.handshake(socket, incoming)).await;
+                let stream = tokio::select! {
+                    stream = timeout(HANDSHAKE_TIMEOUT, acceptor.handshake(socket, incoming)) => stream,
+                    () = evicted.notified() => return,
+                };
                 drop(permit);
                 if let Ok(Some(mut stream)) = stream {
                     stream.uplink = Some(uplink);
@@ -201,7 +211,8 @@ impl Acceptor {
     async fn handshake(&self, socket: Arc<Socket>, incoming: Incoming) -> Option<Stream> {
         let connection = incoming.await.ok()?;
         let holder = self.holder(relay_key(connection.remote_id()));
-        let permit = self.take(&self.connections, holder)?;
+        let victim = connection.clone();
+        let permit = self.take(&self.connections, holder, move || victim.close(0u8.into(), b""))?;
         let halves = connection.accept_bi().await.ok()?;
         let mut stream = Stream::new(socket, connection, halves);
         stream.permit = Some(permit);
@@ -213,8 +224,13 @@ impl Acceptor {
         if is_validator { Holder::Validator(key) } else { Holder::Stranger(key) }
     }
 
-    fn take(&self, pool: &Arc<Pool>, holder: Holder) -> Option<Permit> {
-        let permit = pool.take(holder);
+    fn take(
+        &self,
+        pool: &Arc<Pool>,
+        holder: Holder,
+        evict: impl FnOnce() + Send + 'static,
+    ) -> Option<Permit> {
+        let permit = pool.take(holder, evict);
         if permit.is_none() {
             tracing::debug!(?holder, "too many connections");
             self.links.gateways().count_refusal();

@@ -134,6 +134,13 @@ async fn wrong_token_is_reported_but_not_shown() {
 }
 
 #[tokio::test]
+async fn gateway_with_an_invalid_name_is_reported_and_skipped() {
+    let node = Node::start(1, &["1.2.3.999".parse().unwrap()]).await;
+    let problem = node.links.gateways().views().remove(0).problem.unwrap();
+    assert_eq!(problem.reason, "its name is not valid");
+}
+
+#[tokio::test]
 async fn gateway_that_is_unusable_at_the_start_is_picked_up() {
     let relay = Relay::start().await;
     let gateways = [relay.gateway("right")];
@@ -147,7 +154,7 @@ async fn gateway_that_is_unusable_at_the_start_is_picked_up() {
 }
 
 #[tokio::test]
-async fn stranger_beyond_the_limit_is_refused() {
+async fn stranger_beyond_the_limit_displaces_another_but_not_itself() {
     let relay = Relay::start().await;
     let gateways = [relay.gateway("right")];
     let (mut full, first, second) = tokio::join!(
@@ -157,7 +164,10 @@ async fn stranger_beyond_the_limit_is_refused() {
     );
     let at = full.at(&gateways[0]);
     let mut dialled = first.iroh.connect(&at).await.unwrap();
-    let accepted = full.accept(&mut dialled).await;
+    let _evicted = full.accept(&mut dialled).await;
+    let mut newcomer = second.iroh.connect(&at).await.unwrap();
+    let accepted = full.accept(&mut newcomer).await;
+    assert!(timeout(TIMEOUT, dialled.read_u8()).await.unwrap().is_err());
     let refused = async { second.iroh.connect(&at).await?.read_u8().await };
     assert!(refused.await.is_err());
     assert_eq!(full.links.gateways().refusals(), 1);
