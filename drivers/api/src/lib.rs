@@ -79,8 +79,8 @@ pub use request::{
 pub use seat::{ClosedView, PlayedView, PlayerView, RolledView, StandingView};
 pub use status::{
     AwayView, BanView, ConditionView, DiceView, GatewayProblem, GatewayView, LeavingView, Path,
-    PeerView, PendingKeyView, PluginView, PrivateView, RelayView, SnapshotView, StatusView,
-    UnreachableView, status,
+    PeerView, PendingKeyView, PluginView, PrivateView, RelayView, RouteView, SnapshotView,
+    StatusView, UnreachableView, status,
 };
 pub use table::{BetView, SeatView, TableSummary, TableView, no_table, table, tables};
 pub use transaction::{TransactionState, TransactionView};

@@ -9,7 +9,7 @@ use bitcraps_protocol::node::{Leaving, PrivateStatus, RelayStatus, Standing, Sta
 use serde::{Deserialize, Serialize};
 
 use crate::change::MarkView;
-use crate::gateway::{IROH_TRANSPORT, IrohEndpoint, PAGE_TRANSPORT};
+use crate::gateway::IrohEndpoint;
 use crate::life::LifeView;
 use crate::trust::TrustView;
 
@@ -80,6 +80,20 @@ pub struct ConditionView {
     /// The gateways through which the node plays across the internet.
     #[serde(default)]
     pub gateways: Vec<GatewayView>,
+    /// The routes of the peers that are linked over iroh, whose `path` is `other`.
+    #[serde(default)]
+    pub routes: Vec<RouteView>,
+}
+
+/// The route of a link over iroh.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[non_exhaustive]
+pub struct RouteView {
+    /// The peer's public key.
+    pub peer: String,
+    /// `direct` on a UDP path, or `relayed` by a gateway.
+    pub route: String,
 }
 
 /// The node's connection to one of its gateways.
@@ -273,12 +287,8 @@ pub enum Path {
     Ble,
     /// Through another peer that is connected to it.
     Relayed,
-    /// Over an unknown transport.
+    /// Over another transport, such as iroh.
     Other,
-    /// Over iroh, on a direct UDP path.
-    Direct,
-    /// Relayed by a gateway.
-    Gateway,
 }
 
 /// An active ban.
@@ -379,6 +389,7 @@ impl ConditionView {
             light_clients: 0,
             subscribers: 0,
             gateways: Vec::new(),
+            routes: Vec::new(),
         }
     }
 
@@ -436,6 +447,23 @@ impl GatewayView {
     pub fn new(endpoint: &IrohEndpoint) -> Self {
         let gateway = endpoint.gateway.to_string();
         Self { gateway, endpoint: endpoint.to_string(), connected: false, problem: None }
+    }
+}
+
+impl RouteView {
+    /// Creates a view of the route to `peer`.
+    pub fn new(peer: PeerId, is_direct: bool) -> Self {
+        Self { peer: peer.to_string(), route: if is_direct { "direct" } else { "relayed" }.into() }
+    }
+
+    /// Whether packets bypass the gateway.
+    pub fn is_direct(&self) -> bool {
+        self.route == "direct"
+    }
+
+    /// Whether this is the route of the link that `view` describes.
+    pub fn is_of(&self, view: &PeerView) -> bool {
+        view.path == Path::Other && view.peer == self.peer
     }
 }
 
@@ -524,8 +552,6 @@ impl Path {
         match transport {
             0 => Self::Tcp,
             1 => Self::Ble,
-            // Only the driver knows whether an iroh link has become direct.
-            IROH_TRANSPORT | PAGE_TRANSPORT => Self::Gateway,
             _ => Self::Other,
         }
     }

@@ -1,6 +1,6 @@
 //! `GET /v1/status`: the node's status.
 
-use super::{AwayView, ConditionView, Path, UnreachableView, status};
+use super::{AwayView, ConditionView, RouteView, UnreachableView, status};
 use crate::runtime::Handle;
 
 /// Returns the node's status, with its unreachable peers and lifecycle state.
@@ -12,10 +12,11 @@ pub fn condition(handle: &Handle) -> ConditionView {
     let away = away.map(|it| AwayView::new(it.validator, it.peer, it.since_ms));
     let core = handle.status();
     let mut status = status(&core);
+    let mut routes = Vec::new();
     // The view lists the linked peers first, in the same order.
     for (view, peer) in status.peers.iter_mut().zip(&core.peers) {
         if let Some(route) = handle.gateways().route(peer.link) {
-            view.path = if route.is_direct { Path::Direct } else { Path::Gateway };
+            routes.push(RouteView::new(peer.peer, route.is_direct));
             view.endpoint = route.endpoint.to_string();
         }
     }
@@ -24,6 +25,7 @@ pub fn condition(handle: &Handle) -> ConditionView {
     let silent = handle.silent().into_iter();
     view.silent = silent.map(|it| AwayView::new(it.validator, it.peer, it.since_ms)).collect();
     view.gateways = handle.gateways().views();
+    view.routes = routes;
     view.life = Some(handle.life());
     view
 }

@@ -67,7 +67,7 @@ pub use bitcraps_api::{EscrowedSupply, HostedSummary, HostedTable, HostingView};
 pub use bitcraps_api::{
     GameInvitationView, GameSummary, GameView, PersonView, RankView, StandingsView,
 };
-pub use bitcraps_api::{GatewayProblem, GatewayView};
+pub use bitcraps_api::{GatewayProblem, GatewayView, RouteView};
 pub use bitcraps_practice::hands::HandLine;
 pub use blocks::{BlockView, BlocksView, DiceKeyView, blocks, blocks_frame};
 pub use condition::condition;

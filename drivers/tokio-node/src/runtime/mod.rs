@@ -117,9 +117,26 @@ pub enum RunError {
     /// Bluetooth is configured, but cannot be started.
     #[error(transparent)]
     Radio(#[from] RadioError),
-    /// Gateways are configured, but the links through them cannot be started.
-    #[error(transparent)]
-    Internet(#[from] InternetError),
+}
+
+impl RunError {
+    /// Whether the links through gateways cannot be started. Such an error is a [`Self::Home`],
+    /// because the data directory remembers the setting.
+    pub fn is_about_gateways(&self) -> bool {
+        let Self::Home(DataDirError::Io { source, .. }) = self else { return false };
+        source.get_ref().is_some_and(|inner| inner.is::<InternetError>())
+    }
+}
+
+impl From<InternetError> for RunError {
+    fn from(error: InternetError) -> Self {
+        Self::Home(match error {
+            InternetError::Home(error) => error,
+            InternetError::NotBuilt | InternetError::Roots(_) | InternetError::Start(_) => {
+                DataDirError::Io { path: "--via".into(), source: io::Error::other(error) }
+            }
+        })
+    }
 }
 
 impl Running {

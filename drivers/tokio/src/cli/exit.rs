@@ -93,12 +93,10 @@ fn code_of(error: &(dyn std::error::Error + 'static)) -> Option<u8> {
     if let Some(error) = error.downcast_ref::<RunError>() {
         return match error {
             RunError::Launch(error) => exit::code_of(error),
+            RunError::Home(_) if error.is_about_gateways() => Some(USAGE),
             RunError::Home(error) => exit::code_of(error),
             RunError::Target(error) => Some(target(error)),
-            RunError::Listen { .. }
-            | RunError::Api(_)
-            | RunError::Radio(_)
-            | RunError::Internet(_) => Some(USAGE),
+            RunError::Listen { .. } | RunError::Api(_) | RunError::Radio(_) => Some(USAGE),
         };
     }
     exit::code_of(error)

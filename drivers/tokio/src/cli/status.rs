@@ -46,7 +46,7 @@ pub(crate) async fn run(session: &Session) -> anyhow::Result<()> {
     session.output.answer(&view, || {
         let mut status = condition.status.clone();
         status.waiting_for = waiting_for;
-        let mut text = words::status(&status, &labels);
+        let mut text = words::status(&status, &condition.routes, &labels);
         text.push_str(&words::gateways(&condition.gateways));
         if condition.light_clients > 0 {
             let (all, subscribed) = (condition.light_clients, condition.subscribers);

@@ -161,11 +161,14 @@ export class Game {
     return times;
   }
 
-  /** Returns how each of the six pairs of validators is linked, according to `status`. */
+  /** Returns how each of the six pairs of validators is linked: `tcp`, `direct`, `relayed` or `none`. */
   async paths() {
     const statuses = await Promise.all(VALIDATORS.map((name) => this.ask(name, 'status')));
-    return statuses.flatMap(({ peers }, index) =>
-      statuses.slice(index + 1).map(({ peer }) => peers.find((/** @type {any} */ it) => it.peer === peer)?.path ?? 'none'));
+    return statuses.flatMap(({ peers, routes }, index) => statuses.slice(index + 1).map(({ peer }) => {
+      const isPeer = (/** @type {any} */ it) => it.peer === peer;
+      if (peers.find(isPeer)?.path === 'tcp') return 'tcp';
+      return routes.find(isPeer)?.route ?? 'none';
+    }));
   }
 
   /** @param {string} name */

@@ -1,6 +1,6 @@
 //! Checks of a node's gateways and of its links through them.
 
-use bitcraps_host::api::{CheckView, ConditionView, GatewayProblem, GatewayView, Path, PeerView};
+use bitcraps_host::api::{CheckView, ConditionView, GatewayProblem, GatewayView, PeerView};
 use bitcraps_tokio::client::Client;
 use bitcraps_tokio::config::Config;
 use bitcraps_tokio::data_dir::DataDir;
@@ -34,12 +34,14 @@ fn links(condition: &ConditionView) -> Option<CheckView> {
         Some(index) => format!("validator {index}"),
         None => peer.peer.chars().take(8).collect(),
     };
-    let group = |(path, label): (Path, &str)| {
-        let peers = condition.status.peers.iter().filter(|peer| peer.path == path);
+    let group = |(is_direct, label): (bool, &str)| {
+        let peers = condition.status.peers.iter().filter(|peer| {
+            condition.routes.iter().any(|it| it.is_of(peer) && it.is_direct() == is_direct)
+        });
         let names: Vec<_> = peers.map(name).collect();
         (!names.is_empty()).then(|| format!("{label}: {}", names.join(", ")))
     };
-    let routes = [(Path::Direct, "direct"), (Path::Gateway, "relayed by a gateway")];
+    let routes = [(true, "direct"), (false, "relayed by a gateway")];
     let groups: Vec<_> = routes.into_iter().filter_map(group).collect();
     (!groups.is_empty()).then(|| CheckView::passed("internet links", &groups.join("; ")))
 }

@@ -2,7 +2,7 @@
 
 use std::fmt::Write as _;
 
-use bitcraps_host::api::GatewayView;
+use bitcraps_host::api::{GatewayView, RouteView};
 use bitcraps_host::api::{
     HostedSummary, MarkView, Path, PeerView, PluginView, SeatView, StatusView, TableView,
     TransactionState, TransactionView,
@@ -37,7 +37,7 @@ pub(crate) fn plugin(view: &PluginView) -> String {
     text
 }
 
-pub(crate) fn status(view: &StatusView, labels: &Labels) -> String {
+pub(crate) fn status(view: &StatusView, routes: &[RouteView], labels: &Labels) -> String {
     let mut text = String::new();
     let role = match view.validator {
         Some(index) => format!("validator {index} of {} (zero-based)", view.validators),
@@ -53,7 +53,7 @@ pub(crate) fn status(view: &StatusView, labels: &Labels) -> String {
             format!("{} messages, {} dropped over the rate limit", relay.carried, relay.refused);
         line(&mut text, "relayed", &relayed);
         line(&mut text, "peers", &view.peers.len().to_string());
-        view.peers.iter().for_each(|it| line(&mut text, "", &peer(it, labels)));
+        view.peers.iter().for_each(|it| line(&mut text, "", &peer(it, routes, labels)));
         if !view.waiting_for.is_empty() {
             line(&mut text, "waiting", &view.waiting_for);
         }
@@ -82,7 +82,7 @@ pub(crate) fn status(view: &StatusView, labels: &Labels) -> String {
     let linked = view.peers.iter().filter(|peer| peer.path != Path::Relayed).count();
     line(&mut text, "peers", &linked.to_string());
     for it in &view.peers {
-        line(&mut text, "", &peer(it, labels));
+        line(&mut text, "", &peer(it, routes, labels));
     }
     if let Some(private) = &view.private {
         line(&mut text, "private", &format!("network key {}", private.version));
@@ -131,18 +131,20 @@ pub(crate) fn gateways(views: &[GatewayView]) -> String {
 }
 
 /// Formats a peer with its transport and round-trip time.
-fn peer(view: &PeerView, labels: &Labels) -> String {
+fn peer(view: &PeerView, routes: &[RouteView], labels: &Labels) -> String {
     let role = view.validator.map_or(String::new(), |index| format!(", validator {index}"));
     let way = match view.path {
         Path::Tcp => format!("at {}, tcp", view.endpoint),
         Path::Ble => format!("at {}, ble", view.endpoint),
-        Path::Other => format!("at {}", view.endpoint),
         Path::Relayed => "relayed".to_owned(),
-        Path::Direct => "direct, over iroh".to_owned(),
-        Path::Gateway => {
-            let gateway = view.endpoint.split_once('@').map_or("", |(_, gateway)| gateway);
-            format!("relayed by the gateway {gateway}")
-        }
+        Path::Other => match routes.iter().find(|route| route.is_of(view)) {
+            Some(route) if route.is_direct() => "direct, over iroh".to_owned(),
+            Some(_) => {
+                let gateway = view.endpoint.split_once('@').map_or("", |(_, gateway)| gateway);
+                format!("relayed by the gateway {gateway}")
+            }
+            None => format!("at {}", view.endpoint),
+        },
     };
     let tenths = view.round_trip_us.map(|micros| micros.div_ceil(100));
     let time = tenths.map_or(String::new(), |it| format!(", {}.{} ms", it / 10, it % 10));
