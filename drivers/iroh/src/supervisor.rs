@@ -5,6 +5,7 @@
 //! The old socket keeps its direct links, and takes over again unless it has none and the new one
 //! is in use.
 
+use std::mem::replace;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -113,8 +114,10 @@ impl Supervisor {
     /// Waits until the gateway is usable, and returns a new socket that is online.
     async fn recover(&self, slows_at: Option<Instant>) -> Socket {
         sleep(HEAD_START).await;
+        // A new socket has no backoff to wait out, and a second one would only displace it.
+        let mut head_start = if slows_at.is_some() { ONLINE_TIMEOUT } else { HEAD_START };
         loop {
-            let problem = match self.reconnect().await {
+            let problem = match self.reconnect(replace(&mut head_start, HEAD_START)).await {
                 Ok(socket) => return socket,
                 Err(problem) => problem,
             };
@@ -127,9 +130,9 @@ impl Supervisor {
         }
     }
 
-    async fn reconnect(&self) -> Result<Socket, GatewayProblem> {
+    async fn reconnect(&self, head_start: Duration) -> Result<Socket, GatewayProblem> {
         self.client.check(&self.gateway).await?;
-        sleep(HEAD_START).await;
+        sleep(head_start).await;
         let socket =
             Socket::bind(&self.client, &self.gateway, self.key.clone(), self.is_relay_only);
         let socket = socket.await.map_err(|error| no_connection(error.to_string()))?;

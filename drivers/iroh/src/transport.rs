@@ -152,8 +152,16 @@ pub async fn connect(client: &Client, peer: &IrohEndpoint) -> io::Result<Stream>
     client.check(gateway).await.map_err(|problem| unusable(&problem.reason, &problem.next))?;
     // A short exchange gains nothing from hole punching.
     let socket = Socket::bind(client, gateway, SecretKey::generate(), true).await?;
-    let stream = timeout(HANDSHAKE_TIMEOUT, open(Arc::new(socket), *key)).await;
-    stream.map_err(|_| io::Error::new(io::ErrorKind::TimedOut, "no answer through the gateway"))?
+    let socket = Arc::new(socket);
+    let attempt = async || {
+        let silent = || io::Error::new(io::ErrorKind::TimedOut, "no answer through the gateway");
+        timeout(HANDSHAKE_TIMEOUT, open(socket.clone(), *key)).await.map_err(|_| silent())?
+    };
+    // A host that has just printed its link may not have reached the gateway yet.
+    match attempt().await {
+        Ok(stream) => Ok(stream),
+        Err(_) => attempt().await,
+    }
 }
 
 async fn open(socket: Arc<Socket>, key: RelayKey) -> io::Result<Stream> {
