@@ -547,7 +547,7 @@ fn subscription_messages_are_unchanged() {
         entries: List::new(vec![EntryProof::SameState, same]).unwrap(),
         receipts: List::new(vec![]).unwrap(),
     };
-    let page = bitcraps_protocol::event::Endpoint { transport: 3, bytes: b"\x01a:1"[..].into() };
+    let page = Endpoint { transport: 3, bytes: b"\x01a:1"[..].into() };
     for (message, bytes) in [
         (PushMessage::Offer, vec![127, 0]),
         (
