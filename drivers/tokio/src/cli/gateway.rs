@@ -17,6 +17,7 @@ use super::args::gateway::Gateway as Arguments;
 use super::exit::Usage;
 use super::node::Signals;
 use super::output::{Output, aside};
+use super::supervisor;
 
 /// The subdirectory of the data directory for the token and the certificate.
 const DIRECTORY: &str = "gateway";
@@ -79,6 +80,7 @@ pub(crate) async fn run(
     let mut signals = Signals::new()?;
     let started = Gateway::start(config).await;
     let mut gateway = started.map_err(|error| Usage(super::exit::sentence(&error.into())))?;
+    supervisor::notify_ready();
     tokio::select! {
         () = gateway.ready() => {}
         () = signals.recv() => return Ok(()),

@@ -24,6 +24,12 @@ pub(super) async fn watch(handle: Handle) {
     }
 }
 
+/// Reports that a service other than a node has started.
+#[cfg(feature = "internet")]
+pub(super) fn notify_ready() {
+    send(&[NotifyState::Ready]);
+}
+
 /// Reports that an orderly shutdown has begun.
 pub(super) fn notify_stopping() {
     send(&[NotifyState::Stopping]);
