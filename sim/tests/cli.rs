@@ -195,7 +195,7 @@ fn wrong_paths_and_values_are_usage_errors_before_the_run() {
     let shell = Shell::new();
     shell.write("file", "");
     shell.write("wide.toml", b"\xff\xfen\0o");
-    shell.write("latin.toml", b"nodes = 4\n# caf\xe9");
+    shell.write("latin.toml", b"nodes = 4\n# caf\xe9\n");
     for (line, error) in [
         ("run --trace file/trace", "cannot write file/trace"),
         ("run --html file/page", "cannot write file/page"),

@@ -25,10 +25,10 @@ const HOST: &str = "
     sys";
 
 const STORE: &str = "
-    backup history identity
+    backup history identity role
     journal
     data_dir lock
-    files secret tilde
+    access files secret tilde
     owner";
 
 const TOKIO: &str = "

@@ -20,3 +20,6 @@ macro_rules! serve {
 
 /// All files of the page, in the order in which they are hashed for its fingerprint.
 pub static ASSETS: &[Asset] = &include!("../files.txt");
+
+/// The asset `node.wasm`, compressed with gzip at build time.
+pub static NODE_WASM_GZIP: &[u8] = include_bytes!("../built/node.wasm.gz");

@@ -35,7 +35,7 @@ mod voucher;
 mod watch;
 
 #[cfg(not(target_arch = "wasm32"))]
-pub use assets::{ASSETS, Asset};
+pub use assets::{ASSETS, Asset, NODE_WASM_GZIP};
 pub use boundary::{Happened, Output};
 pub use condition::Condition;
 pub use page::{Page, seed_of};

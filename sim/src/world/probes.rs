@@ -267,6 +267,8 @@ mod tests {
         assert_eq!(require_gossip(&mut world, &core), Ok(()));
         assert_eq!(world.counters.get("gossip probe passed"), Some(&1));
         let (left, right) = (vec![0, 1, 2], vec![3]);
+        // The others rightly skip the views of a leader that is cut off.
+        world.checks.require_timeouts(std::time::Duration::ZERO);
         // Lines of the first probe are known everywhere, so the node that is cut off restarts.
         world.cut(0, crate::network::Cut { left, right, one_way: false, breaks: true });
         world.stop(3);

@@ -502,6 +502,8 @@ fn router_accepts_the_described_parameters_and_bodies() {
             };
             match parameter["in"].as_str().unwrap() {
                 "path" => target = target.replace(&format!("{{{name}}}"), value),
+                // The TCP listener removes the token before routing.
+                "query" if name == "token" => {}
                 "query" => target += &format!("{name}={value}&"),
                 _ => {}
             }

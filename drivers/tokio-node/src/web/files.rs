@@ -4,7 +4,7 @@ use std::io::Write as _;
 use std::sync::LazyLock;
 
 use bitcraps_protocol::wire::Hash;
-use bitcraps_web::{ASSETS, Asset};
+use bitcraps_web::{ASSETS, Asset, NODE_WASM_GZIP};
 use bytes::Bytes;
 use flate2::Compression;
 use flate2::write::GzEncoder;
@@ -56,7 +56,10 @@ impl File {
             content_type: content_type(name),
             tag: format!("\"{}\"", Hash::of_bytes("bitcraps 2026 file", version).short()),
             plain: Bytes::from_static(bytes),
-            gzip: compressed(bytes),
+            gzip: match name {
+                "node.wasm" => Some(Bytes::from_static(NODE_WASM_GZIP)),
+                _ => compressed(bytes),
+            },
         }
     }
 }
@@ -103,6 +106,14 @@ mod tests {
         let sizes = loaded.map(|file| file.gzip.as_ref().unwrap_or(&file.plain).len());
         let size: usize = sizes.sum();
         assert!(size <= PAGE_BYTES, "{size} bytes");
+    }
+
+    #[test]
+    fn the_precompressed_module_is_the_module() {
+        let module = find("/node.wasm").unwrap();
+        let mut decoder = flate2::write::GzDecoder::new(Vec::new());
+        decoder.write_all(module.gzip.as_ref().unwrap()).unwrap();
+        assert!(decoder.finish().unwrap() == module.plain);
     }
 
     #[test]

@@ -113,7 +113,7 @@ const CASES: [Case; 15] = [
             vec![]
         },
         check: "network",
-        cause: "is not a genesis file",
+        cause: "a genesis is a binary file",
     },
     Case {
         name: "the journal is damaged",

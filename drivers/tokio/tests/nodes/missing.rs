@@ -65,7 +65,9 @@ async fn peers_that_cannot_be_reached_are_named_and_remembered() {
     let directory = tempfile::tempdir().unwrap();
     let home = directory.path().join("node");
     let card = answer(&home, &["key", "card"]).await;
-    answer(&home, &["network", "new", "--validator", &card]).await;
+    // Remembered peers are listed only while a validator is missing.
+    let absent = answer(&directory.path().join("absent"), &["key", "card"]).await;
+    answer(&home, &["network", "new", "--validator", &card, "--validator", &absent]).await;
     let nobody = free_place();
     let log = |name: &str| directory.path().join(name);
     for (run, flags) in [("first", &["--peers", &nobody][..]), ("second", &[])] {

@@ -144,6 +144,13 @@ impl World {
         next.is_some()
     }
 
+    /// Runs the neighbours' timers, so that they acknowledge what they have received.
+    #[cfg(test)]
+    pub(crate) fn tick_neighbours(&mut self) {
+        self.neighbours.values_mut().for_each(|mesh| mesh.handle(self.now, mesh::Input::Tick));
+        self.carry();
+    }
+
     fn give(&mut self, event: Event) {
         self.light.handle(self.now, event);
         let deadline = self.light.deadline();

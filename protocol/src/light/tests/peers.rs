@@ -43,7 +43,9 @@ fn a_peer_that_keeps_reconnecting_does_not_get_every_header_request() {
 fn a_new_peer_is_not_preferred_to_one_that_once_timed_out() {
     let mut world = World::new(&[honestly]);
     let end = world.light.now + Duration::from_secs(20);
-    while world.light.tick(end) {}
+    while world.light.tick(end) {
+        world.light.tick_neighbours();
+    }
     world.settle();
     world.light.link();
     world.light.ask(account(2)).unwrap();

@@ -12,8 +12,8 @@ use crate::event::{Endpoint, LinkId};
 use crate::identity::PeerId;
 use crate::light::{DIRECTORY_ENTRIES, PushMessage, is_page_endpoint};
 use crate::mesh::Lane;
-use crate::node::Node;
 use crate::node::common::packet::DIRECTORY_PROBE;
+use crate::node::full::Node;
 use crate::time::Time;
 use crate::wire::List;
 
