@@ -197,6 +197,8 @@ impl World {
                 Action::Load { key } => {
                     self.events.push_back(To::Node(Event::Loaded { key, bytes: None }));
                 }
+                // The page redials, and its handshakes get no answer either.
+                Action::Close { .. } if self.is_link_dead => {}
                 Action::Close { link, reason } => panic!("{link} was closed: {reason:?}"),
                 Action::Notify(_) | Action::Dial { .. } | Action::KeepKeys(_) => {}
             }
@@ -336,7 +338,7 @@ fn recovery_phrase_round_trips_and_foreign_ticket_is_refused() {
         crate::Server { network: "ab".repeat(32), name: "cellar".into(), work_bits: WORK_BITS };
     let elsewhere = Setup { server: Some(server), ..setup(&ticket) };
     let why = Page::new(elsewhere, Time::ZERO).err().unwrap().message;
-    assert!(why.contains("\"kitchen\"") && why.contains("\"cellar\""), "{why}");
+    assert!(why.contains("\"kitchen\"") && why.contains("out of date"), "{why}");
 }
 
 #[test]
