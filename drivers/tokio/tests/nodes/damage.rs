@@ -301,8 +301,7 @@ impl User {
         if user.command(directory).arg("--version").output().is_ok() {
             return user;
         }
-        writeln!(std::io::stderr(), "LEFT OUT: file permissions, which need a second user")
-            .unwrap();
+        let _ = writeln!(std::io::stderr(), "LEFT OUT: file permissions, which need a second user");
         Self { program, id: None }
     }
 

@@ -35,7 +35,7 @@ pub(crate) fn has_loopback_aliases() -> bool {
         ["127.0.0.2:0", "127.0.0.254:0"].iter().all(|it| std::net::UdpSocket::bind(it).is_ok());
     if !found {
         let reason = "a test that needs more loopback addresses; see .github/CONTRIBUTING.md";
-        writeln!(std::io::stderr(), "LEFT OUT: {reason}").unwrap();
+        let _ = writeln!(std::io::stderr(), "LEFT OUT: {reason}");
     }
     found
 }
