@@ -48,7 +48,7 @@ test('a player learns that the node lies, and what to do', async () => {
   await banner.filter({ hasText: 'sent a false proof' }).waitFor();
   const said = (await banner.textContent()) ?? '';
   assert.match(said, /your chips are safe/);
-  assert.match(said, /Your key.* another member’s link/);
+  assert.match(said, /24 words.* another member’s link/);
   assert.equal(await page.locator('#purse').textContent(), purse);
   await page.locator('#waits', { hasText: 'Waiting for an answer that can be verified.' }).waitFor();
 
