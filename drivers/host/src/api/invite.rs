@@ -28,8 +28,6 @@ use crate::runtime::Handle;
 /// The file in the data directory that lists all tickets with chips, so that none is lost if the
 /// process exits between the payment and the response.
 const RECORD_NAME: &str = "invitations";
-const NOT_PRIVATE: &str = "a relay forwards only the traffic of a private network, and this one \
-                           is open: run a full node there instead, or use --via GATEWAY";
 
 /// An invitation.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -110,9 +108,6 @@ impl Inviter {
         let (network, name, bits, key, milestone, validators) = ask::query(handle, move |node| {
             if let Some(table) = table {
                 super::table(node.state(), table)?;
-            }
-            if relay && node.network_key().is_none() {
-                return Err(Failure::new(Code::Refused, NOT_PRIVATE));
             }
             let genesis = node.genesis();
             let key = node.network_key().filter(|_| !relay).cloned();

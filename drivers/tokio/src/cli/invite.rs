@@ -34,6 +34,12 @@ pub(crate) async fn run(session: &Session, invite: Invite) -> anyhow::Result<()>
     let request = InvitationRequest { chips, table, relay };
     let client = session.client.with_idempotency_key(invite.idempotency_key);
     let invitation = client.invite(&request).await?;
+    if relay && session.client.status().await?.private.is_none() {
+        aside(
+            "warning: a relay forwards only the traffic of a private network, and this one is \
+             open: run a full node there instead, or use --via GATEWAY",
+        );
+    }
     if chips > 0 {
         let how = if link { "by joining in a browser" } else { "bitcraps join TICKET" };
         aside(&format!(
