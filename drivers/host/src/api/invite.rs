@@ -115,7 +115,14 @@ impl Inviter {
             let milestone = node.state().ends().last().and_then(Decided::as_end);
             let milestone = milestone.map(|closing| closing.milestone());
             let validators: Vec<_> = node.validator_endpoints().into_values().collect();
-            Ok((genesis.network(), node.status().name, bits, key, milestone, validators))
+            Ok::<_, Failure>((
+                genesis.network(),
+                node.status().name,
+                bits,
+                key,
+                milestone,
+                validators,
+            ))
         })
         .await??;
         let addresses = self.addresses(&validators);

@@ -181,7 +181,7 @@ async fn a_light_node_follows_shows_what_is_proved_and_refuses_the_rest() {
     }
     let reports = |start: &str| metrics.iter().any(|line| line.starts_with(start));
     assert!(reports("bitcraps_role{role=\"light\"} 1"), "{metrics:?}");
-    assert!(reports("# TYPE bitcraps_build_info gauge"), "{metrics:?}");
+    assert!(reports("# TYPE bitcraps_build info"), "{metrics:?}");
     assert!(!reports("bitcraps_dice_available"), "{metrics:?}");
     let after = {
         let to = first.address().await;

@@ -7,6 +7,7 @@ use bitcraps_api::gateway::{IROH_TRANSPORT, PAGE_TRANSPORT};
 use bitcraps_protocol::node::Status;
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
+use prometheus_client::metrics::info::Info;
 use prometheus_client::registry::Unit;
 
 use super::{FloatGauge, IntGauge, Label, OptionalGauge, OptionalIntGauge, Registrar};
@@ -51,9 +52,8 @@ pub(super) struct Gauges {
 
 impl Gauges {
     pub(super) fn new(reg: &mut Registrar) -> Self {
-        // A gauge, because parsers of Prometheus's older text format reject the type `info`.
-        let build: Family<Label, IntGauge> = reg.add("build_info", "Build information");
-        build.get_or_create(&[("version", env!("CARGO_PKG_VERSION").into())]).set(1);
+        let version = Info::new([("version", env!("CARGO_PKG_VERSION"))]);
+        reg.0.register("build", "Build information", version);
         let round_trip = "Round-trip time to a validator, by index";
         Self {
             role: reg.add("role", "The current role of the node, always 1"),

@@ -18,7 +18,7 @@ For the table's owner, `history TABLE` also shows the bank's wins and losses.";
 pub(crate) struct History {
     /// Show only entries for this table number
     pub(crate) table: Option<u32>,
-    /// Show the last N entries [default: 50; all with --csv]
+    /// Show the last N entries; without it, --csv exports all [default: 50]
     #[arg(long, value_name = "N", conflicts_with = "since", value_parser = entries())]
     pub(crate) last: Option<u64>,
     /// Show all entries since a date, a date and time, or a duration ago, such as 3h or 2d
