@@ -79,7 +79,8 @@ impl Execution<'_> {
     fn next_to_prune(&self) -> Option<PeerId> {
         let (queue, limits) = (self.empty_accounts(), self.terms.hooks.account_limits());
         let oldest = queue.oldest.filter(|_| queue.count > limits.kept)?;
-        let idle = self.slot.height.0 - self.position(oldest)?.since.0;
+        // A simulated hostile leader executes blocks of any height.
+        let idle = self.slot.height.0.saturating_sub(self.position(oldest)?.since.0);
         (idle >= limits.idle_blocks).then_some(oldest)
     }
 

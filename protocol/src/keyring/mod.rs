@@ -341,6 +341,16 @@ impl Keyring {
         self.held.first().map(|held| &held.key)
     }
 
+    /// The ids of the superseded keys, newest first.
+    pub(crate) fn old_keys(&self) -> impl Iterator<Item = KeyId> {
+        self.held.iter().skip(1).map(|held| held.sealer.id)
+    }
+
+    /// Whether a rotation would replace the newest one, if it is valid.
+    pub(crate) fn would_follow(&self, endorsed: &Endorsed) -> bool {
+        self.is_newer(endorsed.rotation.version, endorsed.id())
+    }
+
     /// Whether there is a newer key that this node was not given.
     pub(crate) fn is_left_out(&self) -> bool {
         let newest = self.newest.as_ref().map(|newest| newest.rotation.version);

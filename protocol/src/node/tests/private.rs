@@ -101,6 +101,28 @@ fn members_play_through_a_relay_that_has_no_key() {
 }
 
 #[test]
+fn halves_that_each_rotated_the_key_agree_again_through_a_relay() {
+    // Before and after the grace period of the last key that both halves have.
+    for pause in [SECOND, 2 * MINUTE] {
+        let mut world = World::private(halves);
+        world.start_all(0..4);
+        for (proposes, endorses) in [(0, 1), (0, 1), (0, 1), (2, 3), (2, 3)] {
+            world.run_until(SECOND, |_| false);
+            let id = world.rotate(proposes, &[]).unwrap();
+            world.run_until(SECOND, |_| false);
+            world.ask(endorses, Command::Endorse { rotation: id }).unwrap();
+        }
+        world.run_until(pause, |_| false);
+        assert_eq!(world.versions(), [3, 3, 2, 2]);
+        world.start_relay(6);
+        let agree = |world: &World| world.versions() == [3; 4];
+        assert!(world.run_until(2 * MINUTE, agree), "{:?}", world.versions());
+        world.open_table();
+        world.assert_equal_states();
+    }
+}
+
+#[test]
 fn direct_messages_cross_a_relay() {
     let mut world = World::private(halves);
     world.start_all(0..4);

@@ -7,6 +7,8 @@
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::string::{String, ToString};
+use alloc::vec::Vec;
+use core::time::Duration;
 
 use super::members::{MemberChanges, Membership, Roster, Sponsors};
 use crate::block::Closing;
@@ -29,6 +31,11 @@ use crate::wire::Hash;
 /// requesting it from a peer: a burst of four, then one every ten seconds.
 const REMINDER_RATE: Rate = Rate { burst: 4 * REMINDER_COST, per_second: 1 };
 const REMINDER_COST: u64 = 10;
+/// A node suspects a fork of the keys if gossip under an unknown key lasts this long. During an
+/// ordinary rotation it ends sooner.
+const FORK_DELAY: Duration = Duration::from_secs(2);
+/// The minimum interval between two attempts to repair a fork.
+const FORK_INTERVAL: Duration = Duration::from_secs(10);
 /// The maximum number of links tracked for each rate limit.
 const MAX_LINKS: usize = 128;
 /// The work that must be left for a forwarded message to be handled: that of a false accusation.
@@ -49,6 +56,10 @@ pub(crate) struct Privacy {
     requests: Buckets<LinkId>,
     /// Whether peers use a key that this node does not have.
     saw_unknown_key: bool,
+    /// The earliest time to repair a fork, if a stranger has forwarded gossip under an unknown key.
+    repair_from: Option<Time>,
+    /// Limits the verification of rotations under outdated keys, which excluded members can send.
+    late_rotations: Bucket,
     /// The stranger that forwarded the latest message, if that was sealed gossip.
     forwarded_by: Option<LinkId>,
     /// The work budget of each stranger's sealed gossip; reconnecting does not refill it.
@@ -74,6 +85,8 @@ impl Privacy {
             last_reminder: Attempt(0),
             requests: Buckets::new(REMINDER_RATE, MAX_LINKS),
             saw_unknown_key: false,
+            repair_from: None,
+            late_rotations: Bucket::new(now, REMINDER_RATE),
             forwarded_by: None,
             forwarded_work: Buckets::new(work, MAX_LINKS),
         }
@@ -177,6 +190,29 @@ impl Privacy {
         Some((packet, self.last_reminder))
     }
 
+    /// Handles forwarded gossip under an unknown key. Returns the newest rotation and the keys to
+    /// broadcast it with, if the keys may have forked.
+    ///
+    /// Two parts of a partitioned network can each rotate the key. If only a relay connects them
+    /// afterwards, they can communicate only under a key from before the fork.
+    pub(super) fn fork_repair(&mut self, now: Time) -> Option<(Packet, Attempt, Vec<KeyId>)> {
+        if now < *self.repair_from.get_or_insert(now + FORK_DELAY) {
+            return None;
+        }
+        self.repair_from = Some(now + FORK_INTERVAL);
+        let packet = Packet::Rotation(self.keyring.newest()?.clone());
+        self.last_reminder = self.last_reminder.next();
+        Some((packet, self.last_reminder, self.keyring.old_keys().collect()))
+    }
+
+    /// Processes a rotation that arrived under an outdated key, if it is new and the rate limit
+    /// allows it.
+    pub(super) fn on_late_rotation(&mut self, now: Time, endorsed: &Endorsed) -> Option<Heard> {
+        let is_due =
+            self.keyring.would_follow(endorsed) && self.late_rotations.take(now, REMINDER_COST);
+        is_due.then(|| self.keyring.hear(now, endorsed).ok()).flatten()
+    }
+
     /// Switches to the validators that propose and endorse keys in a new epoch.
     pub(crate) fn enter_epoch(&mut self, closing: &Closing, faults: usize) {
         self.keyring.enter_epoch(closing.epoch, closing.validators.to_vec(), faults);
@@ -234,7 +270,7 @@ impl Privacy {
                 Notice::RotationProposed { id, version: pending.version, by, needed }
             }),
             Heard::Changed => {
-                self.saw_unknown_key = false;
+                (self.saw_unknown_key, self.repair_from) = (false, None);
                 self.persist(actions);
                 Some(Notice::KeyChanged {
                     version: self.keyring.key().map_or(0, NetworkKey::version),

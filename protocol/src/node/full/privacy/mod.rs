@@ -99,6 +99,9 @@ impl Node {
                 if self.privacy.may_request_rotation(self.now, link) {
                     self.unicast(link, &Packet::AskRotation);
                 }
+                if gossip.is_some() && self.privacy.is_stranger(link) {
+                    self.repair_fork();
+                }
             }
             Unsealed::Clear => self.penalise(link, Fault::Unsealed),
             Unsealed::Bad(fault) => self.penalise(link, fault),
@@ -130,8 +133,11 @@ impl Node {
             }
         }
         let Some(attempt) = gossip else { return self.serve_rotation(link) };
-        if !matches!(Packet::decode(plaintext), Ok(Packet::Rotation(_))) {
+        let Ok(Packet::Rotation(endorsed)) = Packet::decode(plaintext) else {
             return self.remind_of_rotation(key);
+        };
+        if let Some(heard) = self.privacy.on_late_rotation(self.now, &endorsed) {
+            self.report_rotation(endorsed.id(), heard);
         }
         let Some(packet) = self.privacy.take_reminder(self.now) else { return };
         // Relay the reminder: outdated nodes may be reachable only through up-to-date ones.
@@ -144,6 +150,12 @@ impl Node {
     fn remind_of_rotation(&mut self, key: KeyId) {
         if let Some((packet, attempt)) = self.privacy.reminder_for(self.now, key) {
             self.broadcast_with_key(Some(key), &packet, attempt);
+        }
+    }
+
+    fn repair_fork(&mut self) {
+        if let Some((packet, attempt, keys)) = self.privacy.fork_repair(self.now) {
+            keys.into_iter().for_each(|key| self.broadcast_with_key(Some(key), &packet, attempt));
         }
     }
 
