@@ -9,7 +9,8 @@ use super::allowance::{Allowances, Bill};
 use super::epochs::Last;
 use super::execute::{Effects, Outcome, Slot};
 use super::overlay::{Delta, Overlay};
-use super::state::{State, StateEntry, StateKey};
+use super::state::State;
+use super::table_index::Timer;
 use super::transaction::TableId;
 use crate::beacon::generation::Generation;
 use crate::block::{BlockHash, Height};
@@ -203,17 +204,16 @@ impl Blocks {
     }
 
     fn note_woken(&mut self, block: &Executed) {
-        for (key, entry) in &block.delta.entries {
-            let StateKey::Table(id) = key else { continue };
-            let before = self.state.table(*id);
+        for (id, entry) in block.delta.tables() {
+            let before = self.state.table(id);
             match entry {
-                Some(StateEntry::Table(after)) if after.table.deadline().is_some() => {
+                Some(after) if after.table.deadline().is_some() => {
                     if before.is_some_and(|before| before.table.is_asleep()) {
-                        self.woken.insert(*id, block.info.slot.time);
+                        self.woken.insert(id, block.info.slot.time);
                     }
                 }
                 // It rolls, sleeps or is closed.
-                _ => drop(self.woken.remove(id)),
+                _ => drop(self.woken.remove(&id)),
             }
         }
     }
@@ -249,14 +249,14 @@ impl Blocks {
 impl Outlook {
     /// The outlook after the block in `slot`, whose state is `overlay`.
     fn of(overlay: &Overlay<'_>, slot: Slot) -> Self {
-        let tables = overlay.tables();
-        let betting = tables.values().filter_map(|entry| entry.table.betting_until());
-        let short = tables.iter().filter(|(_, entry)| entry.table.lacks_blocks(slot.height.next()));
-        let payers = short.filter_map(|(id, _)| overlay.table_payer(*id));
+        let first = |timer, from| overlay.timers(timer, from).next().map(|(at, _)| BlockTime(at));
+        let short = overlay.timers(Timer::WindowHeight, slot.height.next().0.saturating_add(1));
+        let payers = short.filter_map(|(_, id)| Some((id, overlay.table_payer(id)?)));
+        let richest = payers.max_by_key(|(id, peer)| (overlay.balance(peer), *id));
         Self {
-            deadline: tables.values().filter_map(|entry| entry.table.deadline()).min(),
-            betting_ends: betting.map(|until| until.time).filter(|end| *end > slot.time).min(),
-            window_payer: payers.max_by_key(|peer| overlay.balance(peer)),
+            deadline: first(Timer::Deadline, 0),
+            betting_ends: slot.time.0.checked_add(1).and_then(|it| first(Timer::BettingEnds, it)),
+            window_payer: richest.map(|(_, peer)| peer),
             pending: !overlay.meta().pending.is_empty(),
             generating: overlay.generation().is_some_and(Generation::is_running)
                 || overlay.next_generation().is_some(),

@@ -1,104 +1,133 @@
-//! Proofs within one bucket of the state tree.
+//! One bucket of the state tree: a Merkle list in key order, with all its nodes.
 //!
-//! A player can generate any number of keys that hash to the same bucket. Large buckets therefore
-//! have a [`BucketIndex`], so that a proof costs the same few hashes at any size.
+//! A proof hashes nothing, and a changed entry costs one hash per level. This matters most in large
+//! buckets: a player can generate any number of keys that hash to the same one.
 
-use alloc::collections::BTreeMap;
+use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::ops::Range;
 
-use super::merkle::{self, RangeProof};
+use super::merkle::{self, RangeProof, join};
 use super::state::StateKey;
 use crate::wire::Hash;
 
-/// The lowest level of a bucket's Merkle tree that is cached.
-const GROUP_LEVEL: usize = 6;
-/// Leaves below one node of that level.
-const GROUP: usize = 1 << GROUP_LEVEL;
-
-/// The upper levels of a bucket's Merkle tree, under 2 bytes per entry.
-#[derive(Clone, Debug)]
-pub(super) struct BucketIndex {
-    /// The first key of each group of leaves.
-    firsts: Vec<StateKey>,
-    /// From [`GROUP_LEVEL`] up, without the top.
-    levels: Vec<Vec<Hash>>,
+#[derive(Clone, Debug, Default)]
+pub(super) struct Bucket {
+    /// In ascending order. Versions of a bucket share them until an entry is added or removed.
+    keys: Arc<[StateKey]>,
+    /// All levels, from the leaves to the top.
+    nodes: Vec<Hash>,
 }
 
-/// A bucket's leaves, with its index if it has more than one group.
-#[derive(Clone, Copy)]
-pub(super) struct Bucket<'a> {
-    pub(super) leaves: &'a BTreeMap<StateKey, Hash>,
-    pub(super) index: Option<&'a BucketIndex>,
-}
+/// A new leaf for a key or, with `None`, its removal.
+pub(super) type Change = (StateKey, Option<Hash>);
 
-/// Computes the root of a bucket, and its index if it needs one.
-pub(super) fn hash(leaves: &BTreeMap<StateKey, Hash>) -> (Hash, Option<BucketIndex>) {
-    let hashes: Vec<Hash> = leaves.values().copied().collect();
-    if hashes.len() <= GROUP {
-        return (merkle::root(&hashes), None);
+impl Bucket {
+    pub(super) fn keys(&self) -> &[StateKey] {
+        &self.keys
     }
-    let mut level: Vec<Hash> = hashes.chunks(GROUP).map(merkle::top).collect();
-    let mut levels = Vec::new();
-    while level.len() > 1 {
-        let above = merkle::above(&level);
-        levels.push(core::mem::replace(&mut level, above));
-    }
-    let firsts = leaves.keys().step_by(GROUP).copied().collect();
-    (merkle::seal(merkle::count(&hashes), &level[0]), Some(BucketIndex { firsts, levels }))
-}
 
-impl<'a> Bucket<'a> {
+    pub(super) fn root(&self) -> Hash {
+        let leaves = &self.nodes[..self.keys.len()];
+        merkle::seal(merkle::count(leaves), &self.nodes.last().copied().unwrap_or_default())
+    }
+
+    pub(super) fn leaf(&self, key: &StateKey) -> Option<Hash> {
+        Some(self.nodes[self.keys.binary_search(key).ok()?])
+    }
+
     /// The leaves from position `start` on.
-    pub(super) fn leaves_from(
-        self,
-        start: usize,
-    ) -> impl Iterator<Item = (&'a StateKey, &'a Hash)> {
-        let firsts = self.firsts();
-        let group = (start / GROUP).min(firsts.len().saturating_sub(1));
-        let leaves = match firsts.get(group) {
-            Some(first) => self.leaves.range(*first..),
-            None => self.leaves.range(..),
-        };
-        leaves.skip(start - group * GROUP)
+    pub(super) fn leaves_from(&self, start: usize) -> impl Iterator<Item = (&StateKey, &Hash)> {
+        self.keys.iter().zip(&self.nodes).skip(start)
     }
 
     /// The number of keys below `key`.
-    pub(super) fn rank(self, key: &StateKey) -> usize {
-        let start = self.firsts().partition_point(|first| first <= key).saturating_sub(1) * GROUP;
-        start + self.leaves_from(start).take_while(|(other, _)| *other < key).count()
+    pub(super) fn rank(&self, key: &StateKey) -> usize {
+        self.keys.partition_point(|other| other < key)
     }
 
     /// Proves a non-empty range of leaves.
-    pub(super) fn prove(self, range: Range<usize>) -> RangeProof {
-        RangeProof::new(range, self.leaves.len(), |level, at| match self.index {
-            Some(index) if level >= GROUP_LEVEL => index.levels[level - GROUP_LEVEL][at],
-            _ => {
-                let below = self.leaves_from(at << level).take(1 << level);
-                merkle::top(&below.map(|(_, leaf)| *leaf).collect::<Vec<_>>())
-            }
-        })
+    pub(super) fn prove(&self, range: Range<usize>) -> RangeProof {
+        let width = |level: usize| self.keys.len().div_ceil(1 << level);
+        let node = |level, at: usize| self.nodes[(0..level).map(width).sum::<usize>() + at];
+        RangeProof::new(range, self.keys.len(), node)
     }
 
-    fn firsts(self) -> &'a [StateKey] {
-        self.index.map_or(&[], |index| &index.firsts)
+    /// The bucket after `changes`, which are in key order.
+    pub(super) fn changed(&self, changes: impl Iterator<Item = Change> + Clone) -> Self {
+        let mut bucket = self.clone();
+        let mut stale = Vec::new();
+        for (key, leaf) in changes.clone() {
+            let (Ok(at), Some(leaf)) = (self.keys.binary_search(&key), leaf) else {
+                return self.rebuilt(changes);
+            };
+            bucket.nodes[at] = leaf;
+            stale.push(at);
+        }
+        bucket.rehash(stale);
+        bucket
+    }
+
+    /// Like [`Self::changed`], for changes that add or remove keys.
+    fn rebuilt(&self, changes: impl Iterator<Item = Change>) -> Self {
+        let (mut keys, mut nodes, mut copied) = (Vec::new(), Vec::new(), 0);
+        for (key, leaf) in changes {
+            let rank = self.rank(&key);
+            keys.extend_from_slice(&self.keys[copied..rank]);
+            nodes.extend_from_slice(&self.nodes[copied..rank]);
+            copied = rank + usize::from(self.keys.get(rank) == Some(&key));
+            keys.extend(leaf.map(|_| key));
+            nodes.extend(leaf);
+        }
+        keys.extend_from_slice(&self.keys[copied..]);
+        nodes.extend_from_slice(&self.nodes[copied..self.keys.len()]);
+        let mut start = 0;
+        while nodes.len() - start > 1 {
+            let above = merkle::above(&nodes[start..]);
+            start = nodes.len();
+            nodes.extend(above);
+        }
+        nodes.shrink_to_fit();
+        Self { keys: keys.into(), nodes }
+    }
+
+    /// Recomputes the nodes above the `stale` leaves, which are in ascending order.
+    fn rehash(&mut self, mut stale: Vec<usize>) {
+        let (mut start, mut width) = (0, self.keys.len());
+        while width > 1 {
+            for at in &mut stale {
+                *at /= 2;
+            }
+            stale.dedup();
+            let (level, above) = self.nodes[start..].split_at_mut(width);
+            for at in stale.iter().copied() {
+                let left = &level[2 * at];
+                above[at] = level.get(2 * at + 1).map_or(*left, |right| join(left, right));
+            }
+            (start, width) = (start + width, width.div_ceil(2));
+        }
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use alloc::collections::BTreeMap;
+
     use super::*;
     use crate::chain::TableId;
+    use crate::rng::Rng;
+
+    fn key(number: usize) -> StateKey {
+        StateKey::Table(TableId(number as u32))
+    }
 
     #[test]
-    fn indexed_roots_and_proofs_equal_those_of_the_plain_list() {
-        for size in [1, 2, 3, 63, 64, 65, 128, 129, 321] {
-            let key = |number: usize| StateKey::Table(TableId(number as u32));
+    fn roots_and_proofs_equal_those_of_the_plain_list() {
+        for size in [1, 2, 3, 63, 64, 65, 129] {
             let hashes: Vec<Hash> = (0..size).map(|at| Hash::of("test", &key(at))).collect();
-            let leaves = (0..size).map(|at| (key(2 * at), hashes[at])).collect();
-            let (root, index) = hash(&leaves);
-            assert_eq!(root, merkle::root(&hashes));
-            let bucket = Bucket { leaves: &leaves, index: index.as_ref() };
+            let leaves = (0..size).map(|at| (key(2 * at), Some(hashes[at])));
+            let (bucket, root) = (Bucket::default().changed(leaves), merkle::root(&hashes));
+            assert_eq!(bucket.root(), root);
             for at in 0..size {
                 assert_eq!(
                     (bucket.rank(&key(2 * at)), bucket.rank(&key(2 * at + 1))),
@@ -112,6 +141,26 @@ mod tests {
                     assert_ne!(proof.root(start, hashes[at..end - 1].to_vec()), Some(root));
                 }
             }
+        }
+    }
+
+    #[test]
+    fn changes_give_the_nodes_of_the_plain_list() {
+        let mut rng = Rng::new([1; 32]);
+        let (mut bucket, mut content) = (Bucket::default(), BTreeMap::new());
+        for _ in 0..500 {
+            let mut changes = BTreeMap::new();
+            for _ in 0..rng.below(4) {
+                let leaf = (rng.below(5) > 0).then(|| Hash(rng.bytes32()));
+                changes.insert(key(rng.below(24) as usize), leaf);
+            }
+            content.extend(changes.clone());
+            content.retain(|_, leaf| leaf.is_some());
+            bucket = bucket.changed(changes.iter().map(|(key, leaf)| (*key, *leaf)));
+            let leaves: Vec<Hash> = content.values().flatten().copied().collect();
+            assert!(bucket.keys().iter().eq(content.keys()));
+            assert_eq!(bucket.root(), merkle::root(&leaves));
+            assert_eq!(bucket.nodes, merkle::levels(leaves).concat());
         }
     }
 }

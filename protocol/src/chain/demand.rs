@@ -215,7 +215,8 @@ impl Chain {
             Some(deadline) if deadline <= time => {
                 let block = self.next_block(parent, time)?;
                 let due = block.due();
-                let tables = block.below.tables().into_iter().filter_map(|(id, entry)| {
+                let tables = block.below.tables_by_deadline(block.slot().time);
+                let tables = tables.into_iter().filter_map(|(id, entry)| {
                     let deadline = entry.table.deadline()?;
                     if !due.contains(&id) {
                         return (deadline > time).then_some(deadline);

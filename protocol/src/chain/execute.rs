@@ -158,7 +158,7 @@ impl<'a> Execution<'a> {
             return Vec::new();
         }
         let at = self.moment();
-        let tables = self.below.tables();
+        let tables = self.below.tables_by_deadline(at.time);
         let due = tables.iter().filter(|(_, entry)| entry.table.system_roll_due(at));
         due.map(|(id, _)| *id).collect()
     }
@@ -260,12 +260,13 @@ impl<'a> Execution<'a> {
         if let Some((table, _)) = operation.place() {
             self.after_table_operation(sender.peer, table);
         }
+        let account = self.writes.account_mut(sender.peer);
         if !self.terms.hooks.has(Flaw::NonceReused) {
-            self.update(sender.peer, |account| account.nonce = *nonce);
+            account.nonce = *nonce;
         }
+        let left = account.balance;
         self.by_sender.insert(sender.peer, sent + 1);
         self.effects.executed.push((signed.id(), sender.peer, opened));
-        let left = self.account(sender.peer)?.balance;
         self.effects.balances.push(left);
         let payment = match operation {
             Operation::Transfer { to, amount } => {
@@ -373,7 +374,9 @@ impl<'a> Execution<'a> {
                 self.update(sender, |account| account.credit(returned));
             }
             Operation::Bet { table, round, bet, amount } => {
-                let price = self.at_table(*table, |game| game.price(who, *bet, *amount))?;
+                let entry =
+                    self.writes.table(*table).ok_or(Rejection::NoSuchTable { table: *table })?;
+                let price = entry.table.price(who, *bet, *amount).map_err(Rejection::Table)?;
                 self.account(sender)?.covers(price)?;
                 self.at_table(*table, |game| game.bet(who, *round, *bet, *amount, at))?;
                 self.update(sender, |account| {
@@ -529,9 +532,7 @@ impl<'a> Execution<'a> {
 
     pub(super) fn update(&mut self, peer: PeerId, change: impl FnOnce(&mut Account)) {
         // A credit recreates an account that was pruned.
-        let mut account = self.writes.account(&peer).unwrap_or_default();
-        change(&mut account);
-        self.writes.set_account(peer, account);
+        change(self.writes.account_mut(peer));
     }
 
     pub(super) fn dice_key(&self, epoch: Epoch, version: u32) -> &DiceKey {

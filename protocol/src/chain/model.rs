@@ -316,7 +316,7 @@ impl World {
         let _ = self.leader.submit(transaction);
     }
 
-    fn tip(&self) -> Tip {
+    pub(super) fn tip(&self) -> Tip {
         self.branch.last().copied().unwrap_or(self.finalized)
     }
 

@@ -8,7 +8,7 @@ use alloc::vec::Vec;
 use super::TableId;
 use super::council::{Council, Proposal};
 use super::state::{Meta, Name, State, StateEntry, StateKey, TableEntry};
-use super::tree::{TreeDelta, TreeView};
+use super::tree::{TreeDelta, TreeView, bucket_of};
 use crate::beacon::generation::{Deal, Generation};
 use crate::block::ValidatorIndex;
 use crate::craps::Chips;
@@ -72,26 +72,12 @@ impl<'a> Overlay<'a> {
 
     /// The account that pays for the blocks that a table's bets cause: its richest bettor.
     pub(super) fn table_payer(&self, id: TableId) -> Option<PeerId> {
-        let StateEntry::Table(entry) = self.entry(&StateKey::Table(id))? else { return None };
-        let players = entry.table.bettors().map(|player| PeerId(player.0));
+        let players = self.table(id)?.table.bettors().map(|player| PeerId(player.0));
         players.max_by_key(|peer| self.balance(peer))
     }
 
-    /// All open tables in order.
-    pub(super) fn tables(&self) -> BTreeMap<TableId, &'a TableEntry> {
-        let mut tables: BTreeMap<TableId, &TableEntry> = self.base.tables().collect();
-        for (key, change) in self.deltas.iter().rev().flat_map(|delta| &delta.entries) {
-            match (key, change) {
-                (StateKey::Table(id), Some(StateEntry::Table(entry))) => {
-                    tables.insert(*id, entry);
-                }
-                (StateKey::Table(id), None) => {
-                    tables.remove(id);
-                }
-                _ => {}
-            }
-        }
-        tables
+    pub(super) fn table(&self, id: TableId) -> Option<&'a TableEntry> {
+        self.entry(&StateKey::Table(id))?.table()
     }
 
     fn tree(&self) -> TreeView<'a> {
@@ -120,10 +106,7 @@ impl<'a> Writes<'a> {
     }
 
     pub(super) fn table(&self, id: TableId) -> Option<&TableEntry> {
-        match self.entry(&StateKey::Table(id))? {
-            StateEntry::Table(entry) => Some(entry),
-            _ => None,
-        }
+        self.entry(&StateKey::Table(id))?.table()
     }
 
     pub(super) fn meta(&self) -> &Meta {
@@ -166,15 +149,12 @@ impl<'a> Writes<'a> {
         }
     }
 
-    /// All open tables, in no particular order.
-    pub(super) fn open_tables(&self) -> impl Iterator<Item = &TableEntry> {
-        let is_unchanged = |id: &TableId| !self.entries.contains_key(&StateKey::Table(*id));
-        let unchanged = self.below.tables().into_iter().filter(move |(id, _)| is_unchanged(id));
-        let changed = self.entries.values().filter_map(|entry| match entry {
-            Some(StateEntry::Table(entry)) => Some(&**entry),
-            _ => None,
-        });
-        changed.chain(unchanged.map(|(_, entry)| -> &TableEntry { entry }))
+    /// The open tables that `peer` owns or has a seat at, among a few others, in no particular order.
+    pub(super) fn tables_near(&self, peer: PeerId) -> impl Iterator<Item = &TableEntry> {
+        let changed = self.below.changed_tables().map(|(id, _)| id);
+        let changed = changed.chain(tables_in(&self.entries).map(|(id, _)| id));
+        let finalized = self.below.base.table_index().tables_of(peer);
+        finalized.chain(changed).filter_map(|id| self.table(id))
     }
 
     /// The accounts that this block has created or changed, in key order.
@@ -193,6 +173,15 @@ impl<'a> Writes<'a> {
         match self.entry_mut(StateKey::Table(id))? {
             StateEntry::Table(entry) => Some(entry),
             _ => None,
+        }
+    }
+
+    /// Mutable access to an account, which is created if it does not exist.
+    pub(super) fn account_mut(&mut self, peer: PeerId) -> &mut Account {
+        let entry = self.slot(StateKey::Account(peer));
+        match entry.get_or_insert_with(|| StateEntry::Account(Account::default())) {
+            StateEntry::Account(account) => account,
+            _ => unreachable!("only accounts are stored under their keys"),
         }
     }
 
@@ -226,26 +215,25 @@ impl<'a> Writes<'a> {
 
     /// The entries that differ from before, and the new state root.
     pub(super) fn finish(self) -> (Delta, Hash) {
-        let tree = self.below.tree();
-        let leaf = |key: &StateKey, entry: &Option<StateEntry>| {
-            entry.as_ref().map(|entry| entry.leaf(key))
-        };
-        let mut changes = BTreeMap::new();
-        let mut entries = BTreeMap::new();
-        for (key, entry) in self.entries {
-            let after = leaf(&key, &entry);
-            if after != tree.leaf(&key) {
-                changes.insert(key, after);
-                entries.insert(key, entry);
-            }
-        }
-        let (tree, root) = tree.change(&changes);
+        let (tree, mut entries) = (self.below.tree(), self.entries);
+        let mut changes = Vec::with_capacity(entries.len());
+        entries.retain(|key, entry| {
+            let (bucket, after) = (bucket_of(key), entry.as_ref().map(|entry| entry.leaf(key)));
+            let differs = after != tree.bucket(bucket).leaf(key);
+            changes.extend(differs.then_some((bucket, (*key, after))));
+            differs
+        });
+        let (tree, root) = tree.change_buckets(changes);
         (Delta { entries, tree }, root)
     }
 
     pub(super) fn entry_mut(&mut self, key: StateKey) -> Option<&mut StateEntry> {
+        self.slot(key).as_mut()
+    }
+
+    fn slot(&mut self, key: StateKey) -> &mut Option<StateEntry> {
         let below = &self.below;
-        self.entries.entry(key).or_insert_with(|| below.entry(&key).cloned()).as_mut()
+        self.entries.entry(key).or_insert_with(|| below.entry(&key).cloned())
     }
 }
 
@@ -255,6 +243,11 @@ impl Delta {
         let held =
             |entry: Option<&StateEntry>| entry.map_or(0, |entry| i128::from(entry.chips().0));
         self.entries.iter().map(|(key, after)| held(after.as_ref()) - held(below.entry(key))).sum()
+    }
+
+    /// The tables that were opened or changed and, with `None`, those that were closed.
+    pub(super) fn tables(&self) -> impl Iterator<Item = (TableId, Option<&TableEntry>)> {
+        tables_in(&self.entries)
     }
 
     /// Whether a table was opened, changed or closed, or the dice key generation advanced.
@@ -268,4 +261,13 @@ impl Delta {
         self.entries.contains_key(&StateKey::Generation)
             || self.entries.contains_key(&StateKey::NextGeneration)
     }
+}
+
+fn tables_in(
+    entries: &BTreeMap<StateKey, Option<StateEntry>>,
+) -> impl Iterator<Item = (TableId, Option<&TableEntry>)> {
+    entries.range(StateKey::Table(TableId(0))..).map_while(|(key, entry)| match key {
+        StateKey::Table(id) => Some((*id, entry.as_ref().and_then(StateEntry::table))),
+        _ => None,
+    })
 }

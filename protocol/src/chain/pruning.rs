@@ -92,7 +92,7 @@ impl Execution<'_> {
             council.cards.iter().chain(prepared).chain(proposed).any(|it| it.address.peer == *peer)
         });
         // A player keeps the seat until the last bet is decided.
-        let mut tables = self.writes.open_tables();
+        let mut tables = self.writes.tables_near(*peer);
         is_validator
             || self.writes.entry(&StateKey::Game(*peer)).is_some_and(|it| it.chips() > Chips::ZERO)
             || tables.any(|entry| {

@@ -34,7 +34,7 @@ impl Draft<'_> {
     pub fn tables(&self) -> impl Iterator<Item = (TableId, &TableEntry)> {
         let writes = &self.block.writes;
         let opened = self.block.below.meta().next_table.0..writes.meta().next_table.0;
-        let ids = self.block.below.tables().into_keys().chain(opened.map(TableId));
+        let ids = self.block.below.table_ids().into_owned().into_iter().chain(opened.map(TableId));
         ids.filter_map(|id| Some((id, writes.table(id)?)))
     }
 

@@ -1,6 +1,7 @@
 //! The chain's state: accounts, tables, dice keys and metadata, each an entry under its own key,
 //! with one Merkle root over all of them. [`State`] is the finalized state. The changes of
-//! unfinalized blocks are stored as deltas (see `overlay`).
+//! unfinalized blocks are stored as deltas (see `overlay`). `entries` stores the entries, `tree`
+//! their hashes, and `table_index` finds tables by their timers and players.
 
 use alloc::boxed::Box;
 use alloc::collections::BTreeMap;
@@ -10,9 +11,11 @@ use alloc::vec::Vec;
 use serde::{Deserialize, Serialize};
 
 use super::council::{Council, Proposal};
+use super::entries::Entries;
 use super::game::{Applicants, Game};
 use super::overlay::Delta;
 use super::pruning::{EmptyAccount, EmptyAccounts};
+use super::table_index::TableIndex;
 use super::tree::{StateProof, Tree, TreeView};
 use super::{TableId, rules};
 use crate::beacon::DiceKey;
@@ -24,7 +27,7 @@ use crate::hooks::Hooks;
 use crate::identity::{Epoch, PeerId};
 use crate::ledger::Account;
 use crate::time::BlockTime;
-use crate::wire::{Hash, List, Text, limits};
+use crate::wire::{Hash, List, Text, encode, limits};
 
 /// Maximum number of rolls awaiting their coins, over all tables. Further rolls are rejected.
 pub const PENDING_ROLLS: usize = 1024;
@@ -161,7 +164,8 @@ pub struct Name {
     pub since: BlockTime,
 }
 
-/// The state after the latest finalized block. Clones share their memory.
+/// The state after the latest finalized block. Clones share their memory, and a block copies only
+/// the parts that it changes.
 #[derive(Clone, Debug)]
 pub struct State {
     content: Arc<Content>,
@@ -169,7 +173,8 @@ pub struct State {
 
 #[derive(Clone, Debug)]
 struct Content {
-    entries: BTreeMap<StateKey, StateEntry>,
+    entries: Entries,
+    tables: TableIndex,
     tree: Tree,
     chips: Chips,
 }
@@ -218,6 +223,13 @@ impl StateEntry {
         }
     }
 
+    pub(super) fn table(&self) -> Option<&TableEntry> {
+        match self {
+            Self::Table(entry) => Some(entry),
+            _ => None,
+        }
+    }
+
     pub(super) fn generation(&self) -> Option<&Generation> {
         match self {
             Self::Generation(generation) => Some(generation),
@@ -234,14 +246,20 @@ impl StateEntry {
 
     /// The entry's leaf in the state tree.
     pub(super) fn leaf(&self, key: &StateKey) -> Hash {
-        Hash::of("bitcraps 2026 state entry", &(key, self))
+        const DIGEST: &str = "bitcraps 2026 state entry";
+        /// The index of [`StateEntry::Table`] in the encoding.
+        const TABLE: u32 = 5;
+        let Some(TableEntry { name, owner, table }) = self.table() else {
+            return Hash::of(DIGEST, &(key, self));
+        };
+        Hash::of_bytes(DIGEST, &table.encode_after(&encode(&(key, TABLE, name, owner))))
     }
 }
 
 impl State {
     /// The empty state before genesis.
     pub(super) fn empty() -> Self {
-        Content { entries: BTreeMap::new(), tree: Tree::empty(), chips: Chips(0) }.into()
+        Content::empty().into()
     }
 
     /// Builds a state from these entries; `None` if their chips do not add up to the supply.
@@ -251,11 +269,14 @@ impl State {
         if crate::ledger::total(entries.values().map(StateEntry::chips)) != Some(chips) {
             return None;
         }
-        let mut tree = Tree::empty();
+        let mut content = Content { chips, ..Content::empty() };
         let leaves = entries.iter().map(|(key, entry)| (*key, Some(entry.leaf(key)))).collect();
-        let (delta, _) = TreeView { base: &tree, deltas: Vec::new() }.change(&leaves);
-        tree.apply(delta);
-        Some(Content { entries, tree, chips }.into())
+        let (delta, _) = TreeView { base: &content.tree, deltas: Vec::new() }.change(&leaves);
+        content.tree.apply(delta);
+        for (key, entry) in entries {
+            content.set(key, Some(entry));
+        }
+        Some(content.into())
     }
 
     /// An account, if there is one for this key.
@@ -430,6 +451,10 @@ impl State {
         self.content.entries.range(first..)
     }
 
+    pub(super) fn table_index(&self) -> &TableIndex {
+        &self.content.tables
+    }
+
     pub(super) fn tree(&self) -> &Tree {
         &self.content.tree
     }
@@ -456,6 +481,11 @@ impl From<Content> for State {
 }
 
 impl Content {
+    fn empty() -> Self {
+        let (entries, tables) = Default::default();
+        Self { entries, tables, tree: Tree::empty(), chips: Chips(0) }
+    }
+
     fn apply(&mut self, delta: Delta) {
         let mut chips = i128::from(self.chips.0);
         for (key, entry) in delta.entries {
@@ -463,11 +493,7 @@ impl Content {
                 i128::from(entry.map_or(Chips(0), StateEntry::chips).0)
             };
             chips += held(entry.as_ref());
-            let before = match entry {
-                Some(entry) => self.entries.insert(key, entry),
-                None => self.entries.remove(&key),
-            };
-            chips -= held(before.as_ref());
+            chips -= held(self.set(key, entry).as_deref());
         }
         self.tree.apply(delta.tree);
         let Some(StateEntry::Meta(meta)) = self.entries.get(&StateKey::Meta) else {
@@ -475,6 +501,15 @@ impl Content {
         };
         assert_eq!(chips, i128::from(meta.supply.0), "a block created or destroyed chips");
         self.chips = meta.supply;
+    }
+
+    /// Writes or removes an entry, but not its leaf. Returns the previous one.
+    fn set(&mut self, key: StateKey, entry: Option<StateEntry>) -> Option<Arc<StateEntry>> {
+        if let StateKey::Table(id) = key {
+            let before = self.entries.get(&key).and_then(StateEntry::table);
+            self.tables.update(id, before, entry.as_ref().and_then(StateEntry::table));
+        }
+        self.entries.set(key, entry)
     }
 }
 

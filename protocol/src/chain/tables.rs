@@ -93,8 +93,10 @@ impl Execution<'_> {
             return;
         }
         let at = self.moment();
-        for (id, _) in self.below.tables().into_iter().filter(|(_, it)| !it.table.is_hosted()) {
-            self.open_table(id).host(at);
+        for id in self.below.table_ids().iter().copied() {
+            if self.below.table(id).is_some_and(|entry| !entry.table.is_hosted()) {
+                self.open_table(id).host(at);
+            }
         }
     }
 
@@ -140,7 +142,7 @@ impl Execution<'_> {
         if !self.hosts_tables() {
             return;
         }
-        let (at, open) = (self.moment(), Vec::from_iter(self.below.tables().into_keys()));
+        let (at, open) = (self.moment(), self.below.table_ids());
         let turns = open.len().div_ceil(UPKEEP_TABLES).max(1) as u64;
         let turn = open.chunks(UPKEEP_TABLES).nth((at.height.0 % turns) as usize);
         for id in turn.into_iter().flatten().copied() {

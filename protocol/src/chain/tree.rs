@@ -1,15 +1,16 @@
 //! The Merkle map behind the state root. The hash of every entry is in one of 2^12 buckets, chosen
 //! by the hash of its key. Each bucket is a Merkle list in key order, and a binary tree over the
 //! buckets leads to the root. So the root depends only on the content. A change recomputes only the
-//! buckets that it touches and their paths.
+//! paths above the entries that it touches.
 
 use alloc::collections::BTreeMap;
+use alloc::sync::Arc;
 use alloc::vec;
 use alloc::vec::Vec;
 
 use serde::{Deserialize, Serialize};
 
-use super::bucket::{self, Bucket, BucketIndex};
+use super::bucket::{Bucket, Change};
 use super::merkle::{self, Proof, join, seal};
 use super::state::StateKey;
 use crate::wire::Hash;
@@ -22,20 +23,18 @@ pub(super) const BUCKETS: u16 = 1 << DEPTH;
 /// `BUCKETS + b`.
 const TOP: u16 = 1;
 
-/// The leaves and nodes of a whole state.
+/// The leaves and nodes of a whole state. Clones share their buckets.
 #[derive(Clone, Debug)]
 pub(super) struct Tree {
-    buckets: Vec<BTreeMap<StateKey, Hash>>,
+    buckets: Vec<Arc<Bucket>>,
     nodes: Vec<Hash>,
-    indexes: BTreeMap<u16, BucketIndex>,
 }
 
-/// A block's changes to a [`Tree`].
+/// A block's changes to a [`Tree`]. Both lists are in descending order of their indexes.
 #[derive(Clone, Debug, Default)]
 pub(super) struct TreeDelta {
-    leaves: BTreeMap<u16, BTreeMap<StateKey, Option<Hash>>>,
-    nodes: BTreeMap<u16, Hash>,
-    indexes: BTreeMap<u16, BucketIndex>,
+    buckets: Vec<(u16, Arc<Bucket>)>,
+    nodes: Vec<(u16, Hash)>,
 }
 
 /// A tree with the deltas of some blocks on top, newest first.
@@ -71,11 +70,8 @@ impl Tree {
             nodes[level..2 * level].fill(hash);
             (level, hash) = (level / 2, join(&hash, &hash));
         }
-        Self {
-            buckets: vec![BTreeMap::new(); usize::from(BUCKETS)],
-            nodes,
-            indexes: BTreeMap::new(),
-        }
+        let empty = Arc::new(Bucket::default());
+        Self { buckets: vec![empty; usize::from(BUCKETS)], nodes }
     }
 
     pub(super) fn root(&self) -> Hash {
@@ -83,16 +79,16 @@ impl Tree {
     }
 
     pub(super) fn leaf(&self, key: &StateKey) -> Option<Hash> {
-        self.buckets[usize::from(bucket_of(key))].get(key).copied()
+        self.bucket(bucket_of(key)).leaf(key)
     }
 
-    pub(super) fn bucket(&self, bucket: u16) -> Bucket<'_> {
-        Bucket { leaves: &self.buckets[usize::from(bucket)], index: self.indexes.get(&bucket) }
+    pub(super) fn bucket(&self, bucket: u16) -> &Bucket {
+        &self.buckets[usize::from(bucket)]
     }
 
     /// The keys in a bucket, in order.
     pub(super) fn keys(&self, bucket: u16) -> impl Iterator<Item = &StateKey> {
-        self.buckets[usize::from(bucket)].keys()
+        self.bucket(bucket).keys().iter()
     }
 
     /// The siblings of the path from `node` to the top, from the bottom up.
@@ -134,11 +130,9 @@ impl Tree {
 
     /// Applies `delta`, which was computed on this tree.
     pub(super) fn apply(&mut self, delta: TreeDelta) {
-        for (bucket, leaves) in delta.leaves {
-            merge(&mut self.buckets[usize::from(bucket)], &leaves);
-            self.indexes.remove(&bucket);
+        for (index, bucket) in delta.buckets {
+            self.buckets[usize::from(index)] = bucket;
         }
-        self.indexes.extend(delta.indexes);
         for (node, hash) in delta.nodes {
             self.nodes[usize::from(node)] = hash;
         }
@@ -148,7 +142,7 @@ impl Tree {
     pub(super) fn prove(&self, key: &StateKey) -> Option<StateProof> {
         let bucket = bucket_of(key);
         let content = self.bucket(bucket);
-        let index = content.leaves.contains_key(key).then(|| content.rank(key))?;
+        let index = content.keys().binary_search(key).ok()?;
         Some(StateProof {
             entry: content.prove(index..index + 1).into_single(index)?,
             bucket: Proof::of(bucket, BUCKETS, self.beside(BUCKETS + bucket)),
@@ -159,71 +153,54 @@ impl Tree {
 impl TreeDelta {
     /// The root after these changes; `None` if there are none.
     pub(super) fn root(&self) -> Option<Hash> {
-        Some(seal(u32::from(BUCKETS), self.nodes.get(&TOP)?))
+        Some(seal(u32::from(BUCKETS), &self.nodes.last()?.1))
     }
 }
 
 impl TreeView<'_> {
-    pub(super) fn leaf(&self, key: &StateKey) -> Option<Hash> {
-        let bucket = bucket_of(key);
-        let changed = self
-            .deltas
-            .iter()
-            .find_map(|delta| delta.leaves.get(&bucket).and_then(|leaves| leaves.get(key)));
-        changed.copied().unwrap_or_else(|| self.base.leaf(key))
-    }
-
     /// The delta of a block with these changes on top of this view, and the root after it.
     pub(super) fn change(&self, changes: &BTreeMap<StateKey, Option<Hash>>) -> (TreeDelta, Hash) {
-        let mut delta = TreeDelta::default();
-        for (key, leaf) in changes {
-            delta.leaves.entry(bucket_of(key)).or_default().insert(*key, *leaf);
+        self.change_buckets(changes.iter().map(|(key, it)| (bucket_of(key), (*key, *it))).collect())
+    }
+
+    /// Like [`Self::change`], given the bucket of each key. No key may appear twice.
+    pub(super) fn change_buckets(&self, mut changes: Vec<(u16, Change)>) -> (TreeDelta, Hash) {
+        changes.sort_unstable();
+        let TreeDelta { mut buckets, mut nodes } = TreeDelta::default();
+        for changes in changes.chunk_by(|one, next| one.0 == next.0).rev() {
+            let index = changes[0].0;
+            let bucket = self.bucket(index).changed(changes.iter().map(|(_, change)| *change));
+            nodes.push((BUCKETS + index, bucket.root()));
+            buckets.push((index, Arc::new(bucket)));
         }
-        for (bucket, leaves) in &delta.leaves {
-            let mut whole = self.bucket(*bucket);
-            merge(&mut whole, leaves);
-            let (root, index) = bucket::hash(&whole);
-            delta.nodes.insert(BUCKETS + bucket, root);
-            delta.indexes.extend(index.map(|index| (*bucket, index)));
+        // `nodes` is also a queue: a parent has a lower index than all nodes that precede it.
+        let mut next = 0;
+        while let Some((node, hash)) = nodes.get(next).copied().filter(|(node, _)| *node > TOP) {
+            let changed = nodes.get(next + 1).filter(|(other, _)| *other == node ^ 1);
+            next += 1 + usize::from(changed.is_some());
+            let sibling = changed.map_or_else(|| self.node(node ^ 1), |(_, hash)| *hash);
+            let is_left = node.is_multiple_of(2);
+            let parent = if is_left { join(&hash, &sibling) } else { join(&sibling, &hash) };
+            nodes.push((node / 2, parent));
         }
-        let mut changed: Vec<u16> = delta.nodes.keys().copied().collect();
-        while changed.first().is_some_and(|node| *node > TOP) {
-            for node in &mut changed {
-                *node /= 2;
-            }
-            changed.dedup();
-            for node in &changed {
-                let child =
-                    |child| delta.nodes.get(&child).copied().unwrap_or_else(|| self.node(child));
-                let hash = join(&child(2 * node), &child(2 * node + 1));
-                delta.nodes.insert(*node, hash);
-            }
-        }
-        let top = delta.nodes.get(&TOP).copied().unwrap_or_else(|| self.node(TOP));
-        (delta, seal(u32::from(BUCKETS), &top))
+        let top = nodes.last().map_or_else(|| self.node(TOP), |(_, hash)| *hash);
+        (TreeDelta { buckets, nodes }, seal(u32::from(BUCKETS), &top))
+    }
+
+    pub(super) fn bucket(&self, index: u16) -> &Bucket {
+        let changed = self.deltas.iter().find_map(|delta| find(&delta.buckets, index));
+        changed.unwrap_or(&self.base.buckets[usize::from(index)])
     }
 
     fn node(&self, node: u16) -> Hash {
-        let changed = self.deltas.iter().find_map(|delta| delta.nodes.get(&node));
+        let changed = self.deltas.iter().find_map(|delta| find(&delta.nodes, node));
         *changed.unwrap_or(&self.base.nodes[usize::from(node)])
-    }
-
-    fn bucket(&self, bucket: u16) -> BTreeMap<StateKey, Hash> {
-        let mut whole = self.base.buckets[usize::from(bucket)].clone();
-        for leaves in self.deltas.iter().rev().filter_map(|delta| delta.leaves.get(&bucket)) {
-            merge(&mut whole, leaves);
-        }
-        whole
     }
 }
 
-fn merge(bucket: &mut BTreeMap<StateKey, Hash>, leaves: &BTreeMap<StateKey, Option<Hash>>) {
-    for (key, leaf) in leaves {
-        match leaf {
-            Some(hash) => bucket.insert(*key, *hash),
-            None => bucket.remove(key),
-        };
-    }
+fn find<T>(descending: &[(u16, T)], index: u16) -> Option<&T> {
+    let at = descending.binary_search_by(|(other, _)| index.cmp(other)).ok()?;
+    Some(&descending[at].1)
 }
 
 pub(super) fn bucket_of(key: &StateKey) -> u16 {
@@ -274,7 +251,8 @@ mod tests {
             for (height, block) in blocks.into_iter().enumerate() {
                 let changes = block.into_iter().map(|(number, value)| (key(number), value.map(leaf)));
                 let changes: BTreeMap<StateKey, Option<Hash>> = changes.collect();
-                merge(&mut content, &changes);
+                content.retain(|key, _| !changes.contains_key(key));
+                content.extend(changes.iter().filter_map(|(key, leaf)| Some((*key, (*leaf)?))));
                 let view = TreeView { base: &base, deltas: deltas.iter().rev().collect() };
                 let (delta, root) = view.change(&changes);
                 prop_assert_eq!(root, root_of(&content));
@@ -286,7 +264,8 @@ mod tests {
             let view = TreeView { base: &base, deltas: deltas.iter().rev().collect() };
             prop_assert_eq!(view.change(&BTreeMap::new()).1, root_of(&content));
             for number in 0..40 {
-                prop_assert_eq!(view.leaf(&key(number)), content.get(&key(number)).copied());
+                let found = view.bucket(bucket_of(&key(number))).leaf(&key(number));
+                prop_assert_eq!(found, content.get(&key(number)).copied());
             }
             deltas.into_iter().for_each(|delta| base.apply(delta));
             prop_assert_eq!(base.root(), root_of(&content));

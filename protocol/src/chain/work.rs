@@ -74,7 +74,7 @@ impl Execution<'_> {
 
 /// The number of bets on a table; 0 if it does not exist.
 pub(super) fn bets_on(entry: Option<&TableEntry>) -> usize {
-    entry.map_or(0, |entry| entry.table.bets().count())
+    entry.map_or(0, |entry| entry.table.bet_count())
 }
 
 /// The work of settling one roll at a table with this many bets.

@@ -6,6 +6,7 @@ use core::str::FromStr;
 use serde::de::{Error, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
+use super::short_text::ShortText;
 use super::{Faces, FieldersChoice, HardNumber, HornNumber, Number, RepeaterPlus, Total, spoken};
 
 /// Declares the bets. The enum, its parser and formatter, the help texts and the list of all bets
@@ -49,6 +50,17 @@ macro_rules! bets {
                     $(Self::$single => formatter.write_str($key),)+
                     $(Self::$family(of) => write!(formatter, concat!($stem, ":{}"), of),)+
                 }
+            }
+        }
+
+        impl Serialize for Bet {
+            fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+                let mut text = ShortText::default();
+                match self {
+                    $(Self::$single => return serializer.serialize_str($key),)+
+                    $(Self::$family(of) => of.push_to(text.push(concat!($stem, ":"))),)+
+                }
+                serializer.serialize_str(text.as_str())
             }
         }
 
@@ -233,12 +245,6 @@ impl Bet {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("not a bet: bets are written like pass, odds:come:6, place:8 or any7")]
 pub struct UnknownBet;
-
-impl Serialize for Bet {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        serializer.collect_str(self)
-    }
-}
 
 impl<'de> Deserialize<'de> for Bet {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {

@@ -10,7 +10,7 @@ use super::pays::TwiceOn;
 use super::rules::{Bar, Limit};
 use super::side_bets::{Payout, SideBet};
 use super::terms::{Decided, Opens, Pays, Reserve, Side, Terms, VigOn, WhenOff};
-use super::{Bet, Faces, Number, PerNumber, Ratio, Rules};
+use super::{Bet, Chips, Faces, Number, PerNumber, Ratio, Rules};
 
 const CRAPS: [u8; 3] = [2, 3, 12];
 const LOW: [u8; 5] = [2, 3, 4, 5, 6];
@@ -22,28 +22,27 @@ const ALL: [u8; 10] = [2, 3, 4, 5, 6, 8, 9, 10, 11, 12];
 impl<'r> Terms<'r> {
     /// The entry of `bet` under `rules`, with the puck on `point` or, if that is `None`, off.
     pub(super) fn of(bet: Bet, rules: &'r Rules, point: Option<Number>) -> Self {
-        let terms = Self::offered(bet, rules, point);
-        let needs_crapless = match bet {
+        #[cfg(test)]
+        super::tests::count_terms();
+        let mut terms = Self::offered(bet, rules, point);
+        let is_offered = match bet {
             Bet::ComeOn(on)
             | Bet::ComeOdds(on)
             | Bet::Put(on)
             | Bet::PutOdds(on)
             | Bet::Place(on)
             | Bet::Buy(on)
-            | Bet::Lay(on) => !on.is_point(),
-            Bet::PlaceToLose(on) => {
-                return if on.is_point() { terms } else { terms.not_offered() };
+            | Bet::Lay(on) => on.is_point() || rules.crapless,
+            Bet::PlaceToLose(on) => on.is_point(),
+            Bet::DontComeOn(on) | Bet::DontComeOdds(on) => on.is_point() && !rules.crapless,
+            Bet::DontPass | Bet::DontPassOdds | Bet::DontCome => !rules.crapless,
+            _ => {
+                !rules.crapless
+                    || !matches!(&terms.decided, Decided::ByHistory(it) if it.follows_the_puck())
             }
-            Bet::DontComeOn(on) | Bet::DontComeOdds(on) => {
-                let is_offered = on.is_point() && !rules.crapless;
-                return if is_offered { terms } else { terms.not_offered() };
-            }
-            _ => false,
         };
-        let needs_craps = matches!(bet, Bet::DontPass | Bet::DontPassOdds | Bet::DontCome)
-            || matches!(terms.decided, Decided::ByHistory(side_bet) if side_bet.follows_the_puck());
-        if if rules.crapless { needs_craps } else { needs_crapless } {
-            return terms.not_offered();
+        if !is_offered {
+            terms.opens = Opens::NotOffered;
         }
         terms
     }
@@ -298,10 +297,6 @@ impl<'r> Terms<'r> {
         }
     }
 
-    fn not_offered(self) -> Self {
-        Self { opens: Opens::NotOffered, ..self }
-    }
-
     /// A bet that may be called on and off; `works` is its default.
     fn switchable(self, when_off: WhenOff, works: bool) -> Self {
         Self { when_off: Some(when_off), works, ..self }
@@ -315,6 +310,41 @@ impl<'r> Terms<'r> {
             }
             Decided::ByHistory(_) => self,
         }
+    }
+}
+
+/// Parts of an entry that are known without building it. The tests compare them with the entries.
+impl Bet {
+    /// Whether the point decides how the bet wins and what the bank reserves for it.
+    pub(super) const fn is_on_the_line(self) -> bool {
+        matches!(self, Self::Pass | Self::DontPass | Self::PassOdds | Self::DontPassOdds)
+    }
+
+    /// The only total besides 7 that can affect the bet; `None` if others can.
+    pub(super) const fn waits_for(self, point: Option<Number>) -> Option<Number> {
+        match self {
+            Self::ComeOn(number)
+            | Self::DontComeOn(number)
+            | Self::Put(number)
+            | Self::ComeOdds(number)
+            | Self::DontComeOdds(number)
+            | Self::PutOdds(number)
+            | Self::Place(number)
+            | Self::PlaceToLose(number)
+            | Self::Buy(number)
+            | Self::Lay(number)
+            | Self::Yes(number)
+            | Self::No(number) => Some(number),
+            Self::Hard(hard) => Some(hard.number()),
+            _ if self.is_on_the_line() => point,
+            _ => None,
+        }
+    }
+
+    /// The vig paid up front on `stake`.
+    pub(super) fn vig_up_front(self, stake: Chips, rules: &Rules, point: Option<Number>) -> u128 {
+        let has_vig = matches!(self, Self::Buy(_) | Self::Lay(_));
+        if has_vig { Terms::of(self, rules, point).vig_up_front(stake) } else { 0 }
     }
 }
 
@@ -383,9 +413,15 @@ fn odds(flat: Bet, number: Number, side: Side, rules: &Rules) -> Terms<'_> {
 }
 
 fn true_odds(number: Number, side: Side) -> Ratio {
+    /// For and against a number, by its ways less one.
+    const ODDS: [(Ratio, Ratio); 5] = [odds(1), odds(2), odds(3), odds(4), odds(5)];
+    const fn odds(ways: u32) -> (Ratio, Ratio) {
+        (Ratio::reduced(6, ways), Ratio::reduced(ways, 6))
+    }
+    let (light, dark) = ODDS[number.ways() as usize - 1];
     match side {
-        Side::Light => Ratio::reduced(6, number.ways()),
-        Side::Dark => Ratio::reduced(number.ways(), 6),
+        Side::Light => light,
+        Side::Dark => dark,
     }
 }
 

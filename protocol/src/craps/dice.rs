@@ -5,6 +5,8 @@ use core::str::FromStr;
 
 use serde::{Deserialize, Serialize};
 
+use super::short_text::ShortText;
+
 /// The faces of two dice. (1, 2) and (2, 1) are distinct outcomes with the same effect.
 ///
 /// Serialised as its two faces; anything but faces from 1 to 6 is refused.
@@ -198,6 +200,11 @@ impl Number {
     pub const fn ways(self) -> u32 {
         6 - self.total().abs_diff(7) as u32
     }
+
+    /// Appends the text that `Display` writes.
+    pub(super) fn push_to(self, text: &mut ShortText) {
+        text.push_number(self.total().into());
+    }
 }
 
 impl fmt::Display for Number {
@@ -259,6 +266,11 @@ impl HardNumber {
             Self::Ten => Number::Ten,
         }
     }
+
+    /// Appends the text that `Display` writes.
+    pub(super) fn push_to(self, text: &mut ShortText) {
+        self.number().push_to(text);
+    }
 }
 
 impl fmt::Display for HardNumber {
@@ -295,6 +307,11 @@ macro_rules! choices {
             /// The number.
             pub const fn get(self) -> u8 {
                 self.0
+            }
+
+            /// Appends the text that `Display` writes.
+            pub(super) fn push_to(self, text: &mut ShortText) {
+                text.push_number(self.0.into());
             }
         }
 
@@ -364,6 +381,11 @@ impl Faces {
     /// Whether both are equal: one outcome of 36 shows them, instead of two.
     pub const fn is_hard(self) -> bool {
         self.low == self.high
+    }
+
+    /// Appends the text that `Display` writes.
+    pub(super) fn push_to(self, text: &mut ShortText) {
+        text.push_number(self.low.into()).push("-").push_number(self.high.into());
     }
 }
 
@@ -457,6 +479,16 @@ impl Rolls {
     /// The number of outcomes in the set, out of 36.
     pub(super) const fn ways(self) -> u32 {
         self.0.count_ones()
+    }
+
+    /// The positions of its outcomes in [`Dice::all`].
+    pub(super) fn indexes(self) -> impl Iterator<Item = usize> {
+        let mut rest = self.0;
+        core::iter::from_fn(move || {
+            let index = (rest != 0).then_some(rest.trailing_zeros() as usize)?;
+            rest &= rest - 1;
+            Some(index)
+        })
     }
 }
 

@@ -29,6 +29,7 @@ mod reserve;
 mod result;
 mod rules;
 mod settle;
+mod short_text;
 mod side_bets;
 pub mod spoken;
 mod table;

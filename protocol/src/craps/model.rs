@@ -262,6 +262,7 @@ impl Played {
 
     fn check(&self) {
         let table = &self.table;
+        table.assert_derived();
         assert!(table.reserve() <= table.bank(), "the bank can pay the worst");
         assert!(!self.closed || table.bets().next().is_none(), "no bet is up at a closed table");
         let outside: i128 = self.accounts.values().sum();

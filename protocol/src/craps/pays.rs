@@ -1,6 +1,7 @@
 //! Configurable pay tables; the defaults are published casino tables.
 
 use alloc::collections::BTreeMap;
+use alloc::sync::Arc;
 use core::fmt;
 
 use serde::de::{self, Visitor};
@@ -221,9 +222,10 @@ impl Default for Vig {
 
 /// A pay table indexed by score: `{"4":"24:1","5":"249:1","6":"999:1"}`. A score between two
 /// entries pays as the lower one. Scores below the first entry lose; `0:1` returns the stake.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
-pub struct Ladder(BTreeMap<u8, Ratio>);
+// Shared, so that copying a table does not allocate for its rules.
+pub struct Ladder(Arc<BTreeMap<u8, Ratio>>);
 
 /// A ladder's key: a number, or a numeric string in JSON, where keys must be strings.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
@@ -257,10 +259,16 @@ impl<'de> Deserialize<'de> for Score {
     }
 }
 
+impl Serialize for Ladder {
+    fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.serialize_newtype_struct("Ladder", &*self.0)
+    }
+}
+
 impl<'de> Deserialize<'de> for Ladder {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let rungs = BTreeMap::<Score, Ratio>::deserialize(deserializer)?;
-        Ok(Self(rungs.into_iter().map(|(Score(score), pays)| (score, pays)).collect()))
+        Ok(Self(Arc::new(rungs.into_iter().map(|(Score(score), pays)| (score, pays)).collect())))
     }
 }
 
@@ -270,7 +278,7 @@ impl Ladder {
 
     /// Creates a ladder from `(score, n)` pairs, each paying `n` to 1.
     pub fn new(rungs: &[(u8, u32)]) -> Self {
-        Self(rungs.iter().map(|(score, pays)| (*score, Ratio::to(*pays, 1))).collect())
+        Self(Arc::new(rungs.iter().map(|(score, pays)| (*score, Ratio::to(*pays, 1))).collect()))
     }
 
     /// The payout for `score`; `None` if it loses.
@@ -430,10 +438,12 @@ impl Sides {
     /// The published ride-the-line pay tables 1 to 7, which start at 2 or 3 wins.
     pub fn ride_the_line_tables() -> [Ladder; 7] {
         let from_three = |pays: [u32; 9]| -> Ladder {
-            Ladder((3..).zip(pays).map(|(wins, pays)| (wins, Ratio::to(pays, 1))).collect())
+            Ladder(Arc::new(
+                (3..).zip(pays).map(|(wins, pays)| (wins, Ratio::to(pays, 1))).collect(),
+            ))
         };
         let mut first = from_three([1, 2, 4, 6, 8, 15, 20, 25, 50]);
-        first.0.insert(2, Ratio::to(0, 1));
+        Arc::make_mut(&mut first.0).insert(2, Ratio::to(0, 1));
         [
             first,
             from_three([1, 2, 4, 6, 12, 20, 30, 40, 75]),

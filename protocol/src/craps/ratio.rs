@@ -7,6 +7,7 @@ use core::str::FromStr;
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
+use super::short_text::ShortText;
 use super::{Chips, spoken};
 
 /// A ratio in lowest terms, written `a:b`. As a payout it states the profit: 15:1 wins fifteen and
@@ -74,7 +75,15 @@ impl Ratio {
 
     /// `chips` times this ratio, rounded down.
     pub const fn of(self, chips: Chips) -> u128 {
-        chips.0 as u128 * self.over as u128 / self.under as u128
+        // Division is slow, and many times slower in 128 bits.
+        let product = chips.0 as u128 * self.over as u128;
+        if self.under == 1 {
+            product
+        } else if product <= u64::MAX as u128 {
+            (product as u64 / self.under as u64) as u128
+        } else {
+            product / self.under as u128
+        }
     }
 }
 
@@ -105,7 +114,9 @@ impl FromStr for Ratio {
 
 impl Serialize for Ratio {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        serializer.collect_str(self)
+        let mut text = ShortText::default();
+        text.push_number(self.over).push(":").push_number(self.under);
+        serializer.serialize_str(text.as_str())
     }
 }
 

@@ -7,13 +7,12 @@
 //! again, or come down. Every bet is reserved for as if it were on.
 
 use super::terms::{Reserve, Side, Terms, Wager};
-use super::{Bet, Dice, Number, Rules};
+use super::{Bet, Chips, Number, Rules};
 
-/// The bank's exposure to a set of bets, grouped by which of them can win together.
-#[derive(Clone)]
-pub(super) struct Exposure<'a> {
-    rules: &'a Rules,
-    point: Option<Number>,
+/// The bank's exposure to a set of bets, grouped by which of them can win together. Every field is
+/// a sum, so a bet is added or removed in constant time.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct Exposure {
     /// Profits of one-roll bets, by outcome of the next roll.
     next_roll: [u128; 36],
     /// Flat bets without a number. One pair is enough: line bets have none only while the puck is
@@ -23,20 +22,22 @@ pub(super) struct Exposure<'a> {
     numbers: [BothSides; 10],
     /// Bets that may be off when a 7 ends the others: they count in full.
     in_full: u128,
+    /// The maximum wins of all bets.
+    wins: u128,
 }
 
 /// Profits for and against the shooter, of which only one can be paid.
-#[derive(Clone, Copy, Default)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 struct BothSides {
     light: u128,
     dark: u128,
 }
 
 impl BothSides {
-    fn add(&mut self, side: Side, profit: u128) {
+    const fn side(&mut self, side: Side) -> &mut u128 {
         match side {
-            Side::Light => self.light += profit,
-            Side::Dark => self.dark += profit,
+            Side::Light => &mut self.light,
+            Side::Dark => &mut self.dark,
         }
     }
 
@@ -45,41 +46,49 @@ impl BothSides {
     }
 }
 
-impl<'a> Exposure<'a> {
+impl Exposure {
     pub(super) fn of(
         bets: impl Iterator<Item = (Bet, Wager)>,
-        rules: &'a Rules,
+        rules: &Rules,
         point: Option<Number>,
     ) -> Self {
         let mut exposure = Self {
-            rules,
-            point,
             next_roll: [0; 36],
             undecided: BothSides::default(),
             numbers: [BothSides::default(); 10],
             in_full: 0,
+            wins: 0,
         };
         for (bet, wager) in bets {
-            exposure.add(bet, &wager);
+            exposure.add(&Terms::of(bet, rules, point), &wager);
         }
         exposure
     }
 
-    /// Adds one more bet.
-    pub(super) fn add(&mut self, bet: Bet, wager: &Wager) {
-        let terms = Terms::of(bet, self.rules, self.point);
-        match terms.reserve {
-            Reserve::NextRoll => {
-                for (cost, dice) in self.next_roll.iter_mut().zip(Dice::all()) {
-                    *cost += terms.cost_on(wager, dice);
-                }
-            }
-            Reserve::Undecided(side) => self.undecided.add(side, terms.cost(wager)),
-            Reserve::Number(number, side) => {
-                self.numbers[number as usize].add(side, terms.cost(wager));
-            }
-            Reserve::InFull => self.in_full += terms.cost(wager),
+    pub(super) fn add(&mut self, terms: &Terms<'_>, wager: &Wager) {
+        self.change(terms, wager, |sum, amount| *sum += amount);
+    }
+
+    /// Removes a wager that was added with the same terms.
+    pub(super) fn remove(&mut self, terms: &Terms<'_>, wager: &Wager) {
+        self.change(terms, wager, |sum, amount| *sum -= amount);
+    }
+
+    /// Adds `wager` in place of `before`, if there was one.
+    pub(super) fn replace(&mut self, terms: &Terms<'_>, before: Option<Wager>, wager: &Wager) {
+        if let Some(before) = before {
+            self.remove(terms, &before);
         }
+        self.add(terms, wager);
+    }
+
+    /// The sum of all maximum wins: an upper bound on [`Self::worst`].
+    pub(super) const fn wins(&self) -> u128 {
+        self.wins
+    }
+
+    pub(super) fn is_covered_by(&self, bank: Chips) -> bool {
+        self.wins <= u128::from(bank.0) || self.worst() <= u128::from(bank.0)
     }
 
     /// The chips that the bank must hold.
@@ -87,5 +96,21 @@ impl<'a> Exposure<'a> {
         let next_roll = self.next_roll.iter().max().copied().unwrap_or(0);
         let numbers: u128 = self.numbers.iter().map(BothSides::worst).sum();
         next_roll + self.undecided.worst() + numbers + self.in_full
+    }
+
+    fn change(&mut self, terms: &Terms<'_>, wager: &Wager, apply: impl Fn(&mut u128, u128)) {
+        let win = terms.most(wager.stake);
+        apply(&mut self.wins, win);
+        let sum = match terms.reserve {
+            Reserve::NextRoll => {
+                return terms.for_each_cost(wager, |rolls, cost| {
+                    rolls.indexes().for_each(|index| apply(&mut self.next_roll[index], cost));
+                });
+            }
+            Reserve::Undecided(side) => self.undecided.side(side),
+            Reserve::Number(number, side) => self.numbers[number as usize].side(side),
+            Reserve::InFull => &mut self.in_full,
+        };
+        apply(sum, terms.cost(wager, win));
     }
 }

@@ -5,7 +5,6 @@ use alloc::vec::Vec;
 
 use serde::{Deserialize, Serialize};
 
-use super::terms::Terms;
 use super::{Bet, Call, Chips, Dice, Number, Outcome, Player, Resolved, Round, Rules, Settlement};
 
 /// The result of a roll for one player.
@@ -106,7 +105,7 @@ impl Resolved {
     /// The exact net win after any vig; negative for a loss. `point` is the one before the roll.
     pub fn net(&self, rules: &Rules, point: Option<Number>) -> i128 {
         // Vig paid up front was at risk along with the stake.
-        let vig = Terms::of(self.bet, rules, point).vig_up_front(self.stake);
+        let vig = self.bet.vig_up_front(self.stake, rules, point);
         let risked = if self.stays { 0 } else { u128::from(self.stake.0) + vig };
         i128::from(self.credited.0).saturating_sub_unsigned(risked)
     }

@@ -1,5 +1,5 @@
-//! Settles a roll. Every bet is decided by the puck as it was before the roll and goes onto a new
-//! layout, so the order of bets and players does not matter.
+//! Settles a roll. Every bet is decided by the puck as it was before the roll, so the order of
+//! bets and players does not matter.
 
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
@@ -84,9 +84,8 @@ pub struct Moved {
     pub stake: Chips,
 }
 
-/// The layout, bank and point after a roll, with the bets that it decided or moved.
+/// The bank and point after a roll, with the bets that it decided or moved.
 pub(super) struct Settled {
-    pub(super) layout: Layout,
     pub(super) bank: Chips,
     pub(super) point: Option<Number>,
     pub(super) resolved: Vec<Resolved>,
@@ -136,75 +135,76 @@ pub(super) fn next_point(rules: &Rules, point: Option<Number>, dice: Dice) -> Op
     }
 }
 
-/// Decides every bet of `layout` by one roll. The bank must hold its reserve.
+/// Decides every bet of `layout` by one roll, and updates its `exposure`. The bank must hold its
+/// reserve.
 pub(super) fn settle(
-    layout: &Layout,
+    layout: &mut Layout,
+    exposure: &mut Exposure,
     rules: &Rules,
     point: Option<Number>,
     bank: Chips,
     dice: Dice,
 ) -> Settled {
     let roll = Roll { dice, point, after: next_point(rules, point, dice) };
-    let mut settled = Settled {
-        layout: Layout::default(),
-        bank: Chips::ZERO,
-        point: roll.after,
-        resolved: Vec::new(),
-        moved: Vec::new(),
-    };
+    let (mut resolved, mut moved) = (Vec::new(), Vec::new());
     let (mut taken, mut paid) = (0, 0);
-    for (player, bet, wager) in layout.bets() {
-        let stake = wager.stake;
-        match decide(&Terms::of(bet, rules, point), bet, wager, roll) {
-            After::Decided { result, credited, stays } => {
+    layout.update(|player, bet, wager| {
+        if !roll.is_seven() && bet.waits_for(point).is_some_and(|it| it.total() != dice.total()) {
+            return Some((bet, wager));
+        }
+        let (terms, stake) = (Terms::of(bet, rules, point), wager.stake);
+        let after = match decide(&terms, bet, wager, roll) {
+            After::Decided { result, credited, stays: up } => {
                 taken += wager.chips();
-                paid += credited + stays.map_or(0, |up| up.chips());
-                let (credited, is_up) = (fits(credited), stays.is_some());
-                if let Some(up) = stays {
-                    settled.put_up(player, bet, up);
-                }
-                let stays = is_up;
-                settled.resolved.push(Resolved { player, bet, stake, result, credited, stays });
+                paid += credited + up.map_or(0, |up| up.chips());
+                let (credited, stays) = (fits(credited), up.is_some());
+                resolved.push(Resolved { player, bet, stake, result, credited, stays });
+                up.map(|up| (bet, up))
             }
             After::Up(to, up) => {
-                settled.put_up(player, to, up);
                 if to != bet {
-                    settled.moved.push(Moved { player, from: bet, to, stake });
+                    moved.push(Moved { player, from: bet, to, stake });
                 }
+                Some((to, up))
+            }
+        };
+        let costs_the_same = after.is_some_and(|(to, up)| to == bet && up.vig == wager.vig)
+            && (roll.after == point || !bet.is_on_the_line());
+        if !costs_the_same {
+            exposure.remove(&terms, &wager);
+            if let Some((to, up)) = after {
+                exposure.add(&Terms::of(to, rules, roll.after), &up);
             }
         }
-    }
+        after
+    });
     let left = (u128::from(bank.0) + taken).checked_sub(paid).expect("the reserve covers payouts");
-    settled.bank = fits(left);
-    settled.take_down_what_the_bank_cannot_cover(rules);
+    let mut settled = Settled { bank: fits(left), point: roll.after, resolved, moved };
+    settled.take_down_what_the_bank_cannot_cover(layout, exposure, rules);
     settled
 }
 
 impl Settled {
-    fn put_up(&mut self, player: Player, bet: Bet, wager: Wager) {
-        let there = self.layout.put(player, bet, wager);
-        assert_eq!(there, None, "a bet travelled onto an undecided bet");
-    }
-
     /// Winners that stay up need their next win reserved. If the bank cannot reserve it for all of
     /// them, all come down: any choice would favour some players.
-    fn take_down_what_the_bank_cannot_cover(&mut self, rules: &Rules) {
-        // Other outcomes release at least their cost, and computing the reserve is expensive.
+    fn take_down_what_the_bank_cannot_cover(
+        &mut self,
+        layout: &mut Layout,
+        exposure: &mut Exposure,
+        rules: &Rules,
+    ) {
+        // Other outcomes release at least their cost.
         let has_winners = self.resolved.iter().any(|resolved| resolved.stays);
-        if !has_winners || self.reserve(rules) <= u128::from(self.bank.0) {
+        if !has_winners || exposure.is_covered_by(self.bank) {
             return;
         }
         for winner in self.resolved.iter_mut().filter(|resolved| resolved.stays) {
-            let up = self.layout.remove(winner.player, winner.bet).expect("it stayed up");
+            let up = layout.remove(winner.player, winner.bet).expect("it stayed up");
+            exposure.remove(&Terms::of(winner.bet, rules, self.point), &up);
             winner.stays = false;
             winner.credited = fits(u128::from(winner.credited.0) + up.chips());
         }
-        assert!(self.reserve(rules) <= u128::from(self.bank.0), "the reserve exceeds the bank");
-    }
-
-    fn reserve(&self, rules: &Rules) -> u128 {
-        let bets = self.layout.bets().map(|(_, bet, wager)| (bet, wager));
-        Exposure::of(bets, rules, self.point).worst()
+        assert!(exposure.is_covered_by(self.bank), "the reserve exceeds the bank");
     }
 }
 

@@ -254,7 +254,7 @@ impl Terms<'_> {
 
     /// The maximum win of a stake, before vig.
     pub(super) fn most(&self, stake: Chips) -> u128 {
-        match self.decided {
+        match &self.decided {
             Decided::ByRoll { pays, .. } => {
                 let worths = pays.parts().map(|part| pays.worth(part, stake));
                 worths.max().unwrap_or(0).saturating_sub(u128::from(stake.0))
@@ -289,21 +289,23 @@ impl Terms<'_> {
         profits.into_iter().map(ratio).collect()
     }
 
-    /// The bank's maximum net payout for a bet.
-    pub(super) fn cost(&self, wager: &Wager) -> u128 {
-        let win = self.most(wager.stake);
+    /// The bank's net payout for a bet that wins `win` before vig.
+    pub(super) fn cost(&self, wager: &Wager, win: u128) -> u128 {
         let vig = self.vig_of_win(win, u128::from(wager.stake.0));
         win.saturating_sub(vig + u128::from(wager.vig.0))
     }
 
-    /// The bank's net payout for a one-roll bet on these dice.
-    pub(super) fn cost_on(&self, wager: &Wager, dice: Dice) -> u128 {
-        match self.decided {
-            Decided::ByRoll { pays, .. } => {
-                let worth = pays.part(dice).map_or(0, |part| pays.worth(part, wager.stake));
-                worth.saturating_sub(u128::from(wager.stake.0))
-            }
-            Decided::ByHistory(_) => self.cost(wager),
+    /// Calls `each` with disjoint sets of rolls and the bank's net payout for a one-roll bet on
+    /// them. Other rolls cost nothing.
+    pub(super) fn for_each_cost(&self, wager: &Wager, mut each: impl FnMut(Rolls, u128)) {
+        let Decided::ByRoll { pays, .. } = &self.decided else {
+            return each(Rolls::NONE.others(), self.cost(wager, self.most(wager.stake)));
+        };
+        let mut earlier = Rolls::NONE;
+        for part in pays.parts() {
+            let cost = pays.worth(part, wager.stake).saturating_sub(u128::from(wager.stake.0));
+            each(part.rolls.without(earlier), cost);
+            earlier = earlier.or(part.rolls);
         }
     }
 
@@ -332,7 +334,7 @@ impl Terms<'_> {
 
     /// The smallest stake for which every profit needs no rounding.
     fn paid_unit(&self) -> u64 {
-        let unders = match self.decided {
+        let unders = match &self.decided {
             Decided::ByRoll { pays, .. } => {
                 let unders = pays.parts().map(|part| part.ratio.terms().1);
                 unders.fold(1, least_common_multiple)
@@ -345,20 +347,28 @@ impl Terms<'_> {
         self.shares().saturating_mul(unders)
     }
 
-    /// The smallest stake that wins anything.
-    pub(super) fn smallest(&self) -> u64 {
-        match self.decided {
+    /// The smallest stake that wins anything, given the bet's unit.
+    fn smallest(&self, unit: u64) -> u64 {
+        match &self.decided {
             Decided::ByRoll { pays, .. } if !self.exact => {
                 let parts = pays.parts().map(|part| part.ratio.terms());
                 let least = parts.map(|(over, under)| under.div_ceil(over.max(1)));
                 u64::from(least.max().unwrap_or(1)) * self.shares()
             }
-            Decided::ByRoll { .. } | Decided::ByHistory(_) => self.unit(),
+            Decided::ByRoll { .. } | Decided::ByHistory(_) => unit,
         }
     }
 
     pub(super) fn minimum(&self) -> Chips {
-        let (unit, least) = (self.unit(), self.limit.min.0.max(self.smallest()));
+        self.minimum_for(self.unit())
+    }
+
+    /// Like [`Self::minimum`], given the bet's unit.
+    pub(super) fn minimum_for(&self, unit: u64) -> Chips {
+        let least = self.limit.min.0.max(self.smallest(unit));
+        if least == unit {
+            return Chips(unit);
+        }
         Chips(least.checked_next_multiple_of(unit).unwrap_or(least))
     }
 
@@ -405,6 +415,9 @@ impl Terms<'_> {
 /// Terms of ratios are small enough for the result to fit.
 fn least_common_multiple(unit: u64, under: u32) -> u64 {
     let under = u64::from(under);
+    if unit == 1 || under == 1 {
+        return unit * under;
+    }
     (unit / greatest_common_divisor(unit, under)).saturating_mul(under)
 }
 
@@ -455,8 +468,8 @@ impl Pays {
     }
 
     /// The winning parts.
-    pub(super) fn parts(&self) -> impl Iterator<Item = Part> + use<> {
-        self.parts.into_iter().filter(|part| part.rolls != Rolls::NONE)
+    pub(super) fn parts(&self) -> impl Iterator<Item = Part> {
+        self.parts.iter().copied().take_while(|part| part.rolls != Rolls::NONE)
     }
 
     /// The part that these dice win.
@@ -466,7 +479,8 @@ impl Pays {
 
     /// A stake's return if this part wins: its shares plus their profit.
     fn worth(&self, part: Part, stake: Chips) -> u128 {
-        let share = Chips(stake.0 / u64::from(self.shares) * u64::from(part.shares));
+        let each = if self.shares > 1 { stake.0 / u64::from(self.shares) } else { stake.0 };
+        let share = Chips(each * u64::from(part.shares));
         u128::from(share.0) + part.ratio.of(share)
     }
 

@@ -27,7 +27,10 @@ mod genesis;
 mod mempool;
 mod model;
 mod rounds;
+mod table_index;
 mod wire;
+
+pub(super) use table_index::count_timer;
 
 /// A state with so many accounts, among others.
 pub(super) fn wide_state(accounts: u32) -> State {

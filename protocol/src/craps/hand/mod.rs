@@ -9,6 +9,7 @@ mod name;
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 use core::fmt;
+use core::ops::RangeInclusive;
 
 use serde::{Deserialize, Serialize, Serializer};
 
@@ -319,6 +320,31 @@ impl Hand {
         self.make(UNNAMED, bet, amount, None)
     }
 
+    /// Takes down `amount` of the unnamed player's bet, or all of it.
+    ///
+    /// # Errors
+    ///
+    /// If the table refuses.
+    pub fn take_down(&mut self, bet: Bet, amount: Option<Chips>) -> Result<(), Why> {
+        let returned = self.table.take_down(UNNAMED, self.table.round(), bet, amount);
+        self.returned(UNNAMED, returned)
+    }
+
+    /// The unit of a bet, and the amounts that the unnamed player could add to it with `chips` to
+    /// spend. Faster than [`Table::choice_of`].
+    ///
+    /// # Errors
+    ///
+    /// If the table would refuse every amount.
+    pub fn amounts(
+        &self,
+        bet: Bet,
+        chips: Chips,
+    ) -> Result<(Chips, RangeInclusive<Chips>), Refusal> {
+        let choice = self.table.choice_without_pays(UNNAMED, bet, chips)?;
+        Ok((choice.unit, choice.minimum..=choice.maximum))
+    }
+
     /// Rolls these dice and pays all players.
     pub fn roll(&mut self, dice: Dice) -> Settlement {
         let settlement = self.table.throw(dice);
@@ -452,8 +478,7 @@ impl Hand {
     }
 
     fn credit(&mut self, player: Player, chips: Chips) {
-        let bankroll = self.bankroll_of(player) + u128::from(chips.0);
-        self.bankrolls.insert(player, bankroll);
+        *self.bankrolls.entry(player).or_insert(self.bankroll.0.into()) += u128::from(chips.0);
     }
 
     fn bankroll_of(&self, player: Player) -> u128 {

@@ -2,7 +2,6 @@
 
 use alloc::vec::Vec;
 
-use super::super::reserve::Exposure;
 use super::super::terms::{Opens, Terms, Wager};
 use super::super::{Bet, Chips, Moment, Player, Refusal, Round};
 use super::{HandStage, Phase, Table, saturated};
@@ -16,7 +15,8 @@ impl Table {
     pub fn price(&self, player: Player, bet: Bet, amount: Chips) -> Result<Chips, Refusal> {
         let standing = self.layout.wager(player, bet).unwrap_or_default();
         let stake = standing.stake.checked_add(amount).ok_or(Refusal::TooManyChips)?;
-        let vig = self.terms(bet).vig_up_front(stake).saturating_sub(u128::from(standing.vig.0));
+        let vig = bet.vig_up_front(stake, &self.rules, self.point);
+        let vig = vig.saturating_sub(u128::from(standing.vig.0));
         let price = u64::try_from(u128::from(amount.0) + vig).map_err(|_| Refusal::TooManyChips)?;
         Ok(Chips(price))
     }
@@ -36,9 +36,8 @@ impl Table {
         self.expect_welcome(player)?;
         self.expect_not_paused()?;
         self.seat(player)?;
-        let wager = self.acceptable_wager(player, bet, amount)?;
-        self.expect_cover(player, bet, wager)?;
-        self.expect_within_off_limit(player, bet, wager)?;
+        let terms = Terms::of(bet, &self.rules, self.point);
+        let wager = self.acceptable_wager(&terms, player, bet, amount)?;
         if self.layout.is_empty() {
             self.phase = Phase::Betting { opened: at };
             self.turn = at.time;
@@ -46,7 +45,7 @@ impl Table {
                 hosting.played = at;
             }
         }
-        self.layout.put(player, bet, wager);
+        self.exposure.replace(&terms, self.layout.put(player, bet, wager), &wager);
         Ok(())
     }
 
@@ -68,7 +67,7 @@ impl Table {
         }
         let wager = Wager { called: Some(on), ..wager };
         self.expect_within_off_limit(player, bet, wager)?;
-        self.layout.put(player, bet, wager);
+        self.put_bet(player, bet, wager);
         Ok(())
     }
 
@@ -89,15 +88,15 @@ impl Table {
         }
         let Some(amount) = amount.filter(|amount| *amount != wager.stake) else {
             let mut returned = Chips::ZERO;
-            for odds in self.odds_behind(player, bet) {
+            if let Some(odds) = self.odds_behind(player, bet) {
                 returned = self.remove_bet(player, odds, returned);
             }
             return Ok(self.remove_bet(player, bet, returned));
         };
         let reduced = self.reduced_wager(bet, wager, amount)?;
-        self.layout.put(player, bet, reduced);
+        self.put_bet(player, bet, reduced);
         let mut returned = wager.chips() - reduced.chips();
-        for odds in self.odds_behind(player, bet) {
+        if let Some(odds) = self.odds_behind(player, bet) {
             returned += self.cut_to_cap(player, odds, reduced.stake);
         }
         Ok(saturated(returned))
@@ -106,15 +105,15 @@ impl Table {
 
 /// Checks before a bet is made.
 impl Table {
-    /// The player's bet after adding `amount`, if the rules allow it.
+    /// The player's bet after adding `amount`, if the rules allow it and the bank can cover it.
     pub(super) fn acceptable_wager(
         &self,
+        terms: &Terms<'_>,
         player: Player,
         bet: Bet,
         amount: Chips,
     ) -> Result<Wager, Refusal> {
-        let terms = self.terms(bet);
-        let cap = self.expect_open(&terms, player, bet)?;
+        let cap = self.expect_open(terms, player, bet)?;
         let unit = Chips(terms.unit());
         let standing = self.layout.wager(player, bet);
         if standing.is_some_and(|wager| wager.memory.has_started()) {
@@ -125,7 +124,7 @@ impl Table {
         if !amount.0.is_multiple_of(unit.0) {
             return Err(Refusal::NotAMultiple { unit });
         }
-        let minimum = terms.minimum();
+        let minimum = terms.minimum_for(unit.0);
         if amount == Chips::ZERO || stake < minimum {
             return Err(Refusal::UnderMinimum { minimum });
         }
@@ -135,21 +134,46 @@ impl Table {
         if stake > terms.limit.max {
             return Err(Refusal::OverMaximum { maximum: terms.maximum() });
         }
-        if terms.most(stake) > u128::from(terms.limit.max_win.0) {
+        let win = terms.most(stake);
+        if win > u128::from(terms.limit.max_win.0) {
             return Err(Refusal::OverMaximumPayout { maximum: terms.limit.max_win });
         }
-        let others = self.layout.bets().filter(|(other, up, _)| *up == bet && *other != player);
-        let of_all: u128 = others.map(|(.., wager)| terms.most(wager.stake)).sum();
-        if of_all + terms.most(stake) > u128::from(terms.limit.max_win_of_all.0) {
-            let maximum = terms.limit.max_win_of_all;
-            return Err(Refusal::OverMaximumPayoutOfAll { maximum });
+        // Most bets are so far from the limits that this bound decides both of them.
+        let all_wins = self.exposure.wins() + win;
+        if all_wins > u128::from(terms.limit.max_win_of_all.0) {
+            self.expect_within_payout_of_all(terms, player, bet, win)?;
         }
-        let up = self.layout.bets_of(player).count();
-        if standing.is_none() && up >= usize::from(self.rules.max_bets) {
+        if standing.is_none() && self.layout.count_of(player) >= usize::from(self.rules.max_bets) {
             return Err(Refusal::TooManyBets { limit: self.rules.max_bets });
         }
-        self.held().checked_add(self.price(player, bet, amount)?).ok_or(Refusal::TooManyChips)?;
-        Ok(Wager { stake, vig: saturated(terms.vig_up_front(stake)), ..wager })
+        let vig = terms.vig_up_front(stake);
+        let price = u128::from(amount.0) + vig.saturating_sub(u128::from(wager.vig.0));
+        if u128::from(self.held().0) + price > u128::from(u64::MAX) {
+            return Err(Refusal::TooManyChips);
+        }
+        let wager = Wager { stake, vig: saturated(vig), ..wager };
+        if all_wins > u128::from(self.bank.0) {
+            self.expect_cover(terms, standing, wager)?;
+        }
+        self.expect_within_off_limit(player, bet, wager)?;
+        Ok(wager)
+    }
+
+    /// Checks the limit on all players' winnings on `bet`, if `player` could win `win` on it.
+    fn expect_within_payout_of_all(
+        &self,
+        terms: &Terms<'_>,
+        player: Player,
+        bet: Bet,
+        win: u128,
+    ) -> Result<(), Refusal> {
+        let others = self.layout.wagers_on(bet).filter(|(other, _)| *other != player);
+        let of_others: u128 = others.map(|(_, wager)| terms.most(wager.stake)).sum();
+        let maximum = terms.limit.max_win_of_all;
+        if of_others + win > u128::from(maximum.0) {
+            return Err(Refusal::OverMaximumPayoutOfAll { maximum });
+        }
+        Ok(())
     }
 
     /// The player's bet after taking `amount` down, if the rules allow it. Not for contract bets.
@@ -164,7 +188,7 @@ impl Table {
         if !amount.0.is_multiple_of(unit.0) {
             return Err(Refusal::NotAMultiple { unit });
         }
-        let minimum = terms.minimum();
+        let minimum = terms.minimum_for(unit.0);
         if stake < minimum {
             return Err(Refusal::UnderMinimum { minimum });
         }
@@ -207,7 +231,7 @@ impl Table {
 
     /// Checks the limit on bets that are called off, if `player` had `wager` on `bet`
     /// (`docs/craps.md`, "Limit on bets called off").
-    pub(super) fn expect_within_off_limit(
+    fn expect_within_off_limit(
         &self,
         player: Player,
         bet: Bet,
@@ -223,27 +247,16 @@ impl Table {
         if total > u128::from(limit.0) { Err(Refusal::TooMuchOff { limit }) } else { Ok(()) }
     }
 
-    /// Checks that the bank could pay the worst case if `player` had `wager` on `bet`.
-    fn expect_cover(&self, player: Player, bet: Bet, wager: Wager) -> Result<(), Refusal> {
-        self.expect_cover_beside(self.exposure_beside(player, bet), bet, wager)
-    }
-
-    /// The bank's exposure to all bets except this one.
-    pub(super) fn exposure_beside(&self, player: Player, bet: Bet) -> Exposure<'_> {
-        let others =
-            self.layout.bets().filter(|(owner, other, _)| (*owner, *other) != (player, bet));
-        Exposure::of(others.map(|(_, bet, wager)| (bet, wager)), &self.rules, self.point)
-    }
-
-    /// Checks that the bank could pay the worst case of `others` plus `wager` on `bet`.
-    pub(super) fn expect_cover_beside(
+    /// Checks that the bank could pay the worst case with `wager` in place of `standing`.
+    fn expect_cover(
         &self,
-        mut others: Exposure<'_>,
-        bet: Bet,
+        terms: &Terms<'_>,
+        standing: Option<Wager>,
         wager: Wager,
     ) -> Result<(), Refusal> {
-        others.add(bet, &wager);
-        let needed = others.worst();
+        let mut exposure = self.exposure.clone();
+        exposure.replace(terms, standing, &wager);
+        let needed = exposure.worst();
         if needed > u128::from(self.bank.0) {
             return Err(Refusal::BankCannotCover { needed: saturated(needed), bank: self.bank });
         }
@@ -259,18 +272,8 @@ impl Table {
         removable.map(|(bet, _)| bet).collect()
     }
 
-    fn odds_behind(&self, player: Player, behind: Bet) -> Vec<Bet> {
-        let rides = |bet: &Bet| match self.terms(*bet).opens {
-            Opens::Behind { flat, .. } => flat == behind,
-            Opens::Always
-            | Opens::PuckOff
-            | Opens::PuckOn
-            | Opens::NewHand
-            | Opens::AfterSeven
-            | Opens::Travels
-            | Opens::NotOffered => false,
-        };
-        self.layout.bets_of(player).map(|(bet, _)| bet).filter(rides).collect()
+    fn odds_behind(&self, player: Player, behind: Bet) -> Option<Bet> {
+        behind.odds().filter(|odds| self.layout.wager(player, *odds).is_some())
     }
 
     /// Reduces `odds` to the cap for a flat bet of `flat`; returns the chips taken down.
@@ -284,17 +287,23 @@ impl Table {
         }
         let stake = saturated(cap / unit * unit);
         if stake == Chips::ZERO {
-            self.layout.remove(player, odds);
+            self.remove_bet(player, odds, Chips::ZERO);
             return wager.chips();
         }
         let cut = Wager { stake, ..wager };
-        self.layout.put(player, odds, cut);
+        self.put_bet(player, odds, cut);
         wager.chips() - cut.chips()
+    }
+
+    pub(super) fn put_bet(&mut self, player: Player, bet: Bet, wager: Wager) {
+        let terms = Terms::of(bet, &self.rules, self.point);
+        self.exposure.replace(&terms, self.layout.put(player, bet, wager), &wager);
     }
 
     /// Removes a bet that is up and adds its chips to `returned`.
     pub(super) fn remove_bet(&mut self, player: Player, bet: Bet, returned: Chips) -> Chips {
         let wager = self.layout.remove(player, bet).expect("the bet was found up");
+        self.exposure.remove(&Terms::of(bet, &self.rules, self.point), &wager);
         saturated(u128::from(returned.0) + wager.chips())
     }
 }

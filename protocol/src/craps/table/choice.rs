@@ -5,7 +5,6 @@ use alloc::string::String;
 
 use serde::{Deserialize, Serialize};
 
-use super::super::reserve::Exposure;
 use super::super::terms::Opens;
 use super::super::{Bet, Chips, Player, Refusal};
 use super::Table;
@@ -40,33 +39,23 @@ impl Table {
         player: Player,
         chips: Chips,
     ) -> impl Iterator<Item = (Bet, Result<BetChoice, Refusal>)> {
-        let up = Exposure::of(
-            self.layout.bets().map(|(_, bet, wager)| (bet, wager)),
-            &self.rules,
-            self.point,
-        );
         let is_taken =
             |bet: &Bet| !matches!(self.terms(*bet).opens, Opens::NotOffered | Opens::Travels);
-        Bet::all().filter(is_taken).map(move |bet| {
-            let others = match self.layout.wager(player, bet) {
-                Some(_) => self.exposure_beside(player, bet),
-                None => up.clone(),
-            };
-            (bet, self.choice(player, bet, chips, &others))
-        })
+        Bet::all().filter(is_taken).map(move |bet| (bet, self.choice_of(player, bet, chips)))
     }
 
     /// Like [`Table::choices`], for one bet.
     pub fn choice_of(&self, player: Player, bet: Bet, chips: Chips) -> Result<BetChoice, Refusal> {
-        self.choice(player, bet, chips, &self.exposure_beside(player, bet))
+        let choice = self.choice_without_pays(player, bet, chips)?;
+        Ok(BetChoice { pays: self.terms(bet).pays(), ..choice })
     }
 
-    fn choice(
+    /// Like [`Table::choice_of`], but leaves `pays` empty, which takes longest to compute.
+    pub(in super::super) fn choice_without_pays(
         &self,
         player: Player,
         bet: Bet,
         chips: Chips,
-        others: &Exposure<'_>,
     ) -> Result<BetChoice, Refusal> {
         self.opened()?;
         self.expect_welcome(player)?;
@@ -74,9 +63,7 @@ impl Table {
         let terms = self.terms(bet);
         let unit = Chips(terms.unit());
         let price = |amount| {
-            let wager = self.acceptable_wager(player, bet, amount)?;
-            self.expect_cover_beside(others.clone(), bet, wager)?;
-            self.expect_within_off_limit(player, bet, wager)?;
+            self.acceptable_wager(&terms, player, bet, amount)?;
             self.price(player, bet, amount)
         };
         let standing = self.layout.wager(player, bet).unwrap_or_default().stake.0;
@@ -112,6 +99,6 @@ impl Table {
             }
         }
         let maximum = Chips(fits * unit.0);
-        Ok(BetChoice { bet, unit, minimum, minimum_price, maximum, pays: terms.pays() })
+        Ok(BetChoice { bet, unit, minimum, minimum_price, maximum, pays: String::new() })
     }
 }

@@ -1,9 +1,11 @@
 //! One table: its seats, puck, layout and bank. `seats` decides who may throw and when, `bets`
 //! validates bets and take-downs, and `choice` lists the available bets. `hosting`,
-//! `presence` and `upkeep` add rules 3. This file handles the bank and the settlement of a roll.
+//! `presence` and `upkeep` add rules 3, and `encoding` restores derived fields. This file handles
+//! the bank and the settlement of a roll.
 
 mod bets;
 mod choice;
+mod encoding;
 mod hosting;
 mod presence;
 mod seats;
@@ -12,6 +14,7 @@ mod tests;
 mod upkeep;
 
 use alloc::collections::{BTreeMap, VecDeque};
+use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use serde::{Deserialize, Serialize};
@@ -23,8 +26,10 @@ use super::terms::{Opens, Terms, Wager};
 use super::{Bet, Chips, Dice, Moment, Number, Player, Refusal, Round, Rules};
 use crate::block::View;
 use crate::time::BlockTime;
+use crate::wire::encode;
 
 pub use choice::BetChoice;
+use encoding::EncodedTable;
 use hosting::Hand;
 pub use upkeep::{TableEvent, Unseated};
 
@@ -33,6 +38,7 @@ pub use upkeep::{TableEvent, Unseated};
 /// The caller moves the chips: it debits the price of a bet for [`Table::bet`], and credits
 /// players with the amounts that calls return. [`Table::held`] counts all chips in between.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(from = "EncodedTable")]
 pub struct Table {
     rules: Rules,
     owner: Player,
@@ -53,6 +59,12 @@ pub struct Table {
     queued: Chips,
     /// Withdrawals by the owner, deferred while a roll is in progress.
     asked: Chips,
+    /// The bank's exposure to `layout`; updated with every change to it or to the point.
+    #[serde(skip)]
+    exposure: Exposure,
+    /// The encoding of `rules`, which never change.
+    #[serde(skip)]
+    encoded_rules: Arc<[u8]>,
 }
 
 /// The stage of the hand, which decides which side bets may be made.
@@ -112,6 +124,8 @@ impl Table {
             return Err(Refusal::EmptyBank);
         }
         Ok(Self {
+            exposure: Exposure::of(core::iter::empty(), &rules, None),
+            encoded_rules: encode(&rules).into(),
             rules,
             owner,
             bank,
@@ -199,10 +213,10 @@ impl Table {
     pub fn settle(&mut self, dice: Dice, at: Moment) -> Settlement {
         assert!(matches!(self.phase, Phase::Rolling { .. }), "no roll is in progress");
         let held = self.held();
-        let settled = settle::settle(&self.layout, &self.rules, self.point, self.bank, dice);
+        let (layout, exposure) = (&mut self.layout, &mut self.exposure);
+        let settled = settle::settle(layout, exposure, &self.rules, self.point, self.bank, dice);
         let (round, point_before) = (self.round, self.point);
         let seven_out = point_before.is_some() && dice.total() == 7;
-        self.layout = settled.layout;
         self.bank = settled.bank;
         self.point = settled.point;
         self.hand.stage = match dice.total() {
@@ -217,16 +231,19 @@ impl Table {
         self.open_next_round(dice, at);
 
         let drawn = self.settle_bank_requests();
-        let credits = settled.resolved.iter().map(|one| (one.player, one.credited));
         let mut payouts: BTreeMap<Player, Chips> = BTreeMap::new();
         let mut paid = 0;
-        for (player, credited) in credits.chain([(self.owner, drawn)]) {
-            if credited > Chips::ZERO {
+        let mut pay = |player, credited: u64| {
+            if credited > 0 {
                 let sum = payouts.entry(player).or_default();
-                *sum = sum.checked_add(credited).expect("a table's chips fit");
-                paid += u128::from(credited.0);
+                *sum = sum.checked_add(Chips(credited)).expect("a table's chips fit");
+                paid += u128::from(credited);
             }
+        };
+        for own in settled.resolved.chunk_by(|one, next| one.player == next.player) {
+            pay(own[0].player, own.iter().map(|one| one.credited.0).sum());
         }
+        pay(self.owner, drawn.0);
         assert_eq!(u128::from(held.0), u128::from(self.held().0) + paid, "chips are conserved");
         Settlement {
             round,
@@ -296,6 +313,11 @@ impl Table {
         self.layout.bets().map(|(player, bet, wager)| (player, bet, wager.stake))
     }
 
+    /// The number of bets that are up.
+    pub(crate) const fn bet_count(&self) -> usize {
+        self.layout.len()
+    }
+
     /// Whether a bet is working on the next roll; `None` if the player has no such bet.
     pub fn is_working(&self, player: Player, bet: Bet) -> Option<bool> {
         let wager = self.layout.wager(player, bet)?;
@@ -324,9 +346,7 @@ impl Table {
 
     /// The chips reserved for the bets that are up; never more than the bank's balance.
     pub fn reserve(&self) -> Chips {
-        let bets = self.layout.bets().map(|(_, bet, wager)| (bet, wager));
-        let worst = Exposure::of(bets, &self.rules, self.point).worst();
-        Chips(u64::try_from(worst).expect("no bet is accepted beyond the bank"))
+        Chips(u64::try_from(self.exposure.worst()).expect("no bet is accepted beyond the bank"))
     }
 
     /// The chips that the owner may withdraw: the bank less its reserve, but never the last chip.
@@ -338,12 +358,16 @@ impl Table {
 
     /// The reserve with the maximum odds behind every flat bet.
     fn reserve_with_full_odds(&self) -> Chips {
-        // Existing odds are within their cap.
-        let bets = self.layout.bets().filter(|(_, bet, _)| bet.flat().is_none());
-        let with_odds = bets.flat_map(|(_, bet, wager)| {
-            [(bet, wager)].into_iter().chain(self.full_odds(bet, wager.stake))
-        });
-        saturated(Exposure::of(with_odds, &self.rules, self.point).worst())
+        let mut exposure = self.exposure.clone();
+        for (_, bet, wager) in self.layout.bets() {
+            // Existing odds are within their cap.
+            if bet.flat().is_some() {
+                exposure.remove(&self.terms(bet), &wager);
+            } else if let Some((odds, full)) = self.full_odds(bet, wager.stake) {
+                exposure.add(&self.terms(odds), &full);
+            }
+        }
+        saturated(exposure.worst())
     }
 
     /// The largest odds behind `stake` on `flat` now. A player without a seat may sit down again.

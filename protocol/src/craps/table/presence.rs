@@ -3,7 +3,8 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::super::{Moment, Player, Rules};
+use super::super::terms::Wager;
+use super::super::{Bet, Moment, Player, Rules};
 use super::{Phase, Table, TableEvent};
 
 /// The settlements without an action after which a player is away.
@@ -58,11 +59,13 @@ impl Table {
     pub(crate) fn attend(&mut self, player: Player, at: Moment) -> Option<TableEvent> {
         self.hosting()?;
         let (was_away, is_seated) = (self.is_away(player), self.seat(player).is_ok());
-        let mut presence = Presence::new(at, self.has_bets_called_off(player));
+        let presence = Presence::new(at, self.has_bets_called_off(player));
         let players = &mut self.hosting_mut().players;
-        presence.off = players.remove(&player).and_then(|before| before.off).or(presence.off);
         if is_seated {
-            players.insert(player, presence);
+            let entry = players.entry(player).or_insert(presence);
+            *entry = Presence { off: entry.off.or(presence.off), ..presence };
+        } else {
+            players.remove(&player);
         }
         self.relieve_absent_shooter(at);
         (was_away && is_seated).then_some(TableEvent::Back { player })
@@ -94,8 +97,11 @@ impl Table {
     }
 
     pub(super) fn has_bets_called_off(&self, player: Player) -> bool {
-        let mut bets = self.layout.bets_of(player);
-        bets.any(|(bet, wager)| wager.called.is_some() && self.terms(bet).is_called_off(&wager))
+        self.layout.bets_of(player).any(|(bet, wager)| self.is_called_off(bet, &wager))
+    }
+
+    pub(super) fn is_called_off(&self, bet: Bet, wager: &Wager) -> bool {
+        wager.called.is_some() && self.terms(bet).is_called_off(wager)
     }
 }
 

@@ -96,8 +96,7 @@ impl Table {
     /// A new shooter gets the full time, but no round waits longer than twice that, however often
     /// the dice change hands.
     pub fn deadline(&self) -> Option<BlockTime> {
-        let called_off =
-            |(_, bet, wager): (Player, Bet, Wager)| self.terms(bet).is_called_off(&wager);
+        let called_off = |(_, bet, wager): (Player, Bet, Wager)| self.is_called_off(bet, &wager);
         if self.layout.bets().all(called_off) { None } else { self.shooter_has_until() }
     }
 
@@ -142,12 +141,10 @@ impl Table {
         })
     }
 
-    /// Whether a throw is pending and the betting window needs more blocks after `height`.
-    pub(crate) fn lacks_blocks(&self, height: Height) -> bool {
-        let Phase::Betting { opened } = self.phase else { return false };
-        self.shooter.is_some()
-            && self.deadline().is_some()
-            && height < self.window_end(opened).height
+    /// The height that the betting window must reach, if a shooter's throw is pending.
+    pub(crate) fn window_height(&self) -> Option<Height> {
+        let Phase::Betting { opened } = self.phase else { return None };
+        self.shooter.and(self.deadline()).map(|_| self.window_end(opened).height)
     }
 
     pub(crate) fn bettors(&self) -> impl Iterator<Item = Player> {
@@ -207,8 +204,8 @@ impl Table {
         let has_line_bet = is_line_bet(Bet::Pass) || is_line_bet(Bet::DontPass);
         let is_contract =
             |(_, bet, wager): (Player, Bet, Wager)| self.terms(bet).is_contract(&wager);
-        let only_contracts = !self.layout.is_empty() && self.layout.bets().all(is_contract);
-        if self.point.is_none() && !has_line_bet && !only_contracts {
+        let only_contracts = || !self.layout.is_empty() && self.layout.bets().all(is_contract);
+        if self.point.is_none() && !has_line_bet && !only_contracts() {
             return Err(Refusal::ShooterNeedsLineBet);
         }
         Ok(())
@@ -250,6 +247,9 @@ impl Table {
 
     /// Frees the seats of players who left and have no bets up; returns them.
     pub(super) fn free_left_seats(&mut self) -> Vec<Player> {
+        if !self.seats.iter().any(|seat| seat.leaving) {
+            return Vec::new();
+        }
         let is_gone = |seat: &Seat| seat.leaving && !self.layout.has_bets_of(seat.player);
         let gone = self.seats.iter().filter(|seat| is_gone(seat)).map(|seat| seat.player).collect();
         self.seats.retain(|seat| !is_gone(seat));

@@ -216,7 +216,7 @@ impl Table {
             if !self.must_play_out(bet, &wager) {
                 events.push(self.give_back(player, bet));
             } else if self.expect_callable(bet).is_ok() {
-                self.layout.put(player, bet, Wager { called: Some(true), ..wager });
+                self.put_bet(player, bet, Wager { called: Some(true), ..wager });
             }
         }
     }

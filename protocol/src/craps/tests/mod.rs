@@ -2,6 +2,7 @@
 //! properties that hold whatever players do.
 
 mod choices;
+mod derived;
 mod edges;
 mod monte_carlo;
 mod play;
@@ -16,6 +17,8 @@ use std::vec::Vec;
 use super::model::{TICKET, moment};
 use super::{Bet, Chips, Dice, Moment, Outcome, Player, Refusal, Rules, Table};
 use super::{Resolved, Settlement};
+
+pub(super) use derived::count_terms;
 
 const ANNA: Player = Player([1; 32]);
 const BERT: Player = Player([2; 32]);

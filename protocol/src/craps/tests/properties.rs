@@ -74,6 +74,7 @@ proptest! {
     ) {
         let played = play(&rules, bank, &asks, PLAYERS, |index| Player([index; 32]));
         let bytes = encode(&played.table);
+        prop_assert_eq!(&played.table.encode_after(&[]), &bytes);
         prop_assert_eq!(decode::<Table>(&bytes, bytes.len()), Ok(played.table));
     }
 
@@ -151,9 +152,12 @@ fn least_bank(rules: &Rules, point: Option<Number>, layout: &Layout) -> Option<u
         }
         let (point, layout) = states[steps.len()].clone();
         let rolled = outcomes.iter().map(|dice| {
-            let after = settle::settle(&layout, rules, point, ample, *dice);
+            let mut layout = layout.clone();
+            let bets = layout.bets().map(|(_, bet, wager)| (bet, wager));
+            let mut exposure = Exposure::of(bets, rules, point);
+            let after = settle::settle(&mut layout, &mut exposure, rules, point, ample, *dice);
             let paid = i128::from(ample.0) - i128::from(after.bank.0);
-            ((after.point, after.layout), paid)
+            ((after.point, layout), paid)
         });
         let terms = |bet| Terms::of(bet, rules, point);
         let removable = layout.bets().filter(|(_, bet, wager)| !terms(*bet).is_contract(wager));

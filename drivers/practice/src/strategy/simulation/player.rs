@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 
-use bitcraps_protocol::craps::hand::{Action, Hand, Op, Step, Verdict, Why};
+use bitcraps_protocol::craps::hand::{Hand, Why};
 use bitcraps_protocol::craps::{Bet, Call, Chips, Dice, Refusal, Rules, Settlement};
 use bitcraps_protocol::rng::Rng;
 
@@ -171,7 +171,7 @@ impl<'a> Player<'a> {
             let Some((part, order)) = bettor.next(point, &self.up, stakes) else { return Ok(()) };
             let (bet, amount, result) = match order {
                 Order::Bet { bet, amount } => (bet, amount, hand.bet(bet, amount)),
-                Order::TakeDown { bet, amount } => (bet, amount, take_down(hand, bet, amount)),
+                Order::TakeDown { bet, amount } => (bet, amount, hand.take_down(bet, Some(amount))),
             };
             let is_down = matches!(order, Order::TakeDown { .. });
             match (result, part) {
@@ -213,22 +213,13 @@ fn stakes(
     bet: Bet,
 ) -> Option<Stakes> {
     let ask = || {
-        let choice = hand.table().choice_of(hand.player(None), bet, Hand::MAX_BANKROLL);
-        choice.ok().as_ref().map(Stakes::of)
+        let (unit, amounts) = hand.amounts(bet, Hand::MAX_BANKROLL).ok()?;
+        Some(Stakes { unit, minimum: *amounts.start(), maximum: *amounts.end() })
     };
     let Some(flat) = bet.flat() else { return ask() };
     let (_, stake) = up.iter().find(|(up, _)| *up == flat)?;
     let point = hand.table().point();
     *cache.entry((bet, *stake, point)).or_insert_with(ask)
-}
-
-fn take_down(hand: &mut Hand, bet: Bet, amount: Chips) -> Result<(), Why> {
-    let action = Action { amount: Some(amount), ..Action::with(Op::Down, bet) };
-    let step = hand.step(&Step { actions: vec![action], dice: None }).expect("the action is valid");
-    match step.actions[0].result {
-        Verdict::Accepted(_) => Ok(()),
-        Verdict::Refused(why) => Err(why),
-    }
 }
 
 fn refused(strategy: &Strategy, part: usize, bet: Bet, stake: Chips, why: Why) -> BadLine {
