@@ -29,7 +29,7 @@ fn shortcuts_agree_with_the_catalogue() {
     for _ in 0..6 {
         let rules = any_house(&mut Choices::new(&rng.bytes32()));
         let exposure = |bet, point| Exposure::of([(bet, wager)].into_iter(), &rules, point);
-        for point in [None, Some(Number::Two), Some(Number::Six), Some(Number::Nine)] {
+        for point in [None, Some(Number::Four), Some(Number::Six), Some(Number::Nine)] {
             for bet in Bet::all() {
                 let terms = Terms::of(bet, &rules, point);
                 let vig = terms.vig_up_front(wager.stake);
