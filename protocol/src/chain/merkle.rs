@@ -118,11 +118,15 @@ pub(super) fn root(leaves: &[Hash]) -> Hash {
 
 /// The topmost node above `leaves`.
 pub(super) fn top(leaves: &[Hash]) -> Hash {
-    let mut level = leaves.to_vec();
-    while level.len() > 1 {
-        level = above(&level);
+    match leaves {
+        [] => Hash::default(),
+        [leaf] => *leaf,
+        // The left subtree is the largest complete one, so the recursion is at most `LEVELS` deep.
+        _ => {
+            let (left, right) = leaves.split_at(leaves.len().next_power_of_two() / 2);
+            join(&top(left), &top(right))
+        }
     }
-    level.first().copied().unwrap_or_default()
 }
 
 /// Proves that the leaf at `index` is in `leaves`; `None` if there is no such leaf.
@@ -147,8 +151,7 @@ pub(super) fn prove_in(levels: &[Vec<Hash>], index: usize) -> Option<Proof> {
 
 /// Hashes two nodes into their parent.
 pub(super) fn join(left: &Hash, right: &Hash) -> Hash {
-    let mut hasher = Hash::hasher("bitcraps 2026 merkle node");
-    Hash::from(hasher.update(&left.0).update(&right.0))
+    Hash::of_bytes("bitcraps 2026 merkle node", [left.0, right.0].as_flattened())
 }
 
 /// The root of a tree with this topmost node.

@@ -5,9 +5,11 @@ use alloc::string::String;
 use core::fmt;
 use core::str::FromStr;
 
+use blake3::hazmat::HasherExt as _;
 use data_encoding::HEXLOWER;
 use serde::{Deserialize, Serialize};
 
+use super::tags::context_key;
 use super::{Malformed, encode};
 
 /// A BLAKE3 hash. Displays as 64 hexadecimal digits.
@@ -22,13 +24,14 @@ pub type Hasher = blake3::Hasher;
 
 impl Hash {
     /// Creates a hasher with the domain tag `digest`.
+    #[inline]
     pub fn hasher(digest: Digest) -> Hasher {
-        Hasher::new_derive_key(digest)
+        Hasher::new_from_context_key(&context_key(digest))
     }
 
     /// The hash of `bytes` under the domain tag `digest`.
     pub fn of_bytes(digest: Digest, bytes: &[u8]) -> Self {
-        Self(blake3::derive_key(digest, bytes))
+        Self::from(Self::hasher(digest).update(bytes))
     }
 
     /// The hash of `value`'s canonical encoding under the domain tag `digest`.

@@ -10,6 +10,7 @@ mod bounded;
 mod canonical;
 mod hash;
 pub mod limits;
+mod tags;
 
 use alloc::vec::Vec;
 
@@ -90,6 +91,11 @@ pub fn decode<T: Serialize + DeserializeOwned>(bytes: &[u8], limit: usize) -> Re
         return Err(Malformed::NotCanonical);
     }
     Ok(value)
+}
+
+/// Decodes the first value in `bytes`, which are already known to be canonical.
+pub(crate) fn decode_prefix<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, Malformed> {
+    postcard::take_from_bytes(bytes).map(|(value, _)| value).map_err(|_| Malformed::Undecodable)
 }
 
 /// Whether `bytes` are the encoding of `value`; compares while it encodes.
