@@ -13,7 +13,7 @@ use crate::beacon::CoinProof;
 use crate::beacon::generation::SignedRecord;
 use crate::block::Header;
 use crate::consensus::Decided;
-use crate::wire::{Hash, List, Malformed, decode, encode, limits};
+use crate::wire::{Hash, List, Malformed, decode, decode_prefix, encode, limits};
 
 /// Maximum number of coins in a block.
 pub const BODY_COINS: usize = 16;
@@ -61,6 +61,8 @@ pub struct Leaves {
     count: usize,
     /// The whole tree, which a proof would otherwise have to rebuild.
     levels: Vec<Vec<Hash>>,
+    /// The first bytes of each leaf with its position, sorted.
+    positions: Vec<(u32, u32)>,
 }
 
 /// One entry of a body.
@@ -101,6 +103,16 @@ impl Body {
     pub(super) fn after_end(bytes: &[u8]) -> Result<Option<(Decided, Self)>, Malformed> {
         let rest = bytes.strip_prefix(&OPENING);
         rest.map(|rest| decode(rest, limits::BODY_BYTES)).transpose()
+    }
+
+    /// Decodes a body that this node has executed, without checking again that it is canonical.
+    pub(crate) fn decode_executed(bytes: &[u8]) -> Result<Self, Malformed> {
+        Self::after_end(bytes)?.map_or_else(|| decode_prefix(bytes), |(_, body)| Ok(body))
+    }
+
+    /// Decodes only the coins of a body that this node has executed.
+    pub(crate) fn decode_coins(bytes: &[u8]) -> Result<List<CoinProof, BODY_COINS>, Malformed> {
+        Self::after_end(bytes)?.map_or_else(|| decode_prefix(bytes), |(_, body)| Ok(body.coins))
     }
 
     /// Whether these are the bytes of an ordinary body, which neither ends an epoch nor opens one.
@@ -147,7 +159,9 @@ impl Body {
     /// The Merkle leaves of its entries.
     pub fn to_leaves(&self) -> Leaves {
         let leaves = self.leaves();
-        Leaves { count: leaves.len(), levels: merkle::levels(leaves) }
+        let mut positions: Vec<(u32, u32)> = leaves.iter().map(prefix).zip(0..).collect();
+        positions.sort_unstable();
+        Leaves { count: leaves.len(), levels: merkle::levels(leaves), positions }
     }
 
     fn leaves(&self) -> Vec<Hash> {
@@ -172,7 +186,10 @@ impl Leaves {
     }
 
     pub(crate) fn prove_leaf(&self, leaf: &Hash) -> Option<Proof> {
-        let index = self.levels.first()?.iter().position(|other| other == leaf)?;
+        let (leaves, wanted) = (self.levels.first()?, prefix(leaf));
+        let later = &self.positions[self.positions.partition_point(|(key, _)| *key < wanted)..];
+        let candidates = later.iter().take_while(|(key, _)| *key == wanted);
+        let index = candidates.map(|(_, at)| *at as usize).find(|at| leaves[*at] == *leaf)?;
         self.prove_index(index)
     }
 
@@ -226,4 +243,9 @@ impl Item<'_> {
     pub(crate) fn leaf(&self) -> Hash {
         Hash::of("bitcraps 2026 body entry", self)
     }
+}
+
+/// The key of a leaf in the index of [`Leaves`].
+const fn prefix(&Hash([a, b, c, d, ..]): &Hash) -> u32 {
+    u32::from_le_bytes([a, b, c, d])
 }

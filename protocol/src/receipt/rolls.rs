@@ -6,19 +6,19 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
 
 use super::{Claim, Receipt, TRAIL, Throw, payouts, settle};
 use crate::beacon::{BadCoinProof, Coin, CoinId, CoinProof, DiceKey};
-use crate::block::{BlockHash, Header};
+use crate::block::{BlockHash, Header, View};
 use crate::chain::{
-    Body, Council, Item, Operation, Proof, State, StateEntry, StateKey, StateProof, TableEntry,
-    TableId,
+    Body, Council, Item, Leaves, Operation, Proof, State, StateEntry, StateKey, StateProof,
+    TableEntry, TableId,
 };
 use crate::consensus::{Decided, Finalization};
 use crate::craps::{Dice, Phase, Round, Rules, Settlement};
 use crate::identity::{Epoch, PeerId};
-use crate::wire::{List, decode, encode, limits};
+use crate::wire::{List, decode_prefix, encode_exact, limits};
 
 /// Maximum number of rolls for which a node can issue receipts; the oldest is evicted.
 pub const ROLLS: usize = 1024;
@@ -26,8 +26,8 @@ pub const ROLLS: usize = 1024;
 /// Maximum total size of their proofs in bytes, without certificates and shares; likewise.
 pub const BYTES: usize = 16 << 20;
 
-/// Maximum size of one roll's proofs, in bytes.
-const EVIDENCE_BYTES: usize = super::RECEIPT_BYTES;
+/// Maximum number of coins cached for receipts; the oldest is evicted.
+const COINS: usize = 64;
 
 /// A cache of recent rolls and their proofs. It is fed every finalized block in order, so a node
 /// that replays its journal has the same cache as one that never stopped.
@@ -39,8 +39,8 @@ pub struct Rolls {
     ends: Arc<[Decided]>,
     kept: BTreeMap<(TableId, Round), CachedRoll>,
     order: VecDeque<(TableId, Round)>,
-    /// The cached rolls that have no coin yet.
-    awaited: BTreeSet<(TableId, Round)>,
+    /// The cached rolls that have no coin yet, by the view of that coin.
+    awaited: BTreeSet<(View, (TableId, Round))>,
     bytes: usize,
 }
 
@@ -56,7 +56,7 @@ struct CachedRoll {
 }
 
 /// The Merkle proofs against the state and the body of the roll's block.
-#[derive(Serialize, Deserialize)]
+#[derive(Deserialize)]
 struct Evidence {
     table: (TableEntry, StateProof),
     dice_key: (DiceKey, StateProof),
@@ -143,32 +143,48 @@ impl Rolls {
         finalization: Option<&Finalization>,
         state: &State,
     ) {
+        self.note_with_tree(header, body, finalization, state);
+    }
+
+    /// Like [`note`](Self::note). Returns the body's tree if the block's rolls needed it.
+    pub(crate) fn note_with_tree(
+        &mut self,
+        header: &Header,
+        body: &Bytes,
+        finalization: Option<&Finalization>,
+        state: &State,
+    ) -> Option<Leaves> {
         if !self.validators.contains_key(&header.epoch) {
             self.begin_epoch(header.epoch, state);
         }
         self.follow(header, finalization);
-        if !header.commitments.has_rolls && self.awaited.is_empty() {
-            return;
+        if !self.awaited.is_empty() {
+            let coins = Body::decode_coins(body).expect("a final block was executed here");
+            coins.iter().for_each(|proof| self.add_coin(proof));
         }
-        let body = Body::of(header, body).expect("a final block was executed here");
-        for proof in body.coins.iter() {
-            let kept = &mut self.kept;
-            self.awaited.retain(|roll| match kept.get_mut(roll) {
-                Some(kept) if kept.header.view == proof.view => {
-                    kept.coin = Some(proof.clone());
-                    false
-                }
-                Some(_) => true,
-                None => unreachable!("evicted rolls are not awaited"),
-            });
+        if !header.commitments.has_rolls {
+            return None;
         }
-        let mut leaves = None;
+        let body = Body::decode_executed(body).expect("a final block was executed here");
+        let (leaves, mut dice_keys) = (body.to_leaves(), BTreeMap::new());
         for (index, item) in body.items().enumerate() {
             if let Some((table, _, throw)) = throw(&item) {
-                let leaves = leaves.get_or_insert_with(|| body.to_leaves());
                 let proof = leaves.prove_index(index).expect("the index is in range");
-                self.keep(header, finalization, table, (throw, proof), state);
+                self.keep(header, finalization, table, (throw, proof), state, &mut dice_keys);
             }
+        }
+        Some(leaves)
+    }
+
+    /// Gives a coin to the rolls that await it.
+    fn add_coin(&mut self, proof: &CoinProof) {
+        let first = (proof.view, (TableId(0), Round(0)));
+        while let Some(&(view, roll)) = self.awaited.range(first..).next()
+            && view == proof.view
+        {
+            self.awaited.remove(&(view, roll));
+            let kept = self.kept.get_mut(&roll).expect("evicted rolls are not awaited");
+            kept.coin = Some(proof.clone());
         }
     }
 
@@ -189,13 +205,15 @@ impl Rolls {
         }
     }
 
-    fn keep(
+    /// Caches a roll. `dice_keys` holds the proofs that the rolls of a block share.
+    fn keep<'a>(
         &mut self,
         header: &Header,
         finalization: Option<&Finalization>,
         id: TableId,
         throw: (Throw, Proof),
-        state: &State,
+        state: &'a State,
+        dice_keys: &mut BTreeMap<StateKey, (&'a StateEntry, StateProof)>,
     ) {
         let prove = |key: StateKey| state.prove(&key).expect("the table and dice key exist");
         let (StateEntry::Table(table), table_proof) = prove(StateKey::Table(id)) else {
@@ -205,23 +223,21 @@ impl Rolls {
             unreachable!("a roll is settled in a later block")
         };
         let place = StateKey::DiceKey(header.epoch, ticket.key_version);
-        let (StateEntry::DiceKey(dice_key), key_proof) = prove(place) else {
+        let (StateEntry::DiceKey(dice_key), key_proof) =
+            dice_keys.entry(place).or_insert_with(|| prove(place))
+        else {
             unreachable!("the entry is a dice key")
         };
         let roll = (id, table.table.round());
-        let evidence = Evidence {
-            table: ((**table).clone(), table_proof),
-            dice_key: (dice_key.clone(), key_proof),
-            throw,
-        };
-        let evidence = Bytes::from(encode(&evidence));
+        // The fields of `Evidence`, without copying the table.
+        let evidence = encode_exact(&((table, table_proof), (dice_key, &*key_proof), throw));
         self.bytes += evidence.len();
         let finalization = finalization.cloned();
         let kept =
             CachedRoll { header: *header, trail: Vec::new(), finalization, evidence, coin: None };
         self.kept.insert(roll, kept);
         self.order.push_back(roll);
-        self.awaited.insert(roll);
+        self.awaited.insert((header.view, roll));
         self.forget_beyond(ROLLS, BYTES);
     }
 
@@ -230,7 +246,7 @@ impl Rolls {
         while self.order.len() > rolls || self.bytes > bytes {
             let oldest = self.order.pop_front().expect("the cache is not empty");
             let kept = self.kept.remove(&oldest).expect("every queued roll is cached");
-            self.awaited.remove(&oldest);
+            self.awaited.remove(&(kept.header.view, oldest));
             self.bytes -= kept.evidence.len();
         }
     }
@@ -336,40 +352,44 @@ impl Material {
     /// which takes a few milliseconds with many validators.
     pub fn receipt(self, player: Option<PeerId>) -> Result<Receipt, NoReceipt> {
         let Header { network, epoch, .. } = self.header;
-        self.build(player, |proof, key| {
-            proof.verify(key, network, epoch).map_err(NoReceipt::BadCoin)
-        })
+        self.build(|proof, key| proof.verify(key, network, epoch).map_err(NoReceipt::BadCoin))?
+            .for_player(player)
     }
 
-    /// Like [`receipt`](Self::receipt), but relies on the chain having accepted the shares.
-    pub(crate) fn accepted_receipt(self, player: Option<PeerId>) -> Result<Receipt, NoReceipt> {
+    /// Builds the receipt for no particular player, and relies on the chain having accepted the
+    /// shares. `coins` caches the newest coins, which the rolls of a block share.
+    pub(crate) fn accepted_receipt(
+        self,
+        coins: &mut BTreeMap<(Epoch, View), Coin>,
+    ) -> Result<Receipt, NoReceipt> {
         let Header { network, epoch, view, .. } = self.header;
-        self.build(player, |proof, key| {
+        self.build(|proof, key| {
             let id = CoinId { network, epoch, key_version: key.version, view };
-            proof.combine(&id).ok_or(NoReceipt::Unknown)
+            let known = coins.get(&(epoch, view)).copied();
+            let coin = known.or_else(|| proof.combine(&id)).ok_or(NoReceipt::Unknown)?;
+            coins.insert((epoch, view), coin);
+            if coins.len() > COINS {
+                coins.pop_first();
+            }
+            Ok(coin)
         })
     }
 
     fn build(
         self,
-        player: Option<PeerId>,
         coin: impl FnOnce(&CoinProof, &DiceKey) -> Result<Coin, NoReceipt>,
     ) -> Result<Receipt, NoReceipt> {
         let Evidence { table, dice_key, throw } =
-            decode(&self.evidence, EVIDENCE_BYTES).expect("encoded here");
+            decode_prefix(&self.evidence).expect("encoded here");
         let coin = coin(&self.coin, &dice_key.0)?;
         let dice = Dice::from_bytes(coin.dice_bytes(self.table.0, self.round.0));
-        let has_bet = |player: &PeerId| table.0.table.bets().any(|(whose, ..)| whose.0 == player.0);
-        if player.is_some_and(|player| !has_bet(&player)) {
-            return Err(NoReceipt::NoBet);
-        }
         let payouts = List::new(payouts(&settle(&table.0, dice)));
         Ok(Receipt {
             ends: self.ends,
             claim: Claim {
                 table: self.table,
                 round: self.round,
-                player,
+                player: None,
                 coin,
                 dice,
                 payouts: payouts.expect("every bettor has a seat"),
@@ -389,6 +409,19 @@ impl Material {
     }
 }
 
+impl Receipt {
+    /// Makes this the receipt of `player`, or of no particular player.
+    pub(crate) fn for_player(mut self, player: Option<PeerId>) -> Result<Self, NoReceipt> {
+        let has_bet =
+            |player: PeerId| self.table.table.bets().any(|(whose, ..)| whose.0 == player.0);
+        if player.is_some_and(|player| !has_bet(player)) {
+            return Err(NoReceipt::NoBet);
+        }
+        self.claim.player = player;
+        Ok(self)
+    }
+}
+
 impl Thrown {
     /// Returns the roll's settlement and its table's rules. The coin shares are not verified
     /// again, because the chain has accepted them.
@@ -398,7 +431,7 @@ impl Thrown {
     /// If the shares are not those that the chain accepted, which indicates a bug.
     pub fn settle(self) -> (Settlement, Rules) {
         let Evidence { table: (entry, _), .. } =
-            decode(&self.evidence, EVIDENCE_BYTES).expect("encoded here");
+            decode_prefix(&self.evidence).expect("encoded here");
         let Phase::Rolling { ticket } = entry.table.phase() else {
             unreachable!("cached tables have a roll in progress")
         };

@@ -1,6 +1,6 @@
 //! The connected light nodes, their pending submissions, and admission control for new ones.
 
-use alloc::collections::BTreeMap;
+use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 use core::time::Duration;
 
@@ -25,6 +25,8 @@ const THROTTLE_DURATION: Duration = Duration::from_secs(3);
 pub(super) struct LightClients {
     /// Bounded by the mesh's link limits.
     clients: BTreeMap<LinkId, Client>,
+    /// The clients' pending transactions, so that resolving one does not visit every client.
+    submitters: BTreeSet<(TransactionId, LinkId)>,
 }
 
 #[derive(Debug)]
@@ -43,15 +45,20 @@ struct Client {
 impl LightClients {
     /// Registers a link. Returns whether it is new.
     pub(super) fn add(&mut self, now: Time, link: LinkId) -> bool {
+        if self.contains(link) {
+            return false;
+        }
         let (pending, refused) = (BTreeMap::new(), BTreeMap::new());
         let refusals = Bucket::new(now, REFUSAL_RATE);
         let client =
             Client { pending, refused, refusals, throttled_until: now, needs_headers: false };
-        !self.contains(link) && self.clients.insert(link, client).is_none()
+        self.clients.insert(link, client).is_none()
     }
 
     pub(super) fn remove(&mut self, link: LinkId) {
-        self.clients.remove(&link);
+        for id in self.clients.remove(&link).into_iter().flat_map(|it| it.pending.into_keys()) {
+            self.submitters.remove(&(id, link));
+        }
     }
 
     pub(super) fn contains(&self, link: LinkId) -> bool {
@@ -116,13 +123,21 @@ impl LightClients {
     pub(super) fn track(&mut self, link: LinkId, id: TransactionId, signed: SignedTransaction) {
         if let Some(client) = self.clients.get_mut(&link) {
             client.pending.insert(id, signed);
+            self.submitters.insert((id, link));
         }
     }
 
     /// Stops tracking a transaction, and returns the links that submitted it.
     pub(super) fn resolve(&mut self, id: &TransactionId) -> Vec<(LinkId, SignedTransaction)> {
-        let clients = self.clients.iter_mut();
-        clients.filter_map(|(link, client)| Some((*link, client.pending.remove(id)?))).collect()
+        let mut resolved = Vec::new();
+        while let Some(&(next, link)) = self.submitters.range((*id, LinkId(0))..).next()
+            && next == *id
+        {
+            self.submitters.remove(&(next, link));
+            let signed = self.clients.get_mut(&link).and_then(|client| client.pending.remove(id));
+            resolved.push((link, signed.expect("only pending transactions are indexed")));
+        }
+        resolved
     }
 }
 

@@ -104,7 +104,6 @@ impl StateSync {
     ) {
         self.snapshots.on_state(hash, state);
         self.proofs.add_block(&block.header, &block.body, finalization, state);
-        self.proofs.add_transactions(block.header.height, &block.body);
         self.subscribers.note_block();
     }
 

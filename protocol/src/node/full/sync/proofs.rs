@@ -8,17 +8,18 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 
 use super::snapshots::WHOLE_BUCKET_BYTES;
-use crate::block::{BlockHash, Header, Height};
-use crate::chain::{Body, Chain, PartId, SignedTransaction, State, StateKey, TableId};
+use crate::beacon::Coin;
+use crate::block::{BlockHash, Header, Height, View};
+use crate::chain::{Chain, PartId, SignedTransaction, State, StateKey, TableId};
 use crate::consensus::Finalization;
 use crate::craps::{Moment, Round};
-use crate::identity::PeerId;
+use crate::identity::{Epoch, PeerId};
 use crate::light::{
     EntryProof, Found, Lack, LightAnswer, Question, Reaction, Recent, Settled, Subject, Trail,
 };
 use crate::receipt::{NoReceipt, RECEIPT_BYTES, Receipt, Rolls};
 use crate::time::BlockTime;
-use crate::wire::{List, decode, encode_exact};
+use crate::wire::{List, decode_prefix, encode_exact};
 
 /// Above this bucket size, absence is proved with a slice if the light node can read one.
 const SMALL_BUCKET_BYTES: usize = 2048;
@@ -37,11 +38,19 @@ pub(super) struct ProofCache {
     pieces: (BTreeMap<Piece, Option<Bytes>>, usize),
     /// The subscribed tables' timers after the newest block.
     timers: BTreeMap<TableId, Timers>,
-    /// Encoded receipts for no particular player, oldest first, and their size.
-    receipts: (VecDeque<EncodedReceipt>, usize),
+    receipts: Receipts,
 }
 
-type EncodedReceipt = ((TableId, Round), Bytes);
+/// The receipts that were requested, for no particular player.
+#[derive(Debug, Default)]
+struct Receipts {
+    encoded: BTreeMap<(TableId, Round), Bytes>,
+    /// Their keys, oldest first.
+    order: VecDeque<(TableId, Round)>,
+    /// Their total size.
+    bytes: usize,
+    coins: BTreeMap<(Epoch, View), Coin>,
+}
 
 /// The verdicts of a table that can change with a block's height or time alone: whether the shooter
 /// and the house may roll in the next block, and whether they may once their time has come.
@@ -68,7 +77,7 @@ impl ProofCache {
         Self { rolls, headers, transactions, tip, pieces, timers, receipts }
     }
 
-    /// Records a final block's header and rolls. `state` is the state after it.
+    /// Records a final block's header, rolls and transactions. `state` is the state after it.
     pub(super) fn add_block(
         &mut self,
         header: &Header,
@@ -76,15 +85,13 @@ impl ProofCache {
         finalization: Option<&Finalization>,
         state: &State,
     ) {
-        self.rolls.note(header, body, finalization, state);
+        match self.rolls.note_with_tree(header, body, finalization, state) {
+            Some(leaves) => self.transactions.note(header.height, leaves),
+            None => self.transactions.note_body(header.height, body.clone()),
+        }
         self.headers.note(header, finalization);
         self.tip = finalization.map(|finalization| (*header, finalization.block));
         (self.pieces, self.timers) = Default::default();
-    }
-
-    pub(super) fn add_transactions(&mut self, height: Height, body: &Bytes) {
-        let body = Body::decode(body).expect("this node has executed the block");
-        self.transactions.note(height, body.to_leaves());
     }
 
     pub(super) const fn rolls(&self) -> &Rolls {
@@ -96,8 +103,8 @@ impl ProofCache {
     }
 
     /// Returns the proof that a transaction is in a recent final block.
-    pub(super) fn prove_final(&self, signed: &SignedTransaction) -> Option<Reaction> {
-        self.transactions.find(signed)
+    pub(super) fn prove_final(&mut self, signed: &SignedTransaction) -> Option<Reaction> {
+        self.transactions.prove(signed)
     }
 
     /// The header against which this node can prove its finalized state, if there is one.
@@ -149,15 +156,17 @@ impl ProofCache {
 
     /// Returns the encoded receipt of a roll, for no particular player.
     pub(super) fn encoded_receipt(&mut self, table: TableId, round: Round) -> Result<Bytes, Lack> {
-        let (receipts, bytes) = &mut self.receipts;
-        if let Some((_, known)) = receipts.iter().rev().find(|(of, _)| *of == (table, round)) {
+        let Receipts { encoded, order, bytes, coins } = &mut self.receipts;
+        if let Some(known) = encoded.get(&(table, round)) {
             return Ok(known.clone());
         }
-        let receipt = encode_exact(&self.rolls.material(table, round)?.accepted_receipt(None)?);
+        let receipt = encode_exact(&self.rolls.material(table, round)?.accepted_receipt(coins)?);
         *bytes += receipt.len();
-        receipts.push_back(((table, round), receipt.clone()));
+        encoded.insert((table, round), receipt.clone());
+        order.push_back((table, round));
         while *bytes > CACHE_BYTES {
-            *bytes -= receipts.pop_front().expect("the size is their sum").1.len();
+            let oldest = order.pop_front().and_then(|roll| encoded.remove(&roll));
+            *bytes -= oldest.expect("the size is their sum").len();
         }
         Ok(receipt)
     }
@@ -182,10 +191,11 @@ impl ProofCache {
         round: Round,
         player: Option<PeerId>,
     ) -> Result<Receipt, Lack> {
-        if player.is_some() {
-            return Ok(self.rolls.material(table, round)?.accepted_receipt(player)?);
+        let encoded = self.encoded_receipt(table, round)?;
+        if encoded.len() > RECEIPT_BYTES {
+            return Err(Lack::TooLarge);
         }
-        decode(&self.encoded_receipt(table, round)?, RECEIPT_BYTES).map_err(|_| Lack::TooLarge)
+        Ok(decode_prefix::<Receipt>(&encoded).map_err(|_| Lack::TooLarge)?.for_player(player)?)
     }
 
     pub(super) fn answer(

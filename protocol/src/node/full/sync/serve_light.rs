@@ -135,7 +135,8 @@ impl Node {
             self.charge(link, if proof.is_some() { REPEAT_COST } else { SUBMISSION_COST });
             return self.react(link, id, proof.unwrap_or(Reaction::Refused(Reason::of(&used))));
         }
-        if self.sync.clients.has_room(link, &id) && self.chain.vouches_for(&signed) {
+        let is_known = self.chain.contains(&id) && self.chain.vouches_for(&signed);
+        if is_known && self.sync.clients.has_room(link, &id) {
             self.charge(link, REPEAT_COST);
             return self.accept_submission(link, id, signed);
         }

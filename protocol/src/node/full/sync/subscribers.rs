@@ -150,7 +150,8 @@ impl Subscribers {
         if core::mem::take(&mut self.has_new_block)
             && let Some((header, state)) = tip
         {
-            for it in self.all.values_mut() {
+            // No change can advance a push that is already due as early as it may be.
+            for it in self.all.values_mut().filter(|it| it.due > now.max(it.not_before)) {
                 let timers = proofs.timers(it.rolls.map(|(table, _)| table), header, state);
                 let due = it.due_for_changes(now, (header, state), timers, proofs.rolls());
                 it.due = due.map_or(it.due, |due| due.max(it.not_before).min(it.due));
