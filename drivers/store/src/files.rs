@@ -256,3 +256,34 @@ mod tests {
         assert_eq!(changed_by_creating(Path::new("surely-not-here")), [Path::new("")]);
     }
 }
+
+/// Fills `bytes` from `offset`, without moving the file's cursor.
+pub(crate) fn read_at(file: &File, offset: u64, bytes: &mut [u8]) -> io::Result<()> {
+    #[cfg(unix)]
+    return std::os::unix::fs::FileExt::read_exact_at(file, bytes, offset);
+    #[cfg(not(unix))]
+    at_offset(file, offset, |mut file| io::Read::read_exact(&mut file, bytes))
+}
+
+/// Writes `bytes` at `offset`, without moving the file's cursor.
+pub(crate) fn write_at(file: &File, offset: u64, bytes: &[u8]) -> io::Result<()> {
+    #[cfg(unix)]
+    return std::os::unix::fs::FileExt::write_all_at(file, bytes, offset);
+    #[cfg(not(unix))]
+    at_offset(file, offset, |mut file| file.write_all(bytes))
+}
+
+#[cfg(not(unix))]
+fn at_offset(
+    mut file: &File,
+    offset: u64,
+    access: impl FnOnce(&File) -> io::Result<()>,
+) -> io::Result<()> {
+    use std::io::{Seek as _, SeekFrom};
+
+    let cursor = file.stream_position()?;
+    file.seek(SeekFrom::Start(offset))?;
+    let result = access(file);
+    file.seek(SeekFrom::Start(cursor))?;
+    result
+}

@@ -55,7 +55,8 @@ impl Dedup {
     fn find(&self, record: &[u8]) -> impl Iterator<Item = (Range<usize>, u64)> {
         let fitting = self.0.iter().filter(|(_, span)| span.len() <= record.len());
         fitting.filter_map(|(source, span)| {
-            let at = memmem::find(record, &span[..MIN_SPAN_BYTES])?;
+            let starts = &record[..record.len() - span.len() + MIN_SPAN_BYTES];
+            let at = memmem::find(starts, &span[..MIN_SPAN_BYTES])?;
             record[at..].starts_with(span).then(|| (at..at + span.len(), *source))
         })
     }

@@ -25,6 +25,7 @@ use bytes::Bytes;
 
 use super::JournalError;
 use super::dedup::{self, Dedup};
+use crate::files;
 
 const MAGIC: [u8; 8] = *b"BITCRAPS";
 /// The version of new segments in epoch 0. Version 2 added checkpoints.
@@ -341,15 +342,9 @@ impl Reader {
     }
 
     /// Reassembles a record. Bypasses the read buffer, which stays valid for the next entry.
-    fn join(&mut self, pieces: &[u8]) -> io::Result<Option<Vec<u8>>> {
-        let file = self.file.get_mut();
-        let ahead = file.stream_position()?;
-        let record = dedup::join(pieces, self.offset, RECORD_BYTES, |offset, bytes| {
-            file.seek(SeekFrom::Start(offset))?;
-            file.read_exact(bytes)
-        });
-        file.seek(SeekFrom::Start(ahead))?;
-        record
+    fn join(&self, pieces: &[u8]) -> io::Result<Option<Vec<u8>>> {
+        let read = |offset, bytes: &mut [u8]| files::read_at(self.file.get_ref(), offset, bytes);
+        dedup::join(pieces, self.offset, RECORD_BYTES, read)
     }
 
     /// Returns whether a mark after `offset` proves that the record at `position` was durable.

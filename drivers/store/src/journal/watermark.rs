@@ -7,7 +7,7 @@
 //! it remains a valid lower bound.
 
 use std::fs::{self, File};
-use std::io::{self, Seek as _, Write as _};
+use std::io;
 use std::path::Path;
 
 use bitcraps_protocol::event::Position;
@@ -37,8 +37,7 @@ impl Watermark {
 
     /// Records that everything before `position` is durable.
     pub(super) fn note(&mut self, position: Position) -> io::Result<()> {
-        self.file.rewind()?;
-        self.file.write_all(&encode(self.origin, position))
+        files::write_at(&self.file, 0, &encode(self.origin, position))
     }
 }
 
