@@ -183,10 +183,11 @@ impl<'a> Execution<'a> {
         }
     }
 
-    /// Executes a whole body.
+    /// Executes a whole body, whose Merkle root is `root`.
     pub(super) fn run(
         mut self,
         body: &Body,
+        root: Hash,
         mempool: &Mempool,
         memo: &mut Memo,
     ) -> Result<Outcome, Invalid> {
@@ -211,7 +212,7 @@ impl<'a> Execution<'a> {
         for table in body.rolls.iter().copied() {
             self.house_roll(table).map_err(|why| Invalid::SystemRoll { table, why })?;
         }
-        Ok(self.finish(body.root(), memo))
+        Ok(self.finish(root, memo))
     }
 
     /// Settles all rolls that wait for this coin.

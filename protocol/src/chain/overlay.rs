@@ -34,6 +34,8 @@ pub(super) struct Overlay<'a> {
 pub(super) struct Writes<'a> {
     below: Overlay<'a>,
     entries: BTreeMap<StateKey, Option<StateEntry>>,
+    /// Whether [`finish`](Self::finish) leaves the tree and the root to [`State::rehash`].
+    pub(super) defers_hashing: bool,
 }
 
 impl<'a> Overlay<'a> {
@@ -102,7 +104,7 @@ impl<'a> Overlay<'a> {
 
 impl<'a> Writes<'a> {
     pub(super) const fn new(below: Overlay<'a>) -> Self {
-        Self { below, entries: BTreeMap::new() }
+        Self { below, entries: BTreeMap::new(), defers_hashing: false }
     }
 
     pub(super) fn entry(&self, key: &StateKey) -> Option<&StateEntry> {
@@ -226,6 +228,9 @@ impl<'a> Writes<'a> {
 
     /// The entries that differ from before, and the new state root.
     pub(super) fn finish(self) -> (Delta, Hash) {
+        if self.defers_hashing {
+            return (Delta { entries: self.entries, tree: TreeDelta::default() }, Hash::default());
+        }
         let tree = self.below.tree();
         let leaf = |key: &StateKey, entry: &Option<StateEntry>| {
             entry.as_ref().map(|entry| entry.leaf(key))

@@ -106,6 +106,6 @@ impl Chain {
     pub(crate) fn commitments(&mut self, header: &Header, body: &[u8]) -> Option<Commitments> {
         let content = Body::decode(body).ok()?;
         let Draft { block, mempool, memo } = self.draft(header, body)?;
-        Some(block.run(&content, mempool, memo).ok()?.commitments)
+        Some(block.run(&content, content.root(), mempool, memo).ok()?.commitments)
     }
 }

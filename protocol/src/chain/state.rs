@@ -443,6 +443,18 @@ impl State {
         });
     }
 
+    /// Applies changes that were not hashed. The tree is stale until [`rehash`](Self::rehash).
+    pub(super) fn apply_unhashed(&mut self, delta: Delta) {
+        Arc::make_mut(&mut self.content).apply(delta);
+    }
+
+    /// Updates the tree for the entries at `keys`, which may have changed or been removed.
+    pub(super) fn rehash(&mut self, keys: impl Iterator<Item = StateKey>) {
+        let leaves = keys.map(|key| (key, self.entry(&key).map(|it| it.leaf(&key)))).collect();
+        let (delta, _) = TreeView { base: self.tree(), deltas: Vec::new() }.change(&leaves);
+        Arc::make_mut(&mut self.content).tree.apply(delta);
+    }
+
     /// Shares the state's memory with the nodes of a simulation that have the same state.
     pub(super) fn shared(self, hooks: &Hooks) -> Self {
         Self { content: hooks.same(self.root(), || self.content) }

@@ -1,37 +1,30 @@
 //! Records the effects of final blocks in the books of accounts and banks.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::chain::game::{Movement, MovementKind};
 use bitcraps_protocol::chain::{
-    Body, Cause, Effects, Operation, Slot, State, TableEffect, TableId, rules,
+    Cause, Effects, Operation, Slot, State, TableEffect, TableId, rules,
 };
 use bitcraps_protocol::craps::{Chips, Player, RollResult, Settlement, TableEvent};
 use bitcraps_protocol::event::Position;
 use bitcraps_protocol::identity::PeerId;
 use bitcraps_protocol::wire::encode;
-use redb::{ReadableTable as _, ReadableTableMetadata as _, Table, WriteTransaction};
+use redb::{Table, WriteTransaction};
 
 use super::HistoryError;
 use super::activity::{Activity, ActivityKind};
-use super::entry::{Book, Entry, EntryKind, Owner, Session};
+use super::buffer::{RowBuffer, RowCache, Seat};
+use super::entry::{Entry, EntryKind, Owner, Session};
 use super::replay::Executed;
-use super::store::{
-    ACTIVITY, AT_TABLES, BOOKS, CHECKPOINTS, Coverage, ENTRIES, ROLLS, SEATS, SESSIONS, stored,
-};
+use super::store::{ACTIVITY, CHECKPOINTS, Coverage, ROLLS};
 
 pub(super) struct BatchWriter<'t> {
-    books: Table<'t, &'static [u8], &'static [u8]>,
-    entries: Table<'t, (u32, u64), &'static [u8]>,
-    at_tables: Table<'t, (u32, u32, u64), ()>,
-    sessions: Table<'t, (u32, u64), &'static [u8]>,
-    seats: Table<'t, (u32, u32), u64>,
+    rows: RowBuffer<'t>,
     rolls: Table<'t, (u32, u64), u64>,
     checkpoints: Table<'t, u64, u64>,
     activity: Table<'t, u64, &'static [u8]>,
-    /// The books touched by this batch, written back when it finishes.
-    open: BTreeMap<Owner, Book>,
     facts: Option<Coverage>,
 }
 
@@ -52,7 +45,7 @@ impl Owner {
     }
 
     /// Returns the table number in a bank's key.
-    fn bank(key: &[u8]) -> Option<u32> {
+    pub(super) fn bank(key: &[u8]) -> Option<u32> {
         match key {
             [1, table @ ..] => Some(u32::from_be_bytes(table.try_into().ok()?)),
             _ => None,
@@ -61,27 +54,28 @@ impl Owner {
 }
 
 impl<'t> BatchWriter<'t> {
-    pub(super) fn open(writing: &'t WriteTransaction) -> Result<Self, HistoryError> {
+    pub(super) fn open(
+        writing: &'t WriteTransaction,
+        cache: &'t mut RowCache,
+    ) -> Result<Self, HistoryError> {
         Ok(Self {
-            books: writing.open_table(BOOKS)?,
-            entries: writing.open_table(ENTRIES)?,
-            at_tables: writing.open_table(AT_TABLES)?,
-            sessions: writing.open_table(SESSIONS)?,
-            seats: writing.open_table(SEATS)?,
+            rows: RowBuffer::open(writing, cache)?,
             rolls: writing.open_table(ROLLS)?,
             checkpoints: writing.open_table(CHECKPOINTS)?,
             activity: writing.open_table(ACTIVITY)?,
-            open: BTreeMap::new(),
             facts: None,
         })
     }
 
-    /// Writes the totals. Returns the new coverage, if it changed.
+    /// Writes the buffered rows. Returns the new coverage, if it changed.
     pub(super) fn finish(mut self) -> Result<Option<Coverage>, HistoryError> {
-        for (owner, book) in std::mem::take(&mut self.open) {
-            self.books.insert(&*owner.key(), &*encode(&book))?;
-        }
+        self.rows.flush()?;
         Ok(self.facts)
+    }
+
+    /// Returns the number of entries in memory.
+    pub(super) const fn buffered(&self) -> usize {
+        self.rows.entries()
     }
 
     /// Sets the coverage as of this batch.
@@ -113,16 +107,11 @@ impl<'t> BatchWriter<'t> {
         }
         for (id, entry) in state.tables() {
             let owner = Owner::Bank(id.0);
-            self.book(owner)?.table = Some((entry.owner, entry.name.to_string()));
+            self.rows.book(owner)?.table = Some((entry.owner, entry.name.to_string()));
             self.carry(at, owner, id.0, entry.table.funds(), missing)?;
         }
-        let mut closed = Vec::new();
-        for book in self.books.range(&[1][..]..)? {
-            let bank = Owner::bank(book?.0.value()).map(TableId);
-            closed.extend(bank.filter(|id| state.table(*id).is_none()));
-        }
-        for id in closed {
-            self.carry(at, Owner::Bank(id.0), id.0, Chips::ZERO, missing)?;
+        for id in self.rows.banks()?.into_iter().filter(|id| state.table(TableId(*id)).is_none()) {
+            self.carry(at, Owner::Bank(id), id, Chips::ZERO, missing)?;
         }
         if missing.is_some() {
             self.log(at, vec![Activity::new(ActivityKind::Missed)])?;
@@ -138,7 +127,7 @@ impl<'t> BatchWriter<'t> {
         now: Chips,
         missing: Option<(u64, u64)>,
     ) -> Result<(), HistoryError> {
-        match difference(self.book(owner)?.balance, now) {
+        match difference(self.rows.book(owner)?.balance, now) {
             0 => Ok(()),
             change => self.note(at, owner, table, change, EntryKind::Carried { missing }),
         }
@@ -149,7 +138,7 @@ impl<'t> BatchWriter<'t> {
         let mut taken = BTreeSet::new();
         for (id, entry) in state.tables() {
             for seat in entry.table.seats() {
-                let book = self.book(Owner::Account(PeerId(seat.player.0)))?.id;
+                let book = self.rows.book(Owner::Account(PeerId(seat.player.0)))?.id;
                 taken.insert((id.0, book));
                 self.sit(at, id.0, PeerId(seat.player.0), false)?;
                 self.change_session((id.0, book), |session| {
@@ -158,27 +147,21 @@ impl<'t> BatchWriter<'t> {
                 })?;
             }
         }
-        let mut free = Vec::new();
-        for seat in self.seats.range(..)? {
-            let seat = seat?.0.value();
-            free.extend((!taken.contains(&seat)).then_some(seat));
-        }
-        for seat in free {
+        let seats = self.rows.seats((0, 0), (u32::MAX, u32::MAX))?;
+        for seat in seats.into_iter().filter(|seat| !taken.contains(seat)) {
             self.change_session(seat, |session| session.whole = false)?;
-            self.leave(at, seat)?;
+            self.rows.free_seat(seat, at.time)?;
         }
         Ok(())
     }
 
     /// Records the effects of a block. `state` is the state after it.
     pub(super) fn block(&mut self, executed: &Executed, state: &State) -> Result<(), HistoryError> {
-        let Executed { decided, effects, rules } = executed;
+        let Executed { decided, body, effects, rules } = executed;
         let header = &decided.block.header;
-        let body = Body::of(header, &decided.block.body);
-        let body = body.ok_or(HistoryError::Journal("a final block has no body".into()))?;
         let at = Stamp { height: header.height.0, time: header.time.as_millis() };
         let is_hosted = state.council().is_some_and(|it| it.rules >= rules::HOSTED);
-        let (mut at_tables, mut log) = (BTreeSet::new(), Vec::new());
+        let (mut at_tables, mut log) = (Vec::new(), Vec::new());
         let settlements = effects.settled.iter().zip(&effects.settlements);
         for (index, ((id, ..), (settlement, bank))) in settlements.enumerate() {
             let rules = rules.get(id).ok_or(HistoryError::Damaged("a table has no rules"))?;
@@ -202,7 +185,7 @@ impl<'t> BatchWriter<'t> {
                 self.movement(at, movement)?;
             }
             // The balance already includes the chips that the table's upkeep then returned.
-            let change = difference(self.book(Owner::Account(*sender))?.balance, *balance)
+            let change = difference(self.rows.book(Owner::Account(*sender))?.balance, *balance)
                 - credited_to(*sender, caused);
             at_tables.extend(operation.place().map(|(id, _)| (id, *sender)));
             // A hosted table winds down, and reports its closing as an effect.
@@ -223,8 +206,10 @@ impl<'t> BatchWriter<'t> {
         at_tables.extend(
             log.iter().filter(released).filter_map(|it| Some((TableId(it.table?), it.player?))),
         );
-        for (id, player) in at_tables {
-            self.follow_seat(at, id, player, state)?;
+        at_tables.sort_unstable();
+        at_tables.dedup();
+        for players in at_tables.chunk_by(|one, other| one.0 == other.0) {
+            self.follow_seats(at, players, state)?;
         }
         self.log(at, log)
     }
@@ -278,11 +263,8 @@ impl<'t> BatchWriter<'t> {
     ) -> Result<(), HistoryError> {
         self.note(at, Owner::Bank(table), table, -bank, EntryKind::Closed)?;
         self.note(at, Owner::Account(owner), table, bank, EntryKind::Closed)?;
-        let mut seats = Vec::new();
-        for seat in self.seats.range((table, 0)..=(table, u32::MAX))? {
-            seats.push(seat?.0.value());
-        }
-        seats.into_iter().try_for_each(|seat| self.leave(at, seat))
+        let seats = self.rows.seats((table, 0), (table, u32::MAX))?;
+        seats.into_iter().try_for_each(|seat| self.rows.free_seat(seat, at.time))
     }
 
     /// Records the chips that a game operation moved.
@@ -321,18 +303,18 @@ impl<'t> BatchWriter<'t> {
             let credited = bets.iter().map(|bet| i128::from(bet.credited.0)).sum();
             let what = EntryKind::Rolled { round, dice, bets };
             self.note(at, Owner::Account(peer), id.0, credited, what)?;
-            let book = self.book(Owner::Account(peer))?.id;
+            let book = self.rows.book(Owner::Account(peer))?.id;
             self.change_session((id.0, book), |session| session.rolls += 1)?;
         }
 
         let own = Owner::Bank(id.0);
         let drawn = i128::from(settlement.drawn.0);
-        let change = difference(self.book(own)?.balance, bank) + drawn;
+        let change = difference(self.rows.book(own)?.balance, bank) + drawn;
         if !settlement.resolved.is_empty() || change != 0 {
             self.note(at, own, id.0, change, EntryKind::Rolled { round, dice, bets: Vec::new() })?;
         }
         if drawn > 0 {
-            let owner = self.book(own)?.table.as_ref().map(|(owner, _)| *owner);
+            let owner = self.rows.book(own)?.table.as_ref().map(|(owner, _)| *owner);
             let owner = owner.ok_or(HistoryError::Damaged("a bank has no owner"))?;
             self.note(at, own, id.0, -drawn, EntryKind::Drew)?;
             self.note(at, Owner::Account(owner), id.0, drawn, EntryKind::Drew)?;
@@ -363,7 +345,7 @@ impl<'t> BatchWriter<'t> {
             }
             Operation::OpenTable { name, .. } => {
                 let table = opened.map_or(0, |id| id.0);
-                self.book(Owner::Bank(table))?.table = Some((sender, name.to_string()));
+                self.rows.book(Owner::Bank(table))?.table = Some((sender, name.to_string()));
                 self.note(at, Owner::Bank(table), table, -change, EntryKind::Opened)?;
                 self.note(at, own, table, change, EntryKind::Opened)
             }
@@ -411,7 +393,7 @@ impl<'t> BatchWriter<'t> {
         change: i128,
         what: EntryKind,
     ) -> Result<(), HistoryError> {
-        let book = self.book(owner)?;
+        let book = self.rows.book(owner)?;
         let balance = u64::try_from(i128::from(book.balance.0) + change);
         let balance = balance.map_err(|_| HistoryError::Damaged("a balance is out of range"))?;
         book.balance = Chips(balance);
@@ -426,33 +408,8 @@ impl<'t> BatchWriter<'t> {
         };
         let Stamp { height, time } = at;
         let entry = Entry { height, time, table, session, change, balance, what };
-        self.entries.insert((id, number), &*encode(&entry))?;
-        if table > 0 {
-            self.at_tables.insert((id, table, number), ())?;
-        }
+        self.rows.add_entry(id, number, &entry);
         Ok(())
-    }
-
-    /// Returns the book of `owner`, creating it if needed.
-    fn book(&mut self, owner: Owner) -> Result<&mut Book, HistoryError> {
-        if !self.open.contains_key(&owner) {
-            let book = self.books.get(&*owner.key())?.map(|bytes| stored::<Book>(bytes.value()));
-            let book = match book.transpose()? {
-                Some(book) => book,
-                None => {
-                    let id = self.books.len()?;
-                    let id = u32::try_from(id)
-                        .map_err(|_| HistoryError::Damaged("there are too many books"))?;
-                    let (balance, entries, sessions) = (Chips::ZERO, 0, 0);
-                    let book = Book { id, balance, entries, sessions, table: None };
-                    // Insert it now to reserve its id.
-                    self.books.insert(&*owner.key(), &*encode(&book))?;
-                    book
-                }
-            };
-            self.open.insert(owner, book);
-        }
-        Ok(self.open.get_mut(&owner).expect("just inserted"))
     }
 
     /// Starts a session, unless the player already has one at this table.
@@ -463,14 +420,14 @@ impl<'t> BatchWriter<'t> {
         player: PeerId,
         whole: bool,
     ) -> Result<(), HistoryError> {
-        let book = self.book(Owner::Account(player))?;
+        let book = self.rows.book(Owner::Account(player))?;
         let seat = (table, book.id);
-        if self.seats.get(seat)?.is_some() {
+        if self.rows.session(seat)?.is_some() {
             return Ok(());
         }
-        let book = self.book(Owner::Account(player))?;
+        let book = self.rows.book(Owner::Account(player))?;
         book.sessions += 1;
-        let (id, number) = (book.id, book.sessions);
+        let number = book.sessions;
         let session = Session {
             table,
             begun: at.time,
@@ -480,50 +437,44 @@ impl<'t> BatchWriter<'t> {
             change: 0,
             up: Chips::ZERO,
         };
-        self.seats.insert(seat, number)?;
-        self.sessions.insert((id, number), &*encode(&session))?;
-        Ok(())
+        self.rows.take_seat(seat, number, session)
     }
 
     /// Updates the active session at a seat and returns its number, or 0 if there is none.
     fn change_session(
         &mut self,
-        seat: (u32, u32),
+        seat: Seat,
         change: impl FnOnce(&mut Session),
     ) -> Result<u64, HistoryError> {
-        let Some(number) = self.seats.get(seat)?.map(|number| number.value()) else { return Ok(0) };
-        let key = (seat.1, number);
-        let session = self.sessions.get(key)?.map(|bytes| stored::<Session>(bytes.value()));
-        let mut session = session.ok_or(HistoryError::Damaged("a seat's session is missing"))??;
-        change(&mut session);
-        self.sessions.insert(key, &*encode(&session))?;
+        let Some((number, session)) = self.rows.session(seat)? else { return Ok(0) };
+        change(session);
         Ok(number)
     }
 
-    fn leave(&mut self, at: Stamp, seat: (u32, u32)) -> Result<(), HistoryError> {
-        self.change_session(seat, |session| {
-            session.ended = Some(at.time);
-            session.up = Chips::ZERO;
-        })?;
-        self.seats.remove(seat)?;
-        Ok(())
-    }
-
-    /// Updates or ends a player's session after an action at the table or a settled roll.
-    fn follow_seat(
+    /// Updates or ends sessions after actions at a table or a settled roll. `players` are of one
+    /// table and sorted, like its bets, so that one pass over those suffices.
+    fn follow_seats(
         &mut self,
         at: Stamp,
-        id: TableId,
-        player: PeerId,
+        players: &[(TableId, PeerId)],
         state: &State,
     ) -> Result<(), HistoryError> {
-        let seat = (id.0, self.book(Owner::Account(player))?.id);
-        let seats = state.table(id).map(|entry| entry.table.seats()).unwrap_or_default();
-        if seats.iter().any(|seat| seat.player.0 == player.0) {
-            let up = up(state, id, player);
-            return self.change_session(seat, |session| session.up = up).map(drop);
+        let table = players.first().and_then(|(id, _)| state.table(*id)).map(|it| &it.table);
+        let seats = table.map(|table| table.seats()).unwrap_or_default();
+        let mut bets = table.into_iter().flat_map(|table| table.bets()).peekable();
+        for &(id, player) in players {
+            let mut up = 0;
+            while let Some((whose, _, stake)) = bets.next_if(|(whose, ..)| whose.0 <= player.0) {
+                up += if whose.0 == player.0 { stake.0 } else { 0 };
+            }
+            let seat = (id.0, self.rows.book(Owner::Account(player))?.id);
+            if seats.iter().any(|seat| seat.player.0 == player.0) {
+                self.change_session(seat, |session| session.up = Chips(up))?;
+            } else {
+                self.rows.free_seat(seat, at.time)?;
+            }
         }
-        self.leave(at, seat)
+        Ok(())
     }
 }
 

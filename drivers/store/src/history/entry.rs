@@ -5,7 +5,7 @@ use bitcraps_protocol::identity::PeerId;
 use serde::{Deserialize, Serialize};
 
 /// The owner of a book.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Owner {
     /// An account.
     Account(PeerId),

@@ -1,15 +1,17 @@
 //! An index of the effects of final blocks on accounts, table banks, rolls and games.
 //!
-//! A background thread tails the journal, re-executes the blocks (`replay`), and writes their
-//! effects (`books`) to a database in the data directory (`store`), so indexing never delays the
-//! node's thread or a vote. A damaged database is rebuilt from the blocks, as far back
-//! as the journal has them. The effect of missing blocks is recorded as one sum per account, so
-//! that an account's entries always add up to its balance.
+//! A background thread (`indexing`) tails the journal, re-executes the blocks (`replay`), and writes
+//! their effects (`books`) in batches (`buffer`) to a database in the data directory (`store`), so
+//! indexing never delays the node's thread or a vote. A damaged database is rebuilt from the
+//! blocks, as far back as the journal has them. The effect of missing blocks is recorded as one sum
+//! per account, so that an account's entries always add up to its balance.
 
 mod activity;
 mod books;
+mod buffer;
 mod entry;
 mod error;
+mod indexing;
 mod last;
 mod pages;
 mod past;
@@ -23,7 +25,7 @@ mod tests;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
+use std::sync::mpsc::{Receiver, Sender, channel};
 use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
 
@@ -36,22 +38,15 @@ use crate::journal::{self, Follower};
 pub use activity::{Activity, ActivityKind, ActivityPage};
 pub use entry::{Book, Entry, EntryKind, Owner, Session};
 pub use error::HistoryError;
+use indexing::Indexing;
 pub use last::{LastFinal, final_hash, last_final};
 pub use pages::{Page, Scope};
 pub use past::{Past, PastItem};
 pub use play::Played;
 pub use proofs::NoBlocks;
-use replay::{Next, Replay};
 pub use store::Coverage;
 use store::{CHECKPOINTS, Store};
 
-/// The poll interval for new blocks while no request is waiting.
-const IDLE_POLL: Duration = Duration::from_secs(2);
-/// The poll interval while a request waits for a block.
-const FAST_POLL: Duration = Duration::from_millis(5);
-const BATCH_TIME: Duration = Duration::from_millis(250);
-/// The interval between durable commits. After a crash, later batches are derived again.
-const SYNC_INTERVAL: Duration = Duration::from_secs(10);
 /// How long a request waits for the newest blocks. The thread has low priority, so a few blocks
 /// can take seconds on a busy machine. Even with a following wait for a transaction, this stays
 /// below the client's timeout.
@@ -74,13 +69,6 @@ struct Waiter {
     height: u64,
     until: Instant,
     reply: oneshot::Sender<()>,
-}
-
-/// The state of the indexing thread that outlasts a rebuild.
-struct Progress {
-    waiting: Vec<Waiter>,
-    /// Whether a rebuild is under way. If that fails too, another would not help.
-    is_rebuilding: bool,
 }
 
 /// Owns the indexing thread, and stops it on drop.
@@ -156,12 +144,12 @@ impl History {
     /// Indexes the journal until the node stops.
     fn run(&self, incoming: &Receiver<Waiter>) {
         lower_thread_priority();
-        let mut progress = Progress { waiting: Vec::new(), is_rebuilding: false };
+        let mut indexing = Indexing::new(self, incoming);
         let mut opened = self.store.open();
-        while let Err(error) = opened.and_then(|()| self.follow(incoming, &mut progress)) {
-            if error.is_damage() && !progress.is_rebuilding && self.store.rebuilds() < MAX_REBUILDS
+        while let Err(error) = opened.and_then(|()| indexing.follow()) {
+            if error.is_damage() && !indexing.is_rebuilding && self.store.rebuilds() < MAX_REBUILDS
             {
-                progress.is_rebuilding = true;
+                indexing.is_rebuilding = true;
                 opened = self.store.replace(&error);
                 continue;
             }
@@ -174,48 +162,6 @@ impl History {
             break;
         }
         self.store.close();
-    }
-
-    fn follow(
-        &self,
-        incoming: &Receiver<Waiter>,
-        progress: &mut Progress,
-    ) -> Result<(), HistoryError> {
-        let mut facts = self.store.facts()?;
-        let beginning = self.beginning(facts)?;
-        let mut replay = Replay::new(&self.journal, &self.genesis, beginning);
-        let Progress { waiting, is_rebuilding } = progress;
-        let (mut durable_at, mut is_durable) = (Instant::now(), true);
-        while !self.is_stopped.load(Ordering::Relaxed) {
-            self.store.check_reads()?;
-            let before = facts;
-            let durable = Instant::now() >= durable_at;
-            let is_all = self.write_batch(&mut replay, &mut facts, durable)?;
-            *is_rebuilding &= !is_all;
-            if facts != before {
-                is_durable = durable;
-                if durable {
-                    durable_at = Instant::now() + SYNC_INTERVAL;
-                }
-            }
-            let (height, now) = (facts.map_or(0, |facts| facts.height), Instant::now());
-            for waiter in waiting.extract_if(.., |it| height >= it.height || now >= it.until) {
-                // Fails only if the request was cancelled.
-                let _ = waiter.reply.send(());
-            }
-            let timeout = match (is_all, waiting.is_empty()) {
-                (true, true) => IDLE_POLL,
-                (true, false) => FAST_POLL,
-                (false, _) => Duration::ZERO,
-            };
-            match incoming.recv_timeout(timeout) {
-                Ok(waiter) => waiting.push(waiter),
-                Err(RecvTimeoutError::Timeout) => {}
-                Err(RecvTimeoutError::Disconnected) => break,
-            }
-            waiting.extend(incoming.try_iter());
-        }
-        if is_durable { Ok(()) } else { self.store.write(true, |_| Ok(())) }
     }
 
     /// Returns the position to resume from: the newest indexed checkpoint, if it still exists.
@@ -237,80 +183,5 @@ impl History {
             let (height, position) = (height.value(), Position(position.value()));
             Ok(Follower::has(&self.journal, position).then_some((height, position)))
         })
-    }
-
-    /// Indexes one batch from the journal. Returns whether it reached the end.
-    fn write_batch(
-        &self,
-        replay: &mut Replay,
-        facts: &mut Option<Coverage>,
-        durable: bool,
-    ) -> Result<bool, HistoryError> {
-        let until = Instant::now() + BATCH_TIME;
-        let Some(first) = self.next_unindexed(replay, *facts)? else { return Ok(true) };
-        let (reached, is_all) = self.store.write(durable, |writer| {
-            let (mut reached, mut next) = (*facts, first);
-            loop {
-                match &next {
-                    Next::Checkpoint(height, position) => writer.checkpoint(*height, *position)?,
-                    Next::State { slot, fetched } => {
-                        let height = slot.height.0;
-                        let missing = match reached {
-                            Some(facts) => Some((facts.height + 1, height)),
-                            None => (height > 0).then_some((1, height)),
-                        };
-                        writer.carry_in(replay.state(), *slot, missing)?;
-                        let (network, since) = (self.store.network(), slot.time.as_millis());
-                        let facts =
-                            reached.get_or_insert(Coverage::new(network, height, since, *fetched));
-                        facts.height = height;
-                    }
-                    Next::Block(executed) => {
-                        writer.block(executed, replay.state())?;
-                        if let Some(facts) = &mut reached {
-                            facts.height = executed.decided.block.header.height.0;
-                        }
-                    }
-                }
-                let is_over = Instant::now() >= until || self.is_stopped.load(Ordering::Relaxed);
-                let item = if is_over { None } else { self.next_unindexed(replay, reached)? };
-                match item {
-                    Some(item) => next = item,
-                    None => {
-                        if let Some(facts) = reached {
-                            writer.set_coverage(facts);
-                        }
-                        return Ok((reached, !is_over));
-                    }
-                }
-            }
-        })?;
-        *facts = reached;
-        Ok(is_all)
-    }
-
-    /// Returns the next item in the journal that is not indexed yet.
-    fn next_unindexed(
-        &self,
-        replay: &mut Replay,
-        facts: Option<Coverage>,
-    ) -> Result<Option<Next>, HistoryError> {
-        let height = facts.map(|facts| facts.height);
-        while let Some(next) = replay.next()? {
-            let is_new = match &next {
-                Next::Checkpoint(..) => true,
-                Next::State { slot, .. } => height.is_none_or(|height| slot.height.0 > height),
-                Next::Block(executed) => {
-                    height.is_none_or(|height| executed.decided.block.header.height.0 > height)
-                }
-            };
-            if is_new {
-                return Ok(Some(next));
-            }
-            if self.is_stopped.load(Ordering::Relaxed) {
-                break;
-            }
-        }
-        Ok(None)
     }
 }

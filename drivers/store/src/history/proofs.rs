@@ -54,7 +54,7 @@ impl History {
         let mut rolls = Rolls::new(validators);
         let until = Instant::now() + PROOF_TIMEOUT;
         let mut why = NoReceipt::Unknown;
-        while let Some(next) = replay.next()? {
+        while let Some(next) = replay.next_unchecked()? {
             match next {
                 Next::State { slot, .. } if slot.height.0 >= height && rolls.is_empty() => {
                     return Ok(Err(NoBlocks::Removed(height)));
@@ -71,6 +71,7 @@ impl History {
                         }
                         continue;
                     }
+                    replay.check()?;
                     let finalization = decided.finalization.as_ref();
                     rolls.note(header, &decided.block.body, finalization, replay.state());
                     match rolls.material(table, round) {

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use bitcraps_protocol::block::{BlockHash, Header, Height};
-use bitcraps_protocol::chain::{Chain, Effects, Genesis, Slot, State, TableId};
+use bitcraps_protocol::chain::{Body, Effects, Genesis, Invalid, Replica, Slot, State, TableId};
 use bitcraps_protocol::consensus::Decided;
 use bitcraps_protocol::craps::Rules;
 use bitcraps_protocol::event::{Label, Position, Record};
@@ -20,7 +20,7 @@ const LATER_CHECKPOINTS: u32 = 2;
 /// Executes a journal's final blocks, starting from a state in the journal.
 pub(super) struct Replay {
     directory: PathBuf,
-    chain: Chain,
+    replica: Replica,
     follower: Follower,
     beginnings: Beginnings,
     /// A record to process after the last returned state.
@@ -45,8 +45,9 @@ pub(super) enum Next {
 /// A final block and its effects.
 pub(super) struct Executed {
     pub(super) decided: Decided,
+    pub(super) body: Body,
     pub(super) effects: Effects,
-    /// The rules of the tables that had a pending roll before the block.
+    /// The rules of the tables that had a pending roll before the block, if it has coins.
     pub(super) rules: BTreeMap<TableId, Rules>,
 }
 
@@ -64,7 +65,7 @@ impl Replay {
     pub(super) fn new(directory: &Path, genesis: &Genesis, position: Position) -> Self {
         Self {
             directory: directory.to_owned(),
-            chain: Chain::new(genesis),
+            replica: Replica::new(genesis),
             follower: Follower::new(directory, position),
             beginnings: Beginnings::default(),
             held: None,
@@ -72,13 +73,25 @@ impl Replay {
         }
     }
 
-    /// Returns the state after the last item.
-    pub(super) fn state(&self) -> &State {
-        self.chain.state()
+    /// Returns the state after the last item. Its root and proofs are valid only once it is checked.
+    pub(super) const fn state(&self) -> &State {
+        self.replica.state()
     }
 
     /// Returns the next item, or `None` if the node has not written it yet.
     pub(super) fn next(&mut self) -> Result<Option<Next>, HistoryError> {
+        let next = self.next_unchecked()?;
+        self.check()?;
+        Ok(next)
+    }
+
+    /// Compares the state root with the last block's header, which confirms all items so far.
+    pub(super) fn check(&mut self) -> Result<(), HistoryError> {
+        self.replica.check_root().map_err(|why| invalid(self.replica.slot().height, &why))
+    }
+
+    /// Like [`next`](Self::next), but the item must not be published before a [`check`](Self::check).
+    pub(super) fn next_unchecked(&mut self) -> Result<Option<Next>, HistoryError> {
         loop {
             let next = match self.held.take() {
                 Some(held) => Some(held),
@@ -88,7 +101,7 @@ impl Replay {
             let before = self.beginnings.newest();
             self.beginnings.note(position, record.label);
             let newest = self.beginnings.newest();
-            let at = self.chain.finalized().1.height;
+            let at = self.replica.slot().height;
             match record.label {
                 Label::Block(height) if height == at.next() => {
                     if !self.began {
@@ -101,7 +114,8 @@ impl Replay {
                     match find_state(&self.directory, position)? {
                         Found::State(found) => {
                             let (header, state) = *found;
-                            self.chain.adopt(header.hash(), slot(&header), state);
+                            self.check()?;
+                            self.replica.adopt(&header, state);
                             return Ok(Some(self.begin(!follows)));
                         }
                         Found::Never => {}
@@ -123,7 +137,7 @@ impl Replay {
 
     fn begin(&mut self, fetched: bool) -> Next {
         self.began = true;
-        Next::State { slot: self.chain.finalized().1, fetched }
+        Next::State { slot: self.replica.slot(), fetched }
     }
 
     fn execute(&mut self, record: &Record) -> Result<Executed, HistoryError> {
@@ -133,18 +147,17 @@ impl Replay {
             ));
         };
         let header = &decided.block.header;
-        let state = self.chain.state();
-        let rolling =
-            state.meta().pending.iter().filter_map(|roll| {
-                Some((roll.table, state.table(roll.table)?.table.rules().clone()))
-            });
+        // A settlement may close its table, so the rules are read first. A body begins with its
+        // number of coins.
+        let (state, has_coins) = (self.replica.state(), decided.block.body.first() != Some(&0));
+        let pending = if has_coins { &state.meta().pending[..] } else { &[] };
+        let rolling = pending
+            .iter()
+            .filter_map(|roll| Some((roll.table, state.table(roll.table)?.table.rules().clone())));
         let rules = rolling.collect();
-        self.chain.replay(header, &decided.block.body).map_err(|invalid| {
-            let height = header.height;
-            HistoryError::Journal(format!("block {height} in the journal is invalid: {invalid}"))
-        })?;
-        let effects = self.chain.finalize(&header.hash()).effects;
-        Ok(Executed { decided, effects, rules })
+        let executed = self.replica.execute(header, &decided.block.body);
+        let (body, effects) = executed.map_err(|why| invalid(header.height, &why))?;
+        Ok(Executed { decided, body, effects, rules })
     }
 }
 
@@ -181,6 +194,6 @@ fn find_state(directory: &Path, position: Position) -> Result<Found, HistoryErro
     Ok(Found::NotYet)
 }
 
-fn slot(header: &Header) -> Slot {
-    Slot { view: header.view, height: header.height, time: header.time }
+fn invalid(height: Height, why: &Invalid) -> HistoryError {
+    HistoryError::Journal(format!("block {height} in the journal is invalid: {why}"))
 }

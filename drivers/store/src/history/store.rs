@@ -17,6 +17,7 @@ use serde::{Deserialize, Serialize};
 
 use super::HistoryError;
 use super::books::BatchWriter;
+use super::buffer::RowCache;
 
 pub(super) const FILE: &str = "history.redb";
 /// A replaced file. It may hold the only record of pruned blocks.
@@ -196,6 +197,7 @@ impl Store {
     pub(super) fn write<T>(
         &self,
         durable: bool,
+        cache: &mut RowCache,
         write: impl FnOnce(&mut BatchWriter<'_>) -> Result<T, HistoryError>,
     ) -> Result<T, HistoryError> {
         let database = self.database.read().unwrap_or_else(PoisonError::into_inner);
@@ -206,7 +208,7 @@ impl Store {
             writing.set_durability(durability)?;
             // Avoids a scan of the whole file after a crash.
             writing.set_quick_repair(durable);
-            let mut writer = BatchWriter::open(&writing)?;
+            let mut writer = BatchWriter::open(&writing, cache)?;
             let written = write(&mut writer)?;
             let facts = writer.finish()?;
             if let Some(facts) = facts {

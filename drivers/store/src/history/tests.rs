@@ -6,11 +6,12 @@ use std::fs;
 
 use bitcraps_protocol::chain::game::{Claim, GameOperation, InvitationTerms};
 use bitcraps_protocol::chain::{
-    Operation, TableAction, TableId, Transaction, ValidatorCard, rules,
+    Invalid, Operation, Replica, TableAction, TableId, Transaction, ValidatorCard, rules,
 };
 use bitcraps_protocol::craps::{Bet, Chips, Phase, Round, Rules};
 use bitcraps_protocol::event::{Action, Command, Event, Notice};
 use bitcraps_protocol::identity::{Address, Keypair, PeerId, ProofOfWork};
+use bitcraps_protocol::journal::Entry as JournalEntry;
 use bitcraps_protocol::ledger::Nonce;
 use bitcraps_protocol::node::{Config, Node, Setup, SnapshotConfig};
 use bitcraps_protocol::receipt::{Asked, Trust};
@@ -18,6 +19,7 @@ use bitcraps_protocol::rng::Rng;
 use bitcraps_protocol::time::{BlockTime, Time};
 use bitcraps_protocol::wire::Text;
 
+use super::indexing::FAST_POLL;
 use super::*;
 use crate::journal::{Journal, Origin, Recovery};
 
@@ -212,6 +214,11 @@ impl World {
                 assert_eq!(i128::from(entry.balance.0), sum, "{owner:?}: {entry:?}");
             }
             assert_eq!(sum, i128::from(balance.0));
+            for session in page.sessions.iter().filter(|it| it.ended.is_none()) {
+                let bets = state.table(TableId(session.table)).unwrap().table.bets();
+                let own = bets.filter(|(whose, ..)| Owner::Account(PeerId(whose.0)) == owner);
+                assert_eq!(session.up.0, own.map(|(.., stake)| stake.0).sum::<u64>(), "{owner:?}");
+            }
         }
     }
 }
@@ -329,6 +336,36 @@ fn counted_play_survives_a_rebuild_without_the_pruned_blocks() {
     let mut late = Played::with_stakes(0);
     keeper.history().follow_play(player, TABLE.0, 0, &mut late).unwrap();
     assert!(late.has_gap);
+}
+
+#[test]
+fn a_wrong_state_root_is_found_after_any_number_of_unchecked_blocks() {
+    let mut world = World::new();
+    world.open_table();
+    world.play(2);
+    let mut follower = Follower::new(&journal::directory(world.directory.path()), Position(0));
+    let mut blocks = Vec::new();
+    while let Some((_, record)) = follower.next().unwrap() {
+        if let Ok(JournalEntry::Decided(decided)) = JournalEntry::from_bytes(&record.bytes) {
+            blocks.push(decided.block);
+        }
+    }
+    let last = blocks.pop().unwrap();
+    let mut wrong = last.header;
+    wrong.commitments.state.0[0] ^= 1;
+    for (header, verdict) in [(last.header, Ok(())), (wrong, Err(Invalid::WrongCommitments))] {
+        let mut replica = Replica::new(&world.genesis);
+        let genesis_root = replica.state().root();
+        assert_eq!(replica.execute(&header, &last.body), Err(Invalid::UnknownParent));
+        for block in &blocks {
+            replica.execute(&block.header, &block.body).unwrap();
+        }
+        assert_eq!(replica.execute(&header, &[0; 5]), Err(Invalid::WrongBody));
+        replica.execute(&header, &last.body).unwrap();
+        assert_eq!(replica.state().root(), genesis_root, "nothing was hashed");
+        assert_eq!(replica.check_root(), verdict);
+        assert_eq!(replica.state().root(), world.node.state().root());
+    }
 }
 
 #[test]

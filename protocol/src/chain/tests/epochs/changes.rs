@@ -202,7 +202,7 @@ fn reviving_a_superseded_change_stays_valid_but_gets_no_vote() {
     let body = Body { transactions: List::new(vec![approval]).unwrap(), ..honest };
     let Chain { terms, blocks, mempool, memo, .. } = &mut epochs.chain;
     let execution = Execution::new(terms, slot, blocks.overlay(&tip.hash).unwrap());
-    let commitments = execution.run(&body, mempool, memo).unwrap().commitments;
+    let commitments = execution.run(&body, body.root(), mempool, memo).unwrap().commitments;
     let header = Header { epoch, ..epochs.net.header(tip, slot, commitments) };
     let block = Block { header, body: body.encode(), justification: Justification::default() };
     assert_eq!(epochs.chain.check(&header, &block.body), Ok(()));

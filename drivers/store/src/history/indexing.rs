@@ -1,0 +1,189 @@
+//! The loop of the indexing thread, which decides when to read the journal and when to commit.
+//!
+//! The node never wakes this thread; only a request does. The state root is compared with the
+//! newest header once per batch, before the commit.
+
+use std::sync::atomic::Ordering;
+use std::sync::mpsc::Receiver;
+use std::time::{Duration, Instant};
+
+use super::books::BatchWriter;
+use super::buffer::{MAX_ENTRIES, RowCache};
+use super::replay::{Next, Replay};
+use super::{Coverage, History, HistoryError, Waiter};
+
+/// The poll interval for new blocks while no request is waiting.
+const IDLE_POLL: Duration = Duration::from_secs(2);
+/// The poll interval while a request waits for a block.
+pub(super) const FAST_POLL: Duration = Duration::from_millis(5);
+/// The age at which a batch is cut short for a request that it satisfies.
+const MIN_BATCH_TIME: Duration = Duration::from_millis(250);
+/// The age at which a batch ends in any case.
+const MAX_BATCH_TIME: Duration = Duration::from_secs(10);
+/// The number of entries per poll from which a batch stays open for the next poll, unless a request
+/// is waiting. The larger a batch, the more entries share each written page.
+const BUSY_ENTRIES: usize = 2048;
+/// The interval between durable commits. After a crash, later batches are derived again.
+const SYNC_INTERVAL: Duration = Duration::from_secs(10);
+
+/// The state of the indexing thread that outlasts a rebuild.
+pub(super) struct Indexing<'a> {
+    history: &'a History,
+    incoming: &'a Receiver<Waiter>,
+    waiting: Vec<Waiter>,
+    /// Whether a rebuild is under way. If that fails too, another would not help.
+    pub(super) is_rebuilding: bool,
+}
+
+impl<'a> Indexing<'a> {
+    pub(super) const fn new(history: &'a History, incoming: &'a Receiver<Waiter>) -> Self {
+        Self { history, incoming, waiting: Vec::new(), is_rebuilding: false }
+    }
+
+    /// Indexes the journal until the node stops or an error occurs.
+    pub(super) fn follow(&mut self) -> Result<(), HistoryError> {
+        let History { store, journal, genesis, .. } = self.history;
+        let (mut facts, mut cache) = (store.facts()?, RowCache::default());
+        let mut replay = Replay::new(journal, genesis, self.history.beginning(facts)?);
+        let (mut durable_at, mut is_durable) = (Instant::now(), true);
+        while !self.is_stopped() {
+            store.check_reads()?;
+            let (before, began, mut is_all) = (facts, Instant::now(), true);
+            let durable = began >= durable_at;
+            if let Some(first) = self.next_unindexed(&mut replay, facts)? {
+                is_all = store.write(durable, &mut cache, |writer| {
+                    let is_all = self.fill_batch(writer, first, &mut replay, &mut facts)?;
+                    replay.check()?;
+                    Ok(is_all)
+                })?;
+            }
+            self.is_rebuilding &= !is_all;
+            if facts != before {
+                is_durable = durable;
+                if durable {
+                    durable_at = began + SYNC_INTERVAL;
+                }
+            }
+            let now = Instant::now();
+            for waiter in self.waiting.extract_if(.., |it| it.is_ready(facts, now)) {
+                // Fails only if the request was cancelled.
+                let _ = waiter.reply.send(());
+            }
+            self.wait(match (is_all, self.waiting.is_empty()) {
+                (true, true) => IDLE_POLL,
+                (true, false) => FAST_POLL,
+                (false, _) => Duration::ZERO,
+            });
+        }
+        if is_durable { Ok(()) } else { store.write(true, &mut cache, |_| Ok(())) }
+    }
+
+    /// Adds `first` and the following items to a batch. Returns whether it reached the end of the
+    /// journal.
+    fn fill_batch(
+        &mut self,
+        writer: &mut BatchWriter<'_>,
+        first: Next,
+        replay: &mut Replay,
+        facts: &mut Option<Coverage>,
+    ) -> Result<bool, HistoryError> {
+        let (began, mut next, mut polled) = (Instant::now(), Some(first), 0);
+        loop {
+            if let Some(next) = &next {
+                self.write(writer, next, replay, facts)?;
+                self.wait(Duration::ZERO);
+            } else if self.waiting.is_empty() && writer.buffered() >= polled + BUSY_ENTRIES {
+                polled = writer.buffered();
+                self.wait(IDLE_POLL);
+            } else {
+                return Ok(true);
+            }
+            let (now, is_full) = (Instant::now(), writer.buffered() >= MAX_ENTRIES);
+            let is_wanted = self.waiting.iter().any(|it| it.is_ready(*facts, now));
+            let limit = if is_wanted { MIN_BATCH_TIME } else { MAX_BATCH_TIME };
+            if is_full || now >= began + limit || self.is_stopped() {
+                return Ok(false);
+            }
+            next = self.next_unindexed(replay, *facts)?;
+        }
+    }
+
+    /// Adds one item to a batch, and advances `facts`.
+    fn write(
+        &self,
+        writer: &mut BatchWriter<'_>,
+        next: &Next,
+        replay: &Replay,
+        facts: &mut Option<Coverage>,
+    ) -> Result<(), HistoryError> {
+        match next {
+            Next::Checkpoint(height, position) => writer.checkpoint(*height, *position)?,
+            Next::State { slot, fetched } => {
+                let height = slot.height.0;
+                let missing = match facts {
+                    Some(facts) => Some((facts.height + 1, height)),
+                    None => (height > 0).then_some((1, height)),
+                };
+                writer.carry_in(replay.state(), *slot, missing)?;
+                let (network, since) = (self.history.store.network(), slot.time.as_millis());
+                facts.get_or_insert(Coverage::new(network, height, since, *fetched)).height =
+                    height;
+            }
+            Next::Block(executed) => {
+                writer.block(executed, replay.state())?;
+                if let Some(facts) = facts {
+                    facts.height = executed.decided.block.header.height.0;
+                }
+            }
+        }
+        if let Some(facts) = facts {
+            writer.set_coverage(*facts);
+        }
+        Ok(())
+    }
+
+    /// Returns the next item in the journal that is not indexed yet.
+    fn next_unindexed(
+        &self,
+        replay: &mut Replay,
+        facts: Option<Coverage>,
+    ) -> Result<Option<Next>, HistoryError> {
+        let height = facts.map(|facts| facts.height);
+        while let Some(next) = replay.next_unchecked()? {
+            let is_new = match &next {
+                Next::Checkpoint(..) => true,
+                Next::State { slot, .. } => height.is_none_or(|height| slot.height.0 > height),
+                Next::Block(executed) => {
+                    height.is_none_or(|height| executed.decided.block.header.height.0 > height)
+                }
+            };
+            if is_new {
+                return Ok(Some(next));
+            }
+            if self.is_stopped() {
+                break;
+            }
+        }
+        Ok(None)
+    }
+
+    /// Collects new requests, and sleeps for up to `timeout` if there are none.
+    fn wait(&mut self, timeout: Duration) {
+        // The request that announced the stop may have been collected already.
+        if !timeout.is_zero() && !self.is_stopped() {
+            self.waiting.extend(self.incoming.recv_timeout(timeout).ok());
+        }
+        self.waiting.extend(self.incoming.try_iter());
+    }
+
+    fn is_stopped(&self) -> bool {
+        self.history.is_stopped.load(Ordering::Relaxed)
+    }
+}
+
+impl Waiter {
+    /// Returns whether its block is within `facts`, or its time is up.
+    fn is_ready(&self, facts: Option<Coverage>, now: Instant) -> bool {
+        facts.map_or(0, |facts| facts.height) >= self.height || now >= self.until
+    }
+}
