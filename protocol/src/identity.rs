@@ -2,10 +2,11 @@
 //! costly to create.
 //!
 //! Every signature covers a [`Domain`] tag, the network, the epoch and the exact bytes that were
-//! sent. All code verifies with [`PeerId::verify`] (Ed25519 `verify_strict`, one signature at a
+//! sent. All code verifies as [`PeerId::verify`] does (Ed25519 `verify_strict`, one signature at a
 //! time). Batch verification can give a different result for crafted signatures, which would let
 //! honest nodes disagree about a block.
 
+use alloc::collections::BTreeMap;
 use alloc::string::String;
 #[cfg(feature = "simulation")]
 use alloc::sync::Arc;
@@ -116,15 +117,58 @@ impl PeerId {
         bytes: &[u8],
         signature: &Signature,
     ) -> Result<(), BadSignature> {
-        let key = VerifyingKey::from_bytes(&self.0).map_err(|_| BadSignature)?;
-        let signature = ed25519_dalek::Signature::from_bytes(&signature.0);
-        key.verify_strict(&signed_bytes(domain, context, bytes), &signature)
-            .map_err(|_| BadSignature)
+        verify_strict(&self.decompress()?, &signed_bytes(domain, context, bytes), signature)
+    }
+
+    fn decompress(&self) -> Result<VerifyingKey, BadSignature> {
+        VerifyingKey::from_bytes(&self.0).map_err(|_| BadSignature)
     }
 
     /// The first eight hexadecimal digits, for display.
     pub fn short(&self) -> String {
         Hash(self.0).short()
+    }
+}
+
+fn verify_strict(
+    key: &VerifyingKey,
+    signed: &[u8],
+    signature: &Signature,
+) -> Result<(), BadSignature> {
+    let signature = ed25519_dalek::Signature::from_bytes(&signature.0);
+    key.verify_strict(signed, &signature).map_err(|_| BadSignature)
+}
+
+/// A cache of decompressed public keys, which saves about a tenth of a signature check. It holds at
+/// most 16,384 keys (about 5 MB), and never changes a verdict.
+#[derive(Debug, Default)]
+pub struct KeyCache(BTreeMap<PeerId, VerifyingKey>);
+
+impl KeyCache {
+    const KEYS: usize = if cfg!(test) { 4 } else { 16_384 };
+
+    /// Like [`PeerId::verify`].
+    pub(crate) fn verify(
+        &mut self,
+        peer: &PeerId,
+        domain: Domain,
+        context: &Context,
+        bytes: &[u8],
+        signature: &Signature,
+    ) -> Result<(), BadSignature> {
+        let signed = signed_bytes(domain, context, bytes);
+        if let Some(key) = self.0.get(peer) {
+            return verify_strict(key, &signed, signature);
+        }
+        let key = peer.decompress()?;
+        verify_strict(&key, &signed, signature)?;
+        if self.0.len() >= Self::KEYS {
+            // Keys are uniformly distributed, so evicting the next one is random eviction.
+            let victim = self.0.range(peer..).chain(&self.0).next().map(|(victim, _)| *victim);
+            victim.and_then(|victim| self.0.remove(&victim));
+        }
+        self.0.insert(*peer, key);
+        Ok(())
     }
 }
 
@@ -375,5 +419,21 @@ mod tests {
     fn derived_secrets_differ_by_label() {
         let key = Keypair::from_seed([3; 32]);
         assert_ne!(*key.derive("bitcraps test a"), *key.derive("bitcraps test b"));
+    }
+
+    #[test]
+    fn the_key_cache_is_bounded_and_changes_no_verdict() {
+        let context = Context { network: Hash([7; 32]), epoch: Epoch(0) };
+        let mut cache = KeyCache::default();
+        for seed in 0..12 {
+            let keypair = Keypair::from_seed([seed; 32]);
+            let signature = keypair.sign(Domain::Vote, &context, b"yes");
+            let verdicts = [&b"no"[..], b"yes", b"no", b"yes"].map(|bytes| {
+                cache.verify(&keypair.peer(), Domain::Vote, &context, bytes, &signature).is_ok()
+            });
+            assert_eq!(verdicts, [false, true, false, true]);
+            assert!(cache.0.contains_key(&keypair.peer()));
+        }
+        assert_eq!(cache.0.len(), KeyCache::KEYS);
     }
 }

@@ -56,6 +56,9 @@
 //! later than `now`. The same seed and the same timed events always produce the same actions, on
 //! any platform.
 //!
+//! A driver with threads can move signature checks and snapshots off the node's thread: see
+//! [`Node::enable_offloading`](node::Node::enable_offloading).
+//!
 //! # Overview
 //!
 //! * [`event`] defines everything that a driver exchanges with the core; [`node`] assembles the

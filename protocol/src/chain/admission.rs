@@ -102,9 +102,10 @@ impl Chain {
         self.mempool.weight_of(peer)
     }
 
-    /// Whether more executable transactions are pending than the next block can take.
+    /// Whether more executable transactions are pending than the next block can take, or as many
+    /// wait for their signature checks.
     pub(crate) const fn is_congested(&self) -> bool {
-        self.mempool.is_congested()
+        self.mempool.is_congested() || self.unfinished_checks() >= super::mempool::CONGESTED
     }
 
     /// Whether a sender has a transaction for the next block that it can pay for itself.

@@ -13,6 +13,7 @@ use super::council::{Council, Proposal};
 use super::game::{Applicants, Game};
 use super::overlay::Delta;
 use super::pruning::{EmptyAccount, EmptyAccounts};
+use super::shared_map::SharedMap;
 use super::tree::{StateProof, Tree, TreeView};
 use super::{TableId, rules};
 use crate::beacon::DiceKey;
@@ -161,7 +162,7 @@ pub struct Name {
     pub since: BlockTime,
 }
 
-/// The state after the latest finalized block. Clones share their memory.
+/// The state after the latest finalized block. Clones share the memory of unchanged entries.
 #[derive(Clone, Debug)]
 pub struct State {
     content: Arc<Content>,
@@ -169,7 +170,7 @@ pub struct State {
 
 #[derive(Clone, Debug)]
 struct Content {
-    entries: BTreeMap<StateKey, StateEntry>,
+    entries: SharedMap<StateKey, StateEntry>,
     tree: Tree,
     chips: Chips,
 }
@@ -241,7 +242,7 @@ impl StateEntry {
 impl State {
     /// The empty state before genesis.
     pub(super) fn empty() -> Self {
-        Content { entries: BTreeMap::new(), tree: Tree::empty(), chips: Chips(0) }.into()
+        Content { entries: SharedMap::new(), tree: Tree::empty(), chips: Chips(0) }.into()
     }
 
     /// Builds a state from these entries; `None` if their chips do not add up to the supply.
@@ -255,7 +256,7 @@ impl State {
         let leaves = entries.iter().map(|(key, entry)| (*key, Some(entry.leaf(key)))).collect();
         let (delta, _) = TreeView { base: &tree, deltas: Vec::new() }.change(&leaves);
         tree.apply(delta);
-        Some(Content { entries, tree, chips }.into())
+        Some(Content { entries: entries.into(), tree, chips }.into())
     }
 
     /// An account, if there is one for this key.

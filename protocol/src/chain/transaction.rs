@@ -348,6 +348,22 @@ impl SignedTransaction {
         Ok(VerifiedTransaction { id: self.id(), signed: self, transaction })
     }
 
+    /// Like [`verify_by`](Self::verify_by), with a cache of public keys.
+    pub(super) fn verify_cached(
+        self,
+        hooks: &Hooks,
+        network: NetworkId,
+        keys: &mut crate::identity::KeyCache,
+    ) -> Result<VerifiedTransaction, NotAuthentic> {
+        let claimed = self.assume_verified()?;
+        let (peer, signed) = (&claimed.transaction().sender.peer, claimed.signed());
+        let (domain, context) = (Domain::Transaction, context(network));
+        hooks
+            .verify_cached(keys, peer, domain, &context, &signed.bytes, &signed.signature)
+            .map_err(|BadSignature| NotAuthentic::BadSignature)?;
+        Ok(claimed)
+    }
+
     /// Decodes a transaction whose signature this node has verified before.
     pub(super) fn assume_verified(self) -> Result<VerifiedTransaction, NotAuthentic> {
         let transaction = self.read().map_err(NotAuthentic::Malformed)?;

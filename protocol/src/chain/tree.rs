@@ -4,6 +4,7 @@
 //! buckets that it touches and their paths.
 
 use alloc::collections::BTreeMap;
+use alloc::sync::Arc;
 use alloc::vec;
 use alloc::vec::Vec;
 
@@ -25,7 +26,8 @@ const TOP: u16 = 1;
 /// The leaves and nodes of a whole state.
 #[derive(Clone, Debug)]
 pub(super) struct Tree {
-    buckets: Vec<BTreeMap<StateKey, Hash>>,
+    /// Copied on write, so that a clone is cheap.
+    buckets: Vec<Arc<BTreeMap<StateKey, Hash>>>,
     nodes: Vec<Hash>,
     indexes: BTreeMap<u16, BucketIndex>,
 }
@@ -72,7 +74,7 @@ impl Tree {
             (level, hash) = (level / 2, join(&hash, &hash));
         }
         Self {
-            buckets: vec![BTreeMap::new(); usize::from(BUCKETS)],
+            buckets: core::iter::repeat_n(Arc::default(), usize::from(BUCKETS)).collect(),
             nodes,
             indexes: BTreeMap::new(),
         }
@@ -135,7 +137,7 @@ impl Tree {
     /// Applies `delta`, which was computed on this tree.
     pub(super) fn apply(&mut self, delta: TreeDelta) {
         for (bucket, leaves) in delta.leaves {
-            merge(&mut self.buckets[usize::from(bucket)], &leaves);
+            merge(Arc::make_mut(&mut self.buckets[usize::from(bucket)]), &leaves);
             self.indexes.remove(&bucket);
         }
         self.indexes.extend(delta.indexes);
@@ -209,7 +211,7 @@ impl TreeView<'_> {
     }
 
     fn bucket(&self, bucket: u16) -> BTreeMap<StateKey, Hash> {
-        let mut whole = self.base.buckets[usize::from(bucket)].clone();
+        let mut whole = BTreeMap::clone(&self.base.buckets[usize::from(bucket)]);
         for leaves in self.deltas.iter().rev().filter_map(|delta| delta.leaves.get(&bucket)) {
             merge(&mut whole, leaves);
         }

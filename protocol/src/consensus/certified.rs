@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::pacemaker::Ending;
 use super::{Certificate, Consensus, Entry, Finalization, Notarization, ValidatorSet};
-use crate::block::{Header, Height};
+use crate::block::{BlockHash, Header, Height};
 use crate::identity::Context;
 use crate::record::Record;
 use crate::wire::List;
@@ -77,9 +77,7 @@ impl Consensus {
         if is_ahead {
             self.write_checkpoint(certified.header, false, &[]);
         }
-        for part in parts {
-            self.persist(Entry::Part(part));
-        }
+        self.persist_parts(parts);
         self.persist(Entry::Snapshot(certified.clone()));
         if is_ahead {
             let by = self.adopt(certified);
@@ -87,6 +85,18 @@ impl Consensus {
                 self.enter(by.view().next(), by, Ending::Notarized);
             }
         }
+    }
+
+    /// Journals some parts of a snapshot ahead of the rest.
+    pub(crate) fn persist_parts(&mut self, parts: Vec<Record>) {
+        for part in parts {
+            self.persist(Entry::Part(part));
+        }
+    }
+
+    /// Whether consensus still waits for the verdict on this block.
+    pub(crate) fn is_validating(&self, block: &BlockHash) -> bool {
+        self.validating == Some(*block)
     }
 
     /// Adopts a certified block as the latest finalized one. Returns its notarization.

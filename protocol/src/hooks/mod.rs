@@ -23,7 +23,7 @@ use alloc::sync::Arc;
 #[cfg(feature = "simulation")]
 use core::any::Any;
 
-use crate::identity::{BadSignature, Context, Domain, PeerId, Signature};
+use crate::identity::{BadSignature, Context, Domain, KeyCache, PeerId, Signature};
 use crate::wire::{Hash, limits};
 
 /// What a simulation changed about one node; by default nothing.
@@ -241,6 +241,24 @@ impl Hooks {
         signature: &Signature,
     ) -> Result<(), BadSignature> {
         self.signatures.verify(peer, domain, context, bytes, signature)
+    }
+
+    /// Like [`verify`](Self::verify), with a cache of public keys.
+    #[cfg_attr(not(feature = "simulation"), allow(clippy::unused_self, reason = "see above"))]
+    pub(crate) fn verify_cached(
+        &self,
+        keys: &mut KeyCache,
+        peer: &PeerId,
+        domain: Domain,
+        context: &Context,
+        bytes: &[u8],
+        signature: &Signature,
+    ) -> Result<(), BadSignature> {
+        #[cfg(feature = "simulation")]
+        if !matches!(self.signatures, Signatures::Strict) {
+            return self.verify(peer, domain, context, bytes, signature);
+        }
+        keys.verify(peer, domain, context, bytes, signature)
     }
 
     /// A verdict that is a pure function of what `digest` names.

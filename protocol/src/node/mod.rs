@@ -48,6 +48,7 @@ pub use common::status::{
 };
 pub use full::Node;
 pub use full::epochs::standing::{Leaving, Marked, Standing};
+pub use full::offload::{Job, JobResult};
 pub use full::privacy::members::{MemberChanges, Membership, Roster, Sponsors};
 pub use full::setup::{CannotStart, Config, Setup};
 pub use full::sync::SnapshotConfig;

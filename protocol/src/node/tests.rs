@@ -39,6 +39,7 @@ mod keys;
 mod light;
 mod limits;
 mod load;
+mod offload;
 mod pending;
 mod private;
 mod snapshots;

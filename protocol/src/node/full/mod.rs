@@ -11,6 +11,7 @@ mod clock;
 mod dice;
 pub(super) mod epochs;
 mod events;
+pub(super) mod offload;
 mod outputs;
 pub(super) mod pending;
 pub(super) mod privacy;
@@ -45,6 +46,7 @@ use actions::Actions;
 use clock::Clock;
 use dice::DiceState;
 use epochs::Epochs;
+use offload::Offload;
 use pending::Pending;
 use privacy::{Circuits, Privacy};
 use proposer::Proposer;
@@ -71,6 +73,7 @@ pub struct Node {
     pub(super) privacy: Privacy,
     circuits: Circuits,
     messenger: Messenger,
+    offload: Offload,
     pub(super) gossip: Option<Gossip>,
     /// The earliest deadline of all components except the mesh.
     due: Option<Time>,
@@ -149,6 +152,7 @@ impl Node {
             circuits: Circuits::new(signer.peer(), work),
             messenger: Messenger::new(signer.clone(), bits, rng.fork("post"), now),
             signer,
+            offload: Offload::default(),
             gossip: None,
             due: None,
             actions: Actions::default(),
@@ -201,7 +205,8 @@ impl Node {
         let id = match command {
             Command::Operate(operation) => self.submit_local(self.sign(operation)?)?,
             Command::Submit(signed) => {
-                let transaction = self.chain.verify(signed).map_err(|_| Refusal::NotAuthentic)?;
+                let transaction =
+                    self.chain.verify_once(&signed).map_err(|_| Refusal::NotAuthentic)?;
                 self.submit_local(transaction)?
             }
             Command::Say { room, words } => self.send_chat(room, words)?,

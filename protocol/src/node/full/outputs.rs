@@ -22,6 +22,10 @@ impl Node {
                 if let consensus::Entry::Decided(decided) = &entry {
                     self.sync.on_decided(decided);
                 }
+                if let consensus::Entry::Base { .. } | consensus::Entry::BaseInEpoch { .. } = entry
+                {
+                    self.sync.writer.abandon();
+                }
                 self.actions.push(Action::Persist { position, record: entry.into() });
             }
             consensus::Output::Broadcast { message, attempt } => {
@@ -49,7 +53,7 @@ impl Node {
                 let Some(input) = self.hold_block(view, input) else { return };
                 self.consensus.handle(self.now, input);
             }
-            consensus::Output::Validate(block) => self.validate(&block),
+            consensus::Output::Validate(block) => self.validate_when_checked(block),
             consensus::Output::Load(height) => {
                 self.actions.push(Action::Load { key: RecordKey::Block(height) });
             }
@@ -79,7 +83,7 @@ impl Node {
     }
 
     /// Executes a block and reports the result to consensus. A leader validates its own block too.
-    fn validate(&mut self, block: &Block) {
+    pub(super) fn validate(&mut self, block: &Block) {
         let hash = block.hash();
         let verdict = self.chain.check(&block.header, &block.body);
         #[cfg(feature = "simulation")]

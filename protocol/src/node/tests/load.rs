@@ -36,7 +36,12 @@ impl World {
         keys
     }
 
-    fn sign(&self, key: &Keypair, nonce: u64, operation: Operation) -> SignedTransaction {
+    pub(super) fn sign(
+        &self,
+        key: &Keypair,
+        nonce: u64,
+        operation: Operation,
+    ) -> SignedTransaction {
         let (sender, nonce, expires) = (address_of(key), Nonce(nonce), Height(50_000));
         let transaction = Transaction { sender, nonce, expires, operation };
         transaction.sign(key, self.genesis.network()).signed().clone()
@@ -55,7 +60,7 @@ impl World {
     }
 
     /// Delivers a packet from the outsider directly to node 0, as if from a light node.
-    fn as_client(&mut self, packet: &Packet) {
+    pub(super) fn as_client(&mut self, packet: &Packet) {
         let (link, peer) = (self.hosts[0].links[&OUTSIDER], self.address(OUTSIDER).peer);
         let delivery = Delivery { link, peer, message: packet.encode(), gossip: None, key: None };
         let node = self.hosts[0].node.as_mut().unwrap();

@@ -66,6 +66,7 @@ impl Node {
     }
 
     pub(super) fn on_member_down(&mut self, link: LinkId) {
+        self.unpark(link);
         self.consensus.handle(self.now, consensus::Input::LinkDown { link });
         self.remove_sync_peer(link);
         self.epochs.remove_link(link);

@@ -107,6 +107,7 @@ impl Node {
     }
 
     pub(super) fn on_transaction(&mut self, link: LinkId, signed: SignedTransaction) {
+        let Some(signed) = self.park(link, signed) else { return };
         if self.is_from_light_node(link) {
             return self.on_submission(link, signed);
         }
@@ -116,7 +117,7 @@ impl Node {
         if signed.read().is_ok_and(|claimed| !self.chain.has_room(&claimed)) {
             return self.allow_redelivery();
         }
-        let Some(transaction) = self.authenticate(link, signed) else { return };
+        let Some(transaction) = self.authenticate(link, &signed) else { return };
         // No penalty: it is offered again, and accepted once the rate limit allows.
         if !self.pending.may_open(self.now, &self.chain, &transaction) {
             self.allow_redelivery();
@@ -148,9 +149,9 @@ impl Node {
     pub(super) fn authenticate(
         &mut self,
         link: LinkId,
-        signed: SignedTransaction,
+        signed: &SignedTransaction,
     ) -> Option<VerifiedTransaction> {
-        let fault = match self.chain.verify(signed) {
+        let fault = match self.chain.verify_once(signed) {
             Ok(transaction) => return Some(transaction),
             Err(NotAuthentic::Malformed(malformed)) => malformed.into(),
             Err(NotAuthentic::BadSignature) => Fault::ForgedTransaction,

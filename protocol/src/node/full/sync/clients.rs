@@ -89,6 +89,23 @@ impl LightClients {
         pending.is_some_and(|pending| pending.len() < MAX_PENDING || pending.contains_key(id))
     }
 
+    /// Whether [`admit`](Self::admit) would accept a new transaction after `ahead` others.
+    pub(super) fn would_admit(
+        &self,
+        now: Time,
+        link: LinkId,
+        chain: &Chain,
+        transaction: &Transaction,
+        ahead: usize,
+    ) -> bool {
+        self.clients.get(&link).is_some_and(|client| {
+            let pending = client.pending.len() + ahead;
+            pending < MAX_PENDING
+                && !client.overtakes(now, transaction)
+                && admits(chain, transaction, pending)
+        })
+    }
+
     /// Decides whether the current load allows a submission, and records the decision.
     pub(super) fn admit(
         &mut self,

@@ -9,13 +9,14 @@ mod recovery;
 mod serve_light;
 pub(crate) mod snapshots;
 mod subscribers;
+mod writer;
 
 use alloc::vec::Vec;
 use core::cmp::Ordering;
 
 use super::Node;
 use crate::block::{BlockHash, Header, Height};
-use crate::chain::{Offer, PartAnswer, PartId, Slot, State, TableId, download};
+use crate::chain::{Chain, Offer, PartAnswer, PartId, Slot, State, TableId, Transaction, download};
 use crate::consensus::{self, Block, Certified, Decided, Finalization};
 use crate::event::{Fault, LinkId, Notice};
 use crate::hooks::Hooks;
@@ -30,11 +31,13 @@ use proofs::ProofCache;
 pub use snapshots::SnapshotConfig;
 use snapshots::{Snapshots, records};
 use subscribers::Subscribers;
+use writer::{Slice, SnapshotWriter};
 
 /// The synchronisation components, as the rest of the node sees them.
 #[derive(Debug)]
 pub(crate) struct StateSync {
     snapshots: Snapshots,
+    pub(super) writer: SnapshotWriter,
     fetcher: Fetcher,
     proofs: ProofCache,
     clients: LightClients,
@@ -50,9 +53,9 @@ impl StateSync {
         hooks: Hooks,
     ) -> Self {
         let (snapshots, fetcher) = (Snapshots::new(config), Fetcher::new(config, network, hooks));
-        let (clients, subscribers, directory) = Default::default();
+        let (writer, clients, subscribers, directory) = Default::default();
         let proofs = ProofCache::new(founders);
-        Self { snapshots, fetcher, proofs, clients, subscribers, directory }
+        Self { snapshots, writer, fetcher, proofs, clients, subscribers, directory }
     }
 
     pub(crate) fn deadline(&self) -> Option<Time> {
@@ -90,7 +93,25 @@ impl StateSync {
         self.clients.contains(link)
     }
 
+    /// Whether the load would allow a light node's submission after `ahead` others.
+    pub(super) fn would_admit(
+        &self,
+        now: Time,
+        link: LinkId,
+        chain: &Chain,
+        transaction: &Transaction,
+        ahead: usize,
+    ) -> bool {
+        self.clients.would_admit(now, link, chain, transaction, ahead)
+    }
+
     pub(super) fn on_decided(&mut self, decided: &Decided) {
+        if self.snapshots.is_due_at(decided.block.header.height) {
+            // Even without a checkpoint: recovery buffers only one interval of blocks.
+            self.writer.abandon();
+        } else if self.writer.on_block(decided.block.body.len()) {
+            self.snapshots.request();
+        }
         self.snapshots.on_decided(decided);
     }
 
@@ -109,6 +130,9 @@ impl StateSync {
     }
 
     pub(super) fn end_epoch(&mut self) {
+        if self.writer.abandon() {
+            self.snapshots.request();
+        }
         self.snapshots.end_epoch();
         self.fetcher.end_epoch();
     }
@@ -132,14 +156,16 @@ impl Node {
 
     /// Persists a completed snapshot, starts a requested one, and drives the download.
     pub(super) fn update_snapshots(&mut self) {
-        if let Some((certified, state)) = self.sync.snapshots.take_complete() {
+        if self.offload.is_enabled() {
+            self.write_snapshot_slice();
+        } else if let Some((certified, state)) = self.sync.snapshots.take_complete() {
             let parts = records(certified.header.hash(), &state);
             let input = consensus::Input::Snapshot { certified: certified.clone(), parts };
             self.consensus.handle(self.now, input);
             self.sync.snapshots.insert(certified, state);
         }
         self.sync.snapshots.expire_downloads(self.now);
-        if self.sync.snapshots.start_requested() {
+        if !self.sync.writer.is_busy() && self.sync.snapshots.start_requested() {
             self.consensus.handle(self.now, consensus::Input::BaseWanted);
         }
         if self.sync.fetcher.update(self.now, &self.consensus) {
@@ -154,6 +180,28 @@ impl Node {
             }
             self.drain();
         }
+    }
+
+    /// Hands a completed snapshot to the writer, and journals the writer's next slice.
+    fn write_snapshot_slice(&mut self) {
+        if self.sync.writer.is_busy() {
+            // The writer must learn of every checkpoint that precedes the slice.
+            self.drain();
+        }
+        if let Some((certified, state)) = self.sync.snapshots.take_complete() {
+            self.sync.writer.start(certified.clone(), state.clone());
+            self.sync.snapshots.serve(certified, state);
+        }
+        match self.sync.writer.next_slice() {
+            None => return,
+            Some(Slice::Parts(parts)) => self.consensus.persist_parts(parts),
+            Some(Slice::End(certified)) => {
+                self.sync.snapshots.on_journalled(certified.header.height);
+                let input = consensus::Input::Snapshot { certified: *certified, parts: Vec::new() };
+                self.consensus.handle(self.now, input);
+            }
+        }
+        self.drain();
     }
 
     pub(super) fn serve_snapshot(&mut self, link: LinkId) {
@@ -279,6 +327,8 @@ impl Node {
                 return;
             }
         }
+        // Recovery cannot tell the parts of interleaved snapshots apart.
+        self.sync.writer.abandon();
         let parts = records(hash, &state);
         self.sync.snapshots.insert(certified.clone(), state.clone());
         self.chain.adopt(hash, slot(&certified.header), state);

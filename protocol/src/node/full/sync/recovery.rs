@@ -16,7 +16,7 @@ use crate::node::full::setup::CannotStart;
 use crate::time::Time;
 
 /// The maximum size of the block bodies that recovery buffers in case a later snapshot covers them.
-const MAX_BUFFERED_BYTES: usize = 64 * 1024 * 1024;
+pub(super) const MAX_BUFFERED_BYTES: usize = 64 * 1024 * 1024;
 
 /// Journal contents that have been read but not executed.
 #[derive(Debug, Default)]

@@ -145,7 +145,7 @@ impl Node {
             return self.refuse_submission(link, id, &Objection::MempoolFull);
         }
         self.charge(link, SUBMISSION_COST.max(self.chain.pending_weight(&claimed.sender.peer) / 2));
-        let Some(transaction) = self.authenticate(link, signed.clone()) else { return };
+        let Some(transaction) = self.authenticate(link, &signed) else { return };
         match self.publish(transaction).map_err(objection) {
             Ok(id) => self.accept_submission(link, id, signed),
             Err(Some(objection)) => self.refuse_submission(link, id, &objection),

@@ -148,7 +148,7 @@ impl Snapshots {
     }
 
     /// Whether every node creates a snapshot at this height.
-    const fn is_due_at(&self, height: Height) -> bool {
+    pub(super) const fn is_due_at(&self, height: Height) -> bool {
         height.0.is_multiple_of(self.config.interval)
     }
 
@@ -199,11 +199,19 @@ impl Snapshots {
         Some((certified, forming.state?))
     }
 
-    /// Records a snapshot. It is served to peers only if other nodes create the same one.
+    /// Records a snapshot that is in the journal, and serves it.
     pub(crate) fn insert(&mut self, certified: Certified, state: State) {
-        let height = certified.header.height;
+        self.on_journalled(certified.header.height);
+        self.serve(certified, state);
+    }
+
+    pub(super) fn on_journalled(&mut self, height: Height) {
         self.newest = self.newest.max(Some(height));
-        if !self.is_due_at(height) {
+    }
+
+    /// Serves a snapshot to peers, if other nodes create the same one.
+    pub(super) fn serve(&mut self, certified: Certified, state: State) {
+        if !self.is_due_at(certified.header.height) {
             return;
         }
         self.served.push_back(Served { certified, state, read_at: None });
@@ -261,7 +269,7 @@ impl Snapshots {
 }
 
 /// Splits the state after `block` into journal records.
-pub(super) fn records(block: BlockHash, state: &State) -> Vec<Record> {
+pub(crate) fn records(block: BlockHash, state: &State) -> Vec<Record> {
     let parts = state.parts(PART_BYTES).into_iter();
     parts.map(|part| Entry::Part { block, part }.to_record()).collect()
 }

@@ -1,0 +1,212 @@
+//! Offloading: the driver runs transaction signature checks and snapshot encoding as [`Job`]s.
+//!
+//! A received transaction that needs a check is parked. Once the verdict is in the chain's memo, it
+//! goes through the same handler as without offloading, in the order of its link. This module only
+//! predicts whether that handler will need the signature, so a wrong prediction costs time and
+//! changes no decision. A block with unknown signatures is validated once they are checked.
+//!
+//! The first parked transaction of a link always has an unfinished check, so a result will move it.
+
+mod job;
+mod parked;
+
+use alloc::vec::Vec;
+
+use super::Node;
+use crate::chain::{CheckId, SignedTransaction};
+use crate::consensus::Block;
+use crate::event::LinkId;
+use crate::time::Time;
+pub use job::{Job, JobResult};
+use job::{Outcome, Task};
+use parked::{Entry, Parked};
+
+/// The maximum number of signatures in a job: 1.5 ms of work, so that several threads share a block.
+const JOB_SIGNATURES: usize = 32;
+/// The number of unfinished checks from which the node verifies new transactions itself. That slows
+/// its reading, so backpressure reaches the senders.
+const MAX_UNFINISHED: usize = 2048;
+/// The maximum number of parked transactions of one light node: twice its pending limit.
+const MAX_PARKED_PER_CLIENT: usize = 128;
+
+/// The work that waits for jobs.
+#[derive(Debug, Default)]
+pub(super) struct Offload {
+    is_enabled: bool,
+    parked: Parked,
+    /// Set while a parked transaction is handled, so that it is not parked again.
+    is_resuming: bool,
+    /// The block that consensus wants validated, and the checks that it waits for.
+    block: Option<(Block, Vec<CheckId>)>,
+}
+
+impl Offload {
+    pub(super) const fn is_enabled(&self) -> bool {
+        self.is_enabled
+    }
+}
+
+impl Node {
+    /// Makes the node hand out signature checks and snapshots as jobs, instead of computing them in
+    /// [`handle`](Self::handle).
+    ///
+    /// From then on, the driver polls [`poll_signature_job`](Self::poll_signature_job) and
+    /// [`poll_snapshot_job`](Self::poll_snapshot_job) after its calls into the node, runs each job on
+    /// any thread, and passes every result to [`finish_job`](Self::finish_job), in any order. The
+    /// node stays deterministic if results count as events.
+    pub const fn enable_offloading(&mut self) {
+        self.offload.is_enabled = true;
+    }
+
+    /// Returns the next batch of signatures to verify. Batches grow while the driver does not poll.
+    pub fn poll_signature_job(&mut self) -> Option<Job> {
+        self.chain.take_checks(JOB_SIGNATURES).map(|batch| Job(Task::Verify(batch)))
+    }
+
+    /// Returns a snapshot to encode. That takes time linear in the size of the state, so signature
+    /// jobs should not queue behind it.
+    pub fn poll_snapshot_job(&mut self) -> Option<Job> {
+        self.sync.writer.take_state().map(|(block, state)| Job(Task::Snapshot(block, state)))
+    }
+
+    /// Handles the result of one of this node's jobs, as [`handle`](Self::handle) does an event.
+    pub fn finish_job(&mut self, now: Time, result: JobResult) {
+        self.now = now;
+        if self.actions.is_halted() {
+            return;
+        }
+        self.gossip = None;
+        match result.0 {
+            Outcome::Verified(verdicts) => {
+                self.chain.finish_checks(verdicts);
+                for link in self.offload.parked.links() {
+                    self.resume_checked(link);
+                }
+                self.resume_validation();
+            }
+            Outcome::Snapshot(block, records) => self.sync.writer.on_encoded(block, records),
+        }
+        self.run_until_idle();
+    }
+
+    /// Parks a received transaction, or returns it if it is to be handled now.
+    pub(super) fn park(
+        &mut self,
+        link: LinkId,
+        signed: SignedTransaction,
+    ) -> Option<SignedTransaction> {
+        // A relay cannot be banned for what it forwards, so its budget must be charged at once.
+        if !self.offload.is_enabled || self.offload.is_resuming || self.privacy.is_excused(link) {
+            return Some(signed);
+        }
+        let (ahead, is_client) = (self.offload.parked.count(link), self.is_from_light_node(link));
+        let needs_check = self.needs_check(link, &signed, is_client, ahead);
+        let is_full = self.offload.parked.is_full() || is_client && ahead >= MAX_PARKED_PER_CLIENT;
+        let is_saturated = self.chain.unfinished_checks() >= MAX_UNFINISHED;
+        if ahead == 0 && (!needs_check || is_full || is_saturated) {
+            return Some(signed);
+        }
+        let is_verified_here =
+            needs_check && is_saturated && self.chain.verify_once(&signed).is_ok();
+        let check = (needs_check && !is_verified_here).then(|| self.chain.hold_check(&signed));
+        self.offload.parked.push(link, Entry { signed, gossip: self.gossip.take(), check });
+        if is_full {
+            self.resume_first(link);
+        }
+        // Another link's copy may have been checked already.
+        if is_full || ahead == 0 {
+            self.resume_checked(link);
+        }
+        None
+    }
+
+    /// Predicts whether handling a transaction will verify its signature, if `ahead` earlier ones
+    /// of its link are admitted first.
+    fn needs_check(
+        &self,
+        link: LinkId,
+        signed: &SignedTransaction,
+        is_client: bool,
+        ahead: usize,
+    ) -> bool {
+        if self.chain.is_verified(signed) {
+            return false;
+        }
+        let Ok(claimed) = signed.read() else { return false };
+        if !is_client {
+            return self.chain.has_room(&claimed);
+        }
+        let account = self.chain.state().account(&claimed.sender.peer);
+        account.is_none_or(|account| claimed.nonce > account.nonce)
+            && self.sync.would_admit(self.now, link, &self.chain, &claimed, ahead)
+    }
+
+    /// Handles a link's parked transactions, up to the first that needs an unfinished check.
+    fn resume_checked(&mut self, link: LinkId) {
+        while let Some(Entry { signed, gossip, check }) = self.offload.parked.first(link) {
+            let is_client = gossip.is_none() && self.sync.is_light_link(link);
+            match check {
+                Some(check) if self.chain.is_checking(check) => return,
+                None if self.needs_check(link, signed, is_client, 0) => {
+                    let check = self.chain.hold_check(signed);
+                    self.offload.parked.set_first_check(link, check);
+                }
+                Some(_) | None => self.resume_first(link),
+            }
+        }
+    }
+
+    /// Handles a link's first parked transaction, and verifies it here if there is no verdict.
+    fn resume_first(&mut self, link: LinkId) {
+        let Some(Entry { signed, gossip, check }) = self.offload.parked.pop(link) else { return };
+        self.privacy.begin_message(link, false);
+        (self.gossip, self.offload.is_resuming) = (gossip, true);
+        self.on_transaction(link, signed);
+        (self.gossip, self.offload.is_resuming) = (None, false);
+        check.inspect(|check| self.chain.release_check(check));
+    }
+
+    /// Empties the queue of a link that is down. A light node may leave right after submitting, so
+    /// its transactions are handled. Gossip is dropped, because other peers offer it again, and the
+    /// link may have been closed for forging it.
+    pub(super) fn unpark(&mut self, link: LinkId) {
+        while self.sync.is_light_link(link) && self.offload.parked.count(link) > 0 {
+            self.resume_first(link);
+        }
+        while let Some(Entry { gossip, check, .. }) = self.offload.parked.pop(link) {
+            self.gossip = gossip;
+            self.allow_redelivery();
+            check.inspect(|check| self.chain.release_check(check));
+        }
+    }
+
+    /// Validates a block, or postpones that until its unknown signatures are checked.
+    pub(super) fn validate_when_checked(&mut self, block: Block) {
+        // Consensus waits for one block at a time, and asks again for an earlier one that it needs.
+        self.offload.block = None;
+        if self.offload.is_enabled && !self.chain.knows(&block.hash()) {
+            let checks = self.chain.check_signatures_of(&block.body);
+            if !checks.is_empty() {
+                self.offload.block = Some((block, checks));
+                return;
+            }
+        }
+        self.validate(&block);
+    }
+
+    fn resume_validation(&mut self) {
+        // The queued outputs of consensus may finalize blocks, or ask for another validation.
+        self.drain();
+        self.gossip = None;
+        let is_checked = |(_, checks): &mut (Block, Vec<CheckId>)| {
+            checks.retain(|check| self.chain.is_checking(check));
+            checks.is_empty()
+        };
+        if let Some((block, _)) = self.offload.block.take_if(is_checked)
+            && self.consensus.is_validating(&block.hash())
+            && !self.actions.is_halted()
+        {
+            self.validate(&block);
+        }
+    }
+}

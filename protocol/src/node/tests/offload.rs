@@ -1,0 +1,199 @@
+//! Nodes whose driver runs signature checks and snapshots as jobs.
+
+use super::guards::faults_seen_by;
+use super::*;
+use crate::chain::SignedTransaction;
+use crate::event::Fault;
+use crate::identity::KeyCache;
+use crate::light::{Question, Subject};
+use crate::mesh::Attempt;
+use crate::node::common::packet::Packet;
+use crate::node::{Job, SnapshotConfig};
+use crate::wire::{decode, encode};
+
+const MOMENT: Duration = Duration::from_millis(200);
+/// The node that is not a validator.
+const OUTSIDER: usize = 4;
+
+impl World {
+    fn node_mut(&mut self, index: usize) -> &mut Node {
+        self.hosts[index].node.as_mut().unwrap()
+    }
+
+    fn wait(&mut self) {
+        self.run_until(MOMENT, |_| false);
+    }
+
+    fn signature_jobs(&mut self) -> Vec<Job> {
+        core::iter::from_fn(|| self.node_mut(0).poll_signature_job()).collect()
+    }
+
+    /// Runs a job of node 0. Returns the number of its signatures.
+    fn finish(&mut self, job: Job) -> usize {
+        let (now, signatures) = (self.now, job.signatures());
+        self.node_mut(0).finish_job(now, job.run(&mut KeyCache::default()));
+        self.perform_actions(0);
+        signatures
+    }
+
+    /// Runs all signature jobs of node 0, last first. Returns the number of their signatures.
+    fn finish_all(&mut self) -> usize {
+        self.signature_jobs().into_iter().rev().map(|job| self.finish(job)).sum()
+    }
+
+    /// Signs a validator's first `count` transfers.
+    fn transfers(&self, from: usize, count: u64) -> Vec<SignedTransaction> {
+        let pay = || Operation::Transfer { to: self.address(0), amount: Chips(1) };
+        (1..=count).map(|nonce| self.sign(&self.hosts[from].keypair, nonce, pay())).collect()
+    }
+
+    fn gossip(&mut self, transactions: &[SignedTransaction]) {
+        for signed in transactions {
+            let packet = Packet::Transaction(signed.clone());
+            self.node_mut(OUTSIDER).broadcast(&packet, Attempt::default());
+        }
+        self.deliver(OUTSIDER, Event::Tick);
+        self.wait();
+    }
+
+    fn balance(&self, index: usize) -> Chips {
+        self.node(index).state().account(&self.address(0).peer).unwrap().balance
+    }
+}
+
+/// A network in which node 0 offloads, and only it is linked to the outsider.
+fn world() -> World {
+    let mut world =
+        World::with_links(4, 1, |one, other| one.max(other) < OUTSIDER || one.min(other) == 0);
+    world.wait();
+    world.node_mut(0).enable_offloading();
+    world
+}
+
+#[test]
+fn gossip_waits_for_its_checks_and_keeps_its_order() {
+    let mut world = world();
+    world.gossip(&world.transfers(1, 40));
+    let [first, second] = <[Job; 2]>::try_from(world.signature_jobs()).unwrap();
+    assert_eq!(world.finish(second), 8);
+    assert_eq!(world.node(0).chain.mempool_len(), 0);
+    assert_eq!(world.finish(first), 32);
+    assert_eq!(world.node(0).chain.mempool_len(), 40);
+    world.wait();
+    assert_eq!([0, 1, 2, 3].map(|index| world.balance(index)), [Chips(10_040); 4]);
+    assert_eq!(world.finish_all(), 0);
+}
+
+#[test]
+fn a_block_shares_the_checks_of_parked_transactions() {
+    let mut world = world();
+    for signed in world.transfers(1, 5) {
+        let now = world.now;
+        world.node_mut(1).submit(now, Command::Submit(signed)).unwrap();
+    }
+    world.perform_actions(1);
+    assert!(world.run_until(60 * MOMENT, |world| world.balance(1) == Chips(10_005)));
+    world.wait();
+    assert_eq!(world.balance(0), Chips(10_000), "the block waits for the checks");
+    assert_eq!(world.finish_all(), 5);
+    world.wait();
+    assert_eq!((world.balance(0), world.finish_all()), (Chips(10_005), 0));
+}
+
+#[test]
+fn a_fetched_block_is_checked_by_jobs_and_late_gossip_is_not_checked_again() {
+    let mut world = world();
+    world.kill(0);
+    world.execute(1, Operation::Transfer { to: world.address(0), amount: Chips(1) });
+    let blocks = entries(&world, 1).filter_map(|entry| match entry {
+        Entry::Decided(decided) => crate::chain::Body::decode(&decided.block.body).ok(),
+        _ => None,
+    });
+    let transactions: Vec<_> = blocks.flat_map(|body| body.transactions.into_vec()).collect();
+    world.start(0);
+    world.node_mut(0).enable_offloading();
+    world.run_until(10 * MOMENT, |_| false);
+    assert_eq!((world.balance(0), world.finish_all()), (Chips(10_000), 1));
+    world.wait();
+    assert_eq!(world.balance(0), Chips(10_001));
+    world.gossip(&transactions);
+    assert_eq!(world.finish_all(), 0);
+}
+
+#[test]
+fn a_forged_transaction_is_penalised_after_its_check() {
+    let mut world = world();
+    world.any_may_close = true;
+    let mut bytes = encode(&world.transfers(1, 1)[0]);
+    *bytes.iter_mut().nth_back(40).unwrap() ^= 1;
+    world.gossip(&[decode(&bytes, 1024).unwrap()]);
+    assert_eq!(faults_seen_by(&world, 0), []);
+    assert_eq!(world.finish_all(), 1);
+    assert_eq!(faults_seen_by(&world, 0), [Fault::ForgedTransaction]);
+    assert_eq!(world.node(0).chain.mempool_len(), 0);
+}
+
+#[test]
+fn the_checks_of_a_closed_link_are_cancelled() {
+    let mut world = world();
+    world.gossip(&world.transfers(1, 3));
+    assert_eq!(world.node(0).chain.unfinished_checks(), 3);
+    world.kill(OUTSIDER);
+    assert_eq!((world.node(0).chain.unfinished_checks(), world.finish_all()), (0, 0));
+}
+
+#[test]
+fn parked_submissions_count_against_the_limit_of_their_client() {
+    let mut world = world();
+    world.any_may_close = true;
+    let subject = Subject::Entry(crate::chain::StateKey::Meta);
+    world.as_client(&Packet::AskLight(Question { above: Height(0), subject }));
+    for signed in [world.transfers(1, 40), world.transfers(2, 40)].concat() {
+        world.as_client(&Packet::Transaction(signed));
+    }
+    let (now, mut checked) = (world.now, 0);
+    while let Some(job) = world.node_mut(0).poll_signature_job() {
+        checked += job.signatures();
+        world.node_mut(0).finish_job(now, job.run(&mut KeyCache::default()));
+    }
+    assert_eq!((checked, world.node(0).chain.mempool_len()), (64, 64));
+}
+
+#[test]
+fn a_late_snapshot_is_abandoned_and_an_interrupted_one_is_harmless() {
+    let mut world = World::stopped(1, 0, |_, _| true, true);
+    world.config.snapshots = SnapshotConfig { interval: 8, ..SnapshotConfig::default() };
+    world.start(0);
+    world.node_mut(0).enable_offloading();
+    let next_job = |world: &mut World| loop {
+        world.execute(0, Operation::Transfer { to: world.address(0), amount: Chips(1) });
+        if let Some(job) = world.node_mut(0).poll_snapshot_job() {
+            break job;
+        }
+    };
+    let complete = |world: &World| {
+        let labels = world.hosts[0].journal.iter().map(|record| record.label);
+        labels.filter(|label| matches!(label, Label::Whole(_))).collect::<Vec<_>>()
+    };
+    let (late, timely) = (next_job(&mut world), next_job(&mut world));
+    world.finish(late);
+    world.wait();
+    assert_eq!(complete(&world), []);
+    world.finish(timely);
+    assert_eq!(complete(&world), [], "the parts are synced first");
+    world.wait();
+    assert_eq!(complete(&world), [Label::Whole(Height(16))]);
+
+    // A crash after the parts of the next one leaves a journal that opens at either position.
+    let interrupted = next_job(&mut world);
+    world.finish(interrupted);
+    world.hosts[0].durable = world.hosts[0].journal.len();
+    let (root, journal) = (world.node(0).state().root(), world.hosts[0].journal.clone());
+    assert!(world.beginning(0) > Position(0));
+    for begins in [None, Some(Position(0))] {
+        world.kill(0);
+        world.hosts[0].journal.clone_from(&journal);
+        world.start_at(0, begins);
+        assert_eq!(world.node(0).state().root(), root);
+    }
+}
