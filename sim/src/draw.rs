@@ -96,8 +96,9 @@ impl Config {
         base.draw_slow_links(&mut root(seed).fork("drawn slow links"));
         base.draw_rules(&mut root(seed).fork("drawn rules"));
         if root(seed).fork("drawn crowd").below(128) == 0 {
-            return Self::crowded(seed);
+            base = Self::crowded(seed);
         }
+        base.offloading = root(seed).fork("drawn offloading").below(2) == 0;
         base
     }
 
@@ -274,6 +275,7 @@ mod tests {
         assert!(count(|it| it.rules == Some(2) && it.upgrade_ms.is_some()) >= 30);
         assert!(count(|it| it.final_rules() == 1) >= 30 && count(|it| it.final_rules() == 2) >= 30);
         assert!(count(|it| it.low_account_limits) >= 20);
+        assert!(count(|it| it.offloading && it.snapshot_blocks > 0) >= 100);
         assert!(count(|it| it.link.mtu <= 510) >= 20);
         assert!(count(|it| it.views.is_some()) >= 20);
         assert!(count(|it| it.absent_ms > 0 && it.changes > 1) >= 20);

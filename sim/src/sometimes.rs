@@ -16,7 +16,7 @@ pub const RUNS: u64 = 400;
 pub const RUNS_FOR_STRATEGIES: u64 = 1_000;
 
 /// The states, by their names in [`Report::counters`].
-pub const STATES: [&str; 56] = [
+pub const STATES: [&str; 58] = [
     // Views.
     "view skipped",
     "several views skipped at once",
@@ -31,6 +31,8 @@ pub const STATES: [&str; 56] = [
     "restarted",
     "restarted from a base",
     "state fetched",
+    "signature job finished",
+    "snapshot job finished",
     "records lost in a crash",
     "torn tail",
     "disk lied",

@@ -79,6 +79,9 @@ impl World {
         } else {
             let mut node = Node::simulated(setup(), &self.simulation, local, records)?;
             node.begin_with_rules(self.owners.first_rules);
+            if self.config.offloading && self.jobs.draw_use() {
+                node.enable_offloading();
+            }
             Process::Honest(Box::new(node))
         };
         let height = process.node().map(|node| node.status().height).unwrap_or_default();

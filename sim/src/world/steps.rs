@@ -26,6 +26,7 @@ pub(super) enum Step {
     Dialled { place: u32, life: u32, endpoint: Endpoint },
     WallClock { place: u32, life: u32 },
     Timed { index: u32 },
+    JobDone { number: u64 },
     Play,
     Govern,
     Pause,
@@ -68,6 +69,7 @@ impl World {
                     self.inflict(fault);
                 }
             }
+            Step::JobDone { number } => self.finish_job(number),
             Step::Play if !self.is_playing => {}
             Step::Play => {
                 let wait = self.play();

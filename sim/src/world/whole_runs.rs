@@ -124,6 +124,17 @@ fn networks_upgrade_from_rules_1_and_2_while_bets_are_up() {
     }
 }
 
+#[test]
+fn nodes_that_offload_agree_and_restart_from_their_snapshots() {
+    let report = passed(|config| {
+        (config.offloading, config.snapshot_blocks, config.stand_in) = (true, 8, true);
+        (config.players, config.light, config.faults.crashes) = (1, 1, 4);
+        (config.workload.every_ms, config.faulty_ms, config.stabilises_ms) = (20, 2_000, 2_000);
+    });
+    let states = ["signature job finished", "snapshot job finished", "restarted from a base"];
+    assert_reached(&report, &states);
+}
+
 fn unmet(report: &Report) -> Vec<String> {
     let (changes, exclusions) = (report.config.changes, report.config.exclusions);
     let requested = crate::verdict::Requested { changes, exclusions, ..Default::default() };

@@ -1,5 +1,6 @@
 //! Starts and stops the node's thread, and reports how it exited.
 
+use std::any::Any;
 use std::io;
 use std::path::Path;
 use std::thread::{self, JoinHandle};
@@ -87,7 +88,7 @@ pub enum FailureKind {
     Journal,
     /// The node halted because it could not continue safely.
     Halted,
-    /// The node's thread panicked, which is a bug.
+    /// The node's thread or a worker panicked, which is a bug.
     Panicked,
 }
 
@@ -188,12 +189,16 @@ impl Drop for Host {
 }
 
 fn wait(thread: JoinHandle<Exit>) -> Exit {
-    thread.join().unwrap_or_else(|panic| {
+    thread.join().unwrap_or_else(|panic| Exit::of_panic(&*panic))
+}
+
+impl Exit {
+    pub(super) fn of_panic(panic: &(dyn Any + Send)) -> Self {
         let text = panic.downcast_ref::<String>().map(String::as_str);
         let text = text.or_else(|| panic.downcast_ref::<&str>().copied());
         let reason = format!("this is a bug: {}", text.unwrap_or("the node panicked"));
-        Exit::Failed { reason, kind: FailureKind::Panicked }
-    })
+        Self::Failed { reason, kind: FailureKind::Panicked }
+    }
 }
 
 /// Restores a full or light node from its data directory, which it only reads. For a full node, it
@@ -237,6 +242,7 @@ fn load_full(options: Options, clock: &Clock) -> Result<(Machine, Recovery), Sta
         StartError::Refused(format!("{reason}; run: bitcraps store check"))
     })?;
     node.begin_with_newest_rules();
+    node.enable_offloading();
     Ok((Machine::Full(Box::new(node)), recovery))
 }
 

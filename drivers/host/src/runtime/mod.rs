@@ -21,6 +21,7 @@ mod status;
 #[cfg(test)]
 mod tests;
 mod trail;
+mod workers;
 
 pub use contacts::{Away, Unreachable};
 pub use gateways::{Gateways, Route};

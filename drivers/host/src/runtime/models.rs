@@ -23,6 +23,7 @@ use loom::thread;
 use crate::runtime::inbox::{Inbox, Input, Taken};
 use crate::runtime::links::{LinkInbound, LinkSink, Links};
 use crate::runtime::status::StatusCell;
+use crate::runtime::workers::JobQueue;
 use crate::sys::sync::{Bug, Condvar, INJECTED, Mutex, lock};
 
 const FOR_EVER: Duration = Duration::from_secs(1);
@@ -206,5 +207,44 @@ fn final_status_is_never_lost() {
         cell.publish_last(at(2), Standing::default());
         reader.join().unwrap();
         assert_eq!(cell.read().height.0, 2);
+    });
+}
+
+/// Passes two jobs to a worker, waits for the results as the loop does, and stops the worker.
+fn run_jobs() {
+    let (mut inbox, queue) = (Inbox::new(), Arc::new(JobQueue::new()));
+    let (jobs, shared) = (queue.clone(), inbox.shared());
+    let worker = thread::spawn(move || jobs.work(|job: u32| job * 10, &shared));
+    (1..=2).for_each(|job| queue.push(job));
+    let mut sum = 0;
+    while sum < 30 {
+        inbox.take(FOR_EVER);
+        sum += queue.take_results().into_iter().map(Result::unwrap).sum::<u32>();
+    }
+    assert_eq!(sum, 30);
+    queue.close();
+    worker.join().unwrap();
+}
+
+#[test]
+fn every_job_wakes_a_worker() {
+    explore(Bug::JobWakesNobody, run_jobs);
+}
+
+#[test]
+fn every_result_wakes_the_loop() {
+    explore(Bug::ResultWakesNobody, run_jobs);
+}
+
+#[test]
+fn closing_the_queue_ends_all_workers() {
+    explore(Bug::CloseWakesNobody, || {
+        let (inbox, queue) = (Inbox::new(), Arc::new(JobQueue::<(), ()>::new()));
+        let threads = [(); 2].map(|()| {
+            let (queue, shared) = (queue.clone(), inbox.shared());
+            thread::spawn(move || queue.work(|()| (), &shared))
+        });
+        queue.close();
+        threads.into_iter().for_each(|thread| thread.join().unwrap());
     });
 }

@@ -2,9 +2,9 @@
 //!
 //! Each turn takes a batch from the inbox, handles each input, and then requests one journal sync
 //! for the whole batch. Only a full node has a journal. A background thread waits for the disk, so
-//! that messages are relayed meanwhile.
+//! that messages are relayed meanwhile. [`Workers`] verify its signatures and encode its snapshots.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 use std::convert::Infallible;
 use std::io;
 use std::path::Path;
@@ -40,6 +40,7 @@ use crate::runtime::machine::Machine;
 use crate::runtime::metrics::Metrics;
 use crate::runtime::status::StatusCell;
 use crate::runtime::trail::StateFile;
+use crate::runtime::workers::Workers;
 use crate::sys::clock::{self, Clock};
 use crate::sys::memory;
 use crate::sys::sync::{Arc, StdArc};
@@ -47,6 +48,10 @@ use crate::sys::sync::{Arc, StdArc};
 /// The interval of wall clock events. Also bounds how late a deadline fires after a suspend,
 /// during which timed waits do not advance.
 const WALL_CLOCK_INTERVAL: Duration = Duration::from_secs(1);
+
+/// The time after which a turn leaves the rest of its batch to the next one, so that timers, jobs
+/// and journal syncs do not wait for a batch of expensive inputs.
+const TURN_BUDGET: Duration = Duration::from_millis(4);
 
 /// The minimum interval between two published statuses.
 const STATUS_INTERVAL: Duration = Duration::from_millis(4);
@@ -68,6 +73,9 @@ pub(crate) struct Loop {
     faults: Faults,
     clock: Clock,
     inbox: Inbox,
+    /// The inputs of the current batch that are not handled yet, with their times of arrival.
+    batch: VecDeque<(Instant, Input)>,
+    workers: Workers,
     shared: Arc<Shared>,
     /// Only a full node has one.
     journal: Option<Background>,
@@ -122,6 +130,8 @@ impl Loop {
             machine,
             faults,
             clock,
+            batch: VecDeque::new(),
+            workers: Workers::new(&inbox.shared()),
             shared: inbox.shared(),
             inbox,
             journal,
@@ -169,23 +179,35 @@ impl Loop {
 
     fn turn_until_exit(&mut self) -> Result<Infallible, Exit> {
         self.perform()?;
+        let (mut cpu, mut longest) = (clock::thread_cpu_time(), Duration::ZERO);
         loop {
             if let Some(journal) = &mut self.journal {
                 journal.sync()?;
             }
             self.turn()?;
+            let before = std::mem::replace(&mut cpu, clock::thread_cpu_time());
+            if let Some(used) = cpu.zip(before).map(|(now, before)| now.saturating_sub(before)) {
+                self.metrics.counted.turned(used, used > longest);
+                longest = longest.max(used);
+            }
         }
     }
 
     fn turn(&mut self) -> Result<(), Exit> {
-        let inputs = match self.inbox.take(self.timeout()) {
-            Taken::Inputs(inputs) => inputs,
-            Taken::Stop => return Err(Exit::Stopped),
-        };
+        if self.batch.is_empty() {
+            let inputs = match self.inbox.take(self.timeout()) {
+                Taken::Inputs(inputs) => inputs,
+                Taken::Stop => return Err(Exit::Stopped),
+            };
+            self.batch.extend(self.inbox.arrivals().into_iter().zip(inputs));
+        }
+        let end = self.clock.now() + TURN_BUDGET;
+        self.workers.collect();
+        self.finish_jobs(end)?;
         for event in std::mem::take(&mut self.completions) {
             self.handle(event)?;
         }
-        for (arrived, input) in self.inbox.arrivals().into_iter().zip(inputs) {
+        while let Some((arrived, input)) = self.batch.pop_front() {
             self.arrived = link_of_frame(&input).map(|link| (link, arrived));
             match input {
                 Input::Event(Event::Received { link, frame })
@@ -197,12 +219,31 @@ impl Loop {
                 input => self.accept(input)?,
             }
             self.arrived = None;
+            if !self.batch.is_empty() && self.clock.now() >= end {
+                break;
+            }
         }
         self.release_held()?;
         self.check_clocks()?;
-        self.header_file.write_if_due(self.clock.now());
-        self.faults.write_if_due(&self.machine, self.clock.now());
-        self.publish();
+        self.finish_jobs(end)?;
+        let now = self.clock.now();
+        self.header_file.write_if_due(now);
+        self.faults.write_if_due(&self.machine, now);
+        self.publish(now);
+        Ok(())
+    }
+
+    /// Starts the node's jobs, and gives it the collected results until `end`.
+    fn finish_jobs(&mut self, end: Time) -> Result<(), Exit> {
+        while let Some(node) = self.machine.full() {
+            let now = self.clock.now();
+            self.workers.dispatch(now, node);
+            let Some(result) = (now < end).then(|| self.workers.next_result()).flatten() else {
+                break;
+            };
+            node.finish_job(now, result.map_err(|panic| Exit::of_panic(&*panic))?);
+            self.perform()?;
+        }
         Ok(())
     }
 
@@ -229,7 +270,7 @@ impl Loop {
     }
 
     fn timeout(&self) -> Duration {
-        if !self.completions.is_empty() {
+        if !self.completions.is_empty() || self.workers.has_results() {
             return Duration::ZERO;
         }
         let due = [
@@ -543,8 +584,7 @@ impl Loop {
     }
 
     /// Publishes the status, or schedules that if it was published a moment ago.
-    fn publish(&mut self) {
-        let now = self.clock.now();
+    fn publish(&mut self, now: Time) {
         if now < self.publish_from {
             self.publish_at = Some(self.publish_from);
             return;

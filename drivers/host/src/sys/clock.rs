@@ -30,12 +30,25 @@ pub fn unix_ms() -> u64 {
     u64::try_from(since_epoch.as_millis()).unwrap_or(u64::MAX)
 }
 
+/// The CPU time that the calling thread has used; `None` except on Linux.
+pub(crate) fn thread_cpu_time() -> Option<Duration> {
+    #[cfg(target_os = "linux")]
+    return Some(read_clock(rustix::time::ClockId::ThreadCPUTime));
+    #[cfg(not(target_os = "linux"))]
+    None
+}
+
 #[cfg(target_os = "linux")]
 type Reading = Duration;
 
 #[cfg(target_os = "linux")]
 fn read() -> Reading {
-    let reading = rustix::time::clock_gettime(rustix::time::ClockId::Boottime);
+    read_clock(rustix::time::ClockId::Boottime)
+}
+
+#[cfg(target_os = "linux")]
+fn read_clock(clock: rustix::time::ClockId) -> Duration {
+    let reading = rustix::time::clock_gettime(clock);
     let seconds = u64::try_from(reading.tv_sec).unwrap_or_default();
     let nanos = u32::try_from(reading.tv_nsec).unwrap_or_default();
     Duration::new(seconds, nanos)

@@ -57,6 +57,12 @@ pub(crate) enum Bug {
     NeverClosed,
     /// The final status is lost if a reader still uses the previous one.
     FinalStatusLost,
+    /// Queueing a job does not wake a worker.
+    JobWakesNobody,
+    /// A job's result does not wake the loop.
+    ResultWakesNobody,
+    /// Closing the job queue does not wake its workers.
+    CloseWakesNobody,
 }
 
 /// Whether the running model has this bug; never outside a model.

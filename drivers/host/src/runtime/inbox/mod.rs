@@ -154,6 +154,10 @@ struct State {
     requests: usize,
     links: BTreeMap<LinkId, LinkState>,
     last_link: u64,
+    /// The loop waits for an input and has not been notified. Notifying costs a system call.
+    is_waiting: bool,
+    /// The loop has work outside the inbox, so its next `take` must not wait.
+    is_woken: bool,
     must_stop: bool,
     is_closed: bool,
 }
@@ -198,8 +202,12 @@ impl Inbox {
             wake();
         }
         let state = lock(&self.shared.state);
-        let is_idle = |state: &mut State| state.queue.len() == 0 && !state.must_stop;
+        let is_idle = |state: &mut State| {
+            state.is_waiting = state.queue.len() == 0 && !state.must_stop && !state.is_woken;
+            state.is_waiting
+        };
         let mut state = wait_while(&self.shared.arrived, state, timeout, is_idle);
+        (state.is_waiting, state.is_woken) = (false, false);
         if state.must_stop {
             return Taken::Stop;
         }
@@ -259,6 +267,9 @@ impl Inbox {
 
     fn return_credit(&mut self) -> Vec<OnCredit> {
         let mut wakes = Vec::new();
+        if self.lent.is_empty() && self.gone.is_empty() {
+            return wakes;
+        }
         let mut state = lock(&self.shared.state);
         for (link, lent) in std::mem::take(&mut self.lent) {
             let Some(link) = state.links.get_mut(&link) else { continue };
@@ -400,6 +411,13 @@ impl Shared {
         }
     }
 
+    /// Ends the current or next wait of [`Inbox::take`] without adding an input.
+    pub(crate) fn wake(&self) {
+        let mut state = lock(&self.state);
+        state.is_woken = !has(Bug::ResultWakesNobody);
+        self.notify(state);
+    }
+
     pub(crate) fn stop(&self) {
         lock(&self.state).must_stop = true;
         if !has(Bug::StopWakesNobody) {
@@ -413,9 +431,15 @@ impl Shared {
 
     fn push(&self, mut state: MutexGuard<'_, State>, input: Input) {
         state.queue.push(input.source(), (Instant::now(), input));
-        let may_be_waiting = state.queue.len() == 1 && !has(Bug::InputWakesNobody);
+        if !has(Bug::InputWakesNobody) {
+            self.notify(state);
+        }
+    }
+
+    fn notify(&self, mut state: MutexGuard<'_, State>) {
+        let is_waiting = std::mem::take(&mut state.is_waiting);
         drop(state);
-        if may_be_waiting {
+        if is_waiting {
             self.arrived.notify_one();
         }
     }

@@ -27,6 +27,8 @@ const SYNC_SECONDS: [f64; 12] =
     [100e-6, 250e-6, 500e-6, 1e-3, 2.5e-3, 5e-3, 10e-3, 25e-3, 50e-3, 100e-3, 500e-3, 2.5];
 /// Buckets for dice latency, from loopback to a congested network.
 const DICE_SECONDS: [f64; 10] = [0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 5.0, 10.0];
+/// Buckets for the CPU time of one turn, which should stay below 20 ms.
+const TURN_SECONDS: [f64; 9] = [100e-6, 500e-6, 1e-3, 2e-3, 5e-3, 0.01, 0.02, 0.05, 0.25];
 
 const FAULTS: [Fault; 17] = [
     Fault::Malformed,
@@ -66,6 +68,8 @@ pub(crate) struct Counters {
     relays: Histogram,
     syncs: Histogram,
     dice: Histogram,
+    turns: Histogram,
+    longest_turn: OptionalGauge,
     failures: Counter,
     equivocations: Counter,
     inbound: Counter,
@@ -116,6 +120,16 @@ impl Counters {
                 "dice",
                 "Time from entering a view with a roll until its dice are known",
                 &DICE_SECONDS,
+            ),
+            turns: reg.histogram(
+                "node_turn_cpu",
+                "CPU time of one turn of the node's thread",
+                &TURN_SECONDS,
+            ),
+            longest_turn: reg.optional(
+                "node_turn_cpu_max",
+                "CPU time of the longest turn of the node's thread since the start",
+                Some(Unit::Seconds),
             ),
             failures: reg.add("consensus_failures", "Views that ended without a final block"),
             equivocations: reg.add("equivocations", "Equivocation proofs against validators"),
@@ -177,6 +191,14 @@ impl Counters {
 
     pub(crate) fn synced(&self, within: Duration) {
         self.syncs.observe(within.as_secs_f64());
+    }
+
+    /// Records the CPU time of a turn, and whether it is the longest so far.
+    pub(crate) fn turned(&self, cpu: Duration, is_longest: bool) {
+        self.turns.observe(cpu.as_secs_f64());
+        if is_longest {
+            self.longest_turn.set(cpu.as_secs_f64());
+        }
     }
 
     pub(crate) fn refused(&self, refusal: &Refusal) {

@@ -1,0 +1,65 @@
+//! The worker threads of nodes that offload: each job finishes after a random delay, so results
+//! arrive out of order, and those of a process that has stopped are lost.
+
+use std::collections::BTreeMap;
+
+use bitcraps_protocol::identity::KeyCache;
+use bitcraps_protocol::node::Job;
+use bitcraps_protocol::rng::Rng;
+use bitcraps_protocol::time::Time;
+
+use super::{Step, World};
+use crate::process::Process;
+use crate::queue::Queue as _;
+
+/// The longest duration of a signature job, in microseconds.
+const SIGNATURES_MICROS: u64 = 3_000;
+/// The longest duration of a snapshot job, in microseconds: a few blocks.
+const SNAPSHOT_MICROS: u64 = 60_000;
+
+/// The running jobs of all nodes.
+#[derive(Debug)]
+pub(super) struct Jobs {
+    /// By number, each with the place and life of its process.
+    running: BTreeMap<u64, (usize, u32, Job)>,
+    started: u64,
+    rng: Rng,
+}
+
+impl Jobs {
+    pub(super) const fn new(rng: Rng) -> Self {
+        Self { running: BTreeMap::new(), started: 0, rng }
+    }
+
+    /// Draws whether a new process offloads.
+    pub(super) fn draw_use(&mut self) -> bool {
+        self.rng.below(4) > 0
+    }
+}
+
+impl World {
+    /// Starts the new jobs of a node.
+    pub(super) fn start_jobs(&mut self, place: usize) {
+        let it = &mut self.places[place];
+        let Some(Process::Honest(node)) = &mut it.process else { return };
+        while let Some(job) = node.poll_signature_job().or_else(|| node.poll_snapshot_job()) {
+            let longest = if job.signatures() > 0 { SIGNATURES_MICROS } else { SNAPSHOT_MICROS };
+            let at = Time::from_micros(self.now.as_micros() + 1 + self.jobs.rng.below(longest));
+            self.jobs.started += 1;
+            self.jobs.running.insert(self.jobs.started, (place, it.life, job));
+            self.queue.push(at, Step::JobDone { number: self.jobs.started });
+        }
+    }
+
+    pub(super) fn finish_job(&mut self, number: u64) {
+        let (place, life, job) = self.jobs.running.remove(&number).expect("a job finishes once");
+        let it = &mut self.places[place];
+        let (true, Some(Process::Honest(node))) = (it.life == life, &mut it.process) else {
+            return self.count("job lost in a crash");
+        };
+        let is_snapshot = job.signatures() == 0;
+        node.finish_job(it.clock.local(self.now), job.run(&mut KeyCache::default()));
+        self.count(if is_snapshot { "snapshot job finished" } else { "signature job finished" });
+        self.carry_out(place);
+    }
+}
