@@ -13,7 +13,6 @@ use super::council::{Council, Proposal};
 use super::game::{Applicants, Game};
 use super::overlay::Delta;
 use super::pruning::{EmptyAccount, EmptyAccounts};
-use super::shared_map::SharedMap;
 use super::tree::{StateProof, Tree, TreeView};
 use super::{TableId, rules};
 use crate::beacon::DiceKey;
@@ -162,7 +161,7 @@ pub struct Name {
     pub since: BlockTime,
 }
 
-/// The state after the latest finalized block. Clones share the memory of unchanged entries.
+/// The state after the latest finalized block. Clones share their memory.
 #[derive(Clone, Debug)]
 pub struct State {
     content: Arc<Content>,
@@ -170,7 +169,7 @@ pub struct State {
 
 #[derive(Clone, Debug)]
 struct Content {
-    entries: SharedMap<StateKey, StateEntry>,
+    entries: BTreeMap<StateKey, StateEntry>,
     tree: Tree,
     chips: Chips,
 }
@@ -242,7 +241,7 @@ impl StateEntry {
 impl State {
     /// The empty state before genesis.
     pub(super) fn empty() -> Self {
-        Content { entries: SharedMap::new(), tree: Tree::empty(), chips: Chips(0) }.into()
+        Content { entries: BTreeMap::new(), tree: Tree::empty(), chips: Chips(0) }.into()
     }
 
     /// Builds a state from these entries; `None` if their chips do not add up to the supply.
@@ -256,7 +255,7 @@ impl State {
         let leaves = entries.iter().map(|(key, entry)| (*key, Some(entry.leaf(key)))).collect();
         let (delta, _) = TreeView { base: &tree, deltas: Vec::new() }.change(&leaves);
         tree.apply(delta);
-        Some(Content { entries: entries.into(), tree, chips }.into())
+        Some(Content { entries, tree, chips }.into())
     }
 
     /// An account, if there is one for this key.

@@ -4,7 +4,6 @@
 //! buckets that it touches and their paths.
 
 use alloc::collections::BTreeMap;
-use alloc::sync::Arc;
 use alloc::vec;
 use alloc::vec::Vec;
 
@@ -26,8 +25,7 @@ const TOP: u16 = 1;
 /// The leaves and nodes of a whole state.
 #[derive(Clone, Debug)]
 pub(super) struct Tree {
-    /// Copied on write, so that a clone is cheap.
-    buckets: Vec<Arc<BTreeMap<StateKey, Hash>>>,
+    buckets: Vec<BTreeMap<StateKey, Hash>>,
     nodes: Vec<Hash>,
     indexes: BTreeMap<u16, BucketIndex>,
 }
@@ -74,7 +72,7 @@ impl Tree {
             (level, hash) = (level / 2, join(&hash, &hash));
         }
         Self {
-            buckets: core::iter::repeat_n(Arc::default(), usize::from(BUCKETS)).collect(),
+            buckets: vec![BTreeMap::new(); usize::from(BUCKETS)],
             nodes,
             indexes: BTreeMap::new(),
         }
@@ -137,7 +135,7 @@ impl Tree {
     /// Applies `delta`, which was computed on this tree.
     pub(super) fn apply(&mut self, delta: TreeDelta) {
         for (bucket, leaves) in delta.leaves {
-            merge(Arc::make_mut(&mut self.buckets[usize::from(bucket)]), &leaves);
+            merge(&mut self.buckets[usize::from(bucket)], &leaves);
             self.indexes.remove(&bucket);
         }
         self.indexes.extend(delta.indexes);
@@ -211,7 +209,7 @@ impl TreeView<'_> {
     }
 
     fn bucket(&self, bucket: u16) -> BTreeMap<StateKey, Hash> {
-        let mut whole = BTreeMap::clone(&self.base.buckets[usize::from(bucket)]);
+        let mut whole = self.base.buckets[usize::from(bucket)].clone();
         for leaves in self.deltas.iter().rev().filter_map(|delta| delta.leaves.get(&bucket)) {
             merge(&mut whole, leaves);
         }

@@ -144,7 +144,8 @@ impl Pool {
         match thread::Builder::new().name(self.name.to_owned()).spawn(work) {
             Ok(thread) => self.threads.push(thread),
             Err(error) => {
-                tracing::warn!(%error, self.name, "cannot start a thread; raise the process limit");
+                let name = self.name;
+                tracing::warn!(%error, name, "cannot start a thread; raise the process limit");
                 self.max_threads = self.threads.len().max(1);
             }
         }

@@ -146,7 +146,7 @@ fn the_checks_of_a_closed_link_are_cancelled() {
 fn parked_submissions_count_against_the_limit_of_their_client() {
     let mut world = world();
     world.any_may_close = true;
-    let subject = Subject::Entry(crate::chain::StateKey::Meta);
+    let subject = Subject::Headers;
     world.as_client(&Packet::AskLight(Question { above: Height(0), subject }));
     for signed in [world.transfers(1, 40), world.transfers(2, 40)].concat() {
         world.as_client(&Packet::Transaction(signed));

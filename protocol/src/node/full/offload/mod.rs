@@ -163,21 +163,27 @@ impl Node {
         (self.gossip, self.offload.is_resuming) = (gossip, true);
         self.on_transaction(link, signed);
         (self.gossip, self.offload.is_resuming) = (None, false);
-        check.inspect(|check| self.chain.release_check(check));
+        if let Some(check) = check {
+            self.chain.release_check(&check);
+        }
     }
 
     /// Empties the queue of a link that is down. A light node may leave right after submitting, so
     /// its transactions are handled. Gossip is dropped, because other peers offer it again, and the
     /// link may have been closed for forging it.
     pub(super) fn unpark(&mut self, link: LinkId) {
+        let current = self.gossip.take();
         while self.sync.is_light_link(link) && self.offload.parked.count(link) > 0 {
             self.resume_first(link);
         }
         while let Some(Entry { gossip, check, .. }) = self.offload.parked.pop(link) {
             self.gossip = gossip;
             self.allow_redelivery();
-            check.inspect(|check| self.chain.release_check(check));
+            if let Some(check) = check {
+                self.chain.release_check(&check);
+            }
         }
+        self.gossip = current;
     }
 
     /// Validates a block, or postpones that until its unknown signatures are checked.
