@@ -10,6 +10,7 @@
 mod job;
 mod parked;
 
+use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use super::Node;
@@ -37,7 +38,7 @@ pub(super) struct Offload {
     /// Set while a parked transaction is handled, so that it is not parked again.
     is_resuming: bool,
     /// The block that consensus wants validated, and the checks that it waits for.
-    block: Option<(Block, Vec<CheckId>)>,
+    block: Option<(Arc<Block>, Vec<CheckId>)>,
 }
 
 impl Offload {
@@ -187,7 +188,7 @@ impl Node {
     }
 
     /// Validates a block, or postpones that until its unknown signatures are checked.
-    pub(super) fn validate_when_checked(&mut self, block: Block) {
+    pub(super) fn validate_when_checked(&mut self, block: Arc<Block>) {
         // Consensus waits for one block at a time, and asks again for an earlier one that it needs.
         self.offload.block = None;
         if self.offload.is_enabled && !self.chain.knows(&block.hash()) {
@@ -204,7 +205,7 @@ impl Node {
         // The queued outputs of consensus may finalize blocks, or ask for another validation.
         self.drain();
         self.gossip = None;
-        let is_checked = |(_, checks): &mut (Block, Vec<CheckId>)| {
+        let is_checked = |(_, checks): &mut (Arc<Block>, Vec<CheckId>)| {
             checks.retain(|check| self.chain.is_checking(check));
             checks.is_empty()
         };
