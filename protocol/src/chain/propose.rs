@@ -23,6 +23,9 @@ const LENGTHS_BYTES: usize = 8;
 /// Maximum size of the length prefix of a transaction or record in a body.
 const LENGTH_BYTES: usize = 2;
 
+/// A lower bound of a transaction's size: its sender's key and its signature.
+const LEAST_TRANSACTION_BYTES: usize = 32 + 64;
+
 /// Maximum number of transactions that a leader tries per block, including rejected ones.
 const ATTEMPTS: usize = 2048;
 
@@ -42,6 +45,8 @@ pub(super) struct Content<'a> {
     pub(super) takes_urgent: bool,
     /// The tables at which a house roll is due.
     pub(super) due: Vec<TableId>,
+    /// The body size, in bytes, up to which transactions are added.
+    pub(super) limit: usize,
 }
 
 /// Builds a body on `parent` from those of `coins` that rolls wait for, and from `waiting`.
@@ -118,7 +123,7 @@ fn fill(
     parent: &BlockHash,
     mut size: usize,
 ) -> Vec<SignedTransaction> {
-    let Content { mempool, budget, is_time_stale, takes_urgent, .. } = content;
+    let Content { mempool, budget, is_time_stale, takes_urgent, limit, .. } = content;
     let (mut chosen, mut attempts, mut heavy) = (Vec::new(), 0, 0);
     let queues = mempool
         .senders(PeerId(parent.0))
@@ -126,13 +131,16 @@ fn fill(
         .map(|peer| (peer, mempool.queue(&peer, block.nonce(&peer), block.slot().height), 0));
     let mut turns: VecDeque<_> = queues.collect();
     while let Some((peer, mut queue, mut tried)) = turns.pop_front() {
+        if chosen.len() == limits::BLOCK_TRANSACTIONS || size + LEAST_TRANSACTION_BYTES > *limit {
+            break;
+        }
         // A turn lasts until a transaction is valid. If one has to wait, so do all after it: a later
         // nonce would invalidate it for ever.
         while let Some(transaction) = queue.next() {
             let bytes = transaction.signed().size();
             let weight = weight(block.below.base, transaction);
             let is_heavy = weight > LIGHT_WEIGHT;
-            let has_room = size + bytes + LENGTH_BYTES <= limits::BODY_TARGET_BYTES
+            let has_room = size + bytes + LENGTH_BYTES <= *limit
                 && attempts < ATTEMPTS
                 && tried < SENDER_WEIGHT
                 && (!is_heavy || heavy < HEAVY_WEIGHT);

@@ -107,7 +107,7 @@ pub enum Input {
     },
     /// The journal is durable up to this position.
     Persisted(Position),
-    /// The demand for a block on the current tip changed.
+    /// The demand for blocks changed. It applies to every tip until it changes again.
     Demand(Demand),
     /// The response to [`Output::Build`].
     Built {
@@ -150,6 +150,14 @@ pub enum Input {
     WallClock(BlockTime),
     /// [`Consensus::deadline`] has passed.
     Tick,
+    /// The demand for a block on `tip` changed. Its [content](Demand::content) lapses when another
+    /// block becomes the tip, because that block may hold it.
+    DemandOn {
+        /// The block on which it was measured.
+        tip: BlockHash,
+        /// The demand.
+        demand: Demand,
+    },
 }
 
 /// The demand for a new block, which determines how long an idle leader waits.

@@ -56,7 +56,7 @@ impl Quorum {
 const SHOWS_BEFORE: u64 = 5;
 
 impl Consensus {
-    fn gathers(&self) -> bool {
+    pub(super) fn gathers(&self) -> bool {
         // Releases without vote aggregation may take part in epoch 0.
         self.validators.len() >= self.config.gathers_from
             && (self.config.gathers_early || self.epoch() > Epoch(0))

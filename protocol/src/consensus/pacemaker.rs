@@ -18,6 +18,10 @@ pub(super) struct Pacemaker {
     typical: Duration,
     /// Failed views minus later successful ones.
     failures: u32,
+    /// Successful views since the last failed one.
+    successes: u32,
+    /// The length of the last successful view, counted from `busy_since`.
+    latest: Duration,
     /// The time of the next retransmission, and the interval after that.
     resend_at: Time,
     resend_after: Duration,
@@ -41,6 +45,8 @@ impl Pacemaker {
             busy_since: None,
             typical,
             failures: 0,
+            successes: 0,
+            latest: typical,
             resend_at: now,
             resend_after: Duration::ZERO,
             last_broadcast: None,
@@ -54,12 +60,17 @@ impl Pacemaker {
         match ending {
             Ending::Notarized => {
                 self.failures = self.failures.saturating_sub(1);
+                self.successes = self.successes.saturating_add(1);
                 if let Some(since) = self.busy_since {
+                    self.latest = now.since(since);
                     // 7/8 old and 1/8 new, so that a single slow view hardly matters.
-                    self.typical = (self.typical * 7 + now.since(since)) / 8;
+                    self.typical = (self.typical * 7 + self.latest) / 8;
                 }
             }
-            Ending::Nullified => self.failures = (self.failures + 1).min(MAX_DOUBLINGS),
+            Ending::Nullified => {
+                self.failures = (self.failures + 1).min(MAX_DOUBLINGS);
+                self.successes = 0;
+            }
         }
         self.busy_since = None;
         self.rearm(now);
@@ -73,6 +84,18 @@ impl Pacemaker {
     /// The time at which an idle leader proposes an empty block.
     pub(super) fn idle_until(&self, brisk: bool) -> Time {
         self.entered_at + if brisk { self.config.idle_brisk } else { self.config.idle_quiet }
+    }
+
+    /// Until when a leader may collect transactions without putting the view at risk.
+    pub(super) fn batch_until(&self) -> Time {
+        self.entered_at + BATCH_DELAY.min(self.config.timeout_min / 16)
+    }
+
+    /// Whether views succeed so quickly that one with twice the work would, too.
+    pub(super) fn has_headroom(&self) -> bool {
+        self.successes >= STEADY_VIEWS
+            && self.latest <= SLOW_VIEW
+            && self.latest * 3 <= self.timeout()
     }
 
     /// When the view times out.
@@ -145,6 +168,15 @@ impl Pacemaker {
     }
 }
 
+/// Maximum time for which a leader under load collects transactions.
+const BATCH_DELAY: Duration = Duration::from_millis(10);
+
+/// The number of consecutive successful views from which blocks may grow.
+const STEADY_VIEWS: u32 = 8;
+
+/// The view length above which blocks do not grow, because links or validators are slow.
+const SLOW_VIEW: Duration = Duration::from_millis(500);
+
 /// Maximum reply timeout, as a multiple of the configured value.
 const REPLY_TIMEOUT_FACTOR: u32 = 8;
 
@@ -185,6 +217,28 @@ mod tests {
             pacemaker.enter(Time::ZERO, Ending::Nullified);
         }
         assert_eq!(pacemaker.timeout(), config.timeout_max);
+    }
+
+    #[test]
+    fn headroom_needs_a_run_of_successful_views_and_a_quick_last_one() {
+        let mut pacemaker = Pacemaker::new(Config::default(), Time::ZERO);
+        let mut now = Time::ZERO;
+        let mut after = |views: u32, millis, ending| {
+            for _ in 0..views {
+                pacemaker.busy(now);
+                now = now + Duration::from_millis(millis);
+                pacemaker.enter(now, ending);
+            }
+            pacemaker.has_headroom()
+        };
+        assert!(!after(STEADY_VIEWS - 1, 10, Ending::Notarized));
+        assert!(after(1, 10, Ending::Notarized));
+        assert!(!after(1, 10, Ending::Nullified));
+        assert!(!after(STEADY_VIEWS - 1, 10, Ending::Notarized));
+        assert!(after(50, 10, Ending::Notarized));
+        assert!(!after(1, 150, Ending::Notarized), "twice as long would time out");
+        assert!(after(50, 150, Ending::Notarized), "the timeout has adapted");
+        assert!(!after(50, 600, Ending::Notarized));
     }
 
     #[test]

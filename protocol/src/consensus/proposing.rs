@@ -113,7 +113,7 @@ impl Consensus {
     }
 
     pub(super) fn may_still_propose(&self) -> bool {
-        self.index() == Some(self.validators.leader(self.view))
+        self.is_leader()
             && self.may_vote_in(self.view)
             && self.ballot.may_notarize(self.view)
             && self.candidate.is_none()
@@ -429,6 +429,7 @@ impl Consensus {
     /// Drops votes and promises that the latest finalized block has made obsolete.
     pub(super) fn settle(&mut self, view: View) {
         self.ballot.settle(view);
+        self.settled = self.rounds.remove(&view);
         self.rounds = self.rounds.split_off(&self.oldest_kept_view());
         self.unfinalized = self.unfinalized.split_off(&view.next());
     }

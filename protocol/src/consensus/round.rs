@@ -72,6 +72,11 @@ impl Round {
             .filter_map(move |votes| votes.get(&voter))
     }
 
+    /// Whether some validator may refuse to finalize this view.
+    pub(super) fn is_contested(&self) -> bool {
+        self.equivocated || !self.nullify.is_empty()
+    }
+
     /// The block for which this validator cast its notarize vote.
     pub(super) fn notarized_by(&self, voter: ValidatorIndex) -> Option<BlockHash> {
         match self.notarize.get(&voter)?.statement {

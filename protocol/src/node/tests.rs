@@ -36,6 +36,7 @@ mod epochs;
 mod games;
 mod guards;
 mod keys;
+mod latency;
 mod light;
 mod limits;
 mod load;

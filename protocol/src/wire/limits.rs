@@ -7,8 +7,13 @@ pub const VALIDATORS: usize = 512;
 /// Maximum size of a block body, in bytes.
 pub const BODY_BYTES: usize = 256 * 1024;
 
-/// Body size, in bytes, above which an honest leader adds no more transactions.
+/// Body size, in bytes, above which an honest leader adds no more transactions, unless a fast
+/// network has a backlog.
 pub const BODY_TARGET_BYTES: usize = 64 * 1024;
+
+/// The size to which that target grows under a backlog. It holds [`BLOCK_TRANSACTIONS`] bets, and
+/// leaves room for house rolls. Unlike the other limits, it is local policy.
+pub(crate) const BODY_GROWN_BYTES: usize = 3 * BODY_TARGET_BYTES;
 
 /// Maximum size of a session message before fragmentation, in bytes: a body, the two certificates
 /// that justify it, two certificates of its own, and framing.

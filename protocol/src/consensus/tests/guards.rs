@@ -7,7 +7,8 @@ use core::time::Duration;
 use bytes::Bytes;
 
 use super::steps::{
-    LINK, block, drain, first_proposal, follower, leader, notarize, ready, receive, vote,
+    LINK, block, drain, first_proposal, follower, leader, notarization, notarize, ready, receive,
+    vote,
 };
 use super::world::{commitments, context, key, machine};
 use crate::block::{Closing, Header, Height, Parent, View};
@@ -204,4 +205,19 @@ fn a_leader_whose_block_is_invalid_tries_an_empty_one_once() {
         let notarize = Statement::Notarize { view: View(1), block, time: node.clock(Time::ZERO) };
         assert_eq!(votes_cast(&outputs), [if is_empty_valid { notarize } else { NULLIFY }]);
     }
+}
+
+#[test]
+fn votes_of_the_finalized_view_are_not_verified_again_in_a_justification() {
+    let (mut node, block) = (ready(follower(1)), first_proposal().block);
+    let hash = block.hash();
+    answer_fetch(&mut node, decided(block.clone(), 3));
+    receive(&mut node, Message::Vote(notarize(3, 1, hash)));
+    handle(&mut node, Input::Validated { block: hash, valid: true });
+    assert_eq!(node.finalized_hash(), hash);
+    // Every signature that is verified from now on fails.
+    node.context.network = Hash([0; 32]);
+    assert!(node.take_notarization(&notarization(&block, 0)));
+    let other = Block { header: Header { height: Height(2), ..block.header }, ..block };
+    assert!(!node.take_notarization(&notarization(&other, 0)));
 }

@@ -88,8 +88,9 @@ impl Node {
             if !is_changed && !is_sync_due && evicted.is_empty() {
                 break;
             }
+            let demand = self.proposer.demand(&self.consensus);
             self.report_evicted(evicted);
-            self.consensus.handle(now, consensus::Input::Demand(self.proposer.demand()));
+            self.consensus.handle(now, demand);
         }
         let deadlines = [
             self.consensus.deadline(),

@@ -140,7 +140,7 @@ impl Node {
             )
             .with_checkpoints_every(config.snapshots.interval),
             chain,
-            proposer: Proposer::default(),
+            proposer: Proposer::new(),
             dice: DiceState::new(config.beacon),
             epochs: Epochs::new(),
             pending: Pending::new(config.openings, nonce_gap(&mut rng.fork("nonces")), now),

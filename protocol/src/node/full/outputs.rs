@@ -42,7 +42,10 @@ impl Node {
             consensus::Output::Build { parent, view, height, time, empty } => {
                 let slot = Slot { view, height, time };
                 self.chain.set_clock(self.wall_clock());
-                let built = self.chain.build(&parent, slot, self.dice.coin_proofs(), empty);
+                let limit =
+                    self.proposer.body_limit(&self.consensus, &parent, self.mesh.has_radio());
+                let coins = self.dice.coin_proofs();
+                let built = self.chain.build_up_to(limit, &parent, slot, coins, empty);
                 let (body, commitments) = built.expect("consensus builds on an executed block");
                 let input = consensus::Input::Built { parent, body, commitments };
                 #[cfg(feature = "simulation")]

@@ -17,26 +17,31 @@ const MINUTE: Duration = Duration::from_secs(60);
 /// The node that is not a validator.
 const OUTSIDER: usize = 4;
 
-fn address_of(key: &Keypair) -> Address {
+pub(super) fn address_of(key: &Keypair) -> Address {
     Address { peer: key.peer(), proof: ProofOfWork::mine(key.peer(), BITS) }
 }
 
-fn pay(world: &World, chips: u64) -> Operation {
+pub(super) fn pay(world: &World, chips: u64) -> Operation {
     Operation::Transfer { to: world.address(0), amount: Chips(chips) }
 }
 
 impl World {
     /// Creates `count` accounts with `chips` each.
-    fn accounts(&mut self, count: u32, chips: u64) -> Vec<Keypair> {
+    pub(super) fn accounts(&mut self, count: u32, chips: u64) -> Vec<Keypair> {
         let key = |index: u32| Keypair::from_seed(Hash::of("bitcraps test key", &index).0);
         let keys: Vec<Keypair> = (0..count).map(key).collect();
-        for (key, payer) in keys.iter().zip((0..4).cycle()) {
+        for (key, payer) in keys.iter().zip((0..self.genesis.validators.len()).cycle()) {
             self.execute(payer, Operation::Transfer { to: address_of(key), amount: Chips(chips) });
         }
         keys
     }
 
-    fn sign(&self, key: &Keypair, nonce: u64, operation: Operation) -> SignedTransaction {
+    pub(super) fn sign(
+        &self,
+        key: &Keypair,
+        nonce: u64,
+        operation: Operation,
+    ) -> SignedTransaction {
         let (sender, nonce, expires) = (address_of(key), Nonce(nonce), Height(50_000));
         let transaction = Transaction { sender, nonce, expires, operation };
         transaction.sign(key, self.genesis.network()).signed().clone()
@@ -67,7 +72,7 @@ impl World {
         self.node(index).chain.mempool_len()
     }
 
-    fn height(&self) -> u64 {
+    pub(super) fn height(&self) -> u64 {
         self.node(0).header().height.0
     }
 
@@ -319,7 +324,7 @@ fn a_rate_limited_account_is_reported_and_causes_no_view_timeouts() {
     assert!(world.why(OUTSIDER).starts_with("this account is rate-limited"));
     let began = world.now;
     (0..20).for_each(|_| world.execute(OUTSIDER, to_self.clone()));
-    // Each takes two blocks, so 2.5 kB of the shared 1 kB a second.
-    assert!((45 * SECOND..55 * SECOND).contains(&(world.now - began)), "{:?}", world.now - began);
+    // Each takes a block, so 1.35 kB of the shared 1 kB a second.
+    assert!((24 * SECOND..30 * SECOND).contains(&(world.now - began)), "{:?}", world.now - began);
     assert_eq!(world.node(0).header().view.0, world.height());
 }

@@ -1,0 +1,56 @@
+//! The facts from which the caller decides when this node proposes, and how much. All of that is
+//! local policy, on which safety does not depend.
+
+use core::iter::successors;
+
+use super::{Consensus, Demand};
+use crate::block::{BlockHash, Header};
+use crate::time::Time;
+
+impl Consensus {
+    /// Whether this node leads the current view.
+    pub(crate) fn is_leader(&self) -> bool {
+        self.index() == Some(self.validators.leader(self.view))
+    }
+
+    /// Whether this demand for a block on `tip` would change anything.
+    pub(crate) fn is_new_demand(&self, tip: BlockHash, demand: Demand) -> bool {
+        !self.halted && (self.demand_on, self.demand) != (Some(tip), demand)
+    }
+
+    /// The headers from the tip down to the latest finalized block, as far as they are known.
+    pub(crate) fn headers_from_tip(&self) -> impl Iterator<Item = &Header> {
+        let root = self.tree.root().height;
+        successors(self.tree.header(&self.tip().hash), move |header| {
+            self.tree.header(&header.parent.hash).filter(|_| header.height > root)
+        })
+    }
+
+    /// The size of an unfinalized block's body.
+    pub(crate) fn body_bytes(&self, block: &BlockHash) -> Option<usize> {
+        self.tree.block(block).map(|block| block.body.len())
+    }
+
+    /// Whether the tip should get a successor at once, even an empty one.
+    ///
+    /// Where votes are gathered, a coin is recorded only two views later. After a nullify vote or
+    /// an equivocation, the tip may not get its own finalization. A nullify vote for the current
+    /// view also means that the view may be unable to succeed, which is better found out now than
+    /// with the next transaction. Older releases cast one if no successor follows.
+    pub(crate) fn wants_successor(&self) -> bool {
+        let tip = self.tip();
+        let first = if tip.hash == self.tree.root_hash() { self.view } else { tip.view };
+        let mut rounds = self.rounds.range(first..).take_while(|(view, _)| **view <= self.view);
+        self.gathers() || rounds.any(|(_, round)| round.is_contested())
+    }
+
+    /// Until when the leader may collect transactions without putting the view at risk.
+    pub(crate) fn batch_until(&self) -> Time {
+        self.pacemaker.batch_until()
+    }
+
+    /// Whether views succeed so quickly that one with twice the work would, too.
+    pub(crate) fn has_headroom(&self) -> bool {
+        self.pacemaker.has_headroom()
+    }
+}
