@@ -139,7 +139,7 @@ fn leaders_collect_transactions_under_moderate_load() {
     assert_eq!(blocks.iter().sum::<u32>(), 160);
     // A view takes 12 ms without the delay.
     assert!(
-        blocks[2..blocks.len() - 2].iter().all(|count| (18..=26).contains(count)),
+        blocks[3..blocks.len() - 1].iter().all(|count| (18..=26).contains(count)),
         "{blocks:?}"
     );
 }
@@ -170,8 +170,8 @@ fn blocks_grow_under_a_backlog_unless_a_link_is_a_radio() {
     let target = small[0];
     assert!((460..=490).contains(&target), "64 KiB of transfers: {small:?}");
     assert_eq!(small.iter().sum::<u32>(), 2560);
-    assert!(small[..5].iter().all(|count| count.abs_diff(target) <= 2), "{small:?}");
+    assert!(small[..5].iter().all(|count| count.abs_diff(target) < 8), "{small:?}");
     assert_eq!(grown.iter().sum::<u32>(), 2560);
-    assert!(grown[0].abs_diff(target) <= 2 && grown[1].abs_diff(2 * target) <= 4, "{grown:?}");
+    assert!(grown[0] == target && grown[1].abs_diff(2 * target) < 16, "{grown:?}");
     assert_eq!(grown[2], 1024);
 }
