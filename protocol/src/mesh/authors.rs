@@ -1,6 +1,7 @@
 //! Per-author state for recent messages: route, replay window and rate limit.
 
 use alloc::collections::BTreeMap;
+use alloc::vec::Vec;
 use core::cmp::Reverse;
 
 use crate::identity::PeerId;
@@ -12,6 +13,9 @@ use crate::time::Time;
 /// Maximum authors tracked. Those with the most tokens left are evicted first, then the least
 /// recently heard, so that an author cannot reset their rate limit by forcing their own eviction.
 const AUTHORS: usize = 1024;
+
+/// Maximum authors evicted at once, so that a stream of new ones rarely causes a scan.
+const EVICTED: usize = AUTHORS / 8;
 
 /// The tracked authors.
 #[derive(Debug)]
@@ -81,11 +85,7 @@ impl Authors {
 
     fn at(&mut self, now: Time, peer: PeerId) -> &mut Author {
         if self.authors.len() >= AUTHORS && !self.authors.contains_key(&peer) {
-            let rank = |author: &Author| (author.budget.left(now), Reverse(author.heard));
-            let spent_least = self.authors.iter().max_by_key(|(_, author)| rank(author));
-            if let Some(victim) = spent_least.map(|(peer, _)| *peer) {
-                self.authors.remove(&victim);
-            }
+            self.evict(now);
         }
         let budget = self.budget;
         self.authors.entry(peer).or_insert_with(|| Author {
@@ -94,6 +94,17 @@ impl Authors {
             route: None,
             heard: now,
         })
+    }
+
+    /// Evicts the least recently heard of the authors that have the most tokens left.
+    fn evict(&mut self, now: Time) {
+        let most = self.authors.values().map(|author| author.budget.left(now)).max();
+        let fullest = self.authors.iter().filter(|(_, it)| Some(it.budget.left(now)) == most);
+        let mut victims: Vec<_> = fullest.map(|(peer, it)| (it.heard, Reverse(*peer))).collect();
+        victims.sort();
+        for (_, Reverse(peer)) in victims.into_iter().take(EVICTED) {
+            self.authors.remove(&peer);
+        }
     }
 }
 

@@ -18,7 +18,7 @@ pub struct Rate {
 pub struct Allowance {
     /// Bytes of frames.
     pub bytes: Rate,
-    /// Frames.
+    /// Frames. Each message in a batch counts as one, or as a quarter if a validator sends it.
     pub frames: Rate,
     /// Announcements of messages and requests for them.
     pub digests: Rate,
@@ -51,6 +51,11 @@ impl Budget {
     pub(super) fn spend(&mut self, now: Time, bytes: usize) -> bool {
         let bytes = u64::try_from(bytes).unwrap_or(u64::MAX);
         self.frames.take(now, 1) && self.bytes.take(now, bytes)
+    }
+
+    /// Charges for this many further frames; returns whether it is within the limit.
+    pub(super) fn spend_frames(&mut self, now: Time, frames: usize) -> bool {
+        self.frames.take(now, u64::try_from(frames).unwrap_or(u64::MAX))
     }
 
     /// Charges for this many digests; returns whether it is within the limit.

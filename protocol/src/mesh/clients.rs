@@ -38,6 +38,7 @@ impl Mesh {
         let has_room = self.clients.len() < self.client_limit;
         if let Some(known) = self.links.get_mut(&link).filter(|_| has_room) {
             known.limit_lanes(self.config.lane_bytes / LANE_DIVISOR);
+            known.batching.serve_client();
             self.clients.insert(link);
             self.tell_membership(now, membership::Input::Client { link });
             self.announcing.changed(now);

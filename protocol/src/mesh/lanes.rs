@@ -185,6 +185,12 @@ impl Lanes {
         None
     }
 
+    /// The next message and its lane.
+    pub(super) fn peek(&mut self) -> Option<(Lane, &Bytes)> {
+        let (lane, _) = self.next()?;
+        Some((lane, &self.lanes[lane.index()].messages.front()?.packet))
+    }
+
     /// Removes the next message.
     pub(super) fn pop(&mut self) -> Option<Bytes> {
         let (lane, _) = self.next()?;

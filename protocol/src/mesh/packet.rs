@@ -18,6 +18,9 @@ pub(super) const LIST_OVERHEAD_BYTES: usize = 3;
 /// Maximum message ids that one packet can announce or request.
 pub(super) const IDS: usize = 64;
 
+/// Maximum messages in a batch.
+pub(super) const BATCHED: usize = 32;
+
 /// A short peer id for announcements: the first eight bytes of its key. Finding another key with
 /// the same prefix takes 2^64 tries.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -75,6 +78,9 @@ pub(super) enum Packet {
     Prune(Tree),
     /// A message of the membership protocol.
     Membership(MembershipMessage),
+    /// Encoded `Payload` and `Gossip` packets. Sent only to a peer that
+    /// [reads batches](Self::reads_batches).
+    Batch(List<Bytes, BATCHED>),
 }
 
 impl Packet {
@@ -88,9 +94,20 @@ impl Packet {
         Self::Graft(List::default())
     }
 
-    /// Whether an encoded packet is a `Payload` or `Gossip`, which its receiver must answer.
-    pub(super) const fn needs_answer(bytes: &[u8]) -> bool {
+    /// The notice that the sender reads batches: a request for a message that does not exist, which
+    /// older releases ignore.
+    pub(super) fn reads_batches() -> Self {
+        Self::Graft(List::new([MessageId::READS_BATCHES].into()).expect("one id fits"))
+    }
+
+    /// Whether an encoded packet is a `Payload` or `Gossip`.
+    pub(super) const fn is_message(bytes: &[u8]) -> bool {
         matches!(bytes, [2 | 3, ..])
+    }
+
+    /// Whether an encoded packet is a message or a `Batch`, which its receiver must answer.
+    pub(super) const fn needs_answer(bytes: &[u8]) -> bool {
+        Self::is_message(bytes) || matches!(bytes, [8, ..])
     }
 
     pub(super) fn encode(&self) -> Bytes {
@@ -101,7 +118,11 @@ impl Packet {
     pub(super) fn decode(bytes: &[u8]) -> Result<Self, Malformed> {
         let packet = decode(bytes, MESSAGE_BYTES)?;
         let message_bytes = match &packet {
+            Self::Batch(packets) if !packets.iter().all(|it| Self::is_message(it)) => {
+                return Err(Malformed::Undecodable);
+            }
             Self::Ping
+            | Self::Batch(_)
             | Self::Neighbours(_)
             | Self::Announce(_)
             | Self::Graft(_)

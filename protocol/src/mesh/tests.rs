@@ -1,3 +1,4 @@
+mod batches;
 mod crowd;
 mod floods;
 mod gathering;

@@ -378,7 +378,7 @@ pub(crate) fn forged(choices: &mut Choices<'_>, bodies: &[Bytes]) -> Bytes {
         });
         List::new(contacts.collect()).expect("no more than a sample takes")
     };
-    let packet = match choices.below(12) {
+    let packet = match choices.below(14) {
         0 => Packet::Ping,
         1 => {
             let named = (0..choices.below(6)).map(|node| Shorthand::of(peer(node as usize)));
@@ -405,6 +405,15 @@ pub(crate) fn forged(choices: &mut Choices<'_>, bodies: &[Bytes]) -> Bytes {
                 Packet::Membership(MembershipMessage::Introduction { needs_link, reachable })
             }
         },
+        12 => Packet::reads_batches(),
+        13 => {
+            let packets = (0..choices.below(5)).map(|_| match choices.below(8) {
+                0 => Bytes::from(choices.bytes(8)),
+                1 | 2 => Packet::Payload(body(choices)).encode(),
+                _ => Packet::Gossip { attempt, hops: Hops(0), tree, body: body(choices) }.encode(),
+            });
+            Packet::Batch(List::new(packets.collect()).expect("a few"))
+        }
         _ => return Bytes::from(choices.bytes(60)),
     };
     packet.encode()

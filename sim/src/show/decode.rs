@@ -166,10 +166,12 @@ fn mesh(packet: &Bytes) -> Option<(Payload, String)> {
         }
         [4, 0] => Some(other(Topic::Link, "Acknowledgement")),
         [5, 0] => Some(other(Topic::Link, "Notice of a large message")),
+        [5, 1, id @ ..] if id == [0; 17] => Some(other(Topic::Link, "Notice: reads batches")),
         [4, rest @ ..] => list("Announcement of gossip messages", rest),
         [5, rest @ ..] => list("Graft: request for gossip messages", rest),
         [6, tree] => Some(other(Topic::Link, &format!("Prune gossip tree {tree}"))),
         [7, ..] => Some(other(Topic::Link, "Membership: exchange of contacts")),
+        [8, rest @ ..] => list("Batch of messages", rest),
         _ => None,
     }
 }

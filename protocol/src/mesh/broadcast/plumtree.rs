@@ -8,6 +8,10 @@
 //! There are two additions. An author pushes to all its neighbours, and relays skip those, so that
 //! nothing is relayed in a full mesh. A grafted link is protected from pruning in that tree for a
 //! while, so that a relay gains little by delivering one message first and dropping the next.
+//!
+//! The author of a light node's transaction has no neighbours. If a validator publishes it, relays
+//! skip the validator's neighbours instead. A validator that falsely claims to be the publisher can
+//! delay a transaction only until it is offered again.
 
 use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -128,6 +132,7 @@ pub(in crate::mesh) struct Plumtree {
     discarded: VecDeque<(Time, MessageId)>,
     edges: BTreeMap<LinkId, Box<Edge>>,
     neighbourhoods: Neighbourhoods,
+    validators: BTreeSet<PeerId>,
     /// The message that was last delivered, which is relayed if it is valid.
     latest: Option<Latest>,
     announce_at: Option<Time>,
@@ -174,6 +179,7 @@ impl Plumtree {
             discarded: VecDeque::new(),
             edges: BTreeMap::new(),
             neighbourhoods: Neighbourhoods::new(),
+            validators: BTreeSet::new(),
             latest: None,
             announce_at: None,
             settling: VecDeque::new(),
@@ -234,6 +240,15 @@ impl Plumtree {
 
     pub(in crate::mesh) fn poll(&mut self) -> Option<Output> {
         self.outputs.pop_front()
+    }
+
+    pub(in crate::mesh) fn set_validators(&mut self, validators: BTreeSet<PeerId>) {
+        self.validators = validators;
+    }
+
+    /// This link's peer, if it is a validator.
+    pub(in crate::mesh) fn validator_at(&self, link: LinkId) -> Option<PeerId> {
+        self.edges.get(&link).map(|edge| edge.peer).filter(|peer| self.validators.contains(peer))
     }
 
     /// Whether a neighbour has a link to `peer`.
@@ -415,14 +430,9 @@ impl Plumtree {
             Some(Latest { id, holders, .. }) => (id, holders),
             None => (MessageId::of(attempt, &body), Vec::new()),
         };
-        let hops = match from {
-            None => {
-                self.seen.note(now, id, Hops(0));
-                Hops(0)
-            }
-            Some(_) => self.seen.hops(id).unwrap_or(Hops(0)).next(),
-        };
-        if from.is_some() && !self.seen.contains(id) {
+        let arrived_after = from.and_then(|_| self.seen.hops(id));
+        let hops = from.map_or(Hops(0), |_| arrived_after.unwrap_or(Hops(0)).next());
+        if from.is_none() || !self.seen.contains(id) {
             self.seen.note(now, id, hops);
         }
         let others = self.edges.len().saturating_sub(usize::from(from.is_some()));
@@ -434,7 +444,9 @@ impl Plumtree {
         let receivers: Vec<LinkId> = match from {
             None => self.edges.keys().copied().collect(),
             Some(from) => {
-                let lack = self.neighbourhoods.without(author).iter();
+                let is_published = lane == Lane::Transactions && arrived_after == Some(Hops(0));
+                let publisher = author.filter(|_| is_published).and(self.validator_at(from));
+                let lack = self.neighbourhoods.without(publisher.or(author)).iter();
                 lack.copied().filter(|it| *it != from).collect()
             }
         };

@@ -5,10 +5,11 @@ use anyhow::{Context as _, Result, ensure};
 use bitcraps_protocol::event::{CloseReason, Fault, LinkId};
 use bitcraps_protocol::mesh::{Attempt, Config, Input, Lane, Mesh, Output, Rate, Serial};
 use bitcraps_protocol::rng::Rng;
+use bitcraps_protocol::wire::{decode, encode};
 use bytes::Bytes;
 
 use super::fixture::Identity;
-use super::neighbours::{Rig, Wire, mesh, message_id};
+use super::neighbours::{READS_BATCHES, Rig, Wire, mesh, message_id};
 use super::wires::Wires;
 use super::{one_in, pick, same};
 
@@ -18,6 +19,7 @@ const LANES: [Lane; 5] = [Lane::Control, Lane::Votes, Lane::Transactions, Lane::
 pub(super) fn test(rng: &mut Rng) -> Result<()> {
     priorities(rng).context("priorities")?;
     queues(rng).context("queues")?;
+    batches(rng).context("batches")?;
     timeouts(rng).context("timeouts")?;
     rate_limits(rng).context("rate limits")?;
     capacity(rng).context("capacity")?;
@@ -105,6 +107,47 @@ fn queues(rng: &mut Rng) -> Result<()> {
         rig.input(Input::Unicast { link, lane: Lane::Control, message: body(mark) })?;
     }
     same("a link whose control lane is full", rig.closed(link), Some(CloseReason::TimedOut))
+}
+
+/// Transactions arrive completely and in order in both directions. They are batched under load,
+/// but only for a neighbour that reads batches, and a malformed one ends its batch.
+fn batches(rng: &mut Rng) -> Result<()> {
+    let (mut rig, new) = linked(Config::default(), rng)?;
+    let old = rig.join(rng)?;
+    rig.send(new, &Wire::Graft(vec![READS_BATCHES]))?;
+    let body = |mark| Bytes::from(vec![mark; 140]);
+    let sent: Vec<Wire> = (0..20 + rng.below(100) as u8).map(|it| Wire::gossip(body(it))).collect();
+    for message in (0..sent.len() as u8).map(body) {
+        let (lane, attempt, serial) = (Lane::Transactions, Attempt(0), None);
+        rig.input(Input::Broadcast { lane, author: None, serial, attempt, message, from: None })?;
+    }
+    ensure!(rig.received(old) == sent, "an older release does not get each transaction at once");
+    rig.wait_ms(4)?;
+    let (frames, mut unpacked) = (rig.received(new), Vec::new());
+    ensure!(frames.len() <= 12, "{} transactions take {} frames", sent.len(), frames.len());
+    for frame in frames {
+        let packets = if let Wire::Batch(it) = frame { it } else { vec![encode(&frame).into()] };
+        for packet in packets {
+            unpacked.push(decode::<Wire>(&packet, usize::MAX)?);
+        }
+    }
+    same("batched transactions", unpacked.len(), sent.len())?;
+    ensure!(unpacked == sent, "batched transactions are changed or out of order");
+
+    let count = 1 + rng.below(32) as usize;
+    for valid in [count, rng.below(count as u64) as usize] {
+        let mut packets: Vec<Bytes> =
+            (0..count as u8).map(|mark| encode(&Wire::Payload(body(mark))).into()).collect();
+        packets.iter_mut().skip(valid).take(1).for_each(|packet| packet.truncate(9));
+        rig.reports.clear();
+        rig.send(new, &Wire::Batch(packets))?;
+        let delivered = rig.reports.iter().filter_map(|it| match it {
+            Output::Deliver { message, .. } => message.first().copied(),
+            _ => None,
+        });
+        same("messages of a batch", delivered.collect(), Vec::from_iter(0..valid as u8))?;
+    }
+    rig.blames(new, Fault::Malformed, "a batch with a malformed message")
 }
 
 fn timeouts(rng: &mut Rng) -> Result<()> {

@@ -33,16 +33,27 @@ const PING_INTERVAL: Duration = Duration::from_secs(20);
 /// The digest of a gossip message, and the attempt.
 pub(super) type MessageId = ([u8; 16], u8);
 
+/// The id whose request announces that the sender reads batches.
+pub(super) const READS_BATCHES: MessageId = ([0; 16], 0);
+
 /// A packet of the mesh.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) enum Wire {
     Ping,
     Neighbours(Vec<[u8; 8]>),
     Payload(Bytes),
-    Gossip { attempt: u8, hops: u8, tree: u8, body: Bytes },
+    Gossip {
+        attempt: u8,
+        hops: u8,
+        tree: u8,
+        body: Bytes,
+    },
     Announce(Vec<MessageId>),
     Graft(Vec<MessageId>),
     Prune(u8),
+    /// Never decoded; see [`MEMBERSHIP`].
+    Membership,
+    Batch(Vec<Bytes>),
 }
 
 impl Wire {
@@ -370,7 +381,7 @@ impl<M: Machine> Rig<M> {
                 Outcome::Message(bytes) if bytes.first() != Some(&MEMBERSHIP) => {
                     match decode(&bytes, usize::MAX)? {
                         Wire::Announce(ids) if ids.is_empty() => neighbour.acknowledgements += 1,
-                        Wire::Graft(ids) if ids.is_empty() => {}
+                        Wire::Graft(ids) if ids.is_empty() || ids == [READS_BATCHES] => {}
                         packet => neighbour.inbox.push(packet),
                     }
                 }

@@ -1,0 +1,181 @@
+//! Batches of transactions, and the relaying of those that a validator publishes.
+
+use alloc::string::ToString;
+
+use super::*;
+use crate::mesh::batch::{DELAY, UNHELD};
+use crate::mesh::packet::BATCHED;
+use crate::mesh::world::Wired;
+
+const SECOND: Duration = Duration::from_secs(1);
+/// An author that is not a node, like the account of a light node.
+const ACCOUNT: usize = 9;
+
+fn transactions(numbers: core::ops::Range<usize>) -> Vec<Bytes> {
+    numbers.map(|number| words(ACCOUNT, &number.to_string())).collect()
+}
+
+fn publish(world: &mut World, node: usize, messages: &[Bytes]) {
+    for message in messages.iter().cloned() {
+        let (lane, author, attempt) = (Lane::Transactions, Some(peer(node)), Attempt(0));
+        let input = Input::Broadcast { lane, author, serial: None, attempt, message, from: None };
+        world.input(node, input);
+    }
+}
+
+/// Two nodes, of which node 0 is busy and knows that node 1 reads batches, and its end.
+fn busy() -> (World, End) {
+    let mut world = World::in_the_clear(2);
+    let (near, _) = world.join(0, 1);
+    world.pass(SECOND);
+    publish(&mut world, 0, &transactions(1_000..1_020));
+    world.settle();
+    world.forget();
+    (world, near)
+}
+
+fn batch_of(messages: &[Bytes]) -> Bytes {
+    let packets = messages.iter().map(|it| Packet::Payload(it.clone()).encode());
+    Packet::Batch(List::new(packets.collect()).unwrap()).encode()
+}
+
+#[test]
+fn transactions_share_frames_only_under_load() {
+    let (mut world, _) = busy();
+    let many = transactions(0..2 * BATCHED + 5);
+    publish(&mut world, 0, &many);
+    assert_eq!(world.frames.len(), 2, "full batches do not wait");
+    world.pass(DELAY);
+    assert_eq!((world.frames.len(), world.read(1)), (3, many));
+
+    world.pass(SECOND / 10);
+    world.forget();
+    publish(&mut world, 0, &transactions(100..100 + UNHELD.burst as usize));
+    assert_eq!(world.frames.len() as u64, UNHELD.burst);
+}
+
+#[test]
+fn a_vote_neither_waits_for_held_transactions_nor_overtakes_them() {
+    let (mut world, _) = busy();
+    let mut expected = transactions(0..3);
+    publish(&mut world, 0, &expected);
+    world.say(0, 0, "vote");
+    expected.push(words(0, "vote"));
+    assert_eq!((world.frames.len(), world.read(1)), (2, expected));
+}
+
+#[test]
+fn a_vote_overtakes_a_backlog_of_batches() {
+    let (mut world, near) = busy();
+    world.stuck.insert(near, 0);
+    publish(&mut world, 0, &transactions(0..2_000));
+    world.say(0, 0, "vote");
+    let before = world.read(1);
+    assert_eq!(before.last(), Some(&words(0, "vote")));
+    assert!(before.len() < 500, "{} are ahead of the vote", before.len());
+    world.release(near);
+    world.pass(DELAY);
+    assert_eq!(world.read(1), transactions(before.len() - 1..2_000));
+}
+
+#[test]
+fn a_peer_that_does_not_answer_gets_every_transaction_at_once() {
+    let mut world = World::in_the_clear(2);
+    world.join(0, 1);
+    world.forget();
+    publish(&mut world, 0, &transactions(0..50));
+    assert_eq!(world.frames.len(), 50 + 1, "and one announcement");
+}
+
+#[test]
+fn datagram_links_carry_no_batches() {
+    let mut world = World::in_the_clear(2);
+    let ((_, near), _) = world.connect(0, 1, LinkKind::Datagram, 200);
+    world.pass(SECOND);
+    world.meshes[0].on_reads_batches(world.now, near);
+    world.pass(SECOND);
+    world.forget();
+    let many = transactions(0..50);
+    publish(&mut world, 0, &many);
+    assert_eq!(world.meshes[0].batching.deadline(), None);
+    world.pass(SECOND);
+    assert_eq!(world.read(1), many);
+    assert!(world.frames.iter().filter(|((node, _), _)| *node == 0).count() >= 50);
+}
+
+#[test]
+fn responses_to_a_light_node_are_batched() {
+    let mut world = World::in_the_clear(2);
+    let (_, server) = world.join(1, 0);
+    world.meshes[0].accept_clients();
+    world.meshes[0].make_client(world.now, server.1);
+    let respond = |world: &mut World| {
+        world.forget();
+        transactions(0..20).into_iter().for_each(|it| world.tell(server, Lane::Control, it));
+        world.pass(DELAY);
+        assert_eq!(world.read(1), transactions(0..20));
+    };
+    respond(&mut world);
+    respond(&mut world);
+    // Four are within the rate.
+    assert_eq!(world.frames.len(), 4 + 1);
+}
+
+#[test]
+fn a_fault_discards_the_rest_of_a_batch() {
+    let (mut world, _) = busy();
+    world.is_forged = |message| message == words(ACCOUNT, "2");
+    publish(&mut world, 0, &transactions(0..10));
+    world.pass(DELAY);
+    assert_eq!(world.read(1), transactions(0..2));
+    assert_eq!(world.links(1), []);
+}
+
+#[test]
+fn each_message_of_a_batch_is_charged() {
+    let burst = Config::default().allowance.frames.burst as usize;
+    for (validators, is_flooding) in [(vec![], true), (vec![peer(0)], false)] {
+        let (mut world, near) = busy();
+        world.input(1, Input::Validators { peers: validators.into_iter().collect() });
+        let batch = batch_of(&vec![Bytes::new(); BATCHED]);
+        (0..=burst / BATCHED).for_each(|_| world.inject(near, batch.clone()));
+        world.settle();
+        assert_eq!(world.read(1).len() <= burst, is_flooding);
+        assert_eq!(world.links(1).is_empty(), is_flooding);
+    }
+}
+
+#[test]
+fn a_batch_contains_only_messages() {
+    for inner in [batch_of(&transactions(0..2)), Packet::Ping.encode(), Bytes::new()] {
+        let batch = Packet::Batch(List::new(vec![inner]).unwrap()).encode();
+        assert_eq!(Packet::decode(&batch), Err(Malformed::Undecodable));
+    }
+}
+
+#[test]
+fn a_validators_transactions_are_relayed_only_to_those_without_a_link_to_it() {
+    for (validators, receivers) in [(vec![peer(0)], vec![3]), (vec![], vec![2, 3])] {
+        let mut world = World::in_the_clear(4);
+        world.join_all(1, [0, 2, 3]);
+        let (_, from) = world.join(0, 2);
+        world.pass(SECOND);
+        world.input(1, Input::Validators { peers: validators.into_iter().collect() });
+        let message = words(ACCOUNT, "transfer");
+        publish(&mut world, 0, core::slice::from_ref(&message));
+        world.transit.remove(&from);
+        let (&(_, link), frames) = world.transit.iter_mut().find(|it| !it.1.is_empty()).unwrap();
+        let Some(Wired::Frame(frame)) = frames.pop_front() else { panic!("it is pushed") };
+        let (now, mesh) = (world.now, &mut world.meshes[1]);
+        mesh.handle(now, Input::Received { link, frame });
+        let (lane, author, from) = (Lane::Transactions, Some(peer(ACCOUNT)), Some(link));
+        let attempt = Attempt(0);
+        mesh.handle(now, Input::Broadcast { lane, author, serial: None, attempt, message, from });
+        let outputs: Vec<Output> = core::iter::from_fn(|| mesh.poll()).collect();
+        let sent = outputs.iter().filter_map(|output| match output {
+            Output::Send { link, .. } => Some(world.opposite[&(1, *link)].0),
+            _ => None,
+        });
+        assert_eq!(sent.collect::<Vec<_>>(), receivers);
+    }
+}
