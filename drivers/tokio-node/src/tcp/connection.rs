@@ -73,7 +73,11 @@ async fn receive(
         while let Some(frame) = frame::take(&mut received)? {
             deliver(frame, inbound, credit).await;
         }
-        received.reserve(frame::missing(&received).max(READ_BYTES));
+        // Queued frames share the buffer, so reserving on every read would allocate a new one.
+        let missing = frame::missing(&received);
+        if received.capacity() - received.len() < missing.max(READ_BYTES / 4) {
+            received.reserve(missing.max(READ_BYTES));
+        }
         let count = reader.read_buf(&mut received).await?;
         if count == 0 {
             return Ok(());
