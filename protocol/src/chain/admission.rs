@@ -124,7 +124,14 @@ impl Chain {
 
     /// Whether the mempool has room for a transaction. Cheap enough to call before verifying it.
     pub(crate) fn has_room(&self, transaction: &Transaction) -> bool {
-        self.is_nonce_pending(transaction) || self.mempool.has_room(&self.claim(transaction), 1)
+        self.has_room_for_anyone()
+            || self.is_nonce_pending(transaction)
+            || self.mempool.has_room(&self.claim(transaction), 1)
+    }
+
+    /// Whether [`has_room`](Self::has_room) holds for every transaction, which saves decoding one.
+    pub(crate) const fn has_room_for_anyone(&self) -> bool {
+        self.mempool.has_room_for_anyone()
     }
 
     /// Whether a transaction is admitted however congested the network is: it uses the room that is
@@ -217,9 +224,11 @@ impl Chain {
 
     /// Drops the transactions that can no longer be included after the finalized block.
     pub(super) fn drop_impossible(&mut self) -> Vec<(TransactionId, Rejection)> {
-        let pending = self.mempool.iter();
-        let dropped: Vec<(TransactionId, Rejection)> =
-            pending.filter_map(|it| Some((it.id(), self.impossible(it)?))).collect();
+        let mut dropped = Vec::new();
+        for (peer, pending) in self.mempool.by_sender() {
+            let account = self.state().account(peer);
+            dropped.extend(pending.filter_map(|it| Some((it.id(), self.impossible(it, account)?))));
+        }
         for (id, rejection) in &dropped {
             if matches!(rejection, Rejection::Expired { .. }) {
                 self.bill_abandoned(self.mempool.sender_if_content(id));
@@ -247,7 +256,7 @@ impl Chain {
         }
         let account =
             self.check_alone(&transaction, follows_pending).map_err(SubmitRefusal::Rejected)?;
-        let claim = self.claim(transaction.transaction());
+        let claim = self.claim_with(transaction.transaction(), &account);
         let (weight, was_ready) = (weight(self.state(), &transaction), self.is_ready(&claim.peer));
         let replaced = self.replaced(&transaction, &account);
         if let Some((id, _)) = &replaced {
@@ -293,6 +302,11 @@ impl Chain {
     }
 
     fn claim(&self, transaction: &Transaction) -> Claim {
+        let account = self.state().account(&transaction.sender.peer);
+        self.claim_with(transaction, &account.unwrap_or_default())
+    }
+
+    fn claim_with(&self, transaction: &Transaction, account: &Account) -> Claim {
         let (state, peer) = (self.state(), transaction.sender.peer);
         let joins = match &transaction.operation {
             Operation::Approve { proposer, change } if self.mempool.readiness(&peer).is_none() => {
@@ -304,7 +318,7 @@ impl Chain {
             _ => false,
         };
         let is_validator = joins || state.council().is_some_and(|council| council.has(&peer));
-        Claim { peer, chips: state.account(&peer).unwrap_or_default().balance, is_validator }
+        Claim { peer, chips: account.balance, is_validator }
     }
 
     /// The pending transaction with the same nonce, if `new` may replace it. It may if the
@@ -339,11 +353,15 @@ impl Chain {
         self.trial(&tip, slot.time, new).is_ok().then(|| (pending.id(), rejection))
     }
 
-    /// Why a pending transaction can no longer be included; `None` if it can.
-    fn impossible(&self, pending: &VerifiedTransaction) -> Option<Rejection> {
+    /// Why a pending transaction of this finalized account can no longer be included; `None` if it
+    /// can.
+    fn impossible(
+        &self,
+        pending: &VerifiedTransaction,
+        account: Option<Account>,
+    ) -> Option<Rejection> {
         let (transaction, (tip, slot)) = (pending.transaction(), self.finalized());
         // If a removed account is created again, its nonces restart, and this one would block them.
-        let account = self.state().account(&transaction.sender.peer);
         let Ok(account) = sender_account(account, &transaction.operation) else {
             return Some(Rejection::NoAccount);
         };

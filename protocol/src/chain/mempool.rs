@@ -4,6 +4,7 @@
 //! mempool is over a limit, the sender with the lowest [`Rank`] loses its highest nonce, so that
 //! eviction leaves no gap. Local commands and a validator's first few are never evicted.
 
+use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 use core::cmp::Reverse;
@@ -37,8 +38,9 @@ const PER_SENDER: usize = 2 * limits::BLOCK_TRANSACTIONS_PER_ACCOUNT;
 /// The number of mempool slots reserved for each validator.
 pub(super) const RESERVED: usize = 4;
 
-/// The number of executable transactions that counts as congestion: more than a full block.
-pub(crate) const CONGESTED: usize = 640;
+/// The number of executable transactions that counts as congestion. It includes those in blocks that
+/// are not final yet, so fewer would keep blocks small, and more would only make everyone wait.
+pub(crate) const CONGESTED: usize = limits::BLOCK_TRANSACTIONS * 3 / 2;
 
 /// The number of blocks that a transaction waits for a missing earlier nonce, which may still be in
 /// transit.
@@ -101,6 +103,8 @@ struct Load {
     /// The number of transactions of ready senders, and the weight of all others.
     ready: usize,
     deferred_weight: u64,
+    /// The number of senders that have reached their own limit.
+    full_senders: usize,
 }
 
 /// The pending transactions.
@@ -122,7 +126,8 @@ pub(super) struct Mempool {
 struct Sender {
     claim: Claim,
     readiness: Readiness,
-    pending: BTreeMap<Nonce, Pending>,
+    /// Boxed, because most senders have one, and a map allocates room for eleven.
+    pending: BTreeMap<Nonce, Box<Pending>>,
     weight: u64,
 }
 
@@ -194,11 +199,15 @@ impl Mempool {
         ) && self.by_sender.get(&sender.peer).is_some_and(|it| it.claim.is_validator)
     }
 
+    /// Whether [`has_room`](Self::has_room) holds for every sender and a weight of 1.
+    pub(super) const fn has_room_for_anyone(&self) -> bool {
+        self.load.full_senders == 0 && self.load.count < TRANSACTIONS && self.load.weight < WEIGHT
+    }
+
     /// Whether another transaction of this sender and weight fits, if necessary by evicting a lower rank.
     pub(super) fn has_room(&self, claim: &Claim, more: u64) -> bool {
         let sender = self.by_sender.get(&claim.peer);
-        let (count, weight) = sender.map_or((0, 0), |it| (it.pending.len(), it.weight));
-        if count >= PER_SENDER || weight >= SENDER_WEIGHT {
+        if sender.is_some_and(Sender::is_full) {
             return false;
         }
         if self.is_reserved(claim)
@@ -207,6 +216,7 @@ impl Mempool {
             return true;
         }
         let is_ready = sender.is_none_or(|sender| sender.readiness == Readiness::Ready);
+        let (count, weight) = sender.map_or((0, 0), |it| (it.pending.len(), it.weight));
         let rank = Rank::new(is_ready, count + 1, weight + more, claim.chips);
         !self.is_overfull() && self.evictable.first().is_some_and(|(lowest, _)| *lowest < rank)
     }
@@ -241,7 +251,7 @@ impl Mempool {
                 is_pinned: false,
                 was_content: false,
             };
-            sender.pending.insert(nonce, pending);
+            sender.pending.insert(nonce, Box::new(pending));
         });
     }
 
@@ -299,8 +309,10 @@ impl Mempool {
         let (rank, peer) = self.evictable.first()?;
         let is_over =
             self.is_overfull() || (!rank.is_ready && self.load.deferred_weight > DEFERRED_WEIGHT);
-        let last = self.by_sender.get(peer)?.pending.values().next_back()?;
-        is_over.then(|| last.transaction.id())
+        if !is_over {
+            return None;
+        }
+        Some(self.by_sender.get(peer)?.pending.values().next_back()?.transaction.id())
     }
 
     /// The senders that may have no valid transaction, each with its unpinned ones that arrived at or
@@ -350,9 +362,9 @@ impl Mempool {
         let mut rest = pending.clone();
         pending.scan(used, move |last, (nonce, pending)| {
             // A gap is as old as the oldest transaction after it, so new ones cannot prolong the wait.
-            let is_recent =
-                |(_, it): (_, &Pending)| height.0 < it.since.0.saturating_add(GAP_BLOCKS);
-            let waits = nonce.0 > last.0.saturating_add(1) && rest.clone().all(is_recent);
+            let is_recent = |since: Height| height.0 < since.0.saturating_add(GAP_BLOCKS);
+            let waits = nonce.0 > last.0.saturating_add(1)
+                && rest.clone().all(|(_, it)| is_recent(it.since));
             *last = *nonce;
             rest.next();
             (!waits).then_some(&pending.transaction)
@@ -363,6 +375,14 @@ impl Mempool {
     pub(super) fn of(&self, peer: &PeerId) -> impl Iterator<Item = &VerifiedTransaction> + use<'_> {
         let pending = self.by_sender.get(peer).into_iter().flat_map(|it| it.pending.values());
         pending.map(|pending| &pending.transaction)
+    }
+
+    /// Each sender with its pending transactions, by nonce.
+    pub(super) fn by_sender(
+        &self,
+    ) -> impl Iterator<Item = (&PeerId, impl Iterator<Item = &VerifiedTransaction>)> {
+        let senders = self.by_sender.iter();
+        senders.map(|(peer, sender)| (peer, sender.pending.values().map(|it| &it.transaction)))
     }
 
     /// All pending transactions, by sender and nonce.
@@ -403,7 +423,9 @@ impl Mempool {
     fn update<T>(&mut self, peer: &PeerId, change: impl FnOnce(&mut Sender) -> T) -> Option<T> {
         let sender = self.by_sender.get_mut(peer)?;
         let before = sender.load();
-        self.evictable.remove(&(sender.rank(), *peer));
+        if sender.is_evictable() {
+            self.evictable.remove(&(sender.rank(), *peer));
+        }
         let result = change(sender);
         self.load.replace(before, sender.load());
         if sender.is_evictable() {
@@ -429,6 +451,7 @@ impl Load {
         self.ready = self.ready + after.ready - before.ready;
         self.deferred_weight =
             self.deferred_weight + after.deferred_weight - before.deferred_weight;
+        self.full_senders = self.full_senders + after.full_senders - before.full_senders;
     }
 }
 
@@ -447,7 +470,11 @@ impl Sender {
             if self.is_reserved() { (0, 0) } else { (self.pending.len(), self.weight) };
         let is_ready = self.readiness == Readiness::Ready;
         let (ready, deferred_weight) = if is_ready { (count, 0) } else { (0, weight) };
-        Load { count, weight, ready, deferred_weight }
+        Load { count, weight, ready, deferred_weight, full_senders: usize::from(self.is_full()) }
+    }
+
+    fn is_full(&self) -> bool {
+        self.pending.len() >= PER_SENDER || self.weight >= SENDER_WEIGHT
     }
 
     fn is_reserved(&self) -> bool {

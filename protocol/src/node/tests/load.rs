@@ -193,7 +193,7 @@ fn a_validator_without_chips_can_propose_a_limited_number_of_changes_during_a_fl
 #[test]
 fn congestion_refuses_only_clients_that_have_their_share_pending() {
     let mut world = World::new(4, 1);
-    let keys = world.accounts(11, 500);
+    let keys = world.accounts(25, 500);
     let (client, flooders) = keys.split_first().unwrap();
     (2..4).for_each(|index| world.kill(index));
     world.flood(flooders, 1);
@@ -212,7 +212,7 @@ fn congestion_refuses_only_clients_that_have_their_share_pending() {
 #[test]
 fn a_refused_submission_is_not_verified_and_not_overtaken() {
     let mut world = World::new(4, 1);
-    let keys = world.accounts(11, 500);
+    let keys = world.accounts(25, 500);
     let (client, flooders) = keys.split_first().unwrap();
     (2..4).for_each(|index| world.kill(index));
     world.flood(flooders, 1);

@@ -22,7 +22,7 @@ use super::same;
 
 /// The index of the node's own account. The validator has the one before it.
 const OWN: usize = 1;
-const CONGESTED: usize = 640;
+const CONGESTED: usize = 1_536;
 const CONGESTED_SHARE: u64 = 3;
 const LIGHT_SHARE: u64 = 64;
 const OPENINGS: u64 = 5;
@@ -107,7 +107,7 @@ pub(super) fn private(rng: &mut Rng) -> Result<()> {
 
 impl Test {
     fn new(keys: StoredKeys, rng: &mut Rng) -> Result<Self> {
-        let accounts = Identity::cheap(20, rng);
+        let accounts = Identity::cheap(30, rng);
         let genesis = genesis(&accounts, 1, |_| RICH)?;
         let node = node(&genesis, &accounts[OWN], keys, Default::default())?;
         let mut rig = Rig::new(node, genesis.network());
@@ -219,7 +219,8 @@ impl Test {
         same("a light node's 65th", self.offer(light, 8, 1)?, Some(busy()))?;
         same("a repeated one", self.offer(light, 7, 1)?, Some(Reaction::Taken))?;
 
-        let accounts = (9..15).flat_map(|from| (1..=100).map(move |nonce| (from, nonce)));
+        let accounts =
+            (9..15).chain(17..29).flat_map(|from| (1..=100).map(move |nonce| (from, nonce)));
         for (from, nonce) in
             accounts.take(CONGESTED - self.rig.machine.status().waiting_transactions as usize)
         {

@@ -113,7 +113,9 @@ impl Node {
         if self.chain.vouches_for(&signed) {
             return self.relay();
         }
-        if signed.read().is_ok_and(|claimed| !self.chain.has_room(&claimed)) {
+        if !self.chain.has_room_for_anyone()
+            && signed.read().is_ok_and(|claimed| !self.chain.has_room(&claimed))
+        {
             return self.allow_redelivery();
         }
         let Some(transaction) = self.authenticate(link, signed) else { return };
@@ -130,9 +132,14 @@ impl Node {
         match self.chain.submit_relayed(transaction) {
             Ok(displaced) => {
                 self.on_displaced(id, displaced);
-                if self.pending.may_relay(self.now, size, self.chain.is_ready(&sender)) {
+                let (is_ready, is_validator) =
+                    (self.chain.is_ready(&sender), self.mesh.is_validator(link));
+                if self.pending.may_relay(self.now, size, is_ready, is_validator) {
                     self.relay();
                 }
+                // An overfull mempool would refuse the next transaction of the same batch.
+                let evicted = self.chain.evict_excess();
+                self.report_evicted(evicted);
             }
             Err(SubmitRefusal::Known) => self.relay(),
             Err(SubmitRefusal::Rejected(Rejection::NotProved)) => {

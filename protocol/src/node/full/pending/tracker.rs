@@ -33,7 +33,10 @@ pub(crate) struct Pending {
     /// that a previous process signed.
     nonce_gap: u64,
     openings: Buckets<PeerId>,
-    /// Rate limits, in KiB, for relaying transactions that can and cannot be executed yet.
+    /// Rate limits, in KiB, for relaying executable transactions from validators, those from other
+    /// peers, and those that cannot be executed yet. Their sum is below the frames that every
+    /// release allows a link.
+    relay_validators: Bucket,
     relay_ready: Bucket,
     relay_deferred: Bucket,
     offer_at: Time,
@@ -47,6 +50,7 @@ impl Pending {
             withdrawals: BTreeMap::new(),
             nonce_gap,
             openings: Buckets::new(openings, MAX_OPENERS),
+            relay_validators: Bucket::new(now, Rate { burst: 4096, per_second: 4000 }),
             relay_ready: Bucket::new(now, Rate { burst: 8192, per_second: 4000 }),
             relay_deferred: Bucket::new(now, Rate { burst: 256, per_second: 32 }),
             offer_at: now,
@@ -125,8 +129,20 @@ impl Pending {
     /// Applies the rate limit for relaying. Eviction always makes room in the mempool, so without
     /// it spam would spread freely and peers would blame this node for flooding. Transactions that
     /// are not relayed are offered later, unless they are invalid.
-    pub(super) fn may_relay(&mut self, now: Time, bytes: usize, is_ready: bool) -> bool {
-        let bucket = if is_ready { &mut self.relay_ready } else { &mut self.relay_deferred };
+    ///
+    /// Linked validators need no relaying, so their load must not use up the limit of other peers.
+    pub(super) fn may_relay(
+        &mut self,
+        now: Time,
+        bytes: usize,
+        is_ready: bool,
+        is_from_validator: bool,
+    ) -> bool {
+        let bucket = match (is_ready, is_from_validator) {
+            (true, true) => &mut self.relay_validators,
+            (true, false) => &mut self.relay_ready,
+            (false, _) => &mut self.relay_deferred,
+        };
         bucket.take(now, bytes.div_ceil(1024) as u64)
     }
 
@@ -171,6 +187,14 @@ pub(crate) fn admits(chain: &Chain, transaction: &Transaction, pending: usize) -
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn load_from_validators_leaves_room_to_relay_for_other_peers() {
+        let mut pending = Pending::new(Rate { burst: 1, per_second: 1 }, 0, Time::ZERO);
+        let relayed = (0..10_000).filter(|_| pending.may_relay(Time::ZERO, 140, true, true));
+        assert_eq!(relayed.count(), 4096);
+        assert!(pending.may_relay(Time::ZERO, 140, true, false));
+    }
 
     #[test]
     fn new_link_cuts_the_offer_backoff_short_and_never_extends_it() {
