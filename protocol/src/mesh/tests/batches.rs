@@ -28,7 +28,7 @@ fn busy() -> (World, End) {
     let mut world = World::in_the_clear(2);
     let (near, _) = world.join(0, 1);
     world.pass(SECOND);
-    publish(&mut world, 0, &transactions(1_000..1_020));
+    publish(&mut world, 0, &transactions(9_000..9_020));
     world.settle();
     world.forget();
     (world, near)
