@@ -16,15 +16,23 @@ const RESPONSE_BYTES: u64 = 16 << 20;
 
 /// Sends `GET /v1/{route}` to the API socket and parses the JSON response.
 pub(crate) fn get<T: DeserializeOwned>(socket: &Path, route: &str) -> Result<T> {
+    let body = request(socket, "GET", route)?;
+    serde_json::from_str(&body).with_context(|| format!("invalid response to GET /v1/{route}"))
+}
+
+/// Sends a request without a body, and returns the body of a successful response.
+pub(crate) fn request(socket: &Path, method: &str, route: &str) -> Result<String> {
     let mut stream = UnixStream::connect(socket).context("cannot connect to the API")?;
     stream.set_read_timeout(Some(TIMEOUT))?;
     stream.set_write_timeout(Some(TIMEOUT))?;
     // With HTTP/1.0 the body is not chunked and ends with the connection.
-    stream.write_all(format!("GET /v1/{route} HTTP/1.0\r\nHost: localhost\r\n\r\n").as_bytes())?;
+    let head = format!("{method} /v1/{route} HTTP/1.0\r\nHost: localhost\r\n\r\n");
+    stream.write_all(head.as_bytes())?;
     let mut response = String::new();
     stream.take(RESPONSE_BYTES).read_to_string(&mut response)?;
 
     let (head, body) = response.split_once("\r\n\r\n").context("incomplete HTTP response")?;
-    ensure!(head.split(' ').nth(1) == Some("200"), "GET /v1/{route} failed: {body}");
-    serde_json::from_str(body).with_context(|| format!("invalid response to GET /v1/{route}"))
+    let is_success = head.split(' ').nth(1).is_some_and(|status| status.starts_with('2'));
+    ensure!(is_success, "{method} /v1/{route} failed: {body}");
+    Ok(body.to_owned())
 }

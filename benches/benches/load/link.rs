@@ -259,12 +259,18 @@ impl Refusal {
     }
 }
 
-/// Reads from every open link that has data, without blocking.
-pub(crate) fn receive<'a>(now: Time, links: impl Iterator<Item = &'a mut Link>) -> Result<()> {
+/// Waits up to `timeout` for data, and reads from every open link that has some.
+pub(crate) fn receive<'a>(
+    links: impl Iterator<Item = &'a mut Link>,
+    timeout: Duration,
+    clock: impl FnOnce() -> Time,
+) -> Result<()> {
+    let timeout = Timespec::try_from(timeout)?;
     let links: Vec<_> = links.filter(|link| link.close_reason().is_none()).collect();
     let mut sockets: Vec<_> =
         links.iter().map(|it| PollFd::new(&it.stream, PollFlags::IN)).collect();
-    rustix::io::retry_on_intr(|| rustix::event::poll(&mut sockets, Some(&Timespec::default())))?;
+    rustix::io::retry_on_intr(|| rustix::event::poll(&mut sockets, Some(&timeout)))?;
+    let now = clock();
     let readable: Vec<bool> = sockets.iter().map(|socket| !socket.revents().is_empty()).collect();
     let mut buffer = [0; READ_BYTES];
     for (link, _) in links.into_iter().zip(readable).filter(|(_, is_readable)| *is_readable) {

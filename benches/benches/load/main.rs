@@ -1,32 +1,49 @@
-//! How much of its peak throughput does a network keep under overload? Does memory stay bounded,
-//! can another player still bet, and does every accepted transaction get a result?
+//! How much does a transaction cost a validator, compared with one signature check and with a write
+//! to etcd? Does that depend on the size of a table or of the state? How soon is a bet final, from
+//! an idle network to an overloaded one?
 //!
 //! The benchmark starts `bitcraps node` processes on loopback and loads them over light-client
-//! links: first in a closed loop to find the peak, then in open loops at multiples of it.
-//! `README.md` describes the method, and `--help` the options.
+//! links. `README.md` describes the method, and `--help` the parts and options.
 
 #![expect(clippy::print_stdout, clippy::print_stderr, reason = "a benchmark prints its results")]
 
+mod accounts;
 mod api;
-mod blocks;
-mod generator;
+mod child;
+mod client;
+mod counts;
+mod curve;
+mod etcd;
 mod link;
+mod lone;
+mod meter;
 mod network;
+mod night;
+mod operations;
 mod options;
-mod phase;
-mod player;
+mod overload;
+mod plot;
 mod process;
 mod report;
-mod transfers;
+mod saturation;
+mod signature;
+mod simulate;
+mod tally;
 mod wallet;
 
 use std::process::ExitCode;
 
-use anyhow::{Result, ensure};
+use anyhow::Result;
 
-use options::Options;
-use phase::{Load, Runner};
+use options::{Options, Part};
+use process::Interrupt;
 use report::Report;
+
+/// The context of every part.
+struct Bench {
+    options: Options,
+    interrupt: Interrupt,
+}
 
 fn main() -> ExitCode {
     run().unwrap_or_else(|error| {
@@ -41,20 +58,43 @@ fn run() -> Result<ExitCode> {
         print!("{}", options::HELP);
         return Ok(ExitCode::SUCCESS);
     };
-    let runner = Runner::new(&options)?;
-    let mut phases = vec![runner.run(Load::Peak)?];
-    let peak = phases[0].final_per_second;
-    ensure!(peak > 0.0, "no transaction became final in the peak phase");
-    for &factor in &options.factors {
-        phases.push(runner.run(Load::Open { factor, peak })?);
+    let bench = Bench { options, interrupt: Interrupt::register()? };
+    let (options, mut report) = (&bench.options, Report::default());
+    for (index, &part) in options.parts.iter().enumerate() {
+        eprintln!("[{}/{}] {}", index + 1, options.parts.len(), part.name());
+        match run_part(&bench, part, &mut report) {
+            Ok(text) if !options.json => println!("{}\n{text}", part.name()),
+            Ok(_) => {}
+            Err(error) => {
+                bench.interrupt.check()?;
+                // The other parts' results are still worth having.
+                eprintln!("error: {}: {error:#}", part.name());
+                report.add_error(part, &error);
+            }
+        }
     }
-
-    let report = Report::new(&options, runner.cpus().cloned(), phases);
     if options.json {
         println!("{}", serde_json::to_string_pretty(&report)?);
     } else {
         print!("{report}");
     }
-    let failed = options.check && !report.meets_targets();
-    Ok(if failed { ExitCode::FAILURE } else { ExitCode::SUCCESS })
+    Ok(report.exit_code(options.check))
+}
+
+/// Runs a part, adds its results to the report, and returns them as text.
+fn run_part(bench: &Bench, part: Part, report: &mut Report) -> Result<String> {
+    let section = match part {
+        Part::Signature => signature::run(),
+        Part::Transfers => saturation::transfers(bench)?,
+        Part::Bets => saturation::bets(bench)?,
+        Part::Crowded => saturation::crowded(bench)?,
+        Part::Accounts => accounts::run(bench)?,
+        Part::Lone => lone::run(bench)?,
+        Part::Simulate => simulate::run(bench)?,
+        Part::Etcd => etcd::run(bench)?,
+        Part::Curve => curve::run(bench)?,
+        Part::Night => night::run(bench)?,
+        Part::Overload => return Ok(report.add_overload(overload::run(bench)?)),
+    };
+    Ok(report.add(part, section))
 }

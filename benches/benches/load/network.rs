@@ -1,13 +1,14 @@
 //! A network of validator processes on loopback, with its files in a temporary directory.
 
-use std::fs::{self, File};
-use std::net::{Ipv4Addr, SocketAddr, TcpListener};
+use std::fs;
+use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, ExitStatus, Stdio};
+use std::process::Command;
 use std::thread;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
-use anyhow::{Context as _, Result, anyhow, bail, ensure};
+use anyhow::{Context as _, Result, anyhow, ensure};
+use bitcraps_protocol::block::Height;
 use bitcraps_protocol::chain::{Genesis, ValidatorCard};
 use bitcraps_protocol::identity::NetworkId;
 use bitcraps_protocol::time::BlockTime;
@@ -15,15 +16,13 @@ use bitcraps_protocol::wire::Text;
 use serde_json::Value;
 use tempfile::TempDir;
 
-use crate::options::Options;
+use crate::child::{Process, free_addresses};
 use crate::process::{self, CpuSets, Interrupt};
 use crate::{api, wallet};
 
 const START_TIMEOUT: Duration = Duration::from_secs(60);
+const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(120);
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
-
-/// Lines of a process's log in an error message.
-const LOG_LINES: usize = 10;
 
 /// Running validators. Dropping the network kills them and removes their files.
 pub(crate) struct Network {
@@ -37,17 +36,18 @@ pub(crate) struct Network {
 impl Network {
     /// Starts the validators and waits until all of them have the dice key.
     pub(crate) fn start(
-        options: &Options,
+        program: &Path,
+        count: usize,
         cpus: Option<&CpuSets>,
         interrupt: &Interrupt,
     ) -> Result<Self> {
         let home = tempfile::Builder::new().prefix("bitcraps-load-").tempdir()?;
-        let launcher = Launcher { program: &options.program, home: home.path() };
-        let cards = (0..options.validators).map(|index| launcher.create_card(index, interrupt));
+        let launcher = Launcher { program, home: home.path() };
+        let cards = (0..count).map(|index| launcher.create_card(index, interrupt));
         let genesis = genesis(cards.collect::<Result<_>>()?)?;
         fs::write(launcher.genesis(), genesis.encode())?;
 
-        let addresses = free_addresses(options.validators)?;
+        let addresses = free_addresses(count)?;
         let spawn = || (0..addresses.len()).map(|it| launcher.start_node(it, &addresses)).collect();
         let validators = match cpus {
             Some(cpus) => cpus.spawn_pinned(spawn)?,
@@ -62,24 +62,69 @@ impl Network {
         data_dir(self.home.path(), validator).join("api.sock")
     }
 
+    pub(crate) fn api_sockets(&self) -> impl Iterator<Item = PathBuf> {
+        (0..self.validators.len()).map(|validator| self.api_socket(validator))
+    }
+
+    pub(crate) fn pids(&self) -> Vec<u32> {
+        self.validators.iter().map(Process::pid).collect()
+    }
+
+    /// Waits until every validator has finalized the block at `height`.
+    pub(crate) fn wait_for_block(&self, height: Height, interrupt: &Interrupt) -> Result<Height> {
+        self.wait_for_height("status", height, interrupt)
+    }
+
+    /// Waits until every validator's history has indexed the block at `height`, and all later ones
+    /// that are final. Returns the highest indexed height.
+    pub(crate) fn wait_for_history(&self, height: Height, interrupt: &Interrupt) -> Result<Height> {
+        self.wait_for_height("history?last=1", height, interrupt)
+    }
+
     /// Fails with the end of its log if a validator has exited.
     pub(crate) fn check_running(&mut self) -> Result<()> {
         for (index, validator) in self.validators.iter_mut().enumerate() {
-            if let Some(status) = validator.child.try_wait()? {
-                bail!("validator {index} exited ({status}):\n{}", validator.log_tail());
-            }
+            validator.check_running().with_context(|| format!("validator {index}"))?;
         }
         Ok(())
     }
 
     /// The CPU time that all validators together have used.
     pub(crate) fn cpu_time(&self) -> Option<Duration> {
-        self.validators.iter().map(|it| process::cpu_time(it.child.id())).sum()
+        self.validators.iter().map(|it| process::cpu_time(it.pid())).sum()
     }
 
     /// The largest resident set that any validator has had.
     pub(crate) fn peak_rss_bytes(&self) -> Option<u64> {
-        self.validators.iter().filter_map(|it| process::peak_rss_bytes(it.child.id())).max()
+        self.validators.iter().filter_map(|it| process::peak_rss_bytes(it.pid())).max()
+    }
+
+    fn wait_for_height(
+        &self,
+        route: &str,
+        height: Height,
+        interrupt: &Interrupt,
+    ) -> Result<Height> {
+        let (deadline, mut highest) = (Instant::now() + CATCH_UP_TIMEOUT, height);
+        for socket in self.api_sockets() {
+            loop {
+                let response: Value = api::get(&socket, route)?;
+                let reached = Height(response["height"].as_u64().context("no height")?);
+                highest = highest.max(reached);
+                if reached >= height {
+                    break;
+                }
+                interrupt.check()?;
+                ensure!(
+                    Instant::now() < deadline,
+                    "/v1/{route} is still at block {} of {} after {CATCH_UP_TIMEOUT:?}",
+                    reached.0,
+                    height.0
+                );
+                thread::sleep(POLL_INTERVAL);
+            }
+        }
+        Ok(highest)
     }
 
     fn wait_for_dice_key(&mut self, interrupt: &Interrupt) -> Result<()> {
@@ -119,7 +164,7 @@ impl Launcher<'_> {
         command.args(["key", "card"]);
         let mut process = Process::spawn(command, self.home.join(format!("card-{index}.log")))?;
         let status = process.wait(interrupt)?;
-        let output = fs::read_to_string(&process.log)?;
+        let output = process.output()?;
         let card = output.split_whitespace().find_map(|word| word.parse().ok());
         card.with_context(|| format!("`bitcraps key card` printed no card ({status}):\n{output}"))
     }
@@ -149,46 +194,6 @@ impl Launcher<'_> {
     }
 }
 
-/// A child process that writes to a log file and is killed when dropped.
-struct Process {
-    child: Child,
-    log: PathBuf,
-}
-
-impl Process {
-    fn spawn(mut command: Command, log: PathBuf) -> Result<Self> {
-        let file = File::create(&log)?;
-        command.stdin(Stdio::null()).stdout(file.try_clone()?).stderr(file);
-        Ok(Self { child: command.spawn().context("cannot start a process")?, log })
-    }
-
-    fn wait(&mut self, interrupt: &Interrupt) -> Result<ExitStatus> {
-        let deadline = Instant::now() + START_TIMEOUT;
-        while Instant::now() < deadline {
-            interrupt.check()?;
-            if let Some(status) = self.child.try_wait()? {
-                return Ok(status);
-            }
-            thread::sleep(POLL_INTERVAL);
-        }
-        bail!("the program did not exit within {START_TIMEOUT:?}:\n{}", self.log_tail())
-    }
-
-    fn log_tail(&self) -> String {
-        let log = fs::read_to_string(&self.log).unwrap_or_default();
-        let lines: Vec<&str> = log.lines().collect();
-        lines[lines.len().saturating_sub(LOG_LINES)..].join("\n")
-    }
-}
-
-impl Drop for Process {
-    fn drop(&mut self) {
-        // These fail only if the process has already exited.
-        let _ = self.child.kill();
-        let _ = self.child.wait();
-    }
-}
-
 fn data_dir(home: &Path, validator: usize) -> PathBuf {
     home.join(validator.to_string())
 }
@@ -199,11 +204,4 @@ fn genesis(cards: Vec<ValidatorCard>) -> Result<Genesis> {
     let work_bits = 0;
     Genesis::new(name, cards, wallet::allocations(), time, work_bits)
         .map_err(|refusal| anyhow!("invalid genesis: {refusal:?}"))
-}
-
-fn free_addresses(count: usize) -> Result<Vec<SocketAddr>> {
-    // All listeners are open at the same time, so the ports differ.
-    let listeners = (0..count).map(|_| TcpListener::bind((Ipv4Addr::LOCALHOST, 0)));
-    let listeners = listeners.collect::<Result<Vec<_>, _>>()?;
-    listeners.iter().map(|listener| Ok(listener.local_addr()?)).collect()
 }

@@ -1,182 +1,187 @@
-//! The results of a run, their comparison with the targets, and their text form.
+//! The figures of a run, their targets, and their text and JSON forms.
 
 use std::collections::BTreeMap;
 use std::fmt;
+use std::process::ExitCode;
 
-use serde::Serialize;
+use serde::{Serialize, Serializer};
+use serde_json::Value;
 
-use crate::options::Options;
-use crate::player::PlayerTotals;
-use crate::process::CpuSets;
-use crate::transfers::TransferTotals;
+use crate::options::Part;
+use crate::overload;
 
-const MIN_PERCENT_OF_PEAK: f64 = 80.0;
-const MAX_BET_MS: u128 = 2000;
-
-/// The results of a run. `--json` prints this structure.
-#[derive(Serialize)]
-pub(crate) struct Report {
-    validators: usize,
-    links_per_validator: usize,
-    seconds_per_phase: u64,
-    cpus: Option<CpuSets>,
-    phases: Vec<PhaseReport>,
-    missed_targets: Vec<String>,
-}
-
-/// The results of a phase. CPU and memory figures are `None` without `/proc`.
-#[derive(Serialize)]
-pub(crate) struct PhaseReport {
-    pub(crate) name: String,
-    /// `None` in the closed loop.
-    pub(crate) wanted_per_second: Option<f64>,
-    pub(crate) offered_per_second: f64,
-    pub(crate) final_per_second: f64,
-    pub(crate) percent_of_peak: f64,
-    /// Per CPU second of the average validator.
-    pub(crate) final_per_validator_cpu_second: Option<f64>,
-    /// CPU seconds per second, of all validators together.
-    pub(crate) validator_cores: Option<f64>,
-    pub(crate) generator_cores: Option<f64>,
-    pub(crate) largest_rss_bytes: Option<u64>,
-    pub(crate) not_sent: Counts,
-    pub(crate) transfers: TransferTotals,
-    pub(crate) player: PlayerTotals,
-    pub(crate) warnings: Vec<String>,
-}
-
+/// The results of a run. `--json` prints this structure, and the text form is its summary.
 #[derive(Default, Serialize)]
-pub(crate) struct Counts(BTreeMap<String, u64>);
+pub(crate) struct Report {
+    #[serde(flatten)]
+    overload: Option<overload::Report>,
+    parts: BTreeMap<&'static str, Section>,
+    missed_targets: Vec<String>,
+    /// Targets whose figure is unavailable. They do not fail `--check`.
+    unmeasured_targets: Vec<String>,
+    errors: Vec<String>,
+}
+
+/// The results of one part.
+#[derive(Default, Serialize)]
+pub(crate) struct Section {
+    #[serde(serialize_with = "by_key")]
+    figures: Vec<Figure>,
+    pub(crate) notes: Vec<String>,
+    /// Raw data, which only the JSON form has.
+    #[serde(skip_serializing_if = "Value::is_null")]
+    pub(crate) series: Value,
+}
+
+#[derive(Serialize)]
+pub(crate) struct Figure {
+    #[serde(skip)]
+    key: String,
+    label: String,
+    /// `None` if it could not be measured.
+    value: Option<f64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    target: Option<Target>,
+}
+
+#[derive(Clone, Copy, Serialize)]
+#[serde(rename_all = "snake_case")]
+enum Target {
+    AtMost(f64),
+    AtLeast(f64),
+}
 
 impl Report {
-    pub(crate) fn new(options: &Options, cpus: Option<CpuSets>, phases: Vec<PhaseReport>) -> Self {
-        Self {
-            validators: options.validators,
-            links_per_validator: options.links,
-            seconds_per_phase: options.duration.as_secs(),
-            cpus,
-            missed_targets: phases.iter().flat_map(PhaseReport::missed_targets).collect(),
-            phases,
+    /// Adds a part's results, and returns them as text.
+    pub(crate) fn add(&mut self, part: Part, section: Section) -> String {
+        for Figure { label, value, target, .. } in &section.figures {
+            let Some(target) = *target else { continue };
+            let name = format!("{}: {}", part.name(), label.trim());
+            match *value {
+                Some(value) if target.is_met_by(value) => {}
+                Some(value) => {
+                    self.missed_targets.push(format!("{name}: {}, not {target}", number(value)));
+                }
+                None => self.unmeasured_targets.push(name),
+            }
         }
+        let text = section.to_string();
+        self.parts.insert(part.name(), section);
+        text
     }
 
-    pub(crate) const fn meets_targets(&self) -> bool {
-        self.missed_targets.is_empty()
+    /// Like [`add`](Self::add), for the part that has its own format.
+    pub(crate) fn add_overload(&mut self, overload: overload::Report) -> String {
+        self.missed_targets.extend_from_slice(&overload.missed_targets);
+        self.overload.insert(overload).to_string()
     }
 
-    fn write_table(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let mut row = |label: &str, cell: fn(&PhaseReport) -> String| {
-            write!(out, "{label:<32}")?;
-            self.phases.iter().try_for_each(|phase| write!(out, "{:>10}", cell(phase)))?;
-            writeln!(out)
-        };
-        row("", |it| it.name.clone())?;
-        row("wanted/s", |it| cell(it.wanted_per_second, 0))?;
-        row("offered/s", |it| format!("{:.0}", it.offered_per_second))?;
-        row("final/s", |it| format!("{:.0}", it.final_per_second))?;
-        row("% of peak", |it| format!("{:.0}", it.percent_of_peak))?;
-        row("final per validator CPU second", |it| cell(it.final_per_validator_cpu_second, 0))?;
-        row("cores used by validators", |it| cell(it.validator_cores, 2))?;
-        row("cores used by the generator", |it| cell(it.generator_cores, 2))?;
-        row("largest validator RSS, MB", |it| {
-            cell(it.largest_rss_bytes.map(|b| b / 1_000_000), 0)
-        })?;
-        row("not sent", |it| it.not_sent.total().to_string())?;
-        row("refused", |it| it.transfers.refused.total().to_string())?;
-        row("accepted, then dropped", |it| it.transfers.dropped.total().to_string())?;
-        row("accepted, unanswered", |it| it.transfers.unanswered.to_string())?;
-        row("  of which lost", |it| it.transfers.lost.to_string())?;
-        row("no response", |it| it.transfers.no_response.to_string())?;
-        row("other player: final bets", |it| it.player.final_bets.to_string())?;
-        row("  failed bets", |it| it.player.failed_bets.to_string())?;
-        row("  refusals", |it| it.player.refused.total().to_string())?;
-        row("  median latency, ms", |it| cell(it.player.median_ms, 0))?;
-        row("  maximum latency, ms", |it| cell(it.player.max_ms, 0))
+    pub(crate) fn add_error(&mut self, part: Part, error: &anyhow::Error) {
+        self.errors.push(format!("{}: {error:#}", part.name()));
+    }
+
+    pub(crate) fn exit_code(&self, check: bool) -> ExitCode {
+        if !self.errors.is_empty() {
+            ExitCode::from(2)
+        } else if check && !self.missed_targets.is_empty() {
+            ExitCode::FAILURE
+        } else {
+            ExitCode::SUCCESS
+        }
     }
 }
 
 impl fmt::Display for Report {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { validators, links_per_validator: links, seconds_per_phase: seconds, .. } = self;
-        write!(out, "Validators: {validators}, links to each: {links}, {seconds} s per phase, ")?;
-        match &self.cpus {
-            Some(CpuSets { validators, generator }) => {
-                writeln!(out, "validators on CPUs {validators:?}, generator on {generator:?}\n")?;
-            }
-            None => writeln!(out, "not pinned\n")?,
-        }
-        self.write_table(out)?;
-        writeln!(out)?;
-        self.phases.iter().try_for_each(|phase| phase.write_details(out))?;
-        if self.meets_targets() {
+        let lists = [
+            ("Missed targets", &self.missed_targets),
+            ("Targets that were not measured", &self.unmeasured_targets),
+            ("Errors", &self.errors),
+        ];
+        if lists.iter().all(|(_, lines)| lines.is_empty()) {
             return writeln!(out, "All targets met.");
         }
-        writeln!(out, "Missed targets:")?;
-        self.missed_targets.iter().try_for_each(|target| writeln!(out, "  {target}"))
+        for (title, lines) in lists.iter().filter(|(_, lines)| !lines.is_empty()) {
+            writeln!(out, "{title}:")?;
+            lines.iter().try_for_each(|line| writeln!(out, "  {line}"))?;
+        }
+        Ok(())
     }
 }
 
-impl PhaseReport {
-    fn missed_targets(&self) -> Vec<String> {
-        let Self { name, percent_of_peak: percent, transfers, player, .. } = self;
-        let TransferTotals { unanswered, no_response, .. } = transfers;
-        let slowest = player.max_ms.unwrap_or(0);
-        let targets = [
-            (
-                *percent >= MIN_PERCENT_OF_PEAK,
-                format!("throughput is {percent:.1} % of peak, below {MIN_PERCENT_OF_PEAK} %"),
-            ),
-            (
-                slowest <= MAX_BET_MS,
-                format!("the slowest bet took {slowest} ms, above {MAX_BET_MS} ms"),
-            ),
-            (player.failed_bets == 0, format!("bets that failed: {}", player.failed_bets)),
-            (*unanswered == 0, format!("accepted transactions without a result: {unanswered}")),
-            (*no_response == 0, format!("submissions without a response: {no_response}")),
-        ];
-        let missed = targets.into_iter().filter(|(is_met, _)| !is_met);
-        missed.map(|(_, text)| format!("{name}: {text}")).collect()
+impl Section {
+    /// Adds a figure. `key` names it in JSON, and `label` includes its unit.
+    pub(crate) fn add(
+        &mut self,
+        key: &str,
+        label: &str,
+        value: impl Into<Option<f64>>,
+    ) -> &mut Figure {
+        let (index, value) = (self.figures.len(), value.into().filter(|it| it.is_finite()));
+        self.figures.push(Figure { key: key.into(), label: label.into(), value, target: None });
+        &mut self.figures[index]
     }
 
-    fn write_details(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let name = &self.name;
-        let breakdowns = [
-            ("not sent", &self.not_sent),
-            ("refused", &self.transfers.refused),
-            ("dropped", &self.transfers.dropped),
-            ("other player refused", &self.player.refused),
-        ];
-        for (label, counts) in breakdowns.iter().filter(|(_, counts)| counts.total() > 0) {
-            writeln!(out, "{name}: {label}: {counts}")?;
+    /// Appends the baseline's results, without their targets.
+    pub(crate) fn add_baseline(&mut self, baseline: Self) {
+        for Figure { key, label, value, .. } in baseline.figures {
+            self.add(&format!("baseline_{key}"), &format!("baseline: {label}"), value);
         }
-        if self.transfers.signed_late > 0 {
-            writeln!(out, "{name}: signed during the phase: {}", self.transfers.signed_late)?;
-        }
-        self.warnings.iter().try_for_each(|warning| writeln!(out, "{name}: warning: {warning}"))
+        self.notes.extend(baseline.notes.iter().map(|note| format!("baseline: {note}")));
     }
 }
 
-impl Counts {
-    pub(crate) fn add(&mut self, reason: &str) {
-        match self.0.get_mut(reason) {
-            Some(count) => *count += 1,
-            None => _ = self.0.insert(reason.to_owned(), 1),
-        }
-    }
-
-    pub(crate) fn total(&self) -> u64 {
-        self.0.values().sum()
-    }
-}
-
-impl fmt::Display for Counts {
+impl fmt::Display for Section {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let counts: Vec<_> = self.0.iter().map(|(why, count)| format!("{count} {why}")).collect();
-        out.write_str(&counts.join(", "))
+        for Figure { label, value, target, .. } in &self.figures {
+            write!(out, "  {label:<58}{:>10}", value.map_or_else(|| "-".into(), number))?;
+            if let Some(target) = target {
+                let verdict = match value {
+                    Some(value) if target.is_met_by(*value) => "met",
+                    Some(_) => "MISSED",
+                    None => "not measured",
+                };
+                write!(out, "   {target}: {verdict}")?;
+            }
+            writeln!(out)?;
+        }
+        self.notes.iter().try_for_each(|note| writeln!(out, "  note: {note}"))
     }
 }
 
-/// Formats a figure that may be unavailable. Integers ignore `decimals`.
-fn cell(value: Option<impl fmt::Display>, decimals: usize) -> String {
-    value.map_or_else(|| "-".into(), |value| format!("{value:.decimals$}"))
+impl Figure {
+    pub(crate) const fn at_most(&mut self, limit: f64) {
+        self.target = Some(Target::AtMost(limit));
+    }
+
+    pub(crate) const fn at_least(&mut self, limit: f64) {
+        self.target = Some(Target::AtLeast(limit));
+    }
+}
+
+impl Target {
+    fn is_met_by(self, value: f64) -> bool {
+        match self {
+            Self::AtMost(limit) => value <= limit,
+            Self::AtLeast(limit) => value >= limit,
+        }
+    }
+}
+
+impl fmt::Display for Target {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::AtMost(limit) => write!(out, "at most {limit}"),
+            Self::AtLeast(limit) => write!(out, "at least {limit}"),
+        }
+    }
+}
+
+fn number(value: f64) -> String {
+    let decimals = if value.fract() == 0.0 || value >= 100.0 { 0 } else { 2 };
+    format!("{value:.decimals$}")
+}
+
+fn by_key<S: Serializer>(figures: &[Figure], serializer: S) -> Result<S::Ok, S::Error> {
+    serializer.collect_map(figures.iter().map(|figure| (&figure.key, figure)))
 }

@@ -26,6 +26,7 @@ pub(crate) struct Submission {
 }
 
 impl Wallet {
+    /// The genesis funds those below [`SENDERS`].
     pub(crate) fn sender(index: usize) -> Self {
         Self(keypair("sender", index))
     }
@@ -50,8 +51,17 @@ impl Wallet {
         nonce: Nonce,
         operation: Operation,
     ) -> Submission {
-        // The latest expiry that is valid from genesis on. Each phase has a new chain.
-        let expires = Height(limits::EXPIRY_BLOCKS);
+        // The latest expiry that is valid from genesis on.
+        self.sign_until(network, nonce, Height(limits::EXPIRY_BLOCKS), operation)
+    }
+
+    pub(crate) fn sign_until(
+        &self,
+        network: NetworkId,
+        nonce: Nonce,
+        expires: Height,
+        operation: Operation,
+    ) -> Submission {
         let transaction = Transaction { sender: self.address(), nonce, expires, operation };
         let verified = transaction.sign(&self.0, network);
         let packet = Packet::Transaction(verified.signed().clone()).encode();

@@ -13,8 +13,8 @@ use bitcraps_protocol::time::Time;
 use bitcraps_protocol::wire::limits;
 use serde::Serialize;
 
+use crate::counts::Counts;
 use crate::link::Response;
-use crate::report::Counts;
 use crate::wallet::{SENDERS, Submission, Wallet};
 
 pub(crate) struct Transfers {

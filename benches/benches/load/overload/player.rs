@@ -12,8 +12,8 @@ use bitcraps_protocol::time::Time;
 use bitcraps_protocol::wire::Text;
 use serde::Serialize;
 
+use crate::counts::Counts;
 use crate::link::Response;
-use crate::report::Counts;
 use crate::wallet::{Submission, Wallet};
 
 const BET_INTERVAL: Duration = Duration::from_millis(500);

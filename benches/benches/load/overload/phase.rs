@@ -6,13 +6,13 @@ use std::time::Duration;
 
 use anyhow::Result;
 
-use crate::generator::{Generator, Pacing};
+use super::generator::{Generator, Pacing};
+use super::report::PhaseReport;
+use super::transfers::Transfers;
 use crate::link::SUBMISSIONS_PER_SECOND;
 use crate::network::Network;
 use crate::options::Options;
 use crate::process::{self, CpuSets, Interrupt};
-use crate::report::PhaseReport;
-use crate::transfers::Transfers;
 use crate::wallet::SENDERS;
 
 /// The throughput for which transfers are presigned while the peak is unknown.
@@ -20,6 +20,9 @@ const ASSUMED_PEAK: f64 = 5000.0;
 
 /// Transfers that are presigned for queues to absorb, beyond those that can become final.
 const BACKLOG: usize = 64 * SENDERS;
+
+/// The default number of transactions in flight in the peak phase.
+const WINDOW: usize = 1000;
 
 /// The share of a rate from which it counts as reached.
 const REACHED_SHARE: f64 = 0.95;
@@ -36,13 +39,13 @@ pub(crate) enum Load {
 pub(crate) struct Runner<'a> {
     options: &'a Options,
     cpus: Option<CpuSets>,
-    interrupt: Interrupt,
+    interrupt: &'a Interrupt,
 }
 
 impl<'a> Runner<'a> {
-    pub(crate) fn new(options: &'a Options) -> Result<Self> {
+    pub(crate) fn new(options: &'a Options, interrupt: &'a Interrupt) -> Result<Self> {
         let cpus = if options.pin { CpuSets::split()? } else { None };
-        Ok(Self { options, cpus, interrupt: Interrupt::register()? })
+        Ok(Self { options, cpus, interrupt })
     }
 
     pub(crate) const fn cpus(&self) -> Option<&CpuSets> {
@@ -51,7 +54,8 @@ impl<'a> Runner<'a> {
 
     pub(crate) fn run(&self, load: Load) -> Result<PhaseReport> {
         eprintln!("Running phase {}", load.name());
-        let mut network = Network::start(self.options, self.cpus(), &self.interrupt)?;
+        let Options { program, validators, .. } = self.options;
+        let mut network = Network::start(program, *validators, self.cpus(), self.interrupt)?;
         let report = self.measure(&network, load);
         // A signal from the terminal also stops the validators, and a validator's exit causes other
         // errors. Report the first cause.
@@ -61,14 +65,15 @@ impl<'a> Runner<'a> {
     }
 
     fn measure(&self, network: &Network, load: Load) -> Result<PhaseReport> {
-        let options = self.options;
-        let transfers = Transfers::presign(network.id, load.transfers_needed(options.duration));
-        let mut generator = Generator::connect(network, options.links, transfers, &self.interrupt)?;
-        let pacing = load.rate().map_or(Pacing::Window(options.window), Pacing::Rate);
+        let (options, duration) = (self.options, super::duration(self.options));
+        let transfers = Transfers::presign(network.id, load.transfers_needed(duration));
+        let mut generator = Generator::connect(network, options.links, transfers, self.interrupt)?;
+        let pacing =
+            load.rate().map_or(Pacing::Window(options.window.unwrap_or(WINDOW)), Pacing::Rate);
 
         let cpu_times = || [network.cpu_time(), process::cpu_time(std::process::id())];
         let before = cpu_times();
-        let offered = generator.offer(pacing, options.duration)?;
+        let offered = generator.offer(pacing, duration)?;
         let after = cpu_times();
         let mut outcome = generator.drain(&offered, options.drain)?;
 

@@ -7,13 +7,13 @@ use anyhow::{Result, bail, ensure};
 use bitcraps_protocol::block::Height;
 use bitcraps_protocol::time::Time;
 
-use crate::blocks::BlockFeed;
+use super::blocks::BlockFeed;
+use super::player::{Player, PlayerTotals};
+use super::transfers::{Policy, TransferTotals, Transfers};
+use crate::counts::Counts;
 use crate::link::{self, Link, Response};
 use crate::network::Network;
-use crate::player::{Player, PlayerTotals};
 use crate::process::Interrupt;
-use crate::report::Counts;
-use crate::transfers::{Policy, TransferTotals, Transfers};
 use crate::wallet::SENDERS;
 
 /// The pause between iterations. Waking for every packet would cost more CPU time than the
@@ -215,7 +215,8 @@ impl<'a> Generator<'a> {
         thread::sleep(TICK);
 
         let now = self.now();
-        link::receive(now, self.links.iter_mut().chain([&mut self.player_link]))?;
+        let links = self.links.iter_mut().chain([&mut self.player_link]);
+        link::receive(links, Duration::ZERO, || now)?;
         self.process_responses(now);
         self.process_blocks(now);
         Ok(())
