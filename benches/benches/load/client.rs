@@ -36,7 +36,10 @@ const SWEEP_INTERVAL: Duration = Duration::from_secs(1);
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Transactions in flight during set-up. A block creates few accounts, and more would only wait.
-const SET_UP_WINDOW: usize = 4 * limits::BLOCK_NEW_ACCOUNTS;
+const SET_UP_WINDOW: usize = 3 * limits::BLOCK_NEW_ACCOUNTS;
+
+/// Set-up is not measured, so it may be slow on a busy machine.
+const SET_UP_TIMEOUT: Duration = Duration::from_secs(180);
 
 /// Signing more would take so long that idle links time out.
 const MAX_PRESIGNED: usize = 200_000;
@@ -58,6 +61,8 @@ pub(crate) struct Client<'a> {
     unsent: Vec<(Time, TransactionId)>,
     /// The highest block in which one of the transactions is final.
     height: Height,
+    /// The age at which a pending transaction counts as lost.
+    timeout: Duration,
     sweep_at: Time,
     retried: Counts,
 }
@@ -107,6 +112,7 @@ impl<'a> Client<'a> {
             pending: HashMap::new(),
             unsent: Vec::new(),
             height: Height(0),
+            timeout: REQUEST_TIMEOUT,
             sweep_at: Time::ZERO,
             retried: Counts::default(),
         };
@@ -134,7 +140,9 @@ impl<'a> Client<'a> {
     /// Runs steps that must all succeed, and waits until every validator has executed them.
     pub(crate) fn set_up(&mut self, task: &str, steps: impl Iterator<Item = Step>) -> Result<()> {
         let mut script = self.presign(steps, 0);
+        self.timeout = SET_UP_TIMEOUT;
         let tally = self.run(&mut script, Pacing::Window(SET_UP_WINDOW), Duration::MAX)?;
+        self.timeout = REQUEST_TIMEOUT;
         ensure!(tally.failed.total() == 0, "transactions failed while {task}: {}", tally.failed);
         self.network.wait_for_block(self.height, self.interrupt).map(drop)
     }
@@ -278,7 +286,7 @@ impl<'a> Client<'a> {
         if now >= self.sweep_at {
             self.sweep_at = now + SWEEP_INTERVAL;
             self.network.check_running()?;
-            let lost = self.pending.extract_if(|_, it| now.since(it.due) > REQUEST_TIMEOUT);
+            let lost = self.pending.extract_if(|_, it| now.since(it.due) > self.timeout);
             let lost = lost.map(|(_, pending)| pending.order.account);
             ended.extend(lost.map(|account| Ended { account, result: Err("lost".into()) }));
         }
