@@ -2,6 +2,7 @@
 //!
 //! * `final blocks`: final blocks per second of CPU time, with 4, 31 and 100 validators, with
 //!   Ed25519 signatures and with keyed hashes instead, and with votes for everybody and gathered.
+//!   Nodes share their verdicts on signatures, except in the `every node` cases.
 //! * `scenarios`: Twins scenarios of four validators per second of CPU time. Each has five
 //!   views in which the twins are heard by different peers, and then three more final blocks.
 //! * `finality`: time between blocks, and time until a block is final, in δ.
@@ -14,7 +15,9 @@ use std::collections::BTreeMap;
 use std::io::Write as _;
 
 use bitcraps_benches::cpu_time;
-use bitcraps_benches::networks::{DELTA, delays, final_blocks, network, run_until};
+use bitcraps_benches::networks::{
+    DELTA, delays, final_blocks, final_blocks_checked_by_all, network, run_until,
+};
 use bitcraps_sim::adversary;
 use bitcraps_sim::recorder::Kind;
 use bitcraps_sim::run::{self, Watch};
@@ -38,6 +41,11 @@ fn main() {
                     done.frames / done.blocks.max(1)
                 ));
             }
+        }
+        let name = format!("final blocks, {nodes} validators, every node checks every signature");
+        if asked(&name) {
+            let done = final_blocks_checked_by_all(network(nodes, false, false), ms);
+            say(&format!("{name}: {:.2} per CPU second", done.per_second(done.blocks)));
         }
     }
     for stand_in in [false, true] {

@@ -49,7 +49,15 @@ impl Done {
 
 /// Runs a network for `ms` simulated milliseconds after a warm-up.
 pub fn final_blocks(network: Config, ms: u64) -> Done {
-    let mut world = World::new(network, None);
+    measure(World::new(network, None), ms)
+}
+
+/// Like [`final_blocks`], with every node checking every signature itself.
+pub fn final_blocks_checked_by_all(network: Config, ms: u64) -> Done {
+    measure(World::without_shared_verification(network), ms)
+}
+
+fn measure(mut world: World, ms: u64) -> Done {
     run_until(&mut world, WARM_UP_MS);
     let (height, frames) = (world.checks.tally.height, world.network.traffic.delivered);
     let start = cpu_time();

@@ -13,7 +13,9 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, SystemTime};
 
 use bitcraps_benches::cpu_time;
-use bitcraps_benches::networks::{DELTA, Delays, delays, final_blocks, network};
+use bitcraps_benches::networks::{
+    DELTA, Delays, delays, final_blocks, final_blocks_checked_by_all, network,
+};
 use commonware_actor::Feedback;
 use commonware_consensus::Reporter;
 use commonware_consensus::simplex::elector::RoundRobin;
@@ -64,11 +66,16 @@ fn main() {
             continue;
         }
         for (name, gathers) in
-            [("bitcraps-sim, full nodes", false), ("the same, votes gathered", true)]
+            [("bitcraps-sim, full nodes", false), ("bitcraps-sim, votes gathered", true)]
         {
             let soon = delays(network(nodes, true, gathers), ms);
             let done = final_blocks(network(nodes, false, gathers), ms);
             row(nodes, name, done.blocks, done.time, soon);
+            if !gathers {
+                let done = final_blocks_checked_by_all(network(nodes, false, gathers), ms);
+                let name = "the same, every node checks every signature";
+                row(nodes, name, done.blocks, done.time, soon);
+            }
         }
         let theirs = simplex(nodes, views);
         row(
