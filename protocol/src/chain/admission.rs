@@ -46,7 +46,7 @@ pub(super) fn weight(state: &State, transaction: &VerifiedTransaction) -> u64 {
 /// whether a block is valid, so changing it needs a new rules version.
 pub(super) fn weight_with(bets: usize, transaction: &VerifiedTransaction) -> u64 {
     let work = match &transaction.transaction().operation {
-        // They compute the reserve for all bets on the table.
+        // They copy the table's bets, and the block then encodes and hashes them.
         Operation::Bet { .. } | Operation::Draw { .. } => bets / 16,
         // They may decide for every bet whether it is returned.
         Operation::CloseTable { .. } | Operation::Manage { .. } => bets / 16,

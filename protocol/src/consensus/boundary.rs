@@ -151,7 +151,7 @@ pub enum Input {
     /// [`Consensus::deadline`] has passed.
     Tick,
     /// The demand for a block on `tip` changed. Its [content](Demand::content) lapses when another
-    /// block becomes the tip, because that block may hold it.
+    /// block becomes the tip, because that block may hold it, and when the view changes.
     DemandOn {
         /// The block on which it was measured.
         tip: BlockHash,

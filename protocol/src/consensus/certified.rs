@@ -61,6 +61,11 @@ impl Consensus {
         certified.is_by(&self.validators, &self.context)
     }
 
+    /// Whether the view is so far above the finalized block that finalizations may soon be pruned.
+    pub(crate) fn is_lagging(&self) -> bool {
+        self.view.0 > self.tree.root().view.0 + crate::wire::limits::VIEW_WINDOW / 2
+    }
+
     /// The highest finalized height that any neighbour claims, or this node's own if that is
     /// higher.
     pub fn finalized_elsewhere(&self) -> Height {

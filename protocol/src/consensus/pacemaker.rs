@@ -18,6 +18,8 @@ pub(super) struct Pacemaker {
     typical: Duration,
     /// Failed views minus later successful ones.
     failures: u32,
+    /// When the short idle time last became applicable.
+    brisk_from: Time,
     /// Successful views since the last failed one.
     successes: u32,
     /// The length of the last successful view, counted from `busy_since`.
@@ -45,6 +47,7 @@ impl Pacemaker {
             busy_since: None,
             typical,
             failures: 0,
+            brisk_from: now,
             successes: 0,
             latest: typical,
             resend_at: now,
@@ -83,7 +86,15 @@ impl Pacemaker {
 
     /// The time at which an idle leader proposes an empty block.
     pub(super) fn idle_until(&self, brisk: bool) -> Time {
-        self.entered_at + if brisk { self.config.idle_brisk } else { self.config.idle_quiet }
+        let quiet = self.entered_at + self.config.idle_quiet;
+        let soon = (self.entered_at + self.config.idle_brisk).max(self.brisk_from.min(quiet));
+        if brisk { soon } else { quiet }
+    }
+
+    /// Notes that the short idle time applies from now on. If it has already passed, the leader
+    /// still gets a whole timeout.
+    pub(super) const fn turn_brisk(&mut self, now: Time) {
+        self.brisk_from = now;
     }
 
     /// Until when a leader may collect transactions without putting the view at risk.

@@ -486,6 +486,15 @@ impl Keyring {
         Ok(self.follow(now, id, self.present.needed))
     }
 
+    /// Like [`hear`](Self::hear), but an invalid rotation does not displace one that waits for
+    /// the ends of epochs.
+    pub(crate) fn hear_late(&mut self, now: Time, endorsed: &Endorsed) -> Option<Heard> {
+        let unjudged = self.unjudged.take();
+        let heard = self.hear(now, endorsed);
+        self.unjudged = unjudged;
+        heard.ok()
+    }
+
     /// If enough validators of another epoch have endorsed a rotation, that epoch's threshold.
     ///
     /// After the handover only signers that still validate count. Otherwise a founder who was once

@@ -113,7 +113,7 @@ impl Table {
         if self.shooter.is_none() {
             return Some(opened.time);
         }
-        let latest = opened.time.plus_millis(2 * self.rules.shooter_ms);
+        let latest = opened.time.plus_millis(self.rules.shooter_ms.saturating_mul(2));
         Some(self.turn.plus_millis(self.rules.shooter_ms).min(latest))
     }
 

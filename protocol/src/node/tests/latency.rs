@@ -127,6 +127,20 @@ fn a_view_that_older_releases_time_out_does_not_delay_the_next_transaction() {
 }
 
 #[test]
+fn one_nullify_vote_fails_only_one_view_if_every_vote_is_needed() {
+    let mut world = World::new(3, 0);
+    world.execute(1, pay(&world, 1));
+    world.run_until(SECOND, |_| false);
+    let view = world.node(0).consensus.view();
+    let follower = (0..3).find(|it| !world.node(*it).consensus.is_leader()).unwrap();
+    let stale = Input::Demand(Demand { content: true, brisk: false });
+    world.hosts[follower].node.as_mut().unwrap().consensus.handle(world.now, stale);
+    world.deliver(follower, Event::Tick);
+    world.run_until(8 * SECOND, |_| false);
+    assert_eq!(world.node(0).consensus.view(), view.next());
+}
+
+#[test]
 fn leaders_collect_transactions_under_moderate_load() {
     let mut world = World::idle(rules::NEWEST);
     let height = world.height();

@@ -29,6 +29,8 @@ const JOB_SIGNATURES: usize = 32;
 const MAX_UNFINISHED: usize = 2048;
 /// The maximum number of parked transactions of one light node: twice its pending limit.
 const MAX_PARKED_PER_CLIENT: usize = 128;
+/// The same for a full node. One peer alone must not make this node congested.
+const MAX_PARKED_PER_PEER: usize = 512;
 
 /// The work that waits for jobs.
 #[derive(Debug, Default)]
@@ -102,7 +104,8 @@ impl Node {
         }
         let (ahead, is_client) = (self.offload.parked.count(link), self.is_from_light_node(link));
         let needs_check = self.needs_check(link, &signed, is_client, ahead);
-        let is_full = self.offload.parked.is_full() || is_client && ahead >= MAX_PARKED_PER_CLIENT;
+        let limit = if is_client { MAX_PARKED_PER_CLIENT } else { MAX_PARKED_PER_PEER };
+        let is_full = self.offload.parked.is_full() || ahead >= limit;
         let is_saturated = self.chain.unfinished_checks() >= MAX_UNFINISHED;
         if ahead == 0 && (!needs_check || is_full || is_saturated) {
             return Some(signed);
@@ -113,6 +116,10 @@ impl Node {
         self.offload.parked.push(link, Entry { signed, gossip: self.gossip.take(), check });
         if is_full {
             self.resume_first(link);
+            // The new transaction may be larger than the one that made room.
+            while self.offload.parked.is_full() && self.offload.parked.count(link) > 0 {
+                self.resume_first(link);
+            }
         }
         // Another link's copy may have been checked already.
         if is_full || ahead == 0 {
@@ -174,7 +181,14 @@ impl Node {
     /// link may have been closed for forging it.
     pub(super) fn unpark(&mut self, link: LinkId) {
         let current = self.gossip.take();
-        while self.sync.is_light_link(link) && self.offload.parked.count(link) > 0 {
+        while self.sync.is_light_link(link)
+            && let Some(signed) = self.offload.parked.first(link).map(|it| it.signed.clone())
+        {
+            // A closed link cannot be penalised, so its first forgery ends the work.
+            if self.needs_check(link, &signed, true, 0) && self.chain.verify_once(&signed).is_err()
+            {
+                break;
+            }
             self.resume_first(link);
         }
         while let Some(Entry { gossip, check, .. }) = self.offload.parked.pop(link) {
@@ -191,7 +205,9 @@ impl Node {
     pub(super) fn validate_when_checked(&mut self, block: Arc<Block>) {
         // Consensus waits for one block at a time, and asks again for an earlier one that it needs.
         self.offload.block = None;
-        if self.offload.is_enabled && !self.chain.knows(&block.hash()) {
+        // A node that catches up validates at once, or its download would outrun the checks.
+        let may_wait = self.offload.is_enabled && !self.consensus.is_lagging();
+        if may_wait && !self.chain.knows(&block.hash()) {
             let checks = self.chain.check_signatures_of(&block.body);
             if !checks.is_empty() {
                 self.offload.block = Some((block, checks));

@@ -17,7 +17,7 @@ use crate::consensus::{Block, Decided};
 use crate::event::{Action, Fault, LinkId, Notice};
 use crate::hooks::Hooks;
 use crate::identity::{Address, NetworkId, PeerId};
-use crate::keyring::{Endorsed, Heard, KeyId, Keyring, NetworkKey, NoRotation};
+use crate::keyring::{Endorsed, Heard, KEYS, KeyId, Keyring, NetworkKey, NoRotation};
 use crate::mesh::{Attempt, Bucket, Buckets, Rate};
 use crate::node::common::packet::Packet;
 use crate::node::common::sealing::learn_ends;
@@ -34,8 +34,9 @@ const REMINDER_COST: u64 = 10;
 /// A node suspects a fork of the keys if gossip under an unknown key lasts this long. During an
 /// ordinary rotation it ends sooner.
 const FORK_DELAY: Duration = Duration::from_secs(2);
-/// The minimum interval between two attempts to repair a fork.
-const FORK_INTERVAL: Duration = Duration::from_secs(10);
+/// The interval between attempts to repair a fork. Any stranger can cause them, so it doubles from
+/// the first value to the second.
+const FORK_INTERVALS: [Duration; 2] = [Duration::from_secs(10), Duration::from_secs(160)];
 /// The maximum number of links tracked for each rate limit.
 const MAX_LINKS: usize = 128;
 /// The work that must be left for a forwarded message to be handled: that of a false accusation.
@@ -58,8 +59,9 @@ pub(crate) struct Privacy {
     saw_unknown_key: bool,
     /// The earliest time to repair a fork, if a stranger has forwarded gossip under an unknown key.
     repair_from: Option<Time>,
-    /// Limits the verification of rotations under outdated keys, which excluded members can send.
-    late_rotations: Bucket,
+    repair_interval: Duration,
+    /// Limits the verification of rotations under each outdated key, which excluded members have.
+    late_rotations: Buckets<KeyId>,
     /// The stranger that forwarded the latest message, if that was sealed gossip.
     forwarded_by: Option<LinkId>,
     /// The work budget of each stranger's sealed gossip; reconnecting does not refill it.
@@ -86,7 +88,8 @@ impl Privacy {
             requests: Buckets::new(REMINDER_RATE, MAX_LINKS),
             saw_unknown_key: false,
             repair_from: None,
-            late_rotations: Bucket::new(now, REMINDER_RATE),
+            repair_interval: FORK_INTERVALS[0],
+            late_rotations: Buckets::new(REMINDER_RATE, KEYS),
             forwarded_by: None,
             forwarded_work: Buckets::new(work, MAX_LINKS),
         }
@@ -199,7 +202,8 @@ impl Privacy {
         if now < *self.repair_from.get_or_insert(now + FORK_DELAY) {
             return None;
         }
-        self.repair_from = Some(now + FORK_INTERVAL);
+        self.repair_from = Some(now + self.repair_interval);
+        self.repair_interval = (self.repair_interval * 2).min(FORK_INTERVALS[1]);
         let packet = Packet::Rotation(self.keyring.newest()?.clone());
         self.last_reminder = self.last_reminder.next();
         Some((packet, self.last_reminder, self.keyring.old_keys().collect()))
@@ -207,10 +211,15 @@ impl Privacy {
 
     /// Processes a rotation that arrived under an outdated key, if it is new and the rate limit
     /// allows it.
-    pub(super) fn on_late_rotation(&mut self, now: Time, endorsed: &Endorsed) -> Option<Heard> {
-        let is_due =
-            self.keyring.would_follow(endorsed) && self.late_rotations.take(now, REMINDER_COST);
-        is_due.then(|| self.keyring.hear(now, endorsed).ok()).flatten()
+    pub(super) fn on_late_rotation(
+        &mut self,
+        now: Time,
+        key: KeyId,
+        endorsed: &Endorsed,
+    ) -> Option<Heard> {
+        let is_due = self.keyring.would_follow(endorsed)
+            && self.late_rotations.take(now, &key, REMINDER_COST);
+        is_due.then(|| self.keyring.hear_late(now, endorsed)).flatten()
     }
 
     /// Switches to the validators that propose and endorse keys in a new epoch.
@@ -271,6 +280,7 @@ impl Privacy {
             }),
             Heard::Changed => {
                 (self.saw_unknown_key, self.repair_from) = (false, None);
+                self.repair_interval = FORK_INTERVALS[0];
                 self.persist(actions);
                 Some(Notice::KeyChanged {
                     version: self.keyring.key().map_or(0, NetworkKey::version),

@@ -136,7 +136,7 @@ impl Node {
         let Ok(Packet::Rotation(endorsed)) = Packet::decode(plaintext) else {
             return self.remind_of_rotation(key);
         };
-        if let Some(heard) = self.privacy.on_late_rotation(self.now, &endorsed) {
+        if let Some(heard) = self.privacy.on_late_rotation(self.now, key, &endorsed) {
             self.report_rotation(endorsed.id(), heard);
         }
         let Some(packet) = self.privacy.take_reminder(self.now) else { return };
