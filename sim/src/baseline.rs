@@ -66,7 +66,7 @@ mod tests {
 
     #[test]
     fn only_a_large_swarm_is_compared() {
-        let config = Config { faulty_ms: 500, stabilises_ms: 500, ..Config::default() };
+        let config = Config { faulty_ms: 3_000, stabilises_ms: 3_000, ..Config::default() };
         let mut report = run(&config, None, Watch::default()).report;
         assert_eq!(regressions(&[&report; RUNS]), [""; 0]);
         report.timing.to_final.p50_us = 401_000;

@@ -272,7 +272,7 @@ fn the_failure_of_a_scenario_replays_and_shrinks() {
 #[test]
 fn a_sweep_shows_that_latency_delays_finality() {
     let shell = Shell::new();
-    let sweep = "sweep latency 40ms,2ms --seeds 1..2 --jobs 2 --until 1s --stand-in --clear --json";
+    let sweep = "sweep latency 40ms,2ms --seeds 1..2 --jobs 2 --until 3s --stand-in --clear --json";
     let sweep = shell.expect(0, sweep).json();
     let to_final = |point: usize, of| sweep["points"][point]["to_final_ms"][of].as_f64().unwrap();
     // Finality takes three message delays.

@@ -26,14 +26,17 @@ fn report(config: &Config, seed: u64) -> Report {
 fn the_core_survives_all_generic_adversaries_and_reports_what_it_rejects() {
     let generic: Vec<_> = playable().filter(|it| it.is_generic()).map(|it| it.name).collect();
     let config = Config { players: 2, hostile_players: 1, changes: 1, ..hostile(&generic) };
-    let reports = [1, 2].map(|seed| report(&config, seed));
-    assert_eq!(reports.each_ref().map(|it| it.violation.clone()), [None, None]);
-    for name in generic {
-        assert!(reports.iter().any(|it| it.followed.contains_key(name)), "{name}");
+    let mut missing = generic;
+    missing.extend(["Invalid::Rejected", "Fault::BadBlock", "Fault::BadCertificate"]);
+    for seed in 1..=8 {
+        let Report { violation, followed, counters, .. } = report(&config, seed);
+        assert_eq!(violation, None, "seed {seed}");
+        missing.retain(|name| !followed.contains_key(*name) && !counters.contains_key(*name));
+        if missing.is_empty() {
+            return;
+        }
     }
-    for name in ["Invalid::Rejected", "Fault::BadBlock", "Fault::BadCertificate"] {
-        assert!(reports.iter().any(|it| it.counters.contains_key(name)), "{name}");
-    }
+    panic!("never happened: {missing:?}");
 }
 
 #[test]

@@ -10,6 +10,7 @@ use bitcraps_protocol::node::{
 use super::{NodeKind, Step, World};
 use crate::adversary::{Hostile, Part};
 use crate::checks::Check;
+use crate::disk::Crash;
 use crate::process::Process;
 use crate::queue::Queue as _;
 use crate::recorder::Kind;
@@ -58,6 +59,8 @@ impl World {
     }
 
     fn new_full_node(&mut self, place: usize, seed: [u8; 32]) -> Result<Process, CannotStart> {
+        // A driver syncs the journal when it opens it.
+        self.lose_unsynced(place, Crash { kept_permille: 1_000, lied: 0 });
         let it = &mut self.places[place];
         let (begins, records) = it.disk.image().unwrap_or_else(|_| {
             // A driver refuses the journal. An operator then removes it and declares it lost.

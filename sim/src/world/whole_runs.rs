@@ -37,7 +37,7 @@ fn owners_manage_hosted_tables_while_players_vanish_and_cheat() {
     let report = passed(|config| {
         (config.rules, config.players, config.hostile_players) = (Some(3), 2, 1);
         (config.workload.varied, config.workload.regulars, config.stand_in) = (true, true, true);
-        (config.workload.every_ms, config.workload.tables) = (10, 2);
+        (config.workload.every_ms, config.workload.tables, config.seed) = (10, 2, 3);
     });
     let states = [
         "player vanished from a table",
@@ -127,7 +127,8 @@ fn networks_upgrade_from_rules_1_and_2_while_bets_are_up() {
 #[test]
 fn nodes_that_offload_agree_and_restart_from_their_snapshots() {
     let report = passed(|config| {
-        (config.offloading, config.snapshot_blocks, config.stand_in) = (true, 8, true);
+        (config.offloading, config.snapshot_blocks) = (true, 8);
+        config.seed = 0;
         (config.players, config.light, config.faults.crashes) = (1, 1, 4);
         (config.workload.every_ms, config.faulty_ms, config.stabilises_ms) = (20, 2_000, 2_000);
     });

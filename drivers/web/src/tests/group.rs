@@ -83,7 +83,10 @@ fn group_link_pays_once_and_reports_each_refusal() {
     // No block proves the expiry yet, so the page sends the claim and the validator refuses it.
     let refusal = world.ask(json!({"ask": "claim"})).unwrap_err();
     assert!(refusal.message.contains("has expired"), "{refusal}");
-    world.host(GameOperation::StartNight { table: TableId(1), buy_in: Chips(CHIPS) });
+    // A block's time comes from the votes for its parent.
+    for _ in 0..2 {
+        world.host(GameOperation::StartNight { table: TableId(1), buy_in: Chips(CHIPS) });
+    }
     assert_eq!(world.claim(), json!({"state": "expired"}));
     world.host(GameOperation::Revoke);
     assert_eq!(world.claim(), json!({"state": "revoked"}));

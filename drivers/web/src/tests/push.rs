@@ -89,6 +89,10 @@ fn each_of_30_quick_rolls_is_reported_and_its_receipt_needs_no_request() {
 fn an_idle_page_reports_nothing_and_uses_under_100_bytes_a_second() {
     let mut world = World::following(true);
     world.roll();
+    // A bet on the table would start the shooter's timer, whose end is pushed.
+    while world.node.state().table(TABLE).unwrap().table.bet_count() > 0 {
+        world.roll();
+    }
     world.wait(1);
     let (traffic, changes) = (world.traffic, world.changes);
     world.wait(60);

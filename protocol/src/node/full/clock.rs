@@ -24,15 +24,25 @@ enum Source {
     Driver,
 }
 
-/// Supplies consensus with a wall clock if the driver does not.
+/// Supplies consensus with a wall clock if the driver does not, and holds the node's next deadline.
 #[derive(Debug)]
 pub(super) struct Clock {
     source: Source,
+    alarm: Option<Time>,
 }
 
 impl Clock {
     pub(super) fn new(now: Time) -> Self {
-        Self { source: Source::Awaited(now + WALL_CLOCK_TIMEOUT) }
+        Self { source: Source::Awaited(now + WALL_CLOCK_TIMEOUT), alarm: None }
+    }
+
+    /// The earliest deadline of all components except the mesh.
+    pub(super) const fn alarm(&self) -> Option<Time> {
+        self.alarm
+    }
+
+    pub(super) const fn set_alarm(&mut self, alarm: Option<Time>) {
+        self.alarm = alarm;
     }
 
     /// Stops estimating, because the driver has supplied the wall clock.

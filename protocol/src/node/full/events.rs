@@ -102,7 +102,7 @@ impl Node {
             self.messenger.deadline(),
             self.circuits.deadline(self.privacy.has_strangers()),
         ];
-        self.due = deadlines.into_iter().flatten().min();
+        self.clock.set_alarm(deadlines.into_iter().flatten().min());
         assert!(!is_due(self.deadline()), "the next deadline is in the future");
     }
 

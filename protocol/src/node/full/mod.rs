@@ -75,8 +75,6 @@ pub struct Node {
     messenger: Messenger,
     offload: Offload,
     pub(super) gossip: Option<Gossip>,
-    /// The earliest deadline of all components except the mesh.
-    due: Option<Time>,
     pub(super) actions: Actions,
     pub(super) hooks: Hooks,
     /// Messages and observations that a simulation intercepts.
@@ -154,7 +152,6 @@ impl Node {
             signer,
             offload: Offload::default(),
             gossip: None,
-            due: None,
             actions: Actions::default(),
             hooks,
             #[cfg(feature = "simulation")]
@@ -170,7 +167,7 @@ impl Node {
         if self.actions.is_halted() {
             return;
         }
-        let is_due = self.due.is_some_and(|due| due <= now);
+        let is_due = self.clock.alarm().is_some_and(|due| due <= now);
         match event {
             // Fast path: a writable link usually just makes the mesh send more frames.
             Event::Sent { link } if !is_due => {
@@ -230,7 +227,12 @@ impl Node {
 
     /// Returns when the next [`Event::Tick`] is due; always later than the last `handle` call.
     pub fn deadline(&self) -> Option<Time> {
-        self.mesh.deadline().into_iter().chain(self.due).min().filter(|_| !self.actions.is_halted())
+        self.mesh
+            .deadline()
+            .into_iter()
+            .chain(self.clock.alarm())
+            .min()
+            .filter(|_| !self.actions.is_halted())
     }
 
     /// Returns the finalized state: accounts and tables.

@@ -79,8 +79,9 @@ fn gossip_waits_for_its_checks_and_keeps_its_order() {
     assert_eq!(world.node(0).chain.mempool_len(), 0);
     assert_eq!(world.finish(first), 32);
     assert_eq!(world.node(0).chain.mempool_len(), 40);
-    world.wait();
-    assert_eq!([0, 1, 2, 3].map(|index| world.balance(index)), [Chips(10_040); 4]);
+    // Their sender is a validator that did not publish them, so they spread when offered again.
+    let are_final = |world: &World| (0..4).all(|index| world.balance(index) == Chips(10_040));
+    assert!(world.run_until(60 * MOMENT, are_final));
     assert_eq!(world.finish_all(), 0);
 }
 
@@ -104,7 +105,8 @@ fn a_block_shares_the_checks_of_parked_transactions() {
 fn a_fetched_block_is_checked_by_jobs_and_late_gossip_is_not_checked_again() {
     let mut world = world();
     world.kill(0);
-    world.execute(1, Operation::Transfer { to: world.address(0), amount: Chips(1) });
+    world.submit(1, Operation::Transfer { to: world.address(0), amount: Chips(1) }).unwrap();
+    assert!(world.run_until(60 * MOMENT, |world| world.balance(1) == Chips(10_001)));
     let blocks = entries(&world, 1).filter_map(|entry| match entry {
         Entry::Decided(decided) => crate::chain::Body::decode(&decided.block.body).ok(),
         _ => None,
