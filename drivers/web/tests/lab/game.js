@@ -7,7 +7,7 @@
 
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
-import { writeFileSync } from 'node:fs';
+import { appendFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { launch } from '../browser.js';
@@ -113,8 +113,18 @@ export class Game {
     await atTable(page);
     await hasChips(page, 1000);
     await press(page, '#skip');
+    await page.exposeFunction('note', (/** @type {string} */ text) => this.#note(`${name}'s page: ${text}`));
+    await page.locator('#toast').evaluate((toast) => {
+      const { note } = /** @type {any} */ (window);
+      new MutationObserver(() => toast.textContent && note(toast.textContent)).observe(toast, { childList: true, subtree: true, characterData: true });
+    });
     const { peer: key } = await until(`the name ${name}`, () => this.ask('anna', 'balance', name).catch(() => null));
     this.players.push({ name, key, page, bet: (bet) => place(page, bet, STAKE), roll: () => go(page, 'roll') });
+  }
+
+  /** Appends a line to `game.log`. @param {string} text */
+  #note(text) {
+    appendFileSync(join(this.internet.folder, 'game.log'), `${new Date().toISOString()} ${text}\n`);
   }
 
   /** Returns a node's view of the table once `test` holds. @param {string} witness @param {(table: any) => unknown} test */
@@ -155,8 +165,11 @@ export class Game {
   async play(rolls) {
     const times = [];
     for (let roll = 0; roll < rolls; roll += 1) {
-      times.push(...(await this.bet()));
+      const round = await this.bet();
+      times.push(...round);
+      this.#note(`bets final after ${round.map(Math.round).join(', ')} ms`);
       await this.roll();
+      this.#note(`roll ${roll + 1} of ${rolls}`);
     }
     return times;
   }
