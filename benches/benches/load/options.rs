@@ -39,7 +39,7 @@ Options (cargo resolves relative paths from benches/):
   --seconds N      duration of each phase [default: 6; overload: 20; night: 600]
   --validators N   validator processes, and etcd members [default: 4]
   --links N        light-client links per validator [default: 48]
-  --window N       transactions in flight at saturation [default: 576; overload: 1000]
+  --window N       transactions in flight at saturation [default: 1000]
   --accounts N     accounts: their number [default: 100000]
   --tables N       night: tables, of 20 players each [default: 500]
   --out DIR        curve: where to write latency.svg and latency.csv [default: beside this program]

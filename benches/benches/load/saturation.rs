@@ -23,8 +23,8 @@ const MAX_CROWDED_RATIO: f64 = 1.3;
 
 const NODE_THREAD: &str = "bitcraps-node";
 
-/// Transactions in flight: three on each of 192 links. From 640 on, nodes refuse some.
-const WINDOW: usize = 576;
+/// Transactions in flight. From 1,536 on, nodes refuse some.
+const WINDOW: usize = 1000;
 
 /// The throughput for which transactions are presigned. Any further ones are signed when due.
 const PRESIGNED_PER_SECOND: usize = 6000;

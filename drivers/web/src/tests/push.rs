@@ -90,7 +90,7 @@ fn an_idle_page_reports_nothing_and_uses_under_100_bytes_a_second() {
     let mut world = World::following(true);
     world.roll();
     // A bet on the table would start the shooter's timer, whose end is pushed.
-    while world.node.state().table(TABLE).unwrap().table.bet_count() > 0 {
+    while world.node.state().table(TABLE).unwrap().table.bets().next().is_some() {
         world.roll();
     }
     world.wait(1);
