@@ -13,7 +13,7 @@ impl Node {
     pub(super) fn route(&mut self, event: Event) {
         match event {
             Event::Persisted { position } => {
-                self.sync.writer.on_synced();
+                self.sync.writer().on_synced();
                 self.consensus.handle(self.now, consensus::Input::Persisted(position));
             }
             Event::Loaded { key: RecordKey::Block(height), bytes } => {

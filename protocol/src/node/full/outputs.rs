@@ -24,7 +24,7 @@ impl Node {
                 }
                 if let consensus::Entry::Base { .. } | consensus::Entry::BaseInEpoch { .. } = entry
                 {
-                    self.sync.writer.abandon();
+                    self.sync.writer().abandon();
                 }
                 self.actions.push(Action::Persist { position, record: entry.into() });
             }

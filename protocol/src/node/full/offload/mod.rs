@@ -14,13 +14,14 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use super::Node;
+use super::receive::Gossip;
 use crate::chain::{CheckId, SignedTransaction};
 use crate::consensus::Block;
 use crate::event::LinkId;
 use crate::time::Time;
 pub use job::{Job, JobResult};
 use job::{Outcome, Task};
-use parked::{Entry, Parked};
+use parked::Parked;
 
 /// The maximum number of signatures in a job: 1.5 ms of work, so that several threads share a block.
 const JOB_SIGNATURES: usize = 32;
@@ -41,6 +42,15 @@ pub(super) struct Offload {
     is_resuming: bool,
     /// The block that consensus wants validated, and the checks that it waits for.
     block: Option<(Arc<Block>, Vec<CheckId>)>,
+}
+
+/// A received transaction, with the context needed to handle it later.
+#[derive(Debug)]
+struct Entry {
+    signed: SignedTransaction,
+    gossip: Option<Gossip>,
+    /// `None` if it only waits for its turn.
+    check: Option<CheckId>,
 }
 
 impl Offload {
@@ -69,7 +79,7 @@ impl Node {
     /// Returns a snapshot to encode. That takes time linear in the size of the state, so signature
     /// jobs should not queue behind it.
     pub fn poll_snapshot_job(&mut self) -> Option<Job> {
-        self.sync.writer.take_state().map(|(block, state)| Job(Task::Snapshot(block, state)))
+        self.sync.writer().take_state().map(|(block, state)| Job(Task::Snapshot(block, state)))
     }
 
     /// Handles the result of one of this node's jobs, as [`handle`](Self::handle) does an event.
@@ -87,7 +97,7 @@ impl Node {
                 }
                 self.resume_validation();
             }
-            Outcome::Snapshot(block, records) => self.sync.writer.on_encoded(block, records),
+            Outcome::Snapshot(block, records) => self.sync.writer().on_encoded(block, records),
         }
         self.run_until_idle();
     }

@@ -3,23 +3,14 @@
 use alloc::collections::{BTreeMap, VecDeque};
 use alloc::vec::Vec;
 
-use crate::chain::{CheckId, SignedTransaction};
+use super::Entry;
+use crate::chain::CheckId;
 use crate::event::LinkId;
-use crate::node::full::receive::Gossip;
 
 /// The size limit of all parked transactions.
 const MAX_BYTES: usize = 3 << 20;
 /// The minimum size with which a transaction counts, so that the memo can hold all parked ones.
 const MIN_ENTRY_BYTES: usize = 1024;
-
-/// A received transaction, with the context needed to handle it later.
-#[derive(Debug)]
-pub(super) struct Entry {
-    pub(super) signed: SignedTransaction,
-    pub(super) gossip: Option<Gossip>,
-    /// `None` if it only waits for its turn.
-    pub(super) check: Option<CheckId>,
-}
 
 /// The parked transactions of all links.
 #[derive(Debug, Default)]

@@ -37,7 +37,7 @@ use writer::{Slice, SnapshotWriter};
 #[derive(Debug)]
 pub(crate) struct StateSync {
     snapshots: Snapshots,
-    pub(super) writer: SnapshotWriter,
+    writer: SnapshotWriter,
     fetcher: Fetcher,
     proofs: ProofCache,
     clients: LightClients,
@@ -126,6 +126,10 @@ impl StateSync {
         self.snapshots.on_state(hash, state);
         self.proofs.add_block(&block.header, &block.body, finalization, state);
         self.subscribers.note_block();
+    }
+
+    pub(super) const fn writer(&mut self) -> &mut SnapshotWriter {
+        &mut self.writer
     }
 
     pub(super) fn end_epoch(&mut self) {
