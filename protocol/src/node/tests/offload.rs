@@ -162,6 +162,15 @@ fn parked_submissions_count_against_the_limit_of_their_client() {
 }
 
 #[test]
+fn one_peer_can_park_only_a_bounded_number_of_transactions() {
+    let mut world = world();
+    for (from, count) in [(0, 128), (1, 128), (2, 128), (3, 128), (OUTSIDER, 8)] {
+        world.gossip(&world.transfers(from, count));
+    }
+    assert_eq!(world.node(0).chain.unfinished_checks(), 512);
+}
+
+#[test]
 fn a_late_snapshot_is_abandoned_and_an_interrupted_one_is_harmless() {
     let mut world = World::stopped(1, 0, |_, _| true, true);
     world.config.snapshots = SnapshotConfig { interval: 8, ..SnapshotConfig::default() };
