@@ -11,7 +11,7 @@ use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 use super::overlay::Delta;
-use super::state::{State, StateKey};
+use super::state::{State, StateEntry, StateKey};
 use crate::craps::Chips;
 use crate::identity::PeerId;
 use crate::time::BlockTime;
@@ -55,9 +55,19 @@ const TRACKED: usize = 16 * 1024;
 /// The allowances after the finalized block.
 #[derive(Clone, Debug)]
 pub(super) struct Allowances {
-    /// Saved bytes, negative for a debt, and when they were counted.
-    accounts: BTreeMap<PeerId, (i64, BlockTime)>,
+    accounts: BTreeMap<PeerId, Tracked>,
     shared: (i64, BlockTime),
+}
+
+/// The allowance of one account.
+#[derive(Clone, Copy, Debug)]
+struct Tracked {
+    /// Saved bytes, negative for a debt.
+    saved: i64,
+    /// When they were counted.
+    since: BlockTime,
+    /// The balance at that time, so that [`Allowances::trim`] need not read the state.
+    chips: Chips,
 }
 
 /// A transaction or a roll by the house, and who pays for it.
@@ -102,6 +112,14 @@ pub(super) struct Budget<'a> {
     bill: Bill,
 }
 
+/// The allowances that a bill changes. Each account is read from the state once.
+struct Changes<'a> {
+    allowances: &'a Allowances,
+    before: &'a State,
+    time: BlockTime,
+    loaded: BTreeMap<PeerId, Tracked>,
+}
+
 impl Default for Allowances {
     fn default() -> Self {
         Self { accounts: BTreeMap::new(), shared: (SHARED_SAVED, BlockTime::default()) }
@@ -122,62 +140,68 @@ impl Allowances {
     /// Applies the bill of a final block that makes the changes `delta` to the state `before`.
     pub(super) fn pay(&mut self, bill: &Bill, before: &State, delta: &Delta) {
         let time = bill.time;
-        // Savings are fixed before balances change: chips that arrive have earned nothing here.
-        let changed = delta.entries.keys().filter_map(|key| match key {
-            StateKey::Account(peer) => Some(peer),
-            _ => None,
-        });
-        for peer in changed.chain(bill.own.keys()) {
-            self.update(before, *peer, time, |saved| saved);
-        }
+        let mut changes = Changes { allowances: self, before, time, loaded: BTreeMap::new() };
         for (peer, bytes) in &bill.own {
-            self.update(before, *peer, time, |saved| saved.saturating_sub_unsigned(*bytes));
+            let payer = changes.of(*peer);
+            payer.saved = payer.saved.saturating_sub_unsigned(*bytes);
         }
         for (from, Payment { to, amount, left }) in &bill.payments {
-            let saved = i128::from(self.saved(before, from, time));
-            let part = saved * i128::from(amount.0) / (i128::from(amount.0) + i128::from(left.0));
+            let payer = changes.of(*from);
+            let whole = i128::from(amount.0) + i128::from(left.0);
+            let part = i128::from(payer.saved) * i128::from(amount.0) / whole;
             let part = i64::try_from(part).unwrap_or(0);
             let part = part.clamp(-earned(*amount, REFILL_AHEAD_MS), earned(*amount, SAVED_MS));
-            self.update(before, *from, time, |saved| saved - part);
-            self.update(before, *to, time, |saved| saved.saturating_add(part));
+            payer.saved -= part;
+            let payee = changes.of(*to);
+            payee.saved = payee.saved.saturating_add(part);
         }
-        // A debt whose chips have left would never be repaid, so it passes to the shared allowance.
         let mut owed = bill.shared;
         for (key, after) in &delta.entries {
-            let (StateKey::Account(peer), Some(after)) = (key, after) else { continue };
-            if after.chips() < balance(before, peer) {
-                let least = -earned(after.chips(), REFILL_AHEAD_MS);
-                owed += self.saved(before, peer, time).saturating_sub(least).min(0).unsigned_abs();
-                self.update(before, *peer, time, |saved| saved.max(least));
+            let StateKey::Account(peer) = key else { continue };
+            // Savings are fixed before balances change: chips that arrive have earned nothing here.
+            let account = changes.of(*peer);
+            let left = after.as_ref().map_or(Chips::ZERO, StateEntry::chips);
+            // A debt whose chips have left would never be repaid, so the shared allowance takes it.
+            if after.is_some() && left < account.chips {
+                let least = -earned(left, REFILL_AHEAD_MS);
+                owed += account.saved.saturating_sub(least).min(0).unsigned_abs();
+                account.saved = account.saved.max(least);
             }
+            account.chips = left;
         }
+        let changed = changes.loaded;
+        self.accounts.extend(changed);
         let shared = self.shared(time).saturating_sub_unsigned(owed).max(-SHARED_DEBT);
         self.shared = (shared, time.max(self.shared.1));
     }
 
     /// Stops tracking the accounts closest to a full allowance, once there are too many.
-    pub(super) fn trim(&mut self, state: &State, time: BlockTime) {
+    pub(super) fn trim(&mut self, time: BlockTime) {
         if self.accounts.len() <= TRACKED {
             return;
         }
-        let missing = |peer: &PeerId| {
-            earned(balance(state, peer), SAVED_MS).saturating_sub(self.saved(state, peer, time))
+        let missing = |account: &Tracked| {
+            earned(account.chips, SAVED_MS).saturating_sub(account.saved_at(account.chips, time))
         };
-        let mut order: Vec<_> = self.accounts.keys().map(|peer| (missing(peer), *peer)).collect();
-        order.sort_unstable();
-        for (_, peer) in &order[..order.len() - TRACKED * 3 / 4] {
-            self.accounts.remove(peer);
-        }
+        let mut order: Vec<_> =
+            self.accounts.iter().map(|(peer, it)| (missing(it), *peer)).collect();
+        let excess = order.len() - TRACKED * 3 / 4;
+        let (_, first_kept, _) = order.select_nth_unstable(excess);
+        self.accounts.retain(|peer, account| (missing(account), *peer) >= *first_kept);
     }
 
-    /// An account's allowance in bytes. It may exceed the cap after chips have moved to a table.
+    /// An account's allowance in bytes.
     fn saved(&self, state: &State, peer: &PeerId, time: BlockTime) -> i64 {
+        self.current(state, peer, time).saved
+    }
+
+    fn current(&self, state: &State, peer: &PeerId, time: BlockTime) -> Tracked {
         let chips = balance(state, peer);
-        let most = earned(chips, SAVED_MS);
-        self.accounts.get(peer).map_or(most, |(saved, since)| {
-            let income = earned(chips, time.0.saturating_sub(since.0));
-            saved.saturating_add(income).min(most).max(*saved)
-        })
+        let (saved, since) = match self.accounts.get(peer) {
+            Some(account) => (account.saved_at(chips, time), time.max(account.since)),
+            None => (earned(chips, SAVED_MS), time),
+        };
+        Tracked { saved, since, chips }
     }
 
     fn shared(&self, time: BlockTime) -> i64 {
@@ -185,11 +209,20 @@ impl Allowances {
         let income = time.0.saturating_sub(since.0).saturating_mul(SHARED_RATE) / 1000;
         level.saturating_add_unsigned(income).min(SHARED_SAVED)
     }
+}
 
-    fn update(&mut self, state: &State, peer: PeerId, time: BlockTime, to: impl Fn(i64) -> i64) {
-        let saved = to(self.saved(state, &peer, time));
-        let since = self.accounts.get(&peer).map_or(time, |(_, since)| time.max(*since));
-        self.accounts.insert(peer, (saved, since));
+impl Tracked {
+    /// The bytes saved at `time`. They may exceed the cap after chips have moved to a table.
+    fn saved_at(&self, chips: Chips, time: BlockTime) -> i64 {
+        let income = earned(chips, time.0.saturating_sub(self.since.0));
+        self.saved.saturating_add(income).min(earned(chips, SAVED_MS)).max(self.saved)
+    }
+}
+
+impl Changes<'_> {
+    fn of(&mut self, peer: PeerId) -> &mut Tracked {
+        let load = || self.allowances.current(self.before, &peer, self.time);
+        self.loaded.entry(peer).or_insert_with(load)
     }
 }
 
@@ -261,4 +294,26 @@ fn earned(chips: Chips, millis: u64) -> i64 {
     let bytes =
         u128::from(chips.0) * u128::from(CHIP_RATE) * u128::from(millis.min(SAVED_MS)) / 1000;
     i64::try_from(bytes).unwrap_or(i64::MAX)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn trimming_keeps_the_accounts_that_lack_the_most() {
+        let (chips, since) = (Chips(100), BlockTime(5));
+        let full = earned(chips, SAVED_MS);
+        let mut allowances = Allowances::default();
+        for spent in 0..=TRACKED as i64 {
+            let peer = PeerId(*blake3::hash(&spent.to_le_bytes()).as_bytes());
+            allowances.trim(since);
+            assert_eq!(allowances.accounts.len() as i64, spent);
+            allowances.accounts.insert(peer, Tracked { saved: full - spent, since, chips });
+        }
+        allowances.trim(since);
+        assert_eq!(allowances.accounts.len(), TRACKED * 3 / 4);
+        let least_spent = allowances.accounts.values().map(|it| full - it.saved).min();
+        assert_eq!(least_spent, Some(TRACKED as i64 / 4 + 1));
+    }
 }

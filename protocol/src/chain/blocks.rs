@@ -188,7 +188,7 @@ impl Blocks {
         self.note_woken(&block);
         allowances.pay(&block.bill, &self.state, &block.delta);
         self.state.apply(block.delta, hooks);
-        allowances.trim(&self.state, block.info.slot.time);
+        allowances.trim(block.info.slot.time);
         self.tip = *hash;
         self.finalized = block.info;
         let mut order: Vec<(Height, BlockHash)> =

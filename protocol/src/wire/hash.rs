@@ -2,6 +2,7 @@
 //! never collide.
 
 use alloc::string::String;
+use core::cmp::Ordering;
 use core::fmt;
 use core::str::FromStr;
 
@@ -13,7 +14,7 @@ use super::tags::context_key;
 use super::{Malformed, encode};
 
 /// A BLAKE3 hash. Displays as 64 hexadecimal digits.
-#[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Hash(pub [u8; 32]);
 
 /// A domain tag: the context string of BLAKE3's key derivation mode.
@@ -42,6 +43,28 @@ impl Hash {
     /// The first eight hexadecimal digits, for display.
     pub fn short(&self) -> String {
         alloc::format!("{self}").chars().take(8).collect()
+    }
+}
+
+/// Compares lexicographically, like `[u8]`. The first word nearly always decides, which saves map
+/// lookups a `memcmp` call per key.
+#[inline]
+pub(crate) fn compare_keys(left: &[u8; 32], right: &[u8; 32]) -> Ordering {
+    let first_word = |bytes: &[u8; 32]| bytes.first_chunk().copied().map(u64::from_be_bytes);
+    first_word(left).cmp(&first_word(right)).then_with(|| left.cmp(right))
+}
+
+impl Ord for Hash {
+    #[inline]
+    fn cmp(&self, other: &Self) -> Ordering {
+        compare_keys(&self.0, &other.0)
+    }
+}
+
+impl PartialOrd for Hash {
+    #[inline]
+    fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
+        Some(self.cmp(other))
     }
 }
 
@@ -88,6 +111,17 @@ mod tests {
         assert_eq!(hash.to_string().parse(), Ok(hash));
         assert_eq!(hash.to_string().to_uppercase().parse::<Hash>(), Err(Malformed::Undecodable));
         assert_eq!("00".parse::<Hash>(), Err(Malformed::Undecodable));
+    }
+
+    #[test]
+    fn keys_are_ordered_like_their_bytes() {
+        let with = |at: usize, byte: u8| core::array::from_fn(|it| if it == at { byte } else { 7 });
+        let keys = (0..32).flat_map(|at| [0, 7, 255].map(|byte| with(at, byte)));
+        for left in keys.clone() {
+            for right in keys.clone() {
+                assert_eq!(compare_keys(&left, &right), left.cmp(&right));
+            }
+        }
     }
 
     #[test]

@@ -23,6 +23,7 @@ pub use armor::{BadText, armor, dearmor, is_cut_short, read_armored};
 pub use bounded::{List, Text, TooLong};
 #[cfg(any(test, feature = "fuzzing"))]
 pub(crate) use canonical::assert_canonical;
+pub(crate) use hash::compare_keys;
 pub use hash::{Digest, Hash, Hasher};
 
 /// The protocol version. Nodes of different versions refuse each other's handshakes.
