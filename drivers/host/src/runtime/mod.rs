@@ -18,6 +18,7 @@ mod models;
 mod run;
 mod services;
 mod status;
+mod supply;
 #[cfg(test)]
 mod tests;
 mod trail;

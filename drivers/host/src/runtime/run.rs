@@ -39,6 +39,7 @@ use crate::runtime::links::LinkSink;
 use crate::runtime::machine::Machine;
 use crate::runtime::metrics::Metrics;
 use crate::runtime::status::StatusCell;
+use crate::runtime::supply::SupplyCheck;
 use crate::runtime::trail::StateFile;
 use crate::runtime::workers::Workers;
 use crate::sys::clock::{self, Clock};
@@ -60,8 +61,6 @@ const STATUS_LINES: usize = 4;
 
 /// The interval for measuring memory, journal size and free disk space.
 const MEASURE_INTERVAL: Duration = Duration::from_secs(10);
-/// The interval of the more expensive chip supply check.
-const SUPPLY_CHECK_INTERVAL: Duration = Duration::from_secs(60);
 
 /// The maximum number of observers. Further ones are dropped.
 const MAX_OBSERVERS: usize = 256;
@@ -86,7 +85,7 @@ pub(crate) struct Loop {
     status: Arc<StatusCell>,
     metrics: StdArc<Metrics>,
     measure_at: Time,
-    check_supply_at: Time,
+    supply_check: SupplyCheck,
     /// When to publish the status, if it may have changed.
     publish_at: Option<Time>,
     /// The earliest time for the next publication.
@@ -141,7 +140,7 @@ impl Loop {
             status,
             metrics,
             measure_at: now,
-            check_supply_at: now,
+            supply_check: SupplyCheck::default(),
             publish_at: None,
             publish_from: now,
             wall_clock_at: now,
@@ -325,12 +324,7 @@ impl Loop {
     fn measure(&mut self, now: Time) {
         let Some(node) = self.machine.full() else { return };
         self.metrics.counted.count_games(node);
-        if self.check_supply_at <= now {
-            let began = Instant::now();
-            self.metrics.counted.check_supply(node);
-            // Limits the check to 0.1% of the time, however many accounts there are.
-            self.check_supply_at = now + SUPPLY_CHECK_INTERVAL.max(began.elapsed() * 1000);
-        }
+        self.supply_check.run_if_due(now, node.state(), &self.metrics);
         if self.measure_at <= now {
             self.measure_at = now + MEASURE_INTERVAL;
             let left = memory::left_bytes(Path::new("/"));

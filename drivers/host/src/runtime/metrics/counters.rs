@@ -5,6 +5,7 @@ use std::fmt::Debug;
 use std::time::{Duration, Instant};
 
 use bitcraps_protocol::block::{Height, View};
+use bitcraps_protocol::chain::State;
 use bitcraps_protocol::event::{Fault, Notice, Refusal, Suspicion};
 use bitcraps_protocol::node::Node;
 use bitcraps_protocol::time::BlockTime;
@@ -277,9 +278,9 @@ impl Counters {
     }
 
     /// Checks the chip supply, in time linear in the number of accounts.
-    pub(crate) fn check_supply(&self, node: &Node) {
-        self.supply.set(node.state().supply().0 as f64);
-        self.is_conserved.set(if node.state().conserved() { 1.0 } else { 0.0 });
+    pub(crate) fn check_supply(&self, state: &State) {
+        self.supply.set(state.supply().0 as f64);
+        self.is_conserved.set(if state.conserved() { 1.0 } else { 0.0 });
     }
 
     /// Records the journal size and the free disk space, in bytes.

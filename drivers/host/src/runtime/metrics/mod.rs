@@ -82,6 +82,11 @@ impl Metrics {
     /// Encodes all metrics of the node behind `handle`. `parts` are its services and their health.
     pub(crate) fn text(&self, handle: &Handle, parts: Vec<(String, bool)>) -> String {
         let _scrape = self.gauges.update(handle, parts);
+        self.encode()
+    }
+
+    /// Encodes the metrics without sampling the gauges.
+    pub(crate) fn encode(&self) -> String {
         let mut text = String::new();
         encode(&mut text, &self.registry).expect("writing to a string cannot fail");
         text
