@@ -119,7 +119,7 @@ impl World {
         let now = it.clock.local(self.now);
         let Some(Process::Light(node)) = &mut it.process else { return };
         let keys = List::new(vec![StateKey::Table(table)]).expect("one key");
-        node.subscribe(now, keys, (!self.config.stand_in).then_some(table));
+        node.subscribe(now, keys, Some(table));
         self.carry_out(place);
     }
 

@@ -100,6 +100,10 @@ fn require_gossip(world: &mut World, core: &BTreeSet<usize>) -> Result<(), Viola
 
 /// Requires that a light node without a seat receives the chat of the table that it watches.
 fn require_spectator(world: &mut World, core: &BTreeSet<usize>) -> Result<(), Violation> {
+    // A spectator is pushed receipts, which it cannot verify with stand-in signatures.
+    if world.config.stand_in {
+        return Ok(());
+    }
     // A hostile neighbour can accept the subscription and then withhold the lines.
     if !world.roles.byzantine.is_empty() || world.views().is_some_and(|views| !views.connected) {
         return Ok(());
