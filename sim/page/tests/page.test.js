@@ -18,14 +18,15 @@ before(async () => {
   simulate('run --flaw share-on-notarize --out failed.sim', 10);
   simulate(`show failed.sim --html failed.html ${everything}`, 0);
 
-  // A run that passes: node 0 is cut off from 0.5 to 1.5 s, and then node 1 is down for 0.3 s.
+  // A run that passes: node 0 is cut off from 0.5 to 1.85 s, and then node 1 is down for 0.3 s. The
+  // cut outlasts a view timeout, so the others advance even if node 0 is the leader.
   const saved = JSON.parse(read('failed.sim'));
   Object.assign(saved.config, { flaws: [], players: 1, faulty_ms: 2500, stabilises_ms: 2500 });
   Object.assign(saved.config.link, { clear: true, datagram: true });
   const cut = { id: 0, left: [0], right: [1, 2, 3, 4], one_way: false, breaks: false };
   saved.decisions = [
     [500_000, { cut }],
-    [1_500_000, { heal: { id: 0 } }],
+    [1_850_000, { heal: { id: 0 } }],
     [1_900_000, { crash: { place: 1, kept_permille: 0, lied: 0 } }],
     [2_200_000, { restart: { place: 1 } }],
   ].map(([at, fault]) => ({ timed: { at, fault } }));
@@ -151,7 +152,7 @@ test('partitions, crashes and latencies are drawn where they happened', async (t
   await page.getByLabel('Messages', { exact: true }).uncheck();
   const plot = await drawn(page);
   assert.equal(await colourAt(page, plot.point(2_050_000, 1)), COLOURS.down);
-  await page.mouse.move(...plot.point(1_450_000, 0));
+  await page.mouse.move(...plot.point(1_800_000, 0));
   assert.match(await page.innerText('#tooltip'), /validator 0 · height \d+, \d+ behind · partitioned$/);
 
   const [{ latencies: [blocks, toFinal] }] = dataOf('passed.html');
