@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use bitcraps_protocol::block::{ValidatorIndex, View};
 use bitcraps_protocol::consensus::{Statement, ValidatorSet, Vote};
-use bitcraps_protocol::identity::Context;
+use bitcraps_protocol::identity::{Context, Epoch};
 use bitcraps_protocol::wire::Hash;
 
 use super::{Check, Verdict};
@@ -16,8 +16,9 @@ use crate::oracle::contradict;
 pub(super) struct Evidences {
     heard: BTreeMap<(usize, ValidatorIndex), Vec<Vote>>,
     accused: BTreeSet<(usize, ValidatorIndex)>,
-    /// Valid justifications: those of blocks that a sound node has written to its journal.
-    justified: BTreeSet<Hash>,
+    /// The justifications of blocks that a sound node has written to its journal. Each is valid only
+    /// in its block's epoch.
+    justified: BTreeSet<(Epoch, Hash)>,
 }
 
 /// A vote that a node receives.
@@ -39,8 +40,8 @@ impl Evidences {
     }
 
     /// Records that a sound node writes a block with this justification.
-    pub(super) fn justified(&mut self, justification: Hash) {
-        self.justified.insert(justification);
+    pub(super) fn justified(&mut self, epoch: Epoch, justification: Hash) {
+        self.justified.insert((epoch, justification));
     }
 
     /// Checks a node's accusation of a validator.
@@ -61,7 +62,8 @@ impl Evidences {
         let kept = (first..=last).contains(&vote.view());
         // A node rejects a proposal with an invalid justification together with its vote.
         let refused = justification.is_some_and(|hash| {
-            !self.justified.contains(&hash) || validators.leader(vote.view()) != vote.voter
+            !self.justified.contains(&(context.epoch, hash))
+                || validators.leader(vote.view()) != vote.voter
         });
         let is_malformed =
             matches!(vote.statement, Statement::Nullify { view, highest } if highest >= view);
@@ -92,7 +94,7 @@ impl Evidences {
 #[cfg(test)]
 mod tests {
     use bitcraps_protocol::consensus::Statement;
-    use bitcraps_protocol::identity::{Epoch, Keypair};
+    use bitcraps_protocol::identity::Keypair;
     use bitcraps_protocol::time::BlockTime;
 
     use super::*;
@@ -165,7 +167,8 @@ mod tests {
         let mut scene = Scene::new();
         let view = (2..6).find(|view| scene.validators.leader(View(*view)) == ValidatorIndex(0));
         let (view, good) = (view.expect("everybody leads"), Hash([8; 32]));
-        scene.evidences.justified(good);
+        scene.evidences.justified(CONTEXT.epoch, good);
+        scene.evidences.justified(Epoch(1), Hash([9; 32]));
         assert_eq!(scene.hear_by(0, view, 1, Some(good)), Ok(()));
         assert_eq!(scene.hear_by(0, view, 2, Some(Hash([9; 32]))), Ok(()), "it is refused");
         assert_eq!(check(scene.hear_by(0, view, 2, Some(good))), Some(Check::Accountability));

@@ -26,7 +26,7 @@ impl Checks {
         let epoch = self.terms.epoch_at(place);
         let verdict = match entry {
             Entry::Block(block) => {
-                self.evidences.justified(block.header.justification);
+                self.evidences.justified(block.header.epoch, block.header.justification);
                 self.oracle.candidate(block);
                 self.clocks.stored(now, &block.header);
                 is_intact(block).and_then(|()| self.justification(epoch, &block.justification))
