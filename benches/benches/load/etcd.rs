@@ -30,6 +30,10 @@ pub(crate) const MISSING: &str =
 const START_TIMEOUT: Duration = Duration::from_secs(30);
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
+/// The memory allowed for unread responses on a connection. h2's default holds only about a hundred,
+/// and it closes the connection beyond that.
+const UNREAD_BYTES: usize = 64 << 20;
+
 /// Together 140 bytes. Each is below 128, so that its length is one byte in Protocol Buffers.
 const KEY_BYTES: usize = 32;
 const VALUE_BYTES: usize = 108;
@@ -63,7 +67,7 @@ pub(crate) fn run(bench: &Bench) -> Result<Section> {
     section.add("final_per_second", "writes per second", tally.per_second());
     section.add("generator_cores", "cores used by the generator", usage.cores(usage.generator));
     tally.merge(lone);
-    section.notes.extend(tally.failed.note("failed"));
+    tally.report_failures(&mut section);
     Ok(section)
 }
 
@@ -157,7 +161,8 @@ fn start_member(
 async fn connect(address: SocketAddr) -> Result<SendRequest<Bytes>> {
     let stream = TcpStream::connect(address).await?;
     stream.set_nodelay(true)?;
-    let (sender, connection) = h2::client::handshake(stream).await?;
+    let mut builder = h2::client::Builder::new();
+    let (sender, connection) = builder.data_frame_budget(UNREAD_BYTES).handshake(stream).await?;
     // If the connection fails, its requests report that.
     tokio::spawn(connection);
     put(sender.clone(), 0).await?;
