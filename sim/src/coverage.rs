@@ -17,7 +17,7 @@ pub const UNREACHABLE: &[(&str, &str)] = &[
     ("Invalid::TooManySettlements", "no drawn workload has 65,000 bets in the air at once"),
     ("BadRecord::NoRoom", "a body with more records cannot be decoded"),
     ("BadRecord::Excluded", "no adversary deals again after a complaint has excluded it"),
-    ("Refusal::MempoolFull", "no drawn workload has 1,536 executable transactions pending at once"),
+    ("Refusal::MempoolFull", "no drawn workload has 1,024 executable transactions pending at once"),
     ("Refusal::TooManyLetters", "the rate limit of chat applies first in a burst"),
     ("Refusal::Halted", "a run ends when an honest node halts"),
     ("craps::Refusal::PauseUsedUp", "no drawn workload pauses one round for an hour"),

@@ -23,7 +23,7 @@ const MAX_CROWDED_RATIO: f64 = 1.3;
 
 const NODE_THREAD: &str = "bitcraps-node";
 
-/// Transactions in flight. From 1,536 on, nodes refuse some.
+/// Transactions in flight. From 1,024 on, nodes refuse some.
 const WINDOW: usize = 1000;
 
 /// The throughput for which transactions are presigned. Any further ones are signed when due.

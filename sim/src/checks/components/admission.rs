@@ -22,7 +22,7 @@ use super::same;
 
 /// The index of the node's own account. The validator has the one before it.
 const OWN: usize = 1;
-const CONGESTED: usize = 1_536;
+const CONGESTED: usize = 1_024;
 const CONGESTED_SHARE: u64 = 3;
 const LIGHT_SHARE: u64 = 64;
 const OPENINGS: u64 = 5;

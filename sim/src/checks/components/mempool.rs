@@ -24,7 +24,7 @@ const RESERVED: usize = 4;
 const TOTAL: (usize, u64) = (4_096, 16_384);
 const PER_SENDER: (usize, u64) = (128, 1_024);
 const DEFERRED_WEIGHT: u64 = 1_024;
-const CONGESTED: usize = 1_536;
+const CONGESTED: usize = 1_024;
 const STUCK_BLOCKS: u64 = 32;
 const GAP_BLOCKS: u64 = 4;
 /// The limit on a nonce's distance from the last used one, and on a sender's share of a block.

@@ -9,8 +9,8 @@ use bitcraps_protocol::time::Time;
 use bytes::Bytes;
 
 /// The timeout for a link without progress. Its frames are then delivered and refused, so that a
-/// client still gets responses while the network is stalled.
-const TIMEOUT: Duration = Duration::from_secs(2);
+/// client still gets responses while the network is stalled. After 3.5 s it would assume a dead link.
+const TIMEOUT: Duration = Duration::from_secs(3);
 
 /// The frames that are held back, by link. Each link has at most as many as its credit allowed.
 #[derive(Default)]
@@ -67,8 +67,8 @@ mod tests {
         [&a, &b, &c].into_iter().for_each(|frame| held.push(at(0), link, frame.clone()));
         assert_eq!(held.pop(at(1), link, false), None);
         assert_eq!(held.pop(at(1), link, true), Some(a));
-        assert_eq!((held.pop(at(2), link, false), held.deadline()), (None, Some(at(3))));
-        assert_eq!([0; 3].map(|_| held.pop(at(3), link, false)), [Some(b), Some(c), None]);
+        assert_eq!((held.pop(at(3), link, false), held.deadline()), (None, Some(at(4))));
+        assert_eq!([0; 3].map(|_| held.pop(at(4), link, false)), [Some(b), Some(c), None]);
         assert!(!held.contains(link));
     }
 }
