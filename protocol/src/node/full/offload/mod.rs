@@ -57,6 +57,10 @@ impl Offload {
     pub(super) const fn is_enabled(&self) -> bool {
         self.is_enabled
     }
+
+    pub(super) fn parked_count(&self, link: LinkId) -> usize {
+        self.parked.count(link)
+    }
 }
 
 impl Node {

@@ -80,11 +80,18 @@ impl LightClients {
         core::mem::replace(&mut client.needs_headers, !client.pending.is_empty())
     }
 
-    /// Whether a link is throttled and still has no room. If so, extends the throttling.
-    pub(super) fn should_throttle(&mut self, now: Time, link: LinkId, chain: &Chain) -> bool {
+    /// Whether a link is throttled and still has no room. If so, extends the throttling. Its
+    /// `parked` transactions count as pending.
+    pub(super) fn should_throttle(
+        &mut self,
+        now: Time,
+        link: LinkId,
+        chain: &Chain,
+        parked: usize,
+    ) -> bool {
         let Some(client) = self.clients.get_mut(&link) else { return false };
         let limit = if chain.is_congested() { CONGESTED_SHARE } else { MAX_PENDING };
-        let must_wait = now < client.throttled_until && client.pending.len() >= limit;
+        let must_wait = now < client.throttled_until && client.pending.len() + parked >= limit;
         if must_wait {
             client.throttled_until = now + THROTTLE_DURATION;
         }

@@ -37,7 +37,8 @@ impl Node {
     /// That is the case while the peer keeps submitting despite refusals and there is no room for
     /// its next transaction. Delivering the frames anyway only wastes time on refusals.
     pub fn should_hold_frames(&mut self, link: LinkId) -> bool {
-        self.sync.clients.should_throttle(self.now, link, &self.chain)
+        let parked = self.offload.parked_count(link);
+        self.sync.clients.should_throttle(self.now, link, &self.chain, parked)
     }
 
     /// Whether the message being handled came directly from a light node.
