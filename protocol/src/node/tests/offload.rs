@@ -5,7 +5,7 @@ use super::*;
 use crate::chain::SignedTransaction;
 use crate::event::Fault;
 use crate::identity::KeyCache;
-use crate::light::{Question, Subject};
+use crate::light::{Objection, Question, Subject};
 use crate::mesh::Attempt;
 use crate::node::common::packet::Packet;
 use crate::node::{Job, SnapshotConfig};
@@ -159,6 +159,28 @@ fn parked_submissions_count_against_the_limit_of_their_client() {
         world.node_mut(0).finish_job(now, job.run(&mut KeyCache::default()));
     }
     assert_eq!((checked, world.node(0).chain.mempool_len()), (64, 64));
+}
+
+#[test]
+fn a_parked_submission_takes_the_room_of_a_throttled_client() {
+    let mut world = world();
+    let subject = Subject::Headers;
+    world.as_client(&Packet::AskLight(Question { above: Height(0), subject }));
+    let pending = world.transfers(1, 64);
+    pending.iter().for_each(|signed| world.as_client(&Packet::Transaction(signed.clone())));
+    let (now, link) = (world.now, world.hosts[0].links[&OUTSIDER]);
+    for job in world.signature_jobs() {
+        world.node_mut(0).finish_job(now, job.run(&mut KeyCache::default()));
+    }
+    let next = Packet::Transaction(world.transfers(2, 1).remove(0));
+    (0..20).for_each(|_| world.as_client(&next));
+    assert!(world.node_mut(0).should_hold_frames(link), "it ignores refusals");
+
+    world.node_mut(0).report_dropped_to_clients(&pending[63].id(), &Objection::MempoolFull);
+    assert!(!world.node_mut(0).should_hold_frames(link));
+    world.as_client(&next);
+    assert_eq!(world.node(0).chain.unfinished_checks(), 1);
+    assert!(world.node_mut(0).should_hold_frames(link));
 }
 
 #[test]
