@@ -102,10 +102,10 @@ impl Chain {
         self.mempool.weight_of(peer)
     }
 
-    /// Whether more executable transactions are pending than the next block can take, or as many
-    /// wait for their signature checks.
+    /// Whether the executable pending transactions, with those that wait for their signature
+    /// checks, fill a block.
     pub(crate) const fn is_congested(&self) -> bool {
-        self.mempool.is_congested() || self.unfinished_checks() >= super::mempool::CONGESTED
+        self.mempool.ready_count() + self.unfinished_checks() >= super::mempool::CONGESTED
     }
 
     /// Whether a sender has a transaction for the next block that it can pay for itself.

@@ -38,9 +38,9 @@ const PER_SENDER: usize = 2 * limits::BLOCK_TRANSACTIONS_PER_ACCOUNT;
 /// The number of mempool slots reserved for each validator.
 pub(super) const RESERVED: usize = 4;
 
-/// The number of executable transactions that counts as congestion. It includes those in blocks that
-/// are not final yet, so fewer would keep blocks small. More would make everyone wait, on a slow
-/// network for longer than drivers hold frames back.
+/// The number of executable transactions and unfinished signature checks that counts as congestion.
+/// It includes those in blocks that are not final yet, so fewer would keep blocks small. More would
+/// make everyone wait, on a slow network for longer than drivers hold frames back.
 pub(crate) const CONGESTED: usize = limits::BLOCK_TRANSACTIONS;
 
 /// The number of blocks that a transaction waits for a missing earlier nonce, which may still be in
@@ -149,8 +149,9 @@ impl Mempool {
         self.by_id.len()
     }
 
-    pub(super) const fn is_congested(&self) -> bool {
-        self.load.ready >= CONGESTED
+    /// The number of transactions of ready senders.
+    pub(super) const fn ready_count(&self) -> usize {
+        self.load.ready
     }
 
     pub(super) fn contains(&self, id: &TransactionId) -> bool {

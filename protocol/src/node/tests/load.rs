@@ -48,7 +48,7 @@ impl World {
     }
 
     /// Makes the outsider gossip 64 unchecked transfers from each account.
-    fn flood(&mut self, keys: &[Keypair], chips: u64) {
+    pub(super) fn flood(&mut self, keys: &[Keypair], chips: u64) {
         for key in keys {
             for nonce in 1..=64 {
                 let packet = Packet::Transaction(self.sign(key, nonce, pay(self, chips)));

@@ -1,6 +1,7 @@
 //! Nodes whose driver runs signature checks and snapshots as jobs.
 
 use super::guards::faults_seen_by;
+use super::load::pay;
 use super::*;
 use crate::chain::SignedTransaction;
 use crate::event::Fault;
@@ -181,6 +182,54 @@ fn a_parked_submission_takes_the_room_of_a_throttled_client() {
     world.as_client(&next);
     assert_eq!(world.node(0).chain.unfinished_checks(), 1);
     assert!(world.node_mut(0).should_hold_frames(link));
+}
+
+/// A stalled network in which a client submits ten transactions, and node 0 becomes congested while
+/// they are parked. Returns them, and the client's next one.
+fn congested_during_checks(forges_fifth: bool) -> (World, Vec<SignedTransaction>) {
+    let mut world = World::new(4, 1);
+    let keys = world.accounts(17, 500);
+    (2..4).for_each(|index| world.kill(index));
+    world.flood(&keys[2..], 1);
+    world.node_mut(0).enable_offloading();
+    world.as_client(&Packet::AskLight(Question { above: Height(0), subject: Subject::Headers }));
+    let sign = |nonce| {
+        let mut bytes = encode(&world.sign(&keys[0], nonce, pay(&world, 1)));
+        *bytes.last_mut().unwrap() ^= u8::from(forges_fifth && nonce == 5);
+        decode(&bytes, bytes.len()).unwrap()
+    };
+    let signed: Vec<SignedTransaction> = (1..=11).map(sign).collect();
+    signed[..10].iter().for_each(|it| world.as_client(&Packet::Transaction(it.clone())));
+    for nonce in 1..=54 {
+        assert!(!world.node(0).chain.is_congested());
+        let other = world.sign(&keys[1], nonce, pay(&world, 1));
+        world.node_mut(0).chain.hold_check(&other);
+    }
+    assert!(world.node(0).chain.is_congested());
+    (world, signed)
+}
+
+#[test]
+fn congestion_refuses_no_submission_that_arrived_before_it() {
+    let (mut world, signed) = congested_during_checks(false);
+    world.as_client(&Packet::Transaction(signed[10].clone()));
+    let (now, job) = (world.now, world.node_mut(0).poll_signature_job().unwrap());
+    // Replaces the checks that this job finishes.
+    for other in world.transfers(1, 32) {
+        world.node_mut(0).chain.hold_check(&other);
+    }
+    world.node_mut(0).finish_job(now, job.run(&mut KeyCache::default()));
+    let admitted = signed.iter().map(|it| world.node(0).is_waiting(&it.id()));
+    assert_eq!(Vec::from_iter(admitted), [[true; 10].as_slice(), &[false]].concat());
+}
+
+#[test]
+fn a_closed_link_is_not_handled_past_its_first_forgery_under_congestion() {
+    let (mut world, signed) = congested_during_checks(true);
+    let link = world.hosts[0].links[&OUTSIDER];
+    world.node_mut(0).unpark(link);
+    let admitted = signed.iter().filter(|it| world.node(0).is_waiting(&it.id()));
+    assert_eq!(Vec::from_iter(admitted.cloned()), signed[..4]);
 }
 
 #[test]

@@ -1,9 +1,10 @@
 //! Offloading: the driver runs transaction signature checks and snapshot encoding as [`Job`]s.
 //!
 //! A received transaction that needs a check is parked. Once the verdict is in the chain's memo, it
-//! goes through the same handler as without offloading, in the order of its link. This module only
-//! predicts whether that handler will need the signature, so a wrong prediction costs time and
-//! changes no decision. A block with unknown signatures is validated once they are checked.
+//! goes through the same handler as without offloading, in the order of its link. This module
+//! predicts whether that handler will need the signature; a wrong prediction only costs time. As
+//! without offloading, congestion is judged before the check, so no finished check is wasted on it.
+//! A block with unknown signatures is validated once they are checked.
 //!
 //! The first parked transaction of a link always has an unfinished check, so a result will move it.
 
@@ -30,7 +31,7 @@ const JOB_SIGNATURES: usize = 32;
 const MAX_UNFINISHED: usize = 2048;
 /// The maximum number of parked transactions of one light node: twice its pending limit.
 const MAX_PARKED_PER_CLIENT: usize = 128;
-/// The same for a full node. One peer alone must not make this node congested.
+/// The same for a full node. One peer alone must not make an idle node congested.
 const MAX_PARKED_PER_PEER: usize = 512;
 
 /// The work that waits for jobs.
@@ -40,6 +41,8 @@ pub(super) struct Offload {
     parked: Parked,
     /// Set while a parked transaction is handled, so that it is not parked again.
     is_resuming: bool,
+    /// Set while a parked transaction is handled that passed the congestion test before its check.
+    has_passed_congestion: bool,
     /// The block that consensus wants validated, and the checks that it waits for.
     block: Option<(Arc<Block>, Vec<CheckId>)>,
 }
@@ -56,6 +59,10 @@ struct Entry {
 impl Offload {
     pub(super) const fn is_enabled(&self) -> bool {
         self.is_enabled
+    }
+
+    pub(super) const fn has_passed_congestion(&self) -> bool {
+        self.has_passed_congestion
     }
 
     pub(super) fn parked_count(&self, link: LinkId) -> usize {
@@ -183,7 +190,9 @@ impl Node {
         let Some(Entry { signed, gossip, check }) = self.offload.parked.pop(link) else { return };
         self.privacy.begin_message(link, false);
         (self.gossip, self.offload.is_resuming) = (gossip, true);
+        self.offload.has_passed_congestion = check.is_some();
         self.on_transaction(link, signed);
+        self.offload.has_passed_congestion = false;
         (self.gossip, self.offload.is_resuming) = (None, false);
         if let Some(check) = check {
             self.chain.release_check(&check);
@@ -193,14 +202,14 @@ impl Node {
     /// Empties the queue of a link that is down. A light node may leave right after submitting, so
     /// its transactions are handled. Gossip is dropped, because other peers offer it again, and the
     /// link may have been closed for forging it.
-    pub(super) fn unpark(&mut self, link: LinkId) {
+    pub(crate) fn unpark(&mut self, link: LinkId) {
         let current = self.gossip.take();
         while self.sync.is_light_link(link)
-            && let Some(signed) = self.offload.parked.first(link).map(|it| it.signed.clone())
+            && let Some(Entry { signed, check, .. }) = self.offload.parked.first(link)
         {
             // A closed link cannot be penalised, so its first forgery ends the work.
-            if self.needs_check(link, &signed, true, 0) && self.chain.verify_once(&signed).is_err()
-            {
+            let needs_check = check.is_some() || self.needs_check(link, signed, true, 0);
+            if needs_check && self.chain.verify_once(signed).is_err() {
                 break;
             }
             self.resume_first(link);

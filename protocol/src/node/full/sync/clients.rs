@@ -120,20 +120,22 @@ impl LightClients {
         })
     }
 
-    /// Decides whether the current load allows a submission, and records the decision.
+    /// Decides whether the current load allows a submission, and records the decision. One that
+    /// `has_passed_congestion` on arrival is exempt from that limit: a check takes long enough for
+    /// congestion to return, and each refusal causes those of the sender's later nonces.
     pub(super) fn admit(
         &mut self,
         now: Time,
         link: LinkId,
         chain: &Chain,
-        id: &TransactionId,
-        transaction: &Transaction,
+        (id, transaction): (&TransactionId, &Transaction),
+        has_passed_congestion: bool,
     ) -> bool {
         let has_room = self.has_room(link, id);
         let Some(client) = self.clients.get_mut(&link) else { return false };
-        let is_admitted = has_room
-            && !client.overtakes(now, transaction)
-            && admits(chain, transaction, client.pending.len());
+        let pending = if has_passed_congestion { 0 } else { client.pending.len() };
+        let is_admitted =
+            has_room && !client.overtakes(now, transaction) && admits(chain, transaction, pending);
         if !is_admitted {
             client.refuse(now, transaction);
         } else if let Some((nonce, _)) = client.refused.get_mut(&transaction.sender.peer) {

@@ -142,7 +142,8 @@ impl Node {
             return self.accept_submission(link, id, signed);
         }
         // Decided before the signature is verified, so that overload is cheap to refuse.
-        if !self.sync.clients.admit(self.now, link, &self.chain, &id, &claimed) {
+        let has_passed = self.offload.has_passed_congestion();
+        if !self.sync.clients.admit(self.now, link, &self.chain, (&id, &claimed), has_passed) {
             self.charge(link, SUBMISSION_COST);
             return self.refuse_submission(link, id, &Objection::MempoolFull);
         }
