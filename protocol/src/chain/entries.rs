@@ -3,33 +3,54 @@
 
 use alloc::collections::BTreeMap;
 use alloc::sync::Arc;
+use alloc::vec;
+use alloc::vec::Vec;
 use core::ops::RangeFrom;
 
 use super::state::{StateEntry, StateKey};
 use crate::identity::PeerId;
 
 /// Entries of a kind that every account can have are sharded by this many bits of its key.
-const SHARD_BITS: u32 = 10;
+const SHARD_BITS: u32 = 14;
+/// The number of kinds that [`shard_of`] distinguishes.
+const KINDS: usize = 8;
+/// The number of consecutive shards in a group.
+const GROUP_SHARDS: usize = 128;
 
+/// Never empty.
 type Shard = BTreeMap<StateKey, Arc<StateEntry>>;
+type Group = [Option<Arc<Shard>>; GROUP_SHARDS];
 
-#[derive(Clone, Debug, Default)]
+/// A radix tree of two levels above the shards, so that a lookup compares only the few keys of one.
+#[derive(Clone, Debug)]
 pub(super) struct Entries {
-    /// None is empty.
-    shards: BTreeMap<u16, Arc<Shard>>,
+    groups: Vec<Option<Arc<Group>>>,
+}
+
+impl Default for Entries {
+    fn default() -> Self {
+        Self { groups: vec![None; (KINDS << SHARD_BITS) / GROUP_SHARDS] }
+    }
 }
 
 impl Entries {
     pub(super) fn get(&self, key: &StateKey) -> Option<&StateEntry> {
-        Some(self.shards.get(&shard_of(key))?.get(key)?)
+        let (group, shard) = shard_of(key);
+        Some(self.groups[group].as_ref()?[shard].as_ref()?.get(key)?)
     }
 
     pub(super) fn range(
         &self,
         keys: RangeFrom<StateKey>,
     ) -> impl Iterator<Item = (&StateKey, &StateEntry)> {
-        let shards = self.shards.range(shard_of(&keys.start)..);
-        shards.flat_map(move |(_, shard)| shard.range(keys.clone())).map(|(key, it)| (key, &**it))
+        let shards = self.shards_from(shard_of(&keys.start));
+        shards.flat_map(move |shard| shard.range(keys.clone())).map(|(key, it)| (key, &**it))
+    }
+
+    fn shards_from(&self, (group, shard): (usize, usize)) -> impl Iterator<Item = &Arc<Shard>> {
+        let first = self.groups[group].iter().flat_map(move |group| &group[shard..]);
+        let later = self.groups[group + 1..].iter().flatten().flat_map(|group| group.iter());
+        first.chain(later).flatten()
     }
 
     pub(super) fn iter(&self) -> impl Iterator<Item = (&StateKey, &StateEntry)> {
@@ -46,21 +67,24 @@ impl Entries {
         key: StateKey,
         entry: Option<StateEntry>,
     ) -> Option<Arc<StateEntry>> {
-        let index = shard_of(&key);
-        let shard = Arc::make_mut(self.shards.entry(index).or_default());
+        let (group, shard) = shard_of(&key);
+        let group = self.groups[group].get_or_insert_with(|| [const { None }; _].into());
+        let slot = &mut Arc::make_mut(group)[shard];
+        let shard = Arc::make_mut(slot.get_or_insert_default());
         let before = match entry {
             Some(entry) => shard.insert(key, Arc::new(entry)),
             None => shard.remove(&key),
         };
         if shard.is_empty() {
-            self.shards.remove(&index);
+            *slot = None;
         }
         before
     }
 }
 
-/// Never decreases with the key, so the shards are in key order.
-fn shard_of(key: &StateKey) -> u16 {
+/// The group of a key's shard, and its position there. The pair never decreases with the key, so
+/// the shards are in key order.
+fn shard_of(key: &StateKey) -> (usize, usize) {
     let prefix = |PeerId([high, low, ..]): &PeerId| {
         u16::from_be_bytes([*high, *low]) >> (u16::BITS - SHARD_BITS)
     };
@@ -78,7 +102,8 @@ fn shard_of(key: &StateKey) -> u16 {
         StateKey::Applicants | StateKey::EmptyAccounts => (6, 0),
         StateKey::EmptyAccount(peer) => (7, prefix(peer)),
     };
-    (kind << SHARD_BITS) | prefix
+    let index = (kind << SHARD_BITS) | usize::from(prefix);
+    (index / GROUP_SHARDS, index % GROUP_SHARDS)
 }
 
 #[cfg(test)]
@@ -99,7 +124,7 @@ mod tests {
         keys.extend([Key::Table(TableId(3)), Key::End(Epoch(0))]);
         keys.extend([Key::Applicants, Key::EmptyAccounts]);
         for kind in [Key::Account, Key::Proposal, Key::Name, Key::Game, Key::EmptyAccount] {
-            keys.extend([0, 1, 128, 255].map(|byte| kind(PeerId([byte; 32]))));
+            keys.extend([0, 1, 2, 3, 128, 255].map(|byte| kind(PeerId([byte; 32]))));
         }
         keys.sort();
         let mut entries = Entries::default();
@@ -122,7 +147,7 @@ mod tests {
         let (_, mut entries) = filled();
         let (before, key) = (entries.clone(), StateKey::Account(PeerId([1; 32])));
         entries.set(key, Some(StateEntry::Account(Account::holding(crate::craps::Chips(1)))));
-        let pairs = entries.shards.values().zip(before.shards.values());
+        let pairs = entries.shards_from((0, 0)).zip(before.shards_from((0, 0)));
         assert_eq!(pairs.filter(|(one, other)| !Arc::ptr_eq(one, other)).count(), 1);
         assert_eq!(before.get(&key), Some(&StateEntry::Account(Account::default())));
     }
