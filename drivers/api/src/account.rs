@@ -2,6 +2,7 @@
 
 use alloc::string::{String, ToString as _};
 
+use bitcraps_protocol::block::Height;
 use bitcraps_protocol::chain::State;
 use bitcraps_protocol::identity::PeerId;
 use bitcraps_protocol::ledger::Account;
@@ -20,11 +21,14 @@ pub fn account(state: &State, id: &str) -> Result<AccountView, Failure> {
 
 /// `GET /v1/supply`: returns the distribution of the chip supply.
 pub fn supply(node: &Node) -> SupplyView {
-    let (state, status) = (node.state(), node.status());
+    supply_at(node.header().height, node.state())
+}
+
+fn supply_at(height: Height, state: &State) -> SupplyView {
     let balances: u64 = state.accounts().map(|(_, account)| account.balance.0).sum();
     SupplyView {
-        height: status.height.0,
-        state_root: status.state_root.to_string(),
+        height: height.0,
+        state_root: state.root().to_string(),
         supply: state.supply().0,
         accounts: balances + escrow(state),
         tables: state.tables().map(|(_, entry)| entry.table.held().0).sum(),
@@ -87,7 +91,13 @@ pub struct EscrowedSupply {
 impl EscrowedSupply {
     /// Adds up the chips in the node's state.
     pub fn of(node: &Node) -> Self {
-        Self { supply: supply(node), escrow: escrow(node.state()) }
+        Self::at(node.header().height, node.state())
+    }
+
+    /// Adds up the chips in the state after the block at `height`. That takes time linear in the
+    /// number of accounts, so a driver should call it on a clone of the state, on another thread.
+    pub fn at(height: Height, state: &State) -> Self {
+        Self { supply: supply_at(height, state), escrow: escrow(state) }
     }
 }
 

@@ -177,6 +177,8 @@ struct Content {
     tables: TableIndex,
     tree: Tree,
     chips: Chips,
+    /// A hash chain over the additions and removals of accounts, and the changes of names.
+    roster: Hash,
 }
 
 impl StateKey {
@@ -397,6 +399,13 @@ impl State {
         })
     }
 
+    /// A cache key for data derived from the set of accounts and their [names](Self::names): two
+    /// states with the same key have the same of both. Balances do not affect it. It is not part of
+    /// the protocol, and differs between nodes.
+    pub fn roster_key(&self) -> Hash {
+        self.content.roster
+    }
+
     /// A player's display name, if one is set.
     pub fn name(&self, peer: &PeerId) -> Option<&Name> {
         match self.content.entries.get(&StateKey::Name(*peer))? {
@@ -495,7 +504,7 @@ impl From<Content> for State {
 impl Content {
     fn empty() -> Self {
         let (entries, tables) = Default::default();
-        Self { entries, tables, tree: Tree::empty(), chips: Chips(0) }
+        Self { entries, tables, tree: Tree::empty(), chips: Chips(0), roster: Hash::default() }
     }
 
     fn apply(&mut self, delta: Delta) {
@@ -520,6 +529,14 @@ impl Content {
         if let StateKey::Table(id) = key {
             let before = self.entries.get(&key).and_then(StateEntry::table);
             self.tables.update(id, before, entry.as_ref().and_then(StateEntry::table));
+        }
+        let changes_roster = match key {
+            StateKey::Account(_) => entry.is_some() != self.entries.get(&key).is_some(),
+            StateKey::Name(_) => true,
+            _ => false,
+        };
+        if changes_roster {
+            self.roster = Hash::of("bitcraps 2026 roster", &(self.roster, key, &entry));
         }
         self.entries.set(key, entry)
     }

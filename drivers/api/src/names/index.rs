@@ -21,7 +21,7 @@ pub(super) struct Index {
 
 impl Index {
     /// Returns the index of `state`. The process caches the latest one, so that a state is
-    /// scanned once and a name is analysed only when it changes.
+    /// scanned only after its accounts or names have changed, and a name is analysed once.
     #[cfg(feature = "std")]
     pub(super) fn of(state: &State) -> Arc<Self> {
         use std::sync::{Mutex, PoisonError};
@@ -30,14 +30,14 @@ impl Index {
 
         static CACHE: Mutex<Option<(Hash, Arc<Index>)>> = Mutex::new(None);
         let mut cache = CACHE.lock().unwrap_or_else(PoisonError::into_inner);
-        let (root, mut index) = cache.take().unwrap_or_default();
-        if root != state.root() {
+        let (key, mut index) = cache.take().unwrap_or_default();
+        if key != state.roster_key() {
             let changes = index.changes(entries(state));
             if !changes.is_empty() {
                 Arc::make_mut(&mut index).apply(changes);
             }
         }
-        *cache = Some((state.root(), index.clone()));
+        *cache = Some((state.roster_key(), index.clone()));
         index
     }
 

@@ -260,7 +260,11 @@ impl Service {
             }
             Route::Metrics => Answer::metrics(handle.metrics()),
             Route::Health(probe) => Answer::of(&probe.examine(Some(handle))),
-            Route::Supply => Answer::of(&ask::query(handle, super::EscrowedSupply::of).await?),
+            Route::Supply => {
+                let latest = |node: &Node| (node.header().height, node.state().clone());
+                let (height, state) = ask::query(handle, latest).await?;
+                Answer::of(&elsewhere(move || Ok(super::EscrowedSupply::at(height, &state))).await?)
+            }
             Route::Account(id) => {
                 let find = move |node: &Node| super::account(node.state(), &id);
                 Answer::of(&ask::query(handle, find).await??)

@@ -70,3 +70,28 @@ fn with_accounts(genesis: &State, accounts: u32, peer: impl Fn(u32) -> PeerId) -
     }
     State::from_entries(entries).unwrap()
 }
+
+#[test]
+fn the_roster_key_changes_with_accounts_and_names_but_not_with_balances() {
+    let mut state = wide_state(3);
+    let mut changes_key = |entries: &[(StateKey, Option<StateEntry>)]| {
+        let (before, entries) = (state.roster_key(), entries.iter().cloned().collect());
+        state.apply_unhashed(overlay::Delta { entries, ..Default::default() });
+        state.roster_key() != before
+    };
+    let peer = |number: u32| PeerId(Hash::of("bitcraps test account", &number).0);
+    let account = |number, chips: Option<u64>| {
+        let entry = chips.map(|chips| StateEntry::Account(Account::holding(Chips(chips))));
+        (StateKey::Account(peer(number)), entry)
+    };
+    let name = |name: Option<&str>| {
+        let name = name.map(|it| Name { name: Text::new(it).unwrap(), since: BlockTime(0) });
+        (StateKey::Name(peer(0)), name.map(StateEntry::Name))
+    };
+    assert!(!changes_key(&[account(0, Some(2)), account(1, Some(0))]));
+    assert!(changes_key(&[account(1, None)]));
+    assert!(changes_key(&[account(3, Some(0))]));
+    for text in [Some("Ann"), Some("Bo"), None] {
+        assert!(changes_key(&[name(text)]));
+    }
+}
