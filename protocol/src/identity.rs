@@ -16,7 +16,7 @@ use core::fmt;
 use core::str::FromStr;
 
 use curve25519_dalek::montgomery::MontgomeryPoint;
-use ed25519_dalek::{Signer, SigningKey, VerifyingKey};
+use ed25519_dalek::{Signer, SigningKey, Verifier as _, VerifyingKey};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use zeroize::Zeroizing;
 
@@ -135,8 +135,9 @@ impl PeerId {
         verify_strict(&self.decompress()?, &signed_bytes(domain, context, bytes), signature)
     }
 
+    /// Fails for a key of small order.
     fn decompress(&self) -> Result<VerifyingKey, BadSignature> {
-        VerifyingKey::from_bytes(&self.0).map_err(|_| BadSignature)
+        VerifyingKey::from_bytes(&self.0).ok().filter(|key| !key.is_weak()).ok_or(BadSignature)
     }
 
     /// The first eight hexadecimal digits, for display.
@@ -145,13 +146,35 @@ impl PeerId {
     }
 }
 
+/// The encodings of the eight points of small order, without the sign of x, as big-endian halves.
+const SMALL_ORDER_Y: [[u128; 2]; 5] = [
+    [0x00000000000000000000000000000000, 0x00000000000000000000000000000000],
+    [0x01000000000000000000000000000000, 0x00000000000000000000000000000000],
+    [0xecffffffffffffffffffffffffffffff, 0xffffffffffffffffffffffffffffff7f],
+    [0x26e8958fc2b227b045c3f489f2ef98f0, 0xd5dfac05d3c63339b13802886d53fc05],
+    [0xc7176a703d4dd84fba3c0b760d10670f, 0x2a2053fa2c39ccc64ec7fd7792ac037a],
+];
+
+/// Whether a canonical encoding is that of a point of small order.
+fn has_small_order(mut point: [u8; 32]) -> bool {
+    point[31] &= 0x7f;
+    SMALL_ORDER_Y.iter().any(|y| *y.map(u128::to_be_bytes).as_flattened() == point)
+}
+
+/// Returns the verdict of [`VerifyingKey::verify_strict`] for a key from [`PeerId::decompress`].
+///
+/// That function decompresses R to test its order, which is a twelfth of its work. The plain check
+/// accepts only a canonical R, so looking at the encoding is equivalent.
 fn verify_strict(
     key: &VerifyingKey,
     signed: &[u8],
     signature: &Signature,
 ) -> Result<(), BadSignature> {
     let signature = ed25519_dalek::Signature::from_bytes(&signature.0);
-    key.verify_strict(signed, &signature).map_err(|_| BadSignature)
+    if has_small_order(*signature.r_bytes()) {
+        return Err(BadSignature);
+    }
+    key.verify(signed, &signature).map_err(|_| BadSignature)
 }
 
 /// A cache of decompressed public keys, which saves about a tenth of a signature check. It holds at
@@ -419,6 +442,39 @@ mod tests {
         assert_eq!(check(Domain::Vote, context(2, 1), b"bytes"), Err(BadSignature));
         assert_eq!(check(Domain::Vote, context(1, 2), b"bytes"), Err(BadSignature));
         assert_eq!(check(Domain::Vote, context(1, 1), b"byte"), Err(BadSignature));
+    }
+
+    /// Keys and nonces with every small-order component, alone and added to a point of prime order.
+    #[test]
+    fn crafted_signatures_get_the_verdict_of_verify_strict() {
+        use curve25519_dalek::constants::EIGHT_TORSION;
+        use curve25519_dalek::{EdwardsPoint, Scalar};
+        use sha2::{Digest as _, Sha512};
+
+        let points = |scalar: Scalar| {
+            EIGHT_TORSION.map(|it| (scalar, (EdwardsPoint::mul_base(&scalar) + it).compress().0))
+        };
+        let all = |scalar: u8| [Scalar::ZERO, scalar.into()].into_iter().flat_map(points);
+        let (mut accepted, mut only_plain) = (0, BTreeMap::new());
+        for ((secret, key), (nonce, r)) in all(5).flat_map(|key| all(7).map(move |r| (key, r))) {
+            for message in 0..6 {
+                let signed = signed_bytes(Domain::Vote, &context(1, 1), &[message]);
+                let hash = Sha512::digest([&r[..], &key, &signed].concat());
+                let s = nonce + Scalar::from_bytes_mod_order_wide(&hash.into()) * secret;
+                let theirs = ed25519_dalek::Signature::from_components(r, s.to_bytes());
+                let reference = VerifyingKey::from_bytes(&key).unwrap();
+                let is_valid = reference.verify_strict(&signed, &theirs).is_ok();
+                let signature = Signature(theirs.to_bytes());
+                let ours = PeerId(key).verify(Domain::Vote, &context(1, 1), &[message], &signature);
+                assert_eq!(ours.is_ok(), is_valid, "key {key:?}, R {r:?}");
+                accepted += usize::from(is_valid);
+                if !is_valid && !reference.is_weak() && reference.verify(&signed, &theirs).is_ok() {
+                    only_plain.insert(r, key);
+                }
+            }
+        }
+        assert!(accepted > 0);
+        assert_eq!(only_plain.len(), 8, "each R of small order is tried in a valid equation");
     }
 
     #[test]
