@@ -28,6 +28,8 @@ pub(super) struct Bot {
     pub(super) rng: Rng,
     pub(super) humans: Humans,
     pub(super) roll_delay: Duration,
+    /// The round after which it stops playing, even if nobody has told it to stop yet.
+    pub(super) last_round: Option<u64>,
     pub(super) measurements: Shared,
 }
 
@@ -62,7 +64,7 @@ impl Bot {
         // A player's node may still be catching up.
         let Some(view) = self.playable_table().await? else { return Ok(()) };
         let is_seated = view.seats.iter().any(|seat| seat.player == turn.own && !seat.leaving);
-        if view.rolling {
+        if view.rolling || self.last_round.is_some_and(|last| view.round > last) {
             return Ok(());
         }
         if !is_seated {

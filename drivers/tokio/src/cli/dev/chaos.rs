@@ -227,6 +227,7 @@ impl Chaos {
                 table,
                 rng: entropy()?,
                 roll_delay: Duration::ZERO,
+                last_round: None,
                 measurements: self.measurements.clone(),
             };
             let stop = stop.clone();

@@ -62,7 +62,15 @@ pub(crate) async fn run(arguments: Dev, output: Output) -> anyhow::Result<()> {
 /// Plays as a bot at a table with human players. Returns only if the node fails.
 pub(crate) async fn play_as_bot(client: Client, table: u32) -> anyhow::Result<()> {
     let (humans, measurements) = (Humans::default(), Shared::default());
-    let bot = Bot { client, table, rng: entropy()?, humans, roll_delay: ROLL_DELAY, measurements };
+    let bot = Bot {
+        client,
+        table,
+        rng: entropy()?,
+        humans,
+        roll_delay: ROLL_DELAY,
+        last_round: None,
+        measurements,
+    };
     let (_running, stop) = watch::channel(false);
     Ok(bot.play(stop).await?)
 }

@@ -228,6 +228,13 @@ impl<'a> Game<'a> {
         } else {
             Humans::default()
         };
+        // A resumed table does not start at round 1, and one of these nodes may be behind.
+        let mut first_round = 1;
+        for client in [self.first(), self.cluster.house()] {
+            first_round =
+                first_round.max(find_table(client, table).await?.map_or(1, |it| it.round));
+        }
+        let last_round = self.arguments.rolls.map(|rolls| rolls.saturating_add(first_round - 1));
         let mut bots = JoinSet::new();
         for member in members {
             let bot = Bot {
@@ -240,6 +247,7 @@ impl<'a> Game<'a> {
                 } else {
                     ROLL_DELAY
                 },
+                last_round,
                 measurements: self.measurements.clone(),
             };
             bots.spawn(bot.play(stop.clone()));
