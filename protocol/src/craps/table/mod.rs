@@ -350,9 +350,11 @@ impl Table {
     }
 
     /// The chips that the owner may withdraw: the bank less its reserve, but never the last chip.
-    /// A hosted table also keeps the reserve for the odds that its players may still take.
+    /// A hosted table also keeps the reserve for the odds that its players may still take, unless
+    /// it is closing.
     pub fn drawable(&self) -> Chips {
-        let kept = if self.is_hosted() { self.reserve_with_full_odds() } else { self.reserve() };
+        let takes_odds = self.is_hosted() && !self.is_closing();
+        let kept = if takes_odds { self.reserve_with_full_odds() } else { self.reserve() };
         Chips(self.bank.0.saturating_sub(kept.0.max(1)))
     }
 
@@ -372,7 +374,7 @@ impl Table {
 
     /// The largest odds behind `stake` on `flat` now. A player without a seat may sit down again.
     fn full_odds(&self, flat: Bet, stake: Chips) -> Option<(Bet, Wager)> {
-        let odds = flat.odds().filter(|_| !self.is_closing())?;
+        let odds = flat.odds()?;
         let terms = self.terms(odds);
         let Opens::Behind { cap, .. } = terms.opens else { return None };
         let (cap, unit) = (cap.of(stake), u128::from(terms.unit()));

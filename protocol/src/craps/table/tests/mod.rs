@@ -359,6 +359,21 @@ fn the_owner_cannot_draw_the_cover_for_full_odds_not_even_during_the_roll() {
 }
 
 #[test]
+fn a_closing_table_keeps_the_reserve_for_odds_that_are_up() {
+    let mut game = Game::new();
+    game.bet(ANNA, "pass", 10);
+    game.roll();
+    game.settle(2, 2);
+    game.bet(ANNA, "odds:pass", 10);
+    game.roll();
+    game.table.begin_closing();
+    assert_eq!(game.table.draw(OWNER, BANK), Ok(Chips::ZERO));
+    game.table.settle(Dice::new(6, 4).unwrap(), game.at);
+    // The flat bet wins 10, and the odds on the 4 win 20.
+    assert_eq!((game.table.bank(), game.table.reserve()), (Chips(30), Chips(30)));
+}
+
+#[test]
 fn a_full_list_drops_its_oldest_player_and_survives_encoding() {
     let mut table = Game::new().table;
     let players = Vec::from_iter((0..=Table::LISTED as u8).map(|index| Player([index; 32])));
