@@ -56,8 +56,12 @@ impl Execution<'_> {
         if !self.has_limits() {
             return;
         }
+        // Usually false, which saves a lookup for each account.
+        let has_queue = self.empty_accounts().count > 0;
         for (peer, account) in self.writes.changed_accounts() {
-            self.dequeue(peer);
+            if has_queue {
+                self.dequeue(peer);
+            }
             if account.balance == Chips::ZERO {
                 self.enqueue(peer);
             }
