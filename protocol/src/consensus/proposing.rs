@@ -10,12 +10,13 @@ use bytes::Bytes;
 use super::block::is_body_of;
 use super::tree::Verdict;
 use super::{
-    Block, Certificate, Consensus, Decided, Entry, Finalization, Headline, Justification,
+    Block, Certificate, Consensus, Decided, Entry, Finalization, Headline, Input, Justification,
     Notarization, Output, Proposal, Request, Statement,
 };
 use crate::block::{BlockHash, Commitments, Header, View};
 use crate::hooks::Flaw;
 use crate::link::{Fault, LinkId};
+use crate::time::Time;
 use crate::wire::limits::{UNFINALIZED_BLOCKS, VIEW_WINDOW};
 
 impl Consensus {
@@ -147,6 +148,12 @@ impl Consensus {
             empty: self.failed_build == Some(self.view)
                 || self.tree.depth(&tip) >= UNFINALIZED_BLOCKS as u64,
         });
+    }
+
+    /// Withdraws an unanswered [`Output::Build`], and makes a current one if a block is still due.
+    pub(crate) fn repeat_build_request(&mut self, now: Time) {
+        self.building = false;
+        self.handle(now, Input::Tick);
     }
 
     /// The justification for a block of this view on the tip, as S4 demands.
@@ -346,9 +353,19 @@ impl Consensus {
         }
     }
 
-    /// Applies the newest finalization once its block and all ancestors are present and executed.
+    /// Finalizes as many blocks as possible.
     pub(super) fn try_finalize(&mut self) {
-        let Some(finalization) = self.newest_finalization() else { return };
+        // If execution lags behind the votes, waiting for the newest block would finalize nothing.
+        if let Some(finalization) = self.newest_executed_finalization() {
+            self.apply_finalization(finalization);
+        }
+        if let Some(finalization) = self.newest_finalization() {
+            self.apply_finalization(finalization);
+        }
+    }
+
+    /// Applies a finalization once its block and all ancestors are present and executed.
+    fn apply_finalization(&mut self, finalization: Finalization) {
         let Some(notarization) = self.notarization_of(finalization.view, &finalization.block)
         else {
             return self.ask_all(Request::Notarization { at_least: finalization.view });
@@ -415,6 +432,17 @@ impl Consensus {
             notarizations.push(notarization);
         }
         Some(notarizations)
+    }
+
+    /// The finalization of the highest ordinary block for which nothing remains to be done.
+    fn newest_executed_finalization(&self) -> Option<Finalization> {
+        let is_ready = |it: &&Finalization| {
+            self.tree.verdict(&it.block) == Some(Verdict::Valid)
+                && self.tree.block(&it.block).is_some_and(|block| !block.is_closing())
+                && self.notarization_of(it.view, &it.block).is_some()
+        };
+        let rounds = self.rounds.values().rev();
+        rounds.filter_map(|round| round.finalization.as_ref()).find(is_ready).cloned()
     }
 
     /// The finalization of the highest block whose ancestors are all known, or else the highest

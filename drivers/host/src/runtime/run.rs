@@ -91,6 +91,8 @@ pub(crate) struct Loop {
     /// The earliest time for the next publication.
     publish_from: Time,
     wall_clock_at: Time,
+    /// Whether a tick was due when the last turn ran out of time. A tick may execute a block.
+    is_tick_postponed: bool,
     sinks: BTreeMap<LinkId, Box<dyn LinkSink>>,
     /// Outbound links whose handshake is incomplete.
     opening: BTreeMap<LinkId, Endpoint>,
@@ -144,6 +146,7 @@ impl Loop {
             publish_at: None,
             publish_from: now,
             wall_clock_at: now,
+            is_tick_postponed: false,
             sinks: BTreeMap::new(),
             opening: BTreeMap::new(),
             held: HeldFrames::default(),
@@ -183,7 +186,11 @@ impl Loop {
             if let Some(journal) = &mut self.journal {
                 journal.sync()?;
             }
-            self.turn()?;
+            if std::mem::take(&mut self.is_tick_postponed) {
+                self.tick_turn()?;
+            } else {
+                self.turn()?;
+            }
             let before = std::mem::replace(&mut cpu, clock::thread_cpu_time());
             if let Some(used) = cpu.zip(before).map(|(now, before)| now.saturating_sub(before)) {
                 self.metrics.counted.turned(used, used > longest);
@@ -223,13 +230,38 @@ impl Loop {
             }
         }
         self.release_held()?;
-        self.check_clocks()?;
+        self.check_wall_clock()?;
+        self.is_tick_postponed = !self.tick_until(end)?;
         self.finish_jobs(end)?;
         let now = self.clock.now();
         self.header_file.write_if_due(now);
         self.faults.write_if_due(&self.machine, now);
         self.publish(now);
         Ok(())
+    }
+
+    /// A turn for the ticks that the previous one had no time for. Inputs get the next turn.
+    fn tick_turn(&mut self) -> Result<(), Exit> {
+        let end = self.clock.now() + TURN_BUDGET;
+        self.handle(Event::Tick)?;
+        self.tick_until(end)?;
+        self.finish_jobs(end)?;
+        self.publish(self.clock.now());
+        Ok(())
+    }
+
+    /// Delivers ticks while they are due. Returns `false` if `end` came first.
+    fn tick_until(&mut self, end: Time) -> Result<bool, Exit> {
+        loop {
+            let now = self.clock.now();
+            if self.machine.deadline().is_none_or(|deadline| deadline > now) {
+                return Ok(true);
+            }
+            if now >= end {
+                return Ok(false);
+            }
+            self.handle(Event::Tick)?;
+        }
     }
 
     /// Starts the node's jobs, and gives it the collected results until `end`.
@@ -282,7 +314,7 @@ impl Loop {
         next.since(self.clock.now())
     }
 
-    fn check_clocks(&mut self) -> Result<(), Exit> {
+    fn check_wall_clock(&mut self) -> Result<(), Exit> {
         let now = self.clock.now();
         if self.wall_clock_at <= now {
             self.wall_clock_at = now + WALL_CLOCK_INTERVAL;
@@ -294,9 +326,6 @@ impl Loop {
             self.measure(now);
             self.remember_validators();
             self.prioritize_links();
-        }
-        if self.machine.deadline().is_some_and(|deadline| deadline <= self.clock.now()) {
-            self.handle(Event::Tick)?;
         }
         Ok(())
     }

@@ -30,6 +30,8 @@ impl Node {
                 self.consensus.handle(self.now, consensus::Input::WallClock(BlockTime(unix_ms)));
             }
             Event::SnapshotWanted => self.sync.request_snapshot(),
+            // `run_until_idle` handles any other expired deadlines.
+            Event::Tick if self.step_deadline().is_some() => self.take_step(),
             Event::Tick => self.tick([true; 4]),
             Event::Reachable { endpoint } if is_page_endpoint(&endpoint) => {
                 self.add_page_endpoint(endpoint.clone());
@@ -87,6 +89,9 @@ impl Node {
             );
             let evicted = self.chain.evict_excess();
             if !is_changed && !is_sync_due && evicted.is_empty() {
+                if self.take_overdue_step() {
+                    continue;
+                }
                 break;
             }
             let demand = self.proposer.demand(&self.consensus);
@@ -94,6 +99,7 @@ impl Node {
             self.consensus.handle(now, demand);
         }
         let deadlines = [
+            self.step_deadline(),
             self.consensus.deadline(),
             self.dice.deadline(),
             self.offer_deadline(),

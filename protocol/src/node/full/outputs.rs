@@ -2,7 +2,7 @@
 
 use super::Node;
 use crate::beacon;
-use crate::chain::Slot;
+use crate::chain::{Invalid, Slot};
 use crate::consensus::{self, Block, Finalization, Message};
 use crate::event::{Action, Notice, RecordKey, Response, Suspicion};
 use crate::identity::PeerId;
@@ -44,6 +44,9 @@ impl Node {
             consensus::Output::Relay => self.relay(),
             consensus::Output::Blame { link, fault } => self.penalise_member(link, fault),
             consensus::Output::Build { parent, view, height, time, empty } => {
+                if !self.admit_build() {
+                    return;
+                }
                 let slot = Slot { view, height, time };
                 self.chain.set_clock(self.wall_clock());
                 let limit =
@@ -56,7 +59,7 @@ impl Node {
                 let Some(input) = self.hold_block(view, input) else { return };
                 self.consensus.handle(self.now, input);
             }
-            consensus::Output::Validate(block) => self.validate_when_checked(block),
+            consensus::Output::Validate(block) => self.validate_in_steps(block),
             consensus::Output::Load(height) => {
                 self.actions.push(Action::Load { key: RecordKey::Block(height) });
             }
@@ -87,12 +90,22 @@ impl Node {
 
     /// Executes a block and reports the result to consensus. A leader validates its own block too.
     pub(super) fn validate(&mut self, block: &Block) {
-        let hash = block.hash();
+        let verdict = self.execute(block);
+        self.report_verdict(block, &verdict);
+    }
+
+    /// Executes a block, unless the chain has already done so.
+    pub(super) fn execute(&mut self, block: &Block) -> Result<(), Invalid> {
         let verdict = self.chain.check(&block.header, &block.body);
         #[cfg(feature = "simulation")]
         verdict.as_ref().err().into_iter().for_each(|why| why.count(&self.hooks.coverage));
         self.learn_coins();
-        match &verdict {
+        verdict
+    }
+
+    pub(super) fn report_verdict(&mut self, block: &Block, verdict: &Result<(), Invalid>) {
+        let hash = block.hash();
+        match verdict {
             Ok(()) if !self.chain.supports(block) => {
                 self.consensus.handle(self.now, consensus::Input::Unwanted(hash));
             }

@@ -279,3 +279,63 @@ fn a_late_snapshot_is_abandoned_and_an_interrupted_one_is_harmless() {
         assert_eq!(world.node(0).state().root(), root);
     }
 }
+
+#[test]
+fn building_executing_and_voting_each_wait_for_a_tick() {
+    let mut world = World::new(1, 0);
+    world.wait();
+    let (now, signed) = (world.now, world.transfers(0, 1).remove(0));
+    let node = world.node_mut(0);
+    node.enable_offloading();
+    node.submit(now, Command::Submit(signed)).unwrap();
+    let progress = |node: &mut Node| {
+        let actions: Vec<_> = core::iter::from_fn(|| node.poll()).collect();
+        let has_voted = actions.iter().any(|it| matches!(it, Action::Persist { .. }));
+        (node.chain.unfinalized(), has_voted)
+    };
+    let mut seen = vec![progress(node)];
+    for micros in 1..=3 {
+        let due = now + Duration::from_micros(micros);
+        assert_eq!(node.deadline(), Some(due));
+        node.handle(due, Event::WallClock { unix_ms: node.wall_clock().0 });
+        assert_eq!(progress(node), (seen.last().unwrap().0, false), "other events take no step");
+        node.handle(due, Event::Tick);
+        seen.push(progress(node));
+    }
+    assert_eq!(seen, [(0, false), (0, false), (1, false), (1, true)]);
+}
+
+#[test]
+fn steps_are_taken_without_ticks_in_the_end() {
+    let mut world = World::new(1, 0);
+    world.wait();
+    let (now, signed) = (world.now, world.transfers(0, 1).remove(0));
+    let node = world.node_mut(0);
+    node.enable_offloading();
+    node.submit(now, Command::Submit(signed)).unwrap();
+    let executed = [99, 100, 199, 200].map(|millis| {
+        node.handle(now + Duration::from_millis(millis), Event::Sent { link: LinkId(99) });
+        node.chain.unfinalized()
+    });
+    assert_eq!(executed, [0, 0, 0, 1]);
+}
+
+#[test]
+fn a_node_that_lags_finalizes_each_block_without_waiting_for_later_ones() {
+    let mut world = world();
+    let mut jobs = Vec::new();
+    for (signed, total) in world.transfers(1, 2).into_iter().zip(10_001..) {
+        let now = world.now;
+        world.node_mut(1).submit(now, Command::Submit(signed)).unwrap();
+        world.perform_actions(1);
+        assert!(world.run_until(60 * MOMENT, |world| world.balance(1) == Chips(total)));
+        world.wait();
+        jobs.extend(world.signature_jobs());
+    }
+    assert_eq!((jobs.len(), world.balance(0)), (2, Chips(10_000)));
+    for (job, total) in jobs.into_iter().zip(10_001..) {
+        world.finish(job);
+        world.wait();
+        assert_eq!(world.balance(0), Chips(total));
+    }
+}

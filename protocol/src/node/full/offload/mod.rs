@@ -4,25 +4,23 @@
 //! goes through the same handler as without offloading, in the order of its link. This module
 //! predicts whether that handler will need the signature; a wrong prediction only costs time. As
 //! without offloading, congestion is judged before the check, so no finished check is wasted on it.
-//! A block with unknown signatures is validated once they are checked.
+//! A block with unknown signatures is validated once they are checked, in `steps`.
 //!
 //! The first parked transaction of a link always has an unfinished check, so a result will move it.
 
 mod job;
 mod parked;
-
-use alloc::sync::Arc;
-use alloc::vec::Vec;
+mod steps;
 
 use super::Node;
 use super::receive::Gossip;
 use crate::chain::{CheckId, SignedTransaction};
-use crate::consensus::Block;
 use crate::event::LinkId;
 use crate::time::Time;
 pub use job::{Job, JobResult};
 use job::{Outcome, Task};
 use parked::Parked;
+use steps::Steps;
 
 /// The maximum number of signatures in a job: 1.5 ms of work, so that several threads share a block.
 const JOB_SIGNATURES: usize = 32;
@@ -43,8 +41,7 @@ pub(super) struct Offload {
     is_resuming: bool,
     /// Set while a parked transaction is handled that passed the congestion test before its check.
     has_passed_congestion: bool,
-    /// The block that consensus wants validated, and the checks that it waits for.
-    block: Option<(Arc<Block>, Vec<CheckId>)>,
+    steps: Steps,
 }
 
 /// A received transaction, with the context needed to handle it later.
@@ -78,6 +75,9 @@ impl Node {
     /// [`poll_snapshot_job`](Self::poll_snapshot_job) after its calls into the node, runs each job on
     /// any thread, and passes every result to [`finish_job`](Self::finish_job), in any order. The
     /// node stays deterministic if results count as events.
+    ///
+    /// Blocks are then built and executed in steps, one per [`Event::Tick`](crate::event::Event::Tick),
+    /// so the [`deadline`](Self::deadline) is often imminent.
     pub const fn enable_offloading(&mut self) {
         self.offload.is_enabled = true;
     }
@@ -106,7 +106,7 @@ impl Node {
                 for link in self.offload.parked.links() {
                     self.resume_checked(link);
                 }
-                self.resume_validation();
+                self.note_finished_checks();
             }
             Outcome::Snapshot(block, records) => self.sync.writer().on_encoded(block, records),
         }
@@ -222,37 +222,5 @@ impl Node {
             }
         }
         self.gossip = current;
-    }
-
-    /// Validates a block, or postpones that until its unknown signatures are checked.
-    pub(super) fn validate_when_checked(&mut self, block: Arc<Block>) {
-        // Consensus waits for one block at a time, and asks again for an earlier one that it needs.
-        self.offload.block = None;
-        // A node that catches up validates at once, or its download would outrun the checks.
-        let may_wait = self.offload.is_enabled && !self.consensus.is_lagging();
-        if may_wait && !self.chain.knows(&block.hash()) {
-            let checks = self.chain.check_signatures_of(&block.body);
-            if !checks.is_empty() {
-                self.offload.block = Some((block, checks));
-                return;
-            }
-        }
-        self.validate(&block);
-    }
-
-    fn resume_validation(&mut self) {
-        // The queued outputs of consensus may finalize blocks, or ask for another validation.
-        self.drain();
-        self.gossip = None;
-        let is_checked = |(_, checks): &mut (Arc<Block>, Vec<CheckId>)| {
-            checks.retain(|check| self.chain.is_checking(check));
-            checks.is_empty()
-        };
-        if let Some((block, _)) = self.offload.block.take_if(is_checked)
-            && self.consensus.is_validating(&block.hash())
-            && !self.actions.is_halted()
-        {
-            self.validate(&block);
-        }
     }
 }
