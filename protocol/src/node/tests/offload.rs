@@ -280,14 +280,21 @@ fn a_late_snapshot_is_abandoned_and_an_interrupted_one_is_harmless() {
     }
 }
 
-#[test]
-fn building_executing_and_voting_each_wait_for_a_tick() {
+/// A sole validator that offloads, and has just accepted a transfer.
+fn leader_with_a_transfer() -> World {
     let mut world = World::new(1, 0);
     world.wait();
     let (now, signed) = (world.now, world.transfers(0, 1).remove(0));
     let node = world.node_mut(0);
     node.enable_offloading();
     node.submit(now, Command::Submit(signed)).unwrap();
+    world
+}
+
+#[test]
+fn building_executing_and_voting_each_wait_for_a_tick() {
+    let mut world = leader_with_a_transfer();
+    let (now, node) = (world.now, world.node_mut(0));
     let progress = |node: &mut Node| {
         let actions: Vec<_> = core::iter::from_fn(|| node.poll()).collect();
         let has_voted = actions.iter().any(|it| matches!(it, Action::Persist { .. }));
@@ -307,12 +314,8 @@ fn building_executing_and_voting_each_wait_for_a_tick() {
 
 #[test]
 fn steps_are_taken_without_ticks_in_the_end() {
-    let mut world = World::new(1, 0);
-    world.wait();
-    let (now, signed) = (world.now, world.transfers(0, 1).remove(0));
-    let node = world.node_mut(0);
-    node.enable_offloading();
-    node.submit(now, Command::Submit(signed)).unwrap();
+    let mut world = leader_with_a_transfer();
+    let (now, node) = (world.now, world.node_mut(0));
     let executed = [99, 100, 199, 200].map(|millis| {
         node.handle(now + Duration::from_millis(millis), Event::Sent { link: LinkId(99) });
         node.chain.unfinalized()
