@@ -23,7 +23,7 @@ fn corpus() -> Vec<PathBuf> {
 fn no_run_that_once_failed_fails_any_more() {
     let replay = |path: PathBuf| {
         let failure = Failure::read(&path).expect("it is a failed run");
-        assert!(failure.config.flaws.is_empty(), "{} is a canary", path.display());
+        assert!(!failure.config.is_flawed(), "{} is a canary", path.display());
         let (_, outcome) = failure.replay(Watch::default());
         let (once, name) = (failure.message, path.display());
         assert_eq!(outcome.report.violation, None, "{name}, which once failed: {once}");

@@ -37,7 +37,8 @@ impl Config {
             );
         }
         for name in &self.flaws {
-            ensure!(canary::flaw(name).is_some(), "there is no flaw {name:?}");
+            let is_known = canary::flaw(name).is_some() || super::Scaled::named(name).is_some();
+            ensure!(is_known, "there is no flaw {name:?}");
         }
         ensure!(
             self.byzantine < self.nodes,

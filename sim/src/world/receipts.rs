@@ -22,7 +22,7 @@ impl World {
     /// Checks a roll at the first sound full node that settles it.
     pub(super) fn check_receipt(&mut self, place: usize, table: TableId, round: Round, dice: Dice) {
         // A canary must be caught by the check that it was made for.
-        let is_due = self.receipts.len() < ROLLS && self.config.flaws.is_empty();
+        let is_due = self.receipts.len() < ROLLS && !self.config.is_flawed();
         let Some(node) = self.node(place) else { return };
         if !is_due || self.receipts.contains_key(&(table, round)) {
             return;

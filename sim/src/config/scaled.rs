@@ -1,0 +1,53 @@
+//! Limits that a run scales down, so that a few simulated seconds reach them.
+//!
+//! They are named in [`Config::flaws`], beside the other changes to every node, because a new field
+//! of `Config` would break programs that build one. Unlike a flaw, they must not make a run fail.
+
+use super::Config;
+
+/// A group of limits that is scaled down.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Scaled {
+    /// The budgets of links.
+    Budgets,
+    /// The sizes of caches, pages and circuit tables.
+    Capacities,
+    /// The long timers of tables and circuits.
+    Timers,
+    /// The work in a block.
+    BlockWork,
+}
+
+impl Scaled {
+    const ALL: [Self; 4] = [Self::Budgets, Self::Capacities, Self::Timers, Self::BlockWork];
+
+    pub(crate) fn named(name: &str) -> Option<Self> {
+        Self::ALL.into_iter().find(|it| it.name() == name)
+    }
+
+    const fn name(self) -> &'static str {
+        match self {
+            Self::Budgets => "small-budgets",
+            Self::Capacities => "small-capacities",
+            Self::Timers => "short-timers",
+            Self::BlockWork => "small-blocks",
+        }
+    }
+}
+
+impl Config {
+    pub(crate) fn is_scaled(&self, limits: Scaled) -> bool {
+        self.flaws.iter().any(|name| name == limits.name())
+    }
+
+    pub(crate) fn scale(&mut self, limits: Scaled) {
+        if !self.is_scaled(limits) {
+            self.flaws.push(limits.name().to_owned());
+        }
+    }
+
+    /// Whether the nodes have a deliberate flaw. Scaled-down limits do not count.
+    pub fn is_flawed(&self) -> bool {
+        self.flaws.iter().any(|name| Scaled::named(name).is_none())
+    }
+}
