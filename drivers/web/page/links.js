@@ -1,13 +1,15 @@
 // @ts-check
 /**
  * Keeps the page linked to two nodes, and to the one that serves it: chooses routes, dials, and retries. The core
- * runs the handshakes and notices links that have gone silent.
+ * runs the handshakes and notices links that have gone silent. Links that stay alive without delivering new blocks are
+ * replaced here, one at a time.
  *
  * @module
  */
 
 import { connectByRelay, connectDirectly } from './relay.js';
 import { isSameNode } from './routes.js';
+import { STALL_MS } from './stall.js';
 
 /** @typedef {import('./routes.js').Route} Route */
 
@@ -20,6 +22,7 @@ import { isSameNode } from './routes.js';
  * @property {(link: number) => void} closed
  * @property {(link: number) => string | null} peerAt The node at a link, once the handshake is done.
  * @property {(seed: string, challenge: string) => string} prove
+ * @property {() => number} blockTime The time of the newest verified block, in milliseconds.
  */
 
 /**
@@ -42,6 +45,10 @@ const DIAL_TIMEOUT_MS = 10_000;
 const [RETRY_MS, MAX_RETRY_OFFLINE_MS, MAX_RETRY_MS] = [250, 4000, 30_000];
 /** A link that lasts this long resets that delay. */
 const STABLE_MS = 5000;
+/** The interval at which the links' progress is checked. */
+const PROGRESS_CHECK_MS = 5000;
+/** How much further the newest block may fall behind the clock. A node could deliver old blocks slowly. */
+const MAX_EXTRA_LAG_MS = 60_000;
 
 const isHearsay = (/** @type {Route} */ route) => !route.isProved && !route.link;
 
@@ -58,6 +65,12 @@ export class Links {
   #timer;
   /** The URLs of the gateways that have denied access. @type {Set<string>} */
   #refusing = new Set();
+  /** The newest block's time, when that changed, and its lowest lag. @type {{time: number, at: number, lag: number} | null} */
+  #progress = null;
+  /** How often each route was in use without progress. @type {WeakMap<Route, number>} */
+  #stalls = new WeakMap();
+  /** Whether another link is wanted, to replace the oldest. */
+  #isSearching = false;
 
   /** @param {import('./routes.js').Routes} routes @param {Owner} owner */
   constructor(routes, owner) {
@@ -74,6 +87,7 @@ export class Links {
   want(isWanted) {
     if (isWanted === this.#isWanted) return;
     this.#isWanted = isWanted;
+    this.#progress = null;
     if (!isWanted) for (const number of this.#links.keys()) this.close(number);
     this.hurry();
   }
@@ -116,6 +130,7 @@ export class Links {
 
   #check() {
     const now = performance.now();
+    this.#checkProgress(now);
     const links = [...this.#links.values()];
     const late = [...this.#links].find(([, { isUp, since }]) => !isUp && now >= since + DIAL_TIMEOUT_MS);
     if (late) return this.#drop(late[0]);
@@ -125,7 +140,7 @@ export class Links {
     const { server } = this.#routes;
     // The server first gets time to name its own door, which would only duplicate the link.
     const awaitsServer = links.some(({ route, since }) => route === server && now < since + HEAD_START_MS && !this.#failures.has(route));
-    const isWanted = (/** @type {Route} */ route) => active.length < (route === server ? MAX_LINKS : awaitsServer ? 0 : WANTED_LINKS);
+    const isWanted = (/** @type {Route} */ route) => active.length < (route === server || this.#isSearching ? MAX_LINKS : awaitsServer ? 0 : WANTED_LINKS);
     const isTaken = (/** @type {Route} */ route) => links.some((link) => link.route === route) || active.some((link) => isSameNode(link.route, route));
     const fits = (/** @type {Route} */ route) => links.length < (route !== server && isHearsay(route) ? MAX_FOR_HEARSAY : MAX_CONNECTIONS);
     const free = this.#routes.all.filter((route) => fits(route) && isWanted(route) && !isTaken(route));
@@ -136,14 +151,38 @@ export class Links {
     const [best] = free.filter((route) => dueAt(route) <= now).map((route) => ({ route, cost: this.#cost(route, links) })).sort((a, b) => a.cost - b.cost);
     if (best) return this.#dial(best.route, now);
     const times = [...free.map(dueAt), ...links.flatMap(({ isUp, since }) => [since + HEAD_START_MS, isUp ? Infinity : since + DIAL_TIMEOUT_MS])];
-    this.review(Math.min(...times.filter((time) => time > now)) - now);
+    this.review(Math.min(now + PROGRESS_CHECK_MS, ...times.filter((time) => time > now)) - now);
   }
 
-  /** Ranks a route: the server first, then those that fail least, direct ones, and gateways that are not in use. @param {Route} route @param {Link[]} links */
+  /** Starts a search for another node if the links deliver no new blocks. @param {number} now */
+  #checkProgress(now) {
+    const up = [...this.#links.values()].filter(({ isUp }) => isUp);
+    const time = this.#owner.blockTime();
+    const current = { time, at: now, lag: now - time };
+    const last = (this.#progress ??= current);
+    if (time !== last.time) this.#progress = { ...current, lag: Math.min(last.lag, current.lag) };
+    const isStalled = now >= this.#progress.at + STALL_MS || current.lag >= last.lag + MAX_EXTRA_LAG_MS;
+    if (!isStalled) return;
+    this.#progress = current;
+    if (!up.length) return;
+    this.#isSearching = true;
+    for (const { route } of up) this.#stalls.set(route, (this.#stalls.get(route) ?? 0) + 1);
+    this.#dropSurplus();
+  }
+
+  /** Closes the oldest link except the server's, if more than the wanted number are up. */
+  #dropSurplus() {
+    const up = [...this.#links].filter(([, { isUp }]) => isUp);
+    const oldest = up.find(([, { route }]) => route !== this.#routes.server);
+    if (oldest && up.length > WANTED_LINKS) this.#drop(oldest[0]);
+  }
+
+  /** Ranks a route: the server first, then those that fail or stall least, direct ones, and gateways that are not in use. @param {Route} route @param {Link[]} links */
   #cost(route, links) {
     if (route === this.#routes.server) return -1;
     const sharing = links.filter((link) => link.route.url === route.url).length;
-    return 4 * (this.#failures.get(route)?.count ?? 0) + 2 * sharing + Number(Boolean(route.door)) + Number(isHearsay(route)) + Math.random();
+    const failures = (this.#failures.get(route)?.count ?? 0) + (this.#stalls.get(route) ?? 0);
+    return 4 * failures + 2 * sharing + Number(Boolean(route.door)) + Number(isHearsay(route)) + Math.random();
   }
 
   /** @param {Route} route @param {number} now */
@@ -184,6 +223,8 @@ export class Links {
     this.#routes.prove(link.route, peer);
     link.isUp = true;
     if (up.length >= MAX_LINKS) this.#drop(number);
+    else if (this.#isSearching) this.#dropSurplus();
+    this.#isSearching = false;
     this.review();
   }
 

@@ -91,6 +91,7 @@ export class PageNode extends EventTarget {
       closed: (link) => this.#happened(1, link),
       peerAt: (link) => this.#core.call('peer', [link]),
       prove: (seed, challenge) => this.tool({ tool: 'relay_proof', seed, challenge }),
+      blockTime: () => this.condition.time_ms,
     });
   }
 

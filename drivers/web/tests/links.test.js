@@ -1,0 +1,77 @@
+// @ts-check
+/** The choice of links, with simulated sockets and time. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import { Links } from '../page/links.js';
+import { Routes } from '../page/routes.js';
+
+const STEP_MS = 100;
+
+/**
+ * Runs a page for five minutes. Node 0 serves it, and it learns of the nodes after 1 once it has two links.
+ *
+ * @param {import('node:test').TestContext} context
+ * @param {((now: number) => number)[]} nodes The time of the newest block that each delivers.
+ */
+function run(context, nodes) {
+  let now = 0;
+  let blockTime = 0;
+  let dials = 0;
+  /** @type {Set<Socket>} */
+  const sockets = new Set();
+  class Socket {
+    /** @type {((event: {data: number[]}) => void) | null} */
+    onmessage = null;
+
+    /** @param {string} url */
+    constructor(url) {
+      this.node = Number(new URL(url).port) - 1;
+      sockets.add(this);
+      dials++;
+    }
+
+    close() {
+      sockets.delete(this);
+    }
+  }
+  Object.assign(globalThis, { WebSocket: Socket });
+  context.mock.timers.enable({ apis: ['setTimeout'] });
+  context.mock.method(performance, 'now', () => now);
+  const routes = new Routes({ read: () => null, write() {} }, new URL('http://127.0.0.1:1/'));
+  const links = new Links(routes, { opened() {}, received() {}, closed() {}, peerAt: (link) => `link ${link}`, prove: () => '', blockTime: () => blockTime });
+  const directory = nodes.map((_, node) => ({ peer: `node ${node}`, address: `127.0.0.1:${node + 1}` }));
+  routes.addDirectory(directory.slice(0, 2));
+  links.want(true);
+  for (; now < 300_000; now += STEP_MS) {
+    context.mock.timers.tick(STEP_MS);
+    if (now === 5000) routes.addDirectory(directory);
+    for (const socket of sockets) {
+      socket.onmessage?.({ data: [] });
+      blockTime = Math.max(blockTime, nodes[socket.node]?.(now) ?? 0);
+    }
+    if (now >= 5000) assert.equal(sockets.size, 2);
+  }
+  return { linked: [...sockets].map(({ node }) => node), dials };
+}
+
+const idle = (/** @type {number} */ now) => now - (now % 16_000);
+const stalled = () => 0;
+const slow = (/** @type {number} */ now) => now / 4;
+
+test('links that deliver nothing are replaced until one does', (context) => {
+  assert.deepEqual(run(context, [stalled, stalled, stalled, stalled, idle]).linked, [0, 4]);
+});
+
+test('links that deliver old blocks slowly are replaced', (context) => {
+  assert.deepEqual(run(context, [slow, slow, idle]), { linked: [0, 2], dials: 3 });
+});
+
+test('links to an idle network stay', (context) => {
+  assert.deepEqual(run(context, [idle, idle, idle]), { linked: [0, 1], dials: 2 });
+});
+
+test('stalled links stay if there is no other node', (context) => {
+  assert.deepEqual(run(context, [stalled, stalled]), { linked: [0, 1], dials: 2 });
+});
