@@ -2,9 +2,13 @@
 //! state root that a quorum has certified, so senders need not be trusted. A neighbour that sends
 //! an invalid part is blamed and not used again.
 //!
+//! The holders of the chosen snapshot may all be slow. So a long download is compared from time to
+//! time with a trial download of another snapshot, which takes over once it is ahead.
+//!
 //! The caller verifies the certificates and reports only verified offers.
 
 use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
+use alloc::vec::Vec;
 use core::time::Duration;
 
 use serde::{Deserialize, Serialize};
@@ -24,6 +28,12 @@ const ASKED_AT_ONCE: usize = 2;
 
 /// The maximum request timeout, as a multiple of the initial one.
 const MAX_BACKOFF: u32 = 4;
+
+/// The pause after a failed trial, as a multiple of its length. Links may share their bandwidth.
+const TRIAL_PAUSE_FACTOR: u32 = 4;
+
+/// The maximum length of a trial, as a multiple of the initial request timeout.
+const MAX_TRIAL_FACTOR: u32 = 8;
 
 /// A snapshot that a neighbour offers, at a certified block.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -57,18 +67,46 @@ pub(crate) struct Download {
     sources: BTreeMap<LinkId, Offer>,
     /// The neighbours that sent a bad part. Bounded by the number of links.
     bad_sources: BTreeSet<LinkId>,
-    target: Option<(Offer, Assembly)>,
+    /// The latest response time of each source.
+    latencies: BTreeMap<LinkId, Duration>,
+    target: Option<Target>,
+    trial: Option<Trial>,
+    /// When to judge the trial, or to start the next one.
+    review_at: Time,
+    /// It doubles after a failed trial, which may have been too short for a response.
+    trial_length: Duration,
+    last_tried: Option<LinkId>,
     /// The sources that have sent a slice. Others may be too old to decode slice requests.
     slicing: BTreeSet<LinkId>,
+    outputs: VecDeque<Output>,
+}
+
+/// A snapshot that is being downloaded.
+#[derive(Debug)]
+struct Target {
+    offer: Offer,
+    assembly: Assembly,
     /// Outstanding requests, by missing part.
     asked: BTreeMap<PartId, Request>,
-    outputs: VecDeque<Output>,
+    /// The halves that each source has split off. It is asked for these first, the smallest first,
+    /// so that it cannot fragment the work of the others.
+    halves: BTreeMap<LinkId, Vec<PartId>>,
+    /// The assembly's progress at the last review.
+    reviewed: usize,
+}
+
+/// The download of a second snapshot from one source.
+#[derive(Debug)]
+struct Trial {
+    link: LinkId,
+    target: Target,
 }
 
 #[derive(Clone, Copy, Debug)]
 struct Request {
     link: LinkId,
     part: PartId,
+    sent: Time,
     expires: Time,
 }
 
@@ -104,9 +142,13 @@ impl Download {
             backoff: 1,
             sources: BTreeMap::new(),
             bad_sources: BTreeSet::new(),
+            latencies: BTreeMap::new(),
             target: None,
+            trial: None,
+            review_at: Time::ZERO,
+            trial_length: timeout,
+            last_tried: None,
             slicing: BTreeSet::new(),
-            asked: BTreeMap::new(),
             outputs: VecDeque::new(),
         }
     }
@@ -119,14 +161,14 @@ impl Download {
                     self.sources.insert(link, offer);
                 }
             }
-            Input::Answered { link, block, answer } => self.on_answer(link, block, answer),
+            Input::Answered { link, block, answer } => self.on_answer(now, link, block, answer),
             Input::LinkDown { link } => {
                 self.bad_sources.remove(&link);
                 self.drop_source(link);
             }
             Input::Tick => {}
         }
-        let late = self.asked.values().filter(|request| request.expires <= now);
+        let late = self.requests().filter(|request| request.expires <= now);
         let late: BTreeSet<LinkId> = late.map(|request| request.link).collect();
         for link in late {
             self.drop_source(link);
@@ -134,9 +176,10 @@ impl Download {
                 self.backoff = (self.backoff * 2).min(MAX_BACKOFF);
             }
         }
-        self.choose_target();
-        self.ask(now);
         self.complete();
+        self.choose_target(now);
+        self.review(now);
+        self.ask(now);
     }
 
     /// Returns the next output.
@@ -146,7 +189,7 @@ impl Download {
 
     /// When the next request times out.
     pub(crate) fn deadline(&self) -> Option<Time> {
-        self.asked.values().map(|request| request.expires).min()
+        self.requests().map(|request| request.expires).min()
     }
 
     /// Whether a request has timed out.
@@ -159,32 +202,50 @@ impl Download {
         !self.sources.is_empty()
     }
 
-    fn on_answer(&mut self, link: LinkId, block: BlockHash, answer: PartAnswer) {
-        let Some((offer, assembly)) = &mut self.target else { return };
-        if offer.block != block {
+    pub(crate) fn is_source(&self, link: LinkId) -> bool {
+        self.sources.contains_key(&link)
+    }
+
+    /// Whether any neighbour offers the snapshot of this block.
+    pub(crate) fn is_offered(&self, block: BlockHash) -> bool {
+        self.sources.values().any(|offer| offer.block == block)
+    }
+
+    fn requests(&self) -> impl Iterator<Item = &Request> {
+        let targets = self.target.iter().chain(self.trial.iter().map(|it| &it.target));
+        targets.flat_map(|target| target.asked.values())
+    }
+
+    fn on_answer(&mut self, now: Time, link: LinkId, block: BlockHash, answer: PartAnswer) {
+        let mut targets =
+            self.target.iter_mut().chain(self.trial.as_mut().map(|it| &mut it.target));
+        let Some(Target { assembly, asked, halves, .. }) =
+            targets.find(|it| it.offer.block == block)
+        else {
             // For a state that is no longer being fetched.
             return;
-        }
+        };
         let id = match &answer {
             PartAnswer::Part(part) => part.id(),
             PartAnswer::Split(id) => *id,
             PartAnswer::Gone => return self.drop_source(link),
         };
-        if self
-            .asked
-            .get(&id.whole())
-            .is_none_or(|asked| asked.link != link || !id.answers(asked.part))
-        {
+        let request = asked.get(&id.whole()).filter(|it| it.link == link && id.answers(it.part));
+        let Some(request) = request else {
             // Not requested from this neighbour, or timed out.
             return;
-        }
-        self.asked.remove(&id.whole());
+        };
+        self.latencies.insert(link, now.since(request.sent));
+        asked.remove(&id.whole());
         if id.is_slice() {
             self.slicing.insert(link);
         }
         let taken = match answer {
             PartAnswer::Part(part) => assembly.add(part),
-            PartAnswer::Split(id) => assembly.split(id),
+            PartAnswer::Split(id) => {
+                halves.entry(link).or_default().extend(id.halves().into_iter().flatten());
+                assembly.split(id)
+            }
             PartAnswer::Gone => return,
         };
         if taken.is_err() {
@@ -198,59 +259,120 @@ impl Download {
     fn drop_source(&mut self, link: LinkId) {
         self.sources.remove(&link);
         self.slicing.remove(&link);
-        self.asked.retain(|_, request| request.link != link);
+        self.latencies.remove(&link);
+        self.trial.take_if(|trial| trial.link == link);
+        if let Some(target) = &mut self.target {
+            target.asked.retain(|_, request| request.link != link);
+            target.halves.remove(&link);
+        }
     }
 
-    /// Keeps the current target while any neighbour has it, else switches to the newest state.
-    fn choose_target(&mut self) {
-        let is_offered = |block| self.sources.values().any(|offer| offer.block == block);
-        if self.target.as_ref().is_some_and(|(offer, _)| is_offered(offer.block)) {
+    /// Keeps the current target while any neighbour has it, else switches to that of the trial or
+    /// to the newest state.
+    fn choose_target(&mut self, now: Time) {
+        if self.target.as_ref().is_some_and(|target| self.is_offered(target.offer.block)) {
             return;
         }
         let newest = self.sources.values().max_by_key(|offer| offer.height).copied();
-        if let Some(offer) = newest {
-            self.asked.clear();
-            self.target = Some((offer, Assembly::new(offer.root, DEPTH)));
+        let tried = self.trial.take().map(|trial| trial.target);
+        if let Some(target) = tried.or_else(|| newest.map(Target::new)) {
+            self.target = Some(target);
+            self.review_at = now + self.timeout;
         }
     }
 
-    /// Sends requests to each source, up to its concurrency limit.
+    /// Starts a trial, or judges it. It continues while it is twice as fast as the target, and
+    /// replaces that only when it is ahead, so a source cannot undo progress with a short burst.
+    fn review(&mut self, now: Time) {
+        let Some(target) = self.target.as_mut().filter(|_| self.review_at <= now) else { return };
+        let Some(mut trial) = self.trial.take() else { return self.start_trial(now) };
+        self.review_at = now + self.trial_length;
+        if trial.target.take_gain() <= 2 * target.take_gain() {
+            self.review_at = now + self.trial_length * TRIAL_PAUSE_FACTOR;
+            self.trial_length = (self.trial_length * 2).min(self.timeout * MAX_TRIAL_FACTOR);
+        } else if trial.target.reviewed > target.reviewed {
+            *target = trial.target;
+        } else {
+            self.trial = Some(trial);
+        }
+    }
+
+    /// Tries the next source that offers another snapshot, in round-robin order.
+    fn start_trial(&mut self, now: Time) {
+        let Some(target) = &mut self.target else { return };
+        let others = self.sources.iter().filter(|(_, offer)| offer.block != target.offer.block);
+        let next = others.min_by_key(|(link, _)| Some(**link) <= self.last_tried);
+        let Some((&link, &offer)) = next else { return };
+        // The trial may take half of the bandwidth, which must not time out the target's sources.
+        self.backoff = (self.backoff * 2).min(MAX_BACKOFF);
+        for request in target.asked.values_mut() {
+            request.expires = request.sent + self.timeout * self.backoff;
+        }
+        target.take_gain();
+        self.trial = Some(Trial { link, target: Target::new(offer) });
+        self.last_tried = Some(link);
+        self.review_at = now + self.trial_length;
+    }
+
+    /// Sends requests to each source, up to its concurrency limit. The fastest get the last parts.
     fn ask(&mut self, now: Time) {
-        let Some((target, assembly)) = &self.target else { return };
-        let mut open = assembly.missing().filter(|part| !self.asked.contains_key(part));
-        let mut asking = BTreeMap::new();
-        let holders = self.sources.iter().filter(|(_, offer)| offer.block == target.block);
-        for (link, _) in holders {
-            let busy = self.asked.values().filter(|request| request.link == *link).count();
-            for part in open.by_ref().take(ASKED_AT_ONCE.saturating_sub(busy)) {
+        let expires = now + self.timeout * self.backoff;
+        let mut sources: Vec<_> = self.sources.iter().collect();
+        sources.sort_by_key(|(link, _)| self.latencies.get(link));
+        for (&link, &Offer { block, .. }) in sources {
+            let tried = self.trial.as_mut().filter(|it| it.link == link).map(|it| &mut it.target);
+            let target = tried.or(self.target.as_mut()).filter(|it| it.offer.block == block);
+            let Some(Target { assembly, asked, halves, .. }) = target else { continue };
+            let busy = asked.values().filter(|request| request.link == link).count();
+            for _ in busy..ASKED_AT_ONCE {
+                let own = core::iter::from_fn(|| halves.get_mut(&link)?.pop());
+                let mut parts = own.filter(|part| assembly.lacks(*part)).chain(assembly.missing());
+                let Some(part) = parts.find(|part| !asked.contains_key(part)) else { break };
                 let part =
-                    if self.slicing.contains(link) { assembly.remainder(part) } else { part };
-                asking.insert(
-                    part.whole(),
-                    Request { link: *link, part, expires: now + self.timeout * self.backoff },
-                );
-                let (link, block) = (*link, target.block);
+                    if self.slicing.contains(&link) { assembly.remainder(part) } else { part };
+                asked.insert(part.whole(), Request { link, part, sent: now, expires });
                 self.outputs.push_back(Output::Ask { link, block, part });
             }
         }
-        drop(open);
-        self.asked.extend(asking);
     }
 
     fn complete(&mut self) {
-        let is_whole = |(_, assembly): &mut (Offer, Assembly)| assembly.missing().next().is_none();
-        let Some((offer, assembly)) = self.target.take_if(is_whole) else { return };
-        self.sources.clear();
-        if let Some(state) = assembly.finish() {
-            self.outputs.push_back(Output::Complete { offer, state });
+        if let Some(trial) = self.trial.take_if(|trial| trial.target.is_complete()) {
+            self.target = Some(trial.target);
         }
+        let Some(target) = self.target.take_if(|target| target.is_complete()) else { return };
+        self.sources.clear();
+        self.trial = None;
+        if let Some(state) = target.assembly.finish() {
+            self.outputs.push_back(Output::Complete { offer: target.offer, state });
+        }
+    }
+}
+
+impl Target {
+    fn new(offer: Offer) -> Self {
+        Self {
+            offer,
+            assembly: Assembly::new(offer.root, DEPTH),
+            asked: BTreeMap::new(),
+            halves: BTreeMap::new(),
+            reviewed: 0,
+        }
+    }
+
+    fn is_complete(&self) -> bool {
+        self.assembly.missing().next().is_none()
+    }
+
+    /// Returns the progress since the last call.
+    fn take_gain(&mut self) -> usize {
+        let before = core::mem::replace(&mut self.reviewed, self.assembly.progress());
+        self.reviewed - before
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use alloc::vec::Vec;
-
     use super::*;
     use crate::chain::tests::{crowd, wide_state};
 
@@ -361,6 +483,71 @@ mod tests {
         }
     }
 
+    /// Downloads from two sources with different snapshots. `arrival` maps a request's link and time
+    /// to the time of its response, in milliseconds. Returns the winner and the duration.
+    fn race(mut arrival: impl FnMut(u64, u64) -> u64) -> (u8, u64) {
+        let state = wide_state(50);
+        let mut download = Download::new(TIMEOUT);
+        for link in [1, 2] {
+            let offer = Offer { block: Hash([link; 32]), ..offer(&state) };
+            download.handle(Time::ZERO, Input::Offered { link: LinkId(link.into()), offer });
+        }
+        let mut responses = BTreeSet::new();
+        let mut now = 0;
+        loop {
+            for output in drain(&mut download) {
+                match output {
+                    Output::Ask { link, block, part } => {
+                        responses.insert((arrival(link.0, now), link, block, part));
+                    }
+                    Output::Blame { link } => panic!("{link} is blamed"),
+                    Output::Complete { offer, .. } => return (offer.block.0[0], now),
+                }
+            }
+            let (at, link, block, part) = responses.pop_first().unwrap();
+            let answer = PartAnswer::Part(state.part(part, 1 << 20).unwrap());
+            now = at;
+            download
+                .handle(Time::from_micros(now * 1_000), Input::Answered { link, block, answer });
+        }
+    }
+
+    #[test]
+    fn a_faster_source_of_another_snapshot_takes_over() {
+        assert_eq!(race(|link, now| now + if link == 1 { 900 } else { 100 }), (2, 1_800 + 3_200));
+    }
+
+    #[test]
+    fn trials_cost_little_on_a_shared_slow_channel() {
+        let mut busy_until = 0;
+        let (winner, millis) = race(|_, now| {
+            busy_until = now.max(busy_until) + 450;
+            busy_until
+        });
+        assert_eq!(winner, 1);
+        assert!(millis <= 64 * 450 * 5 / 4, "{millis}");
+    }
+
+    #[test]
+    fn needless_splits_do_not_multiply_the_requests() {
+        let state = wide_state(50);
+        let mut download = Download::new(TIMEOUT);
+        for link in [LinkId(1), LinkId(2)] {
+            download.handle(Time::ZERO, Input::Offered { link, offer: offer(&state) });
+        }
+        let mut requests = 0;
+        while let Some(Output::Ask { link, block, part }) = download.poll() {
+            let answer = if link == LinkId(1) && part.halves().is_some() {
+                PartAnswer::Split(part)
+            } else {
+                PartAnswer::Part(state.part(part, 1 << 20).unwrap())
+            };
+            requests += u32::from(link == LinkId(2));
+            download.handle(Time::ZERO, Input::Answered { link, block, answer });
+        }
+        assert!(!download.has_sources() && requests < 80, "{requests}");
+    }
+
     #[test]
     fn what_was_not_asked_changes_nothing() {
         let state = wide_state(5);
@@ -392,7 +579,7 @@ mod tests {
         again.handle(Time::ZERO, Input::Offered { link: LinkId(2), offer: newer });
         let outcome = run(&mut again, &new, &[2], 1 << 20);
         assert_eq!(outcome.root, Some(new.root()));
-        assert_eq!(download.target.as_ref().map(|(offer, _)| offer.block), Some(newer.block));
+        assert_eq!(download.target.as_ref().map(|it| it.offer.block), Some(newer.block));
     }
 
     #[test]

@@ -279,6 +279,12 @@ impl Assembly {
         self.missing.iter().copied()
     }
 
+    /// A measure of the data received: the number of complete buckets plus that of entries.
+    pub(super) fn progress(&self) -> usize {
+        let missing: usize = self.missing().map(|id| id.buckets().len()).sum();
+        PartId::ROOT.buckets().len() - missing + self.entries.len()
+    }
+
     /// The next slice of the missing part `id` if some have arrived, otherwise `id`.
     pub(super) fn remainder(&self, id: PartId) -> PartId {
         PartId { start: self.received.get(&id).copied(), ..id }

@@ -3,7 +3,7 @@
 use alloc::vec::Vec;
 use core::mem;
 
-use super::{Fetch, Link};
+use super::{Fetch, Link, Turns};
 use crate::block::Height;
 use crate::consensus::{Consensus, DECIDED_PER_REPLY, Decided, Message, Output, Request};
 use crate::identity::Epoch;
@@ -36,14 +36,17 @@ impl Consensus {
             return;
         }
         let from = self.next_unknown_height();
+        let inherited_backoff = mem::take(&mut self.sync.inherited_backoff);
         if self.sync.claimed < Some(from) {
+            self.sync.turns = Turns::new();
             return;
         }
         let has_more = |link: &Link| link.has_reached(from) && !link.has_declined;
-        let ahead = self.sync.links.iter().filter(|(_, link)| has_more(link));
+        let ahead = self.sync.links.iter_mut().filter(|(_, link)| has_more(link));
         let Some((&link, known)) = ahead.min_by_key(|(_, link)| link.rank) else { return };
+        known.backoff = known.backoff.max(inherited_backoff);
         let expires = self.now + self.pacemaker.reply_timeout() * (4 << known.backoff);
-        self.sync.fetch = Some(Fetch { link, from, expires });
+        self.sync.fetch = Some(Fetch { link, from, sent: self.now, expires });
         let message = Message::Request(Request::Decided { from });
         self.outputs.push_back(Output::Send { link, message });
     }
@@ -54,11 +57,17 @@ impl Consensus {
         self.tree.root().height.max(self.sync.received).next()
     }
 
+    /// Ends the outstanding request, and returns its link.
+    pub(super) fn end_fetch(&mut self) -> Option<LinkId> {
+        let Fetch { link, sent, .. } = self.sync.fetch.take()?;
+        self.sync.turns.record(link, self.now.since(sent));
+        Some(link)
+    }
+
     /// Gives up on a block request that timed out. The neighbour is treated as having no blocks
     /// until its next status.
     pub(super) fn abandon_fetch(&mut self) {
-        let fetch = self.sync.fetch.take();
-        let Some(Fetch { link, .. }) = fetch else { return };
+        let Some(link) = self.end_fetch() else { return };
         if let Some(known) = self.sync.links.get_mut(&link) {
             known.backoff = (known.backoff + 1).min(MAX_BACKOFF);
         }
@@ -68,7 +77,8 @@ impl Consensus {
 
     /// Notes that the neighbour lacks a block. Its height stays valid: it may have a snapshot.
     fn on_declined(&mut self, link: LinkId, height: Height) {
-        (self.sync.fetch, self.sync.lacked) = (None, Some(height));
+        self.end_fetch();
+        self.sync.lacked = Some(height);
         if let Some(known) = self.sync.links.get_mut(&link) {
             (known.lacks, known.has_declined) = (Some(height), true);
         }
@@ -90,16 +100,17 @@ impl Consensus {
         let Some(mut height) = asked.map(|fetch| fetch.from) else { return };
         let Some(first) = blocks.first() else { return self.on_declined(link, height) };
         if first.block.is_closing() {
-            self.sync.fetch = None;
+            self.end_fetch();
             return self.on_end(link, height, first.clone());
         }
         if first.block.header.height != height {
             // A late response to an expired request; the current request is still pending.
             return;
         }
-        self.sync.fetch = None;
+        self.end_fetch();
         for decided in blocks {
             let header = decided.block.header;
+            let bytes = encode(&decided.notarization).len() + decided.block.body.len();
             let is_news = header.view > self.tree.root().view;
             let follows = self.tree.header(&header.parent.hash).is_some();
             // A closing block is only served alone, as an end, never among finalized blocks.
@@ -112,7 +123,12 @@ impl Consensus {
             }
             self.sync.received = height;
             self.sync.received_from = Some(link);
+            self.sync.turns.add_bytes(bytes);
             height = height.next();
+        }
+        if self.sync.turns.is_over() {
+            self.sync.inherited_backoff = self.sync.links.get(&link).map_or(0, |it| it.backoff);
+            self.sync.demote(link);
         }
     }
 

@@ -2,10 +2,11 @@
 //! and serving neighbours that lag.
 //!
 //! Every response is verified by a hash or by a quorum's signatures, so its sender need not be
-//! trusted. If a neighbour does not respond, the next one is tried.
+//! trusted. If a neighbour is slow or does not respond, the next one is tried.
 
 mod finals;
 mod throttle;
+mod turns;
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
@@ -22,6 +23,7 @@ use crate::wire::encode;
 use crate::wire::limits::VIEW_WINDOW;
 use finals::Serving;
 use throttle::Throttle;
+use turns::Turns;
 
 /// The neighbours and the outstanding requests to them.
 #[derive(Debug)]
@@ -36,6 +38,9 @@ pub(super) struct Sync {
     wanted: BTreeMap<BlockHash, Wanted>,
     /// The single outstanding request for finalized blocks.
     fetch: Option<Fetch>,
+    turns: Turns,
+    /// The [`Link::backoff`] of a neighbour whose turn has just ended. The next may be as slow.
+    inherited_backoff: u32,
     /// The height up to which finalized blocks were received, although they may not be finalized
     /// locally yet, and the sender of the last one.
     received: Height,
@@ -72,8 +77,8 @@ struct Link {
     lacks: Option<Height>,
     /// Whether it reported that since its last status. If so, no blocks are requested from it.
     has_declined: bool,
-    /// Its priority for requests, lowest first. A neighbour moves to the back when it connects and
-    /// when a request to it fails, so none can starve the others.
+    /// Its priority for requests, lowest first. A neighbour moves to the back when it connects,
+    /// when its turn ends and when a request to it fails, so none can starve the others.
     rank: u64,
     /// How often the timeout of block requests to it has been doubled.
     backoff: u32,
@@ -105,6 +110,7 @@ struct Wanted {
 struct Fetch {
     link: LinkId,
     from: Height,
+    sent: Time,
     expires: Time,
 }
 
@@ -139,6 +145,8 @@ impl Sync {
             last_rank: 0,
             wanted: BTreeMap::new(),
             fetch: None,
+            turns: Turns::new(),
+            inherited_backoff: 0,
             received: Height(0),
             claimed: None,
             lacked: None,
@@ -315,7 +323,7 @@ impl Consensus {
             wanted.asked_by.remove(&link);
         }
         if self.sync.fetch.as_ref().is_some_and(|fetch| fetch.link == link) {
-            self.sync.fetch = None;
+            self.end_fetch();
         }
     }
 

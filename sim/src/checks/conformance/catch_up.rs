@@ -88,6 +88,34 @@ pub(super) fn fetching(rng: &mut Rng) -> Outcome {
     expect("its final block", it.node.finalized_hash(), chain[chain.len() - 1].block.hash())
 }
 
+/// Slow neighbours answer in time, with one block each. A fast one must get to serve most blocks.
+/// Without one, no request may be repeated.
+pub(super) fn slow_neighbours(rng: &mut Rng) -> Outcome {
+    const BLOCKS: usize = 24;
+    let mut it = Harness::new(&[4], rng)?;
+    it.serves_blocks = false;
+    it.restart(0, Past::Lost)?;
+    let chain = it.peers.chain([0; BLOCKS]);
+    let status = Message::Status(Status { view: View(1), finalized: Height(BLOCKS as u64) });
+    let fast = it.links.get(1 + rng.below(3) as usize).copied();
+    let mut outputs = Outputs::default();
+    for link in it.links.clone() {
+        outputs.add(it.receive_on(link, status.clone())?);
+    }
+    let mut from_slow = 0;
+    for decided in chain {
+        let [(link, from)] = asked(&outputs)[..] else {
+            return Err(format!("its requests for final blocks: {:?}", asked(&outputs)));
+        };
+        expect("the height that it requests", from, decided.block.header.height)?;
+        let is_slow = Some(link) != fast;
+        from_slow += usize::from(is_slow);
+        outputs = it.wait(Duration::from_millis(if is_slow { 450 } else { 100 }))?;
+        outputs.add(it.receive_on(link, Message::Decided(list(vec![decided])))?);
+    }
+    require(fast.is_none() || from_slow <= 6, "it stays with slow neighbours beside a fast one")
+}
+
 /// The timeouts of requests for final blocks.
 #[derive(Debug, Default)]
 struct Timeouts {

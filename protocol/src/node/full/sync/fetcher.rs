@@ -13,6 +13,9 @@ use crate::hooks::Hooks;
 use crate::identity::{Context, Epoch, NetworkId};
 use crate::time::Time;
 
+/// The maximum number of doublings of the interval at which a download looks for more sources.
+const MAX_REFRESH_DOUBLINGS: u32 = 4;
+
 #[derive(Debug)]
 pub(super) struct Fetcher {
     config: SnapshotConfig,
@@ -36,6 +39,9 @@ struct Progress {
     /// When to request offers again, and how many times they have been requested.
     request_at: Time,
     attempts: u32,
+    /// The same for requests to the remaining links while the download has sources.
+    refresh_at: Time,
+    refreshes: u32,
 }
 
 impl Fetcher {
@@ -88,16 +94,22 @@ impl Fetcher {
         self.download.as_ref().is_some_and(|download| download.deadline_passed(now))
     }
 
-    /// Returns the links to request offers from: all of `links` if a request is due, otherwise
-    /// none.
-    pub(super) fn request_offers(&mut self, now: Time, links: Vec<LinkId>) -> Vec<LinkId> {
+    /// Returns the links to request offers from, if a request is due: those that are not sources.
+    /// Otherwise one slow source would keep out peers that connect later or have timed out once.
+    pub(super) fn request_offers(&mut self, now: Time, mut links: Vec<LinkId>) -> Vec<LinkId> {
+        let Some(download) = &self.download else { return Vec::new() };
         let progress = &mut self.progress;
-        if self.download.as_ref().is_none_or(Download::has_sources) || now < progress.request_at {
+        if !download.has_sources() && now >= progress.request_at {
+            progress.request_at = now + self.config.patience;
+            progress.attempts += 1;
+        } else if download.has_sources() && now >= progress.refresh_at {
+            progress.refreshes = (progress.refreshes + 1).min(MAX_REFRESH_DOUBLINGS);
+        } else {
             return Vec::new();
         }
-        progress.request_at = now + self.config.patience;
-        progress.attempts += 1;
-        progress.verified.clear();
+        progress.refresh_at = now + self.config.patience * (2 << progress.refreshes);
+        links.retain(|link| !download.is_source(*link));
+        progress.verified.retain(|it| download.is_offered(it.header.hash()));
         progress.deferred.clear();
         progress.requested = links.iter().copied().collect();
         links
