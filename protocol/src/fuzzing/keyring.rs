@@ -183,9 +183,10 @@ impl World {
             }
         }
         let newest = |ring: &Keyring| ring.newest().map(Endorsed::id);
-        let honest = &self.rings[HOSTILE + 1..];
+        // A member that the winner excludes cannot rank it, and may keep a rival.
+        let honest = &self.rings[HOSTILE + 1..VALIDATORS];
         let all: BTreeSet<Option<Hash>> = honest.iter().map(newest).collect();
-        assert_eq!(all.len(), 1, "all follow one");
+        assert_eq!(all.len(), 1, "all validators follow one");
         let Some(members) = all.first().copied().flatten().and_then(|id| self.followed.get(&id))
         else {
             return;

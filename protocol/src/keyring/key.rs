@@ -25,6 +25,9 @@ const ENCODED_BYTES: usize = 64;
 /// travels in rotations, tickets and key files without changing their formats.
 const RANDOM_BYTES: usize = 24;
 const HEIGHT_TAG: [u8; 3] = *b"ML1";
+/// A further proposal at one height has this tag and its number in place of the last random bytes.
+const REVISION_TAG: [u8; 3] = *b"REV";
+const REVISION_AT: usize = RANDOM_BYTES - REVISION_TAG.len() - 1;
 
 /// The symmetric key of a private network. Anybody who has it can read and send members' messages,
 /// so it must be kept secret. It is displayed as a single token.
@@ -72,6 +75,20 @@ impl NetworkKey {
         let bytes = self.secret[RANDOM_BYTES..].strip_prefix(&HEIGHT_TAG)?;
         let height = bytes.iter().fold(0, |height, byte| (height << 8) | u64::from(*byte));
         (self.version > 0).then_some(Height(height))
+    }
+
+    /// Orders the proposals of one version: the height of the list, and the revision at that height.
+    pub(super) fn date(&self) -> (Option<Height>, u8) {
+        let revision = self.secret[REVISION_AT..].strip_prefix(&REVISION_TAG);
+        (self.listed_at(), revision.map_or(0, |rest| rest[0]))
+    }
+
+    /// Dates a new key after `rival`, if both have the same height.
+    pub(super) fn supersede(&mut self, rival: &Self) {
+        if self.listed_at() == rival.listed_at() && self.date() <= rival.date() {
+            self.secret[REVISION_AT..RANDOM_BYTES - 1].copy_from_slice(&REVISION_TAG);
+            self.secret[RANDOM_BYTES - 1] = rival.date().1.saturating_add(1);
+        }
     }
 
     pub(super) const fn new(version: u32, secret: [u8; 32]) -> Self {

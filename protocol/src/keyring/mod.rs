@@ -7,7 +7,12 @@
 //! excluded member can read nothing further, and its messages are rejected after [`GRACE`]. A
 //! member that was only offline requests the latest rotation from the first member it meets, which
 //! serves it to the members that it lists.
+//!
+//! A faulty validator can complete a proposal at any time. To a node that was offline, that looks
+//! like a rotation that it missed, so refusing old proposals would split the network. Instead, a
+//! later proposal outranks an earlier one, and members that joined since are sent the key too.
 
+mod council;
 mod key;
 mod rotation;
 #[cfg(test)]
@@ -20,6 +25,7 @@ use core::time::Duration;
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
+use council::Council;
 pub(crate) use key::SEAL_BYTES;
 use key::Sealer;
 pub use key::{Envelope, KeyId, NetworkKey};
@@ -154,7 +160,8 @@ pub enum NoRotation {
     #[error(
         "a member could be left without the new key. When proposing: this node lacks the old \
          blocks that show who is a member, so include or exclude each undecided account by name. \
-         When approving: this node's copy of the key is missing or invalid"
+         When approving: this node's copy of the key is missing or invalid, or the member list \
+         is newer than this node's last block"
     )]
     Unsound,
     /// Too many rotations are already pending.
@@ -184,15 +191,6 @@ struct Held {
     until: Option<Time>,
 }
 
-/// The validators that propose and endorse new keys in one epoch.
-#[derive(Debug)]
-struct Council {
-    context: Context,
-    validators: Vec<PeerId>,
-    /// The number of endorsements that a rotation needs.
-    needed: usize,
-}
-
 /// The keys of one member.
 #[derive(Debug)]
 pub(crate) struct Keyring {
@@ -215,22 +213,6 @@ pub(crate) struct Keyring {
     newest: Option<Endorsed>,
     /// At most [`PENDING`].
     pending: BTreeMap<Hash, Endorsed>,
-}
-
-impl Council {
-    /// Whether enough of these validators have signed a rotation.
-    fn has_endorsed(&self, endorsed: &Endorsed) -> bool {
-        endorsed.count() >= self.needed
-            && !self.is_left_out_of(&endorsed.rotation)
-            && Endorsed::new(endorsed.rotation.clone())
-                .learn(endorsed, &self.validators, &self.context)
-                .is_ok()
-    }
-
-    /// Whether a rotation excludes one of these validators.
-    fn is_left_out_of(&self, rotation: &Rotation) -> bool {
-        self.validators.iter().any(|validator| !rotation.has(validator))
-    }
 }
 
 impl Keyring {
@@ -310,6 +292,11 @@ impl Keyring {
         Some(self.later.last().unwrap_or(&self.present).context.epoch)
     }
 
+    /// The context of the present epoch.
+    pub(crate) const fn context(&self) -> Context {
+        self.present.context
+    }
+
     /// The context and validators of the last known epoch.
     pub(crate) fn last_known(&self) -> (Context, &[PeerId]) {
         let council = self.later.last().unwrap_or(&self.present);
@@ -346,9 +333,16 @@ impl Keyring {
         self.held.iter().skip(1).map(|held| held.sealer.id)
     }
 
-    /// Whether a rotation would replace the newest one, if it is valid.
-    pub(crate) fn would_follow(&self, endorsed: &Endorsed) -> bool {
-        self.is_newer(endorsed.rotation.version, endorsed.id())
+    /// Whether a rotation may replace the newest one, as far as is known without decrypting it.
+    pub(crate) fn may_follow(&self, endorsed: &Endorsed) -> bool {
+        self.version().is_some_and(|version| endorsed.rotation.version >= version)
+            && self.newest.as_ref().is_none_or(|newest| newest.rotation != endorsed.rotation)
+    }
+
+    /// The newest version that is in force, whether its key is known here or not.
+    fn version(&self) -> Option<u32> {
+        let newest = self.newest.as_ref().map(|newest| newest.rotation.version);
+        newest.or_else(|| self.key().map(NetworkKey::version))
     }
 
     /// Whether there is a newer key that this node was not given.
@@ -421,13 +415,21 @@ impl Keyring {
         if self.pending.len() >= PENDING {
             return Err(NoRotation::Full);
         }
-        let next = key.next(rng, listed_at);
+        let mut next = key.next(rng, listed_at);
+        for rival in self.pending.keys().filter_map(|id| self.pending_key(id)) {
+            next.supersede(&rival);
+        }
         let rotation = Rotation::make(&next, self.present.context.network, members)
             .map_err(|NoKey(peer)| NoRotation::NoKey(peer))?;
         let endorsed = Endorsed::new(rotation);
         let id = endorsed.id();
         self.pending.insert(id, endorsed);
         self.endorse(now, id)
+    }
+
+    /// The key of a pending rotation.
+    pub(crate) fn pending_key(&self, id: &Hash) -> Option<NetworkKey> {
+        self.pending.get(id)?.rotation.open(&self.own, self.present.context.network)
     }
 
     /// Verifies every copy in a pending rotation and endorses it. Returns it for broadcast.
@@ -443,27 +445,31 @@ impl Keyring {
         }
         waiting.endorse(ValidatorIndex(index as u16), &self.own, &self.present.context);
         let endorsed = waiting.clone();
-        let heard = self.follow(now, id, self.present.needed);
+        let heard = self.follow(now, id, self.present.needed, Some(key));
         Ok((endorsed, heard))
     }
 
     /// Processes a received rotation. One that appears invalid may belong to an epoch that this
     /// node has not reached.
-    pub(crate) fn hear(&mut self, now: Time, endorsed: &Endorsed) -> Result<Heard, Fault> {
+    pub(crate) fn hear(&mut self, now: Time, received: &Endorsed) -> Result<Heard, Fault> {
+        let network = self.present.context.network;
+        let (endorsed, key) = received.split_supplement(&self.own, network).unzip();
+        let endorsed = endorsed.as_ref().unwrap_or(received);
         let rotation = &endorsed.rotation;
         if !endorsed.is_in_order() {
             return Err(Fault::Malformed);
         }
         let id = endorsed.id();
-        if !self.is_newer(rotation.version, id) {
+        let key = key.flatten().or_else(|| rotation.open(&self.own, network));
+        if !self.is_newer(rotation.version, key.as_ref(), id) {
             return Ok(Heard::Known);
         }
         if let Some(needed) = self.needed_elsewhere(now, endorsed) {
             self.pending.insert(id, endorsed.clone());
-            return Ok(self.follow(now, id, needed));
+            return Ok(self.follow(now, id, needed, key));
         }
         if self.present.is_left_out_of(rotation) {
-            self.unjudged = Some(endorsed.clone());
+            self.defer(received);
             return Err(Fault::Malformed);
         }
         let is_known = self.pending.contains_key(&id);
@@ -474,7 +480,7 @@ impl Keyring {
             Ok(true) => {}
             Ok(false) => return Ok(Heard::Known),
             Err(NotEndorsed) => {
-                self.unjudged = Some(endorsed.clone());
+                self.defer(received);
                 return Err(Fault::BadSignature);
             }
         }
@@ -483,7 +489,16 @@ impl Keyring {
             return Ok(Heard::Known);
         }
         self.pending.insert(id, all);
-        Ok(self.follow(now, id, self.present.needed))
+        Ok(self.follow(now, id, self.present.needed, key))
+    }
+
+    /// Holds a rotation until its validators are known. It keeps a supplement that arrived earlier.
+    fn defer(&mut self, received: &Endorsed) {
+        let network = self.present.context.network;
+        let held = self.unjudged.as_ref().and_then(|it| it.split_supplement(&self.own, network));
+        if held.is_none_or(|(held, _)| held != *received) {
+            self.unjudged = Some(received.clone());
+        }
     }
 
     /// Like [`hear`](Self::hear), but an invalid rotation does not displace one that waits for
@@ -501,9 +516,8 @@ impl Keyring {
     /// the only validator could replace the key for ever, even after being excluded.
     fn needed_elsewhere(&self, now: Time, endorsed: &Endorsed) -> Option<usize> {
         let has_authority = |(age, council): &(usize, &Council)| {
-            let signers = endorsed.by().filter_map(|it| council.validators.get(usize::from(it.0)));
-            let remaining = signers.filter(|signer| self.present.validators.contains(signer));
-            *age == 0 && now < self.handover_until || remaining.count() >= self.present.needed
+            *age == 0 && now < self.handover_until
+                || council.has_signers_in(&self.present, endorsed)
         };
         let former = self.former.iter().enumerate().filter(has_authority).map(|(_, it)| it);
         let mut councils = former.chain(&self.later);
@@ -513,6 +527,15 @@ impl Keyring {
     /// The rotation that introduced the newest key, for a member that was offline.
     pub(crate) const fn newest(&self) -> Option<&Endorsed> {
         self.newest.as_ref()
+    }
+
+    /// The newest rotation, with a supplement if it does not list `member`.
+    pub(crate) fn newest_for(&self, member: PeerId) -> Option<Endorsed> {
+        let newest = self.newest.as_ref()?;
+        if newest.is_for(&member) {
+            return Some(newest.clone());
+        }
+        newest.with_supplement(self.key()?, self.present.context.network, member)
     }
 
     /// Whether a rotation with too few endorsements may be stored: it must be for the next version.
@@ -541,22 +564,22 @@ impl Keyring {
         is_allowed
     }
 
-    /// Ties within a version go to the higher id, so that all nodes choose the same rotation.
-    fn is_newer(&self, version: u32, id: Hash) -> bool {
-        match &self.newest {
-            Some(newest) => (version, id) > (newest.rotation.version, newest.id()),
-            None => self.key().is_some_and(|key| version > key.version()),
-        }
+    /// Ties within a version go to the later proposal and then to the higher id, so all recipients
+    /// of the winner choose it. A rotation whose `key` is unknown ranks lowest.
+    fn is_newer(&self, version: u32, key: Option<&NetworkKey>, id: Hash) -> bool {
+        let Some(current) = self.version() else { return false };
+        let held = self.key().filter(|held| held.version() == current);
+        let held_id = self.newest.as_ref().map_or(id, Endorsed::id);
+        (version, key.map(NetworkKey::date), id) > (current, held.map(NetworkKey::date), held_id)
     }
 
     /// Switches to a rotation's key, if it has enough endorsements.
-    fn follow(&mut self, now: Time, id: Hash, needed: usize) -> Heard {
+    fn follow(&mut self, now: Time, id: Hash, needed: usize, key: Option<NetworkKey>) -> Heard {
         let enough = |it: &&Endorsed| it.count() >= needed;
         let Some(endorsed) = self.pending.get(&id).filter(enough).cloned() else {
             return Heard::Pending;
         };
         let version = endorsed.rotation.version;
-        let key = endorsed.rotation.open(&self.own, self.present.context.network);
         self.newest = Some(endorsed);
         self.pending.retain(|_, other| other.rotation.version > version);
         let Some(key) = key else { return Heard::LeftOut };

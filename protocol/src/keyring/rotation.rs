@@ -9,6 +9,9 @@
 //!
 //! A copy is encrypted to the member's identity: its Ed25519 key is converted to an X25519 key, as
 //! both are points on the same curve.
+//!
+//! A member that joined after the proposal is sent the rotation with a *supplement*: one more copy,
+//! which the endorsements do not cover. The one-time key proves that it holds the endorsed key.
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
@@ -170,6 +173,38 @@ impl Endorsed {
     /// Whether `member` receives the key.
     pub(crate) fn is_for(&self, member: &PeerId) -> bool {
         self.rotation.has(member)
+    }
+
+    /// Adds a supplement with `key` for `member`. It is appended twice, which no valid list has.
+    pub(super) fn with_supplement(
+        &self,
+        key: &NetworkKey,
+        network: NetworkId,
+        member: PeerId,
+    ) -> Option<Self> {
+        let single = Rotation::make(key, network, &[member].into()).ok()?;
+        let copies = [&self.rotation.copies[..], &single.copies[..], &single.copies[..]].concat();
+        let rotation = Rotation { copies: List::new(copies).ok()?, ..self.rotation };
+        (single.one_time == rotation.one_time)
+            .then(|| Self { rotation, endorsements: self.endorsements.clone() })
+    }
+
+    pub(crate) fn has_supplement(&self) -> bool {
+        matches!(&self.rotation.copies[..], [.., one, other] if one == other)
+    }
+
+    /// Removes the supplement, if any. Also returns its key, if that is valid and for `keypair`.
+    pub(super) fn split_supplement(
+        &self,
+        keypair: &Keypair,
+        network: NetworkId,
+    ) -> Option<(Self, Option<NetworkKey>)> {
+        let split = self.rotation.copies.split_last_chunk::<2>();
+        let (listed, [copy, _]) = split.filter(|_| self.has_supplement())?;
+        let single = Rotation { copies: List::new([*copy].into()).ok()?, ..self.rotation };
+        let key = single.open(keypair, network).filter(|key| single.is_of(key, network));
+        let rotation = Rotation { copies: List::new(listed.to_vec()).ok()?, ..self.rotation };
+        Some((Self { rotation, endorsements: self.endorsements.clone() }, key))
     }
 
     /// Whether members and endorsers are sorted and unique, so that nobody counts twice.

@@ -222,3 +222,29 @@ fn proposals_are_rate_limited_for_each_validator() {
     assert!(is_relayed(NOW, 1, 20));
     assert!(is_relayed(NOW + PROPOSAL_INTERVAL, 0, 21));
 }
+
+#[test]
+fn the_last_proposal_at_one_height_wins() {
+    let mut proposer = ring(0);
+    let mut proposals: Vec<_> = (0..6).map(|seed| propose(&mut proposer, seed, 4)).collect();
+    let mut member = ring(2);
+    for proposal in &mut proposals {
+        proposal.endorse(ValidatorIndex(3), &keypair(3), &CONTEXT);
+        assert_eq!(member.hear(NOW, proposal), Ok(Heard::Changed));
+    }
+    assert!(proposals.iter().all(|it| member.hear(NOW, it) == Ok(Heard::Known)));
+}
+
+#[test]
+fn a_supplement_gives_only_its_recipient_the_key() {
+    let mut member = ring(2);
+    member.hear(NOW, &endorsed(1, 4)).unwrap();
+    let supplemented = member.newest_for(keypair(5).peer()).unwrap();
+    assert_eq!(ring(4).hear(NOW, &supplemented), Ok(Heard::LeftOut));
+    let mut late = ring(5);
+    assert_eq!(late.hear(NOW, &supplemented.clone().unsigned()), Ok(Heard::Known));
+    assert_eq!(late.hear(NOW, &endorsed(1, 4)), Ok(Heard::LeftOut));
+    assert_eq!(late.hear(NOW, &supplemented), Ok(Heard::Changed));
+    assert_eq!(late.hear(NOW, &supplemented), Ok(Heard::Known));
+    assert_eq!(late.kept(), member.kept());
+}

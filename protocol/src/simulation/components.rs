@@ -98,7 +98,18 @@ impl MemberKeys {
         rng: &mut Rng,
         members: &BTreeSet<PeerId>,
     ) -> Result<Endorsed, NoRotation> {
-        Ok(self.0.propose(now, rng, members, Height(0))?.0)
+        self.propose_at(now, rng, members, Height(0))
+    }
+
+    /// Like [`propose`](Self::propose), for a list that is based on the state at `height`.
+    pub fn propose_at(
+        &mut self,
+        now: Time,
+        rng: &mut Rng,
+        members: &BTreeSet<PeerId>,
+        height: Height,
+    ) -> Result<Endorsed, NoRotation> {
+        Ok(self.0.propose(now, rng, members, height)?.0)
     }
 
     /// Endorses a pending rotation.

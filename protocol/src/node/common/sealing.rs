@@ -8,7 +8,7 @@ use serde::Serialize;
 use crate::consensus::{Decided, ValidatorSet};
 use crate::event::Fault;
 use crate::hooks::Hooks;
-use crate::identity::PeerId;
+use crate::identity::{Epoch, PeerId};
 use crate::keyring::{Heard, KeyId, Keyring, Opened};
 use crate::mesh::Lane;
 use crate::node::common::packet::Packet;
@@ -77,6 +77,24 @@ pub(crate) fn unseal(keyring: &Keyring, now: Time, scope: Scope, message: Bytes)
         Ok(packet) if packet.traits().is_sealed => Unsealed::Clear,
         Ok(_) => Unsealed::Open { message, key: None },
         Err(malformed) => Unsealed::Bad(malformed.into()),
+    }
+}
+
+/// Enters the epochs before `current` that verified ends begin, so that a rotation's validity does
+/// not depend on restarts.
+pub(crate) fn replay_epochs<'a>(
+    keyring: &mut Keyring,
+    ends: impl IntoIterator<Item = &'a Decided>,
+    current: Epoch,
+) {
+    if keyring.key().is_none() {
+        return;
+    }
+    let context = keyring.context();
+    let missed = ends.into_iter().filter(|end| end.block.header.epoch >= context.epoch);
+    for closing in missed.filter_map(Decided::as_end).filter(|it| it.epoch < current) {
+        let faults = ValidatorSet::new(closing.validators.to_vec(), &context).faults();
+        keyring.enter_epoch(closing.epoch, closing.validators.into_vec(), faults);
     }
 }
 

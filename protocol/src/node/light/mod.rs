@@ -20,7 +20,7 @@ use super::common::chat::Messenger;
 use super::common::mesh_io::mesh_input;
 use super::common::output::{LightOutput, NoProof, QuestionId, SubmissionId};
 use super::common::packet::{Packet, Traits};
-use super::common::sealing::{Scope, seal};
+use super::common::sealing::{Scope, replay_epochs, seal};
 use super::common::signer::{Signer, nonce_gap};
 use super::common::status::{DiceStatus, PrivateStatus, Status};
 use crate::block::{Header, Milestone, View};
@@ -366,6 +366,7 @@ impl LightNode {
         let faults = validators.faults();
         let input = mesh::Input::Validators { peers: peers.iter().copied().collect() };
         self.mesh.handle(self.now, input);
+        replay_epochs(&mut self.keyring, self.follower.ends(), epoch);
         self.keyring.enter_epoch(epoch, peers, faults);
         self.subscriber.renew(self.now);
         self.poll_at = self.now;

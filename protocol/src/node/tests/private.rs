@@ -1,5 +1,6 @@
 //! Private networks: sealing, key rotation and relays.
 
+mod abandoned;
 mod members;
 
 use super::light::LIGHT;

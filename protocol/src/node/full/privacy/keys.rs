@@ -11,16 +11,16 @@ use alloc::vec::Vec;
 use core::time::Duration;
 
 use super::members::{MemberChanges, Membership, Roster, Sponsors};
-use crate::block::Closing;
+use crate::block::{Closing, Height};
 use crate::chain::Chain;
 use crate::consensus::{Block, Decided};
 use crate::event::{Action, Fault, LinkId, Notice};
 use crate::hooks::Hooks;
-use crate::identity::{Address, NetworkId, PeerId};
+use crate::identity::{Address, Epoch, NetworkId, PeerId};
 use crate::keyring::{Endorsed, Heard, KEYS, KeyId, Keyring, NetworkKey, NoRotation};
 use crate::mesh::{Attempt, Bucket, Buckets, Rate};
 use crate::node::common::packet::Packet;
-use crate::node::common::sealing::learn_ends;
+use crate::node::common::sealing::{learn_ends, replay_epochs};
 use crate::node::common::status::{PrivateStatus, RotationStatus};
 use crate::node::full::actions::Actions;
 use crate::rng::Rng;
@@ -42,12 +42,16 @@ const MAX_LINKS: usize = 128;
 /// The work that must be left for a forwarded message to be handled: that of a false accusation.
 /// With less, each refilled unit would buy a whole check.
 const RESERVED_WORK: u64 = 50;
+/// The number of blocks by which a validator may be behind the proposer of a key that it endorses.
+const MAX_ENDORSER_LAG: u64 = 2;
 
 #[derive(Debug)]
 pub(crate) struct Privacy {
     keyring: Keyring,
     network: NetworkId,
     sponsors: Sponsors,
+    /// The accounts that joined between the proposal of the current key and its taking effect.
+    latecomers: BTreeSet<PeerId>,
     rng: Rng,
     /// Both are bounded by the mesh's link limit.
     strangers: BTreeMap<LinkId, Address>,
@@ -80,6 +84,7 @@ impl Privacy {
             keyring,
             network,
             sponsors: Sponsors::default(),
+            latecomers: BTreeSet::new(),
             rng,
             strangers: BTreeMap::new(),
             members: BTreeSet::new(),
@@ -130,6 +135,14 @@ impl Privacy {
     /// Whether the newest rotation is addressed to `peer`.
     pub(super) fn is_listed(&self, peer: PeerId) -> bool {
         self.keyring.newest().is_some_and(|rotation| rotation.is_for(&peer))
+    }
+
+    pub(super) fn is_latecomer(&self, peer: PeerId) -> bool {
+        self.latecomers.contains(&peer)
+    }
+
+    pub(super) fn set_latecomers(&mut self, latecomers: BTreeSet<PeerId>) {
+        self.latecomers = latecomers;
     }
 
     pub(super) fn add_stranger(&mut self, link: LinkId, peer: Address) {
@@ -217,14 +230,19 @@ impl Privacy {
         key: KeyId,
         endorsed: &Endorsed,
     ) -> Option<Heard> {
-        let is_due = self.keyring.would_follow(endorsed)
-            && self.late_rotations.take(now, &key, REMINDER_COST);
+        let is_due =
+            self.keyring.may_follow(endorsed) && self.late_rotations.take(now, &key, REMINDER_COST);
         is_due.then(|| self.keyring.hear_late(now, endorsed)).flatten()
     }
 
     /// Switches to the validators that propose and endorse keys in a new epoch.
     pub(crate) fn enter_epoch(&mut self, closing: &Closing, faults: usize) {
         self.keyring.enter_epoch(closing.epoch, closing.validators.to_vec(), faults);
+    }
+
+    /// See [`replay_epochs`].
+    pub(crate) fn replay_epochs(&mut self, chain: &Chain, current: Epoch) {
+        replay_epochs(&mut self.keyring, chain.state().ends(), current);
     }
 
     pub(super) fn begin_handover(&mut self, now: Time) {
@@ -247,7 +265,17 @@ impl Privacy {
         self.keyring.propose(now, &mut self.rng, &members, roster.height())
     }
 
-    pub(super) fn endorse(&mut self, now: Time, id: Hash) -> Result<(Endorsed, Heard), NoRotation> {
+    /// Endorses a key, unless it is dated after `height`: it would outrank later proposals.
+    pub(super) fn endorse(
+        &mut self,
+        now: Time,
+        id: Hash,
+        height: Height,
+    ) -> Result<(Endorsed, Heard), NoRotation> {
+        let listed_at = self.keyring.pending_key(&id).and_then(|key| key.listed_at());
+        if listed_at > Some(Height(height.0 + MAX_ENDORSER_LAG)) {
+            return Err(NoRotation::Unsound);
+        }
         self.keyring.endorse(now, id)
     }
 

@@ -45,6 +45,8 @@ struct Origin {
     forwarded_to: Option<PeerId>,
     /// Whether the account was created by a claim that `sponsor` has not approved.
     is_unapproved: bool,
+    /// Whether it was created by a claim that needed no approval.
+    is_self_invited: bool,
 }
 
 /// The operator's changes to the member list.
@@ -176,6 +178,7 @@ impl Sponsors {
         self.note_transfer(host, Nonce(0), player, Chips::ZERO);
         if !self.approvers.contains(&host) {
             self.note_approval(host, player);
+            self.origins.entry(player).and_modify(|origin| origin.is_self_invited |= is_new);
         } else if is_new {
             self.origins.entry(player).and_modify(|origin| origin.is_unapproved = true);
         }
@@ -207,6 +210,7 @@ impl Sponsors {
                 received: amount,
                 forwarded_to: None,
                 is_unapproved: false,
+                is_self_invited: false,
             };
             self.origins.insert(to, origin);
             self.order.push(to);
@@ -278,6 +282,22 @@ impl Roster {
             planner.plan.insert(*peer, planner.decide(peer));
         }
         planner.plan
+    }
+
+    /// The members that joined after the current list was made.
+    pub(super) fn latecomers(&self) -> BTreeSet<PeerId> {
+        let mut changes = MemberChanges::default();
+        let mut plan = self.plan(&changes);
+        if plan.values().any(|it| matches!(it, Membership::ExcludedEarlier | Membership::Undecided))
+        {
+            // An excluded member may have seen the proposal, and used a group link with a new key.
+            let claims = self.sponsors.origins.iter().filter(|(_, it)| it.is_self_invited);
+            changes.without =
+                claims.map(|(peer, _)| *peer).filter(|it| !self.listed.contains(it)).collect();
+            plan = self.plan(&changes);
+        }
+        plan.retain(|_, it| matches!(it, Membership::InvitedBy(_)));
+        plan.into_keys().collect()
     }
 
     /// The invited members of all games; `None` if no game has had an invitation.

@@ -27,6 +27,8 @@ use members::{MemberChanges, Roster};
 
 /// The cost to a link of a rotation that the validators of no known epoch have endorsed.
 const UNKNOWN_ROTATION_COST: u64 = 100;
+/// The cost to a link of encrypting the key to its peer.
+const SUPPLEMENT_COST: u64 = 2;
 /// The size of a page of epoch ends. It fits in one session record, so datagram links can carry it.
 const ENDS_BYTES: usize = 48 * 1024;
 
@@ -186,18 +188,45 @@ impl Node {
         }
     }
 
-    /// Whether a peer has proved its membership or is listed in the newest rotation. A circuit
+    /// Whether a peer has proved its membership or is entitled to the newest key. A circuit
     /// qualifies because it delivers only sealed requests, and its responses use the newest key.
     fn is_authorised(&self, link: LinkId) -> bool {
         self.privacy.is_member(link)
             || self.circuits.route(link).is_some()
-            || self.mesh.peer(link).is_some_and(|it| self.privacy.is_listed(it))
+            || self
+                .mesh
+                .peer(link)
+                .is_some_and(|it| self.privacy.is_listed(it) || self.is_omitted(it))
+    }
+
+    /// Whether a peer is entitled to the newest key, although its rotation does not list it.
+    fn is_omitted(&self, peer: PeerId) -> bool {
+        self.privacy.keyring().newest().is_some_and(|newest| !newest.is_for(&peer))
+            && (self.privacy.is_latecomer(peer)
+                || self.current_and_next_validators().contains(&peer))
     }
 
     /// Sends a member the newest rotation, which is encrypted for its recipients.
     pub(super) fn serve_rotation(&mut self, link: LinkId) {
+        let omitted = self.mesh.peer(link).filter(|peer| self.is_omitted(*peer));
+        if let Some(supplemented) = omitted.and_then(|it| self.privacy.keyring().newest_for(it)) {
+            self.charge(link, SUPPLEMENT_COST);
+            self.respond(link, &Packet::Rotation(supplemented));
+        }
+        // Also after a supplement, which earlier releases cannot read.
         if let Some(newest) = self.privacy.keyring().newest().filter(|_| self.is_authorised(link)) {
             self.respond(link, &Packet::Rotation(newest.clone()));
+        }
+    }
+
+    /// Sends the newest key to an omitted member behind a relay, which still uses `key`.
+    fn broadcast_supplement(&mut self, peer: PeerId, key: KeyId) {
+        if self.privacy.key_id() != Some(key)
+            && self.is_omitted(peer)
+            && let Some((_, attempt)) = self.privacy.reminder_for(self.now, key)
+            && let Some(supplemented) = self.privacy.keyring().newest_for(peer)
+        {
+            self.broadcast_with_key(Some(key), &Packet::Rotation(supplemented), attempt);
         }
     }
 
@@ -218,7 +247,7 @@ impl Node {
     /// Approves a key that another validator proposed.
     pub(super) fn endorse(&mut self, id: Hash) -> Result<CommandId, Refusal> {
         let key = self.privacy.key_id();
-        let rotation = self.privacy.endorse(self.now, id)?;
+        let rotation = self.privacy.endorse(self.now, id, self.chain.finalized().1.height)?;
         Ok(self.broadcast_rotation(key, rotation))
     }
 
@@ -243,7 +272,9 @@ impl Node {
         match self.privacy.on_rotation(self.now, endorsed) {
             Ok(Heard::Known) => self.charge(link, 1),
             Ok(heard) => {
-                self.relay();
+                if !endorsed.has_supplement() {
+                    self.relay();
+                }
                 self.report_rotation(endorsed.id(), heard);
             }
             // It may be from a later epoch.
@@ -257,10 +288,15 @@ impl Node {
     fn report_rotation(&mut self, id: Hash, heard: Heard) {
         self.privacy.report(id, heard, &mut self.actions);
         if heard == Heard::Changed {
+            let latecomers = self.roster().map(|roster| roster.latecomers());
+            self.privacy.set_latecomers(latecomers.unwrap_or_default());
             // Members subscribe again with the new key.
             self.sync.end_subscriptions();
             // Proves to every peer that this node has the new key.
             for link in self.privacy.strangers().chain(self.privacy.members()).collect::<Vec<_>>() {
+                if self.mesh.peer(link).is_some_and(|peer| self.is_omitted(peer)) {
+                    self.serve_rotation(link);
+                }
                 self.unicast(link, &Packet::Hello);
             }
         }
@@ -335,11 +371,13 @@ impl Node {
         }
         let scope = Scope::Between { from: peer, to: self.signer.peer() };
         let opened = unseal(self.privacy.keyring(), self.now, scope, message);
-        if let Unsealed::Open { key: Some(key), .. } | Unsealed::Late { key, .. } = opened
-            && self.privacy.is_listed(peer)
-        {
+        if let Unsealed::Open { key: Some(key), .. } | Unsealed::Late { key, .. } = opened {
             // A member with an old key may send nothing else that would reveal it.
-            self.remind_of_rotation(key);
+            if self.privacy.is_listed(peer) {
+                self.remind_of_rotation(key);
+            } else {
+                self.broadcast_supplement(peer, key);
+            }
         }
         // No penalty, because the relay cannot check the message.
         let Unsealed::Open { message, key: key @ Some(_) } = opened else { return };

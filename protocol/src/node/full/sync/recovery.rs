@@ -79,6 +79,7 @@ impl Node {
             if self.chain.state().meta().epoch < closing.epoch {
                 self.chain.end_epoch(end);
             }
+            self.privacy.replay_epochs(&self.chain, closing.epoch);
             self.enter_epoch(&closing);
         }
         self.consensus.resume(now, next, past);

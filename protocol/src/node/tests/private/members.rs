@@ -237,3 +237,16 @@ fn claims_need_approval_also_on_a_node_that_started_from_a_snapshot() {
     world.claim(LATE);
     assert_eq!(world.planned(Membership::is_member), [ADMITTED, GRANTED, LATE]);
 }
+
+#[test]
+fn an_open_link_does_not_evade_a_pending_exclusion() {
+    for (without, version) in [(None, 1), (Some(ADMITTED), 0)] {
+        let mut world = World::game_night();
+        world.invite(false);
+        let rotation = world.proposal((0..LATE).filter(|it| Some(*it) != without), 1);
+        world.claim(LATE);
+        guards::send_from(&mut world, GRANTED, &Packet::Rotation(rotation));
+        world.run_until(SECOND, |_| false);
+        assert_eq!((world.version(0), world.version(LATE)), (1, version));
+    }
+}
