@@ -1,5 +1,5 @@
-//! Checks a full node that follows four rolls, whose coins arrive before the block, with the votes,
-//! on request and in a later block. Then checks the receipts of these rolls.
+//! Checks a full node that follows five rolls, whose coins arrive before the block, with the votes,
+//! on request and in a later block. Then checks the receipts of these rolls and their pushes.
 
 use anyhow::{Context as _, Result, ensure};
 use bitcraps_protocol::beacon::{CoinId, CoinProof, CoinShare, DiceKeyId, SealingSecret};
@@ -11,7 +11,7 @@ use bitcraps_protocol::consensus::{
 use bitcraps_protocol::craps::{Chips, Dice, Round, Rules};
 use bitcraps_protocol::event::{Fault, LinkId, Notice};
 use bitcraps_protocol::identity::Epoch;
-use bitcraps_protocol::light::{Follower, Found, LightAnswer, Subject};
+use bitcraps_protocol::light::{Follower, Found, LightAnswer, PushMessage, Subject, Subscription};
 use bitcraps_protocol::node::Node;
 use bitcraps_protocol::receipt::{Asked, Claim, Receipt, Trust};
 use bitcraps_protocol::rng::Rng;
@@ -19,7 +19,7 @@ use bitcraps_protocol::simulation::Packet;
 use bitcraps_protocol::wire::{List, Text};
 
 use super::fixture::recode;
-use super::neighbours::Rig;
+use super::neighbours::{Rig, Wire};
 use super::same;
 use super::script::{Script, inject, inject_mutants, start};
 use crate::plan::shuffle;
@@ -63,7 +63,10 @@ pub(super) fn test(rng: &mut Rng) -> Result<()> {
         rounds
             .push(test.roll(arrival).with_context(|| format!("a coin that arrives {arrival:?}"))?);
     }
-    test.receipts(rounds[1], rounds[2]).context("receipts")
+    test.receipts(rounds[1], rounds[2]).context("receipts")?;
+    // One more than fits in a push.
+    rounds.push(test.roll(Arrival::InBlock)?);
+    test.backlog(&rounds[rng.below(2) as usize..])
 }
 
 impl Test {
@@ -186,6 +189,29 @@ impl Test {
         self.rig.unicast(self.links[2], &packets[1])?;
         same("dice from too few shares", self.dice(), vec![])?;
         self.rig.unicast(self.links[3], &packets[2])
+    }
+
+    /// A subscriber that is several rolls behind receives each of them once, in order.
+    fn backlog(&mut self, missed: &[Round]) -> Result<()> {
+        let link = self.rig.join(&mut self.rng)?;
+        let subscription = Subscription {
+            id: 1,
+            above: self.script.height(),
+            keys: List::new(Vec::new())?,
+            table: Some(TABLE),
+            from: missed.first().copied(),
+        };
+        self.rig.send(link, &Wire::Payload(PushMessage::Subscribe(subscription).encode()))?;
+        self.rig.wait_ms(500)?;
+        let mut pushed = Vec::new();
+        for wire in self.rig.received(link) {
+            if let Wire::Payload(bytes) = wire
+                && let Some(Ok(PushMessage::Push(push))) = PushMessage::decode(&bytes)
+            {
+                pushed.extend(push.receipts.iter().map(|it| it.claim.round));
+            }
+        }
+        same("the rolls pushed to a subscriber that is behind", &pushed[..], missed)
     }
 
     /// A receipt proves only its own roll: no part of another one fits.

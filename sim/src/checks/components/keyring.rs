@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, ensure};
-use bitcraps_protocol::block::ValidatorIndex;
+use bitcraps_protocol::block::{Height, ValidatorIndex};
 use bitcraps_protocol::identity::{Context, Domain, Epoch, PeerId, Signature};
 use bitcraps_protocol::keyring::{Endorsed, NetworkKey, NoRotation, StoredKeys};
 use bitcraps_protocol::rng::Rng;
@@ -72,6 +72,7 @@ pub(super) fn test(rng: &mut Rng) -> Result<()> {
     test.validator(&rotation, rng).context("a validator")?;
     test.grace(&rotation, rng).context("after a rotation")?;
     test.epochs(&rotation).context("after an epoch change")?;
+    test.abandoned(rng).context("an abandoned proposal")?;
     test.proposals(&rotation).context("proposals")
 }
 
@@ -191,6 +192,27 @@ impl Test {
         Ok(())
     }
 
+    /// A proposal that is completed late loses to a later one, in either order and after a restart.
+    fn abandoned(&self, rng: &mut Rng) -> Result<()> {
+        let mut proposer = self.keys(&self.validators[0], self.first.clone());
+        let everybody = &self.members() | &[self.outcast.peer()].into();
+        let old = unsigned(&proposer.propose_at(NOW, rng, &everybody, Height(5))?);
+        let height = Height(pick(rng, &[5, 6, 300]));
+        let new = unsigned(&proposer.propose_at(NOW, rng, &self.members(), height)?);
+        let mut outcast = self.keys(&self.outcast, self.first.clone());
+        outcast.receive(NOW, &self.endorsed(&old));
+        for [first, second] in [[&new, &old], [&old, &new]] {
+            let mut keys = self.keys(&self.member, self.first.clone());
+            keys.receive(NOW, &self.endorsed(first));
+            let mut keys = self.keys(&self.member, keys.stored());
+            keys.receive(NOW + GRACE, &self.endorsed(second));
+            let stored = keys.stored();
+            ensure!(stored.keys[0] != outcast.stored().keys[0], "it readmits an excluded member");
+            ensure!(stored.rotation == Some(self.endorsed(&new)), "the later one is not stored");
+        }
+        Ok(())
+    }
+
     /// A validator may make eight proposals, then one every ten seconds. Each replaces its last.
     fn proposals(&self, rotation: &Rotation) -> Result<()> {
         let (mut keys, mut expected) = (self.keys(&self.member, self.first.clone()), Vec::new());
@@ -219,12 +241,16 @@ impl Test {
 
     fn propose(&self, stored: StoredKeys, rng: &mut Rng) -> Result<Rotation> {
         let endorsed = self.keys(&self.validators[0], stored).propose(NOW, rng, &self.members())?;
-        Ok(recode::<(Rotation, Vec<Endorsement>)>(&endorsed).0)
+        Ok(unsigned(&endorsed))
     }
 
     fn endorsed(&self, rotation: &Rotation) -> Endorsed {
         rotation.with(&rotation.signed(&self.validators[..self.needed], 0))
     }
+}
+
+fn unsigned(endorsed: &Endorsed) -> Rotation {
+    recode::<(Rotation, Vec<Endorsement>)>(endorsed).0
 }
 
 const fn context(epoch: u64) -> Context {

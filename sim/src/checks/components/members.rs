@@ -32,11 +32,7 @@ struct Club {
 }
 
 pub(super) fn lists(rng: &mut Rng) -> Result<()> {
-    let (script, keys) = (Script::new(1, rng)?, StoredKeys::of(NetworkKey::first(rng)));
-    let mut rig = start(Setup { keys: keys.clone(), ..script.setup(0) }, &[])?;
-    rig.keys = Some(keys);
-    let names = vec!["host", "founder", "other", "rival"];
-    let mut club = Club { script, names, rig, rng: rng.fork("club") };
+    let mut club = Club::new(rng)?;
 
     // A first transfer of the whole balance makes an account a ticket.
     club.pay(&[
@@ -88,7 +84,71 @@ pub(super) fn lists(rng: &mut Rng) -> Result<()> {
     )
 }
 
+/// A list of a release before 0.3.0 has no height, and includes redeemed tickets.
+pub(super) fn earlier_lists(rng: &mut Rng) -> Result<()> {
+    let mut club = Club::new(rng)?;
+    club.pay(&[("host", "cheat", 10), ("host", "ticket", 50), ("ticket", "anna", 50)])?;
+    let key: NetworkKey = recode(&(1_u32, rng.bytes32()));
+    let listed = club.peers(&["host", "founder", "other", "ticket", "anna"]).into_iter().collect();
+    // Only the version and the members of a stored rotation are read.
+    let rotation = Some(club.keys_of("host")?.propose(Time::ZERO, rng, &listed)?);
+    club.rig.keys = Some(StoredKeys { rotation, ..StoredKeys::of(key) });
+    club.restart(Position(0), 1)?;
+
+    // Only a ticket shows that an account is newer than the list.
+    club.pay(&[("anna", "ticket2", 20), ("ticket2", "bob", 20), ("host", "undated", 5)])?;
+    club.pay(&[("cheat", "alias", 1)])?;
+    let command = Command::Rotate { without: Vec::new(), with: Vec::new() };
+    let refused = club.rig.call(|node, now| node.submit(now, command))?;
+    same("a rotation with an undated account", refused, Err(NoRotation::Unsound.into()))?;
+    club.rotate(&[], &["undated"], &["host", "founder", "other", "anna", "bob", "undated"])
+}
+
+/// A proposal that takes effect late excludes nobody whom a remaining member has brought in since.
+pub(super) fn latecomers(rng: &mut Rng) -> Result<()> {
+    let mut club = Club::new(rng)?;
+    club.pay(&[("host", "cheat", 10)])?;
+    let listed = club.peers(&["host", "founder", "other", "rival"]).into_iter().collect();
+    let height = club.rig.machine.header().height;
+    let rotation = club.keys_of("host")?.propose_at(Time::ZERO, rng, &listed, height)?;
+    club.pay(&[("founder", "anna", 10), ("cheat", "alias", 1), ("anna", "bob", 1)])?;
+    club.restart(Position(0), 2)?;
+    let cases = [("anna", true), ("bob", true), ("cheat", false), ("alias", false), ("spy", false)];
+    let rings = cases.map(|(name, _)| club.keys_of(name));
+    let link = club.rig.join(rng)?;
+    club.rig.unicast(link, &Packet::Rotation(rotation))?;
+    for ((name, expected), keys) in cases.into_iter().zip(rings) {
+        let mut keys = keys?;
+        let identity = club.identity(name);
+        let link = club.rig.connect(&identity)?;
+        for packet in club.rig.request(link, &Packet::AskRotation)? {
+            if let Packet::Rotation(rotation) = packet {
+                keys.receive(Time::ZERO, &rotation);
+            }
+        }
+        let has_key = keys.stored().keys.first() == club.rig.machine.network_key();
+        same(&format!("{name} has the key of an old proposal"), has_key, expected)?;
+    }
+    Ok(())
+}
+
 impl Club {
+    fn new(rng: &mut Rng) -> Result<Self> {
+        let script = Script::new(1, rng)?;
+        let keys = StoredKeys::of(NetworkKey::first(rng));
+        let mut rig = start(Setup { keys: keys.clone(), ..script.setup(0) }, &[])?;
+        rig.keys = Some(keys);
+        let names = vec!["host", "founder", "other", "rival"];
+        Ok(Self { script, names, rig, rng: rng.fork("club") })
+    }
+
+    /// A member's keyring with the validator's current keys.
+    fn keys_of(&mut self, name: &'static str) -> Result<MemberKeys> {
+        let stored = self.rig.keys.clone().context("no key is stored")?;
+        let (_, context) = self.rig.machine.validators();
+        Ok(MemberKeys::new(stored, self.identity(name).keypair, context, &self.peers(&["host"])))
+    }
+
     fn pay(&mut self, payments: &[(&'static str, &'static str, u64)]) -> Result<()> {
         for &(from, to, chips) in payments {
             let (from, to) = (self.identity(from), self.identity(to));

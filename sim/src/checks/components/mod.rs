@@ -50,12 +50,16 @@ const GROUPS: [&[Test]; 6] = [
         ("headers", headers::test),
         ("sessions", sessions::test),
         ("download", snapshots::download),
+        ("slow source", snapshots::slow_source),
+        ("interrupted snapshot", snapshots::interrupted),
     ],
     &[
         ("allowances", pacing::allowances),
         ("bans", bans::test),
         ("gossip", gossip::test),
         ("members", members::lists),
+        ("earlier lists", members::earlier_lists),
+        ("latecomers", members::latecomers),
         ("rotations", members::rotations),
     ],
     &[

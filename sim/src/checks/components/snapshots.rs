@@ -4,7 +4,7 @@
 use anyhow::{Context as _, Result, bail, ensure};
 use bitcraps_protocol::block::{Height, Milestone};
 use bitcraps_protocol::chain::{Chain, PartAnswer, PartId};
-use bitcraps_protocol::consensus::Decided;
+use bitcraps_protocol::consensus::{Decided, Message};
 use bitcraps_protocol::event::{
     Command, Event, Fault, Label, LinkId, Notice, Position, Record, Refusal,
 };
@@ -13,12 +13,12 @@ use bitcraps_protocol::journal::Entry;
 use bitcraps_protocol::node::{Node, Setup};
 use bitcraps_protocol::rng::Rng;
 use bitcraps_protocol::simulation::Packet;
-use bitcraps_protocol::wire::Hash;
+use bitcraps_protocol::wire::{Hash, List};
 
 use super::fixture::{Identity, decided, recode};
 use super::neighbours::Rig;
-use super::same;
-use super::script::{GREETING, Script, ends, forged_ends, offer, start};
+use super::script::{GREETING, Script, ends, forged_ends, in_epoch, offer, start};
+use super::{one_in, same};
 
 const OWN: usize = 2;
 const INTERVAL: u64 = 8;
@@ -160,6 +160,80 @@ impl Test {
         }
         Ok(())
     }
+}
+
+/// A source that answers just in time would take over two minutes. A fast neighbour that connects
+/// later must take over, whether it has the same snapshot or another.
+pub(super) fn slow_source(rng: &mut Rng) -> Result<()> {
+    let mut script = Script::new(1, rng)?;
+    script.advance(2 * INTERVAL)?;
+    let mut rig = start(setup(&script), &[])?;
+    let slow = rig.join(rng)?;
+    script.claim(&mut rig, slow)?;
+    rig.unicast(slow, &script.offer()?)?;
+    let state = script.state().clone();
+    let first = script.leader.tip;
+    script.advance(INTERVAL * rng.below(2))?;
+    let fast = rig.join(rng)?;
+    for _ in 0..5 {
+        for _ in 0..TIMEOUT_MS / 250 - 1 {
+            [slow, fast].into_iter().try_for_each(|link| script.claim(&mut rig, link))?;
+            rig.wait_ms(250)?;
+        }
+        for packet in rig.packets(slow) {
+            if let Packet::AskPart { block, part } = packet
+                && let Some(part) = state.part(part, usize::MAX).filter(|_| block == first)
+            {
+                rig.unicast(slow, &Packet::Part { block, answer: PartAnswer::Part(part) })?;
+            }
+        }
+        if rig.packets(fast).contains(&Packet::AskSnapshot) {
+            rig.unicast(fast, &script.offer()?)?;
+            script.serve(&mut rig, fast, Vec::new())?;
+        }
+    }
+    same(
+        "its height after 24 s beside a fast neighbour",
+        rig.machine.header().height,
+        script.height(),
+    )
+}
+
+/// A snapshot that is unfinished when the epoch ends is made again in the next one.
+pub(super) fn interrupted(rng: &mut Rng) -> Result<()> {
+    let mut script = Script::new(1, rng)?;
+    let mut rig = start(setup(&script), &[])?;
+    script.advance(INTERVAL)?;
+    let is_encoding = one_in(rng, 2);
+    if is_encoding {
+        rig.call(|node, _| node.enable_offloading())?;
+    } else {
+        // Only the closing block makes it final, which proves no snapshot.
+        script.blocks[INTERVAL as usize - 1].finalization = None;
+    }
+    script.leader.chain.want_upgrade();
+    script.advance(1)?;
+    let link = rig.join(rng)?;
+    rig.unicast(link, &GREETING)?;
+    let blocks = script.blocks.clone();
+    script.advance(1)?;
+    for response in [blocks, script.ends.clone()] {
+        script.claim(&mut rig, link)?;
+        rig.unicast(link, &Packet::Consensus(Message::Decided(List::new(response)?)))?;
+        rig.wait_ms(100)?;
+    }
+    let outcome = (rig.machine.validators().1.epoch, rig.machine.status().snapshot);
+    same("its epoch and snapshot after the end", outcome, (Epoch(1), None))?;
+    script.claim(&mut rig, link)?;
+    let next = Message::Decided(List::new(script.blocks[INTERVAL as usize..].to_vec())?);
+    rig.unicast(link, &in_epoch(Epoch(1), next))?;
+    rig.wait_ms(100)?;
+    if let Some(job) = rig.machine.poll_snapshot_job() {
+        rig.call(|node, now| node.finish_job(now, job.run(&mut Default::default())))?;
+    }
+    same("its snapshot in the next epoch", rig.machine.status().snapshot, Some(script.height()))?;
+    let setup = Setup { begins: checkpoint(&rig.journal)?, ..setup(&script) };
+    script.is_followed_by(&start(setup, &rig.journal)?.machine)
 }
 
 /// The node serves the newest state, and the ends that lead to it.
