@@ -201,7 +201,10 @@ impl Node {
 
     /// Whether a peer is entitled to the newest key, although its rotation does not list it.
     fn is_omitted(&self, peer: PeerId) -> bool {
-        self.privacy.keyring().newest().is_some_and(|newest| !newest.is_for(&peer))
+        // A node that is behind the list may know validators that have left and been excluded.
+        let listed_at = self.network_key().and_then(NetworkKey::listed_at);
+        listed_at.is_some_and(|height| height < self.chain.finalized().1.height)
+            && self.privacy.keyring().newest().is_some_and(|newest| !newest.is_for(&peer))
             && (self.privacy.is_latecomer(peer)
                 || self.current_and_next_validators().contains(&peer))
     }
