@@ -282,6 +282,27 @@ impl Keypair {
         signature
     }
 
+    /// Like [`sign`](Self::sign), with a chosen nonce. This reveals the secret key.
+    #[cfg(any(test, feature = "simulation"))]
+    pub(crate) fn sign_with_nonce(
+        &self,
+        domain: Domain,
+        context: &Context,
+        bytes: &[u8],
+        nonce: u64,
+    ) -> Signature {
+        use curve25519_dalek::{EdwardsPoint, Scalar};
+        use sha2::{Digest as _, Sha512};
+
+        let nonce = Scalar::from(nonce) + Scalar::ONE;
+        let point = EdwardsPoint::mul_base(&nonce).compress().0;
+        let signed = signed_bytes(domain, context, bytes);
+        let hash = Sha512::digest([&point[..], &self.peer.0, &signed].concat());
+        let proof =
+            nonce + Scalar::from_bytes_mod_order_wide(&hash.into()) * self.secret.to_scalar();
+        Signature(ed25519_dalek::Signature::from_components(point, proof.to_bytes()).to_bytes())
+    }
+
     /// The X25519 shared secret of this key and `other`; zeros if `other` is a low-order point.
     pub(crate) fn agree(&self, other: MontgomeryPoint) -> Zeroizing<[u8; 32]> {
         let scalar = Zeroizing::new(self.secret.to_scalar_bytes());

@@ -76,7 +76,12 @@ impl Chain {
 
     /// Whether this signature is known to be valid.
     pub(crate) fn is_verified(&self, signed: &SignedTransaction) -> bool {
-        self.vouches_for(signed) || self.memo.verified(signed).is_some()
+        self.vouches_for(signed) || self.is_memoised(signed)
+    }
+
+    /// Whether this signature was recently found valid.
+    pub(crate) fn is_memoised(&self, signed: &SignedTransaction) -> bool {
+        self.memo.verified(signed).is_some()
     }
 
     /// Requests a check, and keeps its verdict until [`release_check`](Self::release_check).

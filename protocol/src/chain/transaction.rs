@@ -303,6 +303,16 @@ impl SignedTransaction {
         self.bytes.len() + 64
     }
 
+    /// Returns a copy with another valid signature for each `number`. It reveals the secret key, so
+    /// use it only with simulated keys.
+    #[cfg(any(test, feature = "simulation"))]
+    #[must_use]
+    pub fn sign_again(&self, keypair: &Keypair, network: NetworkId, number: u64) -> Self {
+        let signature =
+            keypair.sign_with_nonce(Domain::Transaction, &context(network), &self.bytes, number);
+        Self { signature, ..self.clone() }
+    }
+
     /// Decodes the signed bytes without checking the signature.
     pub fn read(&self) -> Result<Transaction, Malformed> {
         if self.bytes.len() <= limits::TRANSACTION_BYTES {

@@ -177,12 +177,14 @@ impl Mesh {
         self.punish(now, link, peer, fault);
     }
 
-    /// Penalizes a link for a bad frame. Except for flooding, an on-path attacker could have
-    /// caused it, so the identity is not blamed.
+    /// Penalizes a link for a bad frame. Except for flooding a stream, an on-path attacker could
+    /// have caused it, so the identity is not blamed.
     pub(super) fn fail_frame(&mut self, now: Time, link: LinkId, fault: Fault) {
+        let is_stream = self.links.get(&link).is_some_and(|known| !known.has_datagrams());
         match fault {
-            Fault::Flooding => self.fail(now, link, fault),
-            Fault::Malformed
+            Fault::Flooding if is_stream => self.fail(now, link, fault),
+            Fault::Flooding
+            | Fault::Malformed
             | Fault::Handshake
             | Fault::WrongNetwork
             | Fault::TooLittleWork
@@ -206,8 +208,16 @@ impl Mesh {
         let Some(known) = self.links.get(&link) else { return };
         let peer = known.peer().map(|peer| peer.address.peer);
         let host = Host::of(&known.endpoint);
-        let is_shared = self.is_shared(now, link, &host);
-        let response = self.reputation.blame(now, culprit, &host, is_shared, fault);
+        // Any peer can name an endpoint, such as another service on an honest node's host.
+        let is_misdialled = peer.is_none() && known.direction == Direction::Outbound;
+        // A long stall can release paced frames all at once, and a ban could halt the chain.
+        let is_busy_validator = fault == Fault::Flooding && self.is_validator(link);
+        let response = if is_misdialled || is_busy_validator {
+            Response::Disconnected
+        } else {
+            let is_shared = self.is_shared(now, link, &host);
+            self.reputation.blame(now, culprit, &host, is_shared, fault)
+        };
         self.outputs.push_back(Output::Misbehaved { link, peer, fault, response });
         self.close(now, link, CloseReason::Fault(fault));
         let banned: Vec<LinkId> = match response {

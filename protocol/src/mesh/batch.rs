@@ -188,9 +188,7 @@ impl Mesh {
 
     /// Charges for the messages of a batch, and queues them for [`unpack`](Self::unpack).
     pub(super) fn on_batch(&mut self, now: Time, link: LinkId, packets: Vec<Bytes>) {
-        let per_frame = if self.is_validator(link) { VALIDATOR_DISCOUNT } else { 1 };
-        // The batch's own frame is already paid for.
-        let frames = packets.len().div_ceil(per_frame).saturating_sub(1);
+        let frames = extra_frames(packets.len(), self.is_validator(link));
         if !self.links.get_mut(&link).is_some_and(|known| known.spend_frames(now, frames)) {
             return self.fail(now, link, Fault::Flooding);
         }
@@ -204,4 +202,10 @@ impl Mesh {
         self.keep_time(self.now);
         true
     }
+}
+
+/// The frames that a batch is charged for in addition to its own.
+pub(super) const fn extra_frames(messages: usize, is_from_validator: bool) -> usize {
+    let per_frame = if is_from_validator { VALIDATOR_DISCOUNT } else { 1 };
+    messages.div_ceil(per_frame).saturating_sub(1)
 }

@@ -98,7 +98,7 @@ pub enum Input {
         /// The link.
         link: LinkId,
     },
-    /// Charge a link for work that its messages caused.
+    /// Charge a link for work that its peer alone caused. Exceeding the limit is a fault.
     Spent {
         /// The link.
         link: LinkId,

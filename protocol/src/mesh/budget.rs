@@ -1,6 +1,7 @@
 //! Rate limits: integer token buckets.
 
 use alloc::collections::BTreeMap;
+use core::time::Duration;
 
 use crate::time::Time;
 
@@ -13,7 +14,8 @@ pub struct Rate {
     pub per_second: u64,
 }
 
-/// A link's inbound rate limits. Exceeding one is a flooding fault.
+/// A link's inbound rate limits. Senders pace themselves to stay within the first three, so
+/// exceeding one of those is a flooding fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Allowance {
     /// Bytes of frames.
@@ -25,6 +27,7 @@ pub struct Allowance {
     /// Work that benefits only the neighbour, or no one: serving requests, and verifying messages
     /// that turn out to be useless. The unit is one signature check, about 50 µs. Votes and other
     /// messages that advance a view are exempt: they are limited per author and view.
+    /// Excess work is a fault only if the neighbour alone causes it. Otherwise it is skipped.
     pub work: Rate,
 }
 
@@ -173,6 +176,39 @@ impl Bucket {
     fn fill(&mut self, now: Time) {
         self.level = self.left(now);
         self.updated = now;
+    }
+}
+
+/// A rate limit that is charged after the fact, so it can be overdrawn.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Meter {
+    rate: Rate,
+    /// The tokens that were not refilled by `updated`, in millionths.
+    used: u64,
+    updated: Time,
+}
+
+impl Meter {
+    pub(super) const fn new(rate: Rate) -> Self {
+        Self { rate, used: 0, updated: Time::ZERO }
+    }
+
+    /// Charges `amount`. If the limit is now exceeded, returns until when.
+    pub(super) fn charge(&mut self, now: Time, amount: u64) -> Option<Time> {
+        self.used = self.used_at(now).saturating_add(amount.saturating_mul(MICROS));
+        self.updated = now;
+        let excess = self.used.saturating_sub(self.rate.burst.saturating_mul(MICROS));
+        let refill = || Duration::from_micros(excess.div_ceil(self.rate.per_second.max(1)));
+        (excess > 0).then(|| now + refill())
+    }
+
+    pub(super) const fn is_exceeded(&self, now: Time) -> bool {
+        self.used_at(now) > self.rate.burst.saturating_mul(MICROS)
+    }
+
+    const fn used_at(&self, now: Time) -> u64 {
+        let elapsed = now.as_micros().saturating_sub(self.updated.as_micros());
+        self.used.saturating_sub(elapsed.saturating_mul(self.rate.per_second))
     }
 }
 

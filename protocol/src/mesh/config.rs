@@ -51,7 +51,8 @@ pub struct Config {
     /// control lane closes the link. The default of 1 MiB fits nearly three maximum-size messages.
     pub lane_bytes: usize,
     /// Inbound rate limits per link. The defaults are far above a full network's traffic on one
-    /// link, and far below what one CPU core can decrypt.
+    /// link, and far below what one CPU core can decrypt. Outbound traffic is paced to the same
+    /// limits, so no node should have lower ones than its peers.
     pub allowance: Allowance,
     /// The size of each of the two generations of the gossip deduplication cache, in messages. The
     /// default of 16,384 covers a few seconds at the highest rate that `allowance` admits.
@@ -66,9 +67,9 @@ pub struct Config {
     pub kept_bytes: usize,
     /// The rate limit on bytes that one link may request from that cache.
     pub pulled: Rate,
-    /// The rate limit on duplicates from one link, beyond four per new message. The default burst
-    /// of 4,000 covers all that may be queued on a slow link when it is pruned; 20 per second is a
-    /// thirtieth of a radio's capacity. It does not apply to links with a relay at either end.
+    /// The rate limit on relayed duplicates from one link, beyond four per new message. Above it,
+    /// the link is pruned even if it was just grafted. Duplicates are never a fault, because anyone
+    /// can cause them by sending a message to both ends.
     pub repeated: Rate,
     /// The rate limit on inbound links per address. The default burst of 600 lets that many nodes
     /// behind one router or on one machine reconnect at once; 20 handshakes per second cost 1 % of

@@ -3,7 +3,7 @@
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
-use super::broadcast::{Hops, MessageId, Tree};
+use super::broadcast::{Hops, ID_BYTES, MessageId, Tree};
 use super::membership::MembershipMessage;
 use super::{Attempt, PAYLOAD_BYTES};
 use crate::identity::PeerId;
@@ -108,6 +108,20 @@ impl Packet {
     /// Whether an encoded packet is a message or a `Batch`, which its receiver must answer.
     pub(super) const fn needs_answer(bytes: &[u8]) -> bool {
         Self::is_message(bytes) || matches!(bytes, [8, ..])
+    }
+
+    /// The number of entries in an encoded `Neighbours`, `Announce` or `Graft`; otherwise 0.
+    pub(super) const fn digest_count(bytes: &[u8]) -> usize {
+        match bytes {
+            [1, ..] => bytes.len() / Shorthand::BYTES,
+            [4 | 5, ..] => bytes.len() / ID_BYTES,
+            _ => 0,
+        }
+    }
+
+    /// The number of messages in an encoded `Batch`; otherwise 0.
+    pub(super) const fn batched_count(bytes: &[u8]) -> usize {
+        if let [8, count, ..] = bytes { *count as usize } else { 0 }
     }
 
     pub(super) fn encode(&self) -> Bytes {

@@ -61,7 +61,7 @@ impl Mesh {
 
     /// Whether this node is a relay, or a member whose peer claims to be one. An open network has
     /// no sealed messages to relay, so the claim has no effect there.
-    pub(super) fn is_relay_link(&self, link: LinkId) -> bool {
+    fn is_relay_link(&self, link: LinkId) -> bool {
         let is_relay = |own| own == CircuitRole::Relay || self.has_role(link, CircuitRole::Relay);
         self.circuit_role.is_some_and(is_relay)
     }

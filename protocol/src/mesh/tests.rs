@@ -277,7 +277,7 @@ fn a_flooding_link_is_closed() {
     let (near, (_, link)) = world.join(0, 1);
     world.forget();
     for number in 0..20u8 {
-        world.tell(near, Lane::Votes, Bytes::from(vec![number]));
+        world.inject(near, Packet::Payload(Bytes::from(vec![number])).encode());
         world.settle();
     }
     let outputs = world.forget_of(1);

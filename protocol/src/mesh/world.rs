@@ -311,6 +311,9 @@ impl World {
 
     /// Sends one of these packets, or these bytes, to a neighbour, which no mesh would.
     pub(crate) fn inject(&mut self, (node, link): End, packet: Bytes) {
+        if let Some(known) = self.meshes[node].links.get_mut(&link) {
+            known.pacer = super::pacing::Pacer::unlimited();
+        }
         self.meshes[node].push(self.now, link, Lane::Control, packet.into());
         self.obey(node);
     }

@@ -23,7 +23,7 @@ use super::common::status::{DiceStatus, RelayStatus, Status};
 use crate::event::{Action, Endpoint, Event, Fault, LinkId, Notice};
 use crate::identity::{Address, Keypair, NetworkId, PeerId, ProofOfWork};
 use crate::mesh::direct::{self, DirectMessages};
-use crate::mesh::{self, Attempt, Buckets, CircuitRole, Lane, Mesh, Rate};
+use crate::mesh::{self, Attempt, Buckets, CircuitRole, Lane, Mesh, Rate, Work};
 use crate::rng::Rng;
 use crate::session::LocalIdentity;
 use crate::time::Time;
@@ -238,6 +238,11 @@ impl Relay {
                 let input = mesh::Input::Broadcast { lane, author, serial, attempt, message, from };
                 self.mesh.handle(self.now, input);
             }
+            (Ok(Packet::Letter(_)), None)
+                if self.mesh.is_throttled(self.now, link, Work::Players) =>
+            {
+                self.refused += 1
+            }
             (Ok(Packet::Letter(parcel)), None) => {
                 self.direct.handle(self.now, direct::Input::Received { link, parcel });
             }
@@ -246,11 +251,8 @@ impl Relay {
                 self.introduce(link);
             }
             // Members send requests until they know that this is a relay.
-            (Ok(Packet::Sealed { .. }), None) => self.charge(link, 1),
-            (Ok(_), _) => {
-                self.in_the_clear += 1;
-                self.charge(link, 1);
-            }
+            (Ok(Packet::Sealed { .. }), None) => {}
+            (Ok(_), _) => self.in_the_clear += 1,
             (Err(malformed), _) => self.penalise(link, malformed.into()),
         }
     }
@@ -269,14 +271,14 @@ impl Relay {
             let input = mesh::Input::Unicast { link, lane: Lane::Control, message };
             self.mesh.handle(self.now, input);
         }
-        self.charge(link, INTRODUCTION_COST);
+        self.mesh.handle(self.now, mesh::Input::Spent { link, work: INTRODUCTION_COST });
     }
 
     /// Forwards a sealed circuit message to its recipient, if that is still connected.
     fn forward(&mut self, link: LinkId, to: PeerId, message: Bytes) {
         let Ok(Packet::Sealed { lane, .. }) = Packet::decode(&message) else {
             self.in_the_clear += 1;
-            return self.charge(link, 1);
+            return;
         };
         let is_target = |link: &LinkId| {
             self.mesh.peer(*link) == Some(to)
@@ -303,16 +305,14 @@ impl Relay {
                 self.mesh.handle(self.now, mesh::Input::Unicast { link, lane, message });
             }
             direct::Output::Blame { link, fault } => self.penalise(link, fault),
-            direct::Output::Spend { link, work } => self.charge(link, work),
+            direct::Output::Spend { link, work } => {
+                self.mesh.charge(self.now, link, Work::Players, work)
+            }
             // A relay has no player: it sends no messages of its own, and ignores those to it.
             direct::Output::Deliver { .. }
             | direct::Output::Arrived { .. }
             | direct::Output::Lost { .. } => {}
         }
-    }
-
-    fn charge(&mut self, link: LinkId, work: u64) {
-        self.mesh.handle(self.now, mesh::Input::Spent { link, work });
     }
 
     fn penalise(&mut self, link: LinkId, fault: Fault) {

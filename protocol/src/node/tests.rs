@@ -47,6 +47,7 @@ mod snapshots;
 mod subscriptions;
 mod tables;
 mod talk;
+mod third_parties;
 mod upgrades;
 
 const BITS: u8 = 4;

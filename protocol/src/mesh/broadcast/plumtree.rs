@@ -117,8 +117,6 @@ pub(in crate::mesh) enum Output {
     Prune { link: LinkId, tree: Tree },
     /// Drop a queued message, because the peer has it.
     Withdraw { link: LinkId, id: MessageId },
-    /// A peer delivers too many duplicates.
-    Flooded { link: LinkId },
 }
 
 /// The state of all trees.
@@ -364,7 +362,6 @@ impl Plumtree {
             }
             Novelty::TooSoon => {
                 self.missing.arrived(now, link, id);
-                self.repeats(now, link);
             }
             Novelty::Known => {
                 self.tally.repeated += 1;
@@ -372,7 +369,6 @@ impl Plumtree {
                 if hops != Hops(0) {
                     self.prune(now, link, tree);
                 }
-                self.repeats(now, link);
             }
         }
     }
@@ -385,19 +381,11 @@ impl Plumtree {
         true
     }
 
-    /// Counts a duplicate. Some are normal, before a link is pruned or after a request to several
-    /// peers. A peer that sends little else is replaying messages.
-    fn repeats(&mut self, now: Time, link: LinkId) {
-        let Some(edge) = self.edges.get_mut(&link) else { return };
-        if !edge.repeats.take(now, 1) {
-            self.outputs.push_back(Output::Flooded { link });
-        }
-    }
-
-    /// Prunes the link that delivered a duplicate from the tree.
+    /// Prunes the link that delivered a duplicate from the tree. A graft does not protect a link
+    /// that delivers little else.
     fn prune(&mut self, now: Time, link: LinkId, tree: Tree) {
         let Some(edge) = self.edges.get_mut(&link) else { return };
-        if now >= edge.holds_until[tree.index()] {
+        if now >= edge.holds_until[tree.index()] || !edge.repeats.take(now, 1) {
             edge.lazy.insert(tree);
             self.outputs.push_back(Output::Prune { link, tree });
         }

@@ -184,7 +184,7 @@ fn replayed_messages_are_delivered_once_and_their_attempts_ever_more_rarely() {
         delivered += siege.world.read(VICTIM).len();
     });
     assert!(delivered <= 8, "{delivered}");
-    assert!(siege.bans() > 0, "whoever does nothing else is kept out");
+    assert_eq!(siege.bans(), 0, "an honest peer relays attempts that others forge");
 }
 
 #[test]

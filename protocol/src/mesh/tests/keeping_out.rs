@@ -223,3 +223,51 @@ fn places_that_a_driver_invents_are_taken_at_a_measured_pace() {
     }
     assert!((10..=100).contains(&dialled), "{dialled} dials");
 }
+
+#[test]
+fn a_dialled_endpoint_that_is_no_node_does_not_ban_its_host() {
+    let mut door = Door::new(Config::default());
+    for port in 100..120 {
+        let link = LinkId(port);
+        let up = Input::LinkUp {
+            link,
+            kind: LinkKind::Stream,
+            mtu: MTU,
+            direction: Direction::Outbound,
+            endpoint: at("10.0.0.1", port),
+        };
+        door.mesh.handle(door.now, up);
+        door.mesh.handle(door.now, Input::Received { link, frame: Bytes::from_static(b"SSH-2.0") });
+        assert_eq!(door.closed(), [CloseReason::Fault(Fault::Malformed)]);
+    }
+    assert_eq!(door.knock("10.0.0.1").1, []);
+}
+
+#[test]
+fn a_validator_is_banned_for_forgery_but_not_for_flooding() {
+    for (fault, bans) in [(Fault::Flooding, 0), (Fault::BadSignature, 1)] {
+        let mut world = World::in_the_clear(2);
+        world.input(1, Input::Validators { peers: [peer(0)].into() });
+        for _ in 0..2 {
+            let (_, (_, link)) = world.join(0, 1);
+            world.input(1, Input::Penalise { link, fault });
+            world.settle();
+        }
+        assert_eq!(world.meshes[1].bans().count(), bans);
+    }
+}
+
+#[test]
+fn replayed_datagrams_are_not_blamed_on_the_identity() {
+    let mut world = World::in_the_clear(2);
+    let (near, (_, link)) = world.connect(0, 1, LinkKind::Datagram, MTU);
+    world.pass(Duration::from_secs(1));
+    let (_, frame) = world.frames.iter().rfind(|(end, _)| *end == near).unwrap().clone();
+    let mesh = &mut world.meshes[1];
+    assert!(mesh.is_linked(peer(0)));
+    for _ in 0..=Config::default().allowance.frames.burst {
+        mesh.handle(world.now, Input::Received { link, frame: frame.clone() });
+    }
+    assert!(!mesh.is_linked(peer(0)));
+    assert_eq!(mesh.reputation.points(world.now, peer(0)), 0);
+}

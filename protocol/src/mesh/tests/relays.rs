@@ -1,4 +1,4 @@
-//! Links with a relay at either end stay up, whatever third parties send through them.
+//! Links stay up, with or without a relay at either end, whatever third parties send through them.
 
 use alloc::vec::Vec;
 use alloc::{format, vec};
@@ -75,8 +75,8 @@ fn a_relay_between_linked_members_is_not_blamed_for_repeating_their_gossip() {
 }
 
 #[test]
-fn duplicates_that_a_third_party_causes_do_not_close_a_relay_link() {
-    for role in [Some(Member), Some(Relay)] {
+fn duplicates_that_a_third_party_causes_do_not_close_a_link() {
+    for role in [None, Some(Member), Some(Relay)] {
         let mut world = world_of(&[role, Some(Relay), None]);
         world.join(0, 1);
         let hostile = [0, 1].map(|node| world.join(2, node).0);
@@ -94,8 +94,11 @@ fn duplicates_that_a_third_party_causes_do_not_close_a_relay_link() {
 
 #[test]
 fn gossip_from_many_links_does_not_exceed_the_allowance_of_one() {
-    for (case, count, bytes) in [("frames", 300, 40), ("bytes", 30, 60_000), ("digests", 300, 40)] {
-        let mut world = world_of(&[Some(Member), Some(Relay), None, None, None]);
+    let cases = [("frames", 300, 40), ("bytes", 30, 60_000), ("digests", 300, 40)];
+    for ((case, count, bytes), role) in
+        cases.into_iter().flat_map(|it| [(it, Some(Relay)), (it, None)])
+    {
+        let mut world = world_of(&[Some(Member), role, None, None, None]);
         let (member, _) = world.join(0, 1);
         let hostile = [2, 3, 4].map(|node| world.join(node, 1).0);
         if case == "digests" {
@@ -159,11 +162,30 @@ fn a_peer_that_poses_as_a_relay_is_still_held_to_the_allowance() {
 }
 
 #[test]
-fn posing_as_a_relay_does_not_excuse_duplicates_in_an_open_network() {
-    let mut world = world_of(&[None, Some(Relay)]);
+fn a_paced_link_loses_nothing_and_sends_votes_first() {
+    let mut world = world_of(&[None, None]);
     let (end, _) = world.join(1, 0);
     world.pass(SECOND);
-    (0..300).for_each(|_| world.inject(end, gossip(0, words(DISTANT, "again"))));
-    world.settle();
-    assert!(!world.meshes[0].is_linked(peer(1)));
+    (0..1_000).for_each(|_| world.tell(end, Lane::Transactions, Bytes::from_static(b"bet")));
+    world.say(1, 0, "vote");
+    world.pass(6 * SECOND);
+    let received = world.read(0);
+    assert_eq!(received.len(), 1_001);
+    assert!(received[..110].contains(&words(1, "vote")));
+}
+
+#[test]
+fn duplicates_end_the_protection_of_a_graft() {
+    let mut world = world_of(&[None, None]);
+    let (end, _) = world.join(1, 0);
+    let body = words(DISTANT, "again");
+    world.input(1, Input::Remind { lane: Lane::Votes, author: None, message: body.clone() });
+    world.pass(3 * SECOND);
+    let copy = Packet::Gossip { attempt: Attempt(0), hops: Hops(1), tree: Tree::of(None), body };
+    for (copies, prunes) in [(50, 0), (1, 1)] {
+        world.forget();
+        (0..copies).for_each(|_| world.inject(end, copy.encode()));
+        world.settle();
+        assert_eq!(world.frames.iter().filter(|((node, _), _)| *node == 0).count(), prunes);
+    }
 }

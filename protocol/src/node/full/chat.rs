@@ -8,7 +8,7 @@ use crate::chat::{Line, Room, SignedLine, Verdict, Words};
 use crate::craps::Player;
 use crate::event::{CommandId, Fault, LinkId, Notice, Refusal};
 use crate::identity::PeerId;
-use crate::mesh::Attempt;
+use crate::mesh::{Attempt, Work};
 use crate::node::common::chat::{Output, silenced};
 use crate::node::common::packet::Packet;
 
@@ -55,12 +55,12 @@ impl Node {
     pub(super) fn on_chat(&mut self, link: LinkId, line: &SignedLine) {
         let author = line.author().peer;
         if author == self.signer.peer() {
-            return self.charge(link, 1);
+            return self.charge_for(Work::Players, link, 1);
         }
         if !self.may_post(line.table(), author) || self.is_silenced(line.table(), author) {
             // This node may be behind.
             self.allow_redelivery();
-            return self.charge(link, 1);
+            return self.charge_for(Work::Players, link, 1);
         }
         match self.messenger.receive(self.now, self.wall_clock(), link, line) {
             Verdict::News(received) => {
@@ -73,7 +73,7 @@ impl Node {
                     self.relay();
                 }
             }
-            Verdict::Idle => self.charge(link, 1),
+            Verdict::Idle => self.charge_for(Work::Players, link, 1),
             Verdict::Forged => self.penalise(link, Fault::BadSignature),
         }
     }
@@ -97,7 +97,7 @@ impl Node {
             Output::Send(link, parcel) => self.unicast(link, &Packet::Letter(parcel)),
             Output::Notify(notice) => self.notify(notice),
             Output::Penalise(link, fault) => self.penalise(link, fault),
-            Output::Charge(link, work) => self.charge(link, work),
+            Output::Charge(link, work) => self.charge_for(Work::Players, link, work),
         }
     }
 }

@@ -16,10 +16,10 @@ use crate::event::{Fault, LinkId, Notice};
 use crate::identity::{Epoch, PeerId};
 use crate::keyring::KeyId;
 use crate::light::PushMessage;
-use crate::mesh::{self, Attempt, Lane, Serial, direct};
+use crate::mesh::{self, Attempt, Lane, Serial, Work, direct};
 use crate::node::common::compact::{expand, shorten};
 use crate::node::common::mesh_io::{Delivery, FromMesh, FromPeer, suspicion};
-use crate::node::common::packet::{Author, Packet};
+use crate::node::common::packet::{Author, Packet, Traits};
 #[cfg(feature = "simulation")]
 use crate::node::simulated::To;
 
@@ -114,7 +114,7 @@ impl Node {
         match PushMessage::decode(&message) {
             Some(Ok(_)) if gossip.is_some() => return self.penalise(link, Fault::Unsolicited),
             // An excluded member could otherwise subscribe during the old key's grace period.
-            Some(Ok(_)) if key != self.privacy.key_id() => return self.charge(link, 1),
+            Some(Ok(_)) if key != self.privacy.key_id() => return,
             Some(Ok(message)) => return self.on_push_message(link, message),
             Some(Err(malformed)) => return self.penalise(link, malformed.into()),
             None => {}
@@ -139,10 +139,21 @@ impl Node {
             key,
         });
         if self.privacy.is_excused(link) && self.privacy.is_over_budget(self.now, link) {
+            #[cfg(feature = "simulation")]
+            self.hooks.coverage.count("relay's gossip throttled");
             return self.allow_redelivery();
         }
-        if traits.work > 0 {
-            self.charge(link, traits.work);
+        if matches!(packet, Packet::AskGenesis) {
+            self.charge_strictly(link, traits.work);
+        } else if let Some(kind) = work_of(&packet, &traits) {
+            if self.mesh.is_throttled(self.now, link, kind) {
+                #[cfg(feature = "simulation")]
+                self.hooks.coverage.count("link throttled");
+                return self.allow_redelivery();
+            }
+            if traits.work > 0 {
+                self.charge_for(kind, link, traits.work);
+            }
         }
         #[cfg(feature = "simulation")]
         self.overhear(&packet);
@@ -228,11 +239,24 @@ impl Node {
         }
     }
 
-    /// Charges a link for work that does not benefit this node.
+    /// Charges a link for serving its request.
     pub(super) fn charge(&mut self, link: LinkId, work: u64) {
+        self.charge_for(Work::Requests, link, work);
+    }
+
+    /// Charges a link for work that does not benefit this node. An excess throttles the link.
+    pub(super) fn charge_for(&mut self, kind: Work, link: LinkId, work: u64) {
         if self.privacy.is_excused(link) {
             self.privacy.charge_forwarded(self.now, link, work);
         } else if !self.circuits.charge(self.now, link, work) {
+            self.mesh.charge(self.now, link, kind, work);
+        }
+    }
+
+    /// Charges a link for a unicast message that no third party can make its peer repeat often. An
+    /// excess is a fault.
+    pub(super) fn charge_strictly(&mut self, link: LinkId, work: u64) {
+        if !self.circuits.charge(self.now, link, work) {
             self.mesh.handle(self.now, mesh::Input::Spent { link, work });
         }
     }
@@ -257,5 +281,17 @@ impl Node {
         } else {
             self.penalise(link, fault);
         }
+    }
+}
+
+/// The budget that must have room for a packet to be handled. Votes, blocks and shares need none.
+const fn work_of(packet: &Packet, traits: &Traits) -> Option<Work> {
+    match packet {
+        Packet::Transaction(_) | Packet::Chat(_) | Packet::Letter(_) => Some(Work::Players),
+        Packet::KeyGeneration(_) | Packet::Rotation(_) => Some(Work::Validators),
+        Packet::Ends(_) => Some(Work::Requests),
+        _ if traits.work == 0 => None,
+        _ if traits.is_gossip => Some(Work::Validators),
+        _ => Some(Work::Requests),
     }
 }

@@ -18,7 +18,7 @@ use crate::light::{
     Found, Judged, Lie, LightAnswer, Proven, Push, PushMessage, SUBSCRIBED_KEYS, Subject,
     Subscription, is_page_endpoint,
 };
-use crate::mesh::{self, Lane};
+use crate::mesh::{self, Lane, Work};
 use crate::node::common::packet::PUSH_PROBE;
 use crate::receipt::Receipt;
 use crate::time::Time;
@@ -224,10 +224,14 @@ impl LightNode {
             PushMessage::Push(push) if Some(push.sequence) != feed.sequence => {
                 feed.suspend(now + RETRY_DELAY);
             }
+            // Other players decide how often the subscribed entries change.
+            PushMessage::Push(_) if self.mesh.is_throttled(now, link, Work::Requests) => {
+                feed.suspend(now + RETRY_DELAY);
+            }
             PushMessage::Push(push) => {
                 let quorum = self.follower.validators().quorum();
                 let work = (quorum * (1 + RECEIPT_COST * push.receipts.len())) as u64;
-                self.mesh.handle(now, mesh::Input::Spent { link, work });
+                self.mesh.charge(now, link, Work::Requests, work);
                 let before = self.follower.height();
                 let result = self.on_push(link, *push);
                 if self.follower.lacks_end() {

@@ -92,7 +92,6 @@ fn a_forged_transfer_is_reported_as_suspicious() {
     };
     let network = world.genesis.network();
     let honest = transaction.sign(&world.hosts[2].keypair, network).signed().clone();
-    assert_eq!(deliver_packet(&mut world, 1, 0, GOSSIP, &Packet::Transaction(honest.clone())), []);
     let mut bytes = crate::wire::encode(&honest);
     *bytes.last_mut().unwrap() ^= 1;
     let forged = crate::wire::decode(&bytes, bytes.len()).unwrap();
@@ -107,6 +106,7 @@ fn a_forged_transfer_is_reported_as_suspicious() {
             Notice::Suspicious { suspicion, peer, severity, response },
         ]
     );
+    assert_eq!(deliver_packet(&mut world, 2, 0, GOSSIP, &Packet::Transaction(honest)), []);
 }
 
 #[test]

@@ -3,7 +3,6 @@
 use super::*;
 use crate::chain::tests::{crowd, crowded_peer};
 use crate::chain::{PartId, StateKey};
-use crate::event::Fault;
 use crate::journal::Entry;
 use crate::light::Subject;
 use crate::node::common::packet::Packet;
@@ -83,7 +82,7 @@ fn a_node_starts_from_a_bucket_that_a_release_stored_in_one_record() {
 }
 
 #[test]
-fn requests_for_a_crowded_bucket_in_bulk_are_flooding() {
+fn requests_for_a_crowded_bucket_in_bulk_are_throttled() {
     let mut world = crowded_world(12_000);
     world.start(1);
     world.assert_equal_states();
@@ -93,7 +92,6 @@ fn requests_for_a_crowded_bucket_in_bulk_are_flooding() {
     world.start(1);
     world.run_until(Duration::from_secs(1), |_| false);
     let question = crate::light::Question { above: Height(0), subject: Subject::Entry(key(0)) };
-    world.closes = Some((0, CloseReason::Fault(Fault::Flooding)));
     let link = world.hosts[1].links[&0];
     let node = world.hosts[1].node.as_mut().unwrap();
     (0..600).for_each(|_| node.unicast(link, &Packet::AskLight(question)));
@@ -106,5 +104,8 @@ fn requests_for_a_crowded_bucket_in_bulk_are_flooding() {
             mesh.handle(world.now, crate::mesh::Input::Sent { link });
         }
     }
-    assert_eq!(world.closes, None);
+    let back = world.hosts[0].links[&1];
+    let is_throttled = |at| world.node(0).mesh.is_throttled(at, back, crate::mesh::Work::Requests);
+    assert!(is_throttled(world.now));
+    assert!(!is_throttled(world.now + Duration::from_millis(50)), "the rest were not served");
 }

@@ -313,20 +313,21 @@ fn a_leader_that_builds_an_invalid_block_reports_it_and_recovers() {
 }
 
 #[test]
-fn deals_for_future_versions_are_dropped_and_close_the_link() {
+fn deals_for_future_versions_are_dropped_and_throttle_the_link() {
     let mut world = World::stopped(4, 0, |_, _| true, true);
-    world.config.mesh.allowance.work = Rate { burst: 100, per_second: 100 };
+    world.config.mesh.allowance.work = Rate { burst: 100, per_second: 1 };
     (0..4).for_each(|index| world.start(index));
     upgrade(&mut world);
-    world.any_may_close = true;
     let generation = world.node(0).state().generation().unwrap().clone();
     for version in 2..50 {
         let packet = Packet::KeyGeneration(deal(&world, &generation, version));
         send_from(&mut world, 3, &packet);
     }
-    world.run_until(SECOND, |_| false);
+    let link = world.hosts[0].links[&3];
+    let is_throttled =
+        |it: &World| it.node(0).mesh.is_throttled(it.now, link, crate::mesh::Work::Validators);
+    assert!(world.run_until(SECOND, is_throttled));
     assert_eq!(world.node(0).chain.records_of(Epoch(1), ValidatorIndex(3)).count(), 0);
-    assert_eq!(world.hosts[0].links.keys().collect::<Vec<_>>(), [&1, &2]);
 }
 
 #[test]

@@ -72,6 +72,21 @@ fn world() -> World {
 }
 
 #[test]
+fn a_re_signed_transaction_is_checked_once() {
+    let mut world = world();
+    let key = world.hosts[1].keypair.clone();
+    let unfunded = world.sign(&key, 1, pay(&world, u64::MAX));
+    let network = world.genesis.network();
+    let copies: Vec<_> = (0..20).map(|it| unfunded.sign_again(&key, network, it)).collect();
+    // While the first copy is parked, and once it is pending.
+    for (copies, checks) in copies.chunks(10).zip([1, 0]) {
+        world.gossip(copies);
+        assert_eq!(world.finish_all(), checks);
+    }
+    assert_eq!(copies.iter().filter(|it| world.node(0).chain.is_verified(it)).count(), 1);
+}
+
+#[test]
 fn gossip_waits_for_its_checks_and_keeps_its_order() {
     let mut world = world();
     world.gossip(&world.transfers(1, 40));

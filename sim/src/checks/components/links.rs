@@ -178,7 +178,7 @@ fn timeouts(rng: &mut Rng) -> Result<()> {
 fn rate_limits(rng: &mut Rng) -> Result<()> {
     type Spend = fn(&mut Rig<Mesh>, LinkId) -> Result<()>;
     type Budget = (&'static str, fn(&mut Config) -> &mut Rate, u64, Spend);
-    let budgets: [Budget; 6] = [
+    let budgets: [Budget; 5] = [
         ("frames", |it| &mut it.allowance.frames, 1, |rig, link| rig.send(link, &Wire::Ping)),
         // A frame has 26 bytes besides its packet.
         ("bytes", |it| &mut it.allowance.bytes, 27, |rig, link| rig.send(link, &Wire::Ping)),
@@ -200,18 +200,11 @@ fn rate_limits(rng: &mut Rng) -> Result<()> {
             3,
             |rig, link| rig.input(Input::Spent { link, work: 3 }),
         ),
-        (
-            "duplicates",
-            |it| &mut it.repeated,
-            1,
-            |rig, link| rig.send(link, &Wire::gossip(Bytes::from_static(b"known"))),
-        ),
     ];
     for (name, rate, cost, spend) in budgets {
         let (mut config, burst, refill) = (Config::default(), 12 + rng.below(8), 3 + rng.below(8));
         *rate(&mut config) = Rate { burst: burst * cost, per_second: refill * cost };
         let (mut rig, link) = linked(config, rng)?;
-        rig.send(link, &Wire::gossip(Bytes::from_static(b"known")))?;
         for (pause_ms, allowed) in [(10_000, burst), (1_000, refill)] {
             rig.wait_ms(pause_ms)?;
             (0..allowed).try_for_each(|_| spend(&mut rig, link)).context(name)?;

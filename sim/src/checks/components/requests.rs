@@ -39,12 +39,14 @@ pub(super) fn test(rng: &mut Rng) -> Result<()> {
     routing(&script, &mut rig, rng).context("routing")?;
     let receipt = Subject::Receipt { table: TableId(1), round: Round(1), player: None };
     let receipt = Packet::AskLight(Question { above: Height(0), subject: receipt });
-    for (request, cost) in [(Packet::AskGenesis, 500), (receipt, 1_000)] {
-        let link = rig.join(rng)?;
-        (0..WORK / cost).try_for_each(|_| rig.unicast(link, &request))?;
-        rig.unicast(link, &request)?;
-        rig.blames(link, Fault::Flooding, "too many expensive requests")?;
-    }
+    let link = rig.join(rng)?;
+    (0..=WORK / 500).try_for_each(|_| rig.unicast(link, &Packet::AskGenesis))?;
+    rig.blames(link, Fault::Flooding, "too many requests for the genesis")?;
+    // Other players decide how many receipts an honest light node needs.
+    let link = rig.join(rng)?;
+    (0..WORK / 1_000 + 10).try_for_each(|_| rig.unicast(link, &receipt))?;
+    let served = rig.packets(link).iter().filter(|it| matches!(it, Packet::Light(_))).count();
+    same("served receipts", (served, rig.closed(link)), (WORK / 1_000 + 1, None))?;
     proofs(&mut script, &mut rig, rng).context("proofs for light nodes")
 }
 

@@ -15,7 +15,7 @@ use crate::consensus::{self, Message, Proposal, Statement, Vote, Voters};
 use crate::event::{Fault, LinkId};
 use crate::hooks::Flaw;
 use crate::identity::Epoch;
-use crate::mesh::Attempt;
+use crate::mesh::{Attempt, Work};
 use crate::node::common::packet::{Agreement, Packet};
 use crate::time::Time;
 use beacons::Beacons;
@@ -268,7 +268,7 @@ impl Node {
         #[cfg(feature = "simulation")]
         crate::node::simulated::count_record(&outcome, &self.hooks.coverage);
         if !matches!(outcome, Ok(()) | Err(RecordRefusal::Known)) {
-            self.charge(link, cost);
+            self.charge_for(Work::Validators, link, cost);
         }
         match outcome {
             Ok(()) | Err(RecordRefusal::Known) => self.relay(),

@@ -14,8 +14,9 @@ mod steps;
 
 use super::Node;
 use super::receive::Gossip;
-use crate::chain::{CheckId, SignedTransaction};
+use crate::chain::{CheckId, SignedTransaction, TransactionId};
 use crate::event::LinkId;
+use crate::mesh::Work;
 use crate::time::Time;
 pub use job::{Job, JobResult};
 use job::{Outcome, Task};
@@ -47,6 +48,7 @@ pub(super) struct Offload {
 /// A received transaction, with the context needed to handle it later.
 #[derive(Debug)]
 struct Entry {
+    id: TransactionId,
     signed: SignedTransaction,
     gossip: Option<Gossip>,
     /// `None` if it only waits for its turn.
@@ -124,7 +126,10 @@ impl Node {
             return Some(signed);
         }
         let (ahead, is_client) = (self.offload.parked.count(link), self.is_from_light_node(link));
-        let needs_check = self.needs_check(link, &signed, is_client, ahead);
+        let id = signed.id();
+        // A further copy needs a check only if the first is not admitted.
+        let needs_check = !self.offload.parked.contains(link, id)
+            && self.needs_check(link, &id, &signed, is_client, ahead);
         let limit = if is_client { MAX_PARKED_PER_CLIENT } else { MAX_PARKED_PER_PEER };
         let is_full = self.offload.parked.is_full() || ahead >= limit;
         let is_saturated = self.chain.unfinished_checks() >= MAX_UNFINISHED;
@@ -134,7 +139,7 @@ impl Node {
         let is_verified_here =
             needs_check && is_saturated && self.chain.verify_once(&signed).is_ok();
         let check = (needs_check && !is_verified_here).then(|| self.chain.hold_check(&signed));
-        self.offload.parked.push(link, Entry { signed, gossip: self.gossip.take(), check });
+        self.offload.parked.push(link, Entry { id, signed, gossip: self.gossip.take(), check });
         if is_full {
             self.resume_first(link);
             // The new transaction may be larger than the one that made room.
@@ -154,11 +159,12 @@ impl Node {
     fn needs_check(
         &self,
         link: LinkId,
+        id: &TransactionId,
         signed: &SignedTransaction,
         is_client: bool,
         ahead: usize,
     ) -> bool {
-        if self.chain.is_verified(signed) {
+        if self.chain.contains(id) || self.chain.is_memoised(signed) {
             return false;
         }
         let Ok(claimed) = signed.read() else { return false };
@@ -167,16 +173,17 @@ impl Node {
         }
         let account = self.chain.state().account(&claimed.sender.peer);
         account.is_none_or(|account| claimed.nonce > account.nonce)
+            && !self.mesh.is_throttled(self.now, link, Work::Requests)
             && self.sync.would_admit(self.now, link, &self.chain, &claimed, ahead)
     }
 
     /// Handles a link's parked transactions, up to the first that needs an unfinished check.
     fn resume_checked(&mut self, link: LinkId) {
-        while let Some(Entry { signed, gossip, check }) = self.offload.parked.first(link) {
+        while let Some(Entry { id, signed, gossip, check }) = self.offload.parked.first(link) {
             let is_client = gossip.is_none() && self.sync.is_light_link(link);
             match check {
                 Some(check) if self.chain.is_checking(check) => return,
-                None if self.needs_check(link, signed, is_client, 0) => {
+                None if self.needs_check(link, id, signed, is_client, 0) => {
                     let check = self.chain.hold_check(signed);
                     self.offload.parked.set_first_check(link, check);
                 }
@@ -187,7 +194,9 @@ impl Node {
 
     /// Handles a link's first parked transaction, and verifies it here if there is no verdict.
     fn resume_first(&mut self, link: LinkId) {
-        let Some(Entry { signed, gossip, check }) = self.offload.parked.pop(link) else { return };
+        let Some(Entry { signed, gossip, check, .. }) = self.offload.parked.pop(link) else {
+            return;
+        };
         self.privacy.begin_message(link, false);
         (self.gossip, self.offload.is_resuming) = (gossip, true);
         self.offload.has_passed_congestion = check.is_some();
@@ -205,10 +214,10 @@ impl Node {
     pub(crate) fn unpark(&mut self, link: LinkId) {
         let current = self.gossip.take();
         while self.sync.is_light_link(link)
-            && let Some(Entry { signed, check, .. }) = self.offload.parked.first(link)
+            && let Some(Entry { id, signed, check, .. }) = self.offload.parked.first(link)
         {
             // A closed link cannot be penalised, so its first forgery ends the work.
-            let needs_check = check.is_some() || self.needs_check(link, signed, true, 0);
+            let needs_check = check.is_some() || self.needs_check(link, id, signed, true, 0);
             if needs_check && self.chain.verify_once(signed).is_err() {
                 break;
             }

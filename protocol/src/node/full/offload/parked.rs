@@ -1,10 +1,10 @@
 //! Received transactions that wait for a signature check, in the order of arrival on each link.
 
-use alloc::collections::{BTreeMap, VecDeque};
+use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
 use alloc::vec::Vec;
 
 use super::Entry;
-use crate::chain::CheckId;
+use crate::chain::{CheckId, TransactionId};
 use crate::event::LinkId;
 
 /// The size limit of all parked transactions.
@@ -17,6 +17,8 @@ const MIN_ENTRY_BYTES: usize = 1024;
 pub(super) struct Parked {
     /// No queue is empty.
     queues: BTreeMap<LinkId, VecDeque<Entry>>,
+    /// The parked ids. One is removed with its first copy.
+    ids: BTreeSet<(LinkId, TransactionId)>,
     bytes: usize,
 }
 
@@ -33,6 +35,10 @@ impl Parked {
         self.queues.get(&link).map_or(0, VecDeque::len)
     }
 
+    pub(super) fn contains(&self, link: LinkId, id: TransactionId) -> bool {
+        self.ids.contains(&(link, id))
+    }
+
     pub(super) fn first(&self, link: LinkId) -> Option<&Entry> {
         self.queues.get(&link)?.front()
     }
@@ -44,6 +50,7 @@ impl Parked {
     }
 
     pub(super) fn push(&mut self, link: LinkId, entry: Entry) {
+        self.ids.insert((link, entry.id));
         self.bytes += entry.bytes();
         self.queues.entry(link).or_default().push_back(entry);
     }
@@ -54,6 +61,7 @@ impl Parked {
         if queue.is_empty() {
             self.queues.remove(&link);
         }
+        self.ids.remove(&(link, entry.id));
         self.bytes -= entry.bytes();
         Some(entry)
     }

@@ -13,7 +13,7 @@ use crate::chain::{
 };
 use crate::event::{CommandId, Fault, LinkId, Notice, Refusal};
 use crate::light::Objection;
-use crate::mesh::Attempt;
+use crate::mesh::{Attempt, Work};
 use crate::node::common::packet::Packet;
 use crate::node::common::signer::EXPIRES_AFTER_BLOCKS;
 #[cfg(feature = "simulation")]
@@ -78,7 +78,7 @@ impl Node {
         Ok(id)
     }
 
-    /// Adds a client's transaction to the mempool and broadcasts it.
+    /// Adds a client's transaction to the mempool and broadcasts it, unless it is pending.
     pub(super) fn publish(&mut self, new: VerifiedTransaction) -> Result<TransactionId, Refusal> {
         // Refuse what would fail after the pending transactions, unless it is merely too early.
         let tip = self.consensus.tip().hash;
@@ -98,7 +98,7 @@ impl Node {
         }
         match self.chain.submit(new) {
             Ok(displaced) => self.on_displaced(id, displaced),
-            Err(SubmitRefusal::Known) => {}
+            Err(SubmitRefusal::Known) => return Ok(id),
             Err(SubmitRefusal::Rejected(rejection)) => return Err(Refusal::Rejected(rejection)),
             Err(SubmitRefusal::Full) => return Err(Refusal::MempoolFull),
         }
@@ -111,8 +111,10 @@ impl Node {
         if self.is_from_light_node(link) {
             return self.on_submission(link, signed);
         }
-        if self.chain.vouches_for(&signed) {
-            return self.relay();
+        // The id does not cover the signature, of which the sender can make any number. An honest
+        // peer may hold another copy, so this is no fault.
+        if self.chain.contains(&signed.id()) {
+            return self.charge_for(Work::Players, link, 1);
         }
         if !self.chain.has_room_for_anyone()
             && signed.read().is_ok_and(|claimed| !self.chain.has_room(&claimed))
@@ -123,7 +125,7 @@ impl Node {
         // No penalty: it is offered again, and accepted once the rate limit allows.
         if !self.pending.may_open(self.now, &self.chain, &transaction) {
             self.allow_redelivery();
-            return self.charge(link, 1);
+            return self.charge_for(Work::Players, link, 1);
         }
         let (id, sender) = (transaction.id(), transaction.transaction().sender.peer);
         if let Some(gossip) = &mut self.gossip {
@@ -142,12 +144,14 @@ impl Node {
                 let evicted = self.chain.evict_excess();
                 self.report_evicted(evicted);
             }
-            Err(SubmitRefusal::Known) => self.relay(),
+            Err(SubmitRefusal::Known) => {}
             Err(SubmitRefusal::Rejected(Rejection::NotProved)) => {
-                self.charge(link, FALSE_ACCUSATION_COST);
+                self.charge_for(Work::Players, link, FALSE_ACCUSATION_COST);
             }
             // The transaction is stale, or this node is behind: no penalty, and no relaying.
-            Err(SubmitRefusal::Rejected(why)) if !why.may_pass() => self.charge(link, 1),
+            Err(SubmitRefusal::Rejected(why)) if !why.may_pass() => {
+                self.charge_for(Work::Players, link, 1)
+            }
             Err(SubmitRefusal::Rejected(_) | SubmitRefusal::Full) => self.allow_redelivery(),
         }
     }

@@ -16,7 +16,7 @@ use crate::consensus::Decided;
 use crate::event::{CommandId, Fault, LinkId, Refusal};
 use crate::identity::{Epoch, PeerId};
 use crate::keyring::{Endorsed, Heard, KeyId, NetworkKey, NoRotation};
-use crate::mesh::{self, Attempt, CircuitRole};
+use crate::mesh::{self, Attempt, CircuitRole, Work};
 use crate::node::common::mesh_io::{Delivery, FromPeer};
 use crate::node::common::packet::{ENDS, Packet};
 use crate::node::common::sealing::{Scope, Unsealed, unseal};
@@ -119,7 +119,6 @@ impl Node {
         }
         // The network is private, but this node has no key.
         self.privacy.on_unknown_key();
-        self.charge(link, 1);
     }
 
     /// Handles a message sealed with an old key, whose author was offline or has been excluded.
@@ -134,7 +133,12 @@ impl Node {
                 self.admit(FromPeer::Down { link, peer: address.peer });
             }
         }
-        let Some(attempt) = gossip else { return self.serve_rotation(link) };
+        let Some(attempt) = gossip else {
+            if !self.mesh.is_throttled(self.now, link, Work::Requests) {
+                self.serve_rotation(link);
+            }
+            return;
+        };
         let Ok(Packet::Rotation(endorsed)) = Packet::decode(plaintext) else {
             return self.remind_of_rotation(key);
         };
@@ -267,13 +271,13 @@ impl Node {
 
     pub(super) fn on_rotation(&mut self, link: LinkId, endorsed: &Endorsed) {
         if self.lacks_member_list() {
-            self.charge(link, UNKNOWN_ROTATION_COST);
+            self.charge_for(Work::Validators, link, UNKNOWN_ROTATION_COST);
             if self.privacy.learn_members(endorsed, &mut self.actions) {
                 return;
             }
         }
         match self.privacy.on_rotation(self.now, endorsed) {
-            Ok(Heard::Known) => self.charge(link, 1),
+            Ok(Heard::Known) => self.charge_for(Work::Validators, link, 1),
             Ok(heard) => {
                 if !endorsed.has_supplement() {
                     self.relay();
@@ -282,7 +286,7 @@ impl Node {
             }
             // It may be from a later epoch.
             Err(_) => {
-                self.charge(link, UNKNOWN_ROTATION_COST);
+                self.charge_for(Work::Validators, link, UNKNOWN_ROTATION_COST);
                 self.request_ends(link);
             }
         }

@@ -145,6 +145,11 @@ impl LightClients {
         is_admitted
     }
 
+    /// Records a refusal because the link is over its work budget.
+    pub(super) fn refuse(&mut self, now: Time, link: LinkId, transaction: &Transaction) {
+        self.clients.entry(link).and_modify(|client| client.refuse(now, transaction));
+    }
+
     /// Records that the result of a transaction is to be reported on `link`.
     pub(super) fn track(&mut self, link: LinkId, id: TransactionId, signed: SignedTransaction) {
         if let Some(client) = self.clients.get_mut(&link) {

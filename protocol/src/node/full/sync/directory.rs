@@ -111,7 +111,7 @@ impl Node {
             *known = endpoints;
             it.schedule_update(self.now);
         }
-        self.charge(link, LIST_COST);
+        self.charge_strictly(link, LIST_COST);
     }
 
     /// Sends the update that is due. Returns whether one was.

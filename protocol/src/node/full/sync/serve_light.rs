@@ -10,7 +10,7 @@ use crate::chain::{Nonce, Rejection, SignedTransaction, TransactionId};
 use crate::consensus;
 use crate::event::{Fault, LinkId, Refusal};
 use crate::light::{Found, Lack, LightAnswer, Objection, PushMessage, Question, Reaction, Reason};
-use crate::mesh::{self, Lane};
+use crate::mesh::{self, Lane, Work};
 use crate::node::common::packet::{PACKET_BYTES, Packet};
 use crate::node::full::Node;
 
@@ -21,7 +21,7 @@ const SUBMISSION_COST: u64 = 50;
 const REPEAT_COST: u64 = 5;
 /// The cost of a subscription, and of each past receipt that it requests.
 const SUBSCRIPTION_COST: u64 = 50;
-/// The delay of a push while its link is backlogged.
+/// The delay of a push while its link is backlogged or throttled.
 const BACKLOG_DELAY: Duration = Duration::from_millis(100);
 /// The delay of a push while this node cannot prove its state. A new block ends it early.
 const UNPROVABLE_DELAY: Duration = Duration::from_secs(1);
@@ -85,7 +85,7 @@ impl Node {
         self.add_client(link);
         let (subscribers, rolls) = (&mut self.sync.subscribers, self.sync.proofs.rolls());
         let backlog = subscribers.subscribe(self.now, (link, peer), subscription, rolls);
-        self.charge(link, SUBSCRIPTION_COST * (1 + backlog as u64));
+        self.charge_strictly(link, SUBSCRIPTION_COST * (1 + backlog as u64));
     }
 
     /// Sends the pushes that are due. Returns whether it sent any.
@@ -103,7 +103,9 @@ impl Node {
                 sync.subscribers.postpone(link, now + UNPROVABLE_DELAY);
                 continue;
             };
-            if self.mesh.is_backlogged(link, Lane::Sync) {
+            if self.mesh.is_backlogged(link, Lane::Sync)
+                || self.mesh.is_throttled(now, link, Work::Requests)
+            {
                 sync.subscribers.postpone(link, now + BACKLOG_DELAY);
                 continue;
             }
@@ -129,20 +131,29 @@ impl Node {
             Err(malformed) => return self.penalise(link, malformed.into()),
         };
         let account = self.chain.state().account(&claimed.sender.peer);
-        if let Some(account) = account.filter(|account| claimed.nonce <= account.nonce) {
+        let account = account.filter(|account| claimed.nonce <= account.nonce);
+        let is_known = self.chain.contains(&id);
+        let has_passed = self.offload.has_passed_congestion();
+        if !has_passed && self.mesh.is_throttled(self.now, link, Work::Requests) {
+            // One that is pending or may be final must not be refused. The peer sends it again.
+            if account.is_none() && !is_known {
+                self.sync.clients.refuse(self.now, link, &claimed);
+                self.refuse_submission(link, id, &Objection::MempoolFull);
+            }
+            return;
+        }
+        if let Some(account) = account {
             let next = Nonce(account.nonce.0.saturating_add(1));
             let used = Objection::Rejected(Rejection::NonceUsed { next });
             let proof = self.sync.proofs.prove_final(&signed);
             self.charge(link, if proof.is_some() { REPEAT_COST } else { SUBMISSION_COST });
             return self.react(link, id, proof.unwrap_or(Reaction::Refused(Reason::of(&used))));
         }
-        let is_known = self.chain.contains(&id) && self.chain.vouches_for(&signed);
         if is_known && self.sync.clients.has_room(link, &id) {
             self.charge(link, REPEAT_COST);
             return self.accept_submission(link, id, signed);
         }
         // Decided before the signature is verified, so that overload is cheap to refuse.
-        let has_passed = self.offload.has_passed_congestion();
         if !self.sync.clients.admit(self.now, link, &self.chain, (&id, &claimed), has_passed) {
             self.charge(link, SUBMISSION_COST);
             return self.refuse_submission(link, id, &Objection::MempoolFull);
