@@ -4,7 +4,7 @@ use bitcraps_protocol::chain::rules;
 use bitcraps_protocol::rng::Rng;
 
 use crate::adversary;
-use crate::config::{Config, DiceKeySource, Faults, Workload, root};
+use crate::config::{Config, DiceKeySource, Faults, Scaled, Workload, root};
 use crate::latency::Latency;
 use crate::topology::Topology;
 use crate::workload::MAX_CROWD;
@@ -95,11 +95,51 @@ impl Config {
         base.draw_quiet_hour(&mut root(seed).fork("drawn hour"));
         base.draw_slow_links(&mut root(seed).fork("drawn slow links"));
         base.draw_rules(&mut root(seed).fork("drawn rules"));
+        let mut load = root(seed).fork("drawn load");
+        if load.below(12) == 0 {
+            base = Self::loaded(seed, &mut load);
+        }
         if root(seed).fork("drawn crowd").below(128) == 0 {
             base = Self::crowded(seed);
         }
         base.offloading = root(seed).fork("drawn offloading").below(2) == 0;
         base
+    }
+
+    /// Returns a short run with small budgets, which light nodes or a hostile node use up.
+    fn loaded(seed: u64, rng: &mut Rng) -> Self {
+        let mut config = Self { seed, faulty_ms: 3_000, ..Self::default() };
+        config.scale(Scaled::Budgets);
+        config.rules = Some([rules::FIRST, rules::NEWEST][rng.below(2) as usize]);
+        config.link.clear = true;
+        config.link.latency = Latency::Constant { micros: 10_000 + rng.below(40_000) };
+        config.workload.every_ms = 40;
+        match rng.below(3) {
+            0 => {
+                // Their first burst congests the network.
+                config.light = 28;
+                config.players = config.light;
+                config.faulty_ms = 1_000;
+                config.stand_in = true;
+                config.stabilises_ms = config.faulty_ms;
+                return config;
+            }
+            1 => config.light = 2 + rng.below(3) as u16,
+            _ => {
+                config.private = true;
+                config.relays = 1;
+            }
+        }
+        if rng.below(2) == 0 {
+            config.hostile_players = 1;
+        } else {
+            config.byzantine = 1;
+            config.strategies = vec!["double-spend".to_owned()];
+        }
+        config.players = config.light + config.hostile_players + rng.below(2) as u16;
+        config.faults.crashes = rng.below(2) as u16;
+        config.stabilises_ms = config.faulty_ms;
+        config
     }
 
     /// Returns a run in which one bucket of the state outgrows a message, and an absent node has to
@@ -267,8 +307,9 @@ mod tests {
             assert_eq!(outcasts.len(), usize::from(config.exclusions), "seed {}", config.seed);
         }
         let count = |has: fn(&Config) -> bool| drawn.iter().filter(|config| has(config)).count();
-        assert!((150..250).contains(&count(|it| it.light > 0)));
+        assert!((150..280).contains(&count(|it| it.light > 0)));
         assert!(count(|it| it.relays > 0 && it.private) >= 20);
+        assert!(count(|it| it.is_scaled(Scaled::Budgets)) >= 30);
         assert!(count(|it| it.exclusions > 0) >= 20);
         assert!(count(|it| it.rules == Some(3)) >= 280);
         assert!(count(|it| it.rules == Some(1) && it.upgrade_ms.is_some()) >= 30);

@@ -85,6 +85,15 @@ pub const STATES: [&str; 58] = [
     "bad dealer left out",
 ];
 
+/// Further states, which runs with small budgets reach.
+const BUDGET_STATES: [&str; 5] = [
+    "light node sent a burst",
+    "light node's frames held",
+    "hostile player re-signed a transaction",
+    "link throttled",
+    "relay's gossip throttled",
+];
+
 /// Returns all kinds of bets. A large swarm must make a bet of each.
 pub fn kinds() -> BTreeSet<String> {
     Bet::all().map(kind).collect()
@@ -114,7 +123,8 @@ pub fn missed(reports: &[Report], is_drawn: impl Fn(&Report) -> bool) -> Vec<Str
         bet_on.extend(bets.map(kind));
         followed.extend(report.followed.keys().map(String::as_str));
     }
-    let states = STATES.into_iter().filter(|name| !counters.contains_key(name));
+    let states =
+        STATES.into_iter().chain(BUDGET_STATES).filter(|name| !counters.contains_key(name));
     let bets = kinds().into_iter().filter(|kind| !bet_on.contains(kind));
     let enough = drawn.len() as u64 >= RUNS_FOR_STRATEGIES;
     let strategies =
@@ -133,7 +143,8 @@ mod tests {
     fn a_large_swarm_that_never_came_near_something_is_vacuous() {
         let config = Config { faulty_ms: 1, stabilises_ms: 1, blocks: 1, ..Config::default() };
         let mut report = run(&config, None, Watch::default()).report;
-        report.counters = STATES.into_iter().map(|name| (name.to_owned(), 1)).collect();
+        report.counters =
+            STATES.into_iter().chain(BUDGET_STATES).map(|name| (name.to_owned(), 1)).collect();
         report.followed = adversary::playable().map(|it| (it.name.to_owned(), 1)).collect();
         report.tally.bets = Bet::all().map(|bet| (bet.to_string(), 1)).collect();
         let swarm = |report: &Report, size| vec![report.clone(); size];

@@ -1,7 +1,9 @@
 //! The player at a hostile node. Besides playing normally, it bets on dice that it knows, stalls
-//! as the shooter, floods, leaves, and sends the transactions that [`Cheats`] generates.
+//! as the shooter, floods, re-signs, leaves, and sends what [`Cheats`] generates.
 
-use bitcraps_protocol::chain::{Nonce, Operation, SignedTransaction, TableId, Transaction};
+use bitcraps_protocol::chain::{
+    Nonce, Operation, SignedTransaction, TableId, Transaction, TransactionId,
+};
 use bitcraps_protocol::chat::{Room, Words};
 use bitcraps_protocol::craps::{Bet, Chips, Dice, Phase, Round, Table};
 use bitcraps_protocol::event::Command;
@@ -14,6 +16,7 @@ use bitcraps_protocol::wire::limits;
 use super::cheats::Cheats;
 use super::games::{Flood, has_games};
 use super::{Hostile, pick};
+use crate::config::Scaled;
 use crate::process::Process;
 use crate::world::World;
 
@@ -29,6 +32,9 @@ const SUBMISSIONS: usize = 10;
 /// Moves that one process spends on flooding a game.
 const FLOOD_MOVES: u32 = 8;
 
+/// Signatures for one transaction: more than the small work budget of a link covers.
+const SIGNATURES: u64 = 240;
+
 /// Lines of chat at once: more than a node sends.
 const LINES: usize = 10;
 
@@ -43,6 +49,16 @@ pub(crate) fn play(world: &mut World, place: usize, rng: &mut Rng) {
         return world.count("hostile player left the network");
     }
     let Some(Process::Hostile(hostile)) = &mut world.places[place].process else { return };
+    // A keyed hash has only one valid value.
+    let re_signs = world.config.is_scaled(Scaled::Budgets) && !world.config.stand_in;
+    if re_signs
+        && world.network.faulty
+        && rng.fork("re-sign").below(4) == 0
+        && let Some(id) = hostile.re_sign(rng)
+    {
+        world.watch_relaying(id);
+        return world.count("hostile player re-signed a transaction");
+    }
     let Some(Move { what, transactions, illegal }) = hostile.next_move(rng) else { return };
     world.count(what);
     for signed in transactions {
@@ -95,6 +111,27 @@ impl Hostile {
         let next = self.flood_move(rng).or_else(|| self.table_move(rng))?;
         self.spread(&next.transactions, rng);
         Some(next)
+    }
+
+    /// Queues many copies of a transfer that it cannot pay, each with another valid signature.
+    fn re_sign(&mut self, rng: &mut Rng) -> Option<TransactionId> {
+        let cheats = self.cheats();
+        let draft = self.inner[0].next_draft().filter(|_| !self.is_silent)?;
+        let own = &cheats.actors[0];
+        let amount = Chips(2 * own.account(&draft)?.balance.0 + 1);
+        let mut transaction =
+            own.transaction(&draft, Operation::Transfer { to: own.address, amount });
+        transaction.nonce.0 += rng.below(limits::NONCE_GAP);
+        let signed = cheats.sign(own, &transaction)?;
+        for _ in 0..SIGNATURES {
+            self.sequence += 1;
+            let copy =
+                signed.sign_again(&self.forger.keypair, self.forger.context.network, self.sequence);
+            let to = To::Everybody { attempt: Attempt::default() };
+            let outgoing = Outgoing::new(to, &Packet::Transaction(copy));
+            self.waiting.insert((Time::ZERO, self.sequence), outgoing);
+        }
+        Some(signed.id())
     }
 
     /// Continues a flood of a game, up to the first transaction that its own executor rejects.

@@ -9,6 +9,7 @@ mod edges;
 pub(crate) mod games;
 mod hosting;
 mod house;
+mod load;
 mod regulars;
 
 use std::time::Duration;
@@ -29,6 +30,7 @@ use bets::Bets;
 use crowd::Crowd;
 pub use crowd::MAX_CROWD;
 use hosting::Absences;
+use load::Load;
 use regulars::Regulars;
 
 /// Simulated time without a roll after which a run stops waiting for [`Workload::rolls`].
@@ -55,6 +57,7 @@ pub struct Player {
     bets: Bets,
     regulars: Option<Regulars>,
     crowd: Crowd,
+    load: Load,
     absences: Absences,
     asked: u32,
 }
@@ -106,6 +109,7 @@ impl Player {
                 return wait;
             }
         }
+        self.load.play(world);
         let has_regulars = workload.regulars || workload.rolls > 0;
         if has_regulars {
             let regulars = self.regulars.get_or_insert_with(|| Regulars::new(world));

@@ -33,6 +33,7 @@ impl World {
             self.execute(place, action);
         }
         self.observe(place);
+        self.check_relaying(place);
         self.start_jobs(place);
         if self.places[place].process.is_some() {
             self.checks.came_to_rest(self.now, place);

@@ -1,6 +1,6 @@
 //! The events in the queue, and their handlers.
 
-use bitcraps_protocol::event::{Endpoint, Event};
+use bitcraps_protocol::event::{Endpoint, Event, LinkId};
 use bitcraps_protocol::time::Time;
 use bytes::Bytes;
 
@@ -18,6 +18,7 @@ const WALL_CLOCK_MICROS: u64 = 10_000_000;
 #[derive(Clone, Debug)]
 pub(super) enum Step {
     Deliver { edge: u32, generation: u32, frame: Bytes },
+    Release { link: LinkId },
     Sent { edge: u32, generation: u32 },
     Synced { place: u32, life: u32, count: u32 },
     Restart { place: u32, life: u32 },
@@ -38,6 +39,7 @@ impl World {
             Step::Deliver { edge, generation, frame } => {
                 self.deliver(edge as usize, generation, frame);
             }
+            Step::Release { link } => self.release_frames(link),
             Step::Sent { edge, generation } => {
                 if self.network.is_up(edge as usize, generation) {
                     let place = self.network.sender(edge as usize);

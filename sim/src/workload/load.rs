@@ -1,0 +1,56 @@
+//! Sustained load from light nodes, in runs with [small budgets](Scaled::Budgets).
+
+use std::time::Duration;
+
+use bitcraps_protocol::block::Height;
+use bitcraps_protocol::chain::{Nonce, Operation, Transaction};
+use bitcraps_protocol::craps::Chips;
+use bitcraps_protocol::event::Command;
+use bitcraps_protocol::time::Time;
+use bitcraps_protocol::wire::limits;
+
+use crate::config::Scaled;
+use crate::world::World;
+
+/// The transfers in one light node's burst: nearly as many as it may have pending.
+const BURST: u64 = 60;
+/// The interval between bursts, for each light node. The total is 200 transfers per second.
+const INTERVAL: Duration = Duration::from_millis(300);
+/// The time that light nodes get to connect.
+const WARM_UP: Duration = Duration::from_millis(300);
+
+/// The schedule of the bursts.
+#[derive(Debug, Default)]
+pub(super) struct Load {
+    next_at: Option<Time>,
+}
+
+impl Load {
+    /// If a burst is due, has every light node send one to all its peers.
+    pub(super) fn play(&mut self, world: &mut World) {
+        let next_at = self.next_at.get_or_insert(world.now + WARM_UP);
+        if world.now < *next_at || !world.network.faulty || !world.config.is_scaled(Scaled::Budgets)
+        {
+            return;
+        }
+        *next_at = world.now + INTERVAL * u32::from(world.config.light);
+        for place in world.config.full_places()..world.config.member_places() {
+            if !world.is_waiting(place) {
+                burst(world, place);
+            }
+        }
+    }
+}
+
+fn burst(world: &mut World, place: usize) {
+    let sender = world.address(place);
+    let account = world.state_seen_by(place).and_then(|state| state.account(&sender.peer));
+    let Some(account) = account else { return };
+    let expires = Height(world.places[place].height.0 + limits::EXPIRY_BLOCKS / 2);
+    for nonce in (1..=BURST).map(|step| Nonce(account.nonce.0 + step)) {
+        let operation = Operation::Transfer { to: world.address(0), amount: Chips(1) };
+        let signed = world.sign(place, Transaction { sender, nonce, expires, operation });
+        world.submit(place, Command::Submit(signed));
+    }
+    world.count("light node sent a burst");
+}

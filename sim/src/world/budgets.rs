@@ -1,0 +1,118 @@
+//! Runs with [small budgets](Scaled::Budgets): their limits, the backpressure that a driver applies
+//! to light nodes, and the check that a pending transaction is relayed once.
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::time::Duration;
+
+use bitcraps_protocol::chain::{SignedTransaction, Transaction, TransactionId};
+use bitcraps_protocol::event::{Event, LinkId};
+use bitcraps_protocol::mesh::{self, Rate};
+use bitcraps_protocol::time::Time;
+use bytes::Bytes;
+
+use super::{Step, World, links};
+use crate::checks::Check;
+use crate::config::{Config, Faults, Scaled};
+use crate::process::Process;
+use crate::queue::Queue as _;
+
+/// The interval at which held frames are offered again.
+const RETRY_INTERVAL: Duration = Duration::from_millis(10);
+/// The longest time that a frame is held, as in the drivers.
+const MAX_HOLD: Duration = Duration::from_secs(3);
+
+/// The state that such a run adds to the world.
+#[derive(Debug, Default)]
+pub(super) struct Budgets {
+    /// The held frames of each link, with their arrival times.
+    held: BTreeMap<LinkId, VecDeque<(Time, Bytes)>>,
+    /// The transactions that hostile players have re-signed, each with the nodes that have relayed
+    /// it and still hold it.
+    re_signed: BTreeMap<TransactionId, BTreeSet<usize>>,
+}
+
+/// Scales the budgets of links down, if the run asks for that.
+pub(super) fn scale(config: &Config, mesh: &mut mesh::Config) {
+    if !config.is_scaled(Scaled::Budgets) {
+        return;
+    }
+    mesh.repeated = Rate { burst: 40, per_second: 2 };
+    // A submission costs fifty times as much as useless gossip.
+    mesh.allowance.work = match config.light {
+        0 => Rate { burst: 200, per_second: 200 },
+        _ => Rate { burst: 4_000, per_second: 1_250 },
+    };
+    // A burst must cover the backlog of a stalled link, and stalls are not scaled down.
+    let Faults { cuts, delay_ppm, loss_ppm, burst_ppm, .. } = config.faults;
+    let has_stalls = cuts > 0 || delay_ppm + loss_ppm + burst_ppm > 0 || config.scheme.is_some();
+    if !has_stalls && config.timeline.is_empty() {
+        mesh.allowance.frames = Rate { burst: 1_000, per_second: 4_000 };
+        mesh.allowance.digests = mesh.allowance.frames;
+    }
+}
+
+impl World {
+    /// Signs a transaction with a node's key.
+    pub(crate) fn sign(&self, place: usize, transaction: Transaction) -> SignedTransaction {
+        let keypair = self.simulation.signatures.equip(&self.places[place].keypair);
+        transaction.sign(&keypair, self.genesis.network()).signed().clone()
+    }
+
+    /// Holds a frame if its receiver asks for backpressure. Otherwise returns it.
+    pub(super) fn hold_frame(&mut self, place: usize, link: LinkId, frame: Bytes) -> Option<Bytes> {
+        if !self.budgets.held.contains_key(&link) {
+            if !self.config.is_scaled(Scaled::Budgets) || !self.should_hold(place, link) {
+                return Some(frame);
+            }
+            self.count("light node's frames held");
+            self.queue.push(self.now + RETRY_INTERVAL, Step::Release { link });
+        }
+        self.budgets.held.entry(link).or_default().push_back((self.now, frame));
+        None
+    }
+
+    /// Delivers a link's held frames while its receiver has room.
+    pub(super) fn release_frames(&mut self, link: LinkId) {
+        let edge = links::edge_of(link);
+        let place = self.network.sender(edge);
+        let mut frames = self.budgets.held.remove(&link).unwrap_or_default();
+        while self.network.is_up(edge, links::generation_of(link))
+            && let Some((since, frame)) = frames.pop_front()
+        {
+            if self.now < since + MAX_HOLD && self.should_hold(place, link) {
+                frames.push_front((since, frame));
+                self.budgets.held.insert(link, frames);
+                return self.queue.push(self.now + RETRY_INTERVAL, Step::Release { link });
+            }
+            self.give(place, Event::Received { link, frame });
+        }
+    }
+
+    fn should_hold(&mut self, place: usize, link: LinkId) -> bool {
+        let Some(Process::Honest(node)) = &mut self.places[place].process else { return false };
+        node.should_hold_frames(link)
+    }
+
+    /// Starts checking how often this transaction is relayed.
+    pub(crate) fn watch_relaying(&mut self, id: TransactionId) {
+        self.budgets.re_signed.entry(id).or_default();
+    }
+
+    /// Checks that an honest node has not relayed a transaction again while it was pending there.
+    pub(super) fn check_relaying(&mut self, place: usize) {
+        if !self.config.is_scaled(Scaled::Budgets) {
+            return;
+        }
+        let Some(Process::Honest(node)) = &mut self.places[place].process else { return };
+        let watched = &mut self.budgets.re_signed;
+        for id in node.take_gossiped_transactions() {
+            if watched.get_mut(&id).is_some_and(|relayers| !relayers.insert(place)) {
+                let message = format!("it relays the pending transaction {} again", id.short());
+                self.checks.violate(self.now, Check::Bounds, place, message);
+            }
+        }
+        for (_, relayers) in watched.iter_mut().filter(|(id, _)| !node.is_waiting(id)) {
+            relayers.remove(&place);
+        }
+    }
+}
