@@ -114,13 +114,14 @@ impl Config {
         config.link.clear = true;
         config.link.latency = Latency::Constant { micros: 10_000 + rng.below(40_000) };
         config.workload.every_ms = 40;
+        // Half of all lively players start without chips.
+        config.workload.lively = false;
         match rng.below(3) {
             0 => {
                 // Their first burst congests the network.
                 config.light = 28;
                 config.players = config.light;
                 config.faulty_ms = 1_000;
-                config.stand_in = true;
                 config.stabilises_ms = config.faulty_ms;
                 return config;
             }

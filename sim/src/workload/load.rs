@@ -29,8 +29,7 @@ impl Load {
     /// If a burst is due, has every light node send one to all its peers.
     pub(super) fn play(&mut self, world: &mut World) {
         let next_at = self.next_at.get_or_insert(world.now + WARM_UP);
-        if world.now < *next_at || !world.network.faulty || !world.config.is_scaled(Scaled::Budgets)
-        {
+        if world.now < *next_at || !is_active(world) {
             return;
         }
         *next_at = world.now + INTERVAL * u32::from(world.config.light);
@@ -42,6 +41,16 @@ impl Load {
     }
 }
 
+/// Whether a node sends bursts. Its player does nothing else, which would compete for nonces.
+pub(super) fn occupies(world: &World, place: usize) -> bool {
+    place >= world.config.full_places() && is_active(world)
+}
+
+fn is_active(world: &World) -> bool {
+    // A light node accepts presigned transactions with real signatures only.
+    world.network.faulty && world.config.is_scaled(Scaled::Budgets) && !world.config.stand_in
+}
+
 fn burst(world: &mut World, place: usize) {
     let sender = world.address(place);
     let account = world.state_seen_by(place).and_then(|state| state.account(&sender.peer));
@@ -49,8 +58,9 @@ fn burst(world: &mut World, place: usize) {
     let expires = Height(world.places[place].height.0 + limits::EXPIRY_BLOCKS / 2);
     for nonce in (1..=BURST).map(|step| Nonce(account.nonce.0 + step)) {
         let operation = Operation::Transfer { to: world.address(0), amount: Chips(1) };
-        let signed = world.sign(place, Transaction { sender, nonce, expires, operation });
-        world.submit(place, Command::Submit(signed));
+        let transaction = Transaction { sender, nonce, expires, operation };
+        let verified = transaction.sign(&world.places[place].keypair, world.genesis().network());
+        world.submit(place, Command::Submit(verified.signed().clone()));
     }
     world.count("light node sent a burst");
 }

@@ -122,7 +122,7 @@ impl Player {
             adversary::play(world, place, &mut rng);
             return wait;
         }
-        if self.absences.has_vanished(world, place) {
+        if self.absences.has_vanished(world, place) || load::occupies(world, place) {
             return wait;
         }
         let hosts = workload.varied && rng.fork("hosts").below(4) == 0;

@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
-use bitcraps_protocol::chain::{SignedTransaction, Transaction, TransactionId};
+use bitcraps_protocol::chain::TransactionId;
 use bitcraps_protocol::event::{Event, LinkId};
 use bitcraps_protocol::mesh::{self, Rate};
 use bitcraps_protocol::time::Time;
@@ -52,12 +52,6 @@ pub(super) fn scale(config: &Config, mesh: &mut mesh::Config) {
 }
 
 impl World {
-    /// Signs a transaction with a node's key.
-    pub(crate) fn sign(&self, place: usize, transaction: Transaction) -> SignedTransaction {
-        let keypair = self.simulation.signatures.equip(&self.places[place].keypair);
-        transaction.sign(&keypair, self.genesis.network()).signed().clone()
-    }
-
     /// Holds a frame if its receiver asks for backpressure. Otherwise returns it.
     pub(super) fn hold_frame(&mut self, place: usize, link: LinkId, frame: Bytes) -> Option<Bytes> {
         if !self.budgets.held.contains_key(&link) {

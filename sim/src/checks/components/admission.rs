@@ -83,7 +83,7 @@ pub(super) fn private(rng: &mut Rng) -> Result<()> {
     let direct = test.payment(2, 2);
     test.rig.unicast(link, &seal(&Packet::Transaction(direct.clone()), Some((from, to)))?)?;
     ensure!(test.is_pending(&direct), "it ignores a member's message");
-    test.rig.gossip(link, &seal(&Packet::Transaction(forged(&direct)), None)?)?;
+    test.rig.gossip(link, &seal(&Packet::Transaction(forged(&test.payment(2, 3))), None)?)?;
     let fault = Some(CloseReason::Fault(Fault::ForgedTransaction));
     same("a member that sends a forgery", test.rig.closed(link), fault)?;
 
@@ -149,8 +149,12 @@ impl Test {
         let rival = self.accounts[3].sign(self.network(), 1, self.accounts[0].payment(2));
         self.receive(rival.signed())?;
         ensure!(!self.was_relayed(rival.signed()), "a rival with a pending nonce is relayed");
+        // A copy of a pending transaction is dropped before its signature is checked.
+        let link = self.connect()?;
+        self.rig.gossip(link, &Packet::Transaction(forged(&signed)))?;
+        ensure!(!self.was_relayed(&forged(&signed)), "a pending transaction is relayed again");
+        same("the link of a further copy", self.rig.closed(link), None)?;
         let cases = [
-            (Packet::Transaction(forged(&signed)), Fault::ForgedTransaction),
             (Packet::Transaction(forged(&self.payment(3, 2))), Fault::ForgedTransaction),
             (Packet::AskGenesis, Fault::Unsolicited),
         ];
