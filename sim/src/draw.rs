@@ -108,7 +108,7 @@ impl Config {
 
     /// Returns a short run with small budgets, which light nodes or a hostile node use up.
     fn loaded(seed: u64, rng: &mut Rng) -> Self {
-        let mut config = Self { seed, faulty_ms: 3_000, ..Self::default() };
+        let mut config = Self { seed, faulty_ms: 3_000, stabilises_ms: 3_000, ..Self::default() };
         config.scale(Scaled::Budgets);
         config.rules = Some([rules::FIRST, rules::NEWEST][rng.below(2) as usize]);
         config.link.clear = true;
@@ -121,8 +121,6 @@ impl Config {
                 // Their first burst congests the network.
                 config.light = 28;
                 config.players = config.light;
-                config.faulty_ms = 1_000;
-                config.stabilises_ms = config.faulty_ms;
                 return config;
             }
             1 => config.light = 2 + rng.below(3) as u16,
@@ -139,7 +137,6 @@ impl Config {
         }
         config.players = config.light + config.hostile_players + rng.below(2) as u16;
         config.faults.crashes = rng.below(2) as u16;
-        config.stabilises_ms = config.faulty_ms;
         config
     }
 

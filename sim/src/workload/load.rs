@@ -16,8 +16,6 @@ use crate::world::World;
 const BURST: u64 = 60;
 /// The interval between bursts, for each light node. The total is 200 transfers per second.
 const INTERVAL: Duration = Duration::from_millis(300);
-/// The time that light nodes get to connect.
-const WARM_UP: Duration = Duration::from_millis(300);
 
 /// The schedule of the bursts.
 #[derive(Debug, Default)]
@@ -28,12 +26,16 @@ pub(super) struct Load {
 impl Load {
     /// If a burst is due, has every light node send one to all its peers.
     pub(super) fn play(&mut self, world: &mut World) {
-        let next_at = self.next_at.get_or_insert(world.now + WARM_UP);
-        if world.now < *next_at || !is_active(world) {
+        if Some(world.now) < self.next_at || !is_active(world) {
             return;
         }
-        *next_at = world.now + INTERVAL * u32::from(world.config.light);
-        for place in world.config.full_places()..world.config.member_places() {
+        let places = world.config.full_places()..world.config.member_places();
+        // Their players know no nonces before the first final block.
+        if places.clone().all(|place| world.state_seen_by(place).is_none()) {
+            return;
+        }
+        self.next_at = Some(world.now + INTERVAL * u32::from(world.config.light));
+        for place in places {
             if !world.is_waiting(place) {
                 burst(world, place);
             }
