@@ -14,13 +14,11 @@ use crate::world::World;
 pub const UNREACHABLE: &[(&str, &str)] = &[
     ("Invalid::UnknownParent", "consensus executes a block's ancestors first"),
     ("Invalid::OutOfOrder", "consensus checks height, view and time before the chain does"),
-    ("Invalid::TooManySettlements", "no drawn workload has 65,000 bets in the air at once"),
     ("BadRecord::NoRoom", "a body with more records cannot be decoded"),
     ("BadRecord::Excluded", "no adversary deals again after a complaint has excluded it"),
     ("Refusal::MempoolFull", "no drawn workload has 1,024 executable transactions pending at once"),
     ("Refusal::TooManyLetters", "the rate limit of chat applies first in a burst"),
     ("Refusal::Halted", "a run ends when an honest node halts"),
-    ("craps::Refusal::PauseUsedUp", "no drawn workload pauses one round for an hour"),
     ("Fault::WrongIdentity", "no adversary completes a Noise handshake under another identity"),
 ];
 
@@ -47,6 +45,7 @@ const RARE: &[&str] = &[
     "Invalid::BadRecord",
     "Invalid::EpochIsOver",
     "Invalid::NoPendingRoll",
+    "Invalid::TooManySettlements",
     "Invalid::Untrue",
     "Invalid::WrongBody",
     "RecordRefusal::Evidence",
@@ -66,6 +65,7 @@ const RARE: &[&str] = &[
     "Untrue::NotAMember",
     "craps::Refusal::NoSevenBefore",
     "craps::Refusal::NothingToRoll",
+    "craps::Refusal::PauseUsedUp",
     "craps::Refusal::ShooterHasTime",
     "craps::Refusal::TooManyChips",
 ];

@@ -95,6 +95,7 @@ impl Config {
         base.draw_quiet_hour(&mut root(seed).fork("drawn hour"));
         base.draw_slow_links(&mut root(seed).fork("drawn slow links"));
         base.draw_rules(&mut root(seed).fork("drawn rules"));
+        base.draw_scaled_limits(&mut root(seed).fork("drawn scaled limits"));
         let mut load = root(seed).fork("drawn load");
         if load.below(12) == 0 {
             base = Self::loaded(seed, &mut load);
@@ -168,6 +169,25 @@ impl Config {
         // A flood of new accounts would take the one place that a throttled block has for them.
         let floods = self.strategies.iter().any(|name| name.ends_with("-flood"));
         self.low_account_limits = self.hostile_players > 0 && !floods && rng.below(3) == 0;
+    }
+
+    /// Scales down capacities, timers and the work of a block. It must be drawn after the rules.
+    fn draw_scaled_limits(&mut self, rng: &mut Rng) {
+        // With seconds between operations, every table would be abandoned before its first bet.
+        if self.nodes > SMALL_NODES || self.workload.every_ms >= 500 {
+            return;
+        }
+        let has_circuits = self.private && self.relays > 0;
+        let is_hosted = self.final_rules() >= rules::HOSTED;
+        if rng.below(if has_circuits || self.absent_ms > 0 { 2 } else { 4 }) == 0 {
+            self.scale(Scaled::Capacities);
+        }
+        if rng.below(3) == 0 && (has_circuits || is_hosted && self.workload.varied) {
+            self.scale(Scaled::Timers);
+        }
+        if rng.below(4) == 0 && is_hosted {
+            self.scale(Scaled::BlockWork);
+        }
     }
 
     /// Draws small frames and self-chosen links.

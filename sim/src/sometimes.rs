@@ -85,14 +85,31 @@ pub const STATES: [&str; 58] = [
     "bad dealer left out",
 ];
 
-/// Further states, which runs with small budgets reach.
-const BUDGET_STATES: [&str; 5] = [
+/// Further states, which runs with scaled-down limits reach.
+const LIMITS: &[&str] = &[
     "light node sent a burst",
     "light node's frames held",
     "hostile player re-signed a transaction",
     "link throttled",
     "relay's gossip throttled",
+    "transaction cache full",
+    "record cache full",
+    "coin cache full",
+    "share cache full",
+    "proof cache full",
+    "receipt cache full",
+    "page of epoch ends full",
+    "circuit limit reached",
+    "idle circuit closed",
+    "pause used up",
+    "table abandoned",
+    "settlement limit reached",
+    "house roll limit reached",
 ];
+
+fn states() -> impl Iterator<Item = &'static str> {
+    STATES.iter().chain(LIMITS).copied()
+}
 
 /// Returns all kinds of bets. A large swarm must make a bet of each.
 pub fn kinds() -> BTreeSet<String> {
@@ -123,8 +140,7 @@ pub fn missed(reports: &[Report], is_drawn: impl Fn(&Report) -> bool) -> Vec<Str
         bet_on.extend(bets.map(kind));
         followed.extend(report.followed.keys().map(String::as_str));
     }
-    let states =
-        STATES.into_iter().chain(BUDGET_STATES).filter(|name| !counters.contains_key(name));
+    let states = states().filter(|name| !counters.contains_key(name));
     let bets = kinds().into_iter().filter(|kind| !bet_on.contains(kind));
     let enough = drawn.len() as u64 >= RUNS_FOR_STRATEGIES;
     let strategies =
@@ -143,8 +159,7 @@ mod tests {
     fn a_large_swarm_that_never_came_near_something_is_vacuous() {
         let config = Config { faulty_ms: 1, stabilises_ms: 1, blocks: 1, ..Config::default() };
         let mut report = run(&config, None, Watch::default()).report;
-        report.counters =
-            STATES.into_iter().chain(BUDGET_STATES).map(|name| (name.to_owned(), 1)).collect();
+        report.counters = states().map(|name| (name.to_owned(), 1)).collect();
         report.followed = adversary::playable().map(|it| (it.name.to_owned(), 1)).collect();
         report.tally.bets = Bet::all().map(|bet| (bet.to_string(), 1)).collect();
         let swarm = |report: &Report, size| vec![report.clone(); size];

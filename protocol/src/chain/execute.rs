@@ -498,13 +498,14 @@ impl<'a> Execution<'a> {
 
     fn settle(&mut self, table: TableId, round: Round, dice: Dice) {
         let at = self.moment();
+        let timeouts = self.timeouts();
         let game = &mut self
             .writes
             .table_mut(table)
             .expect("a table cannot close while its dice are in the air")
             .table;
         let funds = game.funds();
-        let (settlement, events) = game.settle_with_upkeep(dice, at);
+        let (settlement, events) = game.settle_with_upkeep(dice, at, timeouts);
         let bank = match events.last() {
             Some(TableEvent::Closed { bank, .. }) => *bank,
             _ => game.bank(),

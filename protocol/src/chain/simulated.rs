@@ -5,11 +5,14 @@ use super::council::Revival;
 use super::execute::{Execution, Slot};
 use super::memo::Memo;
 use super::mempool::Mempool;
-use super::{Body, Chain, Invalid, SignedTransaction, StateEntry, StateKey, TableEntry, TableId};
+use super::tree::BUCKETS;
+use super::{
+    Body, Chain, Invalid, SignedTransaction, State, StateEntry, StateKey, TableEntry, TableId,
+};
 use crate::beacon::CoinProof;
 use crate::beacon::generation::SignedRecord;
 use crate::block::{Commitments, Header};
-use crate::hooks::AccountLimits;
+use crate::hooks::{AccountLimits, LimitGroup};
 use crate::time::BlockTime;
 
 /// A block that is executed one entry at a time. Its results are discarded.
@@ -67,7 +70,24 @@ impl Draft<'_> {
     }
 }
 
+impl State {
+    /// Returns this state with added or replaced entries; `None` if that changes the sum of chips.
+    pub fn with_entries(
+        &self,
+        entries: impl IntoIterator<Item = (StateKey, StateEntry)>,
+    ) -> Option<Self> {
+        let keys = (0..BUCKETS).flat_map(|bucket| self.tree().keys(bucket));
+        let existing = keys.filter_map(|key| Some((*key, self.entry(key)?.clone())));
+        Self::from_entries(existing.chain(entries).collect())
+    }
+}
+
 impl Chain {
+    /// Executes blocks with a group of limits scaled down.
+    pub const fn scale_down(&mut self, group: LimitGroup) {
+        self.terms.hooks.flaws = self.terms.hooks.flaws.and_scaled(group);
+    }
+
     /// Replaces the thresholds for empty accounts.
     pub const fn set_account_limits(&mut self, limits: AccountLimits) {
         self.terms.hooks.account_limits = limits;

@@ -7,7 +7,8 @@ use serde::{Deserialize, Serialize};
 
 use super::execute::{Execution, player};
 use super::{Rejection, TableId, rules};
-use crate::craps::{Chips, Moment, Refusal, Table, TableEvent};
+use crate::craps::{Chips, Moment, Refusal, Table, TableEvent, Timeouts};
+use crate::hooks::LimitGroup;
 use crate::identity::PeerId;
 
 /// The number of tables whose timers one block checks.
@@ -70,12 +71,17 @@ pub enum Cause {
 
 impl TableAction {
     /// Records the action at a hosted table, whose upkeep carries it out.
-    pub(crate) fn apply(self, table: &mut Table, at: Moment) -> Result<(), Refusal> {
+    pub(crate) fn apply(
+        self,
+        table: &mut Table,
+        at: Moment,
+        timeouts: Timeouts,
+    ) -> Result<(), Refusal> {
         match self {
             Self::Remove { player: peer } => table.set_removed(player(peer), true),
             Self::Readmit { player: peer } => table.set_removed(player(peer), false),
             Self::Mute { player: peer, muted } => table.set_muted(player(peer), muted),
-            Self::Pause { paused } => table.set_paused(paused, at)?,
+            Self::Pause { paused } => table.set_paused(paused, at, timeouts)?,
             Self::LastHand { called } => table.set_last_hand(called)?,
         }
         Ok(())
@@ -85,6 +91,14 @@ impl TableAction {
 impl Execution<'_> {
     pub(super) fn hosts_tables(&self) -> bool {
         self.writes.council().is_some_and(|council| council.rules >= rules::HOSTED)
+    }
+
+    pub(super) const fn timeouts(&self) -> Timeouts {
+        if self.terms.hooks.is_scaled(LimitGroup::Timers) {
+            Timeouts::SCALED
+        } else {
+            Timeouts::RULES
+        }
     }
 
     /// Converts the tables of earlier rules, in the first block of an epoch.
@@ -111,7 +125,8 @@ impl Execution<'_> {
         }
         self.expect_owner(sender, id)?;
         let at = self.moment();
-        Ok(action.apply(self.open_table(id), at)?)
+        let timeouts = self.timeouts();
+        Ok(action.apply(self.open_table(id), at, timeouts)?)
     }
 
     pub(super) fn close(&mut self, sender: PeerId, id: TableId) -> Result<(), Rejection> {
@@ -131,9 +146,10 @@ impl Execution<'_> {
             return;
         }
         let at = self.moment();
+        let timeouts = self.timeouts();
         let game = self.open_table(id);
         let mut events = Vec::from_iter(game.attend(player(sender), at));
-        events.extend(game.upkeep(at));
+        events.extend(game.upkeep(at, timeouts));
         self.apply_events(id, Cause::Transaction(self.effects.executed.len()), events);
     }
 
@@ -143,11 +159,12 @@ impl Execution<'_> {
             return;
         }
         let (at, open) = (self.moment(), self.below.table_ids());
+        let timeouts = self.timeouts();
         let turns = open.len().div_ceil(UPKEEP_TABLES).max(1) as u64;
         let turn = open.chunks(UPKEEP_TABLES).nth((at.height.0 % turns) as usize);
         for id in turn.into_iter().flatten().copied() {
-            if self.writes.table(id).is_some_and(|entry| entry.table.needs_upkeep(at)) {
-                let events = self.open_table(id).upkeep(at);
+            if self.writes.table(id).is_some_and(|entry| entry.table.needs_upkeep(at, timeouts)) {
+                let events = self.open_table(id).upkeep(at, timeouts);
                 self.apply_events(id, Cause::Time, events);
             }
         }

@@ -8,6 +8,7 @@ use super::admission::weight_with;
 use super::execute::Execution;
 use super::state::{PendingRoll, TableEntry};
 use super::{Operation, Rejection, TableId, VerifiedTransaction, rules};
+use crate::hooks::{Limit, LimitGroup};
 
 /// Maximum work of the settlements in a block that records more than one coin.
 pub const SETTLEMENT_WORK: u64 = 4096;
@@ -17,6 +18,20 @@ pub const TRANSACTION_WORK: u64 = 12_288;
 
 /// Maximum work of a block's house rolls.
 pub const HOUSE_ROLL_WORK: u64 = 4096;
+
+const SETTLEMENTS: Limit<u64> = Limit {
+    real: SETTLEMENT_WORK,
+    scaled: 2,
+    group: LimitGroup::BlockWork,
+    counter: "settlement limit reached",
+};
+
+const HOUSE_ROLLS: Limit<u64> = Limit {
+    real: HOUSE_ROLL_WORK,
+    scaled: 2,
+    group: LimitGroup::BlockWork,
+    counter: "house roll limit reached",
+};
 
 /// The work that a block has used.
 #[derive(Clone, Copy, Debug, Default)]
@@ -40,7 +55,8 @@ impl Execution<'_> {
         }
         let more: u64 = rolls.iter().map(|roll| settlement(self.bets_at(roll.table))).sum();
         let settlements = self.work.settlements + more;
-        let fits = self.work.settlements == 0 || settlements <= SETTLEMENT_WORK;
+        let fits =
+            self.work.settlements == 0 || !self.terms.hooks.exceeds(settlements, SETTLEMENTS);
         fits.then_some(Work { settlements, ..self.work })
     }
 
@@ -59,7 +75,9 @@ impl Execution<'_> {
     /// Rolls a table's dice for the house, within the limit.
     pub(super) fn house_roll(&mut self, table: TableId) -> Result<(), Rejection> {
         let more = if self.has_limits() { settlement(self.bets_at(table)) } else { 0 };
-        if self.work.house_rolls + more > HOUSE_ROLL_WORK {
+        let used = self.work.house_rolls;
+        // Any single roll fits the real limit. It must also fit a scaled-down one.
+        if used > 0 && self.terms.hooks.exceeds(used + more, HOUSE_ROLLS) {
             return Err(Rejection::NoRoom);
         }
         self.roll(table, None)?;

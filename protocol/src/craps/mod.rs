@@ -54,4 +54,5 @@ pub use refusal::Refusal;
 pub use result::{BetResult, MovedBet, RollResult};
 pub use rules::{Bar, Limit, Limits, OnComeOut, Rules, RulesRefusal, Stays};
 pub use settle::{Moved, Outcome, Resolved, Settlement};
+pub(crate) use table::Timeouts;
 pub use table::{BetChoice, Phase, RollTicket, Seat, Table, TableEvent, Unseated};

@@ -1,4 +1,4 @@
-//! Counters for the rejections and faults that simulated nodes report.
+//! Counters for the rejections, faults and exceeded limits that simulated nodes report.
 
 use alloc::collections::BTreeMap;
 use alloc::sync::Arc;

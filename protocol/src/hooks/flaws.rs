@@ -1,24 +1,38 @@
 //! Sets of flaws.
 
-use super::Flaw;
+use super::{Flaw, LimitGroup};
 
-/// A set of [`Flaw`]s.
+/// A set of [`Flaw`]s, and of [`LimitGroup`]s that are scaled down.
 #[derive(Clone, Copy, Default, PartialEq, Eq, Hash)]
-pub struct Flaws(u64);
+pub struct Flaws {
+    flaws: u64,
+    scaled: u8,
+}
 
 impl Flaws {
     /// No flaw.
-    pub const NONE: Self = Self(0);
+    pub const NONE: Self = Self { flaws: 0, scaled: 0 };
 
     /// This flaw and those already in the set.
     #[must_use]
     pub const fn and(self, flaw: Flaw) -> Self {
-        Self(self.0 | 1 << flaw as u64)
+        Self { flaws: self.flaws | 1 << flaw as u64, ..self }
     }
 
     /// Whether this flaw is in the set.
     pub const fn has(self, flaw: Flaw) -> bool {
-        self.0 >> flaw as u64 & 1 == 1
+        self.flaws >> flaw as u64 & 1 == 1
+    }
+
+    /// Adds a group of limits to scale down.
+    #[must_use]
+    pub const fn and_scaled(self, group: LimitGroup) -> Self {
+        Self { scaled: self.scaled | 1 << group as u8, ..self }
+    }
+
+    /// Whether this group of limits is scaled down.
+    pub const fn is_scaled(self, group: LimitGroup) -> bool {
+        self.scaled >> group as u8 & 1 == 1
     }
 }
 

@@ -5,6 +5,7 @@
 mod coverage;
 #[cfg(feature = "simulation")]
 mod flaws;
+mod scaling;
 #[cfg(feature = "simulation")]
 mod shared;
 #[cfg(feature = "simulation")]
@@ -14,6 +15,11 @@ mod signatures;
 pub use coverage::Coverage;
 #[cfg(feature = "simulation")]
 pub use flaws::Flaws;
+pub(crate) use scaling::Limit;
+#[cfg(feature = "simulation")]
+pub use scaling::LimitGroup;
+#[cfg(not(feature = "simulation"))]
+pub(crate) use scaling::LimitGroup;
 #[cfg(feature = "simulation")]
 pub use shared::Shared;
 #[cfg(feature = "simulation")]
@@ -162,7 +168,7 @@ pub enum Flaw {
 #[cfg(feature = "simulation")]
 #[derive(Clone, Debug, Default)]
 pub struct Simulation {
-    /// In what it is broken on purpose.
+    /// Its deliberate flaws and scaled-down limits.
     pub flaws: Flaws,
     /// How signatures are made and checked. All nodes of one world use clones of one value.
     pub signatures: Signatures,

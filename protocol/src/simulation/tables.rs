@@ -3,7 +3,7 @@
 use alloc::vec::Vec;
 
 use crate::chain::TableAction;
-use crate::craps::{Dice, Moment, Player, Refusal, Settlement, Table, TableEvent};
+use crate::craps::{Dice, Moment, Player, Refusal, Settlement, Table, TableEvent, Timeouts};
 
 /// Gives access to the methods of a [`Table`] that only a chain calls.
 #[derive(Debug)]
@@ -17,7 +17,7 @@ impl TableAccess<'_> {
 
     /// Records an action of the owner.
     pub fn manage(self, action: TableAction, at: Moment) -> Result<(), Refusal> {
-        action.apply(self.0, at)
+        action.apply(self.0, at, Timeouts::RULES)
     }
 
     /// Records the owner's request to close the table.
@@ -32,11 +32,11 @@ impl TableAccess<'_> {
 
     /// Takes the steps that are due.
     pub fn upkeep(self, at: Moment) -> Vec<TableEvent> {
-        self.0.upkeep(at)
+        self.0.upkeep(at, Timeouts::RULES)
     }
 
     /// Settles the roll in progress, and takes the steps that are due.
     pub fn settle(self, dice: Dice, at: Moment) -> (Settlement, Vec<TableEvent>) {
-        self.0.settle_with_upkeep(dice, at)
+        self.0.settle_with_upkeep(dice, at, Timeouts::RULES)
     }
 }

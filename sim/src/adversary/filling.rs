@@ -116,6 +116,8 @@ impl Hostile {
         let doubtful = generation.and_then(|it| self.forger.doubtful_records(it, rng));
         let old_coin = self.old_coin.clone();
         self.old_coin = honest.coins.first().cloned().or(old_coin.clone());
+        let mut left_out = self.inner[0].coin_proofs();
+        left_out.retain(|coin| self.has_small_blocks && !honest.coins.contains(coin));
 
         let draft = self.inner[0].draft(block)?;
         let is_private = self.is_private;
@@ -129,6 +131,7 @@ impl Hostile {
                 session.coin("coin", coin.clone());
             }
         }
+        left_out.into_iter().for_each(|coin| session.coin("further coin", coin));
         old_coin.into_iter().for_each(|coin| session.coin("old coin", coin));
         mutants.into_iter().for_each(|it| session.record("wrong record", it));
         honest.key_generation.iter().for_each(|it| session.record("record", it.clone()));

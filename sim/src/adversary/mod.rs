@@ -48,7 +48,8 @@ use bitcraps_protocol::mesh::Attempt;
 use bitcraps_protocol::node::{CannotStart, Node, Setup};
 use bitcraps_protocol::rng::Rng;
 use bitcraps_protocol::simulation::{
-    Coverage, Heard, Incoming, Observation, Outgoing, Packet, Signatures, Simulation, To,
+    Coverage, Heard, Incoming, LimitGroup, Observation, Outgoing, Packet, Signatures, Simulation,
+    To,
 };
 use bitcraps_protocol::time::Time;
 
@@ -185,6 +186,8 @@ pub struct Hostile {
     chances: BTreeMap<String, u32>,
     /// A coin that is on the chain already.
     old_coin: Option<CoinProof>,
+    /// Whether a few coins exceed the work limit of a block.
+    has_small_blocks: bool,
     /// The forged snapshot that it has offered.
     offered: Option<(BlockHash, State)>,
     /// The last subscription that it has received.
@@ -285,6 +288,7 @@ impl Hostile {
             stuffed_blocks: 0,
             chances: BTreeMap::new(),
             old_coin: None,
+            has_small_blocks: simulation.flaws.is_scaled(LimitGroup::BlockWork),
             offered: None,
             subscription: None,
             damage: None,

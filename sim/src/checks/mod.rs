@@ -30,7 +30,7 @@ use bitcraps_protocol::chain::{Genesis, PendingRoll, State, TableId};
 use bitcraps_protocol::craps::{Dice, Round};
 use bitcraps_protocol::event::{Command, CommandId, Fault, Notice, Suspicion};
 use bitcraps_protocol::identity::Epoch;
-use bitcraps_protocol::simulation::{AccountLimits, Signatures};
+use bitcraps_protocol::simulation::{AccountLimits, LimitGroup, Signatures};
 use bitcraps_protocol::time::Time;
 use serde::{Deserialize, Serialize};
 
@@ -252,6 +252,11 @@ impl Checks {
             nullified: BTreeSet::new(),
             violation: None,
         }
+    }
+
+    /// Scales down a group of the oracle's limits.
+    pub(crate) fn scale_down(&mut self, group: LimitGroup) {
+        self.oracle.scale_down(group);
     }
 
     /// Replaces the oracle's thresholds for empty accounts.

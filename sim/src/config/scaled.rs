@@ -3,6 +3,8 @@
 //! They are named in [`Config::flaws`], beside the other changes to every node, because a new field
 //! of `Config` would break programs that build one. Unlike a flaw, they must not make a run fail.
 
+use bitcraps_protocol::simulation::LimitGroup;
+
 use super::Config;
 
 /// A group of limits that is scaled down.
@@ -25,6 +27,16 @@ impl Scaled {
         Self::ALL.into_iter().find(|it| it.name() == name)
     }
 
+    /// The limits that the core scales down itself. Budgets are ordinary settings.
+    const fn group(self) -> Option<LimitGroup> {
+        match self {
+            Self::Budgets => None,
+            Self::Capacities => Some(LimitGroup::Capacities),
+            Self::Timers => Some(LimitGroup::Timers),
+            Self::BlockWork => Some(LimitGroup::BlockWork),
+        }
+    }
+
     const fn name(self) -> &'static str {
         match self {
             Self::Budgets => "small-budgets",
@@ -40,6 +52,16 @@ impl Config {
         self.flaws.iter().any(|name| name == limits.name())
     }
 
+    pub(crate) fn scaled_groups(&self) -> impl Iterator<Item = LimitGroup> {
+        self.flaws.iter().filter_map(|name| Scaled::named(name)?.group())
+    }
+
+    /// Replaces the flaws, and keeps the scaled-down limits.
+    pub(crate) fn set_flaws(&mut self, names: &[String]) {
+        self.flaws.retain(|name| Scaled::named(name).is_some() && !names.contains(name));
+        self.flaws.extend_from_slice(names);
+    }
+
     pub(crate) fn scale(&mut self, limits: Scaled) {
         if !self.is_scaled(limits) {
             self.flaws.push(limits.name().to_owned());
@@ -49,5 +71,18 @@ impl Config {
     /// Whether the nodes have a deliberate flaw. Scaled-down limits do not count.
     pub fn is_flawed(&self) -> bool {
         self.flaws.iter().any(|name| Scaled::named(name).is_none())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn new_flaws_keep_scaled_limits() {
+        let mut config = Config { flaws: vec!["nonce-reused".to_owned()], ..Config::default() };
+        config.scale(Scaled::Timers);
+        config.set_flaws(&["unpaced".to_owned()]);
+        assert_eq!(config.flaws, ["short-timers", "unpaced"]);
     }
 }

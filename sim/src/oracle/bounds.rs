@@ -4,7 +4,7 @@
 use bitcraps_protocol::chain::game::GameOperation;
 use bitcraps_protocol::chain::{Operation, PendingRoll, TableId};
 use bitcraps_protocol::identity::{Address, PeerId};
-use bitcraps_protocol::simulation::AccountLimits;
+use bitcraps_protocol::simulation::{AccountLimits, LimitGroup};
 
 use super::crypto::has_work;
 use super::model::{Model, peers};
@@ -19,6 +19,8 @@ const BLOCK_REMOVALS: usize = 64;
 const SETTLEMENT_WORK: usize = 4_096;
 const TRANSACTION_WORK: usize = 12_288;
 const HOUSE_ROLL_WORK: usize = 4_096;
+/// The limit of W1 and of W3 in a run with small blocks.
+const SCALED_WORK: usize = 2;
 
 /// The work that a block has used.
 #[derive(Clone, Copy, Debug, Default)]
@@ -35,7 +37,7 @@ impl Model {
         let is_first = self.effects.settled.is_empty();
         let work: usize = rolls.iter().map(|roll| 1 + self.bets_at(roll.table) / 16).sum();
         self.effects.work.settlements += work;
-        let fits = is_first || self.effects.work.settlements <= SETTLEMENT_WORK;
+        let fits = is_first || self.effects.work.settlements <= self.work_limit(SETTLEMENT_WORK);
         require(fits || !self.features.bounds, "exceeds the work of a block")
     }
 
@@ -76,11 +78,16 @@ impl Model {
         require(fits || !self.features.bounds, "it exceeds the work of a block")
     }
 
-    /// W3.
+    /// W3. The first roll fits even a scaled-down limit.
     pub(super) fn charge_house_roll(&mut self, table: TableId) -> Result<(), Illegal> {
+        let is_first = self.effects.work.house_rolls == 0;
         self.effects.work.house_rolls += 1 + self.bets_at(table) / 16;
-        let fits = self.effects.work.house_rolls <= HOUSE_ROLL_WORK;
+        let fits = is_first || self.effects.work.house_rolls <= self.work_limit(HOUSE_ROLL_WORK);
         require(fits || !self.features.bounds, "that exceeds the work of a block")
+    }
+
+    fn work_limit(&self, real: usize) -> usize {
+        if self.scaled.contains(&LimitGroup::BlockWork) { SCALED_WORK } else { real }
     }
 
     fn bets_at(&self, table: TableId) -> usize {

@@ -8,6 +8,7 @@ use bitcraps_protocol::chain::{Name, Operation, PendingRoll, TableId, Transactio
 use bitcraps_protocol::craps::{Chips, Player, RollTicket, Round, Rules};
 use bitcraps_protocol::identity::{Address, PeerId};
 use bitcraps_protocol::ledger::Account;
+use bitcraps_protocol::simulation::LimitGroup;
 use bitcraps_protocol::wire::Text;
 
 use super::craps::Table;
@@ -124,6 +125,7 @@ impl Model {
         require(has_room, "too many tables are open")?;
         self.debit(owner, bank)?;
         let mut game = Table::open(rules, Player(owner.0), bank, self.moment())?;
+        game.has_short_timers = self.scaled.contains(&LimitGroup::Timers);
         if self.features.hosted {
             game.host(self.moment());
         }

@@ -38,7 +38,7 @@ use bitcraps_protocol::craps::Chips;
 use bitcraps_protocol::event::{Command, CommandId, Notice};
 use bitcraps_protocol::identity::PeerId;
 use bitcraps_protocol::ledger::Account;
-use bitcraps_protocol::simulation::AccountLimits;
+use bitcraps_protocol::simulation::{AccountLimits, LimitGroup};
 
 use crate::checks::Check;
 use clients::Clients;
@@ -151,6 +151,10 @@ impl Oracle {
             candidates: BTreeMap::new(),
             ahead: BTreeMap::new(),
         }
+    }
+
+    pub(crate) fn scale_down(&mut self, group: LimitGroup) {
+        self.model.scaled.push(group);
     }
 
     /// Replaces the thresholds for empty accounts.

@@ -16,7 +16,7 @@ use bitcraps_protocol::consensus::Decided;
 use bitcraps_protocol::craps::{Chips, Dice, Moment};
 use bitcraps_protocol::identity::{Epoch, PeerId};
 use bitcraps_protocol::ledger::Account;
-use bitcraps_protocol::simulation::AccountLimits;
+use bitcraps_protocol::simulation::{AccountLimits, LimitGroup};
 use bitcraps_protocol::wire::{Hash, List, Text, decode, encode};
 
 use super::bounds::{ACCOUNT_LIMITS, Work};
@@ -45,8 +45,10 @@ pub(crate) struct Model {
     pub(super) validators: Hash,
     pub(crate) accounts: BTreeMap<PeerId, Account>,
     /// The queue of empty accounts, each with the height at which it was appended.
-    pub(super) empty: VecDeque<(PeerId, Height)>,
+    pub(crate) empty: VecDeque<(PeerId, Height)>,
     pub(crate) account_limits: AccountLimits,
+    /// The limits that are scaled down.
+    pub(crate) scaled: Vec<LimitGroup>,
     pub(crate) games: BTreeMap<PeerId, Game>,
     pub(crate) applicants: Vec<Applicant>,
     pub(super) names: BTreeMap<PeerId, Name>,
@@ -117,6 +119,7 @@ impl Model {
             accounts: accounts.collect(),
             empty: VecDeque::new(),
             account_limits: ACCOUNT_LIMITS,
+            scaled: Vec::new(),
             games: BTreeMap::new(),
             applicants: Vec::new(),
             names: heirs.filter_map(|heir| Some((heir.peer, heir.name.clone()?))).collect(),

@@ -83,7 +83,8 @@ pub struct Options {
     /// such as a hostile validator. Can be repeated [default: drawn from the seed]
     #[arg(long = "strategy", value_name = "NAME")]
     pub strategies: Vec<String>,
-    /// Inject this flaw into the core of every node; see `canary`
+    /// Inject this flaw into the core of every node; see `canary`. Also takes limits to scale down:
+    /// small-budgets, small-capacities, short-timers or small-blocks
     #[arg(long = "flaw", value_name = "NAME")]
     pub flaws: Vec<String>,
     /// Which nodes can have links: full, star, ring, `small-world[:NEIGHBOURS]`, `radio[:RADIUS]` or
@@ -295,7 +296,7 @@ impl Options {
         }
         config.byzantine = config.byzantine.max(least);
         if !self.flaws.is_empty() {
-            config.flaws.clone_from(&self.flaws);
+            config.set_flaws(&self.flaws);
         }
         self.strategies.iter().try_for_each(|name| playable(name))
     }

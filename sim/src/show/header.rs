@@ -2,7 +2,7 @@
 
 use serde::Serialize;
 
-use crate::config::Config;
+use crate::config::{Config, Scaled};
 use crate::failure::Failure;
 use crate::recorder::Timeline;
 use crate::run::Report;
@@ -122,6 +122,8 @@ fn setup(config: &Config) -> Vec<String> {
     let (link, faults) = (&config.link, &config.faults);
     let topology = format!("{:?}", config.topology).to_lowercase();
     let full = config.players.saturating_sub(config.light);
+    let (scaled, flaws): (Vec<_>, Vec<_>) =
+        config.flaws.iter().cloned().partition(|name| Scaled::named(name).is_some());
     let phrases = [
         count(config.nodes, "validator", "validators").map(|it| hostile(it, config.byzantine)),
         count(full, "player", "players").map(|it| hostile(it, config.hostile_players)),
@@ -143,7 +145,8 @@ fn setup(config: &Config) -> Vec<String> {
         (!config.timeline.is_empty()).then(|| "scripted faults".to_owned()),
         config.private.then(|| "private network".to_owned()),
         list("strategies", &config.strategies),
-        list("flaws", &config.flaws),
+        list("flaws", &flaws),
+        list("scaled limits", &scaled),
     ];
     phrases.into_iter().flatten().collect()
 }

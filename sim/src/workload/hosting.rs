@@ -10,6 +10,7 @@ use bitcraps_protocol::rng::Rng;
 use bitcraps_protocol::time::Time;
 
 use super::{ask, pick};
+use crate::config::Scaled;
 use crate::world::World;
 
 /// The lengths of an absence. The longest is enough to lose the seat at a fast table.
@@ -47,6 +48,11 @@ pub(super) fn play(
     let (actor, operations) = if vanishes {
         let player = pick(&seated, rng);
         (player, last_operations(id, table, player, rng))
+    } else if world.config.is_scaled(Scaled::Timers) && table.point().is_some() && rng.below(2) == 0
+    {
+        // Uses up the pause, and then asks for more.
+        let action = TableAction::Pause { paused: true };
+        (table.owner(), vec![Operation::Manage { table: id, action }])
     } else {
         // A run that waits for its rolls must not depend on an owner who may leave the network.
         let may_pause = world.config.workload.rolls == 0;

@@ -11,6 +11,7 @@ mod hosting;
 mod house;
 mod load;
 mod regulars;
+mod rush;
 
 use std::time::Duration;
 
@@ -24,7 +25,7 @@ use bitcraps_protocol::wire::Text;
 
 use crate::adversary;
 use crate::checks::{Check, Violation};
-use crate::config::{Config, Workload};
+use crate::config::{Config, Scaled, Workload};
 use crate::world::World;
 use bets::Bets;
 use crowd::Crowd;
@@ -48,6 +49,9 @@ const SMALL_PLACES: usize = 64;
 /// Their delay in larger networks. Until nodes have announced their neighbours, every node relays
 /// every vote, which takes n³ frames.
 const WARM_UP_US: u64 = 1_000_000;
+
+/// Mean time between two turns of the player who fills small blocks.
+const RUSH_MS: u64 = 500;
 
 /// The players of all nodes.
 #[derive(Debug, Default)]
@@ -110,6 +114,11 @@ impl Player {
             }
         }
         self.load.play(world);
+        if world.config.is_scaled(Scaled::BlockWork)
+            && rng.fork("rush").below(RUSH_MS) < workload.every_ms
+        {
+            rush::play(world);
+        }
         let has_regulars = workload.regulars || workload.rolls > 0;
         if has_regulars {
             let regulars = self.regulars.get_or_insert_with(|| Regulars::new(world));

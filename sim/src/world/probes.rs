@@ -13,6 +13,7 @@ use bitcraps_protocol::node::Node;
 use super::World;
 use super::deadline::{Deadline, LOOK_EVERY_US};
 use crate::checks::{Check, Violation};
+use crate::config::Scaled;
 
 /// Largest number of full nodes for which the probes are worth their CPU time.
 const PROBED_PLACES: usize = 64;
@@ -157,7 +158,10 @@ fn speakers(world: &World, core: &BTreeSet<usize>) -> Vec<(usize, TableId)> {
 fn is_stable(world: &World, entry: &TableEntry) -> bool {
     let (table, owner) = (&entry.table, world.place_of_peer(&entry.owner));
     let is_honest = owner.is_some_and(|place| !world.roles.byzantine.contains(&place));
-    !table.is_hosted() || is_honest && !table.is_closing() && !table.is_last_hand()
+    // Play has ended, so short timers are about to close every hosted table.
+    let is_ending =
+        table.is_closing() || table.is_last_hand() || world.config.is_scaled(Scaled::Timers);
+    !table.is_hosted() || is_honest && !is_ending
 }
 
 /// Whether a player owns a table or has a seat there, and is neither muted nor removed.

@@ -1,6 +1,6 @@
 //! Whole runs with light nodes, relays, exclusions, an absent node and changes of the validators.
 
-use crate::config::{Config, Faults};
+use crate::config::{Config, Faults, Scaled};
 use crate::run::{Report, Watch, run};
 
 /// Runs four validators, changed by `change`. The run must pass and do everything that it asks for.
@@ -47,6 +47,21 @@ fn owners_manage_hosted_tables_while_players_vanish_and_cheat() {
         "hostile player abused a hosted table",
     ];
     assert_reached(&report, &states);
+}
+
+#[test]
+fn scaled_limits_are_reached() {
+    let report = passed(|config| {
+        config.rules = Some(3);
+        config.stand_in = true;
+        config.faulty_ms = 5_000;
+        config.scale(Scaled::Capacities);
+        config.scale(Scaled::BlockWork);
+    });
+    assert_reached(
+        &report,
+        &["transaction cache full", "coin cache full", "house roll limit reached"],
+    );
 }
 
 #[test]

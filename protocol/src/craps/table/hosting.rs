@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize, Serializer};
 
 use super::super::{Moment, Player, Refusal};
 use super::presence::Presence;
+use super::upkeep::Timeouts;
 use super::{HandStage, Phase, Table};
 use crate::wire::List;
 
@@ -141,10 +142,17 @@ impl Table {
         Ok(())
     }
 
-    pub(crate) fn set_paused(&mut self, paused: bool, at: Moment) -> Result<(), Refusal> {
+    pub(crate) fn set_paused(
+        &mut self,
+        paused: bool,
+        at: Moment,
+        timeouts: Timeouts,
+    ) -> Result<(), Refusal> {
         self.expect_not_closing()?;
         match (self.is_paused(), paused) {
-            (false, true) if self.is_pause_used_up(at) => return Err(Refusal::PauseUsedUp),
+            (false, true) if self.is_pause_used_up(at, timeouts) => {
+                return Err(Refusal::PauseUsedUp);
+            }
             (false, true) => {
                 let hosting = self.hosting_mut();
                 hosting.paused = true;

@@ -31,6 +31,7 @@ use crate::wire::encode;
 pub use choice::BetChoice;
 use encoding::EncodedTable;
 use hosting::Hand;
+pub(crate) use upkeep::Timeouts;
 pub use upkeep::{TableEvent, Unseated};
 
 /// A craps table. Every call either succeeds entirely or is refused without effect.

@@ -10,12 +10,24 @@ use super::hosting::Ending;
 use super::presence::{Presence, has_passed};
 use super::{HandStage, Phase, Table};
 
-/// The time for which pauses can hold a round with a bet that must play out: one hour.
-const PAUSE_MS: u64 = 3_600_000;
-/// The time without play after which a table closes: one day, but at least [`ABANDONED_TURNS`].
-const ABANDONED_MS: u64 = 86_400_000;
 /// In multiples of `shooter_ms`; a round can last two.
 const ABANDONED_TURNS: u64 = 3;
+
+/// The long timeouts of a hosted table.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Timeouts {
+    /// The time for which pauses can hold a round with a bet that must play out.
+    pause_ms: u64,
+    /// The time without play after which a table closes, but at least [`ABANDONED_TURNS`].
+    abandoned_ms: u64,
+}
+
+impl Timeouts {
+    /// One hour and one day.
+    pub(crate) const RULES: Self = Self { pause_ms: 3_600_000, abandoned_ms: 86_400_000 };
+    /// For a simulation that scales timers down.
+    pub(crate) const SCALED: Self = Self { pause_ms: 100, abandoned_ms: 4_000 };
+}
 
 /// A change at a hosted table that is not the direct result of a player's own action or of a roll.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -83,14 +95,14 @@ enum Step {
 
 impl Table {
     /// Whether [`Table::upkeep`] would take a step.
-    pub(crate) fn needs_upkeep(&self, at: Moment) -> bool {
-        self.next_step(at).is_some()
+    pub(crate) fn needs_upkeep(&self, at: Moment, timeouts: Timeouts) -> bool {
+        self.next_step(at, timeouts).is_some()
     }
 
     /// Takes all steps that are due. The caller credits the chips in the events, and drops the
     /// table after [`TableEvent::Closed`].
-    pub(crate) fn upkeep(&mut self, at: Moment) -> Vec<TableEvent> {
-        let mut events = self.take_steps(at);
+    pub(crate) fn upkeep(&mut self, at: Moment, timeouts: Timeouts) -> Vec<TableEvent> {
+        let mut events = self.take_steps(at, timeouts);
         // A player who has left can still take the last bet down.
         self.free_left_seats();
         events.extend(self.close_if_finished());
@@ -103,6 +115,7 @@ impl Table {
         &mut self,
         dice: Dice,
         at: Moment,
+        timeouts: Timeouts,
     ) -> (Settlement, Vec<TableEvent>) {
         if !self.is_hosted() {
             return (self.settle(dice, at), Vec::new());
@@ -112,7 +125,7 @@ impl Table {
         let hosting = self.hosting_mut();
         (hosting.played, hosting.first_pause) = (at, hosting.paused.then_some(at));
         self.relieve_absent_shooter(at);
-        let mut events = self.take_steps(at);
+        let mut events = self.take_steps(at, timeouts);
         // A winner that stays up is a new bet, which a player without a seat cannot make.
         for winner in settlement.resolved.iter().filter(|resolved| resolved.stays) {
             let (player, bet) = (winner.player, winner.bet);
@@ -127,22 +140,22 @@ impl Table {
     }
 
     /// Whether pauses have held a bet that must play out for as long as one round allows.
-    pub(super) fn is_pause_used_up(&self, at: Moment) -> bool {
+    pub(super) fn is_pause_used_up(&self, at: Moment, timeouts: Timeouts) -> bool {
         let first = self.hosting().and_then(|hosting| hosting.first_pause);
-        first.is_some_and(|since| has_passed(PAUSE_MS, since, at))
+        first.is_some_and(|since| has_passed(timeouts.pause_ms, since, at))
             && self.layout.bets().any(|(_, bet, wager)| self.must_play_out(bet, &wager))
     }
 
-    fn take_steps(&mut self, at: Moment) -> Vec<TableEvent> {
+    fn take_steps(&mut self, at: Moment, timeouts: Timeouts) -> Vec<TableEvent> {
         let mut events = Vec::new();
-        while let Some(step) = self.next_step(at) {
+        while let Some(step) = self.next_step(at, timeouts) {
             self.take_step(step, at, &mut events);
         }
         events
     }
 
     /// The first step that is due. Each step removes its own cause, so that few follow each other.
-    fn next_step(&self, at: Moment) -> Option<Step> {
+    fn next_step(&self, at: Moment, timeouts: Timeouts) -> Option<Step> {
         let hosting = self.hosting().filter(|_| matches!(self.phase, Phase::Betting { .. }))?;
         let first = |is_due: &dyn Fn(Player, &Presence) -> bool| {
             hosting.players.iter().find(|(who, it)| is_due(**who, it)).map(|(who, _)| *who)
@@ -150,8 +163,8 @@ impl Table {
         if hosting.ending == Ending::Closing {
             return first(&|_, _| true).map(|player| Step::Unseat(player, Unseated::Closing));
         }
-        if has_passed(ABANDONED_MS.max(ABANDONED_TURNS * self.rules.shooter_ms), hosting.played, at)
-        {
+        let abandoned_ms = timeouts.abandoned_ms.max(ABANDONED_TURNS * self.rules.shooter_ms);
+        if has_passed(abandoned_ms, hosting.played, at) {
             return Some(Step::Abandon);
         }
         let is_deserted =
@@ -163,7 +176,7 @@ impl Table {
             return Some(Step::Unseat(player, Unseated::Removed));
         }
         if hosting.paused {
-            return self.is_pause_used_up(at).then_some(Step::Resume);
+            return self.is_pause_used_up(at, timeouts).then_some(Step::Resume);
         }
         let absent = || first(&|_, it| it.loses_seat(&self.rules, at));
         first(&|_, it| it.goes_away(&self.rules, at))

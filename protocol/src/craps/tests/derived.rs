@@ -10,7 +10,7 @@ use crate::craps::reserve::Exposure;
 use crate::craps::settle::next_point;
 use crate::craps::side_bets::Roll;
 use crate::craps::terms::{Fate, Reserve, Terms, Wager};
-use crate::craps::{Number, Ratio, Round};
+use crate::craps::{Number, Ratio, Round, Timeouts};
 use crate::rng::Rng;
 use crate::wire::encode;
 
@@ -94,7 +94,7 @@ fn a_bet_builds_one_catalogue_entry_however_many_are_up() {
         let (mut table, at) = (game.table.clone(), game.at());
         assert_eq!(table.price(ANNA, Bet::Field, Chips(5)), Ok(Chips(5)));
         table.bet(ANNA, Round(1), Bet::Field, Chips(5), at).unwrap();
-        assert_eq!((table.attend(ANNA, at), table.upkeep(at)), (None, Vec::new()));
+        assert_eq!((table.attend(ANNA, at), table.upkeep(at, Timeouts::RULES)), (None, Vec::new()));
         assert!(table.deadline().is_some() && table.reserve() <= table.bank());
         assert_eq!(TERMS_BUILT.get(), 1);
     }

@@ -128,7 +128,7 @@ fn the_largest_packets_are_read_back_and_fit_through_a_relay() {
         Packet::Light(LightAnswer { subject, trail: Some(trail.clone()), found })
     };
     let blocks = Message::Decided(cast(vec![decided(BODY_BYTES)]));
-    let ends = page_of_ends([end(), end()].iter());
+    let ends = page_of_ends([end(), end()].iter(), &Default::default());
     assert_eq!(ends.len(), 1, "an end above the page size is still served");
     for packet in [
         Packet::of_agreement(Epoch(MAX), Agreement::Consensus(blocks)),

@@ -7,6 +7,7 @@
 
 mod admission;
 mod bans;
+mod capacities;
 mod chat;
 mod coins;
 mod deals;
@@ -41,6 +42,7 @@ const GROUPS: [&[Test]; 6] = [
     &[
         ("mempool", mempool::sparse),
         ("sleeping", pacing::sleeping),
+        ("circuit limits", capacities::circuits),
         ("keyring", keyring::test),
         ("coins", coins::test),
     ],

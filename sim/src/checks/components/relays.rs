@@ -19,7 +19,7 @@ use super::script::{Script, clear_links, start};
 
 /// The entries by which a neighbour list announces a role in circuits.
 const END: [u8; 8] = [0; 8];
-const RELAY: [u8; 8] = [0, 0, 0, 0, 0, 0, 0, 1];
+pub(super) const RELAY: [u8; 8] = [0, 0, 0, 0, 0, 0, 0, 1];
 /// A message size that divides the rate limits, and the part of it that is not ciphertext.
 const MESSAGE_BYTES: usize = 32 * 1024;
 const OVERHEAD_BYTES: usize = 25;

@@ -54,8 +54,9 @@ pub(super) fn download(rng: &mut Rng) -> Result<()> {
     let is_failure = |it: &Notice| matches!(it, Notice::Failed { id: of, .. } if *of == id);
     ensure!(rig.reports.iter().any(is_failure), "a command whose nonce is used has no result");
     serves(&script, &mut rig, rng).context("after the download")?;
-    let mut rig =
-        start(Setup { begins: checkpoint(&rig.journal)?, ..setup(&script) }, &rig.journal)?;
+    let begins = checkpoint(&rig.journal)?;
+    super::capacities::pages(&script, Setup { begins, ..setup(&script) }, &rig.journal, rng)?;
+    let mut rig = start(Setup { begins, ..setup(&script) }, &rig.journal)?;
     serves(&script, &mut rig, rng).context("after a restart")?;
     script.advance(2)?;
     script.sync(&mut rig, rng)?;

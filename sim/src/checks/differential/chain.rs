@@ -14,8 +14,8 @@ use bitcraps_protocol::block::{
 use bitcraps_protocol::chain::game::GameOperation;
 use bitcraps_protocol::chain::rules::HOSTED;
 use bitcraps_protocol::chain::{
-    Accusation, Body, Chain, Change, Finalized, Genesis, Invalid, Nonce, Operation, Rejection,
-    SignedTransaction, Slot, State, TableId, Transaction, TransactionId, ValidatorCard,
+    Accusation, Body, Chain, Change, Finalized, Genesis, Invalid, Nonce, Operation, PendingRoll,
+    Rejection, SignedTransaction, Slot, State, TableId, Transaction, TransactionId, ValidatorCard,
     VerifiedTransaction,
 };
 use bitcraps_protocol::consensus::{Evidence, Statement};
@@ -77,6 +77,7 @@ impl<'a> ChainPair<'a> {
     ) -> Self {
         let mut chain = Chain::new(genesis);
         chain.adopt(tip, model.slot, state);
+        model.scaled.iter().for_each(|group| chain.scale_down(*group));
         chain.set_account_limits(ACCOUNT_LIMITS);
         (model.verifier.stand_in, model.account_limits) = (None, ACCOUNT_LIMITS);
         let (slot, work_bits) = (after(model.slot, 1), genesis.proof_of_work_bits);
@@ -256,9 +257,10 @@ impl<'a> ChainPair<'a> {
         transactions: Vec<SignedTransaction>,
         rolls: Vec<TableId>,
     ) -> Result<bool, String> {
-        let (coins, key_generation) = (list(Vec::new()), list(Vec::new()));
-        let body =
-            Body { coins, key_generation, transactions: list(transactions), rolls: list(rolls) };
+        self.judge_body(what, &body(Vec::new(), transactions, rolls))
+    }
+
+    fn judge_body(&mut self, what: &str, body: &Body) -> Result<bool, String> {
         let bytes = body.encode();
         let header = self
             .header(&bytes, Commitments { transactions: body.root(), ..Commitments::default() });
@@ -292,13 +294,15 @@ impl<'a> ChainPair<'a> {
     /// The coin of one pending roll, or none.
     fn coins(&self, draws: &mut Draws<'_>) -> Vec<CoinProof> {
         let roll = draws.any(self.model.pending.iter());
-        let proof = roll.filter(|_| !self.secrets.is_empty() && !draws.rarely(3)).map(|roll| {
-            let (epoch, key_version, view) = (roll.epoch, roll.key_version, roll.view);
-            let input = CoinId { network: self.chain.network(), epoch, key_version, view }.input();
-            let shares = self.secrets.iter().map(|it| (it.index(), it.coin_share(&input)));
-            CoinProof { view, shares: list(shares.collect()) }
-        });
-        proof.into_iter().collect()
+        let roll = roll.filter(|_| !self.secrets.is_empty() && !draws.rarely(3));
+        roll.map(|roll| self.coin(roll)).into_iter().collect()
+    }
+
+    fn coin(&self, roll: &PendingRoll) -> CoinProof {
+        let (epoch, key_version, view) = (roll.epoch, roll.key_version, roll.view);
+        let input = CoinId { network: self.chain.network(), epoch, key_version, view }.input();
+        let shares = self.secrets.iter().map(|it| (it.index(), it.coin_share(&input)));
+        CoinProof { view, shares: list(shares.collect()) }
     }
 }
 
@@ -445,6 +449,15 @@ impl<'a> ChainPair<'a> {
 
 const fn after(slot: Slot, millis: u64) -> Slot {
     Slot { view: slot.view.next(), height: slot.height.next(), time: slot.time.plus_millis(millis) }
+}
+
+fn body(coins: Vec<CoinProof>, transactions: Vec<SignedTransaction>, rolls: Vec<TableId>) -> Body {
+    Body {
+        coins: list(coins),
+        key_generation: list(Vec::new()),
+        transactions: list(transactions),
+        rolls: list(rolls),
+    }
 }
 
 fn list<T, const MAX: usize>(items: Vec<T>) -> List<T, MAX> {

@@ -36,6 +36,7 @@ impl Table {
             added: 0,
             asked: 0,
             hosting: None,
+            has_short_timers: false,
         })
     }
 

@@ -13,6 +13,7 @@ use crate::oracle::{Illegal, require};
 /// The length of the lists of removed and muted keys.
 const LISTED: usize = 64;
 const PAUSE_MS: u64 = 3_600_000;
+const SHORT_PAUSE_MS: u64 = 100;
 const MS_PER_BLOCK: u64 = 20_000;
 /// The idle rolls of a player who is away.
 pub(super) const AWAY_ROLLS: u32 = 5;
@@ -93,7 +94,8 @@ impl Table {
     /// The moment at which this round's pause is used up; `None` if it never is.
     pub(super) fn pause_limit(&self) -> Option<Moment> {
         let timer = self.hosting.as_ref()?.pause_timer?;
-        self.layout.keys().any(|key| self.must_play_out(*key)).then(|| timer.past(PAUSE_MS))
+        let limit = if self.has_short_timers { SHORT_PAUSE_MS } else { PAUSE_MS };
+        self.layout.keys().any(|key| self.must_play_out(*key)).then(|| timer.past(limit))
     }
 
     fn has_bet_called_off(&self, player: Player) -> bool {
@@ -147,7 +149,7 @@ impl Table {
                 return Err("the table is closing");
             }
             TableAction::Pause { paused: true } => {
-                require(!is_used_up, "the pause is used up")?;
+                require(hosting.paused || !is_used_up, "the pause is used up")?;
                 hosting.paused = true;
                 hosting.pause_timer.get_or_insert(Timer(at));
             }

@@ -42,6 +42,8 @@ pub(crate) struct Table {
     pub(super) added: u128,
     pub(super) asked: u128,
     pub(super) hosting: Option<Hosting>,
+    /// Whether the timeouts of a pause and of an abandoned table are scaled down.
+    pub(crate) has_short_timers: bool,
 }
 
 /// The stage of the hand.

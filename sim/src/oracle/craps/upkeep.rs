@@ -13,6 +13,7 @@ use super::house::favours_player;
 use super::table::{Hand, Table, chips};
 
 const DAY_MS: u64 = 86_400_000;
+const SHORT_DAY_MS: u64 = 4_000;
 const MINUTE_MS: u64 = 60_000;
 
 /// The result of settling a roll.
@@ -162,7 +163,8 @@ impl Table {
         }
         // 2
         let turn = self.rules().shooter_ms;
-        let mut steps = vec![(hosting.play_timer.past(DAY_MS.max(3 * turn)), Step::Abandon)];
+        let day = if self.has_short_timers { SHORT_DAY_MS } else { DAY_MS };
+        let mut steps = vec![(hosting.play_timer.past(day.max(3 * turn)), Step::Abandon)];
         // 3 and 4
         let is_stalled = !hosting.paused
             && players().all(|(_, it)| it.away)

@@ -122,7 +122,8 @@ impl Run {
         let dice = Dice::all().nth(choices.index(36)).unwrap();
         let mut plain = self.game.table.clone();
         let expected = plain.settle(dice, self.game.at);
-        let (settlement, events) = self.game.table.settle_with_upkeep(dice, self.game.at);
+        let (settlement, events) =
+            self.game.table.settle_with_upkeep(dice, self.game.at, Timeouts::RULES);
         assert_eq!(settlement.payouts, expected.payouts, "seed {}", self.seed);
         self.compare(&plain, &events, &settlement.resolved);
     }

@@ -60,7 +60,7 @@ impl Game {
         let round = self.table.round();
         action(&mut self.table, round, self.at)?;
         let back = self.table.attend(player, self.at);
-        Ok(back.into_iter().chain(self.table.upkeep(self.at)).collect())
+        Ok(back.into_iter().chain(self.table.upkeep(self.at, Timeouts::RULES)).collect())
     }
 
     fn sit(&mut self, player: Player) -> Events {
@@ -80,23 +80,23 @@ impl Game {
     }
 
     fn pause(&mut self, paused: bool) -> Events {
-        self.act(OWNER, |table, _, at| table.set_paused(paused, at))
+        self.act(OWNER, |table, _, at| table.set_paused(paused, at, Timeouts::RULES))
     }
 
     fn remove(&mut self, player: Player) -> Vec<TableEvent> {
         self.table.set_removed(player, true);
-        self.table.upkeep(self.at)
+        self.table.upkeep(self.at, Timeouts::RULES)
     }
 
     fn close(&mut self) -> Vec<TableEvent> {
         self.table.begin_closing();
-        self.table.upkeep(self.at)
+        self.table.upkeep(self.at, Timeouts::RULES)
     }
 
     /// Lets time pass, with a block every 10 seconds.
     fn wait(&mut self, millis: u64) -> Vec<TableEvent> {
         self.at = moment(self.at.height.0 + millis / 10_000, self.at.time.0 + millis);
-        self.table.upkeep(self.at)
+        self.table.upkeep(self.at, Timeouts::RULES)
     }
 
     /// The shooter rolls at the end of the betting window.
@@ -107,7 +107,7 @@ impl Game {
     }
 
     fn settle(&mut self, first: u8, second: u8) -> Vec<TableEvent> {
-        self.table.settle_with_upkeep(Dice::new(first, second).unwrap(), self.at).1
+        self.table.settle_with_upkeep(Dice::new(first, second).unwrap(), self.at, Timeouts::RULES).1
     }
 
     fn throw(&mut self, first: u8, second: u8) -> Vec<TableEvent> {
@@ -204,7 +204,7 @@ fn a_silent_player_is_away_after_five_rolls_and_keeps_the_seat_longer_with_a_bet
 #[test]
 fn a_jump_of_block_time_expires_nothing_but_a_day_of_blocks_closes_the_table() {
     let mut game = Game::new();
-    assert_eq!(game.table.upkeep(moment(2, 7 * 24 * 60 * MINUTE)), []);
+    assert_eq!(game.table.upkeep(moment(2, 7 * 24 * 60 * MINUTE), Timeouts::RULES), []);
     game.pause(true).unwrap();
     assert_eq!(game.wait(24 * 60 * MINUTE - 1), []);
     let [anna, bert] = [ANNA, BERT].map(|player| unseated(player, Unseated::Closing));

@@ -14,18 +14,24 @@ use alloc::vec::Vec;
 use core::time::Duration;
 
 use crate::event::LinkId;
+use crate::hooks::{Hooks, Limit, LimitGroup};
 use crate::identity::PeerId;
 use crate::mesh::{Buckets, Mesh, Rate};
 use crate::time::Time;
 
 /// The number of circuits that a node opens itself.
 const TARGET_CIRCUITS: usize = 3;
-const MAX_CIRCUITS: usize = 128;
+const MAX_CIRCUITS: Limit<usize> = Limit::capacity(128, 4, "circuit limit reached");
 /// The time after connecting to a relay by which its peers are known.
 const FIRST_REFRESH: Duration = Duration::from_millis(250);
 const REFRESH_INTERVAL: Duration = Duration::from_secs(2);
 /// A circuit that receives nothing for this long is replaced.
-const IDLE_TIMEOUT: Duration = Duration::from_secs(20);
+const IDLE_TIMEOUT: Limit<Duration> = Limit {
+    real: Duration::from_secs(20),
+    scaled: Duration::from_secs(3),
+    group: LimitGroup::Timers,
+    counter: "idle circuit closed",
+};
 
 #[derive(Debug)]
 pub(crate) struct Circuits {
@@ -55,7 +61,7 @@ impl Circuits {
             next_id: LinkId(u64::MAX),
             refresh_at: Time::ZERO,
             last_target: own,
-            work: Buckets::new(work, MAX_CIRCUITS),
+            work: Buckets::new(work, MAX_CIRCUITS.real),
         }
     }
 
@@ -91,12 +97,12 @@ impl Circuits {
     }
 
     /// Schedules the next refresh. Returns the circuits that are broken, redundant or idle.
-    pub(super) fn refresh(&mut self, now: Time, mesh: &Mesh) -> Vec<LinkId> {
+    pub(super) fn refresh(&mut self, now: Time, mesh: &Mesh, hooks: &Hooks) -> Vec<LinkId> {
         self.refresh_at = now + REFRESH_INTERVAL;
         self.select(|circuit| {
             !mesh.is_next_to(circuit.relay, circuit.peer)
                 || mesh.is_linked(circuit.peer)
-                || now.since(circuit.last_received) > IDLE_TIMEOUT
+                || hooks.exceeds(now.since(circuit.last_received), IDLE_TIMEOUT)
         })
     }
 
@@ -132,6 +138,7 @@ impl Circuits {
         now: Time,
         relay: LinkId,
         peer: PeerId,
+        hooks: &Hooks,
     ) -> Option<(LinkId, bool)> {
         if !self.work.take(now, &peer, 1) {
             return None;
@@ -140,7 +147,8 @@ impl Circuits {
             circuit.last_received = now;
             return Some((*link, false));
         }
-        (self.circuits.len() < MAX_CIRCUITS).then(|| (self.open(now, relay, peer), true))
+        let has_room = !hooks.exceeds(self.circuits.len() + 1, MAX_CIRCUITS);
+        has_room.then(|| (self.open(now, relay, peer), true))
     }
 
     pub(super) fn close(&mut self, link: LinkId) {

@@ -14,6 +14,7 @@ use bytes::Bytes;
 use super::Node;
 use crate::consensus::Decided;
 use crate::event::{CommandId, Fault, LinkId, Refusal};
+use crate::hooks::{Hooks, Limit};
 use crate::identity::{Epoch, PeerId};
 use crate::keyring::{Endorsed, Heard, KeyId, NetworkKey, NoRotation};
 use crate::mesh::{self, Attempt, CircuitRole, Work};
@@ -30,7 +31,7 @@ const UNKNOWN_ROTATION_COST: u64 = 100;
 /// The cost to a link of encrypting the key to its peer.
 const SUPPLEMENT_COST: u64 = 2;
 /// The size of a page of epoch ends. It fits in one session record, so datagram links can carry it.
-const ENDS_BYTES: usize = 48 * 1024;
+const ENDS_BYTES: Limit<usize> = Limit::capacity(48 * 1024, 1024, "page of epoch ends full");
 
 impl Node {
     /// Returns the key that an invited player needs, if the network is private.
@@ -321,7 +322,7 @@ impl Node {
             return;
         }
         let ends = self.chain.state().ends().chain(self.consensus.ended().map(|it| &it.end));
-        let ends = page_of_ends(ends.filter(|end| end.block.header.epoch >= from));
+        let ends = page_of_ends(ends.filter(|end| end.block.header.epoch >= from), &self.hooks);
         self.respond(link, &Packet::Ends(ends));
     }
 
@@ -348,7 +349,7 @@ impl Node {
         if self.circuits.deadline(self.privacy.has_strangers()).is_none_or(|at| at > now) {
             return;
         }
-        let stale = self.circuits.refresh(now, &self.mesh);
+        let stale = self.circuits.refresh(now, &self.mesh, &self.hooks);
         self.close_circuits(stale);
         let is_relay = |link: &LinkId| self.mesh.has_role(*link, CircuitRole::Relay);
         let relays: Vec<LinkId> = self.privacy.strangers().filter(is_relay).collect();
@@ -389,7 +390,9 @@ impl Node {
         // No penalty, because the relay cannot check the message.
         let Unsealed::Open { message, key: key @ Some(_) } = opened else { return };
         // Charged only now, so that a sender without the key cannot use up a member's budget.
-        let Some((link, is_new)) = self.circuits.accept(self.now, relay, peer) else { return };
+        let Some((link, is_new)) = self.circuits.accept(self.now, relay, peer, &self.hooks) else {
+            return;
+        };
         if is_new {
             self.on_member_up(link, peer);
         }
@@ -399,11 +402,14 @@ impl Node {
 
 /// Selects the ends for one response. The first is always included, or the requester would be
 /// stuck.
-pub(crate) fn page_of_ends<'a>(ends: impl Iterator<Item = &'a Decided>) -> List<Decided, ENDS> {
+pub(crate) fn page_of_ends<'a>(
+    ends: impl Iterator<Item = &'a Decided>,
+    hooks: &Hooks,
+) -> List<Decided, ENDS> {
     let (mut page, mut bytes) = (Vec::new(), 0);
     for end in ends.take(ENDS) {
         bytes += encode(end).len();
-        if bytes > ENDS_BYTES && !page.is_empty() {
+        if !page.is_empty() && hooks.exceeds(bytes, ENDS_BYTES) {
             break;
         }
         page.push(end.clone());

@@ -52,9 +52,9 @@ impl StateSync {
         founders: Vec<PeerId>,
         hooks: Hooks,
     ) -> Self {
+        let proofs = ProofCache::new(founders, hooks.clone());
         let (snapshots, fetcher) = (Snapshots::new(config), Fetcher::new(config, network, hooks));
         let (writer, clients, subscribers, directory) = Default::default();
-        let proofs = ProofCache::new(founders);
         Self { snapshots, writer, fetcher, proofs, clients, subscribers, directory }
     }
 

@@ -13,6 +13,7 @@ use crate::block::{BlockHash, Header, Height, View};
 use crate::chain::{Chain, PartId, SignedTransaction, State, StateKey, TableId};
 use crate::consensus::Finalization;
 use crate::craps::{Moment, Round};
+use crate::hooks::{Hooks, Limit};
 use crate::identity::{Epoch, PeerId};
 use crate::light::{
     EntryProof, Found, Lack, LightAnswer, Question, Reaction, Recent, Settled, Subject, Trail,
@@ -23,8 +24,10 @@ use crate::wire::{List, decode_prefix, encode_exact};
 
 /// Above this bucket size, absence is proved with a slice if the light node can read one.
 const SMALL_BUCKET_BYTES: usize = 2048;
-/// The size limit of the cached proofs of a block, and of the cached receipts.
-const CACHE_BYTES: usize = 2 << 20;
+/// The size limit of the cached proofs of a block.
+const PROOF_CACHE_BYTES: Limit<usize> = Limit::capacity(2 << 20, 1024, "proof cache full");
+/// The size limit of the cached receipts.
+const RECEIPT_CACHE_BYTES: Limit<usize> = Limit::capacity(2 << 20, 2048, "receipt cache full");
 
 /// Data from recent blocks that proofs need and the state does not hold.
 #[derive(Debug)]
@@ -39,6 +42,7 @@ pub(super) struct ProofCache {
     /// The subscribed tables' timers after the newest block.
     timers: BTreeMap<TableId, Timers>,
     receipts: Receipts,
+    hooks: Hooks,
 }
 
 /// The receipts that were requested, for no particular player.
@@ -71,10 +75,10 @@ enum Piece {
 }
 
 impl ProofCache {
-    pub(super) fn new(founders: Vec<PeerId>) -> Self {
+    pub(super) fn new(founders: Vec<PeerId>, hooks: Hooks) -> Self {
         let rolls = Rolls::new(List::new(founders).expect("the genesis has the same limit"));
         let (headers, transactions, tip, pieces, timers, receipts) = Default::default();
-        Self { rolls, headers, transactions, tip, pieces, timers, receipts }
+        Self { rolls, headers, transactions, tip, pieces, timers, receipts, hooks }
     }
 
     /// Records a final block's header, rolls and transactions. `state` is the state after it.
@@ -145,7 +149,7 @@ impl ProofCache {
         if let Some(known) = self.pieces.0.get(&piece) {
             return known.clone();
         }
-        if self.pieces.1 > CACHE_BYTES {
+        if self.hooks.exceeds(self.pieces.1, PROOF_CACHE_BYTES) {
             self.pieces = Default::default();
         }
         let built = build(self);
@@ -164,7 +168,7 @@ impl ProofCache {
         *bytes += receipt.len();
         encoded.insert((table, round), receipt.clone());
         order.push_back((table, round));
-        while *bytes > CACHE_BYTES {
+        while self.hooks.exceeds(*bytes, RECEIPT_CACHE_BYTES) {
             let oldest = order.pop_front().and_then(|roll| encoded.remove(&roll));
             *bytes -= oldest.expect("the size is their sum").len();
         }

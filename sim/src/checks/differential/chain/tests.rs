@@ -1,8 +1,11 @@
 //! Takes a chain and the model through game nights, and to the limits that drawn steps do not reach.
 
 use bitcraps_protocol::chain::game::{Claim, GameOperation, InvitationTerms};
+use bitcraps_protocol::chain::{EmptyAccount, EmptyAccounts, StateEntry, StateKey};
 use bitcraps_protocol::craps::{Bet, Round, Rules};
+use bitcraps_protocol::ledger::Account;
 use bitcraps_protocol::rng::Rng;
+use bitcraps_protocol::simulation::LimitGroup;
 
 use super::*;
 use crate::oracle::testing::Network;
@@ -72,6 +75,37 @@ impl ChainPair<'_> {
         let signed = self.signed(actor, self.used_nonce(&self.actors[actor]) + 1, operation.into());
         assert!(self.chain.trial(&self.chain.finalized().0, self.slot.time, &signed).is_err());
         self.model.admits(self.slot, signed.transaction()).unwrap_err()
+    }
+
+    /// Gives both sides their first empty accounts, without the blocks that would create them.
+    fn add_empty_accounts(&mut self, count: usize) {
+        let mut rng = Rng::new([0; 32]);
+        let peers: Vec<_> = (0..count).map(|_| PeerId(rng.bytes32())).collect();
+        let at = |index: usize| peers.get(index).copied();
+        let since = self.model.slot.height;
+        let queue = EmptyAccounts { count: count as u64, oldest: at(0), newest: at(count - 1) };
+        let mut entries = vec![(StateKey::EmptyAccounts, StateEntry::EmptyAccounts(queue))];
+        for (index, peer) in peers.iter().copied().enumerate() {
+            let position = EmptyAccount {
+                since,
+                older: index.checked_sub(1).and_then(at),
+                newer: at(index + 1),
+            };
+            entries.push((StateKey::EmptyAccount(peer), StateEntry::EmptyAccount(position)));
+            entries.push((StateKey::Account(peer), StateEntry::Account(Account::default())));
+            self.model.accounts.insert(peer, Account::default());
+            self.model.empty.push_back((peer, since));
+        }
+        let state = self.chain.state().with_entries(entries).unwrap();
+        self.chain.adopt(self.chain.finalized().0, self.model.slot, state);
+    }
+
+    /// Advances the height without executing blocks.
+    fn skip(&mut self, blocks: u64) {
+        self.model.slot.height.0 += blocks;
+        self.model.slot.view.0 += blocks;
+        self.chain.adopt(self.chain.finalized().0, self.model.slot, self.chain.state().clone());
+        self.slot = after(self.model.slot, 1);
     }
 
     fn pay(&mut self, actors: std::ops::Range<usize>, amount: u64) {
@@ -212,4 +246,64 @@ fn a_block_has_the_same_limit_on_the_work_of_transactions() {
     body.extend((1..=4).map(|nonce| pair.signed(3, nonce, transfer.clone()).signed().clone()));
     assert_eq!(pair.judge("a full body", body[..622].to_vec(), Vec::new()), Ok(true));
     assert_eq!(pair.judge("one more", body, Vec::new()), Ok(false));
+}
+
+#[test]
+fn small_blocks_limit_house_rolls_and_settlements() {
+    let mut night = Night::new(6);
+    night.network.oracle.scale_down(LimitGroup::BlockWork);
+    let mut pair = night.unthrottled();
+    let tables = [1, 2, 3, 4, 5].map(TableId);
+    for table in tables.into_iter().skip(1) {
+        let open = Operation::OpenTable {
+            name: Text::default(),
+            rules: Rules::default(),
+            bank: Chips(1_000),
+        };
+        let bet = Operation::Bet { table, round: Round(1), bet: Bet::Pass, amount: Chips(10) };
+        pair.execute([open, Operation::Sit { table }, bet].map(|it| (2, it)));
+    }
+    pair.skip(100);
+    pair.slot = after(pair.model.slot, 120_000);
+    assert_eq!(pair.judge("two rolls", Vec::new(), tables[..2].to_vec()), Ok(true));
+    assert_eq!(pair.judge("three rolls", Vec::new(), tables[..3].to_vec()), Ok(false));
+
+    let secrets = std::mem::take(&mut pair.secrets);
+    for pending in [2, 4, 5] {
+        pair.execute::<Operation>([]);
+        assert_eq!(pair.model.pending.len(), pending);
+    }
+    pair.secrets = secrets;
+    let mut settle = |rolls: &[usize]| {
+        let coins = rolls.iter().map(|it| pair.coin(&pair.model.pending[*it])).collect();
+        pair.judge_body("coins", &body(coins, Vec::new(), Vec::new()))
+    };
+    assert_eq!([settle(&[0]), settle(&[4]), settle(&[0, 4])], [Ok(true), Ok(true), Ok(false)]);
+}
+
+#[test]
+fn empty_accounts_are_removed_at_the_real_thresholds() {
+    let night = Night::new(6);
+    let mut pair = night.unthrottled();
+    pair.add_empty_accounts(32_768 + 65);
+    pair.skip(99_998);
+    for excess in [65, 1, 0] {
+        pair.execute::<Operation>([]);
+        assert_eq!(pair.model.empty.len(), 32_768 + excess);
+    }
+}
+
+#[test]
+fn new_accounts_are_throttled_at_the_real_threshold() {
+    let night = Night::new(7);
+    for (empty, is_throttled) in [(65_535, false), (65_536, true)] {
+        let mut pair = night.unthrottled();
+        pair.add_empty_accounts(empty);
+        let transfers = [(1, 5), (2, 6)].map(|(nonce, payee)| {
+            let transfer = Operation::Transfer { to: pair.actors[payee].address, amount: Chips(1) };
+            pair.signed(1, nonce, transfer).signed().clone()
+        });
+        assert_eq!(pair.judge("one account", transfers[..1].to_vec(), Vec::new()), Ok(true));
+        assert_eq!(pair.judge("two accounts", transfers.to_vec(), Vec::new()), Ok(!is_throttled));
+    }
 }
