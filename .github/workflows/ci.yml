@@ -31,6 +31,9 @@ jobs:
     timeout-minutes: 120
     steps:
       - uses: actions/checkout@v5
+        with:
+          # .ci/semver reads the last release from the history.
+          fetch-depth: 0
       - run: rustup toolchain install
       - uses: actions/cache@v4
         with:
