@@ -1,7 +1,7 @@
 //! Takes a chain and the model through game nights, and to the limits that drawn steps do not reach.
 
 use bitcraps_protocol::chain::game::{Claim, GameOperation, InvitationTerms};
-use bitcraps_protocol::chain::{EmptyAccount, EmptyAccounts, StateEntry, StateKey};
+use bitcraps_protocol::chain::{EmptyAccount, EmptyAccounts, StateEntry, StateKey, TableAction};
 use bitcraps_protocol::craps::{Bet, Round, Rules};
 use bitcraps_protocol::ledger::Account;
 use bitcraps_protocol::rng::Rng;
@@ -306,4 +306,27 @@ fn new_accounts_are_throttled_at_the_real_threshold() {
         assert_eq!(pair.judge("one account", transfers[..1].to_vec(), Vec::new()), Ok(true));
         assert_eq!(pair.judge("two accounts", transfers.to_vec(), Vec::new()), Ok(!is_throttled));
     }
+}
+
+#[test]
+fn a_repeated_pause_is_accepted_as_it_expires() {
+    let night = Night::new(6);
+    let mut pair = night.unthrottled();
+    let table = TableId(1);
+    while pair.chain.state().table(table).unwrap().table.point().is_none() {
+        let round = pair.model.tables[&table].game.round;
+        pair.execute([(0, Operation::Bet { table, round, bet: Bet::Pass, amount: Chips(10) })]);
+        while pair.model.tables[&table].game.round == round {
+            pair.slot = after(pair.model.slot, 3_000);
+            pair.execute::<Operation>([]);
+        }
+    }
+    let pause = Operation::Manage { table, action: TableAction::Pause { paused: true } };
+    pair.execute([(0, pause.clone())]);
+    pair.skip(180);
+    pair.slot = after(pair.model.slot, 3_600_000);
+    let repeated = pair.signed(0, pair.used_nonce(&pair.actors[0]) + 1, pause.clone());
+    assert_eq!(pair.judge("a pause", vec![repeated.signed().clone()], Vec::new()), Ok(true));
+    pair.execute::<Operation>([]);
+    assert_eq!(pair.refusal(0, pause), "the pause is used up");
 }
