@@ -71,6 +71,9 @@ pub(crate) struct Download {
     latencies: BTreeMap<LinkId, Duration>,
     target: Option<Target>,
     trial: Option<Trial>,
+    /// The most advanced download that was set aside. Otherwise a source could undo all progress
+    /// again and again, by taking over and then stalling.
+    suspended: Option<Target>,
     /// When to judge the trial, or to start the next one.
     review_at: Time,
     /// It doubles after a failed trial, which may have been too short for a response.
@@ -145,6 +148,7 @@ impl Download {
             latencies: BTreeMap::new(),
             target: None,
             trial: None,
+            suspended: None,
             review_at: Time::ZERO,
             trial_length: timeout,
             last_tried: None,
@@ -267,15 +271,16 @@ impl Download {
         }
     }
 
-    /// Keeps the current target while any neighbour has it, else switches to that of the trial or
-    /// to the newest state.
+    /// Keeps the current target while any neighbour has it, else switches to that of the trial,
+    /// to the suspended one or to the newest state.
     fn choose_target(&mut self, now: Time) {
         if self.target.as_ref().is_some_and(|target| self.is_offered(target.offer.block)) {
             return;
         }
         let newest = self.sources.values().max_by_key(|offer| offer.height).copied();
         let tried = self.trial.take().map(|trial| trial.target);
-        if let Some(target) = tried.or_else(|| newest.map(Target::new)) {
+        let next = self.resumable().map(|it| it.offer).or(newest);
+        if let Some(target) = tried.or_else(|| next.map(|offer| self.start_or_resume(offer))) {
             self.target = Some(target);
             self.review_at = now + self.timeout;
         }
@@ -290,11 +295,29 @@ impl Download {
         if trial.target.take_gain() <= 2 * target.take_gain() {
             self.review_at = now + self.trial_length * TRIAL_PAUSE_FACTOR;
             self.trial_length = (self.trial_length * 2).min(self.timeout * MAX_TRIAL_FACTOR);
+            self.suspend(trial.target);
         } else if trial.target.reviewed > target.reviewed {
-            *target = trial.target;
+            let overtaken = core::mem::replace(target, trial.target);
+            self.suspend(overtaken);
         } else {
             self.trial = Some(trial);
         }
+    }
+
+    /// The suspended download, if it still has a source.
+    fn resumable(&self) -> Option<&Target> {
+        self.suspended.as_ref().filter(|it| self.is_offered(it.offer.block))
+    }
+
+    fn suspend(&mut self, target: Target) {
+        if self.resumable().is_none_or(|it| it.reviewed < target.reviewed) {
+            self.suspended =
+                Some(Target { asked: BTreeMap::new(), halves: BTreeMap::new(), ..target });
+        }
+    }
+
+    fn start_or_resume(&mut self, offer: Offer) -> Target {
+        self.suspended.take_if(|it| it.offer == offer).unwrap_or_else(|| Target::new(offer))
     }
 
     /// Tries the next source that offers another snapshot, in round-robin order.
@@ -309,7 +332,7 @@ impl Download {
             request.expires = request.sent + self.timeout * self.backoff;
         }
         target.take_gain();
-        self.trial = Some(Trial { link, target: Target::new(offer) });
+        self.trial = Some(Trial { link, target: self.start_or_resume(offer) });
         self.last_tried = Some(link);
         self.review_at = now + self.trial_length;
     }
@@ -515,6 +538,21 @@ mod tests {
     #[test]
     fn a_faster_source_of_another_snapshot_takes_over() {
         assert_eq!(race(|link, now| now + if link == 1 { 900 } else { 100 }), (2, 1_800 + 3_200));
+    }
+
+    #[test]
+    fn a_source_that_takes_over_and_stalls_undoes_no_progress() {
+        let mut requests = [0; 3];
+        let (winner, _) = race(|link, now| {
+            requests[link as usize] += 1;
+            match link {
+                1 => now + 300,
+                _ if requests[2] <= 24 => now + 100,
+                _ => now + 1_900,
+            }
+        });
+        assert_eq!(winner, 1);
+        assert!(requests[1] <= 64 + ASKED_AT_ONCE, "{requests:?}");
     }
 
     #[test]
