@@ -52,6 +52,8 @@ const PENDING: usize = 8;
 /// up to 82 kB that every node relays.
 const PROPOSAL_BURST: u32 = 8;
 const PROPOSAL_INTERVAL: Duration = Duration::from_secs(10);
+/// The number of key copies that a proposer may encrypt in search of a high id.
+const REDRAWN_COPIES: usize = 2 * MEMBERS;
 /// The number of earlier epochs whose validators are retained.
 const FORMER: usize = 8;
 /// Maximum size of an encoded [`StoredKeys`]: the keys, and a rotation with its signatures.
@@ -161,7 +163,7 @@ pub enum NoRotation {
         "a member could be left without the new key. When proposing: this node lacks the old \
          blocks that show who is a member, so include or exclude each undecided account by name. \
          When approving: this node's copy of the key is missing or invalid, or the member list \
-         is newer than this node's last block"
+         is older than the current one or newer than this node's last block"
     )]
     Unsound,
     /// Too many rotations are already pending.
@@ -415,13 +417,21 @@ impl Keyring {
         if self.pending.len() >= PENDING {
             return Err(NoRotation::Full);
         }
-        let mut next = key.next(rng, listed_at);
-        for rival in self.pending.keys().filter_map(|id| self.pending_key(id)) {
-            next.supersede(&rival);
+        let rivals: Vec<_> = self.pending.keys().filter_map(|id| self.pending_key(id)).collect();
+        let mut draw = || {
+            let mut next = key.next(rng, listed_at);
+            rivals.iter().for_each(|rival| next.supersede(rival));
+            let rotation = Rotation::make(&next, self.present.context.network, members);
+            rotation.map(Endorsed::new).map_err(|NoKey(peer)| NoRotation::NoKey(peer))
+        };
+        let mut endorsed = draw()?;
+        // Releases before 0.4.0 rank by id alone, and should choose the same key.
+        for _ in 0..REDRAWN_COPIES / members.len() {
+            if self.pending.keys().next_back() < Some(&endorsed.id()) {
+                break;
+            }
+            endorsed = core::cmp::max_by_key(endorsed, draw()?, Endorsed::id);
         }
-        let rotation = Rotation::make(&next, self.present.context.network, members)
-            .map_err(|NoKey(peer)| NoRotation::NoKey(peer))?;
-        let endorsed = Endorsed::new(rotation);
         let id = endorsed.id();
         self.pending.insert(id, endorsed);
         self.endorse(now, id)

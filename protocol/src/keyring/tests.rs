@@ -227,12 +227,24 @@ fn proposals_are_rate_limited_for_each_validator() {
 fn the_last_proposal_at_one_height_wins() {
     let mut proposer = ring(0);
     let mut proposals: Vec<_> = (0..6).map(|seed| propose(&mut proposer, seed, 4)).collect();
+    let revisions = proposals.iter().map(|it| proposer.pending_key(&it.id()).unwrap().date().1);
+    assert!(revisions.eq(0..6));
     let mut member = ring(2);
     for proposal in &mut proposals {
         proposal.endorse(ValidatorIndex(3), &keypair(3), &CONTEXT);
         assert_eq!(member.hear(NOW, proposal), Ok(Heard::Changed));
     }
     assert!(proposals.iter().all(|it| member.hear(NOW, it) == Ok(Heard::Known)));
+}
+
+#[test]
+fn a_later_proposal_has_a_higher_id() {
+    for seed in 0..8 {
+        let first = propose(&mut ring(0), seed, 5);
+        let mut proposer = ring(1);
+        proposer.hear(NOW, &first).unwrap();
+        assert!(propose(&mut proposer, seed + 100, 4).id() > first.id());
+    }
 }
 
 #[test]

@@ -198,6 +198,10 @@ impl Test {
         let everybody = &self.members() | &[self.outcast.peer()].into();
         let old = unsigned(&proposer.propose_at(NOW, rng, &everybody, Height(5))?);
         let height = Height(pick(rng, &[5, 6, 300]));
+        if height > Height(5) {
+            // After a restart it does not know the id to exceed.
+            proposer = self.keys(&self.validators[0], self.first.clone());
+        }
         let new = unsigned(&proposer.propose_at(NOW, rng, &self.members(), height)?);
         let mut outcast = self.keys(&self.outcast, self.first.clone());
         outcast.receive(NOW, &self.endorsed(&old));

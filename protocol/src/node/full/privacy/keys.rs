@@ -265,7 +265,8 @@ impl Privacy {
         self.keyring.propose(now, &mut self.rng, &members, roster.height())
     }
 
-    /// Endorses a key, unless it is dated after `height`: it would outrank later proposals.
+    /// Endorses a key, unless it is misdated. After `height`, it would outrank later proposals.
+    /// Before the current key, it would turn excluded members into latecomers.
     pub(super) fn endorse(
         &mut self,
         now: Time,
@@ -273,7 +274,8 @@ impl Privacy {
         height: Height,
     ) -> Result<(Endorsed, Heard), NoRotation> {
         let listed_at = self.keyring.pending_key(&id).and_then(|key| key.listed_at());
-        if listed_at > Some(Height(height.0 + MAX_ENDORSER_LAG)) {
+        let earliest = self.keyring.key().and_then(NetworkKey::listed_at).unwrap_or(Height(0));
+        if listed_at.is_some_and(|it| it < earliest || it.0 > height.0 + MAX_ENDORSER_LAG) {
             return Err(NoRotation::Unsound);
         }
         self.keyring.endorse(now, id)

@@ -45,7 +45,7 @@ struct Origin {
     forwarded_to: Option<PeerId>,
     /// Whether the account was created by a claim that `sponsor` has not approved.
     is_unapproved: bool,
-    /// Whether it was created by a claim that needed no approval.
+    /// Whether it joined by a claim that needed no approval.
     is_self_invited: bool,
 }
 
@@ -177,8 +177,10 @@ impl Sponsors {
         // The host sponsors whoever holds its link. No nonce of the host is involved.
         self.note_transfer(host, Nonce(0), player, Chips::ZERO);
         if !self.approvers.contains(&host) {
+            self.origins
+                .entry(player)
+                .and_modify(|it| it.is_self_invited |= is_new || it.is_unapproved);
             self.note_approval(host, player);
-            self.origins.entry(player).and_modify(|origin| origin.is_self_invited |= is_new);
         } else if is_new {
             self.origins.entry(player).and_modify(|origin| origin.is_unapproved = true);
         }
@@ -284,18 +286,20 @@ impl Roster {
         planner.plan
     }
 
-    /// The members that joined after the current list was made.
+    /// The accounts that a member has brought in since the current list was made.
+    ///
+    /// No operator reviews these. So they omit those that an excluded member can create alone: by
+    /// an open group link, or from a key that looks like somebody else's redeemed ticket.
     pub(super) fn latecomers(&self) -> BTreeSet<PeerId> {
-        let mut changes = MemberChanges::default();
-        let mut plan = self.plan(&changes);
-        if plan.values().any(|it| matches!(it, Membership::ExcludedEarlier | Membership::Undecided))
-        {
-            // An excluded member may have seen the proposal, and used a group link with a new key.
-            let claims = self.sponsors.origins.iter().filter(|(_, it)| it.is_self_invited);
-            changes.without =
-                claims.map(|(peer, _)| *peer).filter(|it| !self.listed.contains(it)).collect();
-            plan = self.plan(&changes);
-        }
+        let origins = &self.sponsors.origins;
+        let doubtful = origins.iter().filter(|(peer, origin)| {
+            let redeemer = origins.get(&origin.sponsor).and_then(|it| it.forwarded_to);
+            origin.is_self_invited
+                || redeemer.is_some_and(|it| it != **peer) && !self.listed.contains(&origin.sponsor)
+        });
+        let without =
+            doubtful.map(|(peer, _)| *peer).filter(|it| !self.listed.contains(it)).collect();
+        let mut plan = self.plan(&MemberChanges { without, ..MemberChanges::default() });
         plan.retain(|_, it| matches!(it, Membership::InvitedBy(_)));
         plan.into_keys().collect()
     }
@@ -394,9 +398,10 @@ impl Planner<'_> {
         }
         let (inviter, invited_at) =
             match sponsors.origins.get(&origin.sponsor).filter(|_| has_ticket) {
-                // The redeemer holds a redeemed ticket's key.
-                Some(Origin { forwarded_to: Some(holder), .. }) if holder != peer => {
-                    (*holder, origin.height)
+                // Both the issuer and the redeemer hold a redeemed ticket's key.
+                Some(Origin { sponsor, forwarded_to: Some(holder), .. }) if holder != peer => {
+                    let issuer_stays = self.plan.get(sponsor).is_some_and(|it| it.is_member());
+                    (if issuer_stays { *holder } else { *sponsor }, origin.height)
                 }
                 Some(ticket) => (ticket.sponsor, ticket.height),
                 None => (origin.sponsor, origin.height),

@@ -31,7 +31,8 @@ impl World {
         seed: u8,
     ) -> Endorsed {
         let own = self.hosts[0].keypair.clone();
-        let mut ring = Keyring::new(key(), own, self.key_context(), vec![peer(self, 0)], 1);
+        let keys = self.node(0).privacy.keyring().kept();
+        let mut ring = Keyring::new(keys, own, self.key_context(), vec![peer(self, 0)], 1);
         let members = members.map(|index| peer(self, index)).collect();
         ring.propose(self.now, &mut Rng::new([seed; 32]), &members, height).unwrap().0
     }
@@ -147,11 +148,15 @@ fn a_restarted_light_node_follows_a_former_epochs_key() {
 }
 
 #[test]
-fn a_postdated_proposal_is_not_endorsed() {
+fn a_misdated_proposal_is_not_endorsed() {
     let mut world = World::before_proposal(|_, _| true);
-    let proposal = world.proposal_at(Height(1_000), 0..LATECOMER, 1);
-    let rotation = proposal.id();
-    send_from(&mut world, 0, &Packet::Rotation(proposal));
-    world.run_until(SECOND, |_| false);
-    assert_eq!(world.ask(1, Command::Endorse { rotation }), Err(NoRotation::Unsound.into()));
+    let abandoned = world.abandon();
+    world.replace(&abandoned, &[4]);
+    for height in [Height(1_000), Height(0)] {
+        let proposal = world.proposal_at(height, 0..4, 1);
+        let rotation = proposal.id();
+        send_from(&mut world, 0, &Packet::Rotation(proposal));
+        world.run_until(SECOND, |_| false);
+        assert_eq!(world.ask(1, Command::Endorse { rotation }), Err(NoRotation::Unsound.into()));
+    }
 }

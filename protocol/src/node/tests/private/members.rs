@@ -240,13 +240,36 @@ fn claims_need_approval_also_on_a_node_that_started_from_a_snapshot() {
 
 #[test]
 fn an_open_link_does_not_evade_a_pending_exclusion() {
-    for (without, version) in [(None, 1), (Some(ADMITTED), 0)] {
+    for excluded in [DECLINED, LATE] {
         let mut world = World::game_night();
         world.invite(false);
-        let rotation = world.proposal((0..LATE).filter(|it| Some(*it) != without), 1);
-        world.claim(LATE);
+        let rotation = world.proposal((0..=LATE).filter(|it| *it != excluded), 1);
+        world.claim(excluded);
         guards::send_from(&mut world, GRANTED, &Packet::Rotation(rotation));
         world.run_until(SECOND, |_| false);
-        assert_eq!((world.version(0), world.version(LATE)), (1, version));
+        assert_eq!((world.version(0), world.version(excluded)), (1, 0));
     }
+}
+
+#[test]
+fn posing_as_a_ticket_does_not_evade_a_pending_exclusion() {
+    let mut world = World::club();
+    world.start(NEWCOMER);
+    let rotation = world.proposal([0, GUEST].into_iter(), 1);
+    world.fund(HONEST, 0, 100);
+    world.fund(CHEAT, HONEST, 1);
+    world.fund(HONEST, NEWCOMER, 1);
+    guards::send_from(&mut world, GUEST, &Packet::Rotation(rotation));
+    world.run_until(SECOND, |_| false);
+    assert_eq!((world.version(0), world.version(NEWCOMER)), (1, 0));
+}
+
+#[test]
+fn an_excluded_members_ticket_invites_nobody() {
+    let mut world = World::club();
+    world.start(NEWCOMER);
+    world.fund(SECOND_KEY, HONEST, 1);
+    world.fund(CHEAT, SECOND_KEY, 1);
+    world.fund(SECOND_KEY, NEWCOMER, 1);
+    assert_eq!(world.holders_after(&[CHEAT], &[]), [HONEST]);
 }
