@@ -103,6 +103,7 @@
  * @property {Roll | null} roll The latest roll. It is `null` until its receipt has arrived, which fires
  *   `change`; `table.history` may have the dice a moment earlier.
  * @property {Stall | null} stall
+ * @property {boolean} stuck Whether the roll in progress has waited unusually long for its dice.
  */
 
 /**

@@ -299,7 +299,8 @@ pub enum Notice {
         /// The reason.
         rejection: Rejection,
     },
-    /// The dice of a finalized roll were revealed.
+    /// The dice of a finalized roll were revealed. While a validator has not attested to the dice
+    /// key, they are reported only with their settlement.
     Rolled {
         /// The table.
         table: TableId,

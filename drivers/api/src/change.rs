@@ -329,7 +329,9 @@ pub fn changes(node: &Node) -> ChangesView {
     let validators: Vec<PeerId> = council.map_or_else(founders, |it| it.peers().collect());
     let proposals = council.into_iter().flat_map(|council| {
         let (names, now) = (&names, node.status().time);
-        state.proposals().map(move |(peer, it)| ProposalView::of(peer, it, council, names, now))
+        state
+            .proposals()
+            .map(move |(peer, it)| ProposalView::of(peer, it, council, state, names, now))
     });
     let preparing = council.and_then(|council| {
         let preparation = council.preparing.as_ref()?;
@@ -369,12 +371,13 @@ impl ProposalView {
         proposer: PeerId,
         proposal: &Proposal,
         council: &Council,
+        state: &State,
         names: &Names<'_>,
         now: BlockTime,
     ) -> Self {
         let Proposal { change, approvals, made } = proposal;
         let join: Vec<PeerId> = change.join.iter().map(|card| card.address.peer).collect();
-        let (missing, unapproved) = council.lacks(proposal);
+        let (missing, unapproved) = council.lacks_with(proposal, state.generation());
         let called = |peers: &[PeerId]| {
             list(&peers.iter().map(|peer| names.called(peer)).collect::<Vec<_>>())
         };

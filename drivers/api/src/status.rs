@@ -59,6 +59,9 @@ pub struct ConditionView {
     /// The latest block built by this validator that failed its own check, and why. Indicates a bug.
     #[serde(default)]
     pub build_failure: Option<String>,
+    /// A description of the rolls that a faulty dealer has stopped, with the remedy.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub stranded_rolls: Option<String>,
     /// Whether more transactions are pending than fit in the next block, so that some are refused.
     #[serde(default)]
     pub congested: bool,
@@ -379,6 +382,7 @@ impl ConditionView {
             link_page: None,
             life: None,
             marked: Vec::new(),
+            stranded_rolls: None,
             leaving: None,
             plugins: Vec::new(),
             voted: Vec::new(),
@@ -404,6 +408,7 @@ impl ConditionView {
         let (congested, paced) = (standing.is_congested, standing.is_paced);
         Self {
             marked,
+            stranded_rolls: standing.stranded_rolls.clone(),
             leaving,
             members,
             voted: standing.voted.clone(),

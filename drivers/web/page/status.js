@@ -30,6 +30,7 @@ const names = (people) => listOf(people, 'conjunction', 3);
 export function warningOf(game) {
   if (game.node.condition.deceived) return status.deceived;
   if (game.isOffline) return status.offline;
+  if (game.scene?.stuck && !game.scene.stall) return status.stuck;
   return game.scene?.stall ? `${game.scene.stall.text} ${companyWords.stall.ifLost}` : '';
 }
 

@@ -74,6 +74,7 @@ export const words = {
     unverified: 'Waiting for an answer that can be verified.',
     deceived: 'A computer in this game sent a false proof. The page ignored it, and your chips are safe. If you cannot play on, write down your 24 words (menu, “Key and recovery”) and enter them at another member’s link.',
     rolling: 'The dice are rolling.',
+    stuck: 'This roll is waiting for a validator. All bets stay up. Ask the host to run “bitcraps doctor”.',
     noChips: 'You’re watching. To play, ask the host for an invitation or a friend for chips.',
     broke: 'You’re out of chips. Ask the host for more.',
     rebuyPending: 'You asked for more chips. Waiting for the host.',

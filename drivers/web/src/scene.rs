@@ -6,8 +6,9 @@ use alloc::vec::Vec;
 
 use bitcraps_api::seat::{Sight, last_round, next};
 use bitcraps_api::{Code, Failure, HostedTable, PlayerView, proved, unhex};
+use bitcraps_protocol::block::Header;
 use bitcraps_protocol::chain::{Genesis, StateEntry, StateKey, TableId};
-use bitcraps_protocol::craps::{Dice, Player, RollResult, Round};
+use bitcraps_protocol::craps::{Dice, Phase, Player, RollResult, Round, Table};
 use bitcraps_protocol::identity::{Epoch, PeerId};
 use bitcraps_protocol::light::{Proven, Subject};
 use bitcraps_protocol::receipt::{self, Receipt};
@@ -22,6 +23,8 @@ pub(crate) struct Scene {
     table: HostedTable,
     /// The players whom the shooter must wait for, under any rules.
     awaited: Vec<String>,
+    /// See [`is_stuck`].
+    stuck: bool,
     /// The latest roll, if its receipt is available.
     roll: Option<Roll>,
 }
@@ -65,11 +68,19 @@ impl Scene {
         let roll = receipt.map(|(receipt, proven)| Roll::of(&receipt, &proven, player));
         let table = HostedTable::of(id, &entry, insecure_dealer);
         let awaited = entry.table.waiting_for().map(key).collect();
+        let stuck = is_stuck(&header, &entry.table);
         let (at, names) = (next(header.height, header.time), Vec::new());
         let sight = Sight { id, entry: *entry, player, account, at, insecure_dealer, names };
         let seat = sight.with_clock(bridge.unix_ms()).view(roll.as_ref().map(|it| it.own.clone()));
-        Ok(Self { seat, table, awaited, roll })
+        Ok(Self { seat, table, awaited, stuck, roll })
     }
+}
+
+/// Whether a table's roll has waited for its dice far longer than it takes to collect their shares.
+pub(crate) const fn is_stuck(header: &Header, table: &Table) -> bool {
+    const STUCK_VIEWS: u64 = 128;
+    let Phase::Rolling { ticket } = table.phase() else { return false };
+    header.view.0.saturating_sub(ticket.view.0) >= STUCK_VIEWS
 }
 
 impl Roll {

@@ -38,6 +38,7 @@ struct Watch {
     owner: Option<PeerId>,
     /// Whether the player and the house may roll, which also depends on the block.
     may_roll: [bool; 2],
+    is_stuck: bool,
     /// The latest roll, until its receipt with the player's result has arrived.
     unproved: Option<Round>,
     account: Option<Account>,
@@ -82,6 +83,7 @@ impl Watch {
             table: None,
             owner: None,
             may_roll: [false; 2],
+            is_stuck: false,
             unproved: None,
             account: None,
             game: None,
@@ -110,7 +112,9 @@ impl Watch {
         let at = next(header.height, header.time);
         let may_roll = [Some(Player(self.player.0)), None]
             .map(|by| entry.table.roll_refusal(by, at).is_none());
-        let has_changed = replace(&mut self.may_roll, may_roll) != may_roll;
+        let is_stuck = crate::scene::is_stuck(header, &entry.table);
+        let mut has_changed = replace(&mut self.may_roll, may_roll) != may_roll;
+        has_changed |= replace(&mut self.is_stuck, is_stuck) != is_stuck;
         if self.table.as_ref() == Some(&entry) {
             return has_changed;
         }

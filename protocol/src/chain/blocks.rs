@@ -13,7 +13,7 @@ use super::state::State;
 use super::table_index::Timer;
 use super::transaction::TableId;
 use crate::beacon::generation::Generation;
-use crate::block::{BlockHash, Height};
+use crate::block::{BlockHash, Height, View};
 use crate::hooks::Hooks;
 use crate::identity::PeerId;
 use crate::time::BlockTime;
@@ -63,8 +63,8 @@ pub(super) struct Outlook {
     pub(super) betting_ends: Option<BlockTime>,
     /// The account that pays for an empty block, if a betting window needs one to end.
     pub(super) window_payer: Option<PeerId>,
-    /// Whether a roll waits for its coin.
-    pub(super) pending: bool,
+    /// The view from which no roll needs blocks for its coin.
+    pub(super) rolling_until: View,
     /// Whether a dice key is being generated.
     pub(super) generating: bool,
 }
@@ -257,9 +257,9 @@ impl Outlook {
             deadline: first(Timer::Deadline, 0),
             betting_ends: slot.time.0.checked_add(1).and_then(|it| first(Timer::BettingEnds, it)),
             window_payer: richest.map(|(_, peer)| peer),
-            pending: !overlay.meta().pending.is_empty(),
+            rolling_until: overlay.rolls_need_blocks_until(),
             generating: overlay.generation().is_some_and(Generation::is_running)
-                || overlay.next_generation().is_some(),
+                || overlay.next_generation().is_some() && !overlay.is_preparation_blocked(),
         }
     }
 }

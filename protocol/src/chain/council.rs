@@ -183,9 +183,20 @@ impl Council {
             && self.after(change).is_ok_and(|cards| (fewest..count).contains(&cards.len()))
     }
 
-    /// The approvals that a proposal lacks: a number of validators, and a list of joiners.
+    /// The approvals that a proposal lacks while no roll is stranded: a number of validators, and a
+    /// list of joiners.
     pub fn lacks(&self, proposal: &Proposal) -> (usize, Vec<PeerId>) {
-        let is_free = self.only_leaves_out(&proposal.change);
+        self.lacks_with(proposal, None)
+    }
+
+    /// Like [`lacks`](Self::lacks), given the `generation` of this epoch's dice key, which shows
+    /// whether a roll is stranded.
+    pub fn lacks_with(
+        &self,
+        proposal: &Proposal,
+        generation: Option<&Generation>,
+    ) -> (usize, Vec<PeerId>) {
+        let is_free = self.only_leaves_out(&proposal.change) && !self.guards_redraw(generation);
         let quorum = if is_free { 1 } else { usize::from(threshold(self.cards.len())) };
         let approved = self.peers().filter(|peer| proposal.approvals.contains(peer)).count();
         let joining = proposal.change.join.iter().map(|card| card.address.peer);
@@ -325,7 +336,7 @@ impl Execution<'_> {
     /// Writes a proposal, and begins its preparation if it has enough approvals.
     fn set_proposal(&mut self, proposer: PeerId, proposal: Proposal) {
         let mut council = self.writes.council().expect("checked by the caller").clone();
-        let (lacking, silent) = council.lacks(&proposal);
+        let (lacking, silent) = council.lacks_with(&proposal, self.writes.generation());
         let (change, rules) = (proposal.change.hash(), proposal.change.rules);
         let cards = council.after(&proposal.change).expect("checked when it was proposed");
         self.writes.set(StateKey::Proposal(proposer), StateEntry::Proposal(Box::new(proposal)));
@@ -366,6 +377,16 @@ impl Execution<'_> {
         self.drop_preparation(&mut council);
         // Otherwise one validator could restart it, and so clear the approvals of its own removal.
         self.clear_approvals(&council, |_, proposal| proposal.change.hash() == expired);
+        self.writes.set(StateKey::Council, StateEntry::Council(Box::new(council)));
+    }
+
+    /// F2: cancels the preparation and all approvals, in the block that strands a roll. Only a
+    /// quorum that knows of the dealer's fault can then cause a redraw.
+    pub(super) fn restart_changes(&mut self) {
+        let council = self.writes.council().filter(|it| it.rules >= rules::REDRAW);
+        let Some(mut council) = council.cloned() else { return };
+        self.drop_preparation(&mut council);
+        self.clear_approvals(&council, |_, _| true);
         self.writes.set(StateKey::Council, StateEntry::Council(Box::new(council)));
     }
 

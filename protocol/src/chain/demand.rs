@@ -108,14 +108,14 @@ impl Chain {
         next.filter(|_| self.search.parent == *parent)
     }
 
-    /// Whether blocks on `parent` are needed soon even without content: a roll awaits its coin, a
-    /// betting window needs blocks, or a DKG is running.
+    /// Whether blocks on `parent` are needed soon even without content: a roll that is not frozen
+    /// awaits its coin, a betting window needs blocks, or a DKG is running.
     pub fn is_brisk(&self, parent: &BlockHash) -> bool {
         self.blocks.info(parent).is_some_and(|info| {
             // By the parent's time, because a view that turned brisk late would time out at once.
             let can_pay = |payer| self.budget(parent, info.slot.time).affords(&payer, 0);
-            let Outlook { pending, generating, window_payer, .. } = info.outlook;
-            pending || generating || window_payer.is_some_and(can_pay)
+            let Outlook { rolling_until, generating, window_payer, .. } = info.outlook;
+            info.slot.view < rolling_until || generating || window_payer.is_some_and(can_pay)
         })
     }
 

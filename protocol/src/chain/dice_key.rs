@@ -124,6 +124,9 @@ impl Execution<'_> {
         for (version, dealers) in forgotten {
             self.forget_deals(&generation, version, dealers);
         }
+        if generation.retired.contains_key(&version) {
+            self.restart_changes();
+        }
         if self.writes.entry(&state_key).and_then(StateEntry::generation) != Some(&generation) {
             self.writes.set(state_key, StateEntry::Generation(Box::new(generation)));
         }

@@ -1,6 +1,6 @@
 //! The chain's part in ending an epoch and opening the next one (`docs/epochs.md`, E1 to E6).
 //!
-//! Once the next epoch is ready and no roll awaits its coin, only *closing blocks* are valid. They
+//! Once the next epoch is ready and its rolls allow it, only *closing blocks* are valid. They
 //! name the next epoch's validators and do not change the state. A quorum that finalizes one ends
 //! the epoch. The *opening* is the next epoch's first block: it extends the last ordinary block,
 //! contains the end, switches validators, rules and dice key, and continues with an ordinary body.
@@ -112,6 +112,13 @@ impl Chain {
         self.wanted_rules(parent) > rules::FIRST
             && self.state().council().is_none()
             && self.first_change.tried.is_none_or(may_try)
+            && !self.is_upgrade_blocked(parent)
+    }
+
+    /// Whether a stranded roll prevents the upgrade from rules 1, so that play must not pause for it.
+    fn is_upgrade_blocked(&self, parent: &BlockHash) -> bool {
+        let state = self.blocks.overlay(parent).zip(self.blocks.info(parent));
+        state.is_some_and(|(it, info)| it.is_end_blocked(info.slot.view, self.wanted_rules(parent)))
     }
 
     /// Records the end of the epoch, so that the next epoch's first block can be built.
@@ -146,9 +153,6 @@ impl Chain {
         let (info, overlay) = (self.blocks.info(parent)?, self.blocks.overlay(parent)?);
         let last = last_of(parent, info, preferred.clamp(rules::COUNCIL, rules::NEWEST));
         let meta = overlay.meta();
-        if !meta.pending.is_empty() {
-            return None;
-        }
         let (rules, cards) = match overlay.council() {
             None if self.terms.founders.len() > MEMBERS => return None,
             None => (last.rules, self.terms.founders.to_vec()),
@@ -158,6 +162,9 @@ impl Chain {
                 (next.rules, next.cards.to_vec())
             }
         };
+        if !meta.pending.iter().all(|roll| overlay.carries_over(roll, last.block.view, rules)) {
+            return None;
+        }
         let validators = cards.iter().map(|card| card.address.peer).collect();
         Some(Closing {
             last: last.block,
@@ -301,6 +308,7 @@ impl Execution<'_> {
         let council = self.writes.council().cloned();
         let before = self.writes.generation().cloned();
         if let Some(before) = before {
+            self.carry_over_rolls(&before);
             self.forget_generation(&before);
         }
         let (cards, dice_key, generation) =

@@ -14,8 +14,8 @@ use super::memo::Memo;
 use super::mempool::Mempool;
 use super::overlay::{Delta, Overlay, Writes};
 use super::state::{
-    Name, OPEN_TABLES, OPEN_TABLES_PER_ACCOUNT, PENDING_ROLLS, PendingRoll, StateEntry, StateKey,
-    TableEntry,
+    Meta, Name, OPEN_TABLES, OPEN_TABLES_PER_ACCOUNT, PENDING_ROLLS, PendingRoll, StateEntry,
+    StateKey, TableEntry,
 };
 use super::tables::{Cause, TableEffect};
 use super::work::Work;
@@ -154,13 +154,17 @@ impl<'a> Execution<'a> {
     /// The tables at which a house roll is due, according to the state before this block.
     pub(super) fn due(&self) -> Vec<TableId> {
         let meta = self.below.meta();
-        if meta.dice_key.is_none() || meta.pending.len() >= PENDING_ROLLS || self.dice_rest() {
+        if meta.dice_key.is_none() || self.dice_rest() {
             return Vec::new();
+        }
+        let redraws = self.below.redraws();
+        if meta.pending.len() >= PENDING_ROLLS {
+            return redraws.collect();
         }
         let at = self.moment();
         let tables = self.below.tables_by_deadline(at.time);
         let due = tables.iter().filter(|(_, entry)| entry.table.system_roll_due(at));
-        due.map(|(id, _)| *id).collect()
+        redraws.chain(due.map(|(id, _)| *id)).collect()
     }
 
     /// Whether a transaction would start a betting window or shooter timer at this block's time.
@@ -218,8 +222,8 @@ impl<'a> Execution<'a> {
     /// Settles all rolls that wait for this coin.
     pub(super) fn record(&mut self, proof: &CoinProof, memo: &mut Memo) -> Result<(), Invalid> {
         let view = proof.view;
-        let pending = &self.writes.meta().pending;
-        let Some(first) = pending.iter().find(|roll| roll.view == view).copied() else {
+        let Meta { epoch, pending, .. } = self.writes.meta();
+        let Some(&first) = pending.iter().find(|it| (it.epoch, it.view) == (*epoch, view)) else {
             return Err(Invalid::NoPendingRoll { view });
         };
         let (due, later): (Vec<PendingRoll>, Vec<PendingRoll>) = pending
@@ -284,7 +288,8 @@ impl<'a> Execution<'a> {
         Ok(())
     }
 
-    /// Rolls a table's dice for its shooter or, if `by` is `None`, for the house.
+    /// Rolls a table's dice for its shooter or, if `by` is `None`, for the house. The house also
+    /// redraws a roll of an earlier epoch (`docs/epochs.md`, F4).
     pub(super) fn roll(
         &mut self,
         table: TableId,
@@ -296,7 +301,9 @@ impl<'a> Execution<'a> {
         let meta = self.writes.meta();
         let epoch = meta.epoch;
         let key_version = meta.dice_key.ok_or(Rejection::NoDiceKey)?;
-        if meta.pending.len() >= PENDING_ROLLS {
+        let is_carried = |roll: &PendingRoll| roll.table == table && roll.epoch < epoch;
+        let is_redraw = by.is_none() && meta.pending.iter().any(is_carried);
+        if meta.pending.len() >= PENDING_ROLLS && !is_redraw {
             return Err(Rejection::NoRoom);
         }
         let at = self.moment();
@@ -308,11 +315,16 @@ impl<'a> Execution<'a> {
         let ticket = RollTicket { view, key_version };
         let round = self.at_table(table, |game| {
             let round = by.map_or(game.round(), |(_, round)| round);
+            if is_redraw {
+                game.redraw(ticket);
+                return Ok(round);
+            }
             game.roll(by.map(|(peer, _)| player(peer)), round, at, ticket).map(|()| round)
         })?;
         let roll = PendingRoll { epoch, view, key_version, table, round };
         let meta = self.writes.meta_mut();
-        let pending = meta.pending.iter().copied().chain([roll]).collect();
+        let pending =
+            meta.pending.iter().copied().filter(|it| !is_carried(it)).chain([roll]).collect();
         meta.pending = List::new(pending).expect("checked above that there is room");
         self.effects.rolled.push((table, round));
         let payer = by.is_none().then(|| self.below.table_payer(table)).flatten();

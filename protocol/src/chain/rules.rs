@@ -10,5 +10,8 @@ pub const COUNCIL: u32 = 2;
 /// Adds hosted games, absent players, closing tables, and bounds on state and work.
 pub const HOSTED: u32 = 3;
 
+/// Adds the redraw of a roll that a faulty dealer has frozen.
+pub const REDRAW: u32 = 4;
+
 /// The latest rules version that this release supports.
-pub const NEWEST: u32 = HOSTED;
+pub const NEWEST: u32 = REDRAW;

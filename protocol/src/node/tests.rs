@@ -33,6 +33,7 @@ mod clock;
 mod compact;
 mod crowded;
 mod epochs;
+mod frozen;
 mod games;
 mod guards;
 mod keys;

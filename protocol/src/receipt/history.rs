@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 
 use super::rolls::throw;
 use crate::beacon::CoinId;
-use crate::block::Header;
+use crate::block::{Header, View};
 use crate::chain::{Body, PENDING_ROLLS, TableId};
 use crate::craps::{Dice, Round};
 use crate::wire::Hash;
@@ -24,6 +24,8 @@ pub struct History {
     pending: Vec<(CoinId, TableId, Round)>,
     /// The newest roll of each table: one entry for each table that was ever rolled.
     newest: BTreeMap<TableId, Round>,
+    /// The views of those that are not settled, even if their dice key is unknown.
+    rolling: BTreeMap<TableId, View>,
 }
 
 impl History {
@@ -51,14 +53,19 @@ impl History {
                 self.pending.iter().copied().partition(|(id, ..)| id.view == proof.view);
             let coin = due.first().and_then(|(id, ..)| proof.combine(id));
             self.pending = later;
+            self.rolling.retain(|_, view| *view != proof.view);
             for (_, table, round) in due {
                 let dice = |bytes| (table, round, Dice::from_bytes(bytes));
                 settled.extend(coin.map(|coin| dice(coin.dice_bytes(table.0, round.0))));
             }
         }
         for (table, round, _) in body.items().filter_map(|item| throw(&item)) {
+            let is_redraw = self.rolling.insert(table, header.view).is_some();
+            if is_redraw {
+                self.pending.retain(|(_, other, _)| *other != table);
+            }
             // A table's first roll is round 1; a house throw does not state its round.
-            let next = self.newest.get(&table).map(|newest| newest.next());
+            let next = self.newest.get(&table).map(|it| if is_redraw { *it } else { it.next() });
             let Some(round) = round.or(next).or(self.whole.then_some(Round(1))) else { continue };
             self.newest.insert(table, round);
             let Some(key_version) = self.keys.get(&self.in_force).copied() else { continue };

@@ -51,6 +51,10 @@ pub const MAGIC_2: &[u8] = b"bitcraps receipt 2\n";
 /// It is version 2 with a table that earlier releases cannot decode.
 pub const MAGIC_3: &[u8] = b"bitcraps receipt 3\n";
 
+/// The magic bytes of a version 4 receipt, used only for a redrawn roll. It is version 3 with a table
+/// that names the [faulty dealers](crate::craps::Table::faulty_dealers).
+pub const MAGIC_4: &[u8] = b"bitcraps receipt 4\n";
+
 /// Maximum size of the epoch ends, in bytes: a hundred in large networks, thousands in small ones.
 pub const ENDS_BYTES: usize = 8 << 20;
 
@@ -117,13 +121,13 @@ pub struct Claim {
 pub enum Throw {
     /// The shooter threw the dice.
     Shooter(SignedTransaction),
-    /// The house threw the dice because the shooter did not.
+    /// The house threw the dice because the shooter did not, or to redraw a frozen roll.
     House,
 }
 
 impl Receipt {
-    /// Encodes the receipt: as version 1 in epoch 0, as version 3 from rules 3 on, and otherwise as
-    /// version 2.
+    /// Encodes the receipt: as version 1 in epoch 0, as version 2 under rules 2, and later as version
+    /// 3, or 4 if the roll was redrawn.
     pub fn encode(&self) -> Vec<u8> {
         match self.magic() {
             MAGIC => [MAGIC, &encode(self)].concat(),
@@ -136,8 +140,10 @@ impl Receipt {
         let (magic, fields) = bytes.split_at_checked(MAGIC.len()).ok_or(NotAReceipt::Magic)?;
         let receipt = match magic {
             MAGIC => decode::<Self>(fields, RECEIPT_BYTES),
-            MAGIC_2 | MAGIC_3 => decode::<(Vec<Decided>, Self)>(fields, RECEIPT_BYTES + ENDS_BYTES)
-                .map(|(ends, receipt)| Self { ends, ..receipt }),
+            MAGIC_2 | MAGIC_3 | MAGIC_4 => {
+                decode::<(Vec<Decided>, Self)>(fields, RECEIPT_BYTES + ENDS_BYTES)
+                    .map(|(ends, receipt)| Self { ends, ..receipt })
+            }
             _ => return Err(NotAReceipt::Magic),
         };
         let receipt = receipt.map_err(NotAReceipt::Malformed)?;
@@ -148,8 +154,9 @@ impl Receipt {
     }
 
     /// The magic bytes of the only version in which the receipt can be written.
-    const fn magic(&self) -> &'static [u8] {
+    fn magic(&self) -> &'static [u8] {
         match (self.table.table.is_hosted(), self.ends.is_empty()) {
+            (true, _) if !self.table.table.faulty_dealers().is_empty() => MAGIC_4,
             (true, _) => MAGIC_3,
             (false, false) => MAGIC_2,
             (false, true) => MAGIC,
@@ -164,8 +171,8 @@ impl Receipt {
 /// An error from decoding a receipt.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum NotAReceipt {
-    /// The bytes do not begin with [`MAGIC`], [`MAGIC_2`] or [`MAGIC_3`].
-    #[error("it is not a version 1, 2 or 3 receipt")]
+    /// The bytes do not begin with [`MAGIC`], [`MAGIC_2`], [`MAGIC_3`] or [`MAGIC_4`].
+    #[error("it is not a version 1, 2, 3 or 4 receipt")]
     Magic,
     /// The fields are not canonically encoded.
     #[error("its fields are {0}")]

@@ -235,7 +235,12 @@ impl Rolls {
         let finalization = finalization.cloned();
         let kept =
             CachedRoll { header: *header, trail: Vec::new(), finalization, evidence, coin: None };
-        self.kept.insert(roll, kept);
+        // A redraw replaces the frozen roll.
+        if let Some(frozen) = self.kept.insert(roll, kept) {
+            self.order.retain(|other| *other != roll);
+            self.awaited.remove(&(frozen.header.view, roll));
+            self.bytes -= frozen.evidence.len();
+        }
         self.order.push_back(roll);
         self.awaited.insert((header.view, roll));
         self.forget_beyond(ROLLS, BYTES);

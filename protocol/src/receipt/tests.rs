@@ -178,11 +178,37 @@ fn the_kept_receipt_of_a_hosted_table_holds_and_has_one_version() {
     );
 }
 
+/// Written by `node/tests/frozen.rs`.
+const REDRAWN: [&str; 2] = ["4.genesis", "4.receipt"];
+
+#[test]
+fn the_receipt_of_a_redrawn_roll_names_the_dealer() {
+    let genesis = Genesis::decode(&kept(REDRAWN[0])).unwrap();
+    let mut bytes = kept(REDRAWN[1]);
+    let mut receipt = Receipt::decode(&bytes).unwrap();
+    assert!(bytes.starts_with(MAGIC_4) && receipt.encode() == bytes, "it is written differently");
+    let verify = |receipt: &Receipt| receipt.verify(Trust::Genesis(&genesis), &Asked::default());
+    let Verdict { passed, end } = verify(&receipt);
+    assert_eq!(end.err(), None);
+    let dealer = genesis.validators[3].address.peer.short();
+    let throw = passed.iter().find(|it| it.step == Step::Throw).unwrap();
+    assert_eq!(
+        throw.found,
+        alloc::format!("by the house; REDRAWN after invalid shares from {dealer}")
+    );
+
+    receipt.table.table.blame_dealers(core::iter::empty());
+    assert_eq!(verify(&receipt).end.unwrap_err().why, Why::NoSuchTable);
+    bytes[..MAGIC.len()].copy_from_slice(MAGIC_3);
+    assert_eq!(Receipt::decode(&bytes), Err(NotAReceipt::Malformed(Malformed::NotCanonical)));
+}
+
 /// It reads a table and its rules by position, so it must follow every change of them; here that
 /// cannot be overlooked even where there is no Python.
 #[test]
 fn the_verifier_in_python_was_tried_with_these_very_receipts() {
-    let names = written_now().map(|(name, _)| name).into_iter().chain(LATER).chain(HOSTED);
+    let names =
+        written_now().map(|(name, _)| name).into_iter().chain(LATER).chain(HOSTED).chain(REDRAWN);
     let kept: Vec<Hash> = names.map(|name| Hash::of("bitcraps test kept", &kept(name))).collect();
     let tried = alloc::format!("TRIED = \"{}\"", Hash::of("bitcraps test tried", &kept));
     let verifier = concat!(env!("CARGO_MANIFEST_DIR"), "/src/receipt/verify.py");

@@ -33,8 +33,9 @@ from nacl.signing import VerifyKey
 MAGIC = b"bitcraps receipt 1\n"
 MAGIC_2 = b"bitcraps receipt 2\n"  # after epoch 0: the ends of earlier epochs come first
 MAGIC_3 = b"bitcraps receipt 3\n"  # from rules 3 on: like version 2, with a hosted table
+MAGIC_4 = b"bitcraps receipt 4\n"  # a redrawn roll: like version 3, and the table names the faulty dealers
 # Hash of the golden receipts last verified with this script. A test checks it: rules are read by position.
-TRIED = "6f50fec0ead4f66f4f2ac14627132ede5fed14c55fa8b6030ad5acc6d5084440"
+TRIED = "12a1b7f926f3f4dd522f3d74f8c107c4c3280d6cd3948da9559f6deec60d05d7"
 
 
 class Refused(Exception):
@@ -332,11 +333,12 @@ def read_hosting(r):
         return r.fields(player=r.hash, away=r.bool, idle=span, rolls_without_bets=lambda: r.int(32),
                         off=lambda: r.option(span))
 
-    if r.tag(4) < 3:  # the stage of the hand alone
+    if (tag := r.tag(5)) < 3:  # the stage of the hand alone
         return None
     return r.fields(hand=lambda: r.tag(3), ending=lambda: r.tag(3), paused=r.bool,
                     first_pause=lambda: r.option(moment), played=moment, players=lambda: r.list(presence),
-                    removed=lambda: r.list(r.hash), muted=lambda: r.list(r.hash))
+                    removed=lambda: r.list(r.hash), muted=lambda: r.list(r.hash),
+                    faulty_dealers=lambda: r.list(r.hash) if tag == 4 else [])
 
 
 def read_table(r):
@@ -359,8 +361,8 @@ def read_table(r):
 
 
 def read_receipt(data):
-    if not data.startswith((MAGIC, MAGIC_2, MAGIC_3)):
-        raise Refused("format", "it is not a version 1, 2 or 3 receipt")
+    if not data.startswith((MAGIC, MAGIC_2, MAGIC_3, MAGIC_4)):
+        raise Refused("format", "it is not a version 1, 2, 3 or 4 receipt")
     r = Reader(data[len(MAGIC):])
     ends = [] if data.startswith(MAGIC) else r.list(lambda: read_end(r))
     if data.startswith(MAGIC_2) and not ends:
@@ -387,9 +389,13 @@ def read_receipt(data):
         shares=lambda: r.list(lambda: (r.int(16), r.hash(), r.hash(), r.hash())))
     if r.at != len(r.data):
         raise Refused("format", "it has trailing bytes")
-    if data.startswith(MAGIC_3) != (receipt["table"][0]["hosting"] is not None):
-        raise Refused("format", "a receipt has version 3 if and only if its table is hosted")
-    return receipt | dict(ends=ends)
+    hosting = receipt["table"][0]["hosting"]
+    if data.startswith((MAGIC_3, MAGIC_4)) != (hosting is not None):
+        raise Refused("format", "a receipt has version 3 or 4 if and only if its table is hosted")
+    faulty_dealers = hosting["faulty_dealers"] if hosting else []
+    if data.startswith(MAGIC_4) != bool(faulty_dealers):
+        raise Refused("format", "a receipt has version 4 if and only if its roll was redrawn")
+    return receipt | dict(ends=ends, faulty_dealers=faulty_dealers)
 
 
 # --- Merkle proofs ----------------------------------------------------------------------------------
@@ -639,6 +645,8 @@ def steps(data, trusted, roll=None, player=None):
         expect("throw", r.data[r.at:] == b"\x08" + varint(claim["table"]) + varint(claim["round"]), "the transaction is not this roll")
         expect("throw", is_signed(b"bitcraps/1/transaction", network, 0, content, sender, signature), "it is not signed")
         who = sender.hex()[:8]
+    if receipt["faulty_dealers"]:
+        who += "; REDRAWN after invalid shares from " + ", ".join(key.hex()[:8] for key in receipt["faulty_dealers"])
     yield "throw", f"by {who}"
 
     shares = receipt["shares"]

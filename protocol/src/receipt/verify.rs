@@ -427,7 +427,16 @@ impl Check<'_> {
             return Err(Why::NotInTheBlock);
         }
         let Throw::Shooter(signed) = throw else {
-            return Ok((None, "by the house".into()));
+            let dealers = self.receipt.table.table.faulty_dealers();
+            let dealers: Vec<String> = dealers.iter().map(|it| PeerId(it.0).short()).collect();
+            if dealers.is_empty() {
+                return Ok((None, "by the house".into()));
+            }
+            let dealers = dealers.join(", ");
+            return Ok((
+                None,
+                format!("by the house; REDRAWN after invalid shares from {dealers}"),
+            ));
         };
         let verified = signed.clone().verify(header.network).map_err(Why::NotAuthentic)?;
         let transaction = verified.transaction();

@@ -70,6 +70,11 @@ pub(crate) async fn run(session: &Session) -> anyhow::Result<()> {
         for marked in &condition.marked {
             text.push_str(&format!("{}\n", words::mark(marked)));
         }
+        if let Some(rolls) =
+            condition.stranded_rolls.as_ref().filter(|it| **it != status.waiting_for)
+        {
+            text.push_str(&format!("{rolls}\n"));
+        }
         if let Some(leaving) = &condition.leaving {
             text.push_str(&format!("{}\n", leaving.state));
         }

@@ -62,7 +62,11 @@ const KEPT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../protocol/src/rece
 fn kept_receipts_of_each_version_convince_both_verifiers() {
     let python = python();
     let names = ["1.receipt", "1-anybody.receipt", "2.receipt", "2-anybody.receipt"];
-    for (name, roll) in names.map(|name| (name, "1:1")).into_iter().chain([("3.receipt", "1:2")]) {
+    for (name, roll) in names
+        .map(|name| (name, "1:1"))
+        .into_iter()
+        .chain([("3.receipt", "1:2"), ("4.receipt", "1:1")])
+    {
         let file = Path::new(KEPT).join(name);
         let genesis = format!("{KEPT}/{}.genesis", &name[..1]);
         let arguments = ["--genesis", &genesis, "--roll", roll];

@@ -21,15 +21,18 @@ use crate::wire::List;
 pub(super) struct Hand {
     pub(super) stage: HandStage,
     pub(super) hosting: Option<Box<Hosting>>,
+    /// See [`Table::faulty_dealers`]. Only a hosted table has any.
+    pub(super) faulty_dealers: Vec<Player>,
 }
 
-/// The variants of [`HandStage`], and one more for hosted tables.
+/// The variants of [`HandStage`], one for hosted tables, and one for those with a redrawn roll.
 #[derive(Deserialize)]
 enum EncodedHand {
     New,
     AfterSeven,
     Underway,
     Hosted((HandStage, Box<Hosting>)),
+    Redrawn((HandStage, Box<Hosting>, Vec<Player>)),
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -215,6 +218,10 @@ impl Serialize for Hand {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         match &self.hosting {
             None => self.stage.serialize(serializer),
+            Some(hosting) if !self.faulty_dealers.is_empty() => {
+                let content = (self.stage, hosting, &self.faulty_dealers);
+                serializer.serialize_newtype_variant("EncodedHand", 4, "Redrawn", &content)
+            }
             Some(hosting) => {
                 let content = (self.stage, hosting);
                 serializer.serialize_newtype_variant("EncodedHand", 3, "Hosted", &content)
@@ -230,7 +237,10 @@ impl From<EncodedHand> for Hand {
             EncodedHand::AfterSeven => (HandStage::AfterSeven, None),
             EncodedHand::Underway => (HandStage::Underway, None),
             EncodedHand::Hosted((stage, hosting)) => (stage, Some(hosting)),
+            EncodedHand::Redrawn((stage, hosting, faulty_dealers)) => {
+                return Self { stage, hosting: Some(hosting), faulty_dealers };
+            }
         };
-        Self { stage, hosting }
+        Self { stage, hosting, faulty_dealers: Vec::new() }
     }
 }

@@ -133,7 +133,7 @@ impl Table {
             round: Round(1),
             phase: Phase::Betting { opened: at },
             point: None,
-            hand: Hand { stage: HandStage::New, hosting: None },
+            hand: Hand { stage: HandStage::New, hosting: None, faulty_dealers: Vec::new() },
             seats: Vec::new(),
             shooter: None,
             turn: at.time,
@@ -197,6 +197,16 @@ impl Table {
                 Ok(Chips::ZERO)
             }
         }
+    }
+
+    /// Records the dealers whose faulty dice key has frozen the roll in progress.
+    pub(crate) fn blame_dealers(&mut self, dealers: impl Iterator<Item = Player>) {
+        self.hand.faulty_dealers = dealers.collect();
+    }
+
+    /// Binds the roll in progress to another coin. Bets and shooter stay as they are.
+    pub(crate) const fn redraw(&mut self, ticket: RollTicket) {
+        self.phase = Phase::Rolling { ticket };
     }
 
     /// Throws and settles these dice, without any check of whether a roll is allowed.
@@ -302,6 +312,12 @@ impl Table {
     /// Whether the table is accepting bets or a roll is in progress.
     pub const fn phase(&self) -> Phase {
         self.phase
+    }
+
+    /// If the roll in progress is redrawn, the validators who froze it by dealing invalid shares of
+    /// its dice key. Otherwise empty.
+    pub fn faulty_dealers(&self) -> &[Player] {
+        &self.hand.faulty_dealers
     }
 
     /// The round of the next roll, or of the roll in progress.
@@ -419,6 +435,7 @@ impl Table {
         self.phase = Phase::Betting { opened: at };
         self.turn = at.time;
         self.house_throws = false;
+        self.hand.faulty_dealers.clear();
         for seat in &mut self.seats {
             seat.ready = false;
         }

@@ -147,9 +147,7 @@ impl Node {
         self.notify(Notice::Finalized { height, view, hash, time, transactions });
         let executed = effects.executed.into_iter().map(|(id, _, table)| (id, table));
         self.resolve_transactions(height, executed, finalized.dropped);
-        for (table, round, dice) in effects.settled {
-            self.notify(Notice::Settled { table, round, dice });
-        }
+        self.report_settled(effects.settled);
         self.submit_accusations();
         self.continue_upgrade();
     }

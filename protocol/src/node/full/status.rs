@@ -8,6 +8,7 @@ use alloc::vec::Vec;
 use super::Node;
 use crate::beacon::generation::{Generation, Stage};
 use crate::block::ValidatorIndex;
+use crate::chain::{State, rules};
 use crate::consensus::Progress;
 use crate::node::common::status::{DiceStatus, RelayedStatus, Status};
 
@@ -93,8 +94,36 @@ impl Node {
                     balance"
                 .to_string();
         }
+        if reason.is_empty() && self.is_at_stranded_table() {
+            return describe_stranded(self.chain.state()).unwrap_or_default();
+        }
         reason
     }
+
+    fn is_at_stranded_table(&self) -> bool {
+        let state = self.chain.state();
+        let tables = state.stranded_rolls().filter_map(|roll| state.table(roll.table));
+        tables.flat_map(|it| it.table.seats()).any(|seat| seat.player.0 == self.signer.peer().0)
+    }
+}
+
+/// Describes the rolls that wait for a retired dice key, and how to have them redrawn.
+pub(super) fn describe_stranded(state: &State) -> Option<String> {
+    let first = state.stranded_rolls().next()?;
+    let dealer = state.faulty_dealers(first).next()?.short();
+    let others = match state.stranded_rolls().count() - 1 {
+        0 => String::new(),
+        count => format!(" (and at {count} more)"),
+    };
+    let remedy = match state.rules() {
+        rules::REDRAW.. => format!("approve `bitcraps network change --remove {dealer}`"),
+        _ => "run `bitcraps network upgrade`".to_string(),
+    };
+    Some(format!(
+        "the roll at table {}{others} is stuck, because validator {dealer} dealt an invalid share \
+         of the dice key; it is redrawn once a quorum of validators {remedy}",
+        first.table.0
+    ))
 }
 
 /// Returns the number of usable shares of a dice key, and a description of its state.
@@ -109,10 +138,14 @@ fn describe_generation(generation: &Generation, members: usize, threshold: u16) 
             (0, format!("generating: {attested} of {members} validators have opened their shares"))
         }
         Stage::Active => {
-            let state = format!(
+            let mut state = format!(
                 "in use: {attested} of {members} validators have a usable share, and {threshold} \
                  shares make a roll"
             );
+            if attested < members {
+                let missing = missing_validators(members, &generation.attested);
+                state.push_str(&format!("; not confirmed by {missing}"));
+            }
             (attested, state)
         }
         Stage::Exhausted => {

@@ -149,8 +149,13 @@ fn write_the_receipt_of_a_hosted_table() {
     let material = |world: &World| world.node(1).rolls().material(TABLE, round);
     assert!(world.run_until(MINUTE, |world| material(world).is_ok()));
     let receipt = material(&world).unwrap().receipt(Some(peer(&world, 1))).unwrap();
+    write_golden_receipt(3, &world, &receipt);
+}
+
+pub(super) fn write_golden_receipt(version: u32, world: &World, receipt: &crate::receipt::Receipt) {
     for (name, bytes) in [("genesis", world.genesis.encode()), ("receipt", receipt.encode())] {
-        let path = alloc::format!("{}/src/receipt/golden/3.{name}", env!("CARGO_MANIFEST_DIR"));
+        let path =
+            alloc::format!("{}/src/receipt/golden/{version}.{name}", env!("CARGO_MANIFEST_DIR"));
         std::fs::write(path, bytes).unwrap();
     }
 }

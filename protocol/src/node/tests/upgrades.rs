@@ -57,20 +57,22 @@ fn a_new_network_without_a_quorum_for_rules_3_plays_under_rules_2() {
 }
 
 #[test]
-fn the_first_change_waits_with_rules_3_until_an_outdated_validator_is_updated() {
-    let mut world = World::new(4, 0);
-    world.run_until(Duration::from_secs(1), |_| false);
-    greet(&mut world, 3, rules::COUNCIL);
-    world.kill(3);
-    for index in 0..3 {
-        command(&mut world, index, Command::Upgrade).unwrap();
+fn the_newest_rules_wait_for_an_outdated_validator() {
+    for supported in [rules::COUNCIL, rules::HOSTED] {
+        let mut world = World::new(4, 0);
+        world.run_until(Duration::from_secs(1), |_| false);
+        greet(&mut world, 3, supported);
+        world.kill(3);
+        for index in 0..3 {
+            command(&mut world, index, Command::Upgrade).unwrap();
+        }
+        await_epoch(&mut world, 1);
+        world.run_until(MINUTE, |_| false);
+        assert_rules(&world, supported, 1);
+        world.start(3);
+        await_epoch(&mut world, 2);
+        assert_rules(&world, rules::NEWEST, 2);
     }
-    await_epoch(&mut world, 1);
-    world.run_until(MINUTE, |_| false);
-    assert_rules(&world, rules::COUNCIL, 1);
-    world.start(3);
-    await_epoch(&mut world, 2);
-    assert_rules(&world, rules::HOSTED, 2);
 }
 
 #[test]
@@ -86,7 +88,7 @@ fn a_quorum_upgrades_from_rules_2_whether_it_asks_in_turn_or_at_once() {
             world.run_until(pause, |_| false);
         }
         await_epoch(&mut world, 2);
-        assert_rules(&world, rules::HOSTED, 2);
+        assert_rules(&world, rules::NEWEST, 2);
         keep_playing(&mut world);
     }
 }

@@ -29,6 +29,7 @@ pub(super) async fn checks(client: &Client, condition: &ConditionView) -> Vec<Ch
     // A light node talks only to its own peers, and a relay does not know the validators.
     if condition.status.validators > 0 && !condition.status.light {
         checks.push(check("quorum", quorum(client, condition).await));
+        checks.push(check("dice", dice(condition)));
     }
     for silent in absence::silent(client, condition).await {
         checks.push(check("votes", Err((silent, absence::SILENT_ADVICE))));
@@ -76,6 +77,14 @@ async fn quorum(client: &Client, condition: &ConditionView) -> Finding {
     let next = "start them or check connectivity; nothing becomes final until then. If their keys \
                 are lost, see `bitcraps network successor --help`";
     Err((format!("{state}; {missing}"), next))
+}
+
+fn dice(condition: &ConditionView) -> Finding {
+    let next = "ask the validators' operators to do so; the table's bets stay locked until then";
+    match &condition.stranded_rolls {
+        Some(rolls) => Err((rolls.clone(), next)),
+        None => Ok(condition.status.dice.state.clone()),
+    }
 }
 
 fn load(condition: &ConditionView) -> (String, &'static str) {

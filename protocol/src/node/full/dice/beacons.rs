@@ -7,8 +7,8 @@ use alloc::vec::Vec;
 
 use crate::beacon::{self, Beacon, Coin, CoinProof, CoinShare, DiceKeyId, ShareSecret};
 use crate::block::{BlockHash, ValidatorIndex, View};
-use crate::chain::{Chain, State};
-use crate::craps::Dice;
+use crate::chain::{Chain, PendingRoll, State, TableId};
+use crate::craps::{Dice, Round};
 use crate::event::Notice;
 use crate::time::Time;
 
@@ -22,6 +22,8 @@ pub(super) struct Beacons {
     coins: BTreeMap<View, (Coin, CoinProof)>,
     /// The views of final rolls that are waiting for their coin, each with its dice key.
     rolling: BTreeMap<View, DiceKeyId>,
+    /// Known dice that are reported only with their settlement, because a redraw could replace them.
+    withheld: BTreeMap<TableId, (PendingRoll, Dice)>,
     /// Cleared when the finalized state, `rolling` or `coins` changes.
     is_current: bool,
 }
@@ -178,20 +180,45 @@ impl Beacons {
         Some((key, self.handle(now, key, beacon::Input::Voted { view })?.attachment(view)?))
     }
 
-    /// Returns the dice of a view's final rolls, if its coin is known.
-    fn rolled(&self, state: &State, view: View) -> Vec<Notice> {
+    /// Returns the dice of a view's final rolls, if its coin is known and no redraw is possible.
+    fn rolled(&mut self, state: &State, view: View) -> Vec<Notice> {
         let Some((coin, _)) = self.coins.get(&view) else { return Vec::new() };
-        let rolls = state.meta().pending.iter().filter(|roll| roll.view == view);
-        let notices = rolls.map(|roll| {
+        let mut notices = Vec::new();
+        for roll in state.meta().awaiting_coins().filter(|roll| roll.view == view) {
             let dice = Dice::from_bytes(coin.dice_bytes(roll.table.0, roll.round.0));
-            Notice::Rolled { table: roll.table, round: roll.round, dice, view }
-        });
-        notices.collect()
+            if state.may_redraw(roll) {
+                self.withheld.insert(roll.table, (*roll, dice));
+            } else {
+                notices.push(notice(roll, dice));
+            }
+        }
+        notices
     }
+
+    /// Returns the withheld dice of the rolls that a final block has `settled`, leading to `state`.
+    pub(super) fn release(
+        &mut self,
+        state: &State,
+        settled: &[(TableId, Round, Dice)],
+    ) -> Vec<Notice> {
+        let mut notices = Vec::new();
+        let meta = state.meta();
+        self.withheld.retain(|table, (roll, dice)| {
+            if roll.epoch == meta.epoch && settled.contains(&(*table, roll.round, *dice)) {
+                notices.push(notice(roll, *dice));
+            }
+            meta.awaiting_coins().any(|pending| pending == roll)
+        });
+        notices
+    }
+}
+
+const fn notice(roll: &PendingRoll, dice: Dice) -> Notice {
+    Notice::Rolled { table: roll.table, round: roll.round, dice, view: roll.view }
 }
 
 /// Returns the views of the rolls that are waiting for a coin, each with its dice key.
 fn pending_rolls(state: &State) -> BTreeMap<View, DiceKeyId> {
-    let rolls = state.meta().pending.iter();
+    let rolls = state.meta().awaiting_coins();
     rolls.map(|it| (it.view, DiceKeyId { epoch: it.epoch, version: it.key_version })).collect()
 }

@@ -81,8 +81,10 @@ impl KeyGenerator {
     }
 }
 
+/// The generations to take part in. A blocked preparation must not become ready.
 fn generations(state: &State) -> impl Iterator<Item = &Generation> {
-    [state.generation(), state.next_generation()].into_iter().flatten()
+    let next = state.next_generation().filter(|_| !state.is_preparation_blocked());
+    [state.generation(), next].into_iter().flatten()
 }
 
 /// Returns the index of `peer` in a generation, unless this release does not know its epoch's

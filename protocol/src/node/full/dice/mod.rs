@@ -10,9 +10,10 @@ use super::Node;
 use crate::beacon::generation::{BadRecord, SignedRecord, Step, Untrue};
 use crate::beacon::{self, Beacon, CoinProof, CoinShare, DiceKeyId, SealingSecret};
 use crate::block::{BlockHash, Header, ValidatorIndex, View};
-use crate::chain::{Chain, Offence, RecordRefusal};
+use crate::chain::{Chain, Offence, RecordRefusal, TableId};
 use crate::consensus::{self, Message, Proposal, Statement, Vote, Voters};
-use crate::event::{Fault, LinkId};
+use crate::craps::{Dice, Round};
+use crate::event::{Fault, LinkId, Notice};
 use crate::hooks::Flaw;
 use crate::identity::Epoch;
 use crate::mesh::{Attempt, Work};
@@ -114,6 +115,14 @@ impl Node {
         self.dice.beacons.prune_coins(self.consensus.finalized().view);
     }
 
+    /// Reports the rolls that a final block has settled.
+    pub(super) fn report_settled(&mut self, settled: Vec<(TableId, Round, Dice)>) {
+        self.actions.notify_all(self.dice.beacons.release(self.chain.state(), &settled));
+        for (table, round, dice) in settled {
+            self.notify(Notice::Settled { table, round, dice });
+        }
+    }
+
     pub(super) fn on_beacon(&mut self, key: DiceKeyId, output: beacon::Output) {
         match output {
             beacon::Output::Release { view, share } => self.broadcast_share(view, key, share),
@@ -176,7 +185,9 @@ impl Node {
     }
 
     fn broadcast_share(&mut self, view: View, key: DiceKeyId, share: CoinShare) {
-        if let Some(index) = self.consensus.index() {
+        // A frozen roll outlasts its epoch, and this validator's index may change with the epoch.
+        if let Some(index) = self.consensus.index().filter(|_| key.epoch == self.consensus.epoch())
+        {
             self.broadcast(&Packet::Share { view, key, index, share }, Attempt::default());
         }
     }

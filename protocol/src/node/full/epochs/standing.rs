@@ -11,6 +11,7 @@ use crate::chain::{Offence, State, StateEntry, StateKey};
 use crate::consensus::Decided;
 use crate::identity::{Epoch, PeerId};
 use crate::node::full::Node;
+use crate::node::full::status::describe_stranded;
 use crate::wire::{Text, limits};
 
 /// The state of the validators and of this node's mempool.
@@ -46,6 +47,8 @@ pub struct Standing {
     pub validators: Vec<PeerId>,
     /// The indexes of the validators from which no vote for a recent view has arrived.
     pub inactive: Vec<u16>,
+    /// A description of the rolls that wait for a retired dice key, with the remedy.
+    pub stranded_rolls: Option<String>,
 }
 
 /// A validator that provably broke the rules. The next validator change removes it.
@@ -93,6 +96,7 @@ impl Node {
             subscribers: self.sync.subscribers() as u32,
             validators: self.validator_peers().collect(),
             inactive: self.consensus.inactive().map(|index| index.0).collect(),
+            stranded_rolls: describe_stranded(state),
             ..Standing::default()
         };
         let Some(council) = state.council() else { return standing };

@@ -30,8 +30,8 @@ pub(crate) struct Epochs {
     reported: BTreeSet<ValidatorIndex>,
     /// Accusations to submit. At most one per validator of this epoch and the next.
     accusations: BTreeMap<PeerId, Accusation>,
-    /// The validators of this epoch whose latest greeting was that of a release for rules 2.
-    outdated: BTreeSet<PeerId>,
+    /// The validators of this epoch whose latest greeting named older rules, with that version.
+    outdated: BTreeMap<PeerId, u32>,
     /// The rules version to which the operator wants to upgrade.
     requested_rules: Option<u32>,
 }
@@ -44,22 +44,23 @@ impl Epochs {
             milestone: None,
             reported: BTreeSet::new(),
             accusations: BTreeMap::new(),
-            outdated: BTreeSet::new(),
+            outdated: BTreeMap::new(),
             requested_rules: None,
         }
     }
 
-    /// Records whether a validator runs a release without the newest rules.
-    pub(super) fn set_outdated(&mut self, peer: PeerId, is_outdated: bool) {
-        if is_outdated {
-            self.outdated.insert(peer);
+    /// Records the newest rules that a validator's release supports.
+    pub(super) fn set_supported_rules(&mut self, peer: PeerId, version: u32) {
+        if version < rules::NEWEST {
+            self.outdated.insert(peer, version.max(rules::COUNCIL));
         } else {
             self.outdated.remove(&peer);
         }
     }
 
-    pub(super) fn has_outdated(&self) -> bool {
-        !self.outdated.is_empty()
+    /// The newest rules that no validator is known to lack.
+    pub(super) fn supported_rules(&self) -> u32 {
+        self.outdated.values().copied().min().unwrap_or(rules::NEWEST)
     }
 
     pub(super) const fn request_rules(&mut self, version: u32) {
@@ -89,7 +90,7 @@ impl Epochs {
         }
         self.current = closing.epoch;
         self.reported.clear();
-        self.outdated.retain(|peer| closing.validators.contains(peer));
+        self.outdated.retain(|peer, _| closing.validators.contains(peer));
         Ok(())
     }
 

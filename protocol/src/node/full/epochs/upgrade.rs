@@ -75,7 +75,7 @@ impl Node {
             return;
         }
         // Only the operator replaces its own proposal, or starts to leave a validator behind.
-        let may_propose = !self.epochs.has_outdated()
+        let may_propose = self.epochs.supported_rules() >= version
             && state.proposals().all(|(proposer, _)| proposer != own)
             && self.approval(version, |_| true).is_none();
         let approval = self.approval(version, |it| !it.approvals.contains(&own));
@@ -91,17 +91,18 @@ impl Node {
     /// Records the newest rules that a peer supports, according to its greeting.
     pub(super) fn on_supported_rules(&mut self, peer: PeerId, version: u32) {
         let is_validator = self.consensus.validators().index(&peer).is_some();
-        self.epochs.set_outdated(peer, is_validator && version < rules::NEWEST);
-        let supported = if self.epochs.has_outdated() { rules::COUNCIL } else { rules::NEWEST };
-        self.chain.set_supported_rules(supported);
+        self.epochs.set_supported_rules(peer, if is_validator { version } else { rules::NEWEST });
+        self.chain.set_supported_rules(self.epochs.supported_rules());
     }
 
     /// Whether this node is a validator without a pending vote, and no change is being prepared,
-    /// which the upgrade would cancel.
+    /// which the upgrade would cancel. A change that a stranded roll blocks does not count.
     fn may_vote_on_upgrade(&self) -> bool {
         let own = self.signer.peer();
         let mut pending = self.chain.waiting_of(&own).map(|it| &it.transaction().operation);
-        self.chain.state().council().is_some_and(|it| it.has(&own) && it.preparing.is_none())
+        let state = self.chain.state();
+        let is_blocked = state.is_preparation_blocked();
+        state.council().is_some_and(|it| it.has(&own) && (it.preparing.is_none() || is_blocked))
             && !pending
                 .any(|it| matches!(it, Operation::Propose { .. } | Operation::Approve { .. }))
     }
