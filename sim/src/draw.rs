@@ -158,7 +158,9 @@ impl Config {
         let (start, upgrades) = match rng.below(20) {
             // Leaving rules 1 takes a key generation, whose cost grows with the cube of the size.
             5.. if self.nodes > SMALL_NODES => (rules::FIRST, false),
-            0..2 | 9..18 => (rules::NEWEST, false),
+            0..2 | 9..15 => (rules::NEWEST, false),
+            15 | 16 => (rules::HOSTED, false),
+            17 => (rules::HOSTED, true),
             2 | 5 => (rules::FIRST, true),
             3 | 6 => (rules::COUNCIL, true),
             4 => (rules::COUNCIL, false),
@@ -329,7 +331,7 @@ mod tests {
         assert!(count(|it| it.relays > 0 && it.private) >= 20);
         assert!(count(|it| it.is_scaled(Scaled::Budgets)) >= 30);
         assert!(count(|it| it.exclusions > 0) >= 20);
-        assert!(count(|it| it.rules == Some(3)) >= 280);
+        assert!(count(|it| it.rules == Some(4)) >= 200 && count(|it| it.rules == Some(3)) >= 60);
         assert!(count(|it| it.rules == Some(1) && it.upgrade_ms.is_some()) >= 30);
         assert!(count(|it| it.rules == Some(2) && it.upgrade_ms.is_some()) >= 30);
         assert!(count(|it| it.final_rules() == 1) >= 30 && count(|it| it.final_rules() == 2) >= 30);

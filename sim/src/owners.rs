@@ -19,6 +19,7 @@ use crate::checks::Checks;
 use crate::config::Config;
 use crate::plan::{self, shuffle};
 use crate::world::World;
+use crate::world::stranded::has_stranded_rolls;
 
 /// The owners' polling interval, in microseconds.
 const LOOK_EVERY_US: u64 = 50_000;
@@ -55,6 +56,8 @@ pub struct Owners {
     final_rules: u32,
     /// Whether an upgrade to rules 3 has found bets on a table, and is not counted yet.
     has_upgraded_in_play: bool,
+    /// Whether they have stranded rolls redrawn, by an upgrade or by removing the dealer.
+    redraws: bool,
     wish: Option<Wish>,
     /// The requests to upgrade, by node, life, rules and occasion.
     asked: BTreeSet<(usize, u32, u32, (Epoch, u64))>,
@@ -109,6 +112,19 @@ impl Owners {
         self.asked.clear();
     }
 
+    pub(crate) const fn allow_redraws(&mut self) {
+        self.redraws = true;
+    }
+
+    pub(crate) const fn redraws(&self) -> bool {
+        self.redraws
+    }
+
+    /// Whether a stranded roll needs them to act.
+    fn must_redraw(&self, world: &World) -> bool {
+        self.redraws && has_stranded_rolls(world)
+    }
+
     /// Returns the newest epoch of any sound node.
     pub(crate) const fn epoch(&self) -> Epoch {
         self.epoch
@@ -122,7 +138,7 @@ impl Owners {
     /// Whether an upgrade or changes remain to be made.
     pub fn waits(&self, world: &World) -> bool {
         let must_upgrade = self.rules.max(rules::FIRST) < self.final_rules;
-        (must_upgrade || self.changed.len() < self.wanted)
+        (must_upgrade || self.changed.len() < self.wanted || self.must_redraw(world))
             && usize::from(world.config.nodes) <= MEMBERS
     }
 
@@ -192,6 +208,10 @@ impl Owners {
     fn look(&mut self, world: &mut World, rng: &mut Rng) {
         let Some(chief) = chief(world) else { return };
         let state = world.node(chief).expect("it runs").state();
+        let must_redraw = self.must_redraw(world);
+        if must_redraw {
+            self.final_rules = self.final_rules.max(rules::REDRAW);
+        }
         let due = self.due_rules(world);
         if state.rules() < due {
             return self.upgrade(world, due);
@@ -214,8 +234,13 @@ impl Owners {
         if self.wish.is_some() && preparing.is_some() && self.whims > 0 && rng.below(8) == 0 {
             (self.wish, self.whims) = (None, self.whims - 1);
         }
-        if self.wish.is_none() && self.changed.len() < self.wanted {
-            let change = draw(world, &council, is_finishing, rng);
+        let wants_change = self.changed.len() < self.wanted;
+        if self.wish.is_none() && (wants_change || must_redraw) {
+            let change = if wants_change {
+                draw(world, &council, is_finishing, rng)
+            } else {
+                empty_change()
+            };
             let hash = change.hash();
             self.wish = Some(Wish { epoch, change, hash, has_begun: false });
         }
@@ -253,11 +278,12 @@ impl Owners {
     /// Asks every validator to upgrade: once per process, and again after an attempt has failed.
     fn upgrade(&mut self, world: &mut World, version: u32) {
         // Configurations without these fields keep their meaning, for saved runs.
-        let repeats = world.config.rules.is_some() || world.config.upgrade_ms.is_some();
+        let repeats =
+            world.config.rules.is_some() || world.config.upgrade_ms.is_some() || self.redraws;
         for place in world.checks.validating().to_vec() {
             let Some(state) = world.node(place).map(|node| node.state()) else { continue };
             let attempt = match state.council() {
-                Some(council) if council.preparing.is_some() => continue,
+                Some(council) if council.preparing.is_some() && !self.redraws => continue,
                 Some(council) => council.next_version.into(),
                 None if repeats => world.now.as_micros() / REPEAT_US,
                 None => 0,
@@ -285,7 +311,7 @@ fn withdraw(world: &mut World, chief: usize, rng: &mut Rng) {
 }
 
 /// The running sound node that is furthest ahead.
-fn chief(world: &World) -> Option<usize> {
+pub(crate) fn chief(world: &World) -> Option<usize> {
     let runs = |place: &usize| world.is_sound(*place) && world.node(*place).is_some();
     (0..world.places.len()).filter(runs).max_by_key(|place| world.places[*place].height)
 }
@@ -365,8 +391,12 @@ fn draw(world: &World, council: &Council, is_finishing: bool, rng: &mut Rng) -> 
             rules: None,
         };
     }
-    let (leave, join) = (List::new(Vec::new()), List::new(Vec::new()));
-    Change { leave: leave.expect("nobody"), join: join.expect("nobody"), rules: None }
+    empty_change()
+}
+
+/// A change that only removes the marked validators.
+pub(crate) fn empty_change() -> Change {
+    Change { leave: List::default(), join: List::default(), rules: None }
 }
 
 #[cfg(test)]

@@ -73,14 +73,19 @@ fn draw_focused(config: &mut Config, rng: &mut Rng) -> bool {
         0..3 | 15..17 => {
             let names = ["bad-shares", "illegal-blocks"];
             follow_in_calm_network(config, &names[..=rng.below(2) as usize], 7_000);
-            // The hostile dealer cheats the first member that has not dealt, so that one is away.
-            let place = u16::from(Roles::drawn(config, &root(config.seed)).byzantine.contains(&0));
+            if rng.fork("two dealers").below(4) == 0 {
+                config.nodes = 7;
+                config.byzantine = 2;
+            }
+            // A hostile dealer cheats the first member that has not dealt, so that one is away.
+            let hostile = Roles::drawn(config, &root(config.seed)).byzantine;
+            let place = (0..).take_while(|place| hostile.contains(place)).count() as u16;
             // Long enough for both stages of key generation to time out.
             let back_us = 4_000_000 + rng.below(1_500_000);
             let crash = TimedFault::Crash { place, kept_permille: 0, lied: 0 };
             config.timeline = vec![(0, crash), (back_us, TimedFault::Restart { place })];
             (config.dice_key, config.workload.every_ms) = (DiceKeySource::Chain, 20);
-            config.changes = 0;
+            config.changes = config.changes.min(1);
         }
         3..7 => {
             let name = if rng.below(2) == 0 { "no-deal" } else { any(rng, Strategy::makes_keys) };

@@ -1,9 +1,9 @@
 //! Checks the dice: the outcome of a roll follows only from the coin of the view in which it was
-//! ordered, all nodes report the same dice, and no roll is drawn again.
+//! ordered, all nodes report the same dice, and no roll is drawn again unless its key was retired.
 //!
 //! The simulator has all keys, so it computes each coin itself, from other shares than the nodes.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use bitcraps_protocol::beacon::generation::{Member, Participant, Step};
 use bitcraps_protocol::beacon::{CoinId, CoinProof, DiceKey, SealingSecret, ShareSecret};
@@ -24,6 +24,8 @@ pub(super) struct DiceTable {
     /// The view whose coin decides a roll, and its dice key.
     ordered: Known<(TableId, Round), (View, KeyId)>,
     shown: Known<(TableId, Round), Dice>,
+    /// The keys that a complaint has retired while rolls were pending.
+    retired: BTreeSet<KeyId>,
 }
 
 /// The epoch and the version of a dice key.
@@ -50,7 +52,14 @@ impl DiceTable {
             keys.insert((Epoch(0), dealt.key.version), opened);
         }
         let network = genesis.network();
-        Self { network, keypairs, keys, ordered: Known::new(), shown: Known::new() }
+        Self {
+            network,
+            keypairs,
+            keys,
+            ordered: Known::new(),
+            shown: Known::new(),
+            retired: BTreeSet::new(),
+        }
     }
 
     /// Takes the active dice key and the pending rolls from a final state.
@@ -68,8 +77,10 @@ impl DiceTable {
             let secrets = self.open(state, version, usize::from(key.threshold));
             self.keys.insert((epoch, version), Opened::new(key.clone(), secrets));
         }
+        let retired = state.generation().into_iter().flat_map(|it| it.retired.keys());
+        self.retired.extend(retired.map(|version| (epoch, *version)));
         for roll in state.meta().pending.iter() {
-            self.ordered(roll.table, roll.round, roll.view, (epoch, roll.key_version))?;
+            self.ordered(roll.table, roll.round, roll.view, (roll.epoch, roll.key_version))?;
         }
         Ok(())
     }
@@ -96,6 +107,11 @@ impl DiceTable {
 
     fn ordered(&mut self, table: TableId, round: Round, view: View, key: KeyId) -> Verdict {
         let (known, of) = *self.ordered.entry((table, round)).or_insert((view, key));
+        // States need not arrive in order, so either of the two may be the redraw.
+        if of.0 != key.0 && self.retired.contains(&of.min(key)) {
+            self.ordered.insert((table, round), (view, key).max((known, of)));
+            return Ok(());
+        }
         if of != key {
             let message = format!(
                 "roll {} of table {} belongs to two dice keys, {of:?} and {key:?}",
@@ -182,6 +198,7 @@ mod tests {
             keys: Known::new(),
             ordered: Known::new(),
             shown: Known::new(),
+            retired: BTreeSet::new(),
         }
     }
 

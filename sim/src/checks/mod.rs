@@ -427,6 +427,9 @@ impl Checks {
             if state.meta().pending.iter().any(roll_of_old) {
                 self.reach("roll waited for a retired key");
             }
+            if state.meta().pending.iter().any(|roll| roll.epoch < generation.epoch) {
+                self.reach("frozen roll carried over");
+            }
         }
     }
 

@@ -81,7 +81,10 @@ impl Clients {
         }
         for roll in &effects.rolled {
             let thrown = Roll { view: roll.view, settled: None, shown: None };
-            self.rolls.insert((roll.table, roll.round), thrown);
+            let frozen = self.rolls.insert((roll.table, roll.round), thrown);
+            if let Some((place, dice)) = frozen.and_then(|it| it.shown) {
+                return Err((place, format!("it showed {dice} for a roll that is redrawn")));
+            }
         }
         for (place, notice) in self.waiting.remove(&height).unwrap_or_default() {
             self.verify(blocks, place, &notice).map_err(|why| (place, why))?;

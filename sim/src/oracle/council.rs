@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use bitcraps_protocol::beacon::generation::{self, Stage};
-use bitcraps_protocol::block::{Closing, Header, Height, ValidatorIndex};
+use bitcraps_protocol::block::{Closing, Header, Height, ValidatorIndex, View};
 use bitcraps_protocol::chain::{
     Accusation, Change, Council, Offence, Preparation, Proposal, ValidatorCard,
 };
@@ -103,7 +103,9 @@ impl Model {
             && self
                 .cards_after(change)
                 .is_ok_and(|it| it.len() < count && count - it.len() <= most);
-        let needed = if only_removes_marked { 1 } else { quorum(count) };
+        // F2.
+        let redraws = self.features.redraws && self.pending.iter().any(|it| self.is_stranded(it));
+        let needed = if only_removes_marked && !redraws { 1 } else { quorum(count) };
         approvals.iter().filter(|peer| self.validates(peer)).count() >= needed
             && change.join.iter().all(|card| approvals.contains(&card.address.peer))
     }
@@ -174,6 +176,15 @@ impl Model {
         }
     }
 
+    /// F2, in a block that has retired the dice key of this version.
+    pub(super) fn after_retirement(&mut self, version: u32) {
+        let mut keys = self.pending.iter().map(|roll| (roll.epoch, roll.key_version));
+        if self.features.redraws && keys.any(|key| key == (self.epoch, version)) {
+            self.clear_approvals(|_, _| true);
+            self.cancel_preparation();
+        }
+    }
+
     /// P2: the versions of a cancelled preparation are not used again.
     fn cancel_preparation(&mut self) {
         let next = self.next_epoch();
@@ -198,16 +209,24 @@ impl Model {
 
     /// E1: whether no further ordinary block is valid in this epoch.
     pub(crate) fn must_close(&self) -> bool {
-        self.pending.is_empty() && self.is_next_epoch_ready()
+        self.must_close_after(self.slot.view)
+    }
+
+    pub(super) fn must_close_after(&self, last: View) -> bool {
+        self.is_next_epoch_ready()
+            && self.preparing().is_some_and(|next| self.rolls_allow_end(last, next.rules))
     }
 
     /// E6.
     pub(super) fn open_epoch(&mut self, header: &Header, end: Decided) -> Result<(), Illegal> {
         let (rules, cards) = match self.preparing() {
-            Some(preparing) if self.must_close() => (preparing.rules, preparing.cards.clone()),
-            None if !self.features.council && self.pending.is_empty() => {
+            Some(preparing) if self.must_close_after(header.parent.view) => {
+                (preparing.rules, preparing.cards.clone())
+            }
+            None if !self.features.council => {
                 // The first change may name any later rules.
                 let rules = closing_of(&end).map_or(0, |it| it.rules).max(2);
+                require(self.rolls_allow_end(header.parent.view, rules), "a roll is pending")?;
                 (
                     rules,
                     List::new(self.cards.to_vec()).map_err(|_| "there are too many validators")?,
@@ -226,6 +245,7 @@ impl Model {
         self.check_end(&end, &closing)?;
 
         self.features = rules::features(rules).ok_or("the oracle does not model its rules")?;
+        self.name_faulty_dealers();
         self.generations.remove(&self.epoch);
         let first_run = || keygen::begin(epoch, 0, &cards, header.height);
         let version = self.generations.entry(epoch).or_insert_with(first_run).version;

@@ -69,13 +69,18 @@ impl Model {
 
     /// Ends a block: each generation takes at most one step.
     pub(super) fn advance_generations(&mut self) {
-        for (epoch, mut run) in std::mem::take(&mut self.generations) {
+        for epoch in [self.epoch, self.next_epoch()] {
+            let Some(mut run) = self.generations.remove(&epoch) else { continue };
+            let key = self.dice_key;
             self.advance(&mut run);
             let waits = |version| {
                 self.pending.iter().any(|it| (it.epoch, it.key_version) == (epoch, version))
             };
             run.retired.retain(|version, _| waits(*version));
             self.generations.insert(epoch, run);
+            if let (Some((version, _)), None) = (key, self.dice_key) {
+                self.after_retirement(version);
+            }
         }
         // Deals are kept while somebody may need a share of them.
         self.deals.retain(|(epoch, version, dealer), _| {

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use bitcraps_protocol::chain::game::GameOperation;
 use bitcraps_protocol::chain::{Name, Operation, PendingRoll, TableId, Transaction};
-use bitcraps_protocol::craps::{Chips, Player, RollTicket, Round, Rules};
+use bitcraps_protocol::craps::{Chips, Phase, Player, RollTicket, Round, Rules};
 use bitcraps_protocol::identity::{Address, PeerId};
 use bitcraps_protocol::ledger::Account;
 use bitcraps_protocol::simulation::LimitGroup;
@@ -144,10 +144,18 @@ impl Model {
     ) -> Result<(), Illegal> {
         require(!self.is_next_epoch_ready(), "the dice rest until the epoch ends")?;
         let (key_version, _) = self.dice_key.ok_or("there is no dice key")?;
+        // F4.
+        let is_carried = |it: &PendingRoll| it.table == table && it.epoch != self.epoch;
+        let carried = self.pending.iter().position(is_carried).filter(|_| by.is_none());
+        let frozen = carried.map(|index| self.pending.remove(index));
         require(self.pending.len() < PENDING_ROLLS, "too many rolls are pending")?;
         let (epoch, view, at) = (self.epoch, self.slot.view, self.moment());
         let game = self.table(table)?;
-        game.roll(by, at, RollTicket { view, key_version })?;
+        let ticket = RollTicket { view, key_version };
+        match frozen {
+            Some(_) => game.phase = Phase::Rolling { ticket },
+            None => game.roll(by, at, ticket)?,
+        }
         let roll = PendingRoll { epoch, view, key_version, table, round: game.round };
         self.pending.push(roll);
         self.effects.rolled.push(roll);

@@ -161,7 +161,7 @@ impl Model {
             opened.map_err(|why| (Check::Validators, format!("it opens an epoch, but {why}")))?;
             self.convert_tables();
             body
-        } else if self.must_close() {
+        } else if self.must_close_after(header.parent.view) {
             return Err((Check::Validators, "its epoch is over".into()));
         } else {
             decode(bytes, BODY_BYTES).map_err(malformed)?
@@ -215,6 +215,7 @@ impl Model {
     fn settle(&mut self, proof: &CoinProof) -> Result<(), &'static str> {
         let due: Vec<_> = self.pending.extract_if(.., |roll| roll.view == proof.view).collect();
         let first = due.first().ok_or("is recorded, but no roll waits for it")?;
+        require(first.epoch == self.epoch, "is recorded after its epoch")?;
         self.charge_coin(&due)?;
         let key = &self.dice_keys[&(first.epoch, first.key_version)];
         require(proof.shares.len() == usize::from(key.threshold), "has not exactly K shares")?;

@@ -19,6 +19,8 @@ pub(super) struct Features {
     pub(super) games: bool,
     /// Whether the work of a block and the number of empty accounts are limited.
     pub(super) bounds: bool,
+    /// Whether frozen rolls are redrawn.
+    pub(super) redraws: bool,
 }
 
 /// The rules of epoch 0.
@@ -30,6 +32,7 @@ pub(super) const FIRST: Features = Features {
     fresh_approvals: false,
     games: false,
     bounds: false,
+    redraws: false,
 };
 
 /// The features of the rules with this number; `None` if the oracle does not model them.
@@ -37,7 +40,7 @@ pub(super) const fn features(rules: u32) -> Option<Features> {
     match rules {
         1 => Some(FIRST),
         2 => Some(Features { council: true, names: true, ..FIRST }),
-        3 => Some(Features {
+        3 | 4 => Some(Features {
             council: true,
             names: true,
             hosted: true,
@@ -45,6 +48,7 @@ pub(super) const fn features(rules: u32) -> Option<Features> {
             fresh_approvals: true,
             games: true,
             bounds: true,
+            redraws: rules == 4,
         }),
         _ => None,
     }

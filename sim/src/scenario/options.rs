@@ -120,7 +120,7 @@ pub struct Options {
     /// Number of validator changes; players join and leave the validator set
     #[arg(long)]
     pub changes: Option<u16>,
-    /// Rules version with which the network starts: 1, 2 or 3 [default: 1, or 2 for --changes]
+    /// Rules version with which the network starts: 1 to 4 [default: 1, or 2 for --changes]
     #[arg(long, value_name = "VERSION")]
     pub rules: Option<u32>,
     /// Upgrade to the newest rules at this time, such as 2s
@@ -549,7 +549,7 @@ mod tests {
             assert!(drawn("--strategy censor").byzantine > 0);
             assert_eq!(drawn("--players 0").players, 0);
             assert_eq!(drawn("--rules 2").final_rules(), 2);
-            assert_eq!(drawn("--upgrade 1s").final_rules(), 3);
+            assert_eq!(drawn("--upgrade 1s").final_rules(), 4);
             assert_eq!(drawn("--light 5").light, 5);
             assert_eq!(drawn("--nodes 200").nodes, 200);
         }

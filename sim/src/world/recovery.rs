@@ -7,13 +7,13 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use bitcraps_protocol::block::ValidatorIndex;
-use bitcraps_protocol::chain::{PendingRoll, TableId};
 use bitcraps_protocol::craps::{Phase, Table};
 use bitcraps_protocol::event::CommandId;
 use bitcraps_protocol::node::Node;
 
 use super::deadline::{Deadline, LOOK_EVERY_US};
 use super::layout::{self, LIGHT_LINKS};
+use super::stranded::{has_stranded_rolls, require_containment};
 use super::{MANY_PLACES, World, exclusion, probes};
 use crate::checks::{Check, Violation};
 use crate::config::Config;
@@ -47,6 +47,11 @@ pub(crate) fn recover(world: &mut World) -> (Liveness, Result<(), Violation>) {
 fn require_rest(world: &mut World, mut core: BTreeSet<usize>) -> Result<(), Violation> {
     require_changes(world, &core)?;
     require_key(world, &core)?;
+    // Each redraw leads to a new key, which another dealer may spoil.
+    while has_stranded_rolls(world) {
+        require_changes(world, &core)?;
+        require_key(world, &core)?;
+    }
     require_room(world, &core)?;
     world.is_playing = false;
     require_dice(world, &core)?;
@@ -150,13 +155,18 @@ fn require_progress(
     (liveness, result)
 }
 
-/// Requires that the upgrade and the remaining changes are made, each within as many blocks as
-/// two preparations may take: the one that was under way may have failed. Members that are behind
+/// Requires that the upgrade, the remaining changes and those that redraw stranded rolls are made,
+/// each within as many blocks as two preparations may take: the one that was under way may have failed. Members that are behind
 /// catch up by timers, so a fast chain also gets the time of a [`Deadline`].
 fn require_changes(world: &mut World, core: &BTreeSet<usize>) -> Result<(), Violation> {
     let (mut start, mut made) = (world.checks.tally.height, world.owners.progress());
     let mut catch_up = Deadline::new(world, core, 0);
-    while world.owners.waits(world) {
+    while world.owners.waits(world) || has_stranded_rolls(world) {
+        if has_stranded_rolls(world) && !world.owners.redraws() {
+            require_containment(world, core)?;
+            world.allow_redraws();
+            start = world.checks.tally.height;
+        }
         let height = world.checks.tally.height;
         if world.owners.progress() != made {
             (start, made) = (height, world.owners.progress());
@@ -164,10 +174,6 @@ fn require_changes(world: &mut World, core: &BTreeSet<usize>) -> Result<(), Viol
         }
         let blocks = 2 * 8 * (KEY_PATIENCE_BLOCKS + world.checks.most_validators() as u64 + 1);
         if height > start + blocks {
-            // An epoch does not end while a roll waits.
-            if core.iter().filter_map(|place| world.node(*place)).any(|it| !frozen(it).is_empty()) {
-                return Ok(());
-            }
             if catch_up.has_passed(world) && world.is_playing && world.config.snapshot_blocks > 0 {
                 // With frequent snapshots, a busy chain can outrun every download of a joining
                 // node, so that each preparation expires. Retry once without play.
@@ -270,7 +276,6 @@ fn require_dice(world: &mut World, core: &BTreeSet<usize>) -> Result<(), Violati
                 };
                 node.header().height < height
                     || node.state().table(*id).is_some_and(|entry| waits(&entry.table))
-                        && !frozen(node).contains(id)
             })?;
             Some(format!("node {place} has not settled round {} at table {}", round.0, table.0))
         })
@@ -287,8 +292,7 @@ fn require_closed(world: &mut World, core: &BTreeSet<usize>) -> Result<(), Viola
     let closing = |world: &World| {
         let nodes = core.iter().filter_map(|place| world.node(*place));
         let Some(front) = nodes.max_by_key(|node| node.header().height) else { return Vec::new() };
-        let (frozen, tables) = (frozen(front), front.state().tables());
-        let tables = tables.filter(|(id, entry)| entry.table.is_closing() && !frozen.contains(id));
+        let tables = front.state().tables().filter(|(_, entry)| entry.table.is_closing());
         tables.map(|(id, entry)| (id, entry.table.round())).collect()
     };
     for (table, _) in closing(world) {
@@ -301,16 +305,6 @@ fn require_closed(world: &mut World, core: &BTreeSet<usize>) -> Result<(), Viola
         }
     }
     Ok(())
-}
-
-/// Returns the tables whose roll waits for a retired key. The validator that complained has no share of
-/// it and the hostile dealer gives none, so the protocol does not promise that the roll is settled.
-fn frozen(node: &Node) -> Vec<TableId> {
-    let state = node.state();
-    let is_retired = |roll: &&PendingRoll| {
-        state.generation().is_some_and(|it| it.retired.contains_key(&roll.key_version))
-    };
-    state.meta().pending.iter().filter(is_retired).map(|roll| roll.table).collect()
 }
 
 /// Requires that every light node catches up, also by pushes, and answers its commands and questions in time.
@@ -431,7 +425,7 @@ fn lasso(seen: &[u64]) -> String {
 
 #[cfg(test)]
 mod tests {
-    use bitcraps_protocol::chain::Operation;
+    use bitcraps_protocol::chain::{Operation, TableId};
     use bitcraps_protocol::event::Command;
 
     use super::*;

@@ -37,6 +37,7 @@ impl Table {
             asked: 0,
             hosting: None,
             has_short_timers: false,
+            faulty_dealers: Vec::new(),
         })
     }
 

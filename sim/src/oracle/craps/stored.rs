@@ -30,13 +30,14 @@ struct StoredTable {
     asked: u128,
 }
 
-/// The stage of the hand. Its last variant holds the state of a hosted table too.
+/// The stage of the hand. Its last variants hold the state of a hosted table too.
 #[derive(Debug, PartialEq, Serialize, Deserialize)]
 enum StoredHand {
     New,
     AfterSeven,
     Underway,
     Hosted(Hand, Hosting),
+    Redrawn(Hand, Hosting, Vec<Player>),
 }
 
 #[derive(Serialize, Deserialize)]
@@ -62,6 +63,9 @@ impl Table {
         same("the history", &stored.history, &self.history)?;
         same("the point", &stored.point, &self.point)?;
         let hand = match (self.hosting.clone(), self.hand) {
+            (Some(hosting), hand) if !self.faulty_dealers.is_empty() => {
+                StoredHand::Redrawn(hand, hosting, self.faulty_dealers.clone())
+            }
             (Some(hosting), hand) => StoredHand::Hosted(hand, hosting),
             (None, Hand::New) => StoredHand::New,
             (None, Hand::AfterSeven) => StoredHand::AfterSeven,

@@ -44,6 +44,8 @@ pub(crate) struct Table {
     pub(super) hosting: Option<Hosting>,
     /// Whether the timeouts of a pause and of an abandoned table are scaled down.
     pub(crate) has_short_timers: bool,
+    /// The dealers that have frozen the roll in the air, if it is redrawn.
+    pub(crate) faulty_dealers: Vec<Player>,
 }
 
 /// The stage of the hand.
@@ -280,6 +282,7 @@ impl Table {
             7 => Hand::AfterSeven,
             _ => Hand::Underway,
         };
+        self.faulty_dealers.clear();
         if std::mem::take(&mut self.house_throws) || seven_out {
             self.shooter = self.next_shooter();
         }
