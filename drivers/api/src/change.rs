@@ -418,7 +418,8 @@ impl ProposalView {
             ProposalStage::Preparing => format!("{what}: approved, but not in effect yet"),
             ProposalStage::Lapsed => format!(
                 "{what}, but it did not happen: the new validators were not ready in time, or \
-                 another change came first. To try again, {} must run: bitcraps network approve {}",
+                 another change or a stuck roll came first. To try again, {} must run: \
+                 bitcraps network approve {}",
                 if who.is_empty() { "a validator" } else { &who },
                 proposer.short()
             ),

@@ -135,7 +135,9 @@ impl Chain {
         let budget = self.budget(parent, time.max(self.clock));
         let can_pay = |id| block.below.table_payer(id).is_none_or(|it| budget.affords(&it, 0));
         let is_in_grace = |id| self.blocks.grace_until(id).is_some_and(|until| time < until);
-        block.due().into_iter().filter(|id| !is_in_grace(*id) && can_pay(*id)).collect()
+        let redraws: BTreeSet<TableId> = block.below.redraws().collect();
+        let may_roll = |id: &TableId| redraws.contains(id) || !is_in_grace(*id) && can_pay(*id);
+        block.due().into_iter().filter(may_roll).collect()
     }
 
     /// Notes that a sender has a new transaction. Unless it `was_ready`, it is checked at once, because

@@ -50,8 +50,8 @@ pub(super) struct FirstChange {
     initial: u32,
     /// The newest rules that no validator is known to lack.
     supported: u32,
-    /// Whether `supported` has ever been lowered.
-    was_lowered: bool,
+    /// The lowest value that `supported` has had.
+    lowest: u32,
     /// When this node last proposed the upgrade.
     pub(super) tried: Option<BlockTime>,
 }
@@ -59,7 +59,7 @@ pub(super) struct FirstChange {
 impl Default for FirstChange {
     fn default() -> Self {
         let (requested, initial) = (rules::FIRST, rules::FIRST);
-        Self { requested, initial, supported: rules::NEWEST, was_lowered: false, tried: None }
+        Self { requested, initial, supported: rules::NEWEST, lowest: rules::NEWEST, tried: None }
     }
 }
 
@@ -89,9 +89,9 @@ impl Chain {
     /// Limits the upgrade from rules 1 to the rules that the other validators support.
     pub(crate) const fn set_supported_rules(&mut self, version: u32) {
         if self.first_change.supported != version {
-            // Only a downgrade is retried early, and only once: greetings can change at will.
-            if version < self.first_change.supported && !self.first_change.was_lowered {
-                (self.first_change.was_lowered, self.first_change.tried) = (true, None);
+            // Only a new minimum is retried early: greetings can change at will.
+            if version < self.first_change.lowest {
+                (self.first_change.lowest, self.first_change.tried) = (version, None);
             }
             self.first_change.supported = version;
             self.search.invalidate();
@@ -101,6 +101,10 @@ impl Chain {
     /// The newest rules to which this node would upgrade from rules 1 on `parent`.
     fn wanted_rules(&self, parent: &BlockHash) -> u32 {
         let FirstChange { requested, initial, supported, .. } = self.first_change;
+        // Otherwise the faulty dealer could veto the redraw with its greeting.
+        if self.state().generation().is_some_and(Generation::has_stranded_rolls) {
+            return requested;
+        }
         let is_new = *parent == self.terms.network;
         requested.max(if is_new { initial } else { rules::FIRST }).min(supported)
     }

@@ -14,8 +14,7 @@ use super::memo::Memo;
 use super::mempool::Mempool;
 use super::overlay::{Delta, Overlay, Writes};
 use super::state::{
-    Meta, Name, OPEN_TABLES, OPEN_TABLES_PER_ACCOUNT, PENDING_ROLLS, PendingRoll, StateEntry,
-    StateKey, TableEntry,
+    Meta, Name, OPEN_TABLES, OPEN_TABLES_PER_ACCOUNT, PendingRoll, StateEntry, StateKey, TableEntry,
 };
 use super::tables::{Cause, TableEffect};
 use super::work::Work;
@@ -158,7 +157,7 @@ impl<'a> Execution<'a> {
             return Vec::new();
         }
         let redraws = self.below.redraws();
-        if meta.pending.len() >= PENDING_ROLLS {
+        if !self.has_room_for_roll() {
             return redraws.collect();
         }
         let at = self.moment();
@@ -303,7 +302,7 @@ impl<'a> Execution<'a> {
         let key_version = meta.dice_key.ok_or(Rejection::NoDiceKey)?;
         let is_carried = |roll: &PendingRoll| roll.table == table && roll.epoch < epoch;
         let is_redraw = by.is_none() && meta.pending.iter().any(is_carried);
-        if meta.pending.len() >= PENDING_ROLLS && !is_redraw {
+        if !is_redraw && !self.has_room_for_roll() {
             return Err(Rejection::NoRoom);
         }
         let at = self.moment();

@@ -1,4 +1,4 @@
-//! Rolls that may never get their coin, and their redraw (`docs/epochs.md`, F1 to F4).
+//! Rolls that may never get their coin, and their redraw (`docs/epochs.md`, F1 to F5).
 //!
 //! A dealer can give an absent validator an invalid share and withhold its own. The late complaint
 //! retires the key, and the rolls that are pending under it are *stranded*. After [`FREEZE_VIEWS`]
@@ -9,7 +9,7 @@ use alloc::vec::Vec;
 use super::council::Council;
 use super::execute::{Execution, player};
 use super::overlay::Overlay;
-use super::state::{Meta, PendingRoll, State};
+use super::state::{Meta, PENDING_ROLLS, PendingRoll, State};
 use super::{TableId, rules};
 use crate::beacon::generation::Generation;
 use crate::block::View;
@@ -23,6 +23,15 @@ impl Generation {
     /// Whether a roll is pending under a retired key. Such a key is dropped with its last roll.
     pub(super) fn has_stranded_rolls(&self) -> bool {
         !self.retired.is_empty()
+    }
+
+    fn is_key_of(&self, roll: &PendingRoll) -> bool {
+        (self.epoch, self.version) == (roll.epoch, roll.key_version)
+    }
+
+    /// Whether a member can still complain about the current key, or has done so in this block.
+    fn may_be_retired(&self) -> bool {
+        self.attested.len() < self.members.len() || !self.counted.is_disjoint(&self.excluded)
     }
 
     fn strands(&self, roll: &PendingRoll) -> bool {
@@ -59,10 +68,7 @@ impl State {
     /// Whether a pending roll could still be redrawn, because its key lacks an attestation or is
     /// retired.
     pub(crate) fn may_redraw(&self, roll: &PendingRoll) -> bool {
-        self.generation().is_some_and(|it| {
-            (it.epoch, it.version) != (roll.epoch, roll.key_version)
-                || it.attested.len() < it.members.len()
-        })
+        self.generation().is_some_and(|it| !it.is_key_of(roll) || it.may_be_retired())
     }
 
     /// See [`Overlay::is_preparation_blocked`].
@@ -119,11 +125,63 @@ impl Council {
 }
 
 impl Execution<'_> {
+    /// Whether another roll may be pending (F5).
+    pub(super) fn has_room_for_roll(&self) -> bool {
+        let has_redraws = self.writes.council().is_some_and(|it| it.rules >= rules::REDRAW);
+        has_room(&self.writes.meta().pending, self.writes.generation().filter(|_| has_redraws))
+    }
+
     /// F3: names the faulty dealers at the tables whose rolls the `ended` epoch leaves frozen.
     pub(super) fn carry_over_rolls(&mut self, ended: &Generation) {
         for roll in self.below.meta().pending.iter().filter(|roll| ended.strands(roll)) {
             let entry = self.writes.table_mut(roll.table).expect("a rolling table stays open");
             entry.table.blame_dealers(ended.faulty_dealers(roll.key_version).map(player));
         }
+    }
+}
+
+/// Rolls under a key that may be retired count twice, so that they leave room if they are stranded.
+fn has_room(pending: &[PendingRoll], generation: Option<&Generation>) -> bool {
+    let unconfirmed = generation.filter(|it| it.may_be_retired());
+    let at_risk =
+        unconfirmed.map_or(0, |key| pending.iter().filter(|it| key.is_key_of(it)).count());
+    pending.len() + at_risk < PENDING_ROLLS
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::beacon::SealingSecret;
+    use crate::beacon::generation::Member;
+    use crate::block::{Height, ValidatorIndex};
+    use crate::craps::Round;
+    use crate::identity::{Epoch, Keypair};
+    use crate::wire::List;
+
+    #[test]
+    fn an_unconfirmed_key_gets_half_of_the_free_room() {
+        let keypair = Keypair::from_seed([1; 32]);
+        let member = Member { peer: keypair.peer(), sealing: SealingSecret::of(&keypair).public() };
+        let mut key = Generation::open(Epoch(1), List::new([member].into()).unwrap(), Height(0));
+        let mut pending = Vec::new();
+        let mut fill = |key: &Generation| {
+            let Generation { epoch, version: key_version, .. } = *key;
+            let table = TableId(1);
+            while has_room(&pending, Some(key)) {
+                pending.push(PendingRoll {
+                    epoch,
+                    view: View(1),
+                    key_version,
+                    table,
+                    round: Round(1),
+                });
+            }
+            pending.len()
+        };
+        assert_eq!(fill(&key), 512);
+        key.version += 1;
+        assert_eq!(fill(&key), 768);
+        key.attested.insert(ValidatorIndex(0));
+        assert_eq!(fill(&key), PENDING_ROLLS);
     }
 }

@@ -197,7 +197,7 @@ fn the_receipt_of_a_redrawn_roll_names_the_dealer() {
         alloc::format!("by the house; REDRAWN after invalid shares from {dealer}")
     );
 
-    receipt.table.table.blame_dealers(core::iter::empty());
+    receipt.table.table.blame_dealers([Player([1; 32])].into_iter());
     assert_eq!(verify(&receipt).end.unwrap_err().why, Why::NoSuchTable);
     bytes[..MAGIC.len()].copy_from_slice(MAGIC_3);
     assert_eq!(Receipt::decode(&bytes), Err(NotAReceipt::Malformed(Malformed::NotCanonical)));

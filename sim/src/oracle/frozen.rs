@@ -1,4 +1,4 @@
-//! Stranded and frozen rolls (F1 to F3 in `protocol/docs/epochs.md`).
+//! Stranded and frozen rolls (F1 to F5 in `protocol/docs/epochs.md`).
 
 use std::sync::Arc;
 
@@ -32,8 +32,21 @@ impl Model {
             let run = &self.generations[&roll.epoch];
             let faulty = run.retired[&roll.key_version].intersection(&run.excluded);
             let table = self.tables.get_mut(&roll.table).expect("its dice are in the air");
-            Arc::make_mut(&mut table.game).faulty_dealers =
-                faulty.map(|it| Player(run.members[usize::from(it.0)].peer.0)).collect();
+            let named = &mut Arc::make_mut(&mut table.game).faulty_dealers;
+            named.extend(faulty.map(|it| Player(run.members[usize::from(it.0)].peer.0)));
+            named.truncate(128);
         }
+    }
+
+    /// F5: the number of pending rolls that counts towards their limit.
+    pub(super) fn counted_rolls(&self) -> usize {
+        let is_at_risk = |roll: &&PendingRoll| {
+            self.generations.get(&roll.epoch).is_some_and(|run| {
+                let is_confirmed = run.attested.len() == run.members.len()
+                    && run.counted.is_disjoint(&run.excluded);
+                self.features.redraws && roll.key_version == run.version && !is_confirmed
+            })
+        };
+        self.pending.len() + self.pending.iter().filter(is_at_risk).count()
     }
 }

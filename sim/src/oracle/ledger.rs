@@ -148,7 +148,8 @@ impl Model {
         let is_carried = |it: &PendingRoll| it.table == table && it.epoch != self.epoch;
         let carried = self.pending.iter().position(is_carried).filter(|_| by.is_none());
         let frozen = carried.map(|index| self.pending.remove(index));
-        require(self.pending.len() < PENDING_ROLLS, "too many rolls are pending")?;
+        let has_room = frozen.is_some() || self.counted_rolls() < PENDING_ROLLS;
+        require(has_room, "too many rolls are pending")?;
         let (epoch, view, at) = (self.epoch, self.slot.view, self.moment());
         let game = self.table(table)?;
         let ticket = RollTicket { view, key_version };

@@ -203,8 +203,9 @@ impl Script {
         Ok(())
     }
 
-    const fn throw(&mut self, view: View) {
-        self.roll = Some(Roll { view, queued: Chips::ZERO, asked: Chips::ZERO });
+    /// Starts a roll, or redraws the one in progress, which keeps its deferred chips.
+    fn throw(&mut self, view: View) {
+        self.roll.get_or_insert(Roll { view, queued: Chips::ZERO, asked: Chips::ZERO }).view = view;
     }
 
     /// Settles the roll that waits for this coin, if there is one.
@@ -321,4 +322,21 @@ fn own(who: Player, action: Action) -> Action {
 
 fn broken(what: impl std::fmt::Display) -> Failure {
     Failure::new(Code::Halted, format!("the journal's blocks are inconsistent: {what}"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_redraw_keeps_a_deferred_deposit() {
+        let table = TableId(1);
+        let mut script = Script::new(table, Rules::default(), Chips(1_000)).unwrap();
+        script.throw(View(1));
+        let fund = Operation::Fund { table, amount: Chips(50) };
+        script.operation(Player([1; 32]), &fund, View(2)).unwrap();
+        script.throw(View(300));
+        script.settle(Dice::new(3, 4).unwrap(), None).unwrap();
+        assert_eq!(script.hand.table().bank(), Chips(1_050));
+    }
 }

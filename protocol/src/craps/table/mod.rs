@@ -201,7 +201,9 @@ impl Table {
 
     /// Records the dealers whose faulty dice key has frozen the roll in progress.
     pub(crate) fn blame_dealers(&mut self, dealers: impl Iterator<Item = Player>) {
-        self.hand.faulty_dealers = dealers.collect();
+        const MAX_NAMED: usize = 128;
+        self.hand.faulty_dealers.extend(dealers);
+        self.hand.faulty_dealers.truncate(MAX_NAMED);
     }
 
     /// Binds the roll in progress to another coin. Bets and shooter stay as they are.

@@ -150,7 +150,10 @@ fn a_frozen_roll_does_not_stop_the_dice_at_other_tables() {
 #[test]
 fn an_upgrade_redraws_a_roll_frozen_under_earlier_rules() {
     for rules in [rules::FIRST, rules::COUNCIL, rules::HOSTED] {
-        let mut world = with_stranded_roll(rules);
+        let mut world = with_faulty_key(rules);
+        // The dealer poses as an old release.
+        upgrades::greet(&mut world, DEALER, rules::COUNCIL);
+        strand(&mut world);
         if rules > rules::FIRST {
             propose_own_removal(&mut world);
         }

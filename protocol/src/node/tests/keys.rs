@@ -99,7 +99,8 @@ fn a_late_dealer_delays_only_the_dice() {
     world.roll(1);
     assert_eq!(
         world.dice_state(1),
-        "in use: 3 of 4 validators have a usable share, and 3 shares make a roll"
+        "in use: 3 of 4 validators have a usable share, and 3 shares make a roll; not confirmed by \
+         validator 3"
     );
     world.start(3);
     world.await_key(0, 4);

@@ -26,7 +26,7 @@ fn assert_rules(world: &World, rules: u32, epoch: u64) {
 }
 
 /// Makes a validator greet the others like a release that supports these rules.
-fn greet(world: &mut World, index: usize, rules: u32) {
+pub(super) fn greet(world: &mut World, index: usize, rules: u32) {
     let Host { node, links, .. } = &mut world.hosts[index];
     for link in links.values() {
         node.as_mut().unwrap().unicast(*link, &Packet::Consensus(greeting(rules)));

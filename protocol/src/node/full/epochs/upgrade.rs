@@ -75,7 +75,8 @@ impl Node {
             return;
         }
         // Only the operator replaces its own proposal, or starts to leave a validator behind.
-        let may_propose = self.epochs.supported_rules() >= version
+        let is_urgent = state.stranded_rolls().next().is_some();
+        let may_propose = (is_urgent || self.epochs.supported_rules() >= version)
             && state.proposals().all(|(proposer, _)| proposer != own)
             && self.approval(version, |_| true).is_none();
         let approval = self.approval(version, |it| !it.approvals.contains(&own));
