@@ -85,8 +85,10 @@ pub const STATES: [&str; 58] = [
     "bad dealer left out",
 ];
 
-/// Further states, which runs with scaled-down limits reach.
-const LIMITS: &[&str] = &[
+/// Further states. The length of [`STATES`] is part of the released API.
+const MORE_STATES: &[&str] = &[
+    "frozen roll carried over",
+    // Scaled-down limits.
     "light node sent a burst",
     "light node's frames held",
     "hostile player re-signed a transaction",
@@ -108,7 +110,7 @@ const LIMITS: &[&str] = &[
 ];
 
 fn states() -> impl Iterator<Item = &'static str> {
-    STATES.iter().chain(LIMITS).copied()
+    STATES.iter().chain(MORE_STATES).copied()
 }
 
 /// Returns all kinds of bets. A large swarm must make a bet of each.

@@ -129,6 +129,15 @@ impl DiceTable {
         Ok(())
     }
 
+    /// Forgets the coin of a roll under a retired key, if a node reports its dice for a later view.
+    /// That may precede the state with the redraw; the oracle checks the view.
+    pub(super) fn note_view(&mut self, table: TableId, round: Round, view: View) {
+        let known = self.ordered.get(&(table, round));
+        if known.is_some_and(|(first, key)| *first < view && self.retired.contains(key)) {
+            self.ordered.remove(&(table, round));
+        }
+    }
+
     /// Checks reported dice. On the first report of a roll, returns the view that decided them, or
     /// 0 if that is unknown.
     pub(super) fn shown(

@@ -531,6 +531,11 @@ impl Checks {
         }
     }
 
+    /// Notes the view for which a node reports a roll's dice.
+    pub(crate) fn rolled_in(&mut self, table: TableId, round: Round, view: View) {
+        self.dice.note_view(table, round, view);
+    }
+
     /// Checks a roll that is settled on the chain.
     pub fn settled(&mut self, now: Time, place: usize, table: TableId, round: Round, dice: Dice) {
         self.rolled(now, place, table, round, dice);

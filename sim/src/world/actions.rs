@@ -244,6 +244,7 @@ impl World {
             Notice::Rolled { table, round, dice, view } => {
                 self.note(Kind::Rolled, place, view.0);
                 if sound {
+                    self.checks.rolled_in(table, round, view);
                     self.checks.rolled(self.now, place, table, round, dice);
                 }
             }
