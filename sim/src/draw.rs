@@ -181,7 +181,8 @@ impl Config {
         }
         let has_circuits = self.private && self.relays > 0;
         let is_hosted = self.final_rules() >= rules::HOSTED;
-        if rng.below(if has_circuits || self.absent_ms > 0 { 2 } else { 4 }) == 0 {
+        // Small caches cost CPU time, so they go to the runs that use circuits or request ends.
+        if rng.below(2) == 0 && (has_circuits || self.absent_ms > 0) {
             self.scale(Scaled::Capacities);
         }
         if rng.below(3) == 0 && (has_circuits || is_hosted && self.workload.varied) {
