@@ -9,8 +9,8 @@ use super::overlay::Delta;
 use super::state::{State, StateEntry, StateKey};
 use super::work::bets_on;
 use super::{
-    Chain, Nonce, Operation, Rejection, SubmitRefusal, Transaction, TransactionId,
-    VerifiedTransaction,
+    Chain, Nonce, Operation, Rejection, SignedTransaction, SubmitRefusal, Transaction,
+    TransactionId, VerifiedTransaction,
 };
 use crate::block::{BlockHash, Height};
 use crate::craps;
@@ -237,6 +237,17 @@ impl Chain {
             self.mempool.remove(id);
         }
         dropped
+    }
+
+    /// Notes that a pending transaction arrived by unicast, which is not relayed. Any peer could
+    /// otherwise suppress its gossip by sending it first.
+    pub(crate) fn defer_relay(&mut self, signed: &SignedTransaction) {
+        self.mempool.set_awaits_relay(signed, true);
+    }
+
+    /// Returns `true` once for the copy of a transaction whose relay was [deferred](Self::defer_relay).
+    pub(crate) fn take_deferred_relay(&mut self, signed: &SignedTransaction) -> bool {
+        self.mempool.set_awaits_relay(signed, false)
     }
 
     /// Charges for the empty blocks that a transaction may have caused before it became invalid.

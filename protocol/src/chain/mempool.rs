@@ -142,6 +142,8 @@ struct Pending {
     is_pinned: bool,
     /// Whether it has caused demand for a block.
     was_content: bool,
+    /// Whether it arrived by unicast, and has not been relayed since.
+    awaits_relay: bool,
 }
 
 impl Mempool {
@@ -252,6 +254,7 @@ impl Mempool {
                 weight,
                 is_pinned: false,
                 was_content: false,
+                awaits_relay: false,
             };
             sender.pending.insert(nonce, Box::new(pending));
         });
@@ -292,6 +295,14 @@ impl Mempool {
         {
             pending.was_content = true;
         }
+    }
+
+    /// Sets whether this very copy of a transaction still has to be relayed. Returns whether it had.
+    pub(super) fn set_awaits_relay(&mut self, signed: &SignedTransaction, awaits: bool) -> bool {
+        let Some((peer, nonce)) = self.by_id.get(&signed.id()) else { return false };
+        let pending = self.by_sender.get_mut(peer).and_then(|it| it.pending.get_mut(nonce));
+        let same = pending.filter(|it| it.transaction.signed() == signed);
+        same.is_some_and(|it| core::mem::replace(&mut it.awaits_relay, awaits))
     }
 
     /// The sender of a transaction, if the transaction has caused demand for a block.

@@ -17,10 +17,12 @@ pub(crate) enum Work {
     Players,
     /// Relayed messages of validators that no limit per view covers.
     Validators,
+    /// Relayed proposals with unknown transactions.
+    Proposals,
 }
 
 impl Work {
-    pub(super) const COUNT: usize = 3;
+    pub(super) const COUNT: usize = 4;
 }
 
 impl Mesh {

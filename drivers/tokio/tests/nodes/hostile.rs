@@ -20,7 +20,7 @@ use bitcraps_protocol::event::{Direction, Endpoint, LinkId, LinkKind};
 use bitcraps_protocol::identity::{
     Address, Context, Domain, Epoch, Keypair, NetworkId, ProofOfWork, Signature,
 };
-use bitcraps_protocol::mesh::{Attempt, Config, Input, Lane, Mesh, Output};
+use bitcraps_protocol::mesh::{Attempt, Config, Input, Lane, Mesh, Output, Rate};
 use bitcraps_protocol::node::Introduction;
 use bitcraps_protocol::rng::Rng;
 use bitcraps_protocol::session::LocalIdentity;
@@ -224,7 +224,11 @@ impl Guest {
         let identity = LocalIdentity::new(keypair, proof, network(member).await, 0);
         let mut seed = [0; 32];
         getrandom::fill(&mut seed).unwrap();
-        let mut mesh = Mesh::new(identity, Rng::new(seed), Config::default());
+        // A hostile peer does not pace itself.
+        let mut config = Config::default();
+        let unlimited = Rate { burst: 1 << 40, per_second: 1 << 40 };
+        (config.allowance.bytes, config.allowance.frames) = (unlimited, unlimited);
+        let mut mesh = Mesh::new(identity, Rng::new(seed), config);
         let clock = Clock::start();
         let endpoint = Endpoint { transport: 0, bytes: Bytes::new() };
         let (kind, direction) = (LinkKind::Stream, Direction::Outbound);

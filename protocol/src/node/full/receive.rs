@@ -19,7 +19,7 @@ use crate::light::PushMessage;
 use crate::mesh::{self, Attempt, Lane, Serial, Work, direct};
 use crate::node::common::compact::{expand, shorten};
 use crate::node::common::mesh_io::{Delivery, FromMesh, FromPeer, suspicion};
-use crate::node::common::packet::{Author, Packet, Traits};
+use crate::node::common::packet::{Agreement, Author, Packet, Traits};
 #[cfg(feature = "simulation")]
 use crate::node::simulated::To;
 
@@ -284,11 +284,15 @@ impl Node {
     }
 }
 
-/// The budget that must have room for a packet to be handled. Votes, blocks and shares need none.
+/// The budget that must have room for a packet to be handled. Votes, whole blocks and shares need
+/// none.
 const fn work_of(packet: &Packet, traits: &Traits) -> Option<Work> {
     match packet {
         Packet::Transaction(_) | Packet::Chat(_) | Packet::Letter(_) => Some(Work::Players),
         Packet::KeyGeneration(_) | Packet::Rotation(_) => Some(Work::Validators),
+        Packet::Compact(_) | Packet::InEpoch { agreement: Agreement::Compact(_), .. } => {
+            Some(Work::Proposals)
+        }
         Packet::Ends(_) => Some(Work::Requests),
         _ if traits.work == 0 => None,
         _ if traits.is_gossip => Some(Work::Validators),

@@ -102,6 +102,18 @@ fn a_re_signed_transaction_is_relayed_once() {
 }
 
 #[test]
+fn a_unicast_copy_does_not_suppress_gossip() {
+    let mut world = with_outsiders(Config::default().mesh.allowance.work);
+    let key = world.accounts(1, 1).remove(0);
+    let unfunded = world.sign(&key, 1, pay(&world, 2));
+    let has_spread = |world: &World| world.node(2).is_waiting(&unfunded.id());
+    send_from(&mut world, 4, &Packet::Transaction(unfunded.clone()));
+    assert!(!world.run_until(SECOND, has_spread));
+    gossip(&mut world, 4, unfunded.clone(), 0);
+    assert!(world.run_until(SECOND, has_spread));
+}
+
+#[test]
 fn conflicting_transactions_throttle_a_link_but_not_its_votes() {
     let mut world = with_outsiders(Rate { burst: 20, per_second: 1 });
     let key = world.accounts(1, 1_000).remove(0);

@@ -54,10 +54,10 @@ impl Epochs {
 #[test]
 fn the_first_closing_block_chooses_the_rules_and_its_descendants_repeat_them() {
     let mut epochs = Epochs::at_genesis();
-    for rules in 1..=4 {
+    for rules in 1..=rules::NEWEST + 1 {
         let (block, tip) = epochs.first_closing(epochs.tip, rules);
         let verdict = epochs.chain.check(&block.header, &block.body);
-        assert_eq!(verdict.is_ok(), (2..=3).contains(&rules), "{rules}");
+        assert_eq!(verdict.is_ok(), (2..=rules::NEWEST).contains(&rules), "{rules}");
         for again in [2, 3].into_iter().filter(|_| verdict.is_ok()) {
             let (child, _) = epochs.first_closing(tip, again);
             let expected = if again == rules { Ok(()) } else { Err(Invalid::NotOver) };

@@ -12,6 +12,7 @@ use crate::chain::{
     TransactionId, VerifiedTransaction,
 };
 use crate::event::{CommandId, Fault, LinkId, Notice, Refusal};
+use crate::identity::PeerId;
 use crate::light::Objection;
 use crate::mesh::{Attempt, Work};
 use crate::node::common::packet::Packet;
@@ -98,6 +99,7 @@ impl Node {
         }
         match self.chain.submit(new) {
             Ok(displaced) => self.on_displaced(id, displaced),
+            Err(SubmitRefusal::Known) if self.chain.take_deferred_relay(&signed) => {}
             Err(SubmitRefusal::Known) => return Ok(id),
             Err(SubmitRefusal::Rejected(rejection)) => return Err(Refusal::Rejected(rejection)),
             Err(SubmitRefusal::Full) => return Err(Refusal::MempoolFull),
@@ -114,6 +116,12 @@ impl Node {
         // The id does not cover the signature, of which the sender can make any number. An honest
         // peer may hold another copy, so this is no fault.
         if self.chain.contains(&signed.id()) {
+            if self.gossip.is_some()
+                && self.chain.take_deferred_relay(&signed)
+                && let Ok(known) = signed.read()
+            {
+                return self.relay_transaction(link, known.sender.peer, &signed);
+            }
             return self.charge_for(Work::Players, link, 1);
         }
         if !self.chain.has_room_for_anyone()
@@ -128,18 +136,10 @@ impl Node {
             return self.charge_for(Work::Players, link, 1);
         }
         let (id, sender) = (transaction.id(), transaction.transaction().sender.peer);
-        if let Some(gossip) = &mut self.gossip {
-            gossip.set_author(sender);
-        }
-        let size = transaction.signed().size();
         match self.chain.submit_relayed(transaction) {
             Ok(displaced) => {
                 self.on_displaced(id, displaced);
-                let (is_ready, is_validator) =
-                    (self.chain.is_ready(&sender), self.mesh.is_validator(link));
-                if self.pending.may_relay(self.now, size, is_ready, is_validator) {
-                    self.relay();
-                }
+                self.relay_transaction(link, sender, &signed);
                 // An overfull mempool would refuse the next transaction of the same batch.
                 let evicted = self.chain.evict_excess();
                 self.report_evicted(evicted);
@@ -152,7 +152,21 @@ impl Node {
             Err(SubmitRefusal::Rejected(why)) if !why.may_pass() => {
                 self.charge_for(Work::Players, link, 1)
             }
-            Err(SubmitRefusal::Rejected(_) | SubmitRefusal::Full) => self.allow_redelivery(),
+            Err(SubmitRefusal::Rejected(_)) => {
+                self.allow_redelivery();
+                self.charge_for(Work::Players, link, 1);
+            }
+            Err(SubmitRefusal::Full) => self.allow_redelivery(),
+        }
+    }
+
+    /// Relays a pending transaction that came from `link`, within the rate limits.
+    fn relay_transaction(&mut self, link: LinkId, sender: PeerId, signed: &SignedTransaction) {
+        let Some(gossip) = &mut self.gossip else { return self.chain.defer_relay(signed) };
+        gossip.set_author(sender);
+        let is_ready = self.chain.is_ready(&sender);
+        if self.pending.may_relay(self.now, signed.size(), is_ready, self.mesh.is_validator(link)) {
+            self.relay();
         }
     }
 

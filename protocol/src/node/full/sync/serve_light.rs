@@ -151,6 +151,9 @@ impl Node {
         }
         if is_known && self.sync.clients.has_room(link, &id) {
             self.charge(link, REPEAT_COST);
+            if self.chain.take_deferred_relay(&signed) {
+                self.broadcast(&Packet::Transaction(signed.clone()), mesh::Attempt::default());
+            }
             return self.accept_submission(link, id, signed);
         }
         // Decided before the signature is verified, so that overload is cheap to refuse.
