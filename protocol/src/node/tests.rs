@@ -323,6 +323,7 @@ impl World {
             actions.extend(core::iter::from_fn(|| relay.poll_output()).map(into_action));
         }
         actions.extend(self.hosts[index].poll_light());
+        let mut loaded = Vec::new();
         for action in actions {
             self.digest
                 .update(alloc::format!("{} {index} {action:?}", self.now.as_micros()).as_bytes());
@@ -340,7 +341,7 @@ impl World {
                     let label = Label::Block(height);
                     let found = self.hosts[index].journal.iter().find(|it| it.label == label);
                     let bytes = found.map(|record| record.bytes.clone());
-                    self.deliver(index, Event::Loaded { key, bytes });
+                    loaded.push(Event::Loaded { key, bytes });
                 }
                 Action::Close { link, .. } if self.any_may_close => self.cut(index, link),
                 Action::Close { link, reason } => {
@@ -355,6 +356,8 @@ impl World {
                 Action::Notify(notice) => self.hosts[index].notices.push(notice),
             }
         }
+        // Only now, or the frames that they cause would overtake those above.
+        loaded.into_iter().for_each(|event| self.deliver(index, event));
     }
 
     /// Closes a link. The other side notices after the frames in flight.
