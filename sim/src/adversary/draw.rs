@@ -80,11 +80,18 @@ fn draw_focused(config: &mut Config, rng: &mut Rng) -> bool {
             // A hostile dealer cheats the first member that has not dealt, so that one is away.
             let hostile = Roles::drawn(config, &root(config.seed)).byzantine;
             let place = (0..).take_while(|place| hostile.contains(place)).count() as u16;
-            // Long enough for both stages of key generation to time out.
-            let back_us = 4_000_000 + rng.below(1_500_000);
+            // It returns about when both stages of key generation have timed out or, more often,
+            // after dice were rolled with the key.
+            let mut back_us = 4_000_000 + rng.below(1_500_000);
+            config.workload.every_ms = 20;
+            if rng.fork("stranded rolls").below(4) > 0 {
+                back_us += 5_000_000;
+                (config.faulty_ms, config.stabilises_ms) = (11_000, 11_000);
+                (config.workload.regulars, config.workload.every_ms) = (true, 40);
+            }
             let crash = TimedFault::Crash { place, kept_permille: 0, lied: 0 };
             config.timeline = vec![(0, crash), (back_us, TimedFault::Restart { place })];
-            (config.dice_key, config.workload.every_ms) = (DiceKeySource::Chain, 20);
+            config.dice_key = DiceKeySource::Chain;
             config.changes = config.changes.min(1);
         }
         3..7 => {
