@@ -156,8 +156,9 @@ fn require_progress(
 }
 
 /// Requires that the upgrade, the remaining changes and those that redraw stranded rolls are made,
-/// each within as many blocks as two preparations may take: the one that was under way may have failed. Members that are behind
-/// catch up by timers, so a fast chain also gets the time of a [`Deadline`].
+/// each within as many blocks as two preparations may take: the one that was under way may have
+/// failed. Members that are behind catch up by timers, so a fast chain also gets the time of a
+/// [`Deadline`].
 fn require_changes(world: &mut World, core: &BTreeSet<usize>) -> Result<(), Violation> {
     let (mut start, mut made) = (world.checks.tally.height, world.owners.progress());
     let mut catch_up = Deadline::new(world, core, 0);

@@ -299,7 +299,9 @@ impl<'a> ChainPair<'a> {
     }
 
     fn coin(&self, roll: &PendingRoll) -> CoinProof {
-        let (epoch, key_version, view) = (roll.epoch, roll.key_version, roll.view);
+        let epoch = roll.epoch;
+        let key_version = roll.key_version;
+        let view = roll.view;
         let input = CoinId { network: self.chain.network(), epoch, key_version, view }.input();
         let shares = self.secrets.iter().map(|it| (it.index(), it.coin_share(&input)));
         CoinProof { view, shares: list(shares.collect()) }
