@@ -49,7 +49,7 @@ fn strand(world: &mut World) {
     world.submit(1, Operation::Roll { table: TABLE, round: Round(1) }).unwrap();
     // Once the roll is notarized, and before the dealer's finalize vote carries its share.
     let is_notarized = |node: &Node| !node.chain.unrecorded(&node.consensus.tip().hash).is_empty();
-    assert!(world.run_until(MINUTE, |world| world.running().any(is_notarized)));
+    assert!(world.run_until(MINUTE, |world| is_notarized(world.node(0))));
     world.kill(DEALER);
     world.start(VICTIM);
     let has_new_key = |world: &World| world.node(0).state().meta().dice_key == Some(1);
