@@ -1,5 +1,5 @@
 //! The encrypted messages by which a web page leaves a copy of its key with a node, and gets it
-//! back (`drivers/web/docs/web.md`).
+//! back (`drivers/docs/play/browser.md`).
 //!
 //! A message is a one-time X25519 public key, followed by the ChaCha20-Poly1305 encryption of its
 //! contents. It needs no signature: a [`Deposit`] contains the secret key that would sign it.

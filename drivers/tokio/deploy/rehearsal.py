@@ -187,7 +187,7 @@ def admit_player(host, validators):
     first = validators[0]
     first.command("table", "open", "rehearsal", 10000)
     invitation = first.command("invite", "--chips", 1000)
-    manual = (DEPLOY.parent / "docs/deploying.md").read_text()
+    manual = (DEPLOY.parent.parent / "docs/operate/deploying.md").read_text()
     port, arguments = re.search(r"^docker run .* -p \d+:(\d+) bitcraps (.*)$", manual, re.MULTILINE).groups()
     player = Container(host, "player", PLAYER, "outside")
     player.arguments = arguments.replace("TICKET", invitation["ticket"]).split()

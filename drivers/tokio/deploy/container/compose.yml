@@ -1,5 +1,5 @@
 # Four validators on one machine, which form a network by themselves. PUBLIC_HOST is the name or address
-# at which players reach this machine. See drivers/tokio/docs/deploying.md.
+# at which players reach this machine. See drivers/docs/operate/deploying.md.
 x-node: &node
   image: bitcraps
   # node-1 builds the image; parallel builds of one tag collide.

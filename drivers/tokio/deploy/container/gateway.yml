@@ -1,4 +1,4 @@
-# A gateway. See docs/gateway.md.
+# A gateway. See drivers/docs/host/gateway.md.
 name: bitcraps-gateway
 
 services:

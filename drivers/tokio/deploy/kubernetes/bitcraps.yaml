@@ -1,4 +1,4 @@
-# Four validators that form a network by themselves. See drivers/tokio/docs/deploying.md.
+# Four validators that form a network by themselves. See drivers/docs/operate/deploying.md.
 apiVersion: v1
 kind: Service
 metadata:

@@ -155,7 +155,7 @@ async fn blocks_and_results_are_told_once_although_the_node_is_killed() {
 
 #[test]
 fn the_manual_has_every_event_in_its_form() {
-    let manual = include_str!("../../docs/api.md");
+    let manual = include_str!("../../../docs/reference/api.md");
     let events = manual.split("### All events").nth(1).unwrap().split("\n## ").next().unwrap();
     let examples = events.split('`').filter(|text| text.starts_with("{\"type\""));
     for example in examples {

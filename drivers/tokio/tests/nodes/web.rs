@@ -387,7 +387,7 @@ async fn a_plain_http_proxy_that_adds_no_header_is_reported() {
 /// nginx with the settings from the manual, but without TLS, on a free port.
 fn nginx(directory: &Path, site: SocketAddr) -> std::io::Result<(Child, SocketAddr)> {
     let free = std::net::TcpListener::bind("127.0.0.1:0")?.local_addr()?;
-    let manual = Path::new(env!("CARGO_MANIFEST_DIR")).join("../web/docs/web.md");
+    let manual = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/host/web-page.md");
     let manual = std::fs::read_to_string(manual)?;
     let server = manual.split("```nginx\n").nth(1).and_then(|rest| rest.split("```").next());
     let server =

@@ -1,5 +1,5 @@
 //! Checks the member lists of a private network over several key rotations
-//! (`drivers/tokio/docs/hosting.md`), and how full and light nodes learn of a new key.
+//! (`drivers/docs/host/private-networks.md`), and how full and light nodes learn of a new key.
 
 use std::collections::BTreeSet;
 

@@ -1,4 +1,5 @@
-//! Copies of the keys of the players who use this node's web page (`drivers/web/docs/web.md`).
+//! Copies of the keys of the players who use this node's web page
+//! (`drivers/docs/play/browser.md`).
 //!
 //! A page deposits its key, and a later page gets it back once the host has entered that page's
 //! code. Requests are not stored, so a flood of them cannot displace one. Time is a parameter, in
