@@ -6,7 +6,14 @@
 
 `bitcraps hand simulate --trace` plays seeded sessions, and crapssim replays their dice under the same
 house rules. The bets before every roll and the chips after it must be equal. Exits with 1 at any
-difference.
+difference. These are accounted for:
+
+* crapssim's table pays 2:1 on a field 12, charges a rounded commission up front, takes down winning buy,
+  lay and big bets, and has big bets on and don't come odds off for the come-out. `RULES` does the same.
+* It turns put bets off on the come-out, so `PutWithOdds` runs with its `legacy` policy.
+* It pays fractions of a chip, so `Place68DontCome2Odds` bets 15 on don't come instead of 5.
+* `Place68Move59` never moves a bet off the 5, and has no line bet; the strategy files do the same.
+* Its player can run out of chips, so the bankroll is 1,000,000.
 """
 
 import argparse

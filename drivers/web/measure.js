@@ -1,7 +1,7 @@
 // @ts-check
 /**
  * How fast the page is, and what it costs: `node measure.js [PAGES]`, 50 without a number. It measures
- * with a real network of four validators on this machine, and prints the table in `benches/README.md`.
+ * with a real network of four validators on this machine, and prints a table.
  *
  * 1. How long does it take from a link to the first bet? Each time a new browser profile opens a link,
  *    claims its chips and clicks on the pass line.

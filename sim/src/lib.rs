@@ -3,8 +3,8 @@
 //!
 //! [`run::run`] executes one run. First, faults are injected into the [`world`] according to
 //! [`decision`]s, which are drawn from the seed or replayed from a list. Then the world is healed
-//! and must make progress. The [`checks`] observe the nodes throughout. No part of the protocol is
-//! reimplemented here: the simulator is a driver of the node like any other.
+//! and must make progress. The [`checks`] observe the nodes throughout. The nodes run the real core;
+//! only the oracle and the test models repeat its rules, in order to check it.
 
 pub mod adversary;
 pub mod air;

@@ -1,5 +1,9 @@
 //! The longest turn of the node thread, while a network with many accounts is saturated with
 //! transfers and takes snapshots.
+//!
+//! The figure is the largest `bitcraps_node_turn_cpu_max_seconds`, which includes creating the
+//! accounts. That turn handles one block, and waits mostly for cache misses. A virtual machine
+//! whose host withholds CPU time charges some of that to the thread.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};

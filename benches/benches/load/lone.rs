@@ -1,6 +1,11 @@
 //! A lone bet on an idle network: its time to final, its blocks and its CPU time.
 //!
 //! With a baseline, both networks run at once and take turns, so that they see the same machine.
+//!
+//! Each bet goes to a random validator after 40 ms of idleness. On two cores it takes 87 to 93 % of
+//! the baseline's time, against a target of 70 %: the baseline's second block comes after finality,
+//! so saving it saves CPU time but no message delay. The CPU time is spread over the async runtime
+//! (24 %), the journal (21 %), signatures (16 %), the inbox (6 %) and the rest.
 
 use std::iter;
 use std::path::Path;

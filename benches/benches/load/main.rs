@@ -3,7 +3,21 @@
 //! an idle network to an overloaded one?
 //!
 //! The benchmark starts `bitcraps node` processes on loopback and loads them over light-client
-//! links. `README.md` describes the method, and `--help` the parts and options.
+//! links. `--help` lists the parts and options.
+//!
+//! Each part starts a new network with default settings and journals in `TMPDIR`, which should be
+//! on a disk. The generator sends presigned transactions from 1,000 accounts.
+//!
+//! * CPU time is that of the average validator: all threads, kernel included, until its history has
+//!   indexed the last block. It has a resolution of 10 ms, and is divided by the final
+//!   transactions.
+//! * Latency is wall-clock time from when a request was due until it is reported final. Open loops
+//!   add up to 2 ms of timer granularity.
+//! * A target that cannot be measured does not fail `--check`. Those for `--baseline` assume a
+//!   release build of 0.2.0 (`git archive d3dbe0b9`).
+//!
+//! To profile, run the executable that `cargo bench --no-run` names. Each phase prints `measuring
+//! PHASE pids A,B,C,D` and `measured PHASE` to standard error.
 
 #![expect(clippy::print_stdout, clippy::print_stderr, reason = "a benchmark prints its results")]
 

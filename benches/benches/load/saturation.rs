@@ -1,5 +1,8 @@
 //! The CPU time per transaction of a saturated network: transfers, bets, and bets at a crowded
 //! table.
+//!
+//! The loop is closed and stays below congestion, and no table rolls. For the crowded table, rounds
+//! of 1,000 bets alternate between two tables of 20 players, with 100 in flight.
 
 use std::cmp::Reverse;
 use std::path::Path;

@@ -2,8 +2,18 @@
 //! how much CPU time do they cost their validator?
 //!
 //! The benchmark starts one `bitcraps node` with default settings, and runs the page's node natively
-//! over WebSockets from several loopback addresses: first polling, then with pushes. `README.md`
-//! describes the method, and `--help` the options.
+//! over WebSockets from several loopback addresses: first polling, then with pushes. Ten pages bet
+//! on each roll, and then all idle. The page's script and its requests for names are left out.
+//!
+//! * Finality: the validator's event stream delivers `settled`.
+//! * Arrival: the page's socket has the frame with the dice.
+//! * Verified: arrival, plus this page's time for the frame, as on a device of its own. "On one
+//!   thread" adds the wait for the other pages.
+//! * From the throw: includes two blocks, and bounds any delay of the event stream.
+//! * Idle traffic: both directions, with 112 bytes per frame for headers and the acknowledgement.
+//!
+//! It fails if a connection closes or a page misses a roll. `--check` also requires verified dice
+//! within 100 ms at the 95th percentile, and under 500 bytes a second for an idle page.
 
 #![expect(clippy::print_stdout, clippy::print_stderr, reason = "a benchmark prints its results")]
 

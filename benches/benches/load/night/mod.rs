@@ -3,6 +3,9 @@
 //! Every table has 20 players, who each bet once in every period of 10 s, and a roll by its shooter.
 //! The schedule is fixed, and a bet's latency counts from when it was due, so a network that falls
 //! behind cannot hide that by slowing the players down.
+//!
+//! A bet that is rejected, lost or never sent counts as late. Memory is level if no validator's
+//! median RSS in the last quarter is over 10 % above that in the second.
 
 mod lookup;
 mod memory;

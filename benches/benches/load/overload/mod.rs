@@ -2,6 +2,13 @@
 //! can another player still bet, and does every accepted transaction get a result?
 //!
 //! The load is first a closed loop to find the peak, then open loops at multiples of it.
+//!
+//! Retries count as offered load. A link sends at most 100 submissions a second, a node's limit;
+//! the rest are reported as not sent. Another player, with 1,000 chips and its own link, bets twice
+//! a second. Clients do not poll, so a transaction that a node loses is counted.
+//!
+//! `--check` requires 80 % of the peak in every phase, every bet final within 2 s, and no
+//! transaction unanswered or without a response.
 
 mod blocks;
 mod generator;

@@ -5,6 +5,12 @@
 //! The rival runs with the application of its own tests: blocks of a few bytes, which are
 //! distributed outside the network and not executed. BitCraps runs full nodes in the simulator,
 //! which build, send, execute and journal blocks and throw dice, with all checks on.
+//!
+//! The simulator verifies each signature once for all nodes, and skips those that its nodes made.
+//! Finality lasts from the start of a view until the last validator knows that its block is final,
+//! and dice until it shows the rolls. The rival's clock has steps of 0.1 ms, which adds to its
+//! times; our leaders collect transactions for up to 10 ms after a block of 1 KiB, which adds to
+//! ours. An argument selects one number of validators.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;

@@ -34,7 +34,7 @@ directory, without a token, and with `--api` also on a loopback TCP address.
 
 Keys, hashes and ids are strings of 64 hex digits, chips and heights are integers up to 2^64 - 1, \
 and times are Unix milliseconds. Responses may gain fields; request bodies with unknown fields \
-are refused. Percent escapes are not decoded. For `application/x-ndjson`, the schema describes \
+are refused. Labels may be percent-encoded. For `application/x-ndjson`, the schema describes \
 one line. Light nodes and relays respond with `refused` to operations that they cannot serve.";
 
 /// The error responses: status, component name and description.

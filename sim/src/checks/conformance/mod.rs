@@ -1,5 +1,5 @@
 //! Conformance tests: one consensus state machine or beacon gets drawn inputs outside the network,
-//! and each of its responses is compared with the documented rules (`sim/docs/conformance.md`).
+//! and each of its responses is compared with the documented rules (`sim/docs/components.md`).
 //!
 //! In a network most mistakes of one node are masked by the others, and many rules apply only
 //! after a rare sequence of faults. Here the simulator plays all other validators, so it can
