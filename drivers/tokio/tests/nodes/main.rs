@@ -14,6 +14,7 @@ mod closing;
 mod cluster;
 mod damage;
 mod disk;
+mod docs;
 mod doctor;
 mod embedded;
 mod epochs;

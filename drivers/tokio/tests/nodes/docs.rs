@@ -1,0 +1,176 @@
+//! Checks the repository's documentation: links and their anchors, the pages that source files
+//! cite, and the code and tests that the specification cites.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::sync::LazyLock;
+
+/// The searched directories. Anything else in the root may be a user's own.
+const SOURCES: [&str; 7] = [".ci", ".github", "benches", "drivers", "fuzz", "protocol", "sim"];
+const ROOT_FILES: [&str; 3] = ["CHANGELOG.md", "Cargo.toml", "README.md"];
+const GENERATED: [&str; 5] = ["artifacts", "built", "corpus", "node_modules", "target"];
+
+static ROOT: LazyLock<PathBuf> =
+    LazyLock::new(|| Path::new(env!("CARGO_MANIFEST_DIR")).join("../..").canonicalize().unwrap());
+
+/// Every text file, by its canonical path.
+static FILES: LazyLock<BTreeMap<PathBuf, String>> = LazyLock::new(|| {
+    let mut files = BTreeMap::new();
+    let mut pending: Vec<_> =
+        SOURCES.iter().chain(&ROOT_FILES).map(|name| ROOT.join(name)).collect();
+    while let Some(path) = pending.pop() {
+        if path.is_symlink() || GENERATED.iter().any(|name| path.ends_with(name)) {
+            continue;
+        }
+        if path.is_dir() {
+            pending.extend(fs::read_dir(&path).unwrap().map(|entry| entry.unwrap().path()));
+        } else if path.is_file()
+            && let Ok(text) = fs::read_to_string(&path)
+        {
+            files.insert(path, text);
+        }
+    }
+    files
+});
+
+fn files(extension: &str) -> impl Iterator<Item = (&'static PathBuf, &'static String)> {
+    FILES.iter().filter(move |(path, _)| path.extension().is_some_and(|own| own == extension))
+}
+
+/// The lines of a page outside its fenced code blocks.
+fn prose(page: &str) -> impl Iterator<Item = &str> {
+    page.split("```").step_by(2).flat_map(str::lines)
+}
+
+fn code_spans(text: &str) -> impl Iterator<Item = &str> {
+    text.split('`').skip(1).step_by(2)
+}
+
+/// The targets of a page's relative links, images and link definitions.
+fn links(page: &str) -> Vec<&str> {
+    let mut targets = Vec::new();
+    for line in prose(page) {
+        targets.extend(line.split("](").skip(1).filter_map(|rest| rest.split(')').next()));
+        if line.starts_with('[') {
+            targets.extend(line.split_once("]: ").map(|(_, target)| target));
+        }
+    }
+    targets.retain(|target| !target.contains("://"));
+    targets
+}
+
+/// The anchors that GitHub gives a page's headings, without the suffixes of repeated ones.
+fn anchors(page: &str) -> impl Iterator<Item = String> {
+    prose(page).filter(|line| line.starts_with('#')).map(|heading| {
+        let mut anchor = heading.trim_start_matches('#').trim().to_lowercase().replace(' ', "-");
+        anchor.retain(|c| c.is_alphanumeric() || "-_".contains(c));
+        anchor
+    })
+}
+
+/// The file that a link in `page` leads to, if it exists and has the link's anchor.
+fn resolve(page: &Path, link: &str) -> Option<PathBuf> {
+    let (file, anchor) = link.split_once('#').unwrap_or((link, ""));
+    let target = match file {
+        "" => page.to_owned(),
+        _ => page.parent()?.join(file).canonicalize().ok()?,
+    };
+    let has_anchor = anchor.is_empty() || anchors(FILES.get(&target)?).any(|own| own == anchor);
+    has_anchor.then_some(target)
+}
+
+/// Whether a cited page exists, relative to any directory above the citing file. A bare file name
+/// may be anywhere.
+fn is_page(source: &Path, cited: &str) -> bool {
+    if !cited.contains('/') {
+        return files("md").any(|(page, _)| resolve(page, cited).is_some());
+    }
+    let above = source.ancestors().take_while(|path| *path != *ROOT);
+    // The OpenAPI description copies the core's doc comments.
+    let core = ROOT.join("protocol/src");
+    let copied = source.ends_with("openapi.json").then_some(core.as_path());
+    above.chain(copied).any(|path| resolve(path, cited).is_some())
+}
+
+fn defines(source: &str, function: &str) -> bool {
+    ['(', '<'].iter().any(|next| source.contains(&format!("fn {function}{next}")))
+}
+
+/// Fails with every invalid reference, or if there is none to check.
+#[track_caller]
+fn assert_valid(references: &[(&PathBuf, &str, bool)]) {
+    assert!(!references.is_empty(), "found nothing to check");
+    let invalid = references.iter().filter(|(_, _, is_valid)| !is_valid);
+    let lines: Vec<_> =
+        invalid.map(|(file, text, _)| format!("{}: {text}", file.display())).collect();
+    assert!(lines.is_empty(), "not found:\n{}", lines.join("\n"));
+}
+
+#[test]
+fn links_and_anchors_resolve() {
+    let mut references = Vec::new();
+    for (page, text) in files("md") {
+        for link in links(text) {
+            references.push((page, link, resolve(page, link).is_some()));
+        }
+    }
+    assert_valid(&references);
+}
+
+#[test]
+fn index_lists_every_page() {
+    let index = ROOT.join("drivers/docs/README.md");
+    let listed: BTreeSet<_> =
+        links(&FILES[&index]).into_iter().filter_map(|link| resolve(&index, link)).collect();
+    for (page, _) in files("md") {
+        if page.starts_with(ROOT.join("drivers/docs")) && *page != index {
+            assert!(listed.contains(page), "the index lacks {}", page.display());
+        }
+    }
+}
+
+#[test]
+fn cited_pages_exist() {
+    let mut references = Vec::new();
+    for (source, text) in FILES.iter().filter(|(_, text)| text.contains(".md")) {
+        for word in text.split(|c: char| !c.is_alphanumeric() && !"./-_#:".contains(c)) {
+            let word = word.trim_end_matches(['.', ':']);
+            let file = Path::new(word.split('#').next().unwrap());
+            if file.extension().is_some_and(|own| own == "md") && !word.contains("://") {
+                // A leading slash follows a variable for a directory.
+                references.push((source, word, is_page(source, word.trim_start_matches('/'))));
+            }
+        }
+    }
+    assert_valid(&references);
+}
+
+/// Checks the columns `code` and `test` of the specification's tables. In `code`, each file is
+/// followed by its functions.
+#[test]
+fn cited_code_and_tests_exist() {
+    let mut references = Vec::new();
+    for (page, text) in files("md").filter(|(page, _)| page.starts_with(ROOT.join("protocol"))) {
+        for table in text.split("\n\n").filter(|block| block.starts_with('|')) {
+            let header = table.lines().next().unwrap();
+            let cells = table.lines().flat_map(|row| header.split('|').zip(row.split('|')));
+            for (column, cell) in cells {
+                let mut file = None;
+                for name in code_spans(cell) {
+                    let exists = match column.trim() {
+                        "test" | "tests" => files("rs").any(|(_, source)| defines(source, name)),
+                        "code" if name.ends_with(".rs") => {
+                            file = FILES.get(&ROOT.join("protocol/src").join(name));
+                            file.is_some()
+                        }
+                        "code" => file.is_some_and(|source| defines(source, name)),
+                        _ => continue,
+                    };
+                    references.push((page, name, exists));
+                }
+            }
+        }
+    }
+    assert_valid(&references);
+}
