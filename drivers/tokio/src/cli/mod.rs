@@ -1,55 +1,22 @@
-//! The `bitcraps` command. Each subcommand group has a module of the same name, such as [`table`]
-//! and [`network`]. Table actions (`bet`, `roll`, …) are in [`play`], and the `play` command's
-//! terminal UI is in [`screen`].
+//! The `bitcraps` command. [`play`], [`host`], [`network`] and [`operate`] contain the commands of
+//! the groups of `--help`. The `play` command's terminal UI is in [`screen`], and the local test
+//! network in [`dev`].
 //!
 //! [`args`] defines the command line, [`output`] prints results, and [`exit`] maps errors to
 //! messages and exit codes.
 
-mod account;
 mod args;
-mod arrival;
-mod audit;
-mod backup;
-mod bugreport;
-mod cancel;
-mod change;
-mod chat;
-mod configuration;
 mod dev;
-mod doctor;
 mod events;
 mod exit;
-mod export_page;
-mod game;
-#[cfg(feature = "internet")]
-mod gateway;
-mod hand;
-mod health;
-mod history;
 mod host;
-mod invite;
-mod key;
-mod labels;
-mod metrics;
-mod nearby;
 mod network;
-mod node;
-mod odds;
+mod operate;
 mod output;
 mod play;
-mod reach;
-mod receipt;
-mod rotate;
 mod screen;
 mod session;
 mod shell;
-mod standings;
-mod status;
-mod store;
-mod successor;
-mod supervisor;
-mod table;
-mod validators;
 
 use std::collections::BTreeMap;
 use std::process::ExitCode;
@@ -62,7 +29,13 @@ use bitcraps_tokio::data_dir::DataDir;
 
 use self::args::{Cli, Command, TableNames};
 use self::exit::Usage;
+use self::host::{game, invite, standings, table};
+use self::network::{change, export_page, nearby};
+use self::operate::{
+    audit, backup, bugreport, configuration, doctor, health, key, node, status, store,
+};
 use self::output::{Output, aside};
+use self::play::{account, cancel, chat, hand, history, odds, receipt};
 use self::session::Session;
 
 /// The default log level of `dev` and `host`, which report on their nodes themselves.
@@ -172,7 +145,9 @@ async fn dispatch(command: Command, config: Config, output: Output) -> anyhow::R
         Command::Join(arguments) => node::join(config, arguments, output).await,
         Command::Relay(arguments) => node::relay(config, arguments, output).await,
         #[cfg(feature = "internet")]
-        Command::Gateway(arguments) => gateway::run(data_dir.directory(), arguments, output).await,
+        Command::Gateway(arguments) => {
+            network::gateway::run(data_dir.directory(), arguments, output).await
+        }
         #[cfg(not(feature = "internet"))]
         Command::Gateway(_) => {
             Err(Usage("this build has no gateway; install it with `--features internet`".into())

@@ -14,7 +14,7 @@ use tokio::time::{Instant, sleep_until};
 
 use super::args::{Change, Round};
 use super::exit::Interrupted;
-use super::labels::Labels;
+use super::output::labels::Labels;
 use super::output::{Output, absence, aside, grouped, seat, words};
 
 /// The interval between checks for a stalled network while a transaction is pending.

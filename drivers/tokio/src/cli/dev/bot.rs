@@ -14,7 +14,7 @@ use tokio::time::{sleep, timeout};
 use super::humans::Humans;
 use super::measure::Shared;
 use crate::cli::events::non_table_event;
-use crate::cli::table::find;
+use crate::cli::host::table::find;
 
 /// The polling interval while there are no events.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);

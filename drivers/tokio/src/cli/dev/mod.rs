@@ -26,9 +26,9 @@ use self::cluster::Cluster;
 use self::humans::Humans;
 use self::measure::Shared;
 use self::play::{Game, ROLL_DELAY};
+use super::operate::node::Signals;
 use crate::cli::args::Dev;
 use crate::cli::network::entropy;
-use crate::cli::node::Signals;
 use crate::cli::output::Output;
 
 /// The delay after the first signal before a second one forces an exit.

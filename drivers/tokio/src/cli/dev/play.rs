@@ -27,7 +27,7 @@ use crate::cli::events::non_table_event;
 use crate::cli::exit::sentence;
 use crate::cli::network::entropy;
 use crate::cli::output::{Output, aside, grouped, words};
-use crate::cli::receipt::{file_name, save};
+use crate::cli::play::receipt::{file_name, save};
 use crate::cli::shell::{open_in_browser, start};
 
 const BANK: u64 = 500_000;

@@ -5,7 +5,7 @@ use bitcraps_tokio::client::{Client, ClientError};
 use serde::Serialize;
 
 use super::cluster::Cluster;
-use crate::cli::metrics;
+use crate::cli::operate::metrics;
 
 /// Totals over all validators at one point in time.
 #[derive(Clone, Copy, Debug, Default)]

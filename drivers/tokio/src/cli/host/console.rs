@@ -8,12 +8,15 @@ use bitcraps_tokio::data_dir::DataDir;
 use clap::{Parser, Subcommand};
 use tokio::sync::mpsc;
 
+use super::{game, invite, standings};
 use crate::cli::args::game::{Game, Standings};
 use crate::cli::args::{Confirm, Invite, Network};
 use crate::cli::exit::{self, Usage};
+use crate::cli::network;
+use crate::cli::network::change;
+use crate::cli::operate::status;
 use crate::cli::output::{Output, aside, plain};
 use crate::cli::session::Session;
-use crate::cli::{change, game, invite, network, standings, status};
 
 /// The maximum length of a line; the rest is read as another line.
 const LINE_BYTES: u64 = 4096;

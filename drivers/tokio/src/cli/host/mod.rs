@@ -3,8 +3,13 @@
 
 mod bots;
 mod console;
+pub(super) mod game;
+pub(super) mod invite;
 mod news;
 mod night;
+pub(super) mod reach;
+pub(super) mod standings;
+pub(super) mod table;
 
 use anyhow::bail;
 use bitcraps_host::api::{
@@ -24,10 +29,12 @@ use serde::Serialize;
 use self::night::Night;
 use super::args::Host;
 use super::exit::Usage;
+use super::network::validators;
 use super::network::{entropy, now};
+use super::operate::node;
 use super::output::{aside, grouped, plain, qr};
 use super::session::Session;
-use super::{invite, node, reach, shell, table, validators};
+use super::shell;
 
 const DEFAULT_NAME: &str = "game night";
 /// The total supply of a new network, which starts in the host's account.
@@ -186,7 +193,7 @@ async fn announce(
         lines.extend(view.trust.as_ref().map(validators::sentences));
         lines
             .push("A friend with a laptop becomes a validator with `join LINK --validate`.".into());
-        lines.extend(private.as_ref().map(super::game::page::describe_link));
+        lines.extend(private.as_ref().map(game::page::describe_link));
         if running.page_url().is_some() && private.is_none() {
             lines.push(NO_LOCAL_LINK.into());
         }

@@ -6,9 +6,9 @@ use bitcraps_host::api::{GameView, PersonView};
 use serde_json::json;
 use tokio::time::sleep;
 
-use crate::cli::game::page::{self, word};
+use super::game::page::{self, word};
+use super::standings::{self, Period};
 use crate::cli::session::Session;
-use crate::cli::standings::{self, Period};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 

@@ -5,7 +5,7 @@ use bitcraps_tokio::client::Client;
 use jiff::{Timestamp, ZonedDateTime};
 
 use super::grouped;
-use crate::cli::labels::Labels;
+use super::labels::Labels;
 
 /// Ends the one-line description of a network without a quorum.
 const IF_LOST: &str = "If they are gone for good, see `bitcraps network successor --help`.";

@@ -3,6 +3,7 @@
 
 pub(crate) mod absence;
 pub(crate) mod hosting;
+pub(super) mod labels;
 pub(crate) mod qr;
 pub(crate) mod seat;
 pub(crate) mod words;

@@ -3,9 +3,9 @@
 use bitcraps_host::api::{PlayerView, RolledView, SeatView, TableView};
 use bitcraps_protocol::craps::{Bet, BetChoice, BetResult, Call, Chips, Dice, Outcome, RollResult};
 
+use super::labels::Labels;
 use super::words::{INSECURE, ROLLS, seat_line, short};
 use super::{grouped, hosting, plain};
-use crate::cli::labels::Labels;
 
 /// The width of a standard terminal.
 const COLUMNS: usize = 80;

@@ -8,8 +8,8 @@ use bitcraps_host::api::{
     TransactionState, TransactionView,
 };
 
+use super::labels::Labels;
 use super::{grouped, hosting, plain};
-use crate::cli::labels::Labels;
 
 pub(super) const ROLLS: usize = 12;
 

@@ -14,10 +14,10 @@ use super::night;
 use super::pick::Task;
 use crate::cli::args::{Cli, Command};
 use crate::cli::exit::{Usage, sentence};
+use crate::cli::host::table::watch;
 use crate::cli::output::{aside, seat, words};
 use crate::cli::play;
 use crate::cli::session::{Session, wait_until_final};
-use crate::cli::table::watch;
 
 const HELP: &str = "\
 sit, stand            take or leave a seat; sit also ends being away

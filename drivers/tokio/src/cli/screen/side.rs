@@ -11,7 +11,7 @@ use super::felt::{brief, more_bets, short};
 use super::model::{Game, Screen, bet_name};
 use super::pick::{Task, help};
 use super::theme::{BOLD, FAINT, REVERSED, Theme, wrap, wrap_lines, write, write_both};
-use crate::cli::labels::fit;
+use crate::cli::output::labels::fit;
 use crate::cli::output::seat::who;
 use crate::cli::output::{hosting, plain};
 

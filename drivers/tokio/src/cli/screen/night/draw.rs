@@ -9,9 +9,9 @@ use super::super::draw::hints;
 use super::super::model::{Game, Screen};
 use super::super::theme::{BOLD, FAINT, REVERSED, Theme, wrap, write};
 use super::{NO_GAME, Page, Row, Wish};
-use crate::cli::game::text::wants_rebuy;
+use crate::cli::host::game::text::wants_rebuy;
+use crate::cli::host::standings::{self, Period};
 use crate::cli::output::{grouped, plain};
-use crate::cli::standings::{self, Period};
 
 /// The width of the column of players in the owner's list.
 const NAME_WIDTH: u16 = 44;

@@ -11,10 +11,10 @@ use bitcraps_host::api::{GameView, OperationRequest};
 use crossterm::event::KeyCode;
 
 use super::model::{Game, Mode, Request, Screen};
-use crate::cli::game::text::{bought_in, news, wants_rebuy};
+use crate::cli::host::game::text::{bought_in, news, wants_rebuy};
+use crate::cli::host::standings::{self, Period};
 use crate::cli::output::grouped;
 use crate::cli::output::seat::who;
-use crate::cli::standings::{self, Period};
 
 const NO_GAME: &str = "no game is hosted at this table, so it has no standings or re-buys";
 

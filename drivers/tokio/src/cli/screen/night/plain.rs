@@ -6,9 +6,9 @@ use super::feed::{Feed, Update};
 use crate::cli::args::game::Game;
 use crate::cli::args::{Cli, Command};
 use crate::cli::exit::Usage;
-use crate::cli::game::text::news;
+use crate::cli::host::game::text::news;
+use crate::cli::host::{game, standings};
 use crate::cli::session::Session;
-use crate::cli::{game, standings};
 
 /// Prints new requests to the host, and the answers to a player's own.
 pub(in crate::cli::screen) async fn announce(session: &Session, table: u32) -> anyhow::Result<()> {

@@ -1,0 +1,207 @@
+//! `game` and `rebuy`: the host's tools, and a player's request for more chips.
+
+pub(crate) mod find;
+pub(crate) mod page;
+pub(crate) mod text;
+
+use std::time::Duration;
+
+use anyhow::bail;
+use bitcraps_host::api::{OperationRequest, TransactionState, TransactionView, peer};
+use bitcraps_protocol::identity::Address;
+use bitcraps_tokio::client::Client;
+use tokio::time::timeout;
+
+use self::find::Person;
+use crate::cli::args::Change;
+use crate::cli::args::game::{AtTable, Game, Member, OwnTable, Rebuy};
+use crate::cli::output::{grouped, words};
+use crate::cli::session::Session;
+
+/// The time that `status` waits for the game, which a light node must fetch from its peers.
+const STATUS_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// Runs one of the host's tools.
+pub(crate) async fn run(session: &Session, command: Game) -> anyhow::Result<()> {
+    let client = &session.client;
+    let (operation, change, done) = match command {
+        Game::Show(chosen) => {
+            let own = client.status().await?.peer;
+            let game = find::game(client, chosen.host.as_deref()).await?;
+            return session.output.answer(&game, || text::game(&game, game.host.peer == own));
+        }
+        Game::Return { player, code } => return page::return_key(session, player, code).await,
+        Game::KeyCopies { switch } => return page::key_copies(session, switch).await,
+        Game::HostLink { new, remote } => return page::host_link(session, new, remote).await,
+        Game::Admit { player: None, change, .. } => return admit_all(session, change).await,
+        Game::Admit { player: Some(player), change, .. } => {
+            let game = find::hosted(client).await?;
+            let Person { key, label, .. } = find::person(client, Some(&game), &player).await?;
+            (OperationRequest::Admit { player: key }, change, format!("admitted {label}"))
+        }
+        Game::Decline(Member { player, change }) => {
+            let game = find::hosted(client).await?;
+            let Person { key, label, .. } = find::person(client, Some(&game), &player).await?;
+            let done = format!("declined the request of {label}");
+            (OperationRequest::Decline { player: key }, change, done)
+        }
+        Game::Forget(Member { player, change }) => {
+            let game = find::hosted(client).await?;
+            let Person { key, label, .. } = find::person(client, Some(&game), &player).await?;
+            let done = format!("dropped {label} from the standings");
+            (OperationRequest::Forget { player: key }, change, done)
+        }
+        Game::Rebuy { player, chips, change } => {
+            let (operation, done) = grant(client, player, chips).await?;
+            (operation, change, done)
+        }
+        Game::Revoke(change) => {
+            let escrow = find::hosted(client).await?.invitation.map_or(0, |it| it.escrow);
+            let done = format!("revoked the invitation and refunded {} chips", grouped(escrow));
+            (OperationRequest::Revoke {}, change, done)
+        }
+        Game::Remove(at) => {
+            let (table, Person { key, label, .. }, change) = at_table(client, at).await?;
+            let done =
+                format!("removed {label} from table {table}; any bets come down or play out");
+            (OperationRequest::Remove { table, player: key }, change, done)
+        }
+        Game::Readmit(at) => {
+            let (table, Person { key, label, .. }, change) = at_table(client, at).await?;
+            let done = format!("{label} may sit at table {table} again");
+            (OperationRequest::Readmit { table, player: key }, change, done)
+        }
+        Game::Mute(at) => {
+            let (table, Person { key, label, .. }, change) = at_table(client, at).await?;
+            let done = format!("muted {label} at table {table}");
+            (OperationRequest::Mute { table, player: key }, change, done)
+        }
+        Game::Unmute(at) => {
+            let (table, Person { key, label, .. }, change) = at_table(client, at).await?;
+            let done = format!("{label} may chat at table {table} again");
+            (OperationRequest::Unmute { table, player: key }, change, done)
+        }
+        Game::Pause(OwnTable { table, change }) => {
+            let (table, _) = find::own_table(client, table).await?;
+            (OperationRequest::Pause { table }, change, format!("paused table {table}"))
+        }
+        Game::Resume(OwnTable { table, change }) => {
+            let (table, _) = find::own_table(client, table).await?;
+            (OperationRequest::Resume { table }, change, format!("resumed table {table}"))
+        }
+        Game::LastHand { cancel: true, at: OwnTable { table, change } } => {
+            let (table, _) = find::own_table(client, table).await?;
+            let done = format!("cancelled the last hand at table {table}");
+            (OperationRequest::CancelLastHand { table }, change, done)
+        }
+        Game::LastHand { cancel: false, at: OwnTable { table, change } } => {
+            let (table, _) = find::own_table(client, table).await?;
+            let done = format!(
+                "called the last hand: table {table} closes after the seven-out, or now if no \
+                 hand is under way"
+            );
+            (OperationRequest::LastHand { table }, change, done)
+        }
+    };
+    carry_out(session, operation, change, done).await
+}
+
+/// Requests a re-buy, or withdraws the request.
+pub(crate) async fn rebuy(session: &Session, arguments: Rebuy) -> anyhow::Result<()> {
+    let Rebuy { cancel, game, change } = arguments;
+    let game = find::joined(&session.client, game.host.as_deref()).await?;
+    let (host, label) = (game.host.peer, game.host.called);
+    if host == session.client.status().await?.peer {
+        bail!("you host this game: to pay a re-buy, run `bitcraps game rebuy PLAYER`");
+    }
+    let (operation, done) = if cancel {
+        (OperationRequest::WithdrawRebuy { host }, "withdrew your request for a re-buy".to_owned())
+    } else {
+        let done = format!("asked {label} for a re-buy; the chips arrive once it is approved");
+        (OperationRequest::RequestRebuy { host }, done)
+    };
+    carry_out(session, operation, change, done).await
+}
+
+/// Returns the open requests in this account's game, as lines for `status`.
+pub(crate) async fn pending_requests(client: &Client, own: &str) -> String {
+    // The status must be shown even if there is no game or it cannot be fetched.
+    match timeout(STATUS_TIMEOUT, client.game(own)).await {
+        Ok(Ok(game)) => text::requests(&game, true),
+        Ok(Err(_)) | Err(_) => String::new(),
+    }
+}
+
+async fn admit_all(session: &Session, change: Change) -> anyhow::Result<()> {
+    let game = find::hosted(&session.client).await?;
+    if game.waiting.is_empty() {
+        session.output.words("nobody is waiting to join")?;
+    }
+    let mut views = Vec::new();
+    for player in game.waiting {
+        let admit = OperationRequest::Admit { player: player.peer };
+        let view = session.submit(admit, change.clone()).await?.transaction;
+        session.output.words(&outcome(&view, format!("admitted {}", player.called)))?;
+        views.push(view);
+    }
+    if session.output.json { session.output.answer(&views, String::new) } else { Ok(()) }
+}
+
+/// Returns the payment of a re-buy, and its description.
+async fn grant(
+    client: &Client,
+    typed: String,
+    chips: Option<u64>,
+) -> anyhow::Result<(OperationRequest, String)> {
+    let game = find::hosted(client).await?;
+    let Person { key, label, exists } = find::person(client, Some(&game), &typed).await?;
+    // Anybody with the link can take a name, even without being admitted.
+    let is_member = game.overall.players.iter().any(|it| it.player.peer == key && !it.is_guest);
+    if !is_member && !game.rebuys.iter().any(|it| it.peer == key) && peer(&typed).is_err() {
+        bail!(
+            "{label} is not a member of your game: admit them if they are waiting, or give their \
+             address, which starts with craps1"
+        );
+    }
+    if let Some(chips) = chips
+        && client.account(&format!("{typed} {chips}")).await.is_ok()
+    {
+        bail!("a player is called \"{label} {chips}\": quote that name, or give a key instead");
+    }
+    // Only an address has a checksum, and the proof of work that a new account needs.
+    let player = match (typed.trim().parse::<Address>(), exists) {
+        (Ok(_), _) => typed,
+        (Err(_), true) => key,
+        (Err(_), false) => {
+            bail!("{label} has no account yet: give the player's address, which starts with craps1")
+        }
+    };
+    let amount = chips.unwrap_or(game.buy_in);
+    let done = format!("{label} bought in for {} chips", grouped(amount));
+    Ok((OperationRequest::Grant { player, amount }, done))
+}
+
+async fn at_table(client: &Client, arguments: AtTable) -> anyhow::Result<(u32, Person, Change)> {
+    let AtTable { player, at: OwnTable { table, change } } = arguments;
+    let (table, game) = find::own_table(client, table).await?;
+    Ok((table, find::person(client, game.as_ref(), &player).await?, change))
+}
+
+async fn carry_out(
+    session: &Session,
+    operation: OperationRequest,
+    change: Change,
+    done: String,
+) -> anyhow::Result<()> {
+    let view = session.submit(operation, change).await?.transaction;
+    session.output.answer(&view, || outcome(&view, done))
+}
+
+/// Returns `done` once the transaction is final, and its id before.
+fn outcome(view: &TransactionView, done: String) -> String {
+    if matches!(view.state, TransactionState::Final { .. }) {
+        done
+    } else {
+        words::transaction(view)
+    }
+}

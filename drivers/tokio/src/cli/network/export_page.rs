@@ -1,0 +1,34 @@
+//! `export-page`: writes the web page as static files.
+
+use std::path::Path;
+
+use anyhow::Context as _;
+use bitcraps_tokio::web::{export_page, fingerprint};
+use serde::Serialize;
+
+use crate::cli::exit::Usage;
+use crate::cli::output::Output;
+
+#[derive(Serialize)]
+struct Exported {
+    directory: String,
+    files: usize,
+    web_hash: String,
+}
+
+pub(crate) fn run(directory: &Path, output: Output) -> anyhow::Result<()> {
+    let shown = directory.display().to_string();
+    if directory.join("index.html").exists() && !directory.join("node.wasm").exists() {
+        let problem = format!("{shown} contains another site; choose an empty directory");
+        return Err(Usage(problem).into());
+    }
+    let files = export_page(directory).with_context(|| format!("cannot write to {shown}"))?;
+    let exported = Exported { directory: shown, files, web_hash: fingerprint() };
+    output.answer(&exported, || {
+        format!(
+            "wrote {files} files to {} (SHA-256 {})\n\
+             Upload them to an HTTPS host, under a domain that serves nothing else.",
+            exported.directory, exported.web_hash
+        )
+    })
+}

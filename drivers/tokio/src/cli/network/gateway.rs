@@ -1,0 +1,157 @@
+//! `gateway`: runs a relay and serves the page until it receives a signal.
+
+use std::io::{self, IsTerminal as _};
+use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr, UdpSocket};
+use std::num::NonZeroU32;
+use std::path::Path;
+
+use anyhow::Context as _;
+use bitcraps_gateway::{Acme, Config, Gateway, LETS_ENCRYPT};
+use bitcraps_host::user_file;
+use bitcraps_tokio::data_dir::write_whole;
+use bitcraps_tokio::web::{fingerprint, page_response};
+use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
+use serde::Serialize;
+
+use crate::cli::args::gateway::Gateway as Arguments;
+use crate::cli::exit::Usage;
+use crate::cli::operate::node::Signals;
+use crate::cli::operate::supervisor;
+use crate::cli::output::{Output, aside};
+
+/// The subdirectory of the data directory for the token and the certificate.
+const DIRECTORY: &str = "gateway";
+/// 80 bits resist online guessing, and keep QR codes small.
+const TOKEN_BYTES: usize = 10;
+const ROOTS_BYTES: usize = 1 << 20;
+
+#[derive(Serialize)]
+struct Ready {
+    ready: bool,
+    /// The value for `--via`.
+    via: String,
+    listen: SocketAddr,
+    web_hash: String,
+}
+
+#[derive(Serialize)]
+struct Address {
+    via: String,
+}
+
+pub(crate) async fn run(
+    data_dir: &Path,
+    arguments: Arguments,
+    output: Output,
+) -> anyhow::Result<()> {
+    let directory = data_dir.join(DIRECTORY);
+    let token = match arguments.no_token {
+        true => None,
+        false => Some(token(&directory.join("token"), arguments.new_token)?),
+    };
+    let listen = arguments.plain_http.or(arguments.listen).unwrap_or_else(all_addresses);
+    let address = |listen: SocketAddr| {
+        let origin = match &arguments.domain {
+            Some(domain) => format!("https://{domain}"),
+            None => format!("http://{listen}"),
+        };
+        match &token {
+            Some(token) => format!("{origin}/?token={token}"),
+            None => origin,
+        }
+    };
+    if arguments.show_address {
+        let via = address(listen);
+        return output.answer(&Address { via: via.clone() }, || via);
+    }
+
+    let mut config = Config::new(listen);
+    config.acme = acme(&arguments, &directory)?;
+    config.token.clone_from(&token);
+    config.page = Some(page_response);
+    config.limits.clients = arguments.clients.into();
+    config.limits.clients_per_address = arguments.clients_per_address.into();
+    config.limits.bytes_per_second =
+        NonZeroU32::new(arguments.client_rate * 1000).unwrap_or(NonZeroU32::MAX);
+    if let Some(acme) = &config.acme {
+        output.words(&format!("getting a certificate for {}", acme.domain))?;
+    }
+    raise_file_limit(arguments.clients);
+    let mut signals = Signals::new()?;
+    let started = Gateway::start(config).await;
+    let mut gateway = started.map_err(|error| Usage(crate::cli::exit::sentence(&error.into())))?;
+    supervisor::notify_ready();
+    tokio::select! {
+        () = gateway.ready() => {}
+        () = signals.recv() => return Ok(()),
+    }
+
+    let listen = gateway.local_addr();
+    let ready = Ready { ready: true, via: address(listen), listen, web_hash: fingerprint() };
+    // Output that is not a terminal usually goes to a log, where the token does not belong.
+    let hint = match token.is_none() || io::stdout().is_terminal() {
+        true => format!("Host a game through it with: bitcraps host --via '{}'", ready.via),
+        false => "To print the address for --via, repeat this command with --show-address.".into(),
+    };
+    output.answer(&ready, || format!("ready: gateway on {listen}\n{hint}"))?;
+    signals.recv().await;
+    Ok(())
+}
+
+/// Raises the open file limit. Each client and each of twice as many other connections needs two.
+fn raise_file_limit(clients: u16) {
+    let needed = u64::from(clients) * 6 + 64;
+    let limit = getrlimit(Resource::Nofile);
+    if limit.current.is_some_and(|current| current < needed)
+        && setrlimit(Resource::Nofile, Rlimit { current: Some(needed), ..limit }).is_err()
+    {
+        aside(&format!(
+            "warning: cannot open {needed} files; raise `ulimit -Hn` or lower --clients"
+        ));
+    }
+}
+
+/// Returns port 443 on all addresses, including IPv6 if the system has it.
+fn all_addresses() -> SocketAddr {
+    match UdpSocket::bind((Ipv6Addr::UNSPECIFIED, 0)) {
+        Ok(_) => (Ipv6Addr::UNSPECIFIED, 443).into(),
+        Err(_) => (Ipv4Addr::UNSPECIFIED, 443).into(),
+    }
+}
+
+fn acme(arguments: &Arguments, directory: &Path) -> anyhow::Result<Option<Acme>> {
+    let (Some(domain), None) = (&arguments.domain, arguments.plain_http) else { return Ok(None) };
+    let read = |path| user_file::read(path, ROOTS_BYTES).map_err(|error| Usage(error.to_string()));
+    Ok(Some(Acme {
+        domain: domain.clone(),
+        directory: arguments.acme_directory.clone().unwrap_or_else(|| LETS_ENCRYPT.into()),
+        roots: arguments.acme_roots.as_deref().map(read).transpose()?,
+        email: arguments.email.clone(),
+        cache: directory.join("acme"),
+    }))
+}
+
+/// Returns the token stored at `path`, after creating one if there is none or `replace` is set.
+fn token(path: &Path, replace: bool) -> anyhow::Result<String> {
+    let shown = path.display();
+    match std::fs::read_to_string(path) {
+        _ if replace => {}
+        Err(error) if error.kind() == io::ErrorKind::NotFound => {}
+        Err(error) => return Err(error).with_context(|| format!("cannot read {shown}")),
+        Ok(text) => {
+            let token = text.trim();
+            if token.len() < TOKEN_BYTES || !token.bytes().all(|byte| byte.is_ascii_alphanumeric())
+            {
+                return Err(
+                    Usage(format!("{shown} is damaged; replace it with --new-token")).into()
+                );
+            }
+            return Ok(token.into());
+        }
+    }
+    let mut random = [0; TOKEN_BYTES];
+    getrandom::fill(&mut random).map_err(|error| anyhow::anyhow!("no randomness: {error}"))?;
+    let token = data_encoding::BASE32_NOPAD.encode(&random).to_ascii_lowercase();
+    write_whole(path, format!("{token}\n").as_bytes())?;
+    Ok(token)
+}

@@ -1,0 +1,160 @@
+//! Becoming a validator: `join --validate`, and the progress that a running node prints.
+
+use std::convert::Infallible;
+use std::time::Duration;
+
+use bitcraps_host::api::{self, Applications, ChangesView, ProposalView, TrustView};
+use bitcraps_tokio::client::Client;
+use bitcraps_tokio::config::Config;
+use bitcraps_tokio::data_dir::DataDir;
+use bitcraps_tokio::runtime::Running;
+use tokio::sync::oneshot;
+use tokio::time::sleep;
+
+use crate::cli::exit::Usage;
+use crate::cli::output::words::short;
+use crate::cli::output::{Output, aside};
+
+/// A warning for both sides of an application, before it is confirmed.
+const FEW_VALIDATORS: &str = "with two or three validators, all must be online for play to continue, \
+                              and none can be removed without its own approval";
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
+
+/// Checks that a node with these settings can validate.
+pub(crate) fn check_settings(config: &Config) -> Result<(), Usage> {
+    if config.light.value {
+        return Err(Usage("a light node cannot validate: remove --light or --validate".into()));
+    }
+    aside(&format!("note: {FEW_VALIDATORS}"));
+    if config.listen.value.is_none() {
+        aside(
+            "warning: `listen` is off, so other validators cannot connect to this one over TCP, \
+             and play may stop when the host goes offline; set --listen 0.0.0.0:0",
+        );
+    }
+    Ok(())
+}
+
+/// Prints the progress of this node's application, a validator's pending decisions, and the trust
+/// assumptions whenever they differ from the last ones `shown`.
+pub(crate) async fn report(
+    running: &Running,
+    mut shown: Option<TrustView>,
+    output: Output,
+) -> Infallible {
+    let (client, own) = (Client::new(running.data_dir()), running.address().peer.to_string());
+    let status = running.handle().status();
+    let is_full = !status.light;
+    // The first pass finds an application that is not on the chain yet.
+    let (mut printed, mut is_active) = (Vec::new(), is_full);
+    loop {
+        if (is_active || is_full && has_applicants(running).await)
+            && let Ok(view) = client.changes().await
+        {
+            let application = view.application.as_ref();
+            let mut lines = Vec::from_iter(application.map(|it| it.state.clone()));
+            lines.extend(decisions(&view, &own));
+            lines.iter().filter(|line| !printed.contains(*line)).for_each(|line| say(output, line));
+            is_active = !view.applicants.is_empty() || application.is_some_and(|it| it.is_open());
+            printed = lines;
+        }
+        let current = trust(running);
+        if let Some(trust) = current.as_ref().filter(|_| current != shown) {
+            say(output, &sentences(trust));
+        }
+        shown = current;
+        sleep(POLL_INTERVAL).await;
+    }
+}
+
+async fn has_applicants(running: &Running) -> bool {
+    let (sender, receiver) = oneshot::channel();
+    running.handle().query(move |node| {
+        // Fails only if the node is stopping.
+        let _ = sender.send(Applications::of(node).cards().next().is_some());
+    });
+    receiver.await.unwrap_or(false)
+}
+
+/// Lists the applications on which the validator `own` has yet to decide, each with its command.
+pub(crate) fn decisions(view: &ChangesView, own: &str) -> Vec<String> {
+    if view.preparing.is_some() || view.validators.iter().all(|it| it.peer != own) {
+        return Vec::new();
+    }
+    let applicant = |peer: &str| view.applicants.iter().find(|it| it.peer == peer);
+    let is_admission = |it: &&ProposalView| {
+        let only_adds = it.leave.is_empty() && it.rules.is_none() && !it.join.is_empty();
+        let is_backed = it.approvals_missing < view.approvals_needed;
+        only_adds && is_backed && it.join.iter().all(|it| applicant(&it.peer).is_some())
+    };
+    let admissions: Vec<&ProposalView> = view.proposals.iter().filter(is_admission).collect();
+    let mut lines = Vec::new();
+    for it in &admissions {
+        if it.approvals_missing > 0 && it.approved_by.iter().all(|it| it.peer != own) {
+            let joiners = it.join.iter().filter_map(|it| applicant(&it.peer));
+            let (names, keys): (Vec<_>, Vec<_>) =
+                joiners.map(|it| (it.called.as_str(), short(&it.peer))).unzip();
+            lines.push(format!(
+                "{} has confirmed {}; agree with: bitcraps network confirm {}",
+                it.proposer.called,
+                names.join(", "),
+                keys.join(" ")
+            ));
+        }
+    }
+    let is_proposed =
+        |peer: &str| admissions.iter().flat_map(|it| &it.join).any(|it| it.peer == peer);
+    let new: Vec<_> = view.applicants.iter().filter(|it| !is_proposed(&it.peer)).collect();
+    lines.extend(new.iter().map(|it| {
+        let key = short(&it.peer);
+        format!("{} wants to validate; agree with: bitcraps network confirm {key}", it.called)
+    }));
+    if !new.is_empty() && view.applicants.len() > 1 {
+        let keys: Vec<_> = view.applicants.iter().map(|it| short(&it.peer)).collect();
+        let (count, keys) = (keys.len(), keys.join(" "));
+        lines.push(format!("add all {count} applicants at once: bitcraps network confirm {keys}"));
+    }
+    if !lines.is_empty() && view.validators.len() < 3 {
+        lines.push(FEW_VALIDATORS.into());
+    }
+    lines
+}
+
+/// Describes an available upgrade of the rules.
+pub(crate) fn upgrade(view: &ChangesView) -> Option<String> {
+    let ChangesView { rules, known_rules, .. } = view;
+    (rules < known_rules).then(|| {
+        format!(
+            "the network has rules {rules}, and rules {known_rules} are available; once all nodes \
+             are updated, each validator runs: bitcraps network upgrade"
+        )
+    })
+}
+
+/// Returns the validators and applicants, unless the node is not a full node or is unresponsive.
+pub(crate) async fn try_changes(client: &Client) -> Option<ChangesView> {
+    tokio::time::timeout(Duration::from_secs(2), client.changes()).await.ok()?.ok()
+}
+
+/// Returns the trust assumptions, unless the node knows that its validator set is outdated.
+pub(crate) fn trust(running: &Running) -> Option<TrustView> {
+    let status = running.handle().status();
+    let milestone = DataDir::new(running.data_dir()).milestone().ok().flatten();
+    if milestone.is_some_and(|milestone| status.epoch < milestone.epoch) {
+        return None;
+    }
+    api::status(&status).trust()
+}
+
+pub(crate) fn sentences(trust: &TrustView) -> String {
+    format!("{} {}", trust.dice, trust.availability)
+}
+
+/// Prints a line. With `--json` it goes to standard error, after the one object on standard output.
+fn say(output: Output, text: &str) {
+    if output.json {
+        aside(text);
+    } else if let Err(error) = output.words(text) {
+        tracing::debug!(%error, "cannot write to standard output");
+    }
+}

@@ -1,0 +1,92 @@
+//! A joining player's first steps: claiming a place with a group ticket, and setting a name.
+
+use std::time::Duration;
+
+use bitcraps_host::api::{OperationRequest, TransactionState};
+use bitcraps_tokio::client::Client;
+use bitcraps_tokio::runtime::{ClaimState, GroupClaim, Running};
+use serde_json::json;
+use tokio::time::sleep;
+
+use crate::cli::output::{Output, aside, plain};
+
+/// The interval for checking whether the account exists.
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
+
+/// The steps that remain. A failed one is reported, and does not stop the node.
+pub(super) struct Arrival {
+    claim: Option<GroupClaim>,
+    name: Option<String>,
+    client: Client,
+    address: String,
+    output: Output,
+}
+
+impl Arrival {
+    /// Takes the steps that need no decision of the host.
+    pub(super) async fn begin(running: &Running, name: Option<String>, output: Output) -> Self {
+        let claim = running.group_claim().unwrap_or_else(|error| {
+            aside(&format!("cannot join the game: {error}"));
+            None
+        });
+        let client = Client::new(running.data_dir()).with_retries(10);
+        let address = running.address().to_string();
+        let mut arrival = Self { claim, name, client, address, output };
+        arrival.advance_claim().await;
+        arrival.set_name().await;
+        arrival
+    }
+
+    /// Waits for the host's approval, and for an account to name.
+    pub(super) async fn finish(mut self) {
+        while self.claim.is_some() {
+            self.advance_claim().await;
+        }
+        while self.name.is_some() {
+            sleep(POLL_INTERVAL).await;
+            self.set_name().await;
+        }
+    }
+
+    async fn advance_claim(&mut self) {
+        let Some(claim) = &mut self.claim else { return };
+        let state = claim.next(sleep).await.unwrap_or_else(|error| {
+            aside(&format!("cannot join the game: {error}; restart the node to try again"));
+            None
+        });
+        let Some(state) = state else {
+            self.claim = None;
+            return;
+        };
+        let words = || match state {
+            ClaimState::Joined { table, .. } => {
+                format!("{state}; play with: bitcraps play {table}")
+            }
+            // A returning node may not have caught up with tonight's table yet.
+            ClaimState::Member { .. } => format!("{state}; play with: bitcraps play"),
+            ClaimState::Waiting if self.name.is_none() => {
+                format!("{state}; show who you are with: bitcraps name NAME")
+            }
+            other => other.to_string(),
+        };
+        if let Err(error) = self.output.answer(&json!({ "game": state }), words) {
+            tracing::debug!(%error, "cannot write to standard output");
+        }
+    }
+
+    /// Sets the name if the account exists.
+    async fn set_name(&mut self) {
+        let Some(name) = self.name.clone() else { return };
+        if !self.client.account(&self.address).await.is_ok_and(|account| account.exists) {
+            return;
+        }
+        self.name = None;
+        let operation = OperationRequest::SetName { name: name.clone() };
+        let reason = match self.client.carry_out(operation, |_| {}).await.map(|view| view.state) {
+            Ok(TransactionState::Failed { reason }) => reason,
+            Err(error) => error.to_string(),
+            Ok(_) => return drop(self.output.words(&format!("your name is {}", plain(&name)))),
+        };
+        aside(&format!("cannot set your name: {reason}; try again with: bitcraps name NAME"));
+    }
+}

@@ -1,0 +1,126 @@
+//! `doctor`: diagnoses a running or stopped node and its machine, and suggests fixes.
+
+mod gateways;
+mod machine;
+mod running;
+mod start;
+mod stopped;
+
+use bitcraps_host::api::{CheckView, HealthView, StatusView};
+use bitcraps_host::launch::choose_port;
+use bitcraps_host::launch::preflight::{Purpose, Role};
+use bitcraps_tokio::client::Client;
+use bitcraps_tokio::config::{self, Choice, Config, Flags, Loaded, Problems};
+use bitcraps_tokio::data_dir::DataDir;
+
+use crate::cli::exit::No;
+use crate::cli::output::Output;
+use crate::cli::variables;
+
+/// The results of all checks, and the settings they ran with.
+pub(super) struct Diagnosis {
+    pub(super) health: HealthView,
+    pub(super) settings: Vec<Choice>,
+    pub(super) config: Config,
+}
+
+pub(crate) async fn run(flags: Flags, output: Output) -> anyhow::Result<()> {
+    let Diagnosis { health, .. } = diagnose(flags).await;
+    output.answer(&health, || words(&health))?;
+    match health.checks.iter().filter(|check| !check.ok).count() {
+        0 => Ok(()),
+        1 => Err(No("1 check failed".into()).into()),
+        failed => Err(No(format!("{failed} checks failed")).into()),
+    }
+}
+
+pub(super) async fn diagnose(flags: Flags) -> Diagnosis {
+    let (loaded, settings) = config::explain(flags, variables());
+    let mut checks = Vec::new();
+    let has_valid_settings = loaded.is_ok();
+    let mut config = match loaded {
+        Ok(Loaded { config, warnings }) => {
+            let state = if warnings.is_empty() { "valid".into() } else { warnings.join("; ") };
+            checks.push(CheckView::passed("settings", &state));
+            config
+        }
+        Err(Problems { problems, .. }) => {
+            let next = "fix them; `bitcraps config show` lists the source of each";
+            checks.push(CheckView::failed("settings", problems.join("; "), None, next));
+            // Run the remaining checks with the defaults and only the data directory set.
+            let data_dir = settings.iter().find(|it| it.name == "data_dir");
+            let mut config =
+                Config::embedded(data_dir.map(|it| it.value.clone()).unwrap_or_default());
+            config.light.value = Role::of(&DataDir::new(&config.data_dir.value)) == Role::Light;
+            config
+        }
+    };
+    let data_dir = DataDir::new(&config.data_dir.value);
+    choose_port(&mut config, &data_dir);
+    let client = Client::new(data_dir.directory());
+    let condition = client.condition().await;
+    let (role, purpose) = match &condition {
+        Ok(condition) => (running_role(&condition.status), Purpose::Restart),
+        Err(_) => (stopped_role(&config, &data_dir), Purpose::DryRun),
+    };
+    let mut start = start::check(&config, role, purpose);
+    if !has_valid_settings {
+        start.obstacles.insert(0, "settings".into());
+    }
+    if role == Role::Relay {
+        checks.push(CheckView::passed("network", "a relay needs no genesis"));
+    }
+    checks.append(&mut start.checks);
+    checks.extend(machine::checks(&config, &data_dir, role));
+    match condition {
+        Ok(condition) => checks.extend(running::checks(&client, &condition).await),
+        Err(error) => {
+            let more = stopped::checks(&config, role, &start, &error, &mut checks).await;
+            checks.extend(more);
+        }
+    }
+    checks.extend(gateways::checks(&client, &config, &data_dir).await);
+    if let Ok(copies) = client.key_copies().await {
+        let finding = match copies.problem {
+            Some(problem) => Err((problem, crate::cli::host::game::page::REPAIR)),
+            None => Ok(format!("{} stored for web players", copies.players.len())),
+        };
+        checks.push(check("key copies", finding));
+    }
+    let health = HealthView { ok: checks.iter().all(|check| check.ok), checks };
+    Diagnosis { health, settings, config }
+}
+
+fn running_role(status: &StatusView) -> Role {
+    match (&status.relay, status.light) {
+        (Some(_), _) => Role::Relay,
+        (None, true) => Role::Light,
+        (None, false) => Role::Full,
+    }
+}
+
+fn stopped_role(config: &Config, data_dir: &DataDir) -> Role {
+    match (Role::of(data_dir), config.light.value) {
+        (Role::Relay, _) => Role::Relay,
+        (Role::Full | Role::Light, true) => Role::Light,
+        (Role::Full | Role::Light, false) => Role::Full,
+    }
+}
+
+fn words(health: &HealthView) -> String {
+    let line = |check: &CheckView| match &check.next {
+        None => format!("ok     {}: {}", check.name, check.state),
+        Some(next) => format!("FAIL   {}: {}\n       {next}", check.name, check.state),
+    };
+    health.checks.iter().map(line).collect::<Vec<_>>().join("\n")
+}
+
+/// The state if a check passed; otherwise the problem and a suggested fix.
+type Finding = Result<String, (String, &'static str)>;
+
+fn check(name: &str, finding: Finding) -> CheckView {
+    match finding {
+        Ok(state) => CheckView::passed(name, &state),
+        Err((state, next)) => CheckView::failed(name, state, None, next),
+    }
+}

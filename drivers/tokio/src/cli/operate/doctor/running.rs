@@ -1,0 +1,152 @@
+//! Checks of a running node, its network and its clock.
+
+use std::collections::BTreeMap;
+
+use bitcraps_host::api::{CheckView, ConditionView};
+use bitcraps_tokio::client::Client;
+
+use super::{Finding, check};
+use crate::cli::network::validators;
+use crate::cli::operate::metrics;
+use crate::cli::output::absence;
+
+/// The maximum offset from the validators' agreed time, in seconds.
+const MAX_CLOCK_OFFSET_SECS: f64 = 10.0;
+
+pub(super) async fn checks(client: &Client, condition: &ConditionView) -> Vec<CheckView> {
+    let metrics = metrics::read(client).await.unwrap_or_default();
+    let mut checks = match client.health("ready").await {
+        Ok(health) => health.checks,
+        Err(error) => {
+            let next = "restart it, and check the disk: it may be blocked on a write";
+            vec![CheckView::failed("node", error.to_string(), None, next)]
+        }
+    };
+    let reasons = condition.life.iter().flat_map(|life| &life.reasons);
+    for reason in reasons.filter(|reason| !["node", "blocks"].contains(&reason.part.as_str())) {
+        let state = reason.reason.clone();
+        checks.push(CheckView::failed(&reason.part, state, reason.since_ms, &reason.next));
+    }
+    // A light node talks only to its own peers, and a relay does not know the validators.
+    if condition.status.validators > 0 && !condition.status.light {
+        checks.push(check("quorum", quorum(client, condition).await));
+        checks.push(check("dice", dice(condition)));
+    }
+    for silent in absence::silent(client, condition).await {
+        checks.push(check("votes", Err((silent, absence::SILENT_ADVICE))));
+    }
+    if let Some(trust) = condition.status.trust() {
+        checks.push(check("trust", Ok(validators::sentences(&trust))));
+    }
+    if let Some(upgrade) =
+        validators::try_changes(client).await.as_ref().and_then(validators::upgrade)
+    {
+        checks.push(check("rules", Ok(upgrade)));
+    }
+    if let Some(failure) = &condition.build_failure {
+        let next = "report this bug; restart the node if transactions stay pending";
+        checks.push(check("proposals", Err((failure.clone(), next))));
+    }
+    if condition.congested || condition.paced {
+        checks.push(check("load", Err(load(condition))));
+    }
+    checks.push(check("peers", peers(condition)));
+    if let Some(offset) = metrics.get("bitcraps_clock_offset_seconds") {
+        checks.push(check("time", time(*offset)));
+    }
+    if let Some(inbound) = metrics.get("bitcraps_inbound_peers_total") {
+        checks.push(check("reachability", reachability(condition, *inbound)));
+    }
+    checks.push(check("version", version(&metrics)));
+    checks
+}
+
+async fn quorum(client: &Client, condition: &ConditionView) -> Finding {
+    let status = &condition.status;
+    let all = usize::from(status.validators);
+    let reachable = all.saturating_sub(condition.away.len());
+    let state = format!("{reachable} of {all} validators are reachable, {} needed", status.quorum);
+    if reachable >= usize::from(status.quorum) {
+        return Ok(state);
+    }
+    // Blocks can reach a player over more hops than it keeps track of.
+    let mut reasons = condition.life.iter().flat_map(|life| &life.reasons);
+    if status.validator.is_none() && reasons.all(|reason| reason.part != "blocks") {
+        return Ok(format!("{reachable} of {all} validators are nearby, and blocks are recent"));
+    }
+    let missing = absence::waiting_for_whom(client, condition).await;
+    let next = "start them or check connectivity; nothing becomes final until then. If their keys \
+                are lost, see `bitcraps network successor --help`";
+    Err((format!("{state}; {missing}"), next))
+}
+
+fn dice(condition: &ConditionView) -> Finding {
+    let next = "ask the validators' operators to do so; the table's bets stay locked until then";
+    match &condition.stranded_rolls {
+        Some(rolls) => Err((rolls.clone(), next)),
+        None => Ok(condition.status.dice.state.clone()),
+    }
+}
+
+fn load(condition: &ConditionView) -> (String, &'static str) {
+    if condition.paced {
+        let state = "this account is rate-limited, so its transactions are delayed";
+        return (state.into(), "check your bots and plugins; more chips raise the limit");
+    }
+    let pending = condition.status.waiting_transactions;
+    let state = format!("the network is congested: {pending} transactions are pending");
+    (state, "send less, or give the validators more CPU; occasional bets still get through")
+}
+
+fn peers(condition: &ConditionView) -> Finding {
+    let unreachable = absence::unreachable(condition);
+    let connected = condition.status.peers.len();
+    // A peer with an inbound connection may still be listed as a failed dial.
+    let is_well_connected = connected > 0 && (condition.away.is_empty() || condition.status.light);
+    if unreachable.is_empty() || is_well_connected {
+        return Ok(format!("{connected} connected"));
+    }
+    let next = "check the address, and that the peer is running";
+    Err((format!("cannot reach {}", unreachable.join("; cannot reach ")), next))
+}
+
+fn time(offset: f64) -> Finding {
+    let state = format!("{:.1} s offset from the validators' time", offset.abs());
+    if offset.abs() <= MAX_CLOCK_OFFSET_SECS {
+        return Ok(state);
+    }
+    let direction = if offset > 0.0 { "ahead" } else { "behind" };
+    let state = format!("this machine's clock is {:.0} s {direction}", offset.abs());
+    Err((state, "enable time synchronisation: `timedatectl set-ntp true`"))
+}
+
+/// A node without inbound connections still works, as long as it can dial others.
+fn reachability(condition: &ConditionView, inbound: f64) -> Finding {
+    if inbound > 0.0 {
+        return Ok("has accepted inbound connections".into());
+    }
+    if condition.gateways.iter().any(|gateway| gateway.connected) {
+        return Ok("reachable through a gateway".into());
+    }
+    let is_alone = condition.status.peers.is_empty();
+    if is_alone || condition.status.validator.is_none() || condition.away.is_empty() {
+        return Ok("no inbound connections, and none are needed".into());
+    }
+    let state = "no other node has connected to this validator since it started".into();
+    let next = "open the `listen` port in the firewall or router, and set `advertise` to the \
+                node's public address";
+    Err((state, next))
+}
+
+fn version(metrics: &BTreeMap<String, f64>) -> Finding {
+    let own = env!("CARGO_PKG_VERSION");
+    let prefix = "bitcraps_build_info{version=\"";
+    let running = metrics.keys().find_map(|name| name.strip_prefix(prefix)?.strip_suffix("\"}"));
+    match running {
+        Some(running) if running != own => {
+            let state = format!("the node runs version {running}, but this command is {own}");
+            Err((state, "restart the node with the new binary"))
+        }
+        Some(_) | None => Ok(own.into()),
+    }
+}

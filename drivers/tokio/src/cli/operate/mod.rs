@@ -1,0 +1,15 @@
+//! Running a node, and the commands that inspect, configure, back up and repair it.
+
+mod arrival;
+pub(super) mod audit;
+pub(super) mod backup;
+pub(super) mod bugreport;
+pub(super) mod configuration;
+pub(super) mod doctor;
+pub(super) mod health;
+pub(super) mod key;
+pub(super) mod metrics;
+pub(super) mod node;
+pub(super) mod status;
+pub(super) mod store;
+pub(super) mod supervisor;

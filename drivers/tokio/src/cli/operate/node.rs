@@ -1,0 +1,383 @@
+//! `node`, `join` and `relay`: run a node until it receives a signal.
+
+use std::pin::pin;
+use std::time::Duration;
+
+use anyhow::Context as _;
+use bitcraps_host::api::{TrustView, apply_on_start};
+use bitcraps_host::gateway::{IrohEndpoint, Routes};
+use bitcraps_host::launch::choose_port;
+use bitcraps_host::launch::preflight::Role;
+use bitcraps_protocol::chain::Genesis;
+use bitcraps_tokio::config::Config;
+use bitcraps_tokio::data_dir::{DataDir, read_genesis};
+use bitcraps_tokio::fetch::fetch_genesis_via;
+use bitcraps_tokio::internet::Via;
+use bitcraps_tokio::runtime::{Claim, Identity, Running};
+use bitcraps_tokio::ticket::{GroupTicket, RoutedTicket, Ticket};
+use bitcraps_tokio::web::fingerprint;
+use serde::Serialize;
+use tokio::signal::unix::{Signal, SignalKind, signal};
+use tokio::time::timeout;
+
+use super::arrival::Arrival;
+use super::{key, supervisor};
+use crate::cli::args::{Join, JoinAs, NodeArgs};
+use crate::cli::exit::{Stopped, Usage};
+use crate::cli::network::validators;
+use crate::cli::output::words::short;
+use crate::cli::output::{Output, aside, grouped};
+
+/// How long startup waits for the ticket's chips before reporting ready.
+const REDEEM_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// The shutdown timeout. With one more second for blocking tasks, it stays within Docker's ten.
+const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(6);
+
+#[derive(Serialize)]
+struct Ready {
+    ready: bool,
+    address: String,
+    network: String,
+    name: String,
+    listen: Option<String>,
+    bluetooth: bool,
+    api: Option<String>,
+    /// The address for health checks and metrics, if any.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    monitor: Option<String>,
+    /// The URL of the web page, if it is served, and the hash of its files.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    web: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    web_hash: Option<String>,
+    data_dir: String,
+    /// Absent until the node has reached its ticket's epoch.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    trust: Option<TrustView>,
+}
+
+pub(crate) async fn run(config: Config, arguments: NodeArgs, output: Output) -> anyhow::Result<()> {
+    let data_dir = DataDir::new(&config.data_dir.value);
+    if let Some(path) = &arguments.genesis {
+        data_dir.adopt(&read_genesis(path)?)?;
+    }
+    if let Some(path) = &arguments.network_key {
+        data_dir.adopt_key_in(path)?;
+    }
+    serve(config, arguments.accept_lost_journal, None, output).await
+}
+
+pub(crate) async fn join(
+    config: Config,
+    JoinAs { join: arguments, name, validate }: JoinAs,
+    output: Output,
+) -> anyhow::Result<()> {
+    if validate {
+        validators::check_settings(&config)?;
+    }
+    let RoutedTicket { invitation, pass, routes } = read(&arguments)?;
+    let ticket = &invitation.ticket;
+    let data_dir = DataDir::new(&config.data_dir.value);
+    data_dir.check_network(ticket.network)?;
+    output.words(&format!("joining \"{}\" ({})", ticket.name, ticket.network.short()))?;
+    if !data_dir.has_genesis() {
+        let genesis = fetch(&config, &data_dir, ticket, &routes).await?;
+        data_dir.adopt(&genesis)?;
+        if let Some(inherited) = genesis.inheritance() {
+            aside(&format!(
+                "note: this network claims to continue {}. Your chips from there belong to your \
+                 old key: see `bitcraps network successor --help`",
+                inherited.network.short()
+            ));
+        }
+    }
+    match pass {
+        Some(pass) => {
+            data_dir.accept_group(&GroupTicket { invitation: invitation.clone(), pass })?
+        }
+        None => data_dir.accept_invitation(&invitation)?,
+    }
+    accept_routes(&data_dir, &routes)?;
+    if let Some(table) = ticket.table {
+        output.words(&format!(
+            "you are invited to table {0}; play there with: bitcraps play {0}",
+            table.0
+        ))?;
+    }
+    if validate {
+        apply_on_start(&data_dir)?;
+    }
+    serve(config, false, name, output).await
+}
+
+/// Fetches the genesis from the nodes in the settings and in the ticket. It stores nothing, so a
+/// failed join leaves no gateway behind for later starts to contact.
+async fn fetch(
+    config: &Config,
+    data_dir: &DataDir,
+    ticket: &Ticket,
+    routes: &Routes,
+) -> anyhow::Result<Genesis> {
+    let via = Via::with_ticket(config, data_dir, &routes.gateways)?;
+    let (mut tcp, mut keys) = (Vec::new(), Vec::new());
+    for peer in &config.peers.value {
+        match peer.parse::<IrohEndpoint>() {
+            Ok(peer) => keys.push(peer.key),
+            Err(_) => tcp.push(peer.clone()),
+        }
+    }
+    tcp.extend(ticket.hints.iter().map(ToString::to_string));
+    keys.extend(routes.nodes.iter().map(|node| node.link));
+    let at_each =
+        |key| via.gateways.iter().cloned().map(move |gateway| IrohEndpoint { key, gateway });
+    let iroh: Vec<IrohEndpoint> = keys.into_iter().flat_map(at_each).collect();
+    let (roots, key) = (via.roots.as_deref(), ticket.key.as_ref());
+    fetch_genesis_via(&tcp, &iroh, roots, ticket.network, key).await.context(
+        "cannot fetch the network's genesis from the nodes in the ticket (ask for a new ticket, \
+         or name a running node with --peers)",
+    )
+}
+
+/// Stores a ticket's gateways and nodes for this and later starts.
+fn accept_routes(data_dir: &DataDir, routes: &Routes) -> anyhow::Result<()> {
+    Via::accept(&routes.gateways, data_dir)?;
+    // A dial tries a key at every gateway.
+    for peer in routes.iroh_endpoints().filter(|it| Some(&it.gateway) == routes.gateways.first()) {
+        data_dir.remember_peer(&peer.to_string())?;
+    }
+    Ok(())
+}
+
+fn read(arguments: &Join) -> Result<RoutedTicket, Usage> {
+    arguments.ticket.parse().map_err(|error| Usage(format!("the ticket {error}")))
+}
+
+pub(crate) async fn relay(
+    mut config: Config,
+    arguments: Join,
+    output: Output,
+) -> anyhow::Result<()> {
+    let RoutedTicket { invitation, pass, routes } = read(&arguments)?;
+    let ticket = invitation.ticket;
+    let data_dir = DataDir::new(&config.data_dir.value);
+    if data_dir.has_genesis() {
+        let directory = data_dir.directory().display();
+        let text =
+            format!("{directory} belongs to a node; choose another --data-dir for the relay");
+        return Err(Usage(text).into());
+    }
+    if ticket.key.is_some() || ticket.voucher.is_some() || pass.is_some() {
+        aside(
+            "warning: this ticket is for a member; the relay uses neither its key nor its chips. \
+             Create a relay ticket with: bitcraps invite --relay",
+        );
+    }
+    if !config.plugins.value.is_empty() {
+        aside("warning: relays do not run plugins");
+    }
+    let for_relay = Ticket { key: None, voucher: None, ..ticket };
+    data_dir.accept(&for_relay)?;
+    accept_routes(&data_dir, &routes)?;
+    let mut signals = Signals::new()?;
+    choose_port(&mut config, &data_dir);
+    let passphrase = key::passphrase(&data_dir)?;
+    let (identity, _) = key::load_or_create(&data_dir, passphrase.as_ref())?;
+    let running = Running::relay(&config, &for_relay, identity).await?;
+    print_ready(&running, output)?;
+    tokio::select! {
+        exit = running.ended() => Stopped::check(exit)?,
+        () = supervisor::watch(running.handle().clone()) => {}
+        () = signals.recv() => {}
+    }
+    supervisor::notify_stopping();
+    let carried = running.handle().status().relay.map_or(0, |relay| relay.carried);
+    let printed = output.words(&format!("stopping; relayed {carried} messages"));
+    stop(running).await?;
+    Ok(printed?)
+}
+
+/// Runs the node until it receives a signal or halts.
+async fn serve(
+    config: Config,
+    accept_lost_journal: bool,
+    name: Option<String>,
+    output: Output,
+) -> anyhow::Result<()> {
+    let work = async |running: &Running| play(running, name, output).await;
+    serve_with(config, accept_lost_journal, output, |_| Ok(()), work).await
+}
+
+/// Calls `prepare` with the identity, then runs the node until `work` ends, a signal arrives or the
+/// node halts.
+pub(crate) async fn serve_with(
+    mut config: Config,
+    accept_lost_journal: bool,
+    output: Output,
+    prepare: impl FnOnce(&Identity) -> anyhow::Result<()>,
+    work: impl AsyncFnOnce(&Running) -> anyhow::Result<()>,
+) -> anyhow::Result<()> {
+    let mut signals = Signals::new()?;
+    let data_dir = DataDir::new(&config.data_dir.value);
+    choose_port(&mut config, &data_dir);
+    let passphrase = key::passphrase(&data_dir)?;
+    let (identity, created) = key::load_or_create(&data_dir, passphrase.as_ref())?;
+    if created {
+        let directory = data_dir.directory().display();
+        output.words(&format!("created an identity in {directory}: {}", identity.address()))?;
+    }
+    if passphrase.is_none() {
+        aside(
+            "warning: the identity has no passphrase: anyone who can read its file can spend its \
+             chips. Set one with: bitcraps key seal",
+        );
+    }
+    if !config.light.value && Role::of(&data_dir) == Role::Light {
+        aside("note: this was a light node; it now runs as a full node, and downloads the blocks");
+    }
+    prepare(&identity)?;
+    // Replaying a long journal takes minutes, and can be interrupted at any time.
+    let running = tokio::select! {
+        running = Running::start(&config, passphrase, accept_lost_journal) => running?,
+        () = signals.recv() => return Ok(output.words("stopping")?),
+    };
+    let played = tokio::select! {
+        played = work(&running) => played,
+        () = supervisor::watch(running.handle().clone()) => Ok(()),
+        exit = running.ended() => Err(Stopped::check(exit).err().map_or_else(
+            || anyhow::anyhow!("the node has stopped"), Into::into)),
+        () = signals.recv() => Ok(()),
+    };
+    supervisor::notify_stopping();
+    let printed = output.words("stopping");
+    let stopped = stop(running).await;
+    // Report why the node stopped in preference to an output error.
+    played?;
+    stopped?;
+    Ok(printed?)
+}
+
+/// Stops the node before a supervisor would kill it.
+async fn stop(running: Running) -> anyhow::Result<()> {
+    let Ok(exit) = timeout(SHUTDOWN_TIMEOUT, running.stop()).await else {
+        let seconds = SHUTDOWN_TIMEOUT.as_secs();
+        anyhow::bail!(
+            "the node did not stop within {seconds} seconds and was aborted; all confirmed data is \
+             stored. Check the disk: the node is probably blocked on a write"
+        );
+    };
+    Ok(Stopped::check(exit)?)
+}
+
+/// Redeems the ticket's chips, reports ready, and then waits forever.
+async fn play(running: &Running, name: Option<String>, output: Output) -> anyhow::Result<()> {
+    let mut arrival = pin!(async {
+        take_chips(running, output).await;
+        Arrival::begin(running, name, output).await
+    });
+    let in_time = timeout(REDEEM_TIMEOUT, &mut arrival).await;
+    let trust = print_ready(running, output)?;
+    let arrival = match in_time {
+        Ok(arrival) => arrival,
+        Err(_) => {
+            aside("the ticket's chips have not arrived yet; still trying");
+            arrival.await
+        }
+    };
+    let ((), never) = tokio::join!(arrival.finish(), validators::report(running, trust, output));
+    match never {}
+}
+
+async fn take_chips(running: &Running, output: Output) {
+    let printed = match running.claim_chips().await {
+        Ok(Claim::Received(amount)) => output.words(&format!("received {} chips", grouped(amount))),
+        Ok(Claim::ReceivedBefore(amount)) => output
+            .words(&format!("you have already received this ticket's {} chips", grouped(amount))),
+        Ok(Claim::TakenBefore) => {
+            output.words("someone else has already redeemed this ticket's chips")
+        }
+        Ok(Claim::Gone) => output.words("this ticket's chips have already been redeemed"),
+        Ok(_) => Ok(()),
+        Err(error) => output.words(&format!("cannot redeem the ticket's chips: {error}")),
+    };
+    if let Err(error) = printed {
+        tracing::debug!(%error, "cannot write to standard output");
+    }
+}
+
+/// Reports that the node is ready, and returns the trust assumptions that it printed.
+fn print_ready(running: &Running, output: Output) -> anyhow::Result<Option<TrustView>> {
+    let status = running.handle().status();
+    let ready = Ready {
+        ready: true,
+        address: running.address().to_string(),
+        network: status.network.to_string(),
+        name: status.name.clone(),
+        listen: running.listens_on().map(|address| address.to_string()),
+        bluetooth: running.is_on_bluetooth(),
+        api: running.api_tcp_addr().map(|address| address.to_string()),
+        monitor: running.monitor_addr().map(|address| address.to_string()),
+        web: running.page_url().map(Into::into),
+        web_hash: running.page_url().map(|_| fingerprint()),
+        data_dir: running.data_dir().display().to_string(),
+        trust: validators::trust(running),
+    };
+    if let Some(reason) = status.abstains {
+        aside(&format!("this validator is not voting: {reason}"));
+    }
+    if running.voted_without_journal() {
+        aside(
+            "WARNING: this validator is voting despite a lost journal (--accept-lost-journal). \
+             If it contradicts an earlier vote, that is evidence against it",
+        );
+    }
+    let role = match status.validator {
+        Some(index) => format!("validator {index} of {} (zero-based)", status.validators),
+        None if status.light => "a light node".into(),
+        None if status.relay.is_some() => "a relay".into(),
+        None => "a player".into(),
+    };
+    output.answer(&ready, || {
+        let listen = ready.listen.as_ref();
+        let listen = listen.map_or(String::new(), |address| format!(", listening on {address}"));
+        let bluetooth = if ready.bluetooth { ", on Bluetooth" } else { "" };
+        let page = ready.web.as_ref().zip(ready.web_hash.as_ref());
+        let page = page.map_or(String::new(), |(url, hash)| {
+            format!("\nplay in a browser: {url} (SHA-256 of its files: {hash})")
+        });
+        let api = ready.api.as_ref().map_or(String::new(), |api| format!(", API on {api}"));
+        let monitor = ready.monitor.as_ref();
+        let monitor = monitor.map_or(String::new(), |address| format!(", health on {address}"));
+        let trust = ready.trust.as_ref();
+        let trust = trust.map_or(String::new(), |it| format!("\n{}", validators::sentences(it)));
+        format!(
+            "ready: {} on \"{}\" ({}), {role}{listen}{bluetooth}{api}{monitor}, data in {}{page}{trust}",
+            short(&status.peer.to_string()),
+            ready.name,
+            short(&ready.network),
+            ready.data_dir
+        )
+    })?;
+    Ok(ready.trust)
+}
+
+/// Receives SIGINT and SIGTERM from the moment it is created.
+pub(crate) struct Signals {
+    interrupt: Signal,
+    terminate: Signal,
+}
+
+impl Signals {
+    pub(crate) fn new() -> std::io::Result<Self> {
+        let interrupt = signal(SignalKind::interrupt())?;
+        Ok(Self { interrupt, terminate: signal(SignalKind::terminate())? })
+    }
+
+    /// Waits for the next signal.
+    pub(crate) async fn recv(&mut self) {
+        tokio::select! {
+            _ = self.interrupt.recv() => {}
+            _ = self.terminate.recv() => {}
+        }
+    }
+}

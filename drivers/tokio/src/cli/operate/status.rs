@@ -1,0 +1,103 @@
+//! `status`: the state of the node and its network.
+
+use bitcraps_host::api::{ApplicantView, ApplicationView, ConditionView, ReasonView};
+use serde::Serialize;
+
+use crate::cli::exit::Stopped;
+use crate::cli::host::game;
+use crate::cli::network::{self, rotate, validators};
+use crate::cli::output::labels::Labels;
+use crate::cli::output::{absence, words};
+use crate::cli::session::Session;
+
+#[derive(Serialize)]
+struct View<'a> {
+    #[serde(flatten)]
+    condition: &'a ConditionView,
+    applicants: &'a [ApplicantView],
+    application: Option<&'a ApplicationView>,
+    /// The rules version to which the validators can upgrade.
+    upgrade: Option<u32>,
+}
+
+/// Prints the node's status, and fails if the node has halted.
+pub(crate) async fn run(session: &Session) -> anyhow::Result<()> {
+    let condition = session.client.condition().await?;
+    let requests = match session.output.json {
+        true => String::new(),
+        false => {
+            let requests = game::pending_requests(&session.client, &condition.status.peer);
+            requests.await + game::page::status(&session.client).await.as_str()
+        }
+    };
+    let changes = validators::try_changes(&session.client).await;
+    let changes = changes.as_ref();
+    let view = View {
+        condition: &condition,
+        applicants: changes.map(|it| it.applicants.as_slice()).unwrap_or_default(),
+        application: changes.and_then(|it| it.application.as_ref()),
+        upgrade: changes.filter(|it| it.rules < it.known_rules).map(|it| it.known_rules),
+    };
+    let (peers, private) = (&condition.status.peers, &condition.status.private);
+    let proposed = private.iter().flat_map(|it| &it.pending).flat_map(|key| &key.members);
+    let keys = peers.iter().map(|it| &it.peer).chain(condition.members.iter().flatten());
+    let labels = Labels::fetch(&session.client, keys.chain(proposed)).await;
+    let waiting_for = absence::waiting_for_whom(&session.client, &condition).await;
+    let silent = absence::silent(&session.client, &condition).await;
+    session.output.answer(&view, || {
+        let mut status = condition.status.clone();
+        status.waiting_for = waiting_for;
+        let mut text = words::status(&status, &condition.routes, &labels);
+        text.push_str(&words::gateways(&condition.gateways));
+        if condition.light_clients > 0 {
+            let (all, subscribed) = (condition.light_clients, condition.subscribers);
+            text.push_str(&format!("pages and light nodes: {all}, subscribed: {subscribed}\n"));
+        }
+        for peer in absence::unreachable(&condition) {
+            text.push_str(&format!("cannot reach {peer}\n"));
+        }
+        for validator in silent {
+            text.push_str(&format!("{validator}; {}\n", absence::SILENT_ADVICE));
+        }
+        text.push_str(&absence::advice(&condition));
+        text.push_str(&rotate::member_status(&condition, &labels));
+        text.push_str(&requests);
+        if let Some(changes) = changes {
+            let applicants = network::applicants(changes, &status.peer);
+            for line in applicants.into_iter().chain(validators::upgrade(changes)) {
+                text.push_str(&format!("{line}\n"));
+            }
+        }
+        for marked in &condition.marked {
+            text.push_str(&format!("{}\n", words::mark(marked)));
+        }
+        if let Some(rolls) =
+            condition.stranded_rolls.as_ref().filter(|it| **it != status.waiting_for)
+        {
+            text.push_str(&format!("{rolls}\n"));
+        }
+        if let Some(leaving) = &condition.leaving {
+            text.push_str(&format!("{}\n", leaving.state));
+        }
+        if let Some(failure) = &condition.build_failure {
+            text.push_str(&format!("{failure}; this is a bug, please report it\n"));
+        }
+        if condition.congested {
+            text.push_str("the network is congested: busy clients are asked to retry\n");
+        }
+        for plugin in &condition.plugins {
+            text.push_str(&format!("{}\n", words::plugin(plugin)));
+        }
+        let reasons = condition.life.iter().flat_map(|life| &life.reasons);
+        // Stalled blocks and plugins are reported above.
+        let is_reported = |part: &str| matches!(part, "blocks" | "plugins");
+        for ReasonView { part, reason, next, .. } in reasons.filter(|it| !is_reported(&it.part)) {
+            text.push_str(&format!("{part} is failing: {reason}; {next}\n"));
+        }
+        text
+    })?;
+    match condition.status.halted {
+        Some(reason) => Err(Stopped::halted(reason).into()),
+        None => Ok(()),
+    }
+}

@@ -1,0 +1,205 @@
+//! `store …`: checks and repairs a stopped node's journal, and snapshots a running node.
+
+use std::time::{Duration, Instant};
+
+use bitcraps_host::journal::{self, Findings};
+use bitcraps_host::lock::Lock;
+use bitcraps_protocol::event::Record;
+use bitcraps_protocol::journal::Entry;
+use bitcraps_tokio::data_dir::DataDir;
+use serde::Serialize;
+use serde_json::json;
+use tokio::time::sleep;
+
+use crate::cli::args::Store;
+use crate::cli::exit::Unsafe;
+use crate::cli::output::{Output, aside, grouped};
+use crate::cli::session::Session;
+
+/// The interval for polling whether the snapshot exists.
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
+/// How long to wait before printing a progress message.
+const PROGRESS_DELAY: Duration = Duration::from_secs(2);
+
+/// The result of `store check` and `store repair`.
+#[derive(Debug, Serialize)]
+struct View {
+    sound: bool,
+    files: u64,
+    bytes: u64,
+    records: u64,
+    blocks: u64,
+    newest_block: Option<u64>,
+    votes: u64,
+    /// Bytes of a write torn by a crash; harmless.
+    torn_bytes: u64,
+    /// Whether the journal was created after an earlier one was lost.
+    after_loss: bool,
+    damage: Option<String>,
+    advice: String,
+    /// The directory to which a repair moved, or would move, the damaged files.
+    aside: Option<String>,
+    /// Whether anything was changed.
+    changed: bool,
+}
+
+#[derive(Debug, Default)]
+struct Contents {
+    votes: u64,
+    records: u64,
+    /// The index of the first record that cannot be decoded.
+    unreadable: Option<u64>,
+}
+
+pub(crate) async fn run(
+    data_dir: &DataDir,
+    session: &Session,
+    command: Store,
+) -> anyhow::Result<()> {
+    match command {
+        Store::Check => check(data_dir, session.output),
+        Store::Repair { dry_run } => repair(data_dir, dry_run, session.output),
+        Store::Snapshot => snapshot(session).await,
+    }
+}
+
+fn check(data_dir: &DataDir, output: Output) -> anyhow::Result<()> {
+    let _lock = Lock::take(data_dir.directory())?;
+    let mut contents = Contents::default();
+    let findings = journal::check_start(data_dir, |record| contents.note(record))?;
+    let mut view = View::of(&findings);
+    view.votes = contents.votes;
+    if let Some(position) = contents.unreadable {
+        view.sound = false;
+        view.damage.get_or_insert(format!(
+            "record {position} is intact, but this version of the program cannot read it"
+        ));
+    }
+    output.answer(&view, || view.words())?;
+    match view.damage {
+        Some(damage) => Err(Unsafe(damage).into()),
+        None => Ok(()),
+    }
+}
+
+fn repair(data_dir: &DataDir, dry_run: bool, output: Output) -> anyhow::Result<()> {
+    let _lock = Lock::take(data_dir.directory())?;
+    let directory = journal::directory(data_dir.directory());
+    let Some(repaired) = journal::repair_start(data_dir, dry_run)? else {
+        let view = View::of(&journal::check(&directory, |_| {})?);
+        return output.answer(&view, || "no damage found; nothing was changed".into());
+    };
+    let mut view = View::of(&repaired.findings);
+    view.aside = Some(repaired.aside.display().to_string());
+    view.changed = !dry_run;
+    let (kept, aside) = (repaired.findings.blocks, repaired.aside.display());
+    output.answer(&view, || {
+        let kept = match kept {
+            0 => "no blocks; the next start creates an empty journal".to_owned(),
+            kept => format!("{} blocks", grouped(kept)),
+        };
+        if dry_run {
+            format!("would keep {kept}, and move the damaged files to {aside}")
+        } else {
+            format!(
+                "kept {kept}; the damaged files are in {aside}\nafter the next start, a validator \
+                 does not vote until its peers have reported how far it had voted"
+            )
+        }
+    })
+}
+
+/// Requests a snapshot and waits until the node has written it.
+async fn snapshot(session: &Session) -> anyhow::Result<()> {
+    let before = session.client.make_snapshot().await?.newest;
+    let started = Instant::now();
+    let mut reported = false;
+    loop {
+        let status = session.client.status().await?;
+        if status.snapshot > before {
+            let height = status.snapshot.unwrap_or_default();
+            let view = json!({ "height": height });
+            let words = || format!("saved a snapshot of height {}", grouped(height));
+            return session.output.answer(&view, words);
+        }
+        if !reported && started.elapsed() > PROGRESS_DELAY {
+            aside("waiting for the next block; Ctrl-C does not cancel the snapshot");
+            reported = true;
+        }
+        sleep(POLL_INTERVAL).await;
+    }
+}
+
+impl Contents {
+    fn note(&mut self, record: &Record) {
+        match Entry::from_bytes(&record.bytes) {
+            Ok(Entry::Vote(_)) => self.votes += 1,
+            Ok(
+                Entry::Block(_)
+                | Entry::Certificate(_)
+                | Entry::Decided(_)
+                | Entry::Barred { .. }
+                | Entry::Overridden
+                | Entry::Part { .. }
+                | Entry::Snapshot(_)
+                | Entry::Base { .. }
+                | Entry::BaseInEpoch { .. }
+                | Entry::Ended(_)
+                | Entry::Promises(_),
+            ) => {}
+            Err(_) => {
+                self.unreadable.get_or_insert(self.records);
+            }
+        }
+        self.records += 1;
+    }
+}
+
+impl View {
+    fn of(findings: &Findings) -> Self {
+        Self {
+            sound: findings.damage.is_none(),
+            files: findings.segments,
+            bytes: findings.bytes,
+            records: findings.records,
+            blocks: findings.blocks,
+            newest_block: findings.newest_block.map(|height| height.0),
+            votes: 0,
+            torn_bytes: findings.torn_bytes,
+            after_loss: findings.after_loss,
+            damage: findings.damage.as_ref().map(ToString::to_string),
+            advice: findings.advice(),
+            aside: None,
+            changed: false,
+        }
+    }
+
+    fn words(&self) -> String {
+        let newest = self.newest_block.map_or("none".to_owned(), grouped);
+        let mut lines = vec![
+            format!(
+                "journal          {} files, {} bytes, {} records",
+                grouped(self.files),
+                grouped(self.bytes),
+                grouped(self.records)
+            ),
+            format!("blocks           {}, newest at height {newest}", grouped(self.blocks)),
+            format!("own votes        {}", grouped(self.votes)),
+        ];
+        if self.torn_bytes > 0 {
+            lines.push(format!(
+                "incomplete       {} bytes at the end, cut off by a crash; harmless, the next \
+                 start drops them",
+                grouped(self.torn_bytes)
+            ));
+        }
+        if self.after_loss {
+            lines.push("created after    an earlier journal of this key was lost".into());
+        }
+        lines.push(match self.sound {
+            true => "intact           yes".into(),
+            false => format!("intact           NO: {}", self.advice),
+        });
+        lines.join("\n")
+    }
+}

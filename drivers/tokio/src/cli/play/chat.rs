@@ -1,0 +1,128 @@
+//! `chat`: messages at a table or with a peer.
+
+use anyhow::anyhow;
+use bitcraps_host::api::{ChatRequest, EventView, LineView, peer, table_named};
+use bitcraps_tokio::client::{Client, Events};
+use tokio::signal::ctrl_c;
+
+use crate::cli::args::Chat;
+use crate::cli::exit::Stopped;
+use crate::cli::output::labels::Labels;
+use crate::cli::output::{Output, aside, plain};
+
+/// A conversation: at a table or with one peer.
+enum Room {
+    Table(u32),
+    Peer(String),
+}
+
+/// Sends a message, shows recent ones, or follows new ones.
+pub(crate) async fn run(client: &Client, chat: Chat, output: Output) -> anyhow::Result<()> {
+    let Chat { room, text, follow, no_wait } = chat;
+    let room = match room.parse() {
+        Ok(table) => Room::Table(table),
+        Err(_) if peer(&room).is_ok() => Room::Peer(room),
+        Err(_) => match table_named(&client.tables().await.unwrap_or_default(), &room) {
+            Ok(table) => Room::Table(table),
+            // Resolved once, so that the conversation stays with one account.
+            Err(_) => Room::Peer(client.account(&room).await?.peer),
+        },
+    };
+    let own = client.status().await?.peer;
+    // Subscribe before sending, so that no event is missed.
+    let mut events = client.events().await?;
+    if text.is_empty() || follow {
+        show(client, &client.lines_of(room.table(), room.peer()).await?.lines, &own, output)
+            .await?;
+    }
+    if !text.is_empty() {
+        let (table, peer) = (room.table(), room.peer().map(Into::into));
+        let sent = client.chat(&ChatRequest { table, peer, text: text.join(" ") }).await?;
+        if room.peer().is_some() && !no_wait && !follow {
+            return delivered(&mut events, &sent.id, output).await;
+        }
+    }
+    if !follow {
+        return Ok(());
+    }
+    tokio::select! {
+        followed = self::follow(client, &room, &own, &mut events, output) => followed,
+        interrupted = ctrl_c() => Ok(interrupted?),
+    }
+}
+
+impl Room {
+    const fn table(&self) -> Option<u32> {
+        match self {
+            Self::Table(table) => Some(*table),
+            Self::Peer(_) => None,
+        }
+    }
+
+    fn peer(&self) -> Option<&str> {
+        match self {
+            Self::Table(_) => None,
+            Self::Peer(peer) => Some(peer),
+        }
+    }
+}
+
+async fn show(
+    client: &Client,
+    lines: &[LineView],
+    own: &str,
+    output: Output,
+) -> anyhow::Result<()> {
+    let labels = Labels::fetch(client, lines.iter().map(|line| &line.from)).await;
+    lines.iter().try_for_each(|line| {
+        let from = if line.from == own { "you" } else { labels.of(&line.from) };
+        output.answer(line, || format!("{from}: {}", plain(&line.text)))
+    })
+}
+
+/// Waits until a message to a peer is delivered or times out.
+async fn delivered(events: &mut Events, of: &str, output: Output) -> anyhow::Result<()> {
+    while let Some(event) = events.next().await? {
+        if let EventView::Delivered { id, .. } = &event
+            && id == of
+        {
+            return output.answer(&event, || "delivered".into());
+        }
+        if let EventView::Undelivered { id, .. } = &event
+            && id == of
+        {
+            return Err(anyhow!("not delivered: the peer did not respond"));
+        }
+        if let EventView::Halted { reason } = event {
+            return Err(Stopped::halted(reason).into());
+        }
+    }
+    Err(Stopped::halted("it was shut down".into()).into())
+}
+
+async fn follow(
+    client: &Client,
+    room: &Room,
+    own: &str,
+    events: &mut Events,
+    output: Output,
+) -> anyhow::Result<()> {
+    let account = match room.peer() {
+        Some(id) => Some(client.account(id).await?.peer),
+        None => None,
+    };
+    while let Some(event) = events.next().await? {
+        if let EventView::Said { table, peer, from, at_ms, text } = event {
+            if table == room.table() && peer == account {
+                show(client, &[LineView { from, at_ms, text }], own, output).await?;
+            }
+        } else if let EventView::Undelivered { to, .. } = event {
+            if Some(to) == account {
+                aside("your last message was not delivered");
+            }
+        } else if let EventView::Halted { reason } = event {
+            return Err(Stopped::halted(reason).into());
+        }
+    }
+    Err(Stopped::halted("it was shut down".into()).into())
+}

@@ -1,0 +1,101 @@
+//! Playing at a table: `sit`, `stand`, `bet`, `down`, `on`, `off`, `ready`, `roll` and `pass-dice`.
+
+pub(super) mod account;
+pub(super) mod cancel;
+pub(super) mod chat;
+pub(super) mod hand;
+pub(super) mod history;
+pub(super) mod odds;
+pub(super) mod receipt;
+
+use bitcraps_host::api::OperationRequest;
+
+use super::args::{BetName, Call, Change, PartialStake, Play, RoundAction, Seating, Stake};
+use super::exit::Usage;
+use super::output::{aside, grouped, hosting, seat};
+use super::session::Session;
+
+pub(crate) async fn run(session: &Session, command: Play) -> anyhow::Result<()> {
+    let mut done = String::new();
+    let (table, operation, change) = match command {
+        Play::Sit(Seating { table, change }) => (table, OperationRequest::Sit { table }, change),
+        Play::Stand(Seating { table, change }) => {
+            (table, OperationRequest::Stand { table }, change)
+        }
+        Play::Bet { table, stake, round, change } => {
+            let round = session.round(table, round).await?;
+            return bet(session, table, round, stake, change).await;
+        }
+        Play::Down { table, part: PartialStake { bet, amount }, round, change } => {
+            let round = session.round(table, round).await?;
+            (table, OperationRequest::TakeDown { table, round, bet, amount }, change)
+        }
+        Play::On(call) => return turn(session, call, true).await,
+        Play::Off(call) => return turn(session, call, false).await,
+        Play::Ready(RoundAction { table, round, change }) => {
+            let round = session.round(table, round).await?;
+            done = format!("ready for roll {round}, ");
+            (table, OperationRequest::Ready { table, round }, change)
+        }
+        Play::Roll(RoundAction { table, round, change }) => {
+            let round = session.round(table, round).await?;
+            announce_wait(session, table).await;
+            (table, OperationRequest::Roll { table, round }, change)
+        }
+        Play::PassDice(RoundAction { table, round, change }) => {
+            let round = session.round(table, round).await?;
+            (table, OperationRequest::PassDice { table, round }, change)
+        }
+    };
+    session.play(table, operation, change, &done).await
+}
+
+/// Places the bets of a call, one transaction each, until one fails.
+async fn bet(
+    session: &Session,
+    table: u32,
+    round: u64,
+    Stake(stakes): Stake,
+    change: Change,
+) -> anyhow::Result<()> {
+    let count = stakes.len();
+    for (placed, (bet, amount)) in stakes.into_iter().enumerate() {
+        let mut change = change.clone();
+        // A key names one request.
+        if let Some(key) = change.idempotency_key.as_mut().filter(|_| count > 1) {
+            let own = format!("{} {bet}", key.as_str()).parse();
+            *key =
+                own.map_err(|_| Usage("use a shorter idempotency key for several bets".into()))?;
+        }
+        let name = bet.parse().map_or_else(|_| bet.clone(), seat::name);
+        let done = format!("{} more on {name}, ", grouped(amount));
+        let operation = OperationRequest::Bet { table, round, bet, amount };
+        let result = session.play(table, operation, change, &done).await;
+        if result.is_err() && placed > 0 {
+            aside(&format!("Stopped at {name}, after {placed} of {count} bets."));
+        }
+        result?;
+    }
+    Ok(())
+}
+
+/// Tells the shooter whom the roll will wait for, if anybody.
+pub(crate) async fn announce_wait(session: &Session, table: u32) {
+    // The table is cheaper to read than the seat. The roll itself reports any error.
+    let Ok(table) = session.client.hosted_table(table).await else { return };
+    if table.hosting.is_none_or(|hosting| hosting.waiting_for.is_empty()) {
+        return;
+    }
+    let Ok(view) = session.client.seat(table.table.id, None).await else { return };
+    if let (None, Some(ms @ 1..), Some(players)) =
+        (&view.cannot_roll, view.betting_left_ms, hosting::awaited(&view))
+    {
+        aside(&format!("Waiting for {players} to be ready, for {} s at most.", ms.div_ceil(1000)));
+    }
+}
+
+async fn turn(session: &Session, call: Call, on: bool) -> anyhow::Result<()> {
+    let Call { table, bet: BetName(bet), round, change } = call;
+    let round = session.round(table, round).await?;
+    session.play(table, OperationRequest::SetWorking { table, round, bet, on }, change, "").await
+}
