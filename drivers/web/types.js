@@ -1,6 +1,6 @@
 // @ts-check
 /**
- * The request and response types of the page's node (`page/node.js`). Browsers do not load this file.
+ * The request and response types of the page's node (`page/node/node.js`). Browsers do not load this file.
  *
  * The types of the local API come from `api.d.ts`, which `npm run check` generates from the OpenAPI
  * description.

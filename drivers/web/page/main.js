@@ -5,24 +5,24 @@
  * @module
  */
 
-import { askForTv, parseLink, wantsTv } from './address.js';
-import { Chat } from './chat.js';
-import { byId, h } from './dom.js';
-import { enter } from './entrance.js';
-import { Game } from './game.js';
-import { connectHeader, emptyHeader } from './header.js';
-import { Lobby } from './lobby.js';
-import { Menu } from './menu.js';
-import { Proof } from './proof.js';
-import { Rolls } from './rolls.js';
-import { Screen, emptyTable } from './screen.js';
-import { Sheet } from './sheet.js';
-import { Sound } from './sound.js';
-import { Standings } from './standings.js';
-import { words } from './table-text.js';
-import { capital, text } from './text.js';
-import { Tv } from './tv.js';
-import { watchVersion } from './update.js';
+import { askForTv, parseLink, wantsTv } from './join/address.js';
+import { Chat } from './social/chat.js';
+import { byId, h } from './ui/dom.js';
+import { enter } from './join/entrance.js';
+import { Game } from './table/game.js';
+import { connectHeader, emptyHeader } from './table/header.js';
+import { Lobby } from './social/lobby.js';
+import { Menu } from './menu/menu.js';
+import { Proof } from './social/proof.js';
+import { Rolls } from './social/rolls.js';
+import { Screen, emptyTable } from './table/screen.js';
+import { Sheet } from './ui/sheet.js';
+import { Sound } from './ui/sound.js';
+import { Standings } from './social/standings.js';
+import { words } from './text/table.js';
+import { capital, text } from './text/format.js';
+import { Tv } from './table/tv.js';
+import { watchVersion } from './menu/update.js';
 
 const sound = new Sound();
 const furniture = emptyTable();

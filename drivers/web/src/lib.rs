@@ -4,11 +4,11 @@
 //! receipts.
 //!
 //! [`Page`] is a state machine like those of the core: events go in, [`Output`]s come out, and time is
-//! a parameter. The page's script (`page/node.js`) moves frames between it and its WebSockets, and
+//! a parameter. The page's script (`page/node`) moves frames between it and its WebSockets, and
 //! persists its state. Requests and responses use the JSON of a node's local API.
 //!
 //! ```text
-//!  page/node.js ──► abi.rs (wasm32 only) ──► Page ──► Stage: Mining ─► Joining ─► Following
+//!  page/node/ ────► abi.rs (wasm32 only) ──► Page ──► Stage: Mining ─► Joining ─► Following
 //!                                             └─────► tasks: one for each request of the page
 //! ```
 

@@ -1,5 +1,5 @@
 //! The ways in which the page reaches nodes, as JSON for its script, and the proof with which it
-//! signs in at a gateway. The script (`page/routes.js`) decides which of them it may use.
+//! signs in at a gateway. The script (`page/node/routes.js`) decides which of them it may use.
 
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;

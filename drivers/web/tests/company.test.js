@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 
-import { signed } from '../page/text.js';
+import { signed } from '../page/text/format.js';
 import { launch } from './browser.js';
 import { Night, ask, freePort, joinAs, node, start } from './network.js';
 import { PATIENCE, arrive, atTable, balance, choose, place, wrong } from './people.js';
@@ -154,7 +154,7 @@ test('the standings are those of the command', async () => {
   }
   await inspect(bert, 'standings-sheet');
   const ranks = await bert.evaluate(async () => {
-    const { ranking } = await import(new URL('standings.js', location.href).href);
+    const { ranking } = await import(new URL('social/standings.js', location.href).href);
     const row = (/** @type {string} */ peer, /** @type {number} */ net) => ({ player: { peer }, bought_in: 0, on_table: 0, net });
     return [0, -1].map((net) => ranking({ host: { peer: 'host' }, tonight: { players: [row('a', 5), row('host', net), row('b', -5)] } }, 'tonight')
       .map((/** @type {any} */ { rank, player }) => `${rank} ${player.peer}`));

@@ -6,7 +6,7 @@
  * @module
  */
 
-import { Scenes } from '../page/scene.js';
+import { Scenes } from '../page/node/scene.js';
 
 export class Refused extends Error {
   /** @param {string} code @param {string} message */

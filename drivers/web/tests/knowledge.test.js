@@ -5,12 +5,12 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as settle } from 'node:timers/promises';
 
-import { Absence } from '../page/absence.js';
-import { Book } from '../page/book.js';
-import { findTables } from '../page/lobby.js';
-import { whoCouldKnow } from '../page/proof.js';
-import { Scenes } from '../page/scene.js';
-import { LONG_STALL_MS, STALL_MS, StallDetector, stallOf } from '../page/stall.js';
+import { Absence } from '../page/social/absence.js';
+import { Book } from '../page/social/book.js';
+import { findTables } from '../page/social/lobby.js';
+import { whoCouldKnow } from '../page/social/proof.js';
+import { Scenes } from '../page/node/scene.js';
+import { LONG_STALL_MS, STALL_MS, StallDetector, stallOf } from '../page/node/stall.js';
 
 const people = ['anna', 'bert', 'chloe', 'dev'].map((name, colour) => ({ key: String(colour).padEnd(64, 'a'), name, colour, isYou: false }));
 const keys = people.map(({ key }) => key);

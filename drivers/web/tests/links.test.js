@@ -4,8 +4,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { Links } from '../page/links.js';
-import { Routes } from '../page/routes.js';
+import { Links } from '../page/node/links.js';
+import { Routes } from '../page/node/routes.js';
 
 const STEP_MS = 100;
 

@@ -5,7 +5,7 @@ import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { test } from 'node:test';
 
-import { colours, label, learn } from '../page/names.js';
+import { colours, label, learn } from '../page/social/names.js';
 
 test('no two players look the same, and nobody passes for you', async () => {
   const players = [

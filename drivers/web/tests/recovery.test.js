@@ -88,7 +88,7 @@ test('the host returns a key at a new address and in another browser, and an imp
   await host.locator('#host-tools [role="alert"]', { hasText: 'nine letters' }).waitFor();
   // The request disappears when the player's phone locks.
   const typed = await host.evaluate(async () => {
-    const { hostLink } = await import(new URL('host-link.js', location.href).href);
+    const { hostLink } = await import(new URL('host/host-link.js', location.href).href);
     hostLink.state.returns = [];
     hostLink.dispatchEvent(new Event('change'));
     return /** @type {HTMLInputElement | null} */ (document.querySelector('#host-tools input[name^="code-"]'))?.value;

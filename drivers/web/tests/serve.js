@@ -20,10 +20,13 @@ export async function serve(port = 0) {
     const { pathname } = new URL(request.url ?? '/', 'http://localhost');
     // The page is at /page/, as in this directory, so that the fixture node can import its modules.
     const name = pathname.endsWith('/') ? `${pathname}index.html` : pathname;
-    const file = name === '/page/node.js' ? '/tests/fixture-node.js' : name;
+    if (name === '/page/node/node.js') {
+      response.writeHead(302, { location: '/tests/fixture-node.js' }).end();
+      return;
+    }
     try {
       if (name.includes('..')) throw new Error('outside');
-      const body = await readFile(new URL(`..${file}`, import.meta.url));
+      const body = await readFile(new URL(`..${name}`, import.meta.url));
       response.writeHead(200, { 'content-type': TYPES[extname(name)] ?? 'application/octet-stream', 'content-security-policy': POLICY });
       response.end(body);
     } catch {

@@ -94,11 +94,33 @@ mod tests {
     /// The most bytes of everything that a browser loads to play, compressed.
     const PAGE_BYTES: usize = 800_000;
 
+    /// Returns the relative paths of all files under `directory`.
+    fn names(directory: &Path) -> BTreeSet<String> {
+        let mut all = BTreeSet::new();
+        for entry in std::fs::read_dir(directory).unwrap().map(Result::unwrap) {
+            let name = entry.file_name().into_string().unwrap();
+            if entry.path().is_dir() {
+                all.extend(names(&entry.path()).iter().map(|inner| format!("{name}/{inner}")));
+            } else {
+                all.insert(name);
+            }
+        }
+        all
+    }
+
+    #[test]
+    fn export_writes_the_served_files() {
+        let directory = tempfile::tempdir().unwrap();
+        let site = directory.path().join("site");
+        assert_eq!(crate::web::export_page(&site).unwrap(), names(&site).len());
+        for file in FILES.iter() {
+            assert!(std::fs::read(site.join(file.name)).unwrap() == file.plain, "{}", file.name);
+        }
+    }
+
     #[test]
     fn every_file_of_the_page_is_served_and_together_they_are_small() {
-        let directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("../web/page");
-        let there = std::fs::read_dir(directory).unwrap();
-        let there = there.map(|entry| entry.unwrap().file_name().into_string().unwrap());
+        let there = names(&Path::new(env!("CARGO_MANIFEST_DIR")).join("../web/page")).into_iter();
         let served: BTreeSet<String> = FILES.iter().map(|file| file.name.to_owned()).collect();
         let missing: Vec<String> = there.filter(|name| !served.contains(name)).collect();
         assert!(missing.is_empty(), "add these to drivers/web/files.txt: {missing:?}");

@@ -103,7 +103,7 @@ pub(super) fn is_nearby(address: IpAddr) -> bool {
     Scope::of(&address.to_canonical().to_string()) <= Scope::Local
 }
 
-/// The extent of the network in which a host name is valid. `page/routes.js` has the same rule.
+/// The extent of the network in which a host name is valid. `page/node/routes.js` has the same rule.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Scope {
     Loopback,

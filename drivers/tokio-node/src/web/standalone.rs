@@ -33,9 +33,10 @@ pub fn page_response(request: &Parts) -> HttpResponse {
 
 /// Writes the page's files to `directory`, replacing files of the same name. Returns their number.
 pub fn export_page(directory: &Path) -> io::Result<usize> {
-    std::fs::create_dir_all(directory)?;
     for asset in ASSETS {
-        std::fs::write(directory.join(asset.name), asset.bytes)?;
+        let path = directory.join(asset.name);
+        std::fs::create_dir_all(path.parent().unwrap_or(directory))?;
+        std::fs::write(path, asset.bytes)?;
     }
     Ok(ASSETS.len())
 }

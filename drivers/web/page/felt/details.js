@@ -1,0 +1,105 @@
+// @ts-check
+/**
+ * The sheet that explains a spot: payout, house edge, limits and who is on it. It also takes exact amounts
+ * and turns bets on and off.
+ *
+ * @module
+ */
+
+import { capital, chips, say } from '../text/format.js';
+import { words } from '../text/table.js';
+import { h, mark, redraw, tell } from '../ui/dom.js';
+import { Sheet } from '../ui/sheet.js';
+import { canBeCalled, isContract, nameOf } from './bets.js';
+import { payout } from './spot.js';
+
+const { details } = words;
+
+export class Details {
+  #sheet = new Sheet('details', '');
+  /** Updates the open sections. @type {(() => void)[]} */
+  #updates = [];
+
+  /** @param {import('../table/game.js').Game} game @param {import('../table/wagers.js').Wagers} wagers */
+  constructor(game, wagers) {
+    this.game = game;
+    this.wagers = wagers;
+    game.addEventListener('change', () => this.#sheet.isOpen && this.#updates.forEach((update) => update()));
+  }
+
+  /** Explains a spot's bet, and the player's other bets that lie there. @param {import('./spot.js').Spot} spot */
+  open({ bet, covers }) {
+    const { wagers } = this;
+    const others = covers.filter((other) => other !== bet && (wagers.stake(other) || (other.startsWith('odds:') && wagers.choice(other))));
+    this.#updates = [];
+    this.#sheet.title = nameOf(bet);
+    this.#sheet.open(this.#section(bet), ...others.flatMap((other) => [h('h3', {}, nameOf(other)), this.#section(other)]));
+  }
+
+  /** @param {string} bet */
+  #section(bet) {
+    const { game, wagers } = this;
+    /** @type {import('../../types.js').OddsView | undefined} */
+    let odds;
+    const standing = () => game.seat?.bets.find((up) => up.bet === bet);
+    const [help, facts, obstacle] = [h('p'), h('dl', { class: 'facts' }), h('p', { class: 'quiet' })];
+    const amount = h('input', {
+      type: 'number', inputmode: 'numeric', min: 1, required: true, 'aria-label': details.amount, value: wagers.fit(bet, wagers.chip) || wagers.chip,
+    });
+    const form = h('form', { class: 'row' }, amount, h('button', { class: 'primary' }, details.bet));
+    form.addEventListener('submit', async (event) => {
+      event.preventDefault();
+      if (await wagers.make([{ bet, amount: amount.valueAsNumber }])) this.#sheet.close();
+    });
+    const down = h('button', { type: 'button', onclick: () => void wagers.down(bet) }, details.down);
+    const turn = h('button', { type: 'button', onclick: () => void wagers.turn(bet, !standing()?.working) });
+    const update = () => {
+      const up = standing();
+      const rows = this.#facts(bet, odds);
+      const isOpen = Boolean(wagers.fit(bet, 1));
+      const isFixed = Boolean(up) && isContract(bet, game.seat?.point ?? null, game.rules);
+      tell(help, odds?.help ?? '');
+      redraw(facts, rows, () => rows.flatMap(([name, value]) => [h('dt', {}, name), h('dd', {}, value)]));
+      tell(obstacle, isFixed ? say(words.did.contract, { bet: nameOf(bet) }) : isOpen || up ? '' : wagers.obstacle(bet));
+      tell(turn, up?.working ? details.turnOff : details.turnOn);
+      mark(form, { hidden: !isOpen });
+      mark(down, { hidden: !up || isFixed });
+      mark(turn, { hidden: !up || !canBeCalled(bet) });
+    };
+    this.#updates.push(update);
+    update();
+    // Computing the odds blocks the page for a moment, so the sheet is drawn first.
+    requestAnimationFrame(() => setTimeout(async () => {
+      odds = await this.#odds(bet);
+      update();
+    }));
+    return h('div', { class: 'stack', 'data-details': bet }, help, facts, obstacle, form, h('div', { class: 'row' }, down, turn));
+  }
+
+  /** @param {string} bet */
+  async #odds(bet) {
+    const { id, node } = this.game;
+    // The rest of the sheet works without them, and opening it again retries.
+    return id === null ? undefined : (await node.odds(id, bet).catch(() => [])).find((odds) => odds.bet === bet);
+  }
+
+  /** @param {string} bet @param {import('../../types.js').OddsView | undefined} odds */
+  #facts(bet, odds) {
+    const { game, wagers } = this;
+    const choice = wagers.choice(bet);
+    const up = game.seat?.bets.find((one) => one.bet === bet);
+    const edge = odds?.per_bet_made.percent ?? '';
+    const limits = choice && { unit: choice.unit, minimum: chips(choice.minimum), maximum: chips(choice.maximum) };
+    const others = (game.scene?.players ?? []).filter(({ isYou }) => !isYou)
+      .flatMap(({ name, bets }) => bets.filter((one) => one.bet === bet).map(({ amount }) => `${name} ${chips(amount)}`));
+    const rows = [
+      [details.pays, capital(payout(game, bet))],
+      [edge.startsWith('-') ? details.yourEdge : details.edge, edge && (Number(edge) ? say(details.percent, { n: edge.replace('-', '') }) : details.none)],
+      [details.limits, limits && say(limits.unit > 1 ? details.steps : details.range, limits)],
+      [details.price, choice && choice.minimum_price > choice.minimum ? chips(choice.minimum_price) : ''],
+      [details.yours, up && (up.working ? chips(up.amount) : say(details.off, { n: chips(up.amount) }))],
+      [details.others, others.join(', ')],
+    ];
+    return rows.filter(([, value]) => value);
+  }
+}

@@ -1,0 +1,96 @@
+// @ts-check
+/**
+ * The rights that a host link gives this tab. The serving node signs each operation, so the host's key
+ * never enters the browser.
+ *
+ * @module
+ */
+
+import { arrival } from '../join/address.js';
+import { rememberLink } from '../menu/invite.js';
+import { hasCode, post, retry, sleep } from '../node/server.js';
+import { ofTab } from '../ui/stored.js';
+
+/** @typedef {{peer: string, called: string}} Player */
+
+/**
+ * @typedef {object} HostedGame
+ * @property {number} table
+ * @property {boolean} is_open
+ * @property {boolean} paused
+ * @property {boolean} last_hand
+ * @property {number} buy_in
+ * @property {import('../../types.js').GameView['invitation']} invitation
+ * @property {Player[]} waiting
+ * @property {Player[]} rebuys
+ * @property {Player[]} players
+ * @property {Player[]} removed
+ * @property {Player[]} muted
+ */
+
+/**
+ * @typedef {object} HostState
+ * @property {string} page The page's public URL.
+ * @property {string} ticket
+ * @property {boolean} is_group_ticket
+ * @property {HostedGame | null} game
+ * @property {Player[]} returns The players whose key a page is asking for.
+ */
+
+const RETRIES = 10;
+const RECONNECT_MS = 2000;
+
+/** Fires `change`. */
+class HostLink extends EventTarget {
+  #secret = arrival.host ?? ofTab.get('host');
+  /** @type {string | null} */
+  #tag = null;
+  /** @type {HostState | null} */
+  state = null;
+
+  /** Whether this tab has a host link that the server has not rejected. */
+  get isHeld() {
+    return Boolean(this.#secret);
+  }
+
+  /** Fetches the current state. */
+  read() {
+    return retry(() => this.#fetch(null), RETRIES);
+  }
+
+  /** Long-polls the state for as long as the link is valid. */
+  async follow() {
+    while (this.isHeld) await this.#fetch(this.#tag).catch(() => sleep(RECONNECT_MS));
+  }
+
+  /** Runs a tool. It is not retried, because it may have taken effect. @param {{type: string} & Record<string, unknown>} tool */
+  async use(tool) {
+    await this.#post('host/tools', tool);
+    await this.read();
+  }
+
+  /** @param {string | null} after @returns {Promise<HostState>} */
+  async #fetch(after) {
+    const { tag, state } = await this.#post('host/state', { after });
+    [this.#tag, this.state] = [tag, state];
+    rememberLink(state.is_group_ticket ? `${state.page}#${state.ticket}` : null);
+    this.dispatchEvent(new Event('change'));
+    return state;
+  }
+
+  /** @param {string} path @param {object} body */
+  async #post(path, body) {
+    try {
+      return await post(path, body, this.#secret ?? '');
+    } catch (error) {
+      if (hasCode(error, 'unauthorized', 'unsupported')) {
+        [this.#secret, this.state] = [null, null];
+        ofTab.set('host', null);
+        this.dispatchEvent(new Event('change'));
+      }
+      throw error;
+    }
+  }
+}
+
+export const hostLink = new HostLink();

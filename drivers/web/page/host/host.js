@@ -1,0 +1,190 @@
+// @ts-check
+/**
+ * The sheet with the host's tools. Fires `change` when `isHost` or `pending` changes.
+ *
+ * @module
+ */
+
+import { shareable } from '../menu/invite.js';
+import { chips, say } from '../text/format.js';
+import { doorText } from '../text/join.js';
+import { h, put, redraw } from '../ui/dom.js';
+import { action, field, form } from '../ui/forms.js';
+import { Sheet } from '../ui/sheet.js';
+import { hostLink } from './host-link.js';
+
+/** @typedef {import('./host-link.js').HostedGame} HostedGame */
+/** @typedef {import('./host-link.js').HostState} HostState */
+/** @typedef {import('./host-link.js').Player} Player */
+/** @typedef {keyof typeof doorText.host.tools} Tool */
+
+const words = doorText.host;
+
+/** @param {Player[]} players @param {Player} player */
+const includes = (players, { peer }) => players.some((other) => other.peer === peer);
+
+export class HostTools extends EventTarget {
+  /** @type {Sheet | undefined} */
+  #sheet;
+  #requests = h('section', { class: 'stack' });
+  #returns = h('div', { class: 'stack' });
+  #table = h('section', { class: 'stack' });
+  #players = h('section', { class: 'stack' });
+  #link = h('section', { class: 'stack' });
+  /** The forms for key returns, by player. They outlast redraws, which would clear a half-typed code. @type {Map<string, HTMLElement>} */
+  #forms = new Map();
+  /** The requests that the host has been told of. @type {string[]} */
+  #announced = [];
+
+  /** `Menu` creates it, lists it and shows its badge on `#menu`. @param {import('../table/game.js').Game} game */
+  constructor(game) {
+    super();
+    this.game = game;
+    if (!hostLink.isHeld) return;
+    hostLink.addEventListener('change', () => this.#changed());
+    void hostLink.read().catch(() => {}).then(() => hostLink.follow());
+  }
+
+  /** Whether this page was opened with a valid host link. */
+  get isHost() {
+    return hostLink.state !== null;
+  }
+
+  /** The number of requests that wait for the host. */
+  get pending() {
+    return this.#news().length;
+  }
+
+  open() {
+    this.#sheet ??= new Sheet('host-tools', words.title, { tall: true });
+    this.#sheet.open(this.#requests, this.#returns, this.#table, this.#players, this.#link);
+    this.#draw();
+  }
+
+  #news() {
+    const { game, returns = [] } = hostLink.state ?? {};
+    const tell = (/** @type {string} */ pattern, /** @type {Player[]} */ players = []) => players.map(({ called }) => say(pattern, { name: called }));
+    return [...tell(words.wantsIn, game?.waiting), ...tell(words.wantsRebuy, game?.rebuys), ...tell(words.wantsKey, returns)];
+  }
+
+  #changed() {
+    const news = this.#news();
+    const message = hostLink.isHeld ? news.find((line) => !this.#announced.includes(line)) : words.stale;
+    this.#announced = news;
+    if (!hostLink.isHeld) this.#sheet?.close();
+    if (this.#sheet?.isOpen) this.#draw();
+    else if (message) this.game.tell(message, !hostLink.isHeld);
+    this.dispatchEvent(new Event('change'));
+  }
+
+  #draw() {
+    const { state } = hostLink;
+    if (!state) return;
+    const { game } = state;
+    redraw(this.#requests, [game?.waiting, game?.rebuys, state.returns.length], () => [
+      h('h3', {}, words.requests),
+      this.pending === 0 && h('p', { class: 'quiet' }, words.noRequests),
+      ...(game?.waiting ?? []).map((player) => this.#row(say(words.wantsIn, { name: player.called }), player, ['admit', 'decline'])),
+      ...(game?.rebuys ?? []).map((player) => this.#row(say(words.wantsRebuy, { name: player.called }), player, ['rebuy', 'decline'])),
+    ]);
+    this.#drawReturns(state.returns);
+    for (const section of [this.#table, this.#players, this.#link]) section.hidden = !game;
+    if (!game) return;
+    redraw(this.#table, [game.is_open, game.paused, game.last_hand], () => [
+      h('h3', {}, words.table),
+      game.is_open
+        ? h('div', { class: 'row' }, this.#tool(game.paused ? 'resume' : 'pause'), game.last_hand ? this.#tool('cancel_last_hand') : this.#confirmed('last_hand'))
+        : h('p', {}, words.closed),
+    ]);
+    redraw(this.#players, [game.players, game.muted, game.removed, game.is_open], () => [
+      h('h3', {}, words.players),
+      ...game.players.map((player) => this.#row(player.called, player, game.is_open
+        ? [includes(game.muted, player) ? 'unmute' : 'mute', includes(game.removed, player) ? 'readmit' : 'remove'] : [])),
+    ]);
+    redraw(this.#link, [state.ticket, game.invitation], () => this.#invitation(state, game));
+  }
+
+  /** @param {Player[]} players */
+  #drawReturns(players) {
+    for (const [peer, element] of this.#forms) {
+      // A locked phone stops asking, but its code stays valid.
+      const isInUse = element.querySelector('input')?.value || element.contains(document.activeElement);
+      if (isInUse || players.some((player) => player.peer === peer)) continue;
+      element.remove();
+      this.#forms.delete(peer);
+    }
+    for (const { peer, called: name } of players.filter((player) => !this.#forms.has(player.peer))) {
+      const send = async (/** @type {Record<string, string>} */ values) => {
+        await this.#use({ type: 'return_key', player: peer, code: values[`code-${peer}`] }, say(words.returned, { name }));
+        this.#forms.get(peer)?.remove();
+        this.#forms.delete(peer);
+        this.#draw();
+        this.#sheet?.body.focus({ preventScroll: true });
+      };
+      const element = form(this.#alerts, say(words.giveBack, { name }), send,
+        h('p', {}, h('b', {}, say(words.wantsKey, { name })), ' ', say(words.checkCode, { name })),
+        field(say(words.code, { name }), { name: `code-${peer}`, autocapitalize: 'characters', spellcheck: 'false', maxlength: 16 }));
+      element.classList.add('card');
+      this.#forms.set(peer, element);
+      this.#returns.append(element);
+    }
+  }
+
+  /** @param {HostState} state @param {HostedGame} game */
+  #invitation({ page, ticket, is_group_ticket: isValid }, { invitation }) {
+    const free = invitation ? invitation.places - invitation.taken : 0;
+    const until = new Date(invitation?.expires_ms ?? 0).toLocaleString(undefined, { weekday: 'short', hour: 'numeric', minute: '2-digit' });
+    const terms = !isValid || !invitation ? words.revoked : invitation.expired ? words.expired : free === 0 ? words.full
+      : say(invitation.needs_approval ? words.termsApproved : words.terms, { free, places: invitation.places, n: chips(invitation.buy_in), until });
+    return [
+      h('h3', {}, words.link), h('p', { id: 'link-terms' }, terms), ...(isValid ? shareable(this.game.node, 'group-link', `${page}#${ticket}`) : []),
+      h('div', { class: 'row' }, ...(isValid ? [this.#tool('renew'), this.#confirmed('replace'), this.#confirmed('revoke')] : [this.#tool('replace')])),
+    ];
+  }
+
+  /** @param {string} label @param {Player} player @param {Tool[]} tools */
+  #row(label, player, tools) {
+    const buttons = tools.map((tool) => (tool === 'remove' ? this.#confirmed(tool, player) : this.#tool(tool, player)));
+    return h('div', { class: 'host-row' }, h('bdi', {}, label), h('div', { class: 'row' }, ...buttons));
+  }
+
+  /** @param {Tool} tool @param {Player} [player] */
+  #tool(tool, player) {
+    const values = { name: player?.called ?? '', n: chips(hostLink.state?.game?.buy_in ?? 0) };
+    const [label = '', done = ''] = words.tools[tool].map((pattern) => say(pattern, values));
+    const request = tool === 'renew' || tool === 'replace' ? { type: 'renew', new_link: tool === 'replace' } : { type: tool, player: player?.peer };
+    return action(this.#alerts, label, () => this.#use(request, done), {
+      class: tool === 'admit' || tool === 'rebuy' ? 'primary' : null, 'aria-label': player && `${label}: ${player.called}`,
+    });
+  }
+
+  /** A tool that takes a second tap, because it cannot be undone. @param {Tool} tool @param {Player} [player] */
+  #confirmed(tool, player) {
+    const [holder, real] = [h('span', { class: 'confirm' }), this.#tool(tool, player)];
+    const first = h('button', { type: 'button', 'aria-label': real.getAttribute('aria-label') }, real.textContent);
+    const cancel = h('button', { type: 'button' }, words.cancel);
+    real.classList.add('danger');
+    first.addEventListener('click', () => {
+      put(holder, h('span', { role: 'alert' }, say(words.tools[tool][2] ?? '', { name: player?.called ?? '' })), real, cancel);
+      cancel.focus();
+    });
+    cancel.addEventListener('click', () => {
+      put(holder, first);
+      first.focus();
+    });
+    put(holder, first);
+    return holder;
+  }
+
+  get #alerts() {
+    return { error: (/** @type {string} */ message) => this.#sheet?.error(message) };
+  }
+
+  /** @param {{type: string} & Record<string, unknown>} request @param {string} done */
+  async #use(request, done) {
+    await hostLink.use(request);
+    this.#sheet?.note(done);
+    // The redraw has removed the button that had the focus.
+    if (!this.#sheet?.element.contains(document.activeElement)) this.#sheet?.body.focus({ preventScroll: true });
+  }
+}

@@ -1,0 +1,325 @@
+// @ts-check
+/**
+ * The way from a link to a player with a name and chips. Loading the page claims nothing, because mail
+ * filters and chat apps open links too.
+ *
+ * @module
+ */
+
+import { hostLink } from '../host/host-link.js';
+import { rememberLink } from '../menu/invite.js';
+import { PageNode } from '../node/node.js';
+import { temporaryStore } from '../node/profile.js';
+import { hasCode, retry, sleep } from '../node/server.js';
+import { findTables } from '../social/lobby.js';
+import { chips, say, sentence } from '../text/format.js';
+import { doorText } from '../text/join.js';
+import { h } from '../ui/dom.js';
+import { checkName, execute } from '../ui/forms.js';
+import { lasting, setScope } from '../ui/stored.js';
+import { arrival, pageUrl, parseLink, tidyAddress, wantsTv } from './address.js';
+import { askToPersist, consentOf, copyState, findHolders, peerOf, reloadWithKey, setConsent, setCopy, switchKey, wasCopyRemoved } from './keys.js';
+import { Recovery, describe, switchNotice } from './recovery.js';
+import { Welcome } from './welcome.js';
+
+/** @typedef {import('../../types.js').Claim} Claim */
+/** @typedef {import('../../types.js').Offer} Offer */
+/** @typedef {{table: number | null, greeting: string}} Entry */
+
+/** The poll interval while the host's approval is pending. */
+const POLL_MS = 1000;
+/** The delay after which the screen explains a slow connection. */
+const SLOW_MS = 10_000;
+/** The stored values that a spectator's node does not share with the player's. */
+const OF_PLAYER = /\.(key|proof|claims)$/;
+
+const words = doorText.join;
+const hadKey = (lasting.get('key') ?? lasting.get('latest')) !== null;
+/** The ticket that the node was opened with. */
+let ticket = arrival.ticket;
+
+/**
+ * Opens the page's node with the invitation in the address.
+ *
+ * @param {boolean} isSpectator A spectator gets a temporary key, so that the player's tab plays on.
+ */
+async function openNode(isSpectator) {
+  if (!isSpectator && hostLink.isHeld && !ticket && !arrival.table) ticket = (await hostLink.read().catch(() => null))?.ticket ?? null;
+  const shared = (/** @type {string} */ name) => (OF_PLAYER.test(name) ? null : lasting.get(name.replace('bitcraps.', '')));
+  const node = await PageNode.open({ ticket, network: arrival.game, ...(isSpectator && { store: temporaryStore(shared), isExclusive: false }) });
+  setScope(node.scope ?? '');
+  // This drops a host link that cannot work here.
+  if (node.isStandalone && hostLink.isHeld) await hostLink.read().catch(() => {});
+  if (node.hasNewKey && !isSpectator) setConsent(node, 'new');
+  return node;
+}
+
+/**
+ * Opens the page's node, and shows the join screen or an error if needed; it never rejects. It also reloads
+ * the page when another invitation is opened in this tab, or a spectator leaves the TV view.
+ *
+ * @param {boolean} isSpectator A spectator, such as the TV view, is asked nothing and claims nothing.
+ * @returns {Promise<{node: PageNode, table: number | null, greeting: string}>} `table` is `null` for the lobby.
+ *   `greeting` is a message to show once, or empty.
+ */
+export async function enter(isSpectator) {
+  const screen = new Welcome();
+  /** @type {PageNode | undefined} */
+  let node;
+  window.addEventListener('hashchange', () => {
+    const { ticket: invitation, host, seed, game } = parseLink(location.hash);
+    if (game && node?.isStandalone && game !== node.condition.network) return location.reload();
+    // A spectator's key is temporary, so leaving the TV view needs the player's.
+    if (isSpectator ? wantsTv() : !invitation && !host && !seed) return;
+    if (!node || isSpectator) location.reload();
+    // A reload would lose a key that is not stored. A page that is still outside the network needs the link's ticket.
+    else if (seed !== null && !node.key.isKept && node.condition.trust) void offerKey(node, seed);
+    else reloadWithKey(node);
+  });
+  if (!isSpectator && (arrival.ticket || arrival.host || arrival.seed)) {
+    const asksName = !hadKey && !arrival.seed;
+    screen.show({ asksName, button: words.connecting });
+  }
+  try {
+    // A static host may not send the header that forbids frames, in which another site could steer the player's taps.
+    if (window.top !== window) throw new Error(words.framed);
+    node = await openNode(isSpectator);
+    watchPrivacy(node, screen);
+    const { table, greeting } = await (isSpectator ? watch(node) : new Entrance(node, screen).pass());
+    // A link that is copied from the address bar must not carry the ticket on.
+    const game = node.isStandalone ? node.condition.network : null;
+    if ((ticket || game) && !isSpectator && node.key.isKept) tidyAddress(/ticket\d/i, table, game);
+    screen.close();
+    const isStale = arrival.host && !hostLink.isHeld;
+    return { node, table: table ?? (await onlyTable(node)), greeting: isStale ? doorText.host[node.isStandalone ? 'standalone' : 'stale'] : greeting };
+  } catch (error) {
+    if (typeof WebAssembly === 'undefined') screen.stop(words.noWasmTitle, words.noWasm);
+    else if (error instanceof WebAssembly.CompileError || error instanceof EvalError) screen.stop(words.noWasmTitle, words.blockedWasm);
+    else if (hasCode(error, 'no_game')) screen.stop(words.noGameTitle, sentence(error));
+    else if (hasCode(error, 'bad_request')) screen.stop(words.badLinkTitle, `${sentence(error)} ${words.badLink}`);
+    else screen.stop(words.failedTitle, sentence(error));
+    return new Promise(() => {});
+  }
+}
+
+/** Offers the key of a return link without reloading first. @param {PageNode} node @param {string} seed */
+async function offerKey(node, seed) {
+  tidyAddress(/^key=/i);
+  const recovery = Recovery.of(node);
+  recovery.onRestored = () => reloadWithKey(node);
+  await recovery.use(seed, 'link').catch((error) => recovery.fail(error));
+}
+
+/** Explains a private network to a page without its key, and a gateway's refusal. It causes no traffic. @param {PageNode} node @param {Welcome} screen */
+function watchPrivacy(node, screen) {
+  const timer = setInterval(() => {
+    const { trust, online, halted, waiting_for: cause } = node.condition;
+    const isShutOut = /network is private/.test(cause);
+    if (isShutOut) screen.stop(words.privateTitle, words.private);
+    else if (node.isRefused) screen.stop(words.failedTitle, words.denied);
+    if (isShutOut || node.isRefused || (trust && online) || halted) clearInterval(timer);
+  }, 250);
+}
+
+/** Returns the only open table, unless the address asks for the lobby. @param {PageNode} node */
+async function onlyTable(node) {
+  if (/[#&]tables\b/.test(location.hash)) return null;
+  const page = await retry(() => findTables(node.company, null)).catch(() => null);
+  return page?.open === 1 ? (page.tables[0]?.id ?? null) : null;
+}
+
+/** Finds a spectator's table. @param {PageNode} node @returns {Promise<Entry>} */
+async function watch(node) {
+  const offer = node.invitation && (await retry(() => node.offer()));
+  await keepLink(node);
+  return { table: arrival.table ?? offer?.table ?? null, greeting: '' };
+}
+
+/** Stores the group link in the address, if it still admits players. @param {PageNode} node */
+async function keepLink(node) {
+  const group = node.invitation?.group && arrival.ticket;
+  if (group && (await retry(() => node.isLinkOpen(group)))) rememberLink(`${pageUrl()}#${group}`);
+}
+
+/** Returns the pattern of the main button's text. @param {Offer} offer @param {boolean} isNamed */
+function buttonFor(offer, isNamed) {
+  if (offer.claim) return words.go;
+  if (offer.needs_approval && !hostLink.isHeld) return words.ask;
+  if (isNamed && !offer.host) return words.take;
+  return offer.chips ? words.join : words.go;
+}
+
+/** One player's way through the join screen. */
+class Entrance {
+  /** Resolves the current step with the player's choice. @type {(choice: string) => void} */
+  #choose = () => {};
+  #isRestored = false;
+
+  /** @param {PageNode} node @param {Welcome} screen */
+  constructor(node, screen) {
+    this.node = node;
+    this.screen = screen;
+  }
+
+  /** @returns {Promise<Entry>} */
+  async pass() {
+    const { node } = this;
+    if (arrival.seed !== null) await this.#useReturnLink(arrival.seed);
+    if (!node.invitation) return { table: arrival.table, greeting: node.key.isKept ? '' : doorText.key.notKept };
+    for (;;) {
+      const entry = await this.#step();
+      if (entry) return { ...entry, table: arrival.table ?? entry.table };
+    }
+  }
+
+  /** Switches to the key of a return link after a tap, since anybody can send such a link. @param {string} seed */
+  async #useReturnLink(seed) {
+    const { node, screen } = this;
+    const peer = peerOf(node, seed);
+    if (peer === node.key.peer) return;
+    const [{ name, balance }, notice] = await Promise.all([describe(node, peer), switchNotice(node, peer)]);
+    screen.describe({ lead: words.welcomeBack, title: node.condition.name });
+    const button = say(doorText.recovery.playAs, { name, n: chips(balance) });
+    const status = `${doorText.recovery.linkWarning} ${notice}`.trim();
+    if ((await this.#ask({ status, button, others: [this.#other('skip', words.notMe)] })) !== 'go') return;
+    await switchKey(node, seed);
+    this.#isRestored = true;
+  }
+
+  /** Reads the invitation's state and acts on it. Returns `null` to start over. @returns {Promise<Entry | null>} */
+  async #step() {
+    const { node, screen } = this;
+    const slow = setTimeout(() => screen.error(node.isStandalone ? words.slowRelayed : words.slow), SLOW_MS);
+    const [offer, own] = await Promise.all([retry(() => node.offer()), describe(node, node.key.peer)]);
+    clearTimeout(slow);
+    screen.error('');
+    await keepLink(node);
+    const [state, { table }] = [offer.claim?.state, offer];
+    const isIn = state === 'member' || state === 'joined' || state === 'received_before' || (state === 'none' && own.exists);
+    if (isIn && (own.isNamed || this.#isRestored || state === 'none')) return { table, greeting: words.welcomeBack };
+    if (state === 'taken_before' && own.exists) return { table, greeting: this.#isRestored ? words.welcomeBack : words.refused.taken_before ?? '' };
+
+    const [isCopied] = await Promise.all([this.#willCopy(), this.#describe(offer)]);
+    const { validators, insecure_dealer: isDealt, trust } = node.condition;
+    const notes = [validators === 1 && !isDealt ? words.hostRolls : trust?.dice, isCopied && words.copy].filter(Boolean).map((note) => h('p', {}, note));
+    if (state === 'waiting' && own.isNamed) return this.#claim(offer, '', false);
+    if (state && !isIn && state !== 'waiting') return this.#turnAway(state, table, notes);
+
+    const button = say(buttonFor(offer, own.isNamed), { n: chips(offer.chips) });
+    if (!node.key.isKept) notes.unshift(h('p', { class: 'warning', id: 'join-unkept' }, words.notKept));
+    const others = [own.exists ? this.#other('skip', words.notNow) : this.#returning()];
+    for (;;) {
+      const choice = await this.#ask({ asksName: !own.isNamed, button, others, notes });
+      if (choice === 'restored') return null;
+      if (choice === 'skip') return { table, greeting: '' };
+      try {
+        screen.error('');
+        const name = own.isNamed ? '' : checkName(screen.name.value);
+        if (choice === 'go' && !own.exists && (await this.#offersRecovery(name))) continue;
+        askToPersist();
+        return await this.#claim(offer, name, isCopied);
+      } catch (error) {
+        if (hasCode(error, 'halted')) throw error;
+        screen.error(sentence(error));
+        screen.name.focus();
+      }
+    }
+  }
+
+  /** Whether joining leaves a copy of the key with the server. */
+  async #willCopy() {
+    if (!['new', 'wanted'].includes(consentOf(this.node) ?? '')) return false;
+    const state = await copyState(this.node).catch(() => null);
+    return Boolean(state?.enabled && !wasCopyRemoved(this.node, state));
+  }
+
+  /** Shows who invites to which table, and who plays there. @param {Offer} offer */
+  async #describe({ host, table }) {
+    const { node } = this;
+    const scene = table ? await retry(() => node.scene(table)).catch(() => null) : null;
+    const owner = host ?? scene?.host.key;
+    const inviter = owner ? await describe(node, owner) : null;
+    const lead = hostLink.isHeld ? words.hosting : inviter?.isNamed ? say(host ? words.invitedBy : words.invitedTo, { name: inviter.name }) : words.invited;
+    this.screen.describe({ lead, host: inviter?.name, title: scene?.table.name ?? node.condition.name, players: scene?.players.filter(({ seated }) => seated) });
+  }
+
+  /** Offers recovery instead of a second buy-in, if a player of this name has a key copy. @param {string} name */
+  async #offersRecovery(name) {
+    const holders = await findHolders(name).catch(() => []);
+    if (holders.length) await this.#recover().offer(holders, { name, join: () => this.#choose('new') });
+    return holders.length > 0;
+  }
+
+  /**
+   * Claims the invitation, sets the name, stores the key's copy, and waits for the host if necessary.
+   *
+   * @param {Offer} offer
+   * @param {string} name Empty to keep the name.
+   * @param {boolean} isCopied
+   * @returns {Promise<Entry | null>}
+   */
+  async #claim(offer, name, isCopied) {
+    const { node, screen } = this;
+    screen.show({ status: words.joining, isWaiting: true });
+    if (isCopied) setConsent(node, 'wanted');
+    let claim = await node.claim();
+    const warnings = [];
+    if (['joined', 'member', 'waiting', 'received', 'received_before'].includes(claim.state)) {
+      const naming = name && retry(() => execute(node, { type: 'set_name', name }));
+      const [named, copied] = await Promise.allSettled([naming, isCopied && setCopy(node, true)]);
+      if (named.status === 'rejected') warnings.push(say(words.unnamed, { why: sentence(named.reason) }));
+      if (consentOf(node) !== 'unwanted' && (copied.status === 'rejected' || consentOf(node) !== 'wanted')) warnings.push(words.uncopied);
+    }
+    if (claim.state === 'waiting' && hostLink.isHeld) await hostLink.use({ type: 'admit', player: node.key.peer }).catch(() => {});
+    while (claim.state === 'waiting') {
+      screen.show({ status: words.waiting, isWaiting: true });
+      await sleep(POLL_MS);
+      claim = await node.claim();
+    }
+    const table = 'table' in claim ? claim.table : offer.table;
+    if (claim.state === 'member' || claim.state === 'received_before') return { table, greeting: [words.welcomeBack, ...warnings].join(' ') };
+    if (claim.state !== 'joined' && claim.state !== 'received') return this.#turnAway(claim.state, table);
+    return { table, greeting: [say(claim.amount ? words.received : words.joined, { n: chips(claim.amount) }), ...warnings].join(' ') };
+  }
+
+  /**
+   * Says why the link brings no chips, and offers what remains.
+   *
+   * @param {Claim['state']} state
+   * @param {number | null} table
+   * @param {HTMLElement[]} [notes]
+   * @returns {Promise<Entry | null>}
+   */
+  async #turnAway(state, table, notes) {
+    const canRetry = ['expired', 'full', 'too_many_waiting'].includes(state);
+    const others = [this.#returning(), canRetry && this.#other('again', words.again)];
+    const choice = await this.#ask({ status: words.refused[state], button: hostLink.isHeld ? words.manage : words.watch, others, notes });
+    return choice === 'go' ? { table, greeting: '' } : null;
+  }
+
+  /** Shows a step, and resolves with `go` or another choice. @param {Parameters<Welcome['show']>[0]} step @returns {Promise<string>} */
+  #ask(step) {
+    return new Promise((resolve) => {
+      this.#choose = resolve;
+      this.screen.show({ ...step, submit: () => resolve('go') });
+    });
+  }
+
+  /** @param {string} choice @param {string} label */
+  #other(choice, label) {
+    return h('button', { type: 'button', class: 'bare', onclick: () => this.#choose(choice) }, label);
+  }
+
+  #returning() {
+    return h('button', { id: 'join-return', type: 'button', class: 'bare', onclick: () => this.#recover().open(this.screen.name.value) }, words.returning);
+  }
+
+  #recover() {
+    const recovery = Recovery.of(this.node);
+    recovery.onRestored = () => {
+      this.#isRestored = true;
+      this.#choose('restored');
+    };
+    return recovery;
+  }
+}

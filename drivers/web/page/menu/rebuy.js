@@ -1,0 +1,97 @@
+// @ts-check
+/**
+ * The player's request for more chips. Fires `change`.
+ *
+ * @module
+ */
+
+import { sentence } from '../text/format.js';
+import { doorText } from '../text/join.js';
+import { execute } from '../ui/forms.js';
+
+/** A player is short of chips with at most this share of a buy-in. */
+const SHORT = 0.1;
+
+const words = doorText.rebuy;
+
+export class Rebuy extends EventTarget {
+  /** @type {import('../../types.js').Membership | null} */
+  #membership = null;
+  #isReading = false;
+  #isStale = false;
+  #isSending = false;
+  #shown = '';
+
+  /** `Menu` creates it as `menu.rebuy`. @param {import('../table/game.js').Game} game */
+  constructor(game) {
+    super();
+    this.game = game;
+    game.addEventListener('change', () => void this.#read());
+  }
+
+  /** Whether the player is a member of the table's game, and so can ask. */
+  get isPossible() {
+    return this.#membership !== null;
+  }
+
+  /** Whether a request waits for the host. */
+  get isPending() {
+    return Boolean(this.#membership?.wants_rebuy);
+  }
+
+  /** Whether the player can ask and is nearly out of chips: offer `request()`. */
+  get isOffered() {
+    const { seat } = this.game;
+    return Boolean(seat && this.#membership && !this.isPending && seat.balance + seat.on_table <= SHORT * this.#membership.buy_in);
+  }
+
+  request() {
+    return this.#send('request_rebuy', words.requested);
+  }
+
+  withdraw() {
+    return this.#send('withdraw_rebuy', words.withdrawn);
+  }
+
+  /** @param {'request_rebuy' | 'withdraw_rebuy'} type @param {string} done */
+  async #send(type, done) {
+    if (!this.#membership || this.#isSending) return;
+    this.#isSending = true;
+    try {
+      await execute(this.game.node, { type, host: this.#membership.host });
+      this.#membership = this.#membership && { ...this.#membership, wants_rebuy: type === 'request_rebuy' };
+      this.game.tell(done);
+    } catch (error) {
+      this.game.tell(sentence(error), true);
+    }
+    this.#isSending = false;
+    this.#changed();
+  }
+
+  /** Reads the membership, which follows from the pushed table and game. */
+  async #read() {
+    this.#isStale = true;
+    if (this.#isReading) return;
+    this.#isReading = true;
+    while (this.#isStale) {
+      this.#isStale = false;
+      const { id, node } = this.game;
+      try {
+        const now = id === null ? null : await node.membership(id);
+        const before = this.#membership;
+        if (before?.wants_rebuy && now && !now.wants_rebuy && !this.#isSending) this.game.tell(now.bought > before.bought ? words.granted : words.declined);
+        if (!this.#isSending) this.#membership = now;
+      } catch {
+        // The next change retries.
+      }
+    }
+    this.#isReading = false;
+    this.#changed();
+  }
+
+  #changed() {
+    const shown = [this.isPossible, this.isPending, this.isOffered].join();
+    if (shown !== this.#shown) this.dispatchEvent(new Event('change'));
+    this.#shown = shown;
+  }
+}

@@ -1,0 +1,162 @@
+// @ts-check
+/**
+ * Adds names and colours to the node's proved data. Names are fetched when something has happened,
+ * never by a timer.
+ *
+ * @module
+ */
+
+import { colours, isNamed, label, learn, relearn, stalest } from '../social/names.js';
+import { StallDetector, stallOf } from './stall.js';
+
+/** @typedef {import('../../types.js').Person} Person */
+/** @typedef {import('../../types.js').Roll} Roll */
+/** @typedef {import('../../types.js').Scene} Scene */
+/** @typedef {import('../../types.js').TableView} TableView */
+
+/** The number of cached names that are fetched again after each roll, oldest first. */
+const REFRESHED_PER_ROLL = 2;
+/** The number of missing names that are fetched again after any other change of the table. */
+const REFRESHED_PER_CHANGE = 2;
+/** The number of changes per roll that do so. */
+const REFRESHES_PER_ROUND = 4;
+
+/** The page's knowledge of people. The node fires `change` when a name arrives or the network stalls. */
+export class Scenes {
+  #node;
+  #ask;
+  #stall;
+  /** The seated players of the latest scene. @type {string[]} */
+  #seated = [];
+  #seen = { round: '', table: '', refreshes: 0 };
+  /** @type {string[] | null} */
+  #validators = null;
+  #own = '';
+  /** @type {Scene | null} */
+  #latest = null;
+
+  /** @param {import('./node.js').PageNode} node @param {(question: object) => Promise<any>} ask */
+  constructor(node, ask) {
+    this.#node = node;
+    this.#ask = ask;
+    this.#stall = new StallDetector(node, () => {
+      this.#validators = null;
+      this.#changed();
+    });
+    node.addEventListener('event', (event) => {
+      // The player's own transaction may have set a name.
+      const isDone = /** @type {CustomEvent} */ (event).detail.type === 'done';
+      if (isDone && this.#own && !isNamed(this.#own)) void this.refresh([this.#own]);
+    });
+  }
+
+  #fetchName = (/** @type {string} */ key) => this.#node.nameOf(key);
+
+  #changed() {
+    this.#node.dispatchEvent(new Event('change'));
+  }
+
+  /** @param {number} id @returns {Promise<Scene>} */
+  async scene(id) {
+    /** @type {Pick<Scene, 'seat' | 'table' | 'roll' | 'stuck'> & {awaited: string[]}} */
+    const { seat, table, roll, stuck, awaited } = await this.#ask({ ask: 'scene', id });
+    const seated = table.seats.map(({ player }) => player);
+    const keys = [...new Set([...seated, table.owner])];
+    // A spectator usually has no name, and is left out so that it does not ask after every change.
+    this.#refreshAfter(table, keys);
+    await learn([...new Set([...keys, seat.player])], this.#fetchName);
+    [this.#seated, this.#own] = [seated, seat.player];
+    const players = table.seats.map(({ player, ready, leaving }) => ({
+      ...this.person(player),
+      seated: !leaving,
+      away: table.hosting?.away.includes(player) ?? false,
+      ready,
+      shooter: table.shooter === player,
+      awaited: awaited.includes(player),
+      bets: table.bets.filter((up) => up.player === player).map(({ bet, amount, working }) => ({ bet, amount, working })),
+    }));
+    const stall = this.#stall.isStalled ? await this.#describeStall() : null;
+    this.#latest = { seat, table, players, you: this.person(seat.player), host: this.person(table.owner), roll, stall, stuck };
+    return this.#latest;
+  }
+
+  /** Returns the latest scene, if it is of this table. @param {number | null} id */
+  latest(id) {
+    return this.#latest?.table.id === id ? this.#latest : null;
+  }
+
+  /** Fetches a few names again in the background, if the table has changed. @param {TableView} table @param {string[]} keys */
+  #refreshAfter(table, keys) {
+    const [before, round, state] = [this.#seen, `${table.id} ${table.round}`, JSON.stringify(table)];
+    const isRoll = round !== before.round;
+    if (state === before.table) return;
+    this.#seen = { round, table: state, refreshes: isRoll ? 0 : before.refreshes + 1 };
+    if (!before.round || this.#seen.refreshes > REFRESHES_PER_ROUND) return;
+    const unnamed = stalest(keys.filter((key) => !isNamed(key)), REFRESHED_PER_CHANGE);
+    void this.refresh(isRoll ? [...unnamed, ...stalest(keys.filter(isNamed), REFRESHED_PER_ROLL)] : unnamed);
+  }
+
+  async #describeStall() {
+    const validators = (this.#validators ??= await this.validators().catch(() => null)) ?? [];
+    const { peers = [], quorum } = this.#node.condition;
+    return stallOf(await this.people(validators), peers.map(({ peer }) => peer), quorum, this.#stall.isLong);
+  }
+
+  /** Returns a player with the cached name. @param {string} key @returns {Person} */
+  person(key) {
+    const colour = colours([...this.#seated, key]).get(key) ?? 0;
+    return { key, name: label(key), colour, isYou: key === (this.#own || this.#node.condition.peer) };
+  }
+
+  /** Returns players, once their names are known. @param {string[]} keys */
+  async people(keys) {
+    await learn([...new Set(keys)], this.#fetchName);
+    return keys.map((key) => this.person(key));
+  }
+
+  /** Fetches names again, such as the player's own after choosing one. @param {string[]} keys */
+  async refresh(keys) {
+    if (await relearn(keys, this.#fetchName)) this.#changed();
+  }
+
+  /** Fetches a settled roll. @param {number} table @param {number} round @returns {Promise<Roll>} */
+  roll(table, round) {
+    return this.#ask({ ask: 'roll', table, round });
+  }
+
+  /**
+   * Fetches the game at a table. Its players have no names: see {@link Scenes#people}.
+   *
+   * @param {number} id
+   * @param {boolean} withAccounts Whether `chips` includes the accounts, which costs a request per member.
+   * @returns {Promise<import('../../types.js').GameView | null>}
+   */
+  standings(id, withAccounts) {
+    return this.#ask({ ask: 'standings', id, with_accounts: withAccounts });
+  }
+
+  /**
+   * Fetches one page of the open tables, with at most 17 requests.
+   *
+   * @param {number | null} [before] The `next` of the previous page.
+   * @returns {Promise<import('../../types.js').TablePage>}
+   */
+  tables(before = null) {
+    return this.#ask({ ask: 'lobby', before });
+  }
+
+  /** Fetches the keys of the current validators. @returns {Promise<string[]>} */
+  validators() {
+    return this.#ask({ ask: 'validators' });
+  }
+
+  /**
+   * Returns the validators of a verified receipt in index order, and whether a dealer made its dice key.
+   *
+   * @param {string} receipt In hex.
+   * @returns {Promise<{validators: string[], is_dealt: boolean}>}
+   */
+  signers(receipt) {
+    return this.#ask({ ask: 'signers', receipt });
+  }
+}

@@ -1,0 +1,170 @@
+// @ts-check
+/**
+ * The table's chat. The browser stores the latest messages, and which of them are unread.
+ *
+ * @module
+ */
+
+import { clock } from '../text/format.js';
+import { trouble, words } from '../text/social.js';
+import { avatar, colourOf } from '../ui/avatar.js';
+import { h, put, tell } from '../ui/dom.js';
+import { Sheet } from '../ui/sheet.js';
+import { loadList, storeList } from '../ui/stored.js';
+
+/** @typedef {import('../table/game.js').Game} Game */
+/** @typedef {{from: string, at_ms: number, text: string, isUnread: boolean}} Line */
+
+const STORED = 'chat';
+/** The number of messages per table, and of tables, that are stored. The oldest are dropped. */
+const [MAX_LINES, MAX_ROOMS] = [100, 4];
+const MAX_BYTES = 512;
+
+/** @param {Omit<Line, 'isUnread'>} line */
+const idOf = ({ from, at_ms: at, text }) => `${from} ${at} ${text}`;
+
+/** @param {any} line */
+const isLine = (line) => /^[\da-f]{64}$/.test(line?.from) && typeof line.text === 'string' && Number.isFinite(line.at_ms);
+
+/** Fires `change` when `unread` or `latest` may have changed. */
+export class Chat extends EventTarget {
+  #game;
+  #sheet = new Sheet('chat-sheet', words.chat.title, { tall: true });
+  #room = '';
+  /** Oldest first. @type {Line[]} */
+  #lines = [];
+  /** The rows on screen, so that screen readers hear each message once. @type {Map<Line, HTMLElement>} */
+  #rows = new Map();
+  #shown = '';
+  #list = h('ol', { class: 'chat-lines' });
+  #none = h('p', { class: 'quiet' }, words.chat.none);
+  #field = h('input', { id: 'say', maxlength: MAX_BYTES, autocomplete: 'off', enterkeyhint: 'send', 'aria-label': words.chat.label, placeholder: words.chat.hint });
+  #form = h('form', { class: 'row', onsubmit: (/** @type {Event} */ event) => void this.#send(event) },
+    this.#field, h('button', { class: 'primary' }, words.chat.send));
+  #readOnly = h('p', { class: 'quiet' });
+  #isSending = false;
+
+  /** @param {Game} game */
+  constructor(game) {
+    super();
+    this.#game = game;
+    put(this.#sheet.body, this.#none, h('div', { role: 'log', 'aria-label': words.chat.log }, this.#list));
+    put(this.#sheet.footer, this.#form, this.#readOnly);
+    game.addEventListener('change', () => this.#update());
+    game.node.addEventListener('event', (event) => /** @type {CustomEvent} */ (event).detail.type === 'said' && this.#update());
+    document.addEventListener('visibilitychange', () => this.#update());
+  }
+
+  /** The number of other players' messages that arrived while the chat was not on screen. */
+  get unread() {
+    return this.#visible.filter(({ isUnread }) => isUnread).length;
+  }
+
+  /** The newest message, with its author's `name` and `colour`. */
+  get latest() {
+    const line = this.#visible.at(-1);
+    return line ? { ...this.#game.node.company.person(line.from), ...line } : null;
+  }
+
+  open() {
+    this.#sheet.open();
+    this.#update();
+    this.#sheet.body.scrollTop = this.#sheet.body.scrollHeight;
+    // On a touch screen, the keyboard would cover the messages.
+    if (!this.#form.hidden && matchMedia('(hover: hover)').matches) this.#field.focus();
+  }
+
+  get #scene() {
+    return this.#game.node.company.latest(this.#game.id);
+  }
+
+  /** The muted and removed players, whose earlier messages are hidden too. */
+  get #silenced() {
+    const hosting = this.#scene?.table.hosting;
+    return [...(hosting?.muted ?? []), ...(hosting?.removed ?? [])];
+  }
+
+  get #visible() {
+    const silenced = this.#silenced;
+    return this.#scene ? this.#lines.filter(({ from }) => !silenced.includes(from)) : [];
+  }
+
+  #update() {
+    const { node } = this.#game;
+    const scene = this.#scene;
+    if (scene) this.#collect(scene.table.id, scene.you.key);
+    const lines = this.#visible;
+    const authors = [...new Set(lines.map(({ from }) => from))];
+    const people = authors.map((key) => node.company.person(key));
+    const canWrite = Boolean(scene && (scene.host.isYou || scene.players.some(({ isYou }) => isYou)));
+    const isMuted = this.#silenced.includes(scene?.you.key ?? '');
+    const shown = JSON.stringify([lines, people, canWrite, isMuted, this.#sheet.isOpen]);
+    if (shown === this.#shown) return;
+    this.#shown = shown;
+    void node.company.people(authors).then(() => this.#update());
+    this.#form.hidden = !canWrite || isMuted;
+    this.#readOnly.hidden = !this.#form.hidden;
+    tell(this.#readOnly, isMuted ? words.chat.muted : words.chat.watching);
+    if (this.#sheet.isOpen) this.#draw(lines);
+    this.dispatchEvent(new Event('change'));
+  }
+
+  /** Adds the node's new messages to the stored ones. @param {number} table @param {string} own */
+  #collect(table, own) {
+    const { node } = this.#game;
+    const room = `${node.condition.network.slice(0, 16)}.${table}`;
+    if (room !== this.#room) {
+      const stored = loadList(STORED).find((other) => other.room === room)?.lines;
+      [this.#room, this.#lines] = [room, Array.isArray(stored) ? stored.filter(isLine) : []];
+    }
+    const known = new Set(this.#lines.map(idOf));
+    const added = node.chat(table).filter((line) => !known.has(idOf(line)));
+    this.#lines = [...this.#lines, ...added.map((line) => ({ ...line, isUnread: line.from !== own }))].slice(-MAX_LINES);
+    const read = this.#sheet.isOpen && !document.hidden ? this.#lines.filter(({ isUnread }) => isUnread) : [];
+    for (const line of read) line.isUnread = false;
+    if (!added.length && !read.length) return;
+    const others = loadList(STORED).filter((other) => other.room !== room);
+    storeList(STORED, [...others, { room, lines: this.#lines }].slice(-MAX_ROOMS));
+  }
+
+  /** @param {Line[]} lines */
+  #draw(lines) {
+    const { body } = this.#sheet;
+    const isAtEnd = body.scrollTop + body.clientHeight >= body.scrollHeight - 8;
+    this.#none.hidden = lines.length > 0;
+    for (const [line, row] of this.#rows) if (!lines.includes(line)) row.remove();
+    this.#rows = new Map(lines.map((line) => [line, this.#rows.get(line) ?? h('li')]));
+    for (const [index, [line, row]] of [...this.#rows].entries()) {
+      const person = this.#game.node.company.person(line.from);
+      if (!row.isConnected) this.#list.insertBefore(row, this.#list.children[index] ?? null);
+      if (row.dataset.author === JSON.stringify(person)) continue;
+      row.dataset.author = JSON.stringify(person);
+      row.className = person.isYou ? 'own' : '';
+      put(row, avatar(person), h('div', { class: 'chat-bubble' },
+        h('bdi', { class: `coloured ${colourOf(person)}` }, person.isYou ? words.you : person.name), ' ',
+        h('time', { class: 'quiet' }, clock(line.at_ms)), h('p', { dir: 'auto' }, line.text)));
+    }
+    // Somebody who has scrolled up keeps their place.
+    if (isAtEnd) body.scrollTop = body.scrollHeight;
+  }
+
+  /** @param {Event} event */
+  async #send(event) {
+    event.preventDefault();
+    const [{ id, node }, typed] = [this.#game, this.#field.value];
+    const text = typed.replace(/\p{Cc}/gu, ' ').trim();
+    if (!text || id === null || this.#isSending) return;
+    if (new TextEncoder().encode(text).length > MAX_BYTES) return this.#sheet.error(words.chat.tooLong);
+    if (!node.condition.online) return this.#sheet.error(words.chat.offline);
+    this.#sheet.error('');
+    this.#isSending = true;
+    try {
+      await node.say(id, text);
+      if (this.#field.value.startsWith(typed)) this.#field.value = this.#field.value.slice(typed.length);
+      this.#sheet.body.scrollTop = this.#sheet.body.scrollHeight;
+    } catch (error) {
+      this.#sheet.error(/too many chat/.test(String(error)) ? words.chat.tooFast : trouble(error));
+    }
+    this.#isSending = false;
+  }
+}

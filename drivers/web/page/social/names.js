@@ -1,0 +1,135 @@
+// @ts-check
+/**
+ * Labels and colours for the players that the page has seen. No two labels look the same.
+ *
+ * The page has no table of look-alike characters, so only a name in plain Latin letters can go without
+ * digits of the key.
+ *
+ * @module
+ */
+
+import { COLOURS } from '../ui/avatar.js';
+
+/** The number of names that are requested at once; below the node's limit on pending requests. */
+const BATCH = 8;
+/** The number of cached players. The one seen longest ago is evicted. */
+const MAX_PLAYERS = 256;
+const RESERVED = 'you me host house bank others owner dealer shooter nobody thehost thehouse thebank'.split(' ').map(skeleton);
+
+/** `fetched` orders the responses, and is 0 before the first. @type {Map<string, {name: string, skeleton: string, fetched: number}>} */
+const players = new Map();
+/** @type {Map<string, Promise<boolean>>} */
+const pending = new Map();
+let responses = 0;
+
+/** Removes accents and folds width. @param {string} name */
+function unaccented(name) {
+  return name.normalize('NFKD').replace(/[\u0300-\u036f]/gu, '');
+}
+
+/** Reduces a Latin name to its look. @param {string} name */
+function skeleton(name) {
+  return unaccented(name).toLowerCase().replace(/[i1|]/g, 'l').replace(/0/g, 'o').replace(/m/g, 'rn').replace(/[^\p{L}\p{N}]/gu, '');
+}
+
+/** Returns a name without invisible characters. Unicode tables would make `node.wasm` too large. @param {string} chosen */
+export function visible(chosen) {
+  return chosen.replace(/[\p{Default_Ignorable_Code_Point}\p{Cf}\p{Cc}\p{Surrogate}]/gu, '').normalize('NFC')
+    .replace(/[\s\u2800\ufffc\u{1d159}]+/gu, ' ').replace(/^[ \p{M}]+| $/gu, '');
+}
+
+/** Stores a player's name. @param {string} key @param {string} chosen */
+function remember(key, chosen) {
+  const name = visible(chosen).replace(/[#＃﹟♯⌗⋕⧣⩨]/gu, '#');
+  players.set(key, { name, skeleton: skeleton(name), fetched: ++responses });
+}
+
+/** Returns `anna`, `anna#3fa9` if the name could be mistaken, or `player 3fa91c` if there is none. @param {string} key */
+export function label(key) {
+  const own = players.get(key);
+  const others = [...players].filter(([other]) => other !== key);
+  const digits = (/** @type {number} */ length) => {
+    while (length < key.length && others.some(([other]) => other.startsWith(key.slice(0, length)))) length += 1;
+    return key.slice(0, length);
+  };
+  if (!own?.name) return `player ${digits(6)}`;
+  const isOrdinary = /^[a-z][\w .'-]*$/i.test(unaccented(own.name)) && !RESERVED.includes(own.skeleton)
+    && !/^(player|crapsl)/.test(own.skeleton) && !(/\d/.test(own.name) && /^[\da-flo]{6,}$/.test(own.skeleton));
+  const isShared = others.some(([, other]) => other.skeleton === own.skeleton);
+  return isOrdinary && !isShared ? own.name : `${own.name.replace(/[#:,()]/g, '_')}#${digits(4)}`;
+}
+
+/** Whether the player is known to have a visible name. @param {string} key */
+export const isNamed = (key) => Boolean(players.get(key)?.name);
+
+/** Returns the `count` players whose names were fetched longest ago. @param {string[]} keys @param {number} count */
+export function stalest(keys, count) {
+  const fetched = (/** @type {string} */ key) => players.get(key)?.fetched ?? 0;
+  return [...keys].sort((a, b) => fetched(a) - fetched(b)).slice(0, count);
+}
+
+/**
+ * Notes that these players are shown, and fetches the names that are not cached.
+ *
+ * @param {string[]} keys
+ * @param {(key: string) => Promise<string>} fetchName
+ * @returns {Promise<boolean>} Whether a name has changed.
+ */
+export function learn(keys, fetchName) {
+  for (const key of keys) {
+    const known = players.get(key) ?? { name: '', skeleton: '', fetched: 0 };
+    players.delete(key);
+    players.set(key, known);
+  }
+  for (const key of [...players.keys()].slice(0, -MAX_PLAYERS)) players.delete(key);
+  return relearn(keys.filter((key) => players.get(key)?.fetched === 0), fetchName);
+}
+
+/**
+ * Fetches names, even if they are cached. After an error, the old name stays.
+ *
+ * @param {string[]} keys
+ * @param {(key: string) => Promise<string>} fetchName
+ * @returns {Promise<boolean>} Whether a name has changed.
+ */
+export async function relearn(keys, fetchName) {
+  const fetchOne = async (/** @type {string} */ key) => {
+    const [chosen, before] = [await fetchName(key), players.get(key)?.name ?? ''];
+    remember(key, chosen);
+    return players.get(key)?.name !== before;
+  };
+  const request = (/** @type {string} */ key) => {
+    const response = pending.get(key) ?? fetchOne(key).catch(() => false).finally(() => pending.delete(key));
+    pending.set(key, response);
+    return response;
+  };
+  let hasChanged = false;
+  for (let first = 0; first < keys.length; first += BATCH) {
+    const changes = await Promise.all(keys.slice(first, first + BATCH).map(request));
+    hasChanged ||= changes.includes(true);
+  }
+  return hasChanged;
+}
+
+/**
+ * Assigns colours. Each key has its own order of preference, and gets the first colour that no earlier
+ * key has. So a new player changes nobody's colour, and one who leaves only frees a colour for those
+ * who preferred it. After 12 players the colours repeat.
+ *
+ * @param {string[]} keys In seat order, which is the order of arrival.
+ */
+export function colours(keys) {
+  /** @type {Map<string, number>} */
+  const assigned = new Map();
+  const taken = new Set();
+  for (const key of new Set(keys)) {
+    if (taken.size === COLOURS) taken.clear();
+    let colour = Number.parseInt(key.slice(0, 4), 16) % COLOURS;
+    // 5 and 7 are coprime to 12, so every colour is tried.
+    const step = Number.parseInt(key.slice(4, 5), 16) % 2 ? 5 : 7;
+    while (taken.has(colour)) colour = (colour + step) % COLOURS;
+    taken.add(colour);
+    assigned.set(key, colour);
+  }
+  return assigned;
+}

@@ -1,0 +1,163 @@
+// @ts-check
+/**
+ * Explains a roll's receipt in plain English, and checks receipts from files.
+ *
+ * @module
+ */
+
+import { nameOf } from '../felt/bets.js';
+import { chips, clock, say } from '../text/format.js';
+import { listOf, trouble, words } from '../text/social.js';
+import { save } from '../ui/device.js';
+import { h, put } from '../ui/dom.js';
+import { icon } from '../ui/icons.js';
+import { pair } from '../ui/pieces.js';
+import { Sheet } from '../ui/sheet.js';
+
+/** @typedef {import('../table/game.js').Game} Game */
+/** @typedef {import('../ui/dom.js').Child} Child */
+/** @typedef {import('../../types.js').Person} Person */
+/** @typedef {import('../../types.js').Shown} Shown */
+/** @typedef {import('../../types.js').Verdict} Verdict */
+
+const text = words.proof;
+/** No receipt is larger: a table has at most 32 players with 128 bets. */
+const RECEIPT_BYTES = 4 << 20;
+
+/**
+ * Says who could know the dice in advance.
+ *
+ * @param {{name: string}[]} validators
+ * @param {number} parties The smallest number of them that together could.
+ * @param {boolean} isDealt Whether the network's creator made the dice key.
+ */
+export function whoCouldKnow(validators, parties, isDealt) {
+  if (isDealt) return text.dealt;
+  const sentence = validators.length === 1 ? text.alone : parties === validators.length ? text.all : text.some;
+  return say(sentence, { names: listOf(validators), n: parties });
+}
+
+/** @param {Parameters<typeof whoCouldKnow>} facts */
+const trust = (...facts) =>
+  h('section', { id: 'trust', class: facts[1] === 1 ? 'trust alone' : 'trust' }, h('h3', {}, text.who), h('p', {}, whoCouldKnow(...facts)));
+
+/** @param {Verdict} verdict */
+function steps({ passed, failed }) {
+  const step = (/** @type {boolean} */ holds, /** @type {string} */ name, /** @type {string} */ found) =>
+    h('li', {}, h('b', { class: holds ? 'good' : 'bad' }, `${text.steps[name.replace(' ', '_')] ?? name}: ${holds ? text.passed : text.failed}`),
+      h('small', { class: 'quiet' }, found));
+  return h('details', { open: failed !== null }, h('summary', {}, text.details),
+    h('ol', { class: 'steps' }, ...passed.map(({ step: name, found }) => step(true, name, found)), failed && step(false, failed.step, failed.why)));
+}
+
+/** It also opens when the game fires `prove`, with a round as `detail`. */
+export class Proof {
+  #game;
+  #sheet = new Sheet('proof-sheet', text.title);
+  #headline = h('div', { id: 'verdict', role: 'status' });
+  #result = h('div', { class: 'stack' });
+  /** Counts the checks, so that a slow one does not replace a later one. */
+  #checks = 0;
+
+  /** @param {Game} game */
+  constructor(game) {
+    this.#game = game;
+    const read = (/** @type {File | undefined} */ chosen) => chosen && void this.#run(words.loading, () => this.#checkFile(chosen));
+    const file = h('input', { id: 'receipt-file', type: 'file' });
+    file.addEventListener('change', () => {
+      read(file.files?.[0]);
+      file.value = '';
+    });
+    const { body, element } = this.#sheet;
+    element.addEventListener('dragover', (event) => event.preventDefault());
+    element.addEventListener('drop', (event) => {
+      event.preventDefault();
+      read(event.dataTransfer?.files[0]);
+    });
+    put(body, h('p', { class: 'quiet' }, text.intro), this.#headline, this.#result,
+      h('div', { class: 'field' }, h('label', { for: file.id }, text.file), file));
+    game.addEventListener('prove', (event) => this.open(/** @type {CustomEvent<number>} */ (event).detail));
+  }
+
+  /** @param {number} [round] The latest roll if missing. */
+  open(round) {
+    const scene = this.#game.node.company.latest(this.#game.id);
+    const chosen = round ?? (scene ? scene.table.round - 1 : 0);
+    this.#sheet.open();
+    if (scene && chosen > 0) void this.#run(say(text.checking, { n: chosen }), () => this.#checkRoll(scene.table.id, chosen));
+    else void this.#run(words.loading, () => this.#withoutReceipt(text.none));
+  }
+
+  /** @param {string} meanwhile @param {() => Promise<Child[]>} check Returns the headline, then the rest. */
+  async #run(meanwhile, check) {
+    const number = ++this.#checks;
+    this.#sheet.error('');
+    put(this.#headline, meanwhile);
+    put(this.#result);
+    const [headline, ...rest] = await check().catch((error) => {
+      if (number === this.#checks) this.#sheet.error(trouble(error));
+      return [];
+    });
+    if (number !== this.#checks) return;
+    put(this.#headline, headline);
+    put(this.#result, ...rest);
+    this.#sheet.body.scrollTop = 0;
+  }
+
+  /** @param {string} why */
+  async #withoutReceipt(why) {
+    const { node } = this.#game;
+    const validators = await node.company.people(await node.company.validators());
+    return [why, trust(validators, node.condition.trust?.parties ?? 1, node.condition.insecure_dealer)];
+  }
+
+  /** @param {number} table @param {number} round */
+  async #checkRoll(table, round) {
+    const receipt = await this.#game.node.receipt(table, round).catch((error) => (error.code === 'not_found' ? null : Promise.reject(error)));
+    if (!receipt) return this.#withoutReceipt(say(text.gone, { n: round }));
+    const keep = () => save(receipt.file, receipt.bytes, 'application/octet-stream');
+    return [...(await this.#explain(receipt.verdict)), h('button', { id: 'save-receipt', type: 'button', onclick: keep }, text.save)];
+  }
+
+  /** @param {File} file */
+  async #checkFile(file) {
+    if (file.size > RECEIPT_BYTES) throw new Error(text.tooLarge);
+    return this.#explain(this.#game.node.check(new Uint8Array(await file.arrayBuffer())));
+  }
+
+  /** @param {Verdict} verdict */
+  async #explain(verdict) {
+    const { shows, holds } = verdict;
+    if (!holds || !shows) return [h('p', { class: 'warning fails' }, text.fails), steps(verdict)];
+    const { company } = this.#game.node;
+    const { validators: keys, is_dealt: isDealt } = await company.signers(shows.receipt);
+    await company.people([...keys, ...(shows.shooter ? [shows.shooter] : []), ...shows.bets.map(({ player }) => player)]);
+    const validators = keys.map((key) => company.person(key));
+    const named = (/** @type {number[]} */ indexes) => listOf(validators.filter((_, index) => indexes.includes(index)));
+    const facts = [
+      say(text.thrown, { name: shows.shooter ? company.person(shows.shooter).name : text.house, time: clock(shows.time_ms) }),
+      say(text.signed, { names: named(shows.signers), n: shows.signers.length, all: shows.validators }),
+      say(shows.sharers.length === 1 ? text.dice : text.diceOfMany, { names: named(shows.sharers) }),
+      shows.bets.length ? text.paid : text.noBets,
+    ];
+    const [a, b] = shows.dice;
+    return [
+      h('p', { class: 'holds' }, pair(shows.dice, 'red'), h('strong', {}, say(text.holds, { n: shows.round, table: shows.name, a, b }))),
+      h('ul', { class: 'proof-facts' }, ...facts.map((fact) => h('li', {}, icon('shield'), fact))),
+      trust(validators, verdict.trust?.parties ?? 1, isDealt),
+      shows.bets.length > 0 && this.#payouts(shows),
+      steps(verdict),
+    ];
+  }
+
+  /** @param {Shown} shows */
+  #payouts({ bets }) {
+    const rows = bets.map(({ player, bet, stake, result, credited }) => {
+      const { name, isYou } = this.#game.node.company.person(player);
+      const cells = [h('bdi', {}, isYou ? words.you : name), `${nameOf(bet)}, ${text.result[result]}`, chips(stake), chips(credited)];
+      return h('tr', {}, ...cells.map((cell) => h('td', {}, cell)));
+    });
+    return h('details', {}, h('summary', {}, text.bets), h('table', { class: 'payouts', 'aria-label': text.bets },
+      h('thead', {}, h('tr', {}, ...text.heads.map((head) => h('th', { scope: 'col' }, head)))), h('tbody', {}, ...rows)));
+  }
+}

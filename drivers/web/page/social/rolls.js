@@ -1,0 +1,162 @@
+// @ts-check
+/**
+ * Records the player's results, lists the latest rolls, and reports the rolls missed during an absence.
+ *
+ * @module
+ */
+
+import { say, signed } from '../text/format.js';
+import { counted, words } from '../text/social.js';
+import { save } from '../ui/device.js';
+import { h, put, redraw } from '../ui/dom.js';
+import { pair } from '../ui/pieces.js';
+import { Sheet } from '../ui/sheet.js';
+import { Absence } from './absence.js';
+import { Book, details } from './book.js';
+
+/** @typedef {import('../table/game.js').Game} Game */
+/** @typedef {import('../../types.js').RollResult} RollResult */
+/** @typedef {import('../../types.js').Scene} Scene */
+
+const text = words.rolls;
+/** The number of listed rolls. */
+const LISTED = 40;
+/** The rate limit for receipts, at about half of a link's budget: a burst, then one per interval. */
+const [RECEIPT_BURST, RECEIPT_MS] = [24, 400];
+
+/** Its Proof buttons fire `prove` on the game, with the round as `detail`. */
+export class Rolls {
+  #game;
+  #sheet = new Sheet('rolls-sheet', text.title);
+  #missedSheet = new Sheet('missed-sheet', words.missed.title);
+  /** @type {Book | null} */
+  #book = null;
+  /** The latest roll that is recorded or being fetched. @type {{table: number, round: number} | null} */
+  #seen = null;
+  /** Whether the page was hidden or offline since that roll. */
+  #wasAway = false;
+  #isFetching = false;
+  /** The time at which a full burst of receipts is allowed again. */
+  #refilledAt = 0;
+
+  /** @param {Game} game */
+  constructor(game) {
+    this.#game = game;
+    const back = h('button', { type: 'button', class: 'primary wide', onclick: () => this.#missedSheet.close() }, words.missed.back);
+    put(this.#missedSheet.footer, back);
+    game.addEventListener('change', () => this.#update());
+    game.node.addEventListener('change', () => (this.#wasAway ||= !game.node.condition.online));
+    document.addEventListener('visibilitychange', () => this.#update());
+  }
+
+  open() {
+    this.#sheet.open();
+    this.#update();
+  }
+
+  #update() {
+    const { node, id } = this.#game;
+    const scene = node.company.latest(id);
+    this.#wasAway ||= document.hidden;
+    if (!scene) return;
+    if (this.#book?.player !== scene.you.key) [this.#book, this.#seen] = [new Book(node.condition.network, scene.you.key), null];
+    const { table, seat, roll } = scene;
+    if (roll) this.#book.add({ table: table.id, name: table.name, at: roll.time_ms, balance: seat.balance, roll: roll.own });
+    if (!document.hidden && !this.#isFetching) void this.#catchUp(scene, this.#book);
+    if (this.#sheet.isOpen) this.#draw(scene, this.#book);
+  }
+
+  /** Fetches and reports the rolls since the latest that the player saw. @param {Scene} scene @param {Book} book */
+  async #catchUp({ table }, book) {
+    const last = table.round - 1;
+    const isArrival = this.#seen?.table !== table.id;
+    const seen = isArrival ? (book.seen(table.id) ?? last) : (this.#seen?.round ?? last);
+    if (!isArrival && last <= seen) return;
+    const wasAway = isArrival || this.#wasAway;
+    [this.#seen, this.#wasAway] = [{ table: table.id, round: last }, false];
+    // The table itself shows a single new roll.
+    if (last - seen > (isArrival ? 0 : 1)) {
+      const absence = new Absence(seen + 1, last);
+      await this.#load(absence, table, book);
+      if (wasAway && this.#game.id === table.id) this.#report(absence, table, book);
+    }
+    book.markSeen(table.id, last);
+    this.#update();
+  }
+
+  /** @param {Absence} absence @param {Scene['table']} table @param {Book} book */
+  async #load(absence, { id, name }, book) {
+    this.#isFetching = true;
+    await absence.load(async (round) => {
+      const stored = book.find(id, round);
+      if (stored) return stored.roll;
+      await this.#throttle();
+      const { own, time_ms: at } = await this.#game.node.company.roll(id, round);
+      book.add({ table: id, name, at, balance: null, roll: own });
+      return own;
+    });
+    this.#isFetching = false;
+  }
+
+  /** Waits until another receipt may be requested. A node disconnects a page that exceeds its budget. */
+  async #throttle() {
+    const now = performance.now();
+    this.#refilledAt = Math.max(this.#refilledAt, now) + RECEIPT_MS;
+    const wait = this.#refilledAt - now - RECEIPT_BURST * RECEIPT_MS;
+    if (wait > 0) await new Promise((resolve) => setTimeout(resolve, wait));
+  }
+
+  /** Opens a sheet if the player's chips were or may have been in play. @param {Absence} absence @param {Scene['table']} table @param {Book} book */
+  #report(absence, table, book) {
+    const isPlayer = Boolean(this.#game.node.company.latest(table.id)?.seat.seated)
+      || book.pages.some((page) => page.table === table.id && page.roll.bets.length > 0);
+    if (!absence.own.length && !(isPlayer && absence.gone + absence.waiting > 0)) {
+      this.#game.tell(absence.summary);
+      return;
+    }
+    const summary = h('p', { id: 'missed', role: 'status' });
+    const list = h('ol', { class: 'roll-list' });
+    const more = h('button', { type: 'button' }, words.missed.more);
+    const draw = () => {
+      put(summary, absence.summary);
+      put(list, ...absence.own.map((roll) => this.#row(roll.dice, roll.round, roll)));
+      more.hidden = absence.waiting === 0;
+    };
+    more.addEventListener('click', () => !this.#isFetching && void this.#load(absence, table, book).then(draw));
+    draw();
+    this.#missedSheet.open(summary, list, more);
+  }
+
+  /** @param {Scene} scene @param {Book} book */
+  #draw({ table }, book) {
+    const own = book.pages.filter((page) => page.table === table.id);
+    const dice = new Map(own.map(({ roll }) => [roll.round, roll.dice]));
+    table.history.forEach((faces, index) => dice.set(table.round - table.history.length + index, faces));
+    const listed = [...dice].sort(([a], [b]) => b - a).slice(0, LISTED);
+    const shown = [table.id, listed, own.length, own.at(-1)?.at];
+    redraw(this.#sheet.body, shown, () => [
+      listed.length
+        ? h('ol', { class: 'roll-list' }, ...listed.map(([round, faces]) => this.#row(faces, round, book.find(table.id, round)?.roll)))
+        : h('p', { class: 'quiet' }, text.none),
+    ]);
+    const net = own.reduce((sum, { roll }) => sum + roll.net, 0);
+    redraw(this.#sheet.footer, shown, () => [
+      own.length > 0 && h('div', { class: 'row spread' },
+        h('p', { class: 'quiet' }, say(text.total, { net: signed(net), rolls: counted(own.length, 'roll') })),
+        h('button', { id: 'save-rolls', type: 'button', onclick: () => save('bitcraps-rolls.csv', book.csv(), 'text/csv;charset=utf-8') }, text.save)),
+    ]);
+  }
+
+  /** @param {readonly number[]} dice @param {number} round @param {RollResult} [roll] */
+  #row(dice, round, roll) {
+    const [a = 0, b = 0] = dice;
+    const prove = () => this.#game.dispatchEvent(new CustomEvent('prove', { detail: round }));
+    const net = roll?.bets.length ? roll.net : null;
+    return h('li', { 'data-round': round },
+      pair(dice), h('span', { class: 'heard' }, say(text.dice, { a, b, total: a + b })),
+      h('div', {}, h('b', {}, roll?.words ?? a + b),
+        h('small', { class: 'quiet' }, [say(text.roll, { n: round }), ...(roll ? details(roll) : [])].join(' · '))),
+      net !== null && h('b', { class: net > 0 ? 'net good' : net < 0 ? 'net bad' : 'net' }, signed(net)),
+      h('button', { type: 'button', 'aria-label': say(text.proofOf, { n: round }), onclick: prove }, text.proof));
+  }
+}

@@ -1,0 +1,162 @@
+// @ts-check
+/**
+ * The standings of a hosted game, as a sheet and as an element for a shared screen. They are fetched
+ * only while one of the two is in use.
+ *
+ * @module
+ */
+
+import { chips, say, signed } from '../text/format.js';
+import { trouble, words } from '../text/social.js';
+import { avatar } from '../ui/avatar.js';
+import { h, put, redraw } from '../ui/dom.js';
+import { Sheet } from '../ui/sheet.js';
+
+/** @typedef {import('../table/game.js').Game} Game */
+/** @typedef {import('../../types.js').GameView} GameView */
+/** @typedef {'tonight' | 'overall'} Period */
+
+const text = words.standings;
+/** The number of players on a shared screen. */
+const BOARD_ROWS = 8;
+/** An amount that would crowd out the names. */
+const LONG = 1_000_000;
+/** The delay after a failed or miscounted fetch, which other players' bets can cause in every block. */
+const RETRY_MS = 1000;
+const compact = new Intl.NumberFormat('en', { notation: 'compact', maximumFractionDigits: 1 });
+
+/** The figures that change a player's total chips; placing a bet does not. @param {GameView | null} view */
+const resultsOf = (view) => JSON.stringify(view, (name, value) => (name === 'chips' || name === 'on_table' ? undefined : value));
+
+/** @param {GameView | null} view */
+const stakesOf = (view) => String(view?.overall.players.map((row) => row.on_table));
+
+/** Ranks the players, without a host who has neither bought in nor bet. @param {GameView} view @param {Period} period */
+export function ranking(view, period) {
+  const rows = view[period].players.filter((row) => row.player.peer !== view.host.peer || row.bought_in > 0 || row.on_table > 0 || row.net !== 0);
+  return rows.map((row) => ({ ...row, rank: rows.findIndex(({ net }) => net === row.net) + 1 }));
+}
+
+/** @param {number} net */
+const netCell = (net) => h('td', { class: net > 0 ? 'net good' : net < 0 ? 'net bad' : 'net' }, signed(net));
+
+export class Standings {
+  #game;
+  #sheet = new Sheet('standings-sheet', text.title);
+  #content = h('div', { class: 'standings' });
+  /** @type {HTMLElement | null} */
+  #board = null;
+  /** @type {Period} */
+  #period = 'tonight';
+  #periods = /** @type {Period[]} */ (['tonight', 'overall']).map((period) =>
+    h('button', { id: `standings-${period}`, type: 'button', value: period, onclick: () => this.#choose(period) }, text[period]));
+  #switch = h('div', { class: 'switch', role: 'group', 'aria-label': text.period }, ...this.#periods);
+  /** `view` is `null` if the table has no game. @type {{id: number, view: GameView | null} | null} */
+  #known = null;
+  /** The results for which the accounts were fetched. */
+  #results = '';
+  /** The scene for which the game was fetched. @type {object | null} */
+  #scene = null;
+  #isFetching = false;
+
+  /** @param {Game} game */
+  constructor(game) {
+    this.#game = game;
+    put(this.#sheet.body, this.#switch, this.#content);
+    game.addEventListener('change', () => void this.#update());
+  }
+
+  /** Tonight's leaders, without a heading. It keeps itself current, and its size follows the font size. */
+  get element() {
+    if (!this.#board) {
+      this.#board = h('div', { class: 'standings board' });
+      void this.#update();
+    }
+    return this.#board;
+  }
+
+  open() {
+    this.#sheet.open();
+    // Chips may have been sent between accounts.
+    [this.#scene, this.#results] = [null, ''];
+    void this.#update();
+  }
+
+  /** @param {Period} period */
+  #choose(period) {
+    this.#period = period;
+    this.#draw();
+  }
+
+  async #update() {
+    if (!this.#sheet.isOpen && !this.#board) return;
+    this.#draw();
+    const scene = this.#game.node.company.latest(this.#game.id);
+    if (!scene || scene === this.#scene || this.#isFetching) return;
+    [this.#scene, this.#isFetching] = [scene, true];
+    try {
+      await this.#fetch(scene.table.id);
+      this.#sheet.error('');
+    } catch (error) {
+      this.#sheet.error(trouble(error));
+    }
+    this.#draw();
+    if (!this.#results) await new Promise((resolve) => setTimeout(resolve, RETRY_MS));
+    this.#isFetching = false;
+    await this.#update();
+  }
+
+  /** @param {number} id */
+  async #fetch(id) {
+    const { company } = this.#game.node;
+    if (this.#known?.id === id && resultsOf(await company.standings(id, false)) === this.#results) return;
+    const view = await company.standings(id, true);
+    await company.people(view?.overall.players.map(({ player }) => player.peer) ?? []);
+    this.#known = { id, view };
+    // A bet between the proofs of the table and of an account miscounts its chips, until the next change.
+    this.#results = stakesOf(await company.standings(id, false)) === stakesOf(view) ? resultsOf(view) : '';
+  }
+
+  #draw() {
+    const view = this.#known?.id === this.#game.id ? this.#known.view : this.#game.id === null ? null : undefined;
+    const people = view?.overall.players.map(({ player }) => this.#game.node.company.person(player.peer));
+    const missing = () => [h('p', { class: 'quiet' }, view === null ? text.noGame : words.loading)];
+    this.#switch.hidden = !view;
+    for (const button of this.#periods) button.setAttribute('aria-pressed', String(button.value === this.#period));
+    const shown = [view === null, view, people];
+    redraw(this.#content, [shown, this.#period], () => (view ? this.#table(view, this.#period, false) : missing()));
+    if (this.#board) redraw(this.#board, shown, () => (view ? this.#table(view, 'tonight', true) : missing()));
+  }
+
+  /** @param {GameView} view @param {Period} period @param {boolean} isBoard */
+  #table(view, period, isBoard) {
+    const players = ranking(view, period);
+    const { others_net: others, bank_net: bank, bank_chips: bankChips } = view[period];
+    if (!players.length) return [h('p', { class: 'quiet' }, text.nobody)];
+    const listed = isBoard ? players.slice(0, BOARD_ROWS) : players;
+    const rows = listed.map((row) => {
+      const person = this.#game.node.company.person(row.player.peer);
+      const isOwn = person.isYou && !isBoard;
+      // The host's account holds the network's supply, which is not for a shared screen.
+      const isPrivate = isBoard && row.player.peer === view.host.peer;
+      const held = isBoard && row.chips >= LONG ? compact.format(row.chips) : chips(row.chips);
+      return h('tr', { class: isOwn && 'own' },
+        h('td', { class: 'rank quiet' }, row.rank),
+        h('th', { scope: 'row' }, h('div', { class: 'who' }, avatar(person), h('span', {},
+          h('bdi', {}, isOwn ? say(text.you, { name: person.name }) : person.name),
+          !isBoard && row.bought_in > 0 && h('small', { class: 'quiet' }, say(text.boughtIn, { n: chips(row.bought_in) }))))),
+        h('td', { class: row.chips >= LONG && 'long' }, isPrivate ? '' : held), netCell(row.net));
+    });
+    const rest = (/** @type {string} */ name, /** @type {string} */ held, /** @type {number} */ net) =>
+      h('tr', {}, h('td'), h('th', { scope: 'row' }, name), h('td', {}, held), netCell(net));
+    const heads = [h('span', { class: 'heard' }, text.rank), text.player, text.chips, text.net];
+    return [
+      h('table', {},
+        h('caption', { class: 'heard' }, period === 'tonight' ? say(text.night, { n: view.night }) : text.overall),
+        h('thead', {}, h('tr', {}, ...heads.map((head) => h('th', { scope: 'col' }, isBoard ? h('span', { class: 'heard' }, head) : head)))),
+        h('tbody', {}, ...rows),
+        !isBoard && h('tfoot', {}, others !== 0 && rest(text.others, '', others), rest(text.bank, chips(bankChips), bank))),
+      listed.length < players.length && h('p', { class: 'quiet' }, say(text.more, { n: players.length - listed.length })),
+    ];
+  }
+}

@@ -1,0 +1,86 @@
+// @ts-check
+/**
+ * The dock: the chip tray, the betting tools and the main button. A button that cannot act keeps its
+ * place and the keyboard focus, and says why when it is pressed.
+ *
+ * @module
+ */
+
+import { listOf, placeOf } from '../felt/bets.js';
+import { chips, say } from '../text/format.js';
+import { words } from '../text/table.js';
+import { h, mark, put, tell } from '../ui/dom.js';
+import { icon } from '../ui/icons.js';
+import { CHIPS, chip } from '../ui/pieces.js';
+
+/** @typedef {'undo' | 'repeat' | 'press' | 'down' | 'more' | 'go'} Tool */
+
+const { controls } = words;
+
+/** The action of each state of the main button. In the others it is disabled. @type {Partial<Record<keyof typeof words.go, string>>} */
+const ACTIONS = { noTable: 'lobby', rebuy: 'rebuy', sit: 'sit', back: 'back', roll: 'roll', rollEarly: 'roll', ready: 'ready', clear: 'clear' };
+
+/** Fires `use` with a {@link Tool}, and `chip` with the value of the selected chip. */
+export class Controls extends EventTarget {
+  /** The action of the main button, or an empty string while it is disabled. */
+  action = '';
+  #label = h('b', {}, words.go.connecting[0]);
+  #note = h('small');
+  #count = h('b', { class: 'count', 'aria-hidden': 'true' });
+  #moreLabel = h('span', {}, controls.more);
+  #undo = this.#button('undo', 'bare tool', icon('undo'), controls.undo);
+  #repeat = this.#button('repeat', 'bare tool', icon('repeat'), controls.repeat);
+  #press = this.#button('press', 'bare tool', icon('press'), controls.press);
+  #down = this.#button('down', 'bare tool', icon('down'), controls.down);
+  #more = this.#button('more', 'bare tool', icon('more'), this.#moreLabel, this.#count);
+  #go = this.#button('go', 'primary', this.#label, ' ', this.#note);
+
+  /** @param {HTMLElement} element */
+  constructor(element) {
+    super();
+    const tray = h('div', { id: 'tray', role: 'radiogroup', 'aria-label': controls.tray }, ...CHIPS.map((value) => {
+      const onchange = () => this.dispatchEvent(new CustomEvent('chip', { detail: value }));
+      const input = h('input', { type: 'radio', name: 'chip', value, checked: value === 5, 'aria-label': say(controls.chip, { n: value }), onchange });
+      return h('label', {}, input, chip(value));
+    }));
+    put(element, tray, this.#undo, this.#repeat, this.#more, this.#press, this.#down, this.#go);
+  }
+
+  /** @param {Tool} id @param {string} kind @param {import('../ui/dom.js').Child[]} content */
+  #button(id, kind, ...content) {
+    const onclick = () => this.dispatchEvent(new CustomEvent('use', { detail: id }));
+    const onkeydown = (/** @type {KeyboardEvent} */ event) => event.repeat && event.key === 'Enter' && event.preventDefault();
+    return h('button', { id, type: 'button', class: kind, 'aria-disabled': 'true', onclick, onkeydown }, ...content);
+  }
+
+  /**
+   * @param {import('./wagers.js').Wagers} wagers
+   * @param {import('./status.js').Status} status
+   * @param {{isTakingDown: boolean, isMoreOpen: boolean}} mode
+   */
+  show(wagers, status, { isTakingDown, isMoreOpen }) {
+    const { game, removable } = wagers;
+    describe(this.#undo, controls.undo, wagers.undoable);
+    describe(this.#repeat, controls.repeat, wagers.repeatable);
+    describe(this.#press, controls.press, wagers.pressable);
+    mark(this.#down, { 'aria-disabled': String(!removable.length), 'aria-pressed': String(isTakingDown) });
+    mark(this.#more, { 'aria-disabled': String(!game.seat), 'aria-expanded': String(isMoreOpen) });
+    tell(this.#moreLabel, isMoreOpen ? controls.back : controls.more);
+    const elsewhere = (game.seat?.bets ?? []).filter(({ bet }) => placeOf(bet) && !bet.startsWith('odds:'));
+    tell(this.#count, elsewhere.length && !isMoreOpen ? String(elsewhere.length) : '');
+
+    const state = isTakingDown ? 'clear' : status.button;
+    const values = isTakingDown ? { n: chips(removable.reduce((sum, { amount }) => sum + amount, 0)) } : (status.values ?? {});
+    const [label = '', note = ''] = words.go[state];
+    this.action = ACTIONS[state] ?? '';
+    tell(this.#label, label);
+    tell(this.#note, say(note, values));
+    mark(this.#go, { 'data-action': this.action || null, 'aria-disabled': String(!this.action) });
+  }
+}
+
+/** @param {HTMLElement} button @param {string} action @param {import('../felt/bets.js').Stake[]} stakes */
+function describe(button, action, stakes) {
+  const label = stakes.length ? say(controls.what, { action, bets: listOf(stakes) }) : null;
+  mark(button, { 'aria-disabled': String(!label), 'aria-label': label, title: label });
+}

@@ -1,0 +1,306 @@
+// @ts-check
+/**
+ * The page's view of one table: the latest scene from its node, and the operations that are not final
+ * yet. It reads when the node reports a change, never on a timer, and it draws nothing.
+ *
+ * @module
+ */
+
+import { listOf } from '../felt/bets.js';
+import { hasCode } from '../node/server.js';
+import { messageOf, say, sentence } from '../text/format.js';
+import { words } from '../text/table.js';
+import { execute } from '../ui/forms.js';
+
+/** @typedef {import('../node/node.js').PageNode} PageNode */
+/** @typedef {import('../../types.js').Operation} Operation */
+/** @typedef {import('../../types.js').Played} Played */
+/** @typedef {import('../../types.js').PlayerView} PlayerView */
+/** @typedef {import('../../types.js').Scene} Scene */
+/** @typedef {{round: number, dice: [number, number]}} Throw */
+
+/** A shorter loss of the connection is not shown. */
+const OFFLINE_MS = 1500;
+/** The most rolls that are replayed when one scene is several rolls ahead of the last. */
+const MAX_REPLAYED = 4;
+/** How long a closed table's last roll is shown. */
+const LAST_ROLL_MS = 5000;
+
+/** Rewrites a refusal of the node as a sentence for players. @param {string} why */
+export function plain(why) {
+  for (const [pattern, wording] of words.refusals) {
+    const match = pattern.exec(why);
+    if (match) return wording.replaceAll('$1', match[1] ?? '');
+  }
+  return sentence(why);
+}
+
+/** The bets that came down between two views without being decided. @param {PlayerView} before @param {PlayerView} now */
+function undecided(before, now) {
+  const roll = now.round === before.round ? null : now.last_roll;
+  // A roll that the page has not seen may have decided them.
+  if (now.round !== before.round && roll?.round !== before.round) return [];
+  const decided = (roll?.bets ?? []).filter(({ stays }) => !stays);
+  const known = new Set([...[...now.bets, ...decided].map(({ bet }) => bet), ...(roll?.moved ?? []).map(({ from }) => from)]);
+  return before.bets.filter(({ bet }) => !known.has(bet));
+}
+
+/** A deadline in block time, on the page's clock. */
+class Countdown {
+  /** @type {number | null} */
+  #deadline = null;
+  #endsAt = 0;
+
+  /**
+   * A scene may come from an old block, so the earliest estimate of a deadline is the best.
+   *
+   * @param {number | null} deadline
+   * @param {number | null} leftMs
+   */
+  set(deadline, leftMs) {
+    const endsAt = performance.now() + (leftMs ?? 0);
+    this.#endsAt = deadline === this.#deadline ? Math.min(this.#endsAt, endsAt) : endsAt;
+    this.#deadline = leftMs === null ? null : deadline;
+  }
+
+  get seconds() {
+    return Math.max(0, Math.ceil((this.#endsAt - performance.now()) / 1000));
+  }
+}
+
+/**
+ * Events:
+ * * `change`: something may look different.
+ * * `dice`: a {@link Throw}, once for each new roll, as soon as its dice are known.
+ * * `roll`: the player's `RollResult` of a new roll. `scene.roll` has everybody's.
+ * * `found`: the same for a roll from before the page came to the table.
+ * * `closed`: the table no longer exists.
+ * * `tell`: `{words, isBad}`, a message to show for a moment.
+ */
+export class Game extends EventTarget {
+  /** @type {Scene | null} */
+  scene = null;
+  /** The player's chips that are on no table. @type {number | null} */
+  balance = null;
+  /** The payouts of the bets that have been open so far. @type {Map<string, string>} */
+  pays = new Map();
+  /** The end of the betting window. */
+  betting = new Countdown();
+  /** The time at which the house throws for the shooter. */
+  house = new Countdown();
+
+  /** @type {number | null} */
+  #id = null;
+  /** The types of the operations that are not final. @type {string[]} */
+  #doing = [];
+  /** @type {((done: void) => void)[]} */
+  #readers = [];
+  #isReading = false;
+  #onlineAt = performance.now();
+  /** The round of the first scene of this visit. */
+  #firstRound = 0;
+  #thrownRound = 0;
+  #settledRound = 0;
+  /** @type {Promise<boolean> | null} */
+  #sitting = null;
+
+  /** @param {PageNode} node */
+  constructor(node) {
+    super();
+    this.node = node;
+    node.addEventListener('change', () => void this.refresh());
+  }
+
+  /** The table's id, or `null` in the lobby. */
+  get id() {
+    return this.#id;
+  }
+
+  get seat() {
+    return this.scene?.seat ?? null;
+  }
+
+  get table() {
+    return this.scene?.table ?? null;
+  }
+
+  /** @returns {import('../felt/bets.js').Rules} */
+  get rules() {
+    return /** @type {import('../felt/bets.js').Rules} */ (this.table?.rules ?? {});
+  }
+
+  /** The types of the operations that are not final. */
+  get doing() {
+    return new Set(this.#doing);
+  }
+
+  get isShooter() {
+    return Boolean(this.seat && this.seat.shooter === this.seat.player);
+  }
+
+  /** Whether bets are closed for a roll. */
+  get isRolling() {
+    return Boolean(this.seat && (this.seat.rolling || this.#thrownRound >= this.seat.round));
+  }
+
+  /** Whether the connection has been missing for longer than a moment. */
+  get isOffline() {
+    if (this.node.condition.online) this.#onlineAt = performance.now();
+    return performance.now() - this.#onlineAt > OFFLINE_MS;
+  }
+
+  /** Goes to a table, or with `null` to the lobby. @param {number | null} id */
+  async visit(id) {
+    if (id === this.#id && this.scene) return;
+    this.#id = id;
+    this.scene = null;
+    this.pays.clear();
+    this.node.follow(id);
+    await this.refresh();
+  }
+
+  /** Reads the scene again. Resolves after a reading that began after this call. @returns {Promise<void>} */
+  refresh() {
+    const read = new Promise((/** @type {(done: void) => void} */ resolve) => this.#readers.push(resolve));
+    if (!this.#isReading) void this.#readOn();
+    return read;
+  }
+
+  /** Changes that arrive during a reading share the next one. */
+  async #readOn() {
+    this.#isReading = true;
+    while (this.#readers.length) {
+      const readers = this.#readers.splice(0);
+      await this.#read().catch((error) => this.#unreadable(error));
+      this.changed();
+      for (const resolve of readers) resolve();
+    }
+    this.#isReading = false;
+  }
+
+  async #read() {
+    const id = this.#id;
+    if (id === null) {
+      this.balance = (await this.node.account(this.node.key.peer)).balance;
+      return;
+    }
+    const scene = await this.node.scene(id);
+    if (id !== this.#id) return;
+    const { seat, table, roll } = scene;
+    if (this.seat) this.#tellChanges(this.seat, seat);
+    else [this.#firstRound, this.#thrownRound, this.#settledRound] = [seat.round, seat.round - 1, 0];
+    [this.scene, this.balance] = [scene, seat.balance];
+    for (const { bet, pays } of seat.choices) this.pays.set(bet, pays);
+    this.betting.set(table.window_ends_ms, seat.betting_left_ms);
+    this.house.set(table.deadline_ms, seat.house_throws_in_ms);
+    table.history.slice(-MAX_REPLAYED).forEach((dice, index, all) => this.#thrown({ round: seat.round - all.length + index, dice }));
+    if (!roll || roll.round <= this.#settledRound) return;
+    this.#settledRound = roll.round;
+    this.dispatchEvent(new CustomEvent(roll.round < this.#firstRound ? 'found' : 'roll', { detail: roll.own }));
+  }
+
+  /** Other errors pass: the node fires `change` when it can answer again. @param {unknown} error */
+  async #unreadable(error) {
+    const id = this.#id;
+    if (!hasCode(error, 'not_found') || id === null) return;
+    // Without the receipt, the table just closes.
+    await this.#showLastRoll(id).catch(() => {});
+    if (id !== this.#id) return;
+    void this.visit(null);
+    this.dispatchEvent(new Event('closed'));
+    this.tell(words.did.closed, true);
+  }
+
+  /** Shows the roll that closed the table, of which only the receipt is left. @param {number} id */
+  async #showLastRoll(id) {
+    const { scene, node } = this;
+    if (!scene) return;
+    const [roll, { balance }] = await Promise.all([node.company.roll(id, scene.seat.round), node.account(node.key.peer)]);
+    if (id !== this.#id) return;
+    const seat = { ...scene.seat, round: roll.round + 1, rolling: false, balance, on_table: 0, bets: [], choices: [], last_roll: roll.own };
+    [this.scene, this.balance] = [{ ...scene, seat, roll, players: scene.players.map((player) => ({ ...player, bets: [] })) }, balance];
+    this.#thrown({ round: roll.round, dice: roll.dice });
+    this.dispatchEvent(new CustomEvent('roll', { detail: roll.own }));
+    this.changed();
+    await new Promise((resolve) => setTimeout(resolve, LAST_ROLL_MS));
+  }
+
+  /** Announces the steps that a hosted table took for this player. @param {PlayerView} before @param {PlayerView} now */
+  #tellChanges(before, now) {
+    const { hosting, player } = now;
+    if (!hosting || this.doing.has('stand') || this.doing.has('take_down')) return;
+    const isRemoved = hosting.removed.includes(player);
+    const isAbsent = before.away && !now.seated && !hosting.closing && !isRemoved;
+    const returned = undecided(before, now).filter((up) => isAbsent || isRemoved || hosting.closing || !up.working);
+    const sentences = [
+      now.away && !before.away && words.status.away,
+      isAbsent && words.did.unseated,
+      isRemoved && !before.hosting?.removed.includes(player) && words.status.removed,
+      hosting.muted.includes(player) && !before.hosting?.muted.includes(player) && words.did.muted,
+      returned.length && say(words.did.returned, { bets: listOf(returned) }),
+    ].filter(Boolean);
+    if (sentences.length) this.tell(sentences.join(' '), true);
+  }
+
+  /** @param {Throw} detail */
+  #thrown(detail) {
+    if (detail.round <= this.#thrownRound) return;
+    this.#thrownRound = detail.round;
+    this.dispatchEvent(new CustomEvent('dice', { detail }));
+  }
+
+  /** Fires `change`. */
+  changed() {
+    this.dispatchEvent(new Event('change'));
+  }
+
+  /** Shows a message for a moment. @param {string} words @param {boolean} [isBad] */
+  tell(words, isBad = false) {
+    this.dispatchEvent(new CustomEvent('tell', { detail: { words, isBad } }));
+  }
+
+  /** Confirms what the felt already shows. Such a message does not cover the guide. @param {string} words */
+  confirm(words) {
+    this.dispatchEvent(new CustomEvent('tell', { detail: { words, isBad: false, isMinor: true } }));
+  }
+
+  /**
+   * Sends an operation and waits until it is final. Tells the player if it fails.
+   *
+   * @param {Operation} operation
+   * @param {string} [done] A message for when it is final; `{n}` is the id of a new table.
+   * @returns {Promise<Played | null>} `null` if it failed.
+   */
+  async act(operation, done = '') {
+    this.#doing.push(operation.type);
+    this.changed();
+    try {
+      const played = await execute(this.node, operation);
+      await this.refresh();
+      if (done) this.tell(say(done, { n: played.table ?? '' }));
+      return played;
+    } catch (error) {
+      this.tell(plain(messageOf(error)), true);
+      return null;
+    } finally {
+      this.#doing.splice(this.#doing.indexOf(operation.type), 1);
+      this.changed();
+    }
+  }
+
+  /** Gives the dice to the next player. */
+  async passDice() {
+    if (this.seat) await this.act({ type: 'pass_dice', table: this.seat.table, round: this.seat.round }, words.did.passed);
+  }
+
+  /** Takes a seat, or returns from being away. Concurrent calls share one operation. @returns {Promise<boolean>} */
+  async sit() {
+    const { seat } = this;
+    if (!seat || (seat.seated && !seat.away)) return Boolean(seat);
+    this.#sitting ??= this.act({ type: 'sit', table: seat.table }).then((played) => {
+      this.#sitting = null;
+      return played !== null;
+    });
+    return this.#sitting;
+  }
+}

@@ -1,0 +1,72 @@
+// @ts-check
+/**
+ * Guides a newcomer through one pass line hand. Each sentence follows from the state of the table, so the
+ * guide survives reloads and players who do something else.
+ *
+ * @module
+ */
+
+import { say } from '../text/format.js';
+import { words } from '../text/table.js';
+import { isSet, remember } from '../ui/preferences.js';
+
+/** @typedef {{sentence: string, bet?: string, isLast?: boolean}} Step `bet` is the spot to point at. */
+
+const { guide } = words;
+
+export class Guide {
+  #isOn = !isSet('guided');
+  /** Results up to this round are from before a restart. */
+  #startRound = 0;
+  /** The round that ended the hand. @type {number | null} */
+  #lastRound = null;
+
+  /** @param {import('./wagers.js').Wagers} wagers */
+  constructor(wagers) {
+    this.wagers = wagers;
+    wagers.addEventListener('placed', () => this.#lastRound !== null && this.stop());
+  }
+
+  start() {
+    [this.#isOn, this.#lastRound, this.#startRound] = [true, null, this.wagers.game.scene?.roll?.round ?? 0];
+    remember('guided', false);
+  }
+
+  stop() {
+    [this.#isOn, this.#lastRound] = [false, null];
+    remember('guided', true);
+  }
+
+  /** Advances to the scene, and returns the current step. @returns {Step | null} */
+  step() {
+    const { wagers } = this;
+    const { scene, rules } = wagers.game;
+    if (!this.#isOn || !scene) return null;
+    const { seat, roll, players } = scene;
+    const isFresh = roll && roll.round === seat.round - 1 && roll.round > this.#startRound;
+    const decided = isFresh && roll.own.bets.some(({ bet }) => bet === 'pass') ? roll.own.call : null;
+    const you = players.find(({ isYou }) => isYou);
+    const [button = ''] = words.go[you?.shooter ? 'roll' : 'ready'];
+    const values = { point: seat.point ?? '', total: roll ? roll.dice[0] + roll.dice[1] : '', button };
+    const step = (/** @type {string} */ sentence, /** @type {string} */ bet = '') => ({ sentence: say(sentence, values), bet });
+
+    if (this.#lastRound !== null && this.#lastRound !== roll?.round) {
+      this.stop();
+      return null;
+    }
+    if (roll && (decided === 'point_made' || decided === 'seven_out')) {
+      if (this.#lastRound === null) remember('guided', true);
+      this.#lastRound = roll.round;
+      return { ...step(decided === 'point_made' ? guide.made : guide.sevenOut), isLast: true };
+    }
+    if (!wagers.stake('pass')) {
+      if (seat.point) return step(guide.wait);
+      return step(decided === 'natural' ? guide.natural : decided === 'craps' ? guide.craps : guide.bet, 'pass');
+    }
+    const isWaiting = you?.ready && !you.shooter;
+    if (!seat.point) return step(isWaiting ? guide.waiting : rules.crapless ? guide.comeOutCrapless : guide.comeOut);
+    if (wagers.stake('odds:pass')) return step(guide.hasOdds);
+    if (isFresh && roll.own.call === 'point_stays' && wagers.fit('odds:pass', 1)) return step(guide.odds, 'odds:pass');
+    return step(isWaiting ? guide.pointWaiting : guide.point);
+  }
+}

@@ -1,0 +1,57 @@
+// @ts-check
+/**
+ * The header's title and buttons.
+ *
+ * @module
+ */
+
+import { say } from '../text/format.js';
+import { words } from '../text/table.js';
+import { colourOf } from '../ui/avatar.js';
+import { byId, h, mark, put, redraw, tell } from '../ui/dom.js';
+import { icon } from '../ui/icons.js';
+
+const { header } = words;
+
+/** Draws the buttons that need no data. @param {import('../ui/sound.js').Sound} sound */
+export function emptyHeader(sound) {
+  put(byId('menu'), icon('menu'));
+  put(byId('standings'), icon('trophy'));
+  put(byId('chat'), icon('chat'));
+  put(byId('leave-tv'), icon('close'));
+  const mute = byId('mute');
+  const showMute = () => {
+    put(mute, icon(sound.isMuted ? 'muted' : 'sound'));
+    mark(mute, { 'aria-pressed': String(sound.isMuted) });
+  };
+  mute.addEventListener('click', () => {
+    sound.toggle();
+    showMute();
+  });
+  showMute();
+}
+
+/** Keeps the header current. @param {import('./game.js').Game} game @param {import('../social/chat.js').Chat} chat */
+export function connectHeader(game, chat) {
+  const showTable = () => {
+    const { name, deceived } = game.node.condition;
+    tell(byId('where'), game.table?.name ?? name);
+    const title = game.table ? `${game.table.name} · BitCraps` : 'BitCraps';
+    if (document.title !== title) document.title = title;
+    const verified = byId('verified');
+    const label = deceived ? header.unverified : header.verified;
+    redraw(verified, label, () => [icon(deceived ? 'warning' : 'shield'), h('span', {}, label)]);
+    mark(verified, { hidden: !game.scene, 'data-bad': deceived, 'aria-label': deceived ? label : header.verifiedLabel });
+  };
+  const showChat = () => {
+    const { latest } = chat;
+    const unread = chat.unread > 9 ? '9+' : chat.unread || '';
+    redraw(byId('chat'), unread, () => [icon('chat'), h('b', { class: 'count', 'aria-hidden': 'true' }, unread)]);
+    mark(byId('chat'), { 'aria-label': unread ? say(header.unread, { n: unread }) : header.chat });
+    redraw(byId('said'), latest, () => (latest ? [h('bdi', { class: `coloured ${colourOf(latest)}` }, latest.name), ' ', h('bdi', {}, latest.text)] : []));
+  };
+  game.addEventListener('change', showTable);
+  chat.addEventListener('change', showChat);
+  byId('said').addEventListener('click', () => chat.open());
+  showTable();
+}

@@ -1,0 +1,105 @@
+// @ts-check
+/**
+ * Decides what the table is waiting for, as one sentence and as the state of the main button.
+ *
+ * @module
+ */
+
+import { say } from '../text/format.js';
+import { listOf, words as companyWords } from '../text/social.js';
+import { words } from '../text/table.js';
+import { plain } from './game.js';
+
+/** @typedef {import('./game.js').Game} Game */
+/** @typedef {import('../../types.js').Scene} Scene */
+
+/**
+ * @typedef {object} Status
+ * @property {string} sentence
+ * @property {keyof typeof words.go} button
+ * @property {Record<string, string | number>} [values] For the button's note.
+ * @property {boolean} [isUrgent] Whether the sentence takes precedence over the guide.
+ */
+
+const { status } = words;
+
+/** @param {{name: string}[]} people */
+const names = (people) => listOf(people, 'conjunction', 3);
+
+/** A problem with the connection or the network, or an empty string. @param {Game} game */
+export function warningOf(game) {
+  if (game.node.condition.deceived) return status.deceived;
+  if (game.isOffline) return status.offline;
+  if (game.scene?.stuck && !game.scene.stall) return status.stuck;
+  return game.scene?.stall ? `${game.scene.stall.text} ${companyWords.stall.ifLost}` : '';
+}
+
+/**
+ * @param {Game} game
+ * @param {{isOffered: boolean, isPending: boolean}} rebuy
+ * @returns {Status}
+ */
+export function statusOf(game, rebuy) {
+  const { scene } = game;
+  if (game.id === null) return { sentence: status.noTable, button: 'noTable', isUrgent: true };
+  if (!scene) return { sentence: game.isOffline ? status.slow : status.connecting, button: 'connecting', isUrgent: true };
+  const exception = exceptionOf(game, scene, rebuy);
+  const usual = exception ? { ...exception, isUrgent: true } : turnOf(game, scene);
+  return scene.seat.hosting?.last_hand ? { ...usual, sentence: `${status.lastHand} ${usual.sentence}`, isUrgent: true } : usual;
+}
+
+/** The sentence for a shared screen, which has no "you". @param {Game} game */
+export function publicStatusOf(game) {
+  const { scene } = game;
+  if (!scene) return status.connecting;
+  const { hosting } = scene.seat;
+  const shooter = scene.players.find((player) => player.shooter);
+  const late = game.betting.seconds ? scene.players.filter(({ awaited }) => awaited) : [];
+  if (hosting?.closing) return status.closing;
+  if (hosting?.paused) return status.paused;
+  if (game.isRolling) return status.rolling;
+  if (!shooter) return words.rail.empty;
+  const sentence = late.length ? say(status.waitingFor, { who: names(late) })
+    : say(scene.table.bets.length ? status.shooter : status.firstBet, { who: shooter.name });
+  return hosting?.last_hand ? `${status.lastHand} ${sentence}` : sentence;
+}
+
+/** The states in which the player cannot simply play. @param {Game} game @param {Scene} scene @param {{isOffered: boolean, isPending: boolean}} rebuy @returns {Status | null} */
+function exceptionOf(game, { seat }, rebuy) {
+  const { hosting } = seat;
+  if (game.isOffline) return { sentence: game.node.condition.deceived ? status.unverified : status.offline, button: 'offline' };
+  if (hosting?.removed.includes(seat.player)) return { sentence: status.removed, button: 'removed' };
+  if (hosting?.closing && !seat.seated) return { sentence: status.closing, button: 'closing' };
+  if (hosting?.paused) return { sentence: status.paused, button: 'paused' };
+  const canAffordNothing = !seat.balance || (seat.choices.length > 0 && seat.choices.every(({ minimum_price: price }) => price > seat.balance));
+  if (canAffordNothing && !seat.on_table) {
+    if (rebuy.isPending) return { sentence: status.rebuyPending, button: 'rebuyPending' };
+    if (rebuy.isOffered) return { sentence: status.broke, button: 'rebuy' };
+    if (!seat.seated) return { sentence: status.noChips, button: 'watching' };
+  }
+  if (seat.away) return { sentence: status.away, button: 'back' };
+  return hosting?.closing ? { ...turnOf(game, /** @type {Scene} */ (game.scene)), sentence: status.closing } : null;
+}
+
+/** @param {Game} game @param {Scene} scene @returns {Status} */
+function turnOf(game, { seat, table, players }) {
+  if (game.isRolling) return { sentence: status.rolling, button: 'rolling' };
+  const shooter = players.find((player) => player.shooter);
+  if (!seat.seated) return { sentence: shooter ? status.sit : status.noShooter, button: 'sit' };
+  const late = game.betting.seconds ? players.filter(({ awaited, isYou }) => awaited && !isYou) : [];
+  if (shooter?.isYou) {
+    const [who, values] = [names(late), { n: late.length }];
+    if (game.doing.has('roll')) {
+      return late.length ? { sentence: say(status.rollWaits, { who }), button: 'rollSent', values } : { sentence: status.rolling, button: 'rolling' };
+    }
+    if (seat.cannot_roll) return { sentence: seat.point || seat.bets.length ? plain(seat.cannot_roll) : status.youBet, button: seat.point ? 'needsBet' : 'needsLine' };
+    return late.length ? { sentence: say(status.youRollSoon, { who }), button: 'rollEarly', values } : { sentence: status.youRoll, button: 'roll' };
+  }
+  const values = { who: shooter?.name ?? words.rail.nobody };
+  if (game.doing.has('ready') || players.some(({ isYou, ready }) => isYou && ready)) {
+    return { sentence: late.length ? say(status.waitingFor, { who: names(late) }) : say(status.shooter, values), button: 'isReady', values };
+  }
+  // Under rules 1 and 2, only players with a bet are waited for.
+  const button = seat.hosting || seat.on_table ? 'ready' : 'readyFirst';
+  return { sentence: say(table.bets.length ? status.yourMove : status.firstBet, values), button, values };
+}

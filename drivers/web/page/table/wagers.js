@@ -1,0 +1,230 @@
+// @ts-check
+/**
+ * The player's betting: the selected chip, bets that are not final yet, and Undo, Repeat, Press and
+ * Take down. Amounts are fitted to the table's units and limits before they are sent.
+ *
+ * @module
+ */
+
+import { isContract, listOf, nameOf, numbersOf, placeOf } from '../felt/bets.js';
+import { chips, say } from '../text/format.js';
+import { words } from '../text/table.js';
+import { plain } from './game.js';
+
+/** @typedef {import('../felt/bets.js').Stake} Stake */
+/** @typedef {import('../../types.js').RollResult} RollResult */
+
+/** Fires `placed` when chips are put on the felt. Other changes fire `change` on the game. */
+export class Wagers extends EventTarget {
+  /** The selected chip. */
+  chip = 5;
+  /** Bets on their way; `target` is the stake once they are final. @type {{bet: string, target: number}[]} */
+  #sent = [];
+  /** This round's moves, oldest first. @type {{stakes: Stake[], done: Promise<boolean[]>}[]} */
+  #moves = [];
+  /** The bets that the latest deciding roll took off the table. @type {Stake[]} */
+  #gone = [];
+  /** The bets that Press doubles. @type {string[]} */
+  #latest = [];
+  /** @type {number | null} */
+  #table = null;
+  #round = 0;
+
+  /** @param {import('./game.js').Game} game */
+  constructor(game) {
+    super();
+    this.game = game;
+    game.addEventListener('change', () => this.#follow());
+    for (const name of ['roll', 'found']) game.addEventListener(name, (event) => this.#rolled(/** @type {CustomEvent} */ (event).detail));
+  }
+
+  #follow() {
+    const { id, seat } = this.game;
+    if (id !== this.#table) [this.#sent, this.#moves, this.#gone, this.#latest] = [[], [], [], []];
+    if (seat && seat.round !== this.#round) this.#moves = [];
+    [this.#table, this.#round] = [id, seat?.round ?? 0];
+  }
+
+  /** @param {RollResult} roll */
+  #rolled({ bets }) {
+    this.#follow();
+    /** @type {Map<string, number>} */
+    const gone = new Map();
+    for (const { bet, stake, stays } of bets) {
+      // A come bet that had travelled starts in the come box again.
+      const start = bet.replace(/^(come|dont_come):\d+$/, '$1');
+      if (!stays) gone.set(start, Math.max(gone.get(start) ?? 0, stake));
+    }
+    if (gone.size) this.#gone = [...gone].map(([bet, amount]) => ({ bet, amount }));
+    const winners = bets.filter(({ result, stays }) => result === 'win' && stays);
+    if (winners.length) this.#latest = winners.map(({ bet }) => bet);
+  }
+
+  /** The final stake of a bet. @param {string} bet */
+  up(bet) {
+    return this.game.seat?.bets.find((up) => up.bet === bet)?.amount ?? 0;
+  }
+
+  /** The chips of a bet that are on their way. @param {string} bet */
+  sent(bet) {
+    return Math.max(0, (this.#sent.findLast((sent) => sent.bet === bet)?.target ?? 0) - this.up(bet));
+  }
+
+  /** The stake including the chips that are on their way. @param {string} bet */
+  stake(bet) {
+    return this.up(bet) + this.sent(bet);
+  }
+
+  /** @param {string} bet */
+  choice(bet) {
+    return this.game.isRolling ? undefined : this.game.seat?.choices.find((choice) => choice.bet === bet);
+  }
+
+  /** Rounds an amount up to the bet's unit and into its limits. Returns 0 if nothing fits. @param {string} bet @param {number} value */
+  fit(bet, value) {
+    const choice = this.choice(bet);
+    if (!choice || choice.minimum_price > (this.game.balance ?? 0)) return 0;
+    const { unit, minimum, maximum } = choice;
+    const sent = this.sent(bet);
+    return Math.max(0, Math.min(Math.max(Math.ceil(value / unit) * unit, sent ? unit : minimum), maximum - sent));
+  }
+
+  /** The reason why nothing can be bet on a spot. @param {string} bet */
+  obstacle(bet) {
+    const { seat, isRolling } = this.game;
+    if (!seat) return words.status.connecting;
+    if (isRolling) return words.did.rolling;
+    const closed = seat.closed.find(({ bets }) => bets.includes(bet));
+    if (closed) return plain(closed.why);
+    if (!seat.balance && !seat.seated) return words.status.noChips;
+    const price = this.choice(bet)?.minimum_price ?? 0;
+    const values = { bet: nameOf(bet), n: chips(price), balance: chips(seat.balance) };
+    return say(price > seat.balance ? words.did.tooFew : words.did.atLimit, values);
+  }
+
+  /** Places the selected chip, or says why that is not possible. @param {string} bet */
+  place(bet) {
+    const amount = this.fit(bet, this.chip);
+    if (!amount) return this.game.tell(this.obstacle(bet), true);
+    const unit = this.choice(bet)?.unit ?? 1;
+    const sentence = amount > this.chip && this.chip % unit ? words.did.rounded : words.did.bet;
+    this.game.confirm(say(sentence, { n: chips(amount), bet: nameOf(bet), unit }));
+    void this.make([{ bet, amount }]);
+  }
+
+  /** Bets exact amounts as one move, and sits down first if necessary. @param {Stake[]} stakes @returns {Promise<boolean>} */
+  async make(stakes) {
+    const move = { stakes, done: Promise.all(stakes.map((stake) => this.#send(stake))) };
+    this.#moves.push(move);
+    this.#latest = stakes.map(({ bet }) => bet);
+    this.dispatchEvent(new Event('placed'));
+    this.game.changed();
+    const done = await move.done;
+    if (!done.includes(true)) this.#moves = this.#moves.filter((other) => other !== move);
+    this.game.changed();
+    return !done.includes(false);
+  }
+
+  /** @param {Stake} stake */
+  async #send({ bet, amount }) {
+    const { game } = this;
+    if (!game.seat) return false;
+    // The bet is for the roll that the player saw coming, even if sitting down takes longer.
+    const { table, round, seated } = game.seat;
+    const sent = { bet, target: this.stake(bet) + amount };
+    this.#sent.push(sent);
+    const isFinal = (seated || (await game.sit())) && (await game.act({ type: 'bet', table, round, bet, amount })) !== null;
+    this.#sent = this.#sent.filter((other) => other !== sent);
+    return isFinal;
+  }
+
+  /** Fits stakes to the table, and drops those that the player cannot make or afford. @param {Stake[]} stakes */
+  #possible(stakes) {
+    let left = this.game.balance ?? 0;
+    return stakes.map(({ bet, amount }) => ({ bet, amount: this.fit(bet, amount) })).filter(({ amount }) => {
+      if (!amount || amount > left) return false;
+      left -= amount;
+      return true;
+    });
+  }
+
+  /** Bets several stakes and lists them for the player. @param {Stake[]} stakes */
+  makeAll(stakes) {
+    if (!stakes.length) return this.game.tell(words.did.noNumbers, true);
+    this.game.confirm(say(words.did.bets, { bets: listOf(stakes) }));
+    void this.make(stakes);
+  }
+
+  /** The stakes of Repeat. */
+  get repeatable() {
+    return this.#possible(this.#gone.filter(({ bet }) => !this.stake(bet)));
+  }
+
+  /** The stakes of Press. */
+  get pressable() {
+    return this.#possible(this.#latest.map((bet) => ({ bet, amount: this.stake(bet) })).filter(({ amount }) => amount));
+  }
+
+  /** The selected chip on each number that is neither the point nor placed yet. @param {number[]} [numbers] */
+  across(numbers = numbersOf(this.game.rules)) {
+    const bets = numbers.filter((number) => number !== this.game.seat?.point).map((number) => `place:${number}`);
+    return this.#possible(bets.filter((bet) => !this.stake(bet)).map((bet) => ({ bet, amount: this.chip })));
+  }
+
+  /** The stakes of Undo. */
+  get undoable() {
+    return (!this.game.isRolling && this.#moves.at(-1)?.stakes) || [];
+  }
+
+  /** Takes the latest move back, once it is final. */
+  async undo() {
+    const move = this.#moves.pop();
+    if (!move) return;
+    const round = this.game.seat?.round;
+    this.game.changed();
+    const done = await move.done;
+    // After a roll, the chips on that spot may belong to another bet.
+    if (this.game.seat?.round !== round) return this.game.tell(words.controls.noUndo, true);
+    await this.#takeDown(move.stakes.filter((_, index) => done[index]));
+  }
+
+  /** The bets that can come down, odds first. Side bets are left out: most stay once a roll has counted. */
+  get removable() {
+    const { seat, rules, isRolling } = this.game;
+    if (!seat || isRolling) return [];
+    const free = seat.bets.filter(({ bet }) => !isContract(bet, seat.point, rules) && (placeOf(bet)?.[0] !== 'hand' || this.#isNew(bet)));
+    return free.sort((a, b) => Number(b.bet.startsWith('odds:')) - Number(a.bet.startsWith('odds:')));
+  }
+
+  /** @param {string} bet */
+  #isNew(bet) {
+    return this.#moves.some(({ stakes }) => stakes.some((stake) => stake.bet === bet));
+  }
+
+  /** Takes whole bets down, or says why that is not possible. @param {string[]} bets */
+  async down(...bets) {
+    const { seat, rules } = this.game;
+    const bet = bets[0] ?? '';
+    if (!this.up(bet)) return this.game.tell(say(words.did.notUp, { bet: nameOf(bet) }), true);
+    if (isContract(bet, seat?.point ?? null, rules)) return this.game.tell(say(words.did.contract, { bet: nameOf(bet) }), true);
+    this.#moves = this.#moves.filter(({ stakes }) => !stakes.some((stake) => bets.includes(stake.bet)));
+    await this.#takeDown(bets.map((bet) => ({ bet, amount: this.up(bet) })));
+  }
+
+  /** @param {Stake[]} stakes */
+  async #takeDown(stakes) {
+    const { game } = this;
+    if (!game.seat || !stakes.length) return;
+    const { table, round } = game.seat;
+    const played = await Promise.all(stakes.map(({ bet, amount }) =>
+      game.act({ type: 'take_down', table, round, bet, ...(amount < this.up(bet) && { amount }) })));
+    if (!played.includes(null)) game.confirm(say(words.did.down, { bets: listOf(stakes) }));
+  }
+
+  /** Turns a bet on or off. @param {string} bet @param {boolean} on */
+  async turn(bet, on) {
+    if (!this.game.seat) return;
+    const { table, round } = this.game.seat;
+    await this.game.act({ type: 'set_working', table, round, bet, on }, say(on ? words.did.on : words.did.off, { bet: nameOf(bet) }));
+  }
+}

@@ -1,0 +1,161 @@
+// @ts-check
+/**
+ * The English text of chat, standings, rolls, the proof, the lobby and a stalled network.
+ *
+ * @module
+ */
+
+import { chips, sentence } from './format.js';
+
+/**
+ * Returns `anna, bert and chloe`, or `anna, bert and 4 others` if there are more than `limit`.
+ *
+ * @param {{name: string}[]} people
+ * @param {'conjunction' | 'disjunction'} [type]
+ */
+export function listOf(people, type = 'conjunction', limit = 6) {
+  const names = people.map(({ name }) => name);
+  if (names.length > limit) names.splice(limit - 1, Infinity, `${names.length - limit + 1} others`);
+  return new Intl.ListFormat('en-GB', { type }).format(names);
+}
+
+/** Returns `1 roll` or `2 rolls`. @param {number} count @param {string} noun */
+export const counted = (count, noun) => `${chips(count)} ${noun}${count === 1 ? '' : 's'}`;
+
+/** Returns a sentence for a failed request. @param {unknown} error */
+export function trouble(error) {
+  const { code } = /** @type {{code?: string}} */ (error);
+  return code === 'busy' ? 'No answer from the table. Try again in a moment.' : sentence(error);
+}
+
+export const words = {
+  you: 'You',
+  loading: 'Loading…',
+
+  stall: {
+    one: "Waiting for {names}'s computer…",
+    all: 'Waiting for the computers of {names}…',
+    some: 'Waiting for at least {n} of {names} to reconnect…',
+    unknown: 'Waiting for the computers that run the game…',
+    ifLost: 'If they are gone for good, the host can move everyone’s chips to a new game.',
+  },
+
+  chat: {
+    title: 'Chat',
+    log: 'Messages',
+    none: 'No messages yet.',
+    label: 'Message',
+    hint: 'Say something…',
+    send: 'Send',
+    watching: 'You are watching. Take a seat to join in.',
+    muted: 'The host has muted you. You can still read along.',
+    tooLong: 'That message is too long. Make it shorter.',
+    tooFast: 'Not so fast! Try again in a few seconds.',
+    offline: 'Reconnecting… Your message was not sent.',
+  },
+
+  standings: {
+    title: 'Standings',
+    period: 'Period',
+    tonight: 'Tonight',
+    overall: 'Overall',
+    night: 'Night {n}',
+    rank: 'Rank',
+    player: 'Player',
+    chips: 'Chips',
+    net: 'Net',
+    you: '{name} (you)',
+    boughtIn: 'Bought in for {n}',
+    others: 'Other players',
+    bank: 'The bank',
+    more: 'and {n} more',
+    nobody: 'Nobody has played yet.',
+    noGame: 'This table keeps no standings. Only hosted game nights do.',
+  },
+
+  rolls: {
+    title: 'Rolls',
+    none: 'No rolls yet.',
+    roll: 'Roll {n}',
+    dice: '{a} and {b}, total {total}.',
+    proof: 'Proof',
+    proofOf: 'Proof of roll {n}',
+    total: '{net} over {rolls} on this device.',
+    save: 'Download CSV',
+    win: '{bet}: won {n}',
+    lose: '{bet}: lost {n}',
+    push: '{bet}: returned',
+    moved: '{from} moved to {to}',
+  },
+
+  missed: {
+    title: 'While you were away',
+    count: 'You missed {rolls}.',
+    won: 'You won {n}.',
+    lost: 'You lost {n}.',
+    even: 'You came out even.',
+    none: 'None of your bets won or lost.',
+    partly: 'In the {rolls} found:',
+    gone: 'The results of {rolls} are no longer available. Your balance includes them.',
+    waiting: 'Not loaded yet: {rolls}.',
+    more: 'Load more',
+    back: 'Back to the table',
+  },
+
+  proof: {
+    title: 'Check the dice',
+    intro: 'Every roll leaves a receipt, and this device checks it.',
+    none: 'There is no roll to check yet.',
+    checking: 'Checking roll {n}…',
+    gone: 'The receipt of roll {n} is no longer available.',
+    holds: 'Roll {n} at {table} checks out: {a}\u00a0and\u00a0{b}.',
+    fails: 'This receipt is not valid. Do not trust what it says.',
+    thrown: 'Thrown by {name} at {time}, with the bets locked.',
+    house: 'the house',
+    signed: 'Signed by {names} ({n} of {all}).',
+    dice: 'The dice match the secret key of {names}.',
+    diceOfMany: 'The dice match the secret keys of {names}.',
+    paid: "Every bet was paid by the table's rules.",
+    noBets: 'No bet won or lost.',
+    who: 'Who could know the dice?',
+    alone: "{names}'s computer rolls the dice alone, so it could know them in advance.",
+    dealt: 'Whoever set up this game made the key for the dice, and could know them in advance.',
+    all: 'Nobody could know the dice in advance, unless {names} work together.',
+    some: 'Nobody could know the dice in advance, unless {n} of {names} work together.',
+    bets: 'Payouts',
+    heads: ['Player', 'Bet', 'Stake', 'Paid'],
+    result: { win: 'won', lose: 'lost', push: 'returned' },
+    details: 'Technical details',
+    /** The steps of the check, by their names in the core. */
+    steps: /** @type {Record<string, string>} */ ({
+      subject: 'Roll', network: 'Network', validators: 'Validators', finality: 'Signatures', table: 'Table', dice_key: 'Dice key',
+      throw: 'Throw', shares: 'Key shares', coin: 'Random value', dice: 'Dice', bet: 'Bets', payout: 'Payouts', format: 'File', words: 'File',
+    }),
+    passed: 'passed',
+    failed: 'failed',
+    save: 'Save the receipt',
+    file: 'Check a receipt that somebody sent you',
+    tooLarge: 'This file is too large to be a receipt.',
+  },
+
+  lobby: {
+    title: 'Tables',
+    none: 'No table is open yet.',
+    noneHere: 'These tables have all closed. There are older ones.',
+    noMore: 'No older table is open.',
+    open: '{tables} open',
+    nobody: 'nobody playing',
+    point: 'point {n}',
+    comeOut: 'come-out',
+    bank: 'bank {n}',
+    paused: 'paused',
+    lastHand: 'last hand',
+    closing: 'closing',
+    newer: 'Newer',
+    older: 'Older',
+    refresh: 'Refresh',
+    number: 'Table number',
+    go: 'Go',
+    unknown: 'Table {n} is not open.',
+  },
+};
