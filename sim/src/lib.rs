@@ -7,43 +7,24 @@
 //! only the oracle and the test models repeat its rules, in order to check it.
 
 pub mod adversary;
-pub mod air;
-mod baseline;
-pub mod canary;
 pub mod checks;
-pub mod clock;
-pub mod compare;
 pub mod config;
-pub mod coverage;
-pub mod decision;
-pub mod determinism;
-pub mod digest;
-pub mod disk;
-mod draw;
+mod explore;
 pub mod extension;
-pub mod failure;
 #[cfg(any(test, feature = "fuzzing"))]
 pub mod fuzzing;
-pub mod latency;
-pub mod network;
+mod isolated;
 pub mod oracle;
-pub mod owners;
-pub mod plan;
-pub mod process;
-pub mod queue;
-pub mod recorder;
+mod report;
 pub mod run;
 #[cfg(test)]
 #[path = "../../protocol/src/sampling.rs"]
 mod sampling;
-pub mod scenario;
-pub mod show;
-pub mod shrink;
-pub mod sometimes;
-pub mod swarm;
-pub mod sweep;
-pub mod timing;
-pub mod topology;
-pub mod verdict;
 pub mod workload;
 pub mod world;
+
+pub use self::config::{latency, plan, scenario, topology};
+pub use self::explore::{canary, coverage, determinism, shrink, sometimes, swarm, sweep};
+pub use self::report::{compare, failure, recorder, show, timing, verdict};
+pub use self::workload::owners;
+pub use self::world::{air, clock, decision, digest, disk, network, process, queue};

@@ -10,10 +10,11 @@ use std::time::Instant;
 use bitcraps_protocol::time::Time;
 use serde::{Deserialize, Serialize};
 
-use crate::checks::{Check, Tally, Violation, components, conformance};
+use crate::checks::{Check, Tally, Violation};
 use crate::config::{Config, root};
 use crate::decision::Decision;
 use crate::extension::Extensions;
+use crate::isolated::{components, conformance};
 use crate::network::Traffic;
 use crate::owners::Changed;
 use crate::recorder::Timeline;
@@ -135,7 +136,8 @@ const MOST_MEDIAN_US: u64 = 2_000_000;
 pub fn slow_recovery<'a>(drawn: impl Iterator<Item = &'a Report>) -> Option<String> {
     let mut times: Vec<u64> = drawn.filter_map(|it| Some(it.liveness?.needed_us)).collect();
     times.sort_unstable();
-    let median = *times.get(times.len() / 2).filter(|_| times.len() >= crate::baseline::RUNS)?;
+    let median =
+        *times.get(times.len() / 2).filter(|_| times.len() >= crate::explore::baseline::RUNS)?;
     (median > MOST_MEDIAN_US).then(|| {
         let (median, most) = (median / 1_000, MOST_MEDIAN_US / 1_000);
         format!("the median recovery takes {median} ms; at most {most} ms are allowed")

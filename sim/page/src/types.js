@@ -1,4 +1,4 @@
-// The data that `sim/src/show/data.rs` writes into the page. Times are in microseconds.
+// The data that `sim/src/report/show/data.rs` writes into the page. Times are in microseconds.
 
 /**
  * @typedef {object} Data

@@ -5,8 +5,6 @@
 mod agreement;
 mod clocks;
 mod closing;
-pub(crate) mod components;
-pub(crate) mod conformance;
 mod dice;
 pub(crate) mod differential;
 mod evidence;

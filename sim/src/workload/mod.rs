@@ -10,6 +10,7 @@ pub(crate) mod games;
 mod hosting;
 mod house;
 mod load;
+pub mod owners;
 mod regulars;
 mod rush;
 

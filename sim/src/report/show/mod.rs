@@ -14,21 +14,21 @@ use crate::run::{Outcome, Report};
 use data::Data;
 use header::Header;
 
-const TEMPLATE: &str = include_str!("../page/src/page.html");
-const STYLE: &str = include_str!("../page/src/page.css");
+const TEMPLATE: &str = include_str!("../../../page/src/page.html");
+const STYLE: &str = include_str!("../../../page/src/page.css");
 
 /// The page's JavaScript modules, each after those that it imports.
 const MODULES: [&str; 10] = [
-    include_str!("../page/src/format.js"),
-    include_str!("../page/src/kinds.js"),
-    include_str!("../page/src/run.js"),
-    include_str!("../page/src/viewport.js"),
-    include_str!("../page/src/paint.js"),
-    include_str!("../page/src/charts.js"),
-    include_str!("../page/src/lanes.js"),
-    include_str!("../page/src/header.js"),
-    include_str!("../page/src/sidebar.js"),
-    include_str!("../page/src/main.js"),
+    include_str!("../../../page/src/format.js"),
+    include_str!("../../../page/src/kinds.js"),
+    include_str!("../../../page/src/run.js"),
+    include_str!("../../../page/src/viewport.js"),
+    include_str!("../../../page/src/paint.js"),
+    include_str!("../../../page/src/charts.js"),
+    include_str!("../../../page/src/lanes.js"),
+    include_str!("../../../page/src/header.js"),
+    include_str!("../../../page/src/sidebar.js"),
+    include_str!("../../../page/src/main.js"),
 ];
 
 /// Returns the page of a run. Without a timeline, it shows only the report.

@@ -2,8 +2,13 @@
 //! saved failures contain it as JSON.
 
 mod check;
+pub(crate) mod draw;
+pub mod latency;
 mod partial;
+pub mod plan;
 mod scaled;
+pub mod scenario;
+pub mod topology;
 
 use std::collections::BTreeSet;
 
@@ -12,10 +17,10 @@ use bitcraps_protocol::chain::rules;
 use bitcraps_protocol::rng::Rng;
 use serde::{Deserialize, Serialize};
 
+use self::latency::Latency;
+use self::topology::Topology;
+use crate::adversary;
 use crate::decision::TimedFault;
-use crate::latency::Latency;
-use crate::topology::Topology;
-use crate::{adversary, plan};
 
 pub use partial::Partial;
 pub(crate) use scaled::Scaled;

@@ -14,11 +14,12 @@ use serde::{Deserialize, Serialize};
 use crate::checks::{Check, Tally, add_faces, is_fair};
 use crate::config::{Config, Faults};
 use crate::digest::Digest;
+use crate::explore::baseline;
 use crate::failure::Failure;
 use crate::network::Traffic;
 use crate::run::{self, Report, Watch};
+use crate::sometimes;
 use crate::verdict::{self, Requested};
-use crate::{baseline, sometimes};
 
 /// Number of hexadecimal digits in the short form of an id.
 const ID_DIGITS: usize = 8;

@@ -1,0 +1,8 @@
+//! The results of a run: verdicts, measurements, traces, saved runs and the viewer.
+
+pub mod compare;
+pub mod failure;
+pub mod recorder;
+pub mod show;
+pub mod timing;
+pub mod verdict;
