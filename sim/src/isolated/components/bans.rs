@@ -1,4 +1,4 @@
-//! Compares a mesh's penalty points and bans with a model of the security page, through pauses and
+//! Compares a mesh's penalty points and bans with a model of the manual, through pauses and
 //! restarts, and checks the allow and deny lists.
 
 use std::time::Duration;

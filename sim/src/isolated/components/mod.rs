@@ -3,7 +3,7 @@
 //!
 //! A network hides many mistakes behind retries and redundancy, and seldom reaches a limit. These
 //! tests have no faults to allow for, so they can require exact results on both sides of each
-//! limit. They take the limits from `protocol/docs` and the security page, not from the core.
+//! limit. They take the limits from `protocol/docs` and the manual, not from the core.
 
 mod admission;
 mod bans;
