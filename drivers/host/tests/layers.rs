@@ -1,18 +1,21 @@
-//! Checks that the top-level modules of the drivers form layers. A module may use only modules on
-//! lower lines of its crate's table, which also rules out cycles.
+//! Checks that the modules of the core and the drivers form layers. A module may use only modules
+//! on lower lines of its table, which also rules out cycles.
 //!
-//! All features are checked at once; only modules and imports under `#[cfg(test)]` are skipped. A
-//! path through a re-export in the crate root counts for the module that the re-export names.
+//! The sources are parsed with all features enabled and `#[cfg(test)]` code omitted. In the core, a
+//! path counts for the module that it names. In a driver, a path through a re-export in the crate
+//! root counts for the module that the re-export names.
 
-#![allow(clippy::unwrap_used, reason = "a test fails where it is surprised")]
+#![allow(clippy::unwrap_used, reason = "a panic fails the test")]
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
 use proc_macro2::{TokenStream, TokenTree};
 use syn::visit::{self, Visit};
-use syn::{Attribute, Item, ItemMod, ItemUse, Meta, UseTree};
+use syn::{Attribute, ItemStruct, Meta, UseTree, Visibility};
+
+const MAX_NODE_FIELDS: usize = 20;
 
 const HOST: &str = "
     compat fuzzing
@@ -44,24 +47,73 @@ const TOKIO_NODE: &str = "
     task";
 
 #[test]
-fn host_modules_use_only_lower_layers() {
-    check("host", HOST);
+fn driver_modules_use_only_lower_layers() {
+    for (driver, table) in
+        [("host", HOST), ("store", STORE), ("tokio", TOKIO), ("tokio-node", TOKIO_NODE)]
+    {
+        let tree = Tree::of_driver(&source(&format!("drivers/{driver}")), driver);
+        assert_eq!(tree.violations(&[], table), [""; 0], "in drivers/{driver}");
+    }
 }
 
 #[test]
-fn store_modules_use_only_lower_layers() {
-    check("store", STORE);
+fn core_modules_use_only_lower_layers() {
+    let tree = Tree::of_core(&source("protocol"));
+    assert_eq!(tree.violations(&[], &tree.table("lib.rs")), [""; 0], "see protocol/src/lib.rs");
 }
 
 #[test]
-fn tokio_modules_use_only_lower_layers() {
-    check("tokio", TOKIO);
-    check("tokio-node", TOKIO_NODE);
+fn node_modules_use_only_lower_layers() {
+    let mut tree = Tree::of_core(&source("protocol"));
+    // The simulation's extensions and the full node call each other.
+    let is_simulated = |path: &[String]| path.get(1).is_some_and(|it| it.starts_with("simulated"));
+    tree.modules.retain(|module| !is_simulated(module));
+    tree.uses.retain(|Use { from, to, .. }| {
+        !(is_simulated(from) || is_simulated(to) && from.get(1).is_none_or(|it| it == "full"))
+    });
+    let violations = tree.violations(&["node"], &tree.table("node/mod.rs"));
+    assert_eq!(violations, [""; 0], "see protocol/src/node/mod.rs");
 }
 
 #[test]
-fn upward_imports_cycles_and_unlisted_modules_are_reported() {
-    let directory = tempfile::tempdir().unwrap();
+fn node_has_few_fields_and_its_components_hide_theirs() {
+    let tree = Tree::of_core(&source("protocol"));
+    let structs = tree.structs.iter().filter(|it| below(&it.module, &["node", "full"]).is_some());
+    let node = structs.clone().find(|it| it.name == "Node").unwrap();
+    assert!(node.fields <= MAX_NODE_FIELDS, "`Node` has {} fields", node.fields);
+    let exposed = structs.filter(|it| it.is_internal && it.exposes_fields);
+    assert_eq!(exposed.map(|it| &*it.name).collect::<Vec<_>>(), [""; 0], "use methods instead");
+}
+
+#[test]
+fn comments_literals_and_tests_are_ignored() {
+    let low = r#"
+        //! crate::high::A
+        const TEXT: &str = "crate::high::B";
+        #[cfg(test)] mod tests { use crate::high::C; }
+        #[cfg(test)] fn helper(_: crate::high::D) {}
+        pub use crate::compat::Deprecated;
+        use crate::compat::E;
+        #[cfg(feature = "simulation")] use crate::{high::{F, G as _}, low::H};
+        mod inner { struct It<'a>(&'a super::super::high::I); }
+        fn f() { assert!(matches!(0, crate::high::J), "crate::high::K"); }
+    "#;
+    let root = "//! # Layers\n//! ```text\n//! compat\n//! high\n//! low\n//! ```
+                mod compat {} mod high; mod low; #[cfg(test)] mod absent;";
+    let src = write(&[("lib.rs", root), ("high/mod.rs", "use crate::low::Fine;"), ("low.rs", low)]);
+    let tree = Tree::of_core(src.path());
+    let expected = [
+        "low uses compat::E",
+        "low uses high::F",
+        "low uses high::G",
+        "low uses high::J",
+        "low::inner uses high::I",
+    ];
+    assert_eq!(tree.violations(&[], &tree.table("lib.rs")), expected);
+}
+
+#[test]
+fn cycles_and_table_errors_are_reported() {
     let root = "mod high; mod left; mod right; mod low { mod inner; } mod stray {}
                 #[cfg(test)] mod tests; pub use high::Top; pub use std::fs;";
     let sources = [
@@ -71,170 +123,36 @@ fn upward_imports_cycles_and_unlisted_modules_are_reported() {
         ("right.rs", "/// [`crate::high`]\nfn f() { dbg!(\"crate::high\", [crate::left::A]); }"),
         ("low/inner.rs", "struct A(super::super::Top, bitcraps_it::left::B, super::right::C);"),
     ];
-    fs::create_dir(directory.path().join("low")).unwrap();
-    for (file, text) in sources {
-        fs::write(directory.path().join(file), text).unwrap();
-    }
-    assert_eq!(
-        violations("it", directory.path(), "gone high\n left right\n low"),
-        [
-            "gone is in the table, but is not a module",
-            "left uses right, which is not below it, in left.rs",
-            "low uses high, which is not below it, in low/inner.rs",
-            "low uses left, which is not below it, in low/inner.rs",
-            "right uses left, which is not below it, in right.rs",
-            "stray is not in the table",
-        ]
-    );
+    let tree = Tree::of_driver(write(&sources).path(), "it");
+    let expected = [
+        "gone is in the table, but is not a module",
+        "high is in the table 2 times",
+        "left uses right",
+        "low::inner uses high::Top",
+        "low::inner uses left::B",
+        "right uses left::A",
+        "stray is in the table 0 times",
+    ];
+    assert_eq!(tree.violations(&[], "gone high high\n left right\n low"), expected);
 }
 
-fn check(driver: &str, table: &str) {
-    let src = Path::new(env!("CARGO_MANIFEST_DIR")).join("..").join(driver).join("src");
-    let violations = violations(driver, &src, table);
-    assert!(violations.is_empty(), "in drivers/{driver}/src:\n{}", violations.join("\n"));
+fn source(package: &str) -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("../..").join(package).join("src")
 }
 
-fn violations(driver: &str, src: &Path, table: &str) -> Vec<String> {
-    let mut scan = Scan { src: src.into(), name: format!("bitcraps_{driver}"), ..Scan::default() };
-    for root in ["lib.rs", "main.rs"].into_iter().filter(|root| src.join(root).exists()) {
-        scan.file(root.into());
+fn write(files: &[(&str, &str)]) -> tempfile::TempDir {
+    let directory = tempfile::tempdir().unwrap();
+    for (file, text) in files {
+        let path = directory.path().join(file);
+        fs::create_dir_all(path.parent().unwrap()).unwrap();
+        fs::write(path, text).unwrap();
     }
-    let lines = table.lines().enumerate();
-    let line: BTreeMap<&str, usize> = lines
-        .flat_map(|(index, text)| text.split_whitespace().map(move |it| (it, index)))
-        .collect();
-    let unlisted = scan.modules.iter().filter(|module| !line.contains_key(module.as_str()));
-    let mut found: BTreeSet<_> = unlisted.map(|it| format!("{it} is not in the table")).collect();
-    let missing = line.keys().filter(|module| !scan.modules.contains(**module));
-    found.extend(missing.map(|it| format!("{it} is in the table, but is not a module")));
-    for (from, name, file) in &scan.uses {
-        for to in scan.resolve(name).into_iter().filter(|to| to != from) {
-            if let (Some(user), Some(used)) = (line.get(from.as_str()), line.get(to))
-                && used <= user
-            {
-                found.insert(format!("{from} uses {to}, which is not below it, in {file}"));
-            }
-        }
-    }
-    found.into_iter().collect()
+    directory
 }
 
-/// Walks the module tree of a crate.
-#[derive(Default)]
-struct Scan {
-    src: PathBuf,
-    /// The name by which the crate's binary refers to its library.
-    name: String,
-    /// The current file and module.
-    file: String,
-    module: Vec<String>,
-    /// The top-level modules.
-    modules: BTreeSet<String>,
-    /// The root's imports: the name or `*`, and the first segment of its path.
-    exports: Vec<(String, String)>,
-    /// A top-level module, a name in the crate root that it uses, and the file.
-    uses: BTreeSet<(String, String, String)>,
-}
-
-impl Scan {
-    fn file(&mut self, file: String) {
-        let text = fs::read_to_string(self.src.join(&file)).expect(&file);
-        let syntax = syn::parse_file(&text).expect(&file);
-        let outer = std::mem::replace(&mut self.file, file);
-        self.visit_file(&syntax);
-        self.file = outer;
-    }
-
-    /// The modules or other crates that a name in the crate root may come from.
-    fn resolve<'a>(&'a self, name: &'a str) -> Vec<&'a str> {
-        if self.modules.contains(name) {
-            return vec![name];
-        }
-        let sources = |name: &str| -> Vec<&str> {
-            self.exports.iter().filter(|it| it.0 == name).map(|it| it.1.as_str()).collect()
-        };
-        Some(sources(name)).filter(|it| !it.is_empty()).unwrap_or_else(|| sources("*"))
-    }
-
-    fn path(&mut self, segments: &[String]) {
-        let Some(from) = self.module.first() else { return };
-        let supers = segments.iter().take_while(|it| *it == "super").count();
-        let name = match segments {
-            [first, name, ..] if first == "crate" || *first == self.name => Some(name),
-            _ => segments.get(supers).filter(|_| supers == self.module.len()),
-        };
-        self.uses.extend(name.map(|name| (from.clone(), name.clone(), self.file.clone())));
-    }
-
-    fn use_tree(&mut self, mut path: Vec<String>, tree: &UseTree) {
-        let (last, name) = match tree {
-            UseTree::Path(it) => {
-                path.push(it.ident.to_string());
-                return self.use_tree(path, &it.tree);
-            }
-            UseTree::Group(it) => {
-                return it.items.iter().for_each(|tree| self.use_tree(path.clone(), tree));
-            }
-            UseTree::Name(it) => (it.ident.to_string(), it.ident.to_string()),
-            UseTree::Rename(it) => (it.ident.to_string(), it.rename.to_string()),
-            UseTree::Glob(_) => ("*".into(), "*".into()),
-        };
-        path.push(last);
-        self.path(&path);
-        if self.module.is_empty() {
-            let source = path.into_iter().find(|it| it != "self" && it != "crate");
-            self.exports.extend(source.map(|source| (name, source)));
-        }
-    }
-}
-
-impl<'ast> Visit<'ast> for Scan {
-    fn visit_item(&mut self, item: &'ast Item) {
-        match item {
-            Item::Mod(ItemMod { attrs, .. }) | Item::Use(ItemUse { attrs, .. })
-                if attrs.iter().any(is_test_only) => {}
-            _ => visit::visit_item(self, item),
-        }
-    }
-
-    fn visit_item_mod(&mut self, item: &'ast ItemMod) {
-        self.module.push(item.ident.to_string());
-        self.modules.insert(self.module[0].clone());
-        let path = self.module.join("/");
-        match item.content {
-            Some(_) => visit::visit_item_mod(self, item),
-            None if self.src.join(&path).join("mod.rs").exists() => self.file(path + "/mod.rs"),
-            None => self.file(path + ".rs"),
-        }
-        self.module.pop();
-    }
-
-    fn visit_item_use(&mut self, item: &'ast ItemUse) {
-        self.use_tree(Vec::new(), &item.tree);
-    }
-
-    fn visit_path(&mut self, path: &'ast syn::Path) {
-        self.path(&path.segments.iter().map(|it| it.ident.to_string()).collect::<Vec<_>>());
-        visit::visit_path(self, path);
-    }
-
-    /// The arguments of macros and attributes are not parsed, so this finds `a::b` in their tokens.
-    fn visit_token_stream(&mut self, tokens: &'ast TokenStream) {
-        let (mut path, mut colons) = (Vec::new(), 0);
-        for token in tokens.clone() {
-            match &token {
-                TokenTree::Ident(ident) => {
-                    path.truncate(if colons == 2 { path.len() } else { 0 });
-                    path.push(ident.to_string());
-                    self.path(&path);
-                }
-                TokenTree::Group(group) => Visit::visit_token_stream(self, &group.stream()),
-                TokenTree::Punct(_) | TokenTree::Literal(_) => {}
-            }
-            let is_colon = matches!(token, TokenTree::Punct(it) if it.as_char() == ':');
-            colons = if is_colon { colons + 1 } else { 0 };
-        }
-    }
+/// Returns the rest of `path` if it starts with `parent`.
+fn below<'a>(path: &'a [String], parent: &[&str]) -> Option<&'a [String]> {
+    path.split_at_checked(parent.len()).filter(|(start, _)| *start == parent).map(|(_, rest)| rest)
 }
 
 /// Whether this is `#[cfg(test)]` or `#[cfg(all(test, …))]`.
@@ -242,4 +160,233 @@ fn is_test_only(attribute: &Attribute) -> bool {
     let Meta::List(list) = &attribute.meta else { return false };
     let condition = list.tokens.to_string().replace(' ', "");
     list.path.is_ident("cfg") && (condition == "test" || condition.starts_with("all(test,"))
+}
+
+struct Struct {
+    module: Vec<String>,
+    name: String,
+    fields: usize,
+    is_internal: bool,
+    exposes_fields: bool,
+}
+
+/// A module's reference to a path.
+struct Use {
+    from: Vec<String>,
+    to: Vec<String>,
+    is_reexport: bool,
+}
+
+/// A crate's modules, structs and internal references. All paths start at the crate root.
+#[derive(Default)]
+struct Tree {
+    src: PathBuf,
+    /// The name by which the crate's binary refers to its library.
+    name: String,
+    /// The module being visited.
+    current: Vec<String>,
+    modules: BTreeSet<Vec<String>>,
+    uses: Vec<Use>,
+    /// The root's imports: the name or `*`, and the first segment of its path.
+    exports: Vec<(String, String)>,
+    structs: Vec<Struct>,
+}
+
+impl Tree {
+    fn of_core(src: &Path) -> Self {
+        let mut tree = Self::parse(src, "protocol");
+        tree.uses.retain(|path| match path.to.first().map(String::as_str) {
+            // A deprecated item keeps its released path by a re-export from the top layer.
+            Some("compat") => !path.is_reexport,
+            // Only test models can use the kit, because other builds do not have it.
+            Some("testing") => false,
+            _ => true,
+        });
+        tree
+    }
+
+    fn of_driver(src: &Path, name: &str) -> Self {
+        let mut tree = Self::parse(src, name);
+        for Use { from, to, is_reexport } in std::mem::take(&mut tree.uses) {
+            for to in tree.resolve(to) {
+                tree.uses.push(Use { from: from.clone(), to, is_reexport });
+            }
+        }
+        tree
+    }
+
+    fn parse(src: &Path, name: &str) -> Self {
+        let mut tree =
+            Self { src: src.into(), name: format!("bitcraps_{name}"), ..Self::default() };
+        tree.parse_file("lib.rs");
+        if src.join("main.rs").exists() {
+            tree.parse_file("main.rs");
+        }
+        tree
+    }
+
+    fn parse_file(&mut self, file: &str) {
+        let text = fs::read_to_string(self.src.join(file)).expect(file);
+        self.visit_file(&syn::parse_file(&text).expect(file));
+    }
+
+    /// The paths in top-level modules that `path` may stand for, through the root's imports.
+    fn resolve(&self, path: Vec<String>) -> Vec<Vec<String>> {
+        if path.is_empty() || self.modules.contains(&path[..1]) {
+            return vec![path];
+        }
+        let is_named = self.exports.iter().any(|(name, _)| *name == path[0]);
+        let wanted = if is_named { &path[0] } else { "*" };
+        let sources = self.exports.iter().filter(|(name, _)| name == wanted);
+        let paths = sources.map(|(_, source)| [vec![source.clone()], path.clone()].concat());
+        paths.filter(|path| self.modules.contains(&path[..1])).collect()
+    }
+
+    /// Returns the table under the heading "Layers" in a file's documentation.
+    fn table(&self, file: &str) -> String {
+        let text = fs::read_to_string(self.src.join(file)).unwrap();
+        let table = text.split_once("# Layers").unwrap().1.split("```").nth(1).unwrap();
+        table.trim_start_matches("text").replace("//!", "")
+    }
+
+    /// Lists where `table` differs from the children of `parent`, and where a child uses a sibling
+    /// that is not on a lower line, or an item that `parent` defines or re-exports.
+    fn violations(&self, parent: &[&str], table: &str) -> Vec<String> {
+        let children = self.modules.iter().filter_map(|module| below(module, parent)?.first());
+        let children: BTreeSet<&str> = children.map(String::as_str).collect();
+        let mut found = BTreeSet::new();
+        for name in table.split_whitespace().filter(|name| !children.contains(name)) {
+            found.insert(format!("{name} is in the table, but is not a module"));
+        }
+        for child in children {
+            let count = table.split_whitespace().filter(|name| *name == child).count();
+            found.extend((count != 1).then(|| format!("{child} is in the table {count} times")));
+        }
+        let line =
+            |name| table.lines().position(|row| row.split_whitespace().any(|one| one == name));
+        found.extend(self.uses.iter().filter_map(|Use { from, to, .. }| {
+            let user = below(from, parent)?.first()?;
+            let used = below(to, parent)?.first()?;
+            let is_allowed = user == used || line(used) > line(user);
+            (!is_allowed).then(|| format!("{} uses {}", from.join("::"), to.join("::")))
+        }));
+        found.into_iter().collect()
+    }
+
+    /// Records a path if it starts with `crate`, `self`, `super` or the crate's name.
+    fn add(&mut self, segments: &[String], is_reexport: bool) {
+        let roots = ["crate", "self", "super", &self.name];
+        if !segments.first().is_some_and(|first| roots.contains(&first.as_str())) {
+            return;
+        }
+        let mut to = self.current.clone();
+        for segment in segments {
+            match segment.as_str() {
+                name if name == "crate" || name == self.name => to.clear(),
+                "super" => drop(to.pop()),
+                "self" | "*" => {}
+                _ => to.push(segment.clone()),
+            }
+        }
+        self.uses.push(Use { from: self.current.clone(), to, is_reexport });
+    }
+
+    fn add_use(&mut self, mut path: Vec<String>, tree: &UseTree, is_public: bool) {
+        let (last, name) = match tree {
+            UseTree::Path(it) => {
+                path.push(it.ident.to_string());
+                return self.add_use(path, &it.tree, is_public);
+            }
+            UseTree::Group(it) => {
+                return it
+                    .items
+                    .iter()
+                    .for_each(|tree| self.add_use(path.clone(), tree, is_public));
+            }
+            UseTree::Name(it) => (it.ident.to_string(), it.ident.to_string()),
+            UseTree::Rename(it) => (it.ident.to_string(), it.rename.to_string()),
+            UseTree::Glob(_) => ("*".into(), "*".into()),
+        };
+        path.push(last);
+        self.add(&path, is_public);
+        if self.current.is_empty() {
+            let source = path.into_iter().find(|it| it != "self" && it != "crate");
+            self.exports.extend(source.map(|source| (name, source)));
+        }
+    }
+}
+
+/// Implements visitor methods that skip `#[cfg(test)]` nodes.
+macro_rules! skip_tests {
+    ($($method:ident: $node:ident),*) => {$(
+        fn $method(&mut self, node: &syn::$node) {
+            if !node.attrs.iter().any(is_test_only) {
+                visit::$method(self, node);
+            }
+        }
+    )*};
+}
+
+impl Visit<'_> for Tree {
+    skip_tests!(visit_item_fn: ItemFn, visit_item_impl: ItemImpl, visit_impl_item_fn: ImplItemFn);
+
+    fn visit_item_mod(&mut self, item: &syn::ItemMod) {
+        if item.attrs.iter().any(is_test_only) {
+            return;
+        }
+        self.current.push(item.ident.to_string());
+        self.modules.insert(self.current.clone());
+        if item.content.is_none() {
+            let stem = self.current.join("/");
+            let has_folder = self.src.join(&stem).join("mod.rs").exists();
+            self.parse_file(&(stem + if has_folder { "/mod.rs" } else { ".rs" }));
+        }
+        visit::visit_item_mod(self, item);
+        self.current.pop();
+    }
+
+    fn visit_item_use(&mut self, item: &syn::ItemUse) {
+        if !item.attrs.iter().any(is_test_only) {
+            self.add_use(Vec::new(), &item.tree, matches!(item.vis, Visibility::Public(_)));
+        }
+    }
+
+    fn visit_item_struct(&mut self, item: &ItemStruct) {
+        self.structs.push(Struct {
+            module: self.current.clone(),
+            name: item.ident.to_string(),
+            fields: item.fields.len(),
+            is_internal: !matches!(item.vis, Visibility::Public(_)),
+            exposes_fields: item.fields.iter().any(|it| !matches!(it.vis, Visibility::Inherited)),
+        });
+        visit::visit_item_struct(self, item);
+    }
+
+    fn visit_path(&mut self, path: &syn::Path) {
+        self.add(&path.segments.iter().map(|it| it.ident.to_string()).collect::<Vec<_>>(), false);
+        visit::visit_path(self, path);
+    }
+
+    /// Records the paths in the input of a macro or attribute, which `syn` does not parse.
+    fn visit_token_stream(&mut self, tokens: &TokenStream) {
+        let (mut path, mut colons) = (Vec::new(), 0);
+        for token in tokens.clone() {
+            match token {
+                TokenTree::Punct(punct) if punct.as_char() == ':' => {
+                    colons += 1;
+                    continue;
+                }
+                TokenTree::Ident(ident) => {
+                    if colons != 2 {
+                        self.add(&std::mem::take(&mut path), false);
+                    }
+                    path.push(ident.to_string());
+                }
+                TokenTree::Group(group) => self.visit_token_stream(&group.stream()),
+                TokenTree::Punct(_) | TokenTree::Literal(_) => {}
+            }
+            colons = 0;
+        }
+        self.add(&path, false);
+    }
 }

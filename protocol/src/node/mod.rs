@@ -11,7 +11,7 @@
 //!
 //! # Layers
 //!
-//! Each module uses only those on lower lines; `tests/layers.rs` checks this.
+//! Each module uses only those on lower lines; the `layers` test of `bitcraps-host` checks this.
 //!
 //! ```text
 //! full    light  relay
