@@ -89,11 +89,12 @@
 //!
 //! # Layers
 //!
-//! Each module uses only modules on lower lines of this table, apart from re-exports of `compat`.
-//! `tests/layers.rs` checks the sources against it.
+//! Each module uses only modules on lower lines of this table, apart from re-exports of `compat`
+//! and test models that use `testing`. The `layers` test of `bitcraps-host` checks this.
 //!
 //! ```text
 //! compat     fuzzing
+//! testing
 //! simulation
 //! node
 //! event      light
@@ -148,12 +149,13 @@ mod observation;
 pub mod receipt;
 mod record;
 pub mod rng;
-#[cfg(test)]
-mod sampling;
 pub mod seat;
 #[cfg_attr(not(feature = "simulation"), doc(hidden))]
 pub mod session;
 #[cfg(feature = "simulation")]
 pub mod simulation;
+#[cfg(any(test, feature = "testing"))]
+#[doc(hidden)]
+pub mod testing;
 pub mod time;
 pub mod wire;

@@ -17,9 +17,6 @@ mod isolated;
 pub mod oracle;
 mod report;
 pub mod run;
-#[cfg(test)]
-#[path = "../../protocol/src/sampling.rs"]
-mod sampling;
 pub mod workload;
 pub mod world;
 

@@ -5,13 +5,11 @@
 
 use std::collections::BTreeSet;
 
+use bitcraps_protocol::testing::sampling;
 use bitcraps_sim::config::{Config, Faults, LinkConfig, Workload};
 use bitcraps_sim::decision::{Decision, TimedFault};
 use bitcraps_sim::latency::Latency;
 use bitcraps_sim::run::{Watch, run};
-
-#[path = "../../protocol/src/sampling.rs"]
-mod sampling;
 
 /// The validator that crashes.
 const PLACE: u16 = 1;

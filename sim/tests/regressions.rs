@@ -4,11 +4,9 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use bitcraps_protocol::testing::sampling;
 use bitcraps_sim::failure::Failure;
 use bitcraps_sim::run::Watch;
-
-#[path = "../../protocol/src/sampling.rs"]
-mod sampling;
 
 fn corpus() -> Vec<PathBuf> {
     let directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("regressions");

@@ -220,9 +220,8 @@ impl Drop for ExitWatcher {
 mod tests {
     use bitcraps_host::Identity;
     use bitcraps_host::lock::Lock;
-    use bitcraps_protocol::chain::{Genesis, ValidatorCard};
-    use bitcraps_protocol::time::BlockTime;
-    use bitcraps_protocol::wire::Text;
+
+    use bitcraps_protocol::testing::GenesisBuilder;
 
     use super::*;
 
@@ -230,9 +229,7 @@ mod tests {
     fn a_dropped_node_has_released_its_data_directory() {
         let path = std::env::temp_dir().join(format!("bitcraps-smol-{}", std::process::id()));
         let (identity, _) = Identity::load_or_create(&path, 0, None).unwrap();
-        let card = ValidatorCard::new(&identity.keypair, identity.proof);
-        let (name, time) = (Text::new("alone").unwrap(), BlockTime(1_800_000_000_000));
-        let genesis = Genesis::new(name, vec![card], vec![], time, 0).unwrap();
+        let genesis = GenesisBuilder::new([&identity.keypair]).work_bits(0).build();
         DataDir::new(&path).adopt(&genesis).unwrap();
 
         let executor = Arc::new(Executor::new());

@@ -308,21 +308,18 @@ mod tests {
 
     use bitcraps_host::inbox::{Inbox, Input as HostInput, LinkUp, Taken};
     use bitcraps_host::{LinkSink, Links};
-    use bitcraps_protocol::chain::ValidatorCard;
+
     use bitcraps_protocol::event::Event;
-    use bitcraps_protocol::time::BlockTime;
-    use bitcraps_protocol::wire::{Hash, Text};
+    use bitcraps_protocol::testing::{GenesisBuilder, keypair};
+
+    use bitcraps_protocol::wire::Hash;
     use tokio::net::TcpListener;
 
     use super::*;
     use crate::tcp::{Tcp, TcpConfig};
 
     fn genesis(name: &str) -> Genesis {
-        let keypair = Keypair::from_seed([1; 32]);
-        let card = ValidatorCard::new(&keypair, ProofOfWork::mine(keypair.peer(), 4));
-        let name = Text::new(name).unwrap();
-        let rng = &mut Rng::new([2; 32]);
-        Genesis::insecure(name, vec![card], vec![], BlockTime(1), 4, rng).unwrap()
+        GenesisBuilder::new([&keypair(0)]).name(name).dealt(2).build()
     }
 
     /// Starts a node that only serves the genesis, and returns its address.

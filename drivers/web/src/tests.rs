@@ -9,11 +9,13 @@ use std::collections::VecDeque;
 use bitcraps_api::Failure;
 use bitcraps_api::ticket::{Invitation, Ticket, Voucher};
 use bitcraps_protocol::block::Milestone;
-use bitcraps_protocol::chain::{Genesis, Operation, TableId, ValidatorCard};
-use bitcraps_protocol::craps::{Chips, Rules};
-use bitcraps_protocol::event::{Action, Command, Direction, Endpoint, Event, LinkId, LinkKind};
+use bitcraps_protocol::chain::{Genesis, Operation, TableId};
+use bitcraps_protocol::craps::Chips;
+use bitcraps_protocol::event::{Action, Direction, Endpoint, Event, LinkId, LinkKind};
 use bitcraps_protocol::identity::{Address, Epoch, Keypair, ProofOfWork};
-use bitcraps_protocol::node::{Node, Setup as NodeSetup};
+use bitcraps_protocol::testing::{
+    GenesisBuilder, MINUTE, Network, WORK_BITS, keypair, quick_rules,
+};
 use bitcraps_protocol::time::{BlockTime, Time};
 use bitcraps_protocol::wire::{Hash, List, Text};
 use bytes::Bytes;
@@ -21,8 +23,6 @@ use serde_json::{Value, json};
 
 use crate::{Happened, Output, Page, Question, Setup, seed_of};
 
-const WORK_BITS: u8 = 8;
-const START: BlockTime = BlockTime(1_800_000_000_000);
 const CHIPS: u64 = 100;
 /// The number of events after which a test times out: a few minutes of simulated time.
 const MAX_EVENTS: usize = 200_000;
@@ -34,8 +34,7 @@ enum To {
 
 /// A validator, and a page with one WebSocket to it.
 struct World {
-    now: Time,
-    node: Node,
+    net: Network,
     page: Page,
     events: VecDeque<To>,
     link: Option<LinkId>,
@@ -52,15 +51,9 @@ struct World {
     is_link_dead: bool,
 }
 
-fn validator() -> (Keypair, ProofOfWork, Genesis) {
-    let keypair = Keypair::from_seed([1; 32]);
-    let proof = ProofOfWork::mine(keypair.peer(), WORK_BITS);
-    let address = Address { peer: keypair.peer(), proof };
-    let cards = vec![ValidatorCard::new(&keypair, proof)];
-    let name = Text::new("kitchen").unwrap();
-    let chips = vec![(address, Chips(10_000))];
-    let genesis = Genesis::new(name, cards, chips, START, WORK_BITS).unwrap();
-    (keypair, proof, genesis)
+fn genesis() -> Genesis {
+    let host = [keypair(0)];
+    GenesisBuilder::new(&host).fund(&host, 10_000).name("kitchen").build()
 }
 
 fn voucher() -> Voucher {
@@ -94,20 +87,16 @@ fn setup(ticket: &Ticket) -> Setup {
 impl World {
     /// A table is open, and the ticket's chips are paid.
     fn new() -> Self {
-        let (keypair, proof, genesis) = validator();
-        let page = Page::new(setup(&ticket(&genesis)), Time::ZERO).unwrap();
-        let node_setup = NodeSetup::new(genesis, keypair, proof, [2; 32]);
-        let mut node = Node::new(node_setup, Time::ZERO, []).unwrap();
-        node.begin_with_rules(bitcraps_protocol::chain::rules::NEWEST);
-        let clocks = [
-            To::Node(Event::WallClock { unix_ms: START.0 }),
-            To::Page(Happened::Clock { unix_ms: START.0 }),
-        ];
+        let mut net = Network::new(genesis(), 1).with_transport();
+        net.first_rules = bitcraps_protocol::chain::rules::NEWEST;
+        net.start(0);
+        net.wait_until(MINUTE, |net| net.node(0).status().dice.version.is_some());
+        let page = Page::new(setup(&ticket(&net.genesis)), net.now).unwrap();
+        let clock = To::Page(Happened::Clock { unix_ms: net.unix_ms() });
         let mut world = Self {
-            now: Time::ZERO,
-            node,
+            net,
             page,
-            events: clocks.into(),
+            events: [clock].into(),
             link: None,
             links: 0,
             answers: Vec::new(),
@@ -118,12 +107,13 @@ impl World {
             traffic: 0,
             is_link_dead: false,
         };
-        world.run_until(|world| world.node.status().dice.version.is_some());
-        let (name, rules) = (Text::new("bar").unwrap(), Rules { window_ms: 0, ..Rules::default() });
+        // Queries fail until the page has followed the chain into epoch 1.
+        world.run_until(|world| json!(world.page.condition())["height"].as_u64() > Some(0));
+        let (name, rules) = (Text::new("bar").unwrap(), quick_rules());
         let open = Operation::OpenTable { name, rules, bank: Chips(5_000) };
         let pay = Operation::Transfer { to: voucher().address(), amount: Chips(CHIPS) };
         for operation in [open, pay] {
-            world.node.submit(world.now, Command::Operate(operation)).unwrap();
+            world.net.submit(0, operation).unwrap();
         }
         world
     }
@@ -142,25 +132,20 @@ impl World {
 
     fn step(&mut self) {
         match self.events.pop_front() {
-            Some(To::Node(event)) => self.node.handle(self.now, event),
-            Some(To::Page(happened)) => self.page.handle(self.now, happened),
+            Some(To::Node(event)) => self.net.deliver(0, event),
+            Some(To::Page(happened)) => self.page.handle(self.net.now, happened),
             None => {
-                let node = self.node.deadline().expect("it runs");
-                match self.page.deadline().filter(|page| *page < node) {
-                    Some(page) => {
-                        self.now = page.max(self.now);
-                        self.page.handle(self.now, Happened::Tick);
-                    }
-                    None => {
-                        self.now = node;
-                        self.node.handle(self.now, Event::Tick);
-                    }
+                let due = self.page.deadline().unwrap_or(self.net.now + MINUTE);
+                if !self.net.step(due.max(self.net.now)) {
+                    self.page.handle(self.net.now, Happened::Tick);
                 }
             }
         }
     }
 
     fn execute(&mut self) {
+        // On a dead link the page redials, and its handshakes get no answer either.
+        self.net.any_may_close = self.is_link_dead;
         if self.link.is_none() && self.page.wants_link() {
             self.connect();
         }
@@ -182,25 +167,12 @@ impl World {
                 Output::Keep { name, value } => self.kept.push((name, value)),
             }
         }
-        while let Some(action) = self.node.poll() {
-            match action {
-                Action::Send { link, frame } => {
-                    self.events.push_back(To::Node(Event::Sent { link }));
-                    if Some(link) == self.link && !self.is_link_dead {
-                        self.traffic += frame.len();
-                        self.events.push_back(To::Page(Happened::Received { link, frame }));
-                    }
-                }
-                Action::Persist { position, .. } => {
-                    self.events.push_back(To::Node(Event::Persisted { position }));
-                }
-                Action::Load { key } => {
-                    self.events.push_back(To::Node(Event::Loaded { key, bytes: None }));
-                }
-                // The page redials, and its handshakes get no answer either.
-                Action::Close { .. } if self.is_link_dead => {}
-                Action::Close { link, reason } => panic!("{link} was closed: {reason:?}"),
-                Action::Notify(_) | Action::Dial { .. } | Action::KeepKeys(_) => {}
+        while let Some((_, action)) = self.net.poll_transport() {
+            let Action::Send { link, frame } = action else { continue };
+            self.events.push_back(To::Node(Event::Sent { link }));
+            if Some(link) == self.link && !self.is_link_dead {
+                self.traffic += frame.len();
+                self.events.push_back(To::Page(Happened::Received { link, frame }));
             }
         }
     }
@@ -219,7 +191,7 @@ impl World {
         let question: Question = serde_json::from_value(question).unwrap();
         self.questions += 1;
         let number = self.questions;
-        self.page.ask(self.now, number, question)?;
+        self.page.ask(self.net.now, number, question)?;
         self.run_until(|world| world.answers.iter().any(|(of, _)| *of == number));
         let at = self.answers.iter().position(|(of, _)| *of == number).unwrap();
         self.answers.remove(at).1
@@ -242,7 +214,7 @@ fn invited_player_claims_chips_bets_rolls_and_verifies_the_receipt() {
     let tables = world.ask(json!({"ask": "tables"})).unwrap();
     assert_eq!((tables.as_array().unwrap().len(), &tables[0]["name"]), (1, &json!("bar")));
 
-    world.page.follow(world.now, Some(TableId(1)));
+    world.page.follow(world.net.now, Some(TableId(1)));
     assert_eq!(world.submit(json!({"type": "sit", "table": 1}))["state"], "final");
     let bet = json!({"type": "bet", "table": 1, "round": 1, "bet": "Pass Line", "amount": "$10"});
     assert_eq!(world.submit(bet)["state"], "final");
@@ -274,7 +246,7 @@ fn invited_player_claims_chips_bets_rolls_and_verifies_the_receipt() {
         let values = world.kept.iter().rev().find(|(of, _)| *of == name);
         values.and_then(|(_, value)| value.as_str()).map(str::to_owned)
     };
-    let ticket = ticket(world.node.genesis());
+    let ticket = ticket(world.net.node(0).genesis());
     let setup = Setup {
         kept_for: Some(ticket.network.to_string()),
         genesis: kept("genesis"),
@@ -284,9 +256,9 @@ fn invited_player_claims_chips_bets_rolls_and_verifies_the_receipt() {
     };
     assert!(setup.genesis.is_some() && setup.trail.is_some());
     let old = world.link.take().unwrap();
-    world.node.handle(world.now, Event::LinkDown { link: old });
+    world.net.deliver(0, Event::LinkDown { link: old });
     world.events.clear();
-    world.page = Page::new(setup, world.now).unwrap();
+    world.page = Page::new(setup, world.net.now).unwrap();
     let condition = serde_json::to_value(world.page.condition()).unwrap();
     assert!(condition["height"].as_u64().unwrap() > 0, "{condition}");
     assert_eq!(world.ask(json!({"ask": "claim"})).unwrap(), json!({"state": "taken_before"}));
@@ -302,7 +274,7 @@ fn finalized_transaction_invalidates_cached_proofs() {
         let bet = serde_json::from_value(json!({"ask": "submit", "operation": operation})).unwrap();
         world.questions += 1;
         let number = world.questions;
-        world.page.ask(world.now, number, bet).unwrap();
+        world.page.ask(world.net.now, number, bet).unwrap();
         while !world.answers.iter().any(|(of, _)| *of == number) {
             world.seat();
             world.step();
@@ -316,7 +288,7 @@ fn invalid_requests_are_refused_locally() {
     let mut world = World::new();
     let mut refused = |question: Value| {
         let question: Question = serde_json::from_value(question).unwrap();
-        world.page.ask(world.now, 1, question).unwrap_err().message
+        world.page.ask(world.net.now, 1, question).unwrap_err().message
     };
     let bet = json!({"type": "bet", "table": 1, "round": 1, "bet": "place", "amount": 10});
     let message = refused(json!({"ask": "submit", "operation": bet}));
@@ -328,7 +300,7 @@ fn invalid_requests_are_refused_locally() {
 
 #[test]
 fn recovery_phrase_round_trips_and_foreign_ticket_is_refused() {
-    let (.., genesis) = validator();
+    let genesis = genesis();
     let ticket = ticket(&genesis);
     let page = Page::new(setup(&ticket), Time::ZERO).unwrap();
     assert_eq!(seed_of(&page.words().to_uppercase()), Ok("05".repeat(32)));
@@ -343,7 +315,7 @@ fn recovery_phrase_round_trips_and_foreign_ticket_is_refused() {
 
 #[test]
 fn a_ticket_of_a_later_epoch_opens_the_page_and_brings_its_milestone() {
-    let ticket = ticket(&validator().2);
+    let ticket = ticket(&genesis());
     let milestone = Milestone { epoch: Epoch(5), closing: Hash([7; 32]) };
     let invitation = Invitation { ticket: ticket.clone(), milestone: Some(milestone) };
     let later = Setup { ticket: Some(invitation.to_string()), ..setup(&ticket) };

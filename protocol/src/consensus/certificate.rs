@@ -97,7 +97,7 @@ impl Notarization {
     }
 
     /// Builds a certificate from any number of `votes`, to test that it is rejected.
-    #[cfg(feature = "simulation")]
+    #[cfg(any(test, feature = "simulation"))]
     pub fn forge(view: View, block: BlockHash, votes: &[Vote]) -> Option<Self> {
         Self::assemble(view, block, votes.iter(), votes.len())
     }
@@ -219,7 +219,7 @@ impl Finalization {
     }
 
     /// Builds a certificate from any number of `votes`, to test that it is rejected.
-    #[cfg(feature = "simulation")]
+    #[cfg(any(test, feature = "simulation"))]
     pub fn forge(view: View, block: BlockHash, votes: &[Vote]) -> Option<Self> {
         Self::assemble(view, block, votes.iter(), votes.len())
     }

@@ -5,9 +5,10 @@ use alloc::vec::Vec;
 
 use crate::block::ValidatorIndex;
 use crate::choices::{Choices, Decisions};
-use crate::identity::{Context, Epoch, Keypair, PeerId};
+use crate::identity::{Context, Epoch, PeerId};
 use crate::keyring::{Endorsed, Heard, Keyring, NetworkKey, NoRotation, Opened, StoredKeys};
 use crate::rng::Rng;
+use crate::testing::keypair;
 use crate::time::Time;
 use crate::wire::{Hash, decode, encode};
 
@@ -19,10 +20,6 @@ const HOSTILE: usize = 0;
 const CONTEXT: Context = Context { network: Hash([1; 32]), epoch: Epoch(0) };
 /// What a node may hold of rotations that too few stand by.
 const MOST_PENDING: usize = 8;
-
-fn keypair(index: usize) -> Keypair {
-    Keypair::from_seed([index as u8 + 1; 32])
-}
 
 struct World {
     now: Time,

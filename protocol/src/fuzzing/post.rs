@@ -69,7 +69,7 @@ fn step(world: &mut World, choices: &mut Choices<'_>, said: &mut Vec<(usize, usi
         _ => {
             let bytes = choices.bytes(200);
             if let Ok(parcel) = decode::<Parcel>(&bytes, PARCEL_BYTES) {
-                give(world, choices, parcel);
+                handle(world, choices, parcel);
             }
         }
     }
@@ -87,16 +87,16 @@ fn bring(
     change(&mut bytes, choices);
     if let Ok(parcel) = decode::<Parcel>(&bytes, PARCEL_BYTES) {
         assert_eq!(encode(&parcel), bytes, "a letter has one form");
-        give(world, choices, parcel);
+        handle(world, choices, parcel);
     }
 }
 
-fn give(world: &mut World, choices: &mut Choices<'_>, parcel: Parcel) {
+fn handle(world: &mut World, choices: &mut Choices<'_>, parcel: Parcel) {
     let (to, side) = (choices.index(4), choices.index(2));
     let mut links = world.links.iter().filter(|((one, _), _)| *one == to);
     let link = links.nth(side).map(|(_, names)| names.0);
     if let Some(link) = link {
-        world.give(to, Input::Received { link, parcel });
+        world.handle(to, Input::Received { link, parcel });
     }
 }
 

@@ -30,7 +30,7 @@ pub fn receipts(bytes: &[u8]) {
     }
     let Ok(receipt) = Receipt::decode(&changed) else { return };
     assert_eq!(receipt.encode(), changed, "a receipt has one form");
-    let verdict = receipt.verify(Trust::Genesis(&net.genesis), &Asked::default());
+    let verdict = receipt.verify(Trust::Genesis(&net.ledger.genesis), &Asked::default());
     if verdict.end.is_ok() {
         assert!(genuine.contains(&changed), "a changed receipt is accepted");
     }

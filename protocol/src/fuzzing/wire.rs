@@ -109,20 +109,20 @@ pub(super) fn seeds() -> Vec<Vec<u8>> {
     }
     let (net, receipt) = receipts::one();
     add(7, encode(&receipt));
-    add(8, net.genesis.encode());
+    add(8, net.ledger.genesis.encode());
     add(9, encode(&receipt.table.table));
     add(10, encode(&Rules::default()));
     add(14, encode(&receipt.header));
     add(15, encode(&receipt.dice_key));
     let coin = CoinProof { view: receipt.header.view, shares: receipt.shares.clone() };
     add(16, encode(&coin));
-    for part in net.chain.state().parts(1 << 16) {
+    for part in net.ledger.chain.state().parts(1 << 16) {
         add(12, encode(&part));
     }
     for operation in chains::operations() {
         add(5, encode(&operation));
     }
-    let card = &net.genesis.validators[0];
+    let card = &net.ledger.genesis.validators[0];
     add(23, card.to_string().into_bytes());
     add(23, card.address.to_string().into_bytes());
     add(23, receipt.header.hash().to_string().into_bytes());

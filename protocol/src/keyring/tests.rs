@@ -4,14 +4,11 @@ use proptest::prelude::{ProptestConfig, prop_assert_ne, proptest};
 
 use super::*;
 use crate::identity::Epoch;
+use crate::testing::keypair;
 
 const CONTEXT: Context = Context { network: Hash([1; 32]), epoch: Epoch(0) };
 const NOW: Time = Time::ZERO;
 const PLACE: &[u8] = b"here";
-
-fn keypair(index: usize) -> Keypair {
-    Keypair::from_seed([index as u8 + 1; 32])
-}
 
 fn first_key() -> NetworkKey {
     NetworkKey::first(&mut Rng::new([9; 32]))
@@ -45,7 +42,7 @@ fn endorsed(seed: u8, count: usize) -> Endorsed {
 }
 
 #[test]
-fn two_of_four_bring_a_key_into_use_for_all_who_are_named() {
+fn two_of_four_endorsements_rotate_the_key() {
     let both = endorsed(1, 6);
     let mut versions = vec![];
     for index in 0..8 {
@@ -63,7 +60,7 @@ fn two_of_four_bring_a_key_into_use_for_all_who_are_named() {
 }
 
 #[test]
-fn the_former_key_is_heard_for_a_while_and_then_only_known() {
+fn previous_key_has_a_grace_period() {
     let (mut ring, old) = (ring(2), ring(3));
     let sealed = old.seal(None, PLACE, b"said").unwrap();
     let said = Bytes::from_static(b"said");
@@ -78,7 +75,7 @@ fn the_former_key_is_heard_for_a_while_and_then_only_known() {
 }
 
 #[test]
-fn of_two_keys_of_one_version_everybody_chooses_the_same() {
+fn competing_rotations_converge() {
     let (one, other) = (endorsed(1, 4), endorsed(2, 4));
     let chosen = |order: [&Endorsed; 2]| {
         let mut ring = ring(2);
@@ -91,7 +88,7 @@ fn of_two_keys_of_one_version_everybody_chooses_the_same() {
 }
 
 #[test]
-fn no_validator_stands_by_copies_that_somebody_could_not_open() {
+fn unreadable_key_copies_are_not_endorsed() {
     for spoilt in 0..5 {
         let (mut one, mut other) = (ring(0), ring(1));
         let mut bytes = encode(&propose(&mut one, 1, 5).rotation);
@@ -107,7 +104,7 @@ fn no_validator_stands_by_copies_that_somebody_could_not_open() {
 }
 
 #[test]
-fn what_is_not_signed_or_names_too_few_is_the_neighbours_fault() {
+fn unsigned_or_incomplete_rotation_is_a_fault() {
     let good = endorsed(1, 5);
     let mut forged = Endorsed::new(good.rotation.clone());
     forged.endorse(ValidatorIndex(2), &keypair(3), &CONTEXT);
@@ -143,7 +140,7 @@ fn one_validator_that_makes_key_after_key_fills_nobodys_memory() {
 }
 
 #[test]
-fn nothing_is_sealed_to_what_is_no_key() {
+fn invalid_public_key_gets_no_copy() {
     let mut all = members(4);
     let mut identity = [0; 32];
     identity[0] = 1;
@@ -181,7 +178,7 @@ proptest! {
 }
 
 #[test]
-fn what_an_epoch_has_endorsed_holds_in_the_next_one() {
+fn endorsement_outlasts_its_epoch() {
     let (alone, both) = (propose(&mut ring(0), 1, 6), endorsed(1, 6));
     let mut late = ring(2);
     late.enter_epoch(Epoch(1), vec![keypair(2).peer(), keypair(1).peer()], 0);

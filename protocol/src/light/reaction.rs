@@ -144,7 +144,8 @@ mod tests {
 
     use super::*;
     use crate::chain::{Nonce, Operation, TableId, Transaction};
-    use crate::receipt::model::{address, keypair};
+    use crate::receipt::model::keypair;
+    use crate::testing::address;
 
     fn body(nonces: core::ops::Range<u64>) -> Body {
         let (key, operation) = (keypair(1), Operation::Sit { table: TableId(1) });

@@ -15,7 +15,8 @@ use crate::fuzzing::light::world as model;
 use crate::ledger::Account;
 use crate::link::{Fault, LinkId};
 use crate::node::{LightOutput, NoProof, Packet, Status};
-use crate::receipt::model::{Net, TABLE, keypair};
+use crate::receipt::model::{Net, keypair};
+use crate::testing::TABLE;
 use crate::wire::Hash;
 
 mod peers;
@@ -34,7 +35,7 @@ fn answer(net: &Net, question: Question) -> LightAnswer {
             receipt.map_or_else(|none| Found::Nothing(none.into()), |it| Found::Receipt(it.into()))
         }
         subject @ (Subject::Headers | Subject::Entry(_)) => {
-            model::found(net.chain.state(), &subject).unwrap()
+            model::found(net.ledger.state(), &subject).unwrap()
         }
     };
     model::answer(&model::recent(net), question, found)
@@ -66,23 +67,23 @@ fn balance(judged: Result<Judged, Lie>) -> Option<Chips> {
 const UNPROVEN: Result<Judged, Lie> = Err(Lie::Unproven(Fault::BadBlock));
 
 #[test]
-fn whoever_knows_the_genesis_has_balances_tables_and_receipts_proved() {
+fn proofs_verify_from_the_genesis() {
     let mut net = Net::new(4, "light");
-    let mut follower = Follower::new(net.genesis.clone());
+    let mut follower = Follower::new(net.ledger.genesis.clone());
     assert_eq!(follower.height(), Height(0));
-    let state = |net: &Net, index| net.chain.state().account(&keypair(index).peer()).unwrap();
+    let state = |net: &Net, index| net.ledger.state().account(&keypair(index).peer()).unwrap();
     assert_eq!(balance(judge(&mut follower, &net, account(1))), Some(state(&net, 1).balance));
     assert_eq!(balance(judge(&mut follower, &net, account(STRANGER))), None);
     let round = net.roll();
     assert_eq!(balance(judge(&mut follower, &net, account(2))), Some(state(&net, 2).balance));
-    assert_eq!(follower.tip().unwrap().hash(), net.tip.0, "an answer brings its headers");
+    assert_eq!(follower.tip().unwrap().hash(), net.ledger.tip.hash, "an answer brings its headers");
 
     let table = proven(judge(&mut follower, &net, Subject::Entry(StateKey::Table(TABLE))));
-    let entry = net.chain.state().table(TABLE).unwrap().clone();
+    let entry = net.ledger.state().table(TABLE).unwrap().clone();
     let header = Box::new(*follower.tip().unwrap());
     assert_eq!(table, Proven::Entry(header, Some(Box::new(StateEntry::Table(Box::new(entry))))));
 
-    let player = Some(net.keys[2].peer());
+    let player = Some(net.ledger.players[2].peer());
     let subject = Subject::Receipt { table: TABLE, round, player };
     let Proven::Receipt(receipt, shown) = proven(judge(&mut follower, &net, subject)) else {
         panic!("a receipt was asked for")
@@ -106,9 +107,9 @@ fn a_proof_that_is_bent_in_any_way_is_found_out() {
     };
     let richer = Box::new(StateEntry::Account(Account::holding(Chips(1_000_000))));
     let with = |found: Found| LightAnswer { found, ..honest.clone() };
-    let absent = net.chain.state().part(PartId::holding(&StateKey::Meta), 0).unwrap();
+    let absent = net.ledger.state().part(PartId::holding(&StateKey::Meta), 0).unwrap();
     let own = PartId::holding(&StateKey::Account(keypair(1).peer()));
-    let present = net.chain.state().part(own, 0).unwrap();
+    let present = net.ledger.state().part(own, 0).unwrap();
     for lie in [
         with(Found::Entry(richer, proof.clone())),
         with(Found::Entry(entry.clone(), others.clone())),
@@ -119,7 +120,7 @@ fn a_proof_that_is_bent_in_any_way_is_found_out() {
         with(Found::Headers),
         other.clone(),
     ] {
-        let mut follower = Follower::new(net.genesis.clone());
+        let mut follower = Follower::new(net.ledger.genesis.clone());
         assert_eq!(follower.judge(&subject, Height(0), lie.clone()), UNPROVEN, "{lie:?}");
     }
     // A proof against a state that nobody signed, and none at all.
@@ -129,12 +130,12 @@ fn a_proof_that_is_bent_in_any_way_is_found_out() {
     before.act(
         0,
         crate::chain::Operation::Transfer {
-            to: crate::receipt::model::address(&keypair(STRANGER)),
+            to: crate::testing::address(&keypair(STRANGER)),
             amount: Chips(1),
         },
     );
     before.advance();
-    let mut follower = Follower::new(net.genesis.clone());
+    let mut follower = Follower::new(net.ledger.genesis.clone());
     let unsigned = answer(&before, Question { above: Height(0), subject });
     assert_eq!(unsigned.trail, None);
     let behind = Ok(Judged::Nothing(Lack::Behind));
@@ -177,15 +178,15 @@ fn headers_hold_only_with_a_quorum_of_the_genesis_validators() {
         trail(vec![last], &stranger.sign(&last)),
         bent(&|header| header.epoch.0 = 1),
         bent(&|header| header.commitments.validators = Hash::default()),
-        bent(&|header| header.network = stranger.genesis.network()),
+        bent(&|header| header.network = stranger.ledger.genesis.network()),
     ];
     for bad in bad {
-        let mut follower = Follower::new(net.genesis.clone());
+        let mut follower = Follower::new(net.ledger.genesis.clone());
         let unproven = Err(Lie::Unproven(Fault::BadCertificate));
         assert_eq!(follower.follow(&bad), unproven, "{bad:?}");
         assert_eq!((follower.height(), follower.newest()), (Height(0), None));
     }
-    let mut follower = Follower::new(net.genesis.clone());
+    let mut follower = Follower::new(net.ledger.genesis.clone());
     assert_eq!(follower.follow(&good), Ok(()));
     assert_eq!(follower.height(), last.height);
     assert_eq!(follower.newest(), Some(trail(vec![last], &good.finalization)));
@@ -199,7 +200,7 @@ fn two_chains_that_a_quorum_signed_are_a_contradiction() {
     let mut other = *good.headers.last().unwrap();
     other.commitments.state = Hash::default();
     let signed = Trail { headers: List::new(vec![other]).unwrap(), finalization: net.sign(&other) };
-    let mut follower = Follower::new(net.genesis.clone());
+    let mut follower = Follower::new(net.ledger.genesis.clone());
     follower.follow(&good).unwrap();
     assert!(matches!(follower.follow(&signed), Err(Lie::Contradiction(_))));
     let mut above = other;
@@ -209,11 +210,11 @@ fn two_chains_that_a_quorum_signed_are_a_contradiction() {
 }
 
 #[test]
-fn headers_are_bounded_and_whoever_is_far_behind_is_shown_the_newest_alone() {
+fn lagging_follower_gets_only_the_newest_header() {
     let mut net = Net::new(4, "light");
-    let mut follower = Follower::new(net.genesis.clone());
+    let mut follower = Follower::new(net.ledger.genesis.clone());
     let mut late = follower.clone();
-    while net.tip.1.height.0 < HEADERS as u64 + 10 {
+    while net.ledger.tip.slot.height.0 < HEADERS as u64 + 10 {
         net.advance();
         follower.follow(&model::recent(&net).above(follower.height()).unwrap()).unwrap();
     }
@@ -255,7 +256,7 @@ impl World {
     fn new(bends: &[Bend]) -> Self {
         let mut net = Net::new(4, "light");
         net.advance();
-        let mut light = model::World::new(net.genesis.clone(), None);
+        let mut light = model::World::new(net.ledger.genesis.clone(), None);
         let bends = bends.iter().map(|bend| (light.link(), *bend)).collect();
         let mut world = Self { net, light, bends, questions: 0 };
         world.settle();
@@ -295,13 +296,13 @@ impl World {
 }
 
 #[test]
-fn a_light_node_follows_its_neighbours_and_asks_ever_more_rarely_when_nothing_happens() {
+fn idle_light_node_polls_with_backoff() {
     let mut world = World::new(&[honestly, honestly]);
-    assert_eq!(world.status().height, world.net.tip.1.height);
-    assert_eq!(world.status().state_root, world.net.chain.state().root());
+    assert_eq!(world.status().height, world.net.ledger.tip.slot.height);
+    assert_eq!(world.status().state_root, world.net.ledger.state().root());
     world.net.advance();
     world.pass(Duration::from_secs(2));
-    assert_eq!(world.status().block, world.net.tip.0);
+    assert_eq!(world.status().block, world.net.ledger.tip.hash);
     world.pass(Duration::from_secs(100));
     let before = world.questions;
     world.pass(Duration::from_secs(160));
@@ -311,7 +312,7 @@ fn a_light_node_follows_its_neighbours_and_asks_ever_more_rarely_when_nothing_ha
 #[test]
 fn a_liar_loses_its_link_and_another_neighbour_proves_the_truth() {
     let mut world = World::new(&[enriching, honestly]);
-    let truth = world.net.chain.state().account(&keypair(2).peer()).unwrap();
+    let truth = world.net.ledger.state().account(&keypair(2).peer()).unwrap();
     let header = Box::new(*world.light.light.follower().tip().unwrap());
     let entry = Some(Box::new(StateEntry::Account(truth)));
     let id = world.light.ask(account(2)).unwrap();
@@ -331,7 +332,7 @@ fn a_liar_loses_its_link_and_another_neighbour_proves_the_truth() {
 }
 
 #[test]
-fn who_has_only_liars_or_nobody_to_ask_is_told_so() {
+fn query_fails_without_an_honest_peer() {
     let mut world = World::new(&[enriching]);
     assert_eq!(world.ask(account(2)), [Err(NoProof::Lied)]);
     let mut world = World::new(&[]);
@@ -344,7 +345,7 @@ fn who_has_only_liars_or_nobody_to_ask_is_told_so() {
 }
 
 #[test]
-fn a_next_life_begins_where_the_last_one_was_and_believes_no_file() {
+fn restart_verifies_and_resumes_stored_headers() {
     let world = World::new(&[honestly]);
     let kept = world.light.said.iter().rev().find_map(|action| match action {
         LightOutput::Keep(bytes) => Some(bytes.clone()),
@@ -352,9 +353,9 @@ fn a_next_life_begins_where_the_last_one_was_and_believes_no_file() {
     });
     let kept = kept.unwrap();
     let begin = |world: &World, kept: Bytes| {
-        model::World::new(world.net.genesis.clone(), Some(kept)).light.status().height
+        model::World::new(world.net.ledger.genesis.clone(), Some(kept)).light.status().height
     };
-    assert_eq!(begin(&world, kept.clone()), world.net.tip.1.height);
+    assert_eq!(begin(&world, kept.clone()), world.net.ledger.tip.slot.height);
     for byte in 0..kept.len() {
         let mut bent = kept.to_vec();
         bent[byte] ^= 1;

@@ -97,7 +97,7 @@ fn in_a_full_mesh_nothing_is_relayed() {
 }
 
 #[test]
-fn everybody_on_a_ring_hears_everybody_once() {
+fn ring_delivers_each_broadcast_once() {
     let mut world = World::new(6);
     (0..6).for_each(|node| world.join_all(node, [(node + 1) % 6]));
     world.pass(Duration::from_secs(1));
@@ -163,7 +163,7 @@ fn a_message_that_is_no_packet_closes_the_link() {
 }
 
 #[test]
-fn a_peer_of_another_network_is_told_apart_by_the_side_that_sees_it_first() {
+fn peer_of_another_network_is_detected() {
     let config = Config::default();
     let elsewhere = mesh_on(Hash([8; 32]), 1, 0, config.clone());
     let mut world = World::of(vec![mesh_on(NETWORK, 0, 0, config), elsewhere]);
@@ -185,7 +185,7 @@ fn a_link_to_oneself_is_closed_at_both_ends() {
 }
 
 #[test]
-fn a_link_too_narrow_for_a_handshake_and_a_link_too_many_are_closed() {
+fn narrow_and_excess_links_are_closed() {
     let config = Config { links: 1, extra_links: 0, ..Config::default() };
     let mut mesh = mesh_on(NETWORK, 0, 0, config);
     let mut up = |link, mtu| {
@@ -287,7 +287,7 @@ fn a_flooding_link_is_closed() {
 }
 
 #[test]
-fn no_more_leaves_than_the_window_admits_and_urgent_messages_go_first() {
+fn sends_respect_window_and_priority() {
     let (mut world, near) = stuck_link();
     let send = |world: &mut World, lane, number: u8, bytes: usize| {
         world.tell(near, lane, Bytes::from(vec![number; bytes]));
@@ -325,7 +325,7 @@ fn a_message_larger_than_the_window_leaves_alone() {
 }
 
 #[test]
-fn a_slow_link_carries_the_newest_votes_and_holds_no_more_than_its_lane() {
+fn slow_link_keeps_only_the_newest_votes() {
     let (mut world, near) = stuck_link();
     let vote = |number: u32| {
         let mut bytes = number.to_le_bytes().to_vec();
@@ -369,7 +369,7 @@ fn a_datagram_link_carries_everything_in_small_pieces() {
 }
 
 #[test]
-fn a_restarted_peer_is_not_locked_out_by_its_own_dead_links() {
+fn stale_links_do_not_block_a_restarted_peer() {
     for (old, new) in [((0, 1), (0, 1)), ((0, 1), (1, 0)), ((1, 0), (0, 1)), ((1, 0), (1, 0))] {
         for restarts in [0, 1] {
             let mut world = World::new(2);

@@ -11,7 +11,7 @@ use std::string::ToString;
 use bytes::Bytes;
 
 use crate::choices::Choices;
-use crate::identity::{Address, Keypair, NetworkId, PeerId, ProofOfWork};
+use crate::identity::{Address, NetworkId, PeerId, ProofOfWork};
 use crate::link::{Direction, Endpoint, Fault, LinkId, LinkKind};
 use crate::mesh::broadcast::{Hops, MessageId, Tree};
 use crate::mesh::membership::{Contact, MembershipMessage};
@@ -19,20 +19,15 @@ use crate::mesh::packet::{Packet, Shorthand};
 use crate::mesh::{Attempt, CircuitRole, Config, Input, Lane, Mesh, Output};
 use crate::rng::Rng;
 use crate::session::LocalIdentity;
+#[cfg(test)]
+pub(crate) use crate::testing::keypair;
+pub(crate) use crate::testing::peer;
 use crate::time::Time;
 use crate::wire::limits::MESSAGE_BYTES;
 use crate::wire::{Hash, List, assert_canonical};
 
 pub(crate) const NETWORK: NetworkId = Hash([7; 32]);
 pub(crate) const MTU: u32 = 70_000;
-
-pub(crate) fn keypair(node: usize) -> Keypair {
-    Keypair::from_seed([node as u8 + 1; 32])
-}
-
-pub(crate) fn peer(node: usize) -> PeerId {
-    keypair(node).peer()
-}
 
 pub(crate) fn address(node: usize) -> Address {
     Address { peer: peer(node), proof: ProofOfWork(0) }
@@ -165,11 +160,11 @@ impl World {
             self.stuck.remove(&(node, link));
         }
         self.meshes[node].handle(self.now, input);
-        self.obey(node);
+        self.execute(node);
     }
 
     /// Carries out an output of a mesh.
-    pub(crate) fn obey(&mut self, node: usize) {
+    pub(crate) fn execute(&mut self, node: usize) {
         let mut count = 0;
         while let Some(output) = self.meshes[node].poll() {
             count += 1;
@@ -315,7 +310,7 @@ impl World {
             known.pacer = super::pacing::Pacer::unlimited();
         }
         self.meshes[node].push(self.now, link, Lane::Control, packet.into());
-        self.obey(node);
+        self.execute(node);
     }
 
     /// The messages delivered to a node since the last call.

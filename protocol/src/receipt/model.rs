@@ -3,35 +3,21 @@
 
 #![allow(clippy::unwrap_used, reason = "a panic in here is what is looked for")]
 
-use alloc::vec;
-
 use super::*;
-use crate::beacon::{CoinId, SealingSecret};
-use crate::block::{Parent, View};
-use crate::chain::{
-    Body, Chain, Genesis, Nonce, Operation, Slot, Transaction, ValidatorCard, VerifiedTransaction,
-};
-use crate::consensus::{Finalization, Statement};
+use crate::chain::{Body, Operation};
+use crate::consensus::Finalization;
 use crate::craps::Bet;
-use crate::identity::{Address, Context, Domain, Epoch, Keypair, ProofOfWork, Signature};
-use crate::rng::Rng;
-use crate::time::BlockTime;
-use crate::wire::{Hash, Text};
-
-pub(crate) const BITS: u8 = 4;
-pub(crate) const TABLE: TableId = TableId(1);
+use crate::identity::{Context, Epoch, Keypair};
+use crate::testing::{GenesisBuilder, TABLE, TestChain, finalization, quick_rules};
+use crate::wire::Text;
 
 /// Validators who also play: the first owns the table, the second and the third bet, the second
 /// throws first.
 pub(crate) struct Net {
-    pub(crate) genesis: Genesis,
-    pub(crate) keys: Vec<Keypair>,
-    pub(crate) chain: Chain,
+    pub(crate) ledger: TestChain,
     pub(crate) rolls: Rolls,
     /// Every block but the first, with its signatures.
     pub(crate) headers: Vec<(Header, Option<Finalization>)>,
-    pub(crate) tip: (Hash, Slot),
-    pub(crate) nonces: Vec<u64>,
     /// Whether the next block bears signatures.
     pub(crate) is_signed: bool,
     /// The dice of all rolls, read from the blocks.
@@ -45,42 +31,24 @@ pub(crate) fn keypair(index: u16) -> Keypair {
     Keypair::from_seed(seed)
 }
 
-pub(crate) fn address(keypair: &Keypair) -> Address {
-    let peer = keypair.peer();
-    Address { peer, proof: ProofOfWork::mine(peer, BITS) }
-}
-
 impl Net {
     pub(crate) fn new(size: u16, name: &str) -> Self {
         let keys: Vec<Keypair> = (0..size).map(keypair).collect();
-        let card = |key: &Keypair| ValidatorCard::new(key, address(key).proof);
-        let genesis = Genesis::insecure(
-            Text::new(name).unwrap(),
-            keys.iter().map(card).collect(),
-            keys.iter().map(|key| (address(key), Chips(100_000))).collect(),
-            BlockTime(1_000_000),
-            BITS,
-            &mut Rng::new([3; 32]),
-        )
-        .unwrap();
-        let slot = Slot { time: genesis.time, ..Slot::default() };
+        let genesis = GenesisBuilder::new(&keys).fund(&keys, 100_000).name(name);
+        let genesis = genesis.time(1_000_000).dealt(3).build();
         let peers = keys.iter().map(Keypair::peer).collect();
         let key = genesis.dealt().unwrap().key.hash();
         let mut history = History::new(key);
         history.know(key, 0);
         let mut net = Self {
-            chain: Chain::new(&genesis),
+            ledger: TestChain::of(genesis, keys.clone(), keys),
             rolls: Rolls::new(List::new(peers).unwrap()),
             headers: Vec::new(),
-            tip: (genesis.network(), slot),
-            nonces: vec![0; keys.len()],
             is_signed: true,
             history,
             dice: Vec::new(),
-            genesis,
-            keys,
         };
-        let rules = Rules { window_ms: 0, ..Rules::default() };
+        let rules = quick_rules();
         let open = Operation::OpenTable { name: Text::new("t").unwrap(), rules, bank: Chips(9000) };
         net.act(0, open);
         net.advance();
@@ -93,16 +61,10 @@ impl Net {
     }
 
     pub(crate) fn act(&mut self, player: usize, operation: Operation) {
-        self.nonces[player] += 1;
-        let transaction = Transaction {
-            sender: address(&self.keys[player]),
-            nonce: Nonce(self.nonces[player]),
-            expires: crate::block::Height(10_000),
-            operation,
-        };
-        let signed: VerifiedTransaction =
-            transaction.sign(&self.keys[player], self.genesis.network());
-        self.chain.submit(signed).unwrap();
+        let key = &self.ledger.players[player];
+        let nonce = self.ledger.chain.next_nonce(&key.peer()).unwrap();
+        let signed = self.ledger.sign_as(key, nonce.0, 10_000, operation);
+        self.ledger.chain.submit(signed).unwrap();
     }
 
     pub(crate) fn bet(&mut self, player: usize, bet: Bet, chips: u64) {
@@ -111,48 +73,27 @@ impl Net {
     }
 
     pub(crate) fn round(&self) -> Round {
-        self.chain.state().table(TABLE).unwrap().table.round()
+        self.ledger.state().table(TABLE).unwrap().table.round()
     }
 
     /// The next block, with every coin that a roll waits for.
     pub(crate) fn advance(&mut self) {
-        let (parent, at) = self.tip;
-        let slot = Slot {
-            view: at.view.next(),
-            height: at.height.next(),
-            time: at.time.plus_millis(1000),
-        };
-        let coins = self.chain.unrecorded(&parent).into_iter();
-        let coins = coins.map(|view| self.coin(view)).collect();
-        let (body, commitments) = self.chain.build(&parent, slot, coins, false).unwrap();
-        let header = Header {
-            network: self.genesis.network(),
-            epoch: Epoch(0),
-            view: slot.view,
-            height: slot.height,
-            parent: Parent { view: at.view, hash: parent },
-            time: slot.time,
-            body: Header::body_hash(&body),
-            commitments,
-            justification: Hash::default(),
-        };
-        assert_eq!(self.chain.check(&header, &body), Ok(()));
-        self.chain.finalize(&header.hash());
+        let (header, body) = self.ledger.propose(self.ledger.tip, self.ledger.tip.next(1000));
+        self.ledger.commit(&header, &body);
         self.dice.extend(self.history.note(&header, &Body::of(&header, &body).unwrap()));
         let finalization = self.is_signed.then(|| self.sign(&header));
-        self.rolls.note(&header, &body, finalization.as_ref(), self.chain.state());
+        self.rolls.note(&header, &body, finalization.as_ref(), self.ledger.state());
         self.headers.push((header, finalization));
-        self.tip = (header.hash(), slot);
     }
 
     /// Bets, thrown by the shooter and settled; the round that it was.
     pub(crate) fn roll(&mut self) -> Round {
         let round = self.round();
-        let table = &self.chain.state().table(TABLE).unwrap().table;
+        let table = &self.ledger.state().table(TABLE).unwrap().table;
         let Player(shooter) = table.shooter().unwrap();
         let has_line = table.bets().any(|(whose, bet, _)| (whose.0, bet) == (shooter, Bet::Pass));
         let is_come_out = table.point().is_none();
-        let shooter = self.keys.iter().position(|key| key.peer().0 == shooter).unwrap();
+        let shooter = self.ledger.players.iter().position(|key| key.peer().0 == shooter).unwrap();
         if is_come_out && !has_line {
             self.bet(shooter, Bet::Pass, 10);
         }
@@ -166,43 +107,24 @@ impl Net {
         round
     }
 
-    pub(crate) fn coin(&self, view: View) -> CoinProof {
-        let dealt = self.genesis.dealt().unwrap();
-        let id = CoinId { network: self.genesis.network(), epoch: Epoch(0), key_version: 0, view };
-        let input = id.input();
-        let shares = (0..self.genesis.dice_threshold()).map(ValidatorIndex).map(|index| {
-            let secret = SealingSecret::of(&self.keys[usize::from(index.0)]);
-            (index, dealt.open_share(index, &secret).unwrap().coin_share(&input))
-        });
-        CoinProof { view, shares: List::new(shares.collect()).unwrap() }
-    }
-
     pub(crate) fn sign(&self, header: &Header) -> Finalization {
-        self.sign_with(header, self.genesis.dice_threshold())
+        self.sign_with(header, self.ledger.genesis.dice_threshold())
     }
 
     /// The signatures of so many validators under a block.
     pub(crate) fn sign_with(&self, header: &Header, voters: u16) -> Finalization {
-        let context = Context { network: self.genesis.network(), epoch: Epoch(0) };
-        let (view, block) = (header.view, header.hash());
-        let bytes = encode(&Statement::Finalize { view, block });
-        let votes: Vec<(ValidatorIndex, Signature)> = (0..voters)
-            .map(|voter| {
-                let key = &self.keys[usize::from(voter)];
-                (ValidatorIndex(voter), key.sign(Domain::Vote, &context, &bytes))
-            })
-            .collect();
-        decode(&encode(&(view, block, votes)), 1 << 20).unwrap()
+        let context = Context { network: self.ledger.genesis.network(), epoch: Epoch(0) };
+        finalization(header, &context, &self.ledger.validators[..voters.into()])
     }
 
     pub(crate) fn receipt(&self, round: Round, player: Option<usize>) -> Receipt {
-        let player = player.map(|player| self.keys[player].peer());
+        let player = player.map(|player| self.ledger.players[player].peer());
         self.rolls.material(TABLE, round).unwrap().receipt(player).unwrap()
     }
 
     #[cfg(test)]
     pub(crate) fn verify(&self, receipt: &Receipt) -> Result<alloc::boxed::Box<Proven>, Failed> {
-        receipt.verify(Trust::Genesis(&self.genesis), &Asked::default()).end
+        receipt.verify(Trust::Genesis(&self.ledger.genesis), &Asked::default()).end
     }
 }
 

@@ -8,25 +8,26 @@ use crate::block::View;
 use crate::chain::{Genesis, Operation};
 use crate::craps::Bet;
 use crate::identity::Epoch;
+use crate::testing::TABLE;
 use crate::wire::Hash;
 
 #[test]
-fn a_receipt_proves_the_roll_its_bets_and_what_they_paid() {
+fn receipt_proves_roll_bets_and_payouts() {
     let (net, receipt) = one();
-    let verdict = receipt.verify(Trust::Genesis(&net.genesis), &Asked::default());
+    let verdict = receipt.verify(Trust::Genesis(&net.ledger.genesis), &Asked::default());
     let steps: Vec<Step> = verdict.passed.iter().map(|passed| passed.step).collect();
     assert_eq!(steps, Step::ALL);
     let proven = verdict.end.unwrap();
     assert_eq!((proven.table, proven.round), (TABLE, Round(1)));
-    assert_eq!(proven.shooter, Some(net.keys[1].peer()));
-    assert_eq!(proven.player, Some(net.keys[2].peer()));
-    let table = &net.chain.state().table(TABLE).unwrap().table;
+    assert_eq!(proven.shooter, Some(net.ledger.players[1].peer()));
+    assert_eq!(proven.player, Some(net.ledger.players[2].peer()));
+    let table = &net.ledger.state().table(TABLE).unwrap().table;
     assert_eq!(table.history().collect::<Vec<_>>(), vec![proven.settlement.dice]);
     for player in [1, 2] {
-        let peer = net.keys[player].peer();
+        let peer = net.ledger.players[player].peer();
         let staked = if player == 1 { 10 } else { 6 };
         let paid = receipt.claim.payouts.iter().find(|(whose, _)| *whose == peer);
-        let balance = net.chain.state().account(&peer).unwrap().balance.0;
+        let balance = net.ledger.state().account(&peer).unwrap().balance.0;
         assert_eq!(balance, 100_000 - staked + paid.map_or(0, |(_, chips)| chips.0));
     }
 }
@@ -45,7 +46,7 @@ fn any_header_of_the_network_is_enough_to_trust() {
         (failed.step, failed.why)
     };
     let other = Header { network: Hash([1; 32]), ..trusted };
-    let expected = (Step::Network, Why::OtherNetwork(net.genesis.network()));
+    let expected = (Step::Network, Why::OtherNetwork(net.ledger.genesis.network()));
     assert_eq!(failed(other), expected);
     let other = Header { epoch: Epoch(1), ..trusted };
     assert_eq!(failed(other), (Step::Validators, Why::OtherEpoch(Epoch(0))));
@@ -61,7 +62,7 @@ fn a_receipt_reads_back_and_every_single_changed_bit_is_refused() {
     assert_eq!(Receipt::decode(&bytes), Ok(receipt));
     let mut wrong = bytes.clone();
     // The sample has a bit of every byte.
-    for bit in crate::sampling::sample(0..bytes.len() * 8, 7) {
+    for bit in crate::testing::sampling::sample(0..bytes.len() * 8, 7) {
         wrong[bit / 8] ^= 1 << (bit % 8);
         let accepted = Receipt::decode(&wrong).is_ok_and(|receipt| net.verify(&receipt).is_ok());
         assert!(!accepted, "bit {bit}");
@@ -103,7 +104,7 @@ fn kept(name: &str) -> Vec<u8> {
 fn written_now() -> [(&'static str, Vec<u8>); 3] {
     let ((net, one), (_, another)) = (one(), another());
     [
-        ("1.genesis", net.genesis.encode()),
+        ("1.genesis", net.ledger.genesis.encode()),
         ("1.receipt", one.encode()),
         ("1-anybody.receipt", another.encode()),
     ]
@@ -126,7 +127,7 @@ fn kept_receipts_are_written_as_before_and_hold() {
 const LATER: [&str; 3] = ["2.genesis", "2.receipt", "2-anybody.receipt"];
 
 #[test]
-fn kept_receipts_of_later_epochs_hold_and_no_byte_of_them_can_be_changed() {
+fn golden_epoch_receipts_verify_and_resist_tampering() {
     let genesis = Genesis::decode(&kept("2.genesis")).unwrap();
     let trust = Trust::Genesis(&genesis);
     let holds = |bytes: &[u8]| {
@@ -161,7 +162,7 @@ fn kept_receipts_of_later_epochs_hold_and_no_byte_of_them_can_be_changed() {
 const HOSTED: [&str; 2] = ["3.genesis", "3.receipt"];
 
 #[test]
-fn the_kept_receipt_of_a_hosted_table_holds_and_has_one_version() {
+fn golden_hosted_receipt_verifies_in_one_version() {
     let (genesis, mut bytes) = (Genesis::decode(&kept(HOSTED[0])).unwrap(), kept(HOSTED[1]));
     let receipt = Receipt::decode(&bytes).unwrap();
     assert!(bytes.starts_with(MAGIC_3) && receipt.encode() == bytes, "it is written differently");
@@ -220,7 +221,7 @@ fn the_verifier_in_python_was_tried_with_these_very_receipts() {
 }
 
 #[test]
-fn the_verifier_in_python_reads_every_field_of_the_rules_in_its_place() {
+fn python_verifier_decodes_every_rule() {
     let between = |text: &'static str, from: &str, to: &str| {
         let (_, text) = text.split_once(from).unwrap();
         text.split_once(to).unwrap().0
@@ -247,7 +248,7 @@ fn write_the_kept_receipts() {
 }
 
 #[test]
-fn the_oldest_rolls_are_forgotten_and_the_others_can_still_be_proved() {
+fn only_the_oldest_rolls_are_evicted() {
     let mut net = Net::new(4, "test");
     let rounds: Vec<Round> = (0..4).map(|_| net.roll()).collect();
     let knows = |net: &Net| -> Vec<Round> {
@@ -271,8 +272,8 @@ fn the_oldest_rolls_are_forgotten_and_the_others_can_still_be_proved() {
     net.bet(2, Bet::Field, 5);
     net.advance();
     net.advance();
-    let Player(shooter) = net.chain.state().table(TABLE).unwrap().table.shooter().unwrap();
-    let shooter = net.keys.iter().position(|key| key.peer().0 == shooter).unwrap();
+    let Player(shooter) = net.ledger.state().table(TABLE).unwrap().table.shooter().unwrap();
+    let shooter = net.ledger.players.iter().position(|key| key.peer().0 == shooter).unwrap();
     net.act(shooter, Operation::Roll { table: TABLE, round });
     net.advance();
     net.rolls.forget_beyond(0, BYTES);
@@ -288,11 +289,11 @@ fn a_receipt_of_another_network_table_round_or_player_is_refused() {
     let (net, receipt) = one();
     let other = Net::new(4, "other");
     let failed = other.verify(&receipt).unwrap_err();
-    let why = Why::OtherNetwork(net.genesis.network());
+    let why = Why::OtherNetwork(net.ledger.genesis.network());
     assert_eq!(failed, Failed { step: Step::Network, why });
 
-    let ask = |asked: Asked| receipt.verify(Trust::Genesis(&net.genesis), &asked).end.err();
-    let (me, them) = (net.keys[2].peer(), net.keys[1].peer());
+    let ask = |asked: Asked| receipt.verify(Trust::Genesis(&net.ledger.genesis), &asked).end.err();
+    let (me, them) = (net.ledger.players[2].peer(), net.ledger.players[1].peer());
     let right = Asked { table: Some(TABLE), round: Some(Round(1)), player: Some(me) };
     assert_eq!(ask(right), None);
     let refused = |why| Some(Failed { step: Step::Subject, why });
@@ -303,7 +304,7 @@ fn a_receipt_of_another_network_table_round_or_player_is_refused() {
     let player = Some(them);
     assert_eq!(ask(Asked { player, ..right }), refused(Why::OtherPlayer(Some(me))));
     let anybody = net.receipt(Round(1), None);
-    let end = anybody.verify(Trust::Genesis(&net.genesis), &right).end;
+    let end = anybody.verify(Trust::Genesis(&net.ledger.genesis), &right).end;
     assert_eq!(end.err(), refused(Why::OtherPlayer(None)));
 }
 
@@ -321,7 +322,9 @@ fn each_part_of_another_receipt_fails_its_own_step() {
     assert!(net.verify(&a).is_ok() && net.verify(&b).is_ok());
     let of = |step, why| (step, why);
     assert_eq!(
-        fails(&|receipt| receipt.validators = List::new(vec![net.keys[0].peer()]).unwrap()),
+        fails(
+            &|receipt| receipt.validators = List::new(vec![net.ledger.players[0].peer()]).unwrap()
+        ),
         of(Step::Validators, Why::NotTheListed)
     );
     assert_eq!(
@@ -370,7 +373,7 @@ fn each_part_of_another_receipt_fails_its_own_step() {
         fails(&|receipt| receipt.claim.dice = wrong),
         of(Step::Dice, Why::OtherDice(a.claim.dice))
     );
-    let stranger = net.keys[3].peer();
+    let stranger = net.ledger.players[3].peer();
     assert_eq!(
         fails(&|receipt| receipt.claim.player = Some(stranger)),
         of(Step::Bet, Why::NoBet(stranger))
@@ -383,7 +386,7 @@ fn each_part_of_another_receipt_fails_its_own_step() {
 }
 
 #[test]
-fn a_roll_that_became_final_as_an_ancestor_is_proved_by_the_blocks_after_it() {
+fn indirectly_finalized_roll_has_a_receipt() {
     let mut net = Net::new(4, "test");
     net.is_signed = false;
     let round = net.roll();
@@ -409,12 +412,12 @@ fn a_trail_does_not_continue_into_the_next_epoch() {
     let round = net.roll();
     let mut opening = Header { epoch: Epoch(1), ..another().1.header };
     opening.commitments.has_rolls = false;
-    net.rolls.note(&opening, &bytes::Bytes::new(), Some(&finalization), net.chain.state());
+    net.rolls.note(&opening, &bytes::Bytes::new(), Some(&finalization), net.ledger.state());
     assert_eq!(net.rolls.material(TABLE, round).err(), Some(NoReceipt::Unsigned));
 }
 
 #[test]
-fn there_is_no_receipt_before_the_dice_nor_for_those_who_did_not_bet() {
+fn receipt_needs_a_settled_bet() {
     let mut net = Net::new(4, "test");
     net.bet(1, Bet::Pass, 10);
     net.advance();
@@ -425,12 +428,12 @@ fn there_is_no_receipt_before_the_dice_nor_for_those_who_did_not_bet() {
     assert_eq!(net.rolls.material(TABLE, Round(2)).err(), Some(NoReceipt::Unknown));
     net.advance();
     let material = net.rolls.material(TABLE, Round(1)).unwrap();
-    let stranger = net.keys[3].peer();
+    let stranger = net.ledger.players[3].peer();
     assert_eq!(material.receipt(Some(stranger)).err(), Some(NoReceipt::NoBet));
 }
 
 #[test]
-fn what_the_owner_moves_while_the_dice_roll_is_no_part_of_the_payout() {
+fn payouts_exclude_bank_transfers() {
     let mut net = Net::new(4, "test");
     net.bet(1, Bet::Pass, 10);
     net.advance();
@@ -438,15 +441,15 @@ fn what_the_owner_moves_while_the_dice_roll_is_no_part_of_the_payout() {
     net.act(1, Operation::Roll { table: TABLE, round: Round(1) });
     net.advance();
     let drawing = Operation::Draw { table: TABLE, amount: Chips(500) };
-    let before = net.chain.state().account(&net.keys[0].peer()).unwrap().balance;
+    let before = net.ledger.state().account(&net.ledger.players[0].peer()).unwrap().balance;
     net.act(0, drawing);
     // The coin settles first, so the draw is an ordinary one by then.
     net.advance();
-    let after = net.chain.state().account(&net.keys[0].peer()).unwrap().balance;
+    let after = net.ledger.state().account(&net.ledger.players[0].peer()).unwrap().balance;
     assert_eq!(after.0, before.0 + 500);
     let receipt = net.receipt(Round(1), None);
     assert!(net.verify(&receipt).is_ok());
-    assert!(receipt.claim.payouts.iter().all(|(whose, _)| *whose != net.keys[0].peer()));
+    assert!(receipt.claim.payouts.iter().all(|(whose, _)| *whose != net.ledger.players[0].peer()));
 }
 
 #[test]
@@ -455,7 +458,7 @@ fn the_history_is_read_from_the_blocks() {
     for _ in 0..5 {
         net.roll();
     }
-    let table = &net.chain.state().table(TABLE).unwrap().table;
+    let table = &net.ledger.state().table(TABLE).unwrap().table;
     let expected = (1..).map(Round).zip(table.history());
     let expected: Vec<_> = expected.map(|(round, dice)| (TABLE, round, dice)).collect();
     assert_eq!(net.dice, expected);
@@ -475,7 +478,7 @@ fn figures() {
         let mut net = Net::new(size, "figures");
         let round = net.roll();
         let material = net.rolls.material(TABLE, round).unwrap();
-        let peer = net.keys[2].peer();
+        let peer = net.ledger.players[2].peer();
         let (receipt, made) = least(20, || material.clone().receipt(Some(peer)).unwrap());
         let bytes = receipt.encode();
         let (holds, verified) = least(20, || net.verify(&Receipt::decode(&bytes).unwrap()).is_ok());

@@ -519,7 +519,7 @@ mod tests {
 
     #[test]
     fn no_strategy_of_one_harms_four_and_each_is_followed() {
-        for strategy in crate::sampling::sample(playable(), 3) {
+        for strategy in bitcraps_protocol::testing::sampling::sample(playable(), 3) {
             let workload = Workload { every_ms: 40, mix: [2, 4, 5, 3, 0], ..Workload::default() };
             let strategies = vec![strategy.name.to_owned()];
             let mut config = Config { byzantine: 1, strategies, workload, ..Config::default() };

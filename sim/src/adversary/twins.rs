@@ -147,7 +147,9 @@ mod tests {
 
     #[test]
     fn no_scenario_of_two_views_harms_four_nodes() {
-        for rounds in crate::sampling::sample(scenarios(3, 2, 24).into_iter(), 4) {
+        for rounds in
+            bitcraps_protocol::testing::sampling::sample(scenarios(3, 2, 24).into_iter(), 4)
+        {
             let config = twins(4, 1, rounds);
             let report = run(&config, None, Watch::default()).report;
             assert_eq!(report.violation, None, "{:?}", config.twins);

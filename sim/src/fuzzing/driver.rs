@@ -3,30 +3,28 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::LazyLock;
 
-use bitcraps_protocol::chain::{Genesis, ValidatorCard};
+use bitcraps_protocol::chain::Genesis;
 use bitcraps_protocol::chat::{Line, Room};
 use bitcraps_protocol::consensus::Vote;
-use bitcraps_protocol::craps::Chips;
 use bitcraps_protocol::event::{
     Action, Command, CommandId, Direction, Endpoint, Event, Label, LinkId, LinkKind, Notice,
     Position, Record, RecordKey, Refusal,
 };
-use bitcraps_protocol::identity::{Address, Keypair, ProofOfWork};
+use bitcraps_protocol::identity::{Keypair, ProofOfWork};
 use bitcraps_protocol::journal::{Beginnings, Entry};
 use bitcraps_protocol::keyring::{NetworkKey, StoredKeys};
 use bitcraps_protocol::mesh;
 use bitcraps_protocol::node::{CannotStart, Config, Node, Past, Setup, SnapshotConfig};
 use bitcraps_protocol::rng::Rng;
 use bitcraps_protocol::simulation::{Observation, Outgoing, Shared, Signatures, Simulation};
-use bitcraps_protocol::time::{BlockTime, Time};
-use bitcraps_protocol::wire::Text;
+pub(super) use bitcraps_protocol::testing::START_MS;
+use bitcraps_protocol::testing::{CHIPS, GenesisBuilder, keypairs};
+use bitcraps_protocol::time::Time;
 use bitcraps_protocol::wire::limits::MESSAGE_BYTES;
 use bytes::Bytes;
 
 /// Largest frame of all links, in bytes.
 pub(super) const MTU: u32 = 65_535;
-/// Wall-clock time at the start.
-pub(super) const START_MS: u64 = 1_700_000_000_000;
 /// Keyed hashes instead of signatures: real ones would take most of the time.
 pub(super) const SIGNATURES: Signatures = Signatures::StandIn([7; 32]);
 /// Maximum number of actions that one event may cause.
@@ -93,24 +91,12 @@ pub(super) struct Seen {
 }
 
 impl Founded {
-    fn new(validators: u8) -> Self {
-        let identities: Vec<_> = (0..=validators)
-            .map(|index| {
-                let keypair = Keypair::from_seed([index + 1; 32]);
-                let proof = ProofOfWork::mine(keypair.peer(), BITS);
-                (keypair, proof)
-            })
-            .collect();
-        let members = &identities[..usize::from(validators)];
-        let cards = members.iter().map(|(key, proof)| ValidatorCard::new(key, *proof)).collect();
-        let address =
-            |(key, proof): &(Keypair, ProofOfWork)| Address { peer: key.peer(), proof: *proof };
-        let allocations = members.iter().map(|it| (address(it), Chips(10_000))).collect();
-        let name = Text::new("fuzz").expect("a short name");
-        let time = BlockTime(START_MS);
-        let rng = &mut Rng::new([9; 32]);
-        let genesis = Genesis::insecure(name, cards, allocations, time, BITS, rng)
-            .expect("a small network without a fault");
+    fn new(validators: usize) -> Self {
+        let keys = keypairs(validators + 1);
+        let genesis = GenesisBuilder::new(&keys[..validators]).fund(&keys[..validators], CHIPS);
+        let genesis = genesis.name("fuzz").work_bits(BITS).dealt(9).build();
+        let identity = |key: &Keypair| (key.clone(), ProofOfWork::mine(key.peer(), BITS));
+        let identities = keys.iter().map(identity).collect();
         Self { genesis, identities, key: None }
     }
 }

@@ -5,14 +5,12 @@ use bitcraps_protocol::beacon::generation::{Participant, Step};
 use bitcraps_protocol::block::{Header, Height, Parent, ValidatorIndex};
 use bitcraps_protocol::chain::game::{GameOperation, InvitationTerms};
 use bitcraps_protocol::chain::{
-    Chain, Genesis, Operation, Slot, TableId, Transaction, TransactionId, ValidatorCard,
+    Chain, Genesis, Operation, Slot, TableId, Transaction, TransactionId,
 };
-use bitcraps_protocol::consensus::{
-    Block, Decided, Finalization, Justification, Notarization, Statement, Vote,
-};
+use bitcraps_protocol::consensus::{Block, Decided, Justification, Notarization};
 use bitcraps_protocol::craps::{Bet, Chips, Round, Rules};
 use bitcraps_protocol::identity::{Context, Epoch, Keypair, ProofOfWork};
-use bitcraps_protocol::rng::Rng;
+use bitcraps_protocol::testing::{GenesisBuilder, finalization, keypairs, notarization};
 use bitcraps_protocol::time::BlockTime;
 use bitcraps_protocol::wire::Text;
 
@@ -32,18 +30,11 @@ pub(crate) struct Network {
 
 impl Network {
     pub(crate) fn new(validators: usize) -> Self {
-        let actor = |seed| {
-            let keypair = Keypair::from_seed([seed; 32]);
-            Actor::new(&keypair, ProofOfWork::mine(keypair.peer(), WORK_BITS))
-        };
-        let actors: Vec<Actor> = (1..=6).map(actor).collect();
-        let card = |actor: &Actor| ValidatorCard::new(&actor.keypair, actor.address.proof);
-        let cards = actors[..validators].iter().map(card).collect();
-        let chips = actors[..5].iter().map(|actor| (actor.address, Chips(100_000))).collect();
-        let rng = &mut Rng::new([0; 32]);
-        let genesis =
-            Genesis::insecure(Text::default(), cards, chips, BlockTime(1_000), WORK_BITS, rng);
-        let genesis = genesis.expect("it is valid");
+        let keys = keypairs(6);
+        let actor = |key| Actor::new(key, ProofOfWork::mine(key.peer(), WORK_BITS));
+        let actors = keys.iter().map(actor).collect();
+        let genesis = GenesisBuilder::new(&keys[..validators]).fund(&keys[..5], 100_000);
+        let genesis = genesis.name("").time(1_000).work_bits(WORK_BITS).dealt(0).build();
         Self { chain: Chain::new(&genesis), oracle: Oracle::new(&genesis, None), genesis, actors }
     }
 
@@ -103,9 +94,8 @@ impl Network {
     pub(crate) fn upgrade(&mut self, rules: u32) {
         self.chain.want_start_with(rules);
         let block = self.build(Epoch(0));
-        let (view, hash) = (block.header.view, block.hash());
-        let votes = self.votes(Epoch(0), Statement::Finalize { view, block: hash });
-        let finalization = Finalization::forge(view, hash, &votes);
+        let context = Context { network: self.chain.network(), epoch: Epoch(0) };
+        let finalization = Some(finalization(&block.header, &context, &self.quorum()));
         let notarization = self.notarize(&block.header);
         self.chain.end_epoch(Decided { block, notarization, finalization });
         let opening = self.build(Epoch(1));
@@ -166,18 +156,11 @@ impl Network {
     }
 
     fn notarize(&self, header: &Header) -> Notarization {
-        let (view, block) = (header.view, header.hash());
-        let votes =
-            self.votes(header.epoch, Statement::Notarize { view, block, time: header.time });
-        Notarization::forge(view, block, &votes).expect("the votes are for one block")
+        let context = Context { network: self.chain.network(), epoch: header.epoch };
+        notarization(header, &context, &self.quorum())
     }
 
-    fn votes(&self, epoch: Epoch, statement: Statement) -> Vec<Vote> {
-        let context = Context { network: self.chain.network(), epoch };
-        let voters = (0..).map(ValidatorIndex).zip(&self.actors);
-        let voters = voters.take(self.genesis.dice_threshold().into());
-        voters
-            .map(|(index, it)| statement.sign(index, &it.keypair, &context).into_inner())
-            .collect()
+    fn quorum(&self) -> Vec<Keypair> {
+        keypairs(self.genesis.dice_threshold().into())
     }
 }

@@ -407,7 +407,7 @@ mod tests {
     #[test]
     fn validators_change_while_players_play() {
         let (mut runs, mut ended) = (0, 0);
-        for seed in crate::sampling::sample(1..=6, 3) {
+        for seed in bitcraps_protocol::testing::sampling::sample(1..=6, 3) {
             let config = Config { seed, players: 3, changes: 2, ..Config::default() };
             let report = run(&config, None, Watch::default()).report;
             assert_eq!((&report.violation, report.changed.len()), (&None, 2), "seed {seed}");

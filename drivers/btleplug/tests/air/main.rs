@@ -23,7 +23,7 @@ fn four_nodes_find_one_another_and_settle_rolls() {
 }
 
 #[test]
-fn frames_that_are_lost_repeated_reordered_and_cut_cost_time_and_nothing_else() {
+fn play_survives_frame_faults() {
     for seed in 1..4 {
         let mut world = World::seeded(seed, 4, ROUGH, &[517]);
         world.gather();
@@ -37,7 +37,7 @@ fn frames_that_are_lost_repeated_reordered_and_cut_cost_time_and_nothing_else() 
 }
 
 #[test]
-fn the_shortest_frames_carry_a_whole_table() {
+fn play_works_at_the_minimum_mtu() {
     let mut world = World::new(3, CALM, &[23]);
     world.gather();
     world.play(1);
@@ -46,7 +46,7 @@ fn the_shortest_frames_carry_a_whole_table() {
 }
 
 #[test]
-fn connections_that_come_back_with_another_mtu_are_used_as_they_are() {
+fn reconnect_adopts_the_new_mtu() {
     let mut world = World::new(4, CALM, &[517, 23, 188, 60]);
     world.gather();
     for _ in 0..4 {
@@ -60,7 +60,7 @@ fn connections_that_come_back_with_another_mtu_are_used_as_they_are() {
 }
 
 #[test]
-fn links_from_both_sides_are_reduced_to_one_without_a_moment_without() {
+fn duplicate_links_merge_without_a_gap() {
     let mut world = World::new(4, CALM, &[517]);
     // Every device is another one as a central: the two connections do not know of each other.
     world.air.hides_centrals = true;
@@ -75,7 +75,7 @@ fn links_from_both_sides_are_reduced_to_one_without_a_moment_without() {
 }
 
 #[test]
-fn a_peer_that_never_acknowledges_is_given_up_and_costs_a_bounded_amount() {
+fn unresponsive_peer_is_dropped() {
     let mut world = World::new(4, CALM, &[517]);
     world.gather();
     // What node 3 sends gets nowhere; what is sent to it arrives.
@@ -107,7 +107,7 @@ fn a_radio_that_is_lost_comes_back() {
 }
 
 #[test]
-fn the_middle_of_a_line_carries_for_its_ends() {
+fn middle_node_relays_for_the_ends() {
     let mut world = World::new(3, CALM, &[517]);
     world.air.out_of_range.push((0, 2));
     world.run_for(Duration::from_secs(30));

@@ -290,11 +290,11 @@ impl From<JournalError> for Exit {
 mod tests {
     use std::time::{Duration, Instant};
 
-    use bitcraps_protocol::chain::{Genesis, ValidatorCard};
+    use bitcraps_protocol::chain::Genesis;
     use bitcraps_protocol::event::{CloseReason, Direction, LinkKind};
     use bitcraps_protocol::mesh;
-    use bitcraps_protocol::time::BlockTime;
-    use bitcraps_protocol::wire::Text;
+    use bitcraps_protocol::testing::GenesisBuilder;
+
     use bitcraps_store::Identity;
     use bytes::Bytes;
 
@@ -304,9 +304,7 @@ mod tests {
 
     /// A network whose only validator is `identity`.
     fn network_of(identity: &Identity) -> Genesis {
-        let card = ValidatorCard::new(&identity.keypair, identity.proof);
-        let name = Text::new("alone").unwrap();
-        Genesis::new(name, vec![card], vec![], BlockTime(1_800_000_000_000), 0).unwrap()
+        GenesisBuilder::new([&identity.keypair]).time(1_800_000_000_000).work_bits(0).build()
     }
 
     fn start(data_dir: &Path, identity: &Identity) -> Host {

@@ -43,20 +43,14 @@ fn spawn(state: State, metrics: StdArc<Metrics>) -> Option<JoinHandle<()>> {
 
 #[cfg(all(test, not(feature = "loom")))]
 mod tests {
-    use bitcraps_protocol::chain::{Chain, Genesis, ValidatorCard};
-    use bitcraps_protocol::craps::Chips;
-    use bitcraps_protocol::time::BlockTime;
-    use bitcraps_protocol::wire::Text;
-    use bitcraps_store::Identity;
+
+    use bitcraps_protocol::testing::TestChain;
 
     use super::*;
 
     #[test]
     fn later_checks_run_on_another_thread_once_per_interval() {
-        let identity = Identity::generate(0).unwrap();
-        let cards = vec![ValidatorCard::new(&identity.keypair, identity.proof)];
-        let (name, chips) = (Text::new("alone").unwrap(), vec![(identity.address(), Chips(100))]);
-        let chain = Chain::new(&Genesis::new(name, cards, chips, BlockTime(1), 0).unwrap());
+        let chain = TestChain::new(1, 1);
         let mut check = SupplyCheck::default();
         // Whether a thread was used, and whether the result was recorded.
         let mut run = |seconds| {

@@ -44,8 +44,6 @@ mod plugins;
 mod private;
 mod receipts;
 mod requests;
-#[path = "../../../../protocol/src/sampling.rs"]
-mod sampling;
 mod seat;
 mod smol;
 mod successor;
@@ -55,3 +53,5 @@ mod validate;
 mod walkthrough;
 mod web;
 mod words;
+
+use bitcraps_protocol::testing::sampling;

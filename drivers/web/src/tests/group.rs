@@ -11,7 +11,7 @@ use super::*;
 const HOUR_MS: u64 = 3_600_000;
 
 fn pass(secret: u8) -> GroupPass {
-    GroupPass { host: validator().0.peer(), secret: [secret; 16] }
+    GroupPass { host: keypair(0).peer(), secret: [secret; 16] }
 }
 
 fn player(seed: u8) -> PeerId {
@@ -27,15 +27,17 @@ impl World {
 
     /// Finalizes an operation of the host, and waits until the page's cached proofs are stale.
     fn host(&mut self, operation: GameOperation) {
-        self.node.submit(self.now, Command::Operate(operation.into())).unwrap();
-        let later = self.now + core::time::Duration::from_secs(2);
-        self.run_until(|world| world.node.withdrawals().is_empty() && world.now >= later);
+        self.net.submit(0, operation.into()).unwrap();
+        let later = self.net.now + core::time::Duration::from_secs(2);
+        self.run_until(|world| {
+            world.net.node(0).withdrawals().is_empty() && world.net.now >= later
+        });
     }
 
     /// Invites one player for `lifetime_ms`.
     fn invite(&mut self, secret: u8, lifetime_ms: u64, needs_approval: bool) {
         let key = pass(secret).keypair().peer();
-        let expires = START.plus_millis(self.now.as_micros() / 1000 + lifetime_ms);
+        let expires = BlockTime(self.net.unix_ms() + lifetime_ms);
         let terms =
             InvitationTerms { key, buy_in: Chips(CHIPS), places: 1, expires, needs_approval };
         self.host(GameOperation::Invite(terms));
@@ -43,7 +45,7 @@ impl World {
 
     /// Opens the first link in a new page with the key of `seed`, and returns its claim's state.
     fn open(&mut self, seed: u8) -> Value {
-        let ticket = Ticket { table: None, voucher: None, ..ticket(self.node.genesis()) };
+        let ticket = Ticket { table: None, voucher: None, ..ticket(self.net.node(0).genesis()) };
         let setup = setup(&ticket);
         let link =
             GroupTicket { invitation: Invitation { ticket, milestone: None }, pass: pass(1) };
@@ -51,11 +53,11 @@ impl World {
         let entropy = format!("{:064x}", self.links);
         self.run_until(|world| world.events.is_empty());
         if let Some(link) = self.link.take() {
-            self.node.handle(self.now, Event::LinkDown { link });
+            self.net.deliver(0, Event::LinkDown { link });
         }
-        self.page = Page::new(Setup { seed, entropy, ticket, ..setup }, self.now).unwrap();
-        let unix_ms = START.0 + self.now.as_micros() / 1000;
-        self.page.handle(self.now, Happened::Clock { unix_ms });
+        self.page = Page::new(Setup { seed, entropy, ticket, ..setup }, self.net.now).unwrap();
+        let unix_ms = self.net.unix_ms();
+        self.page.handle(self.net.now, Happened::Clock { unix_ms });
         self.claim()
     }
 
@@ -114,7 +116,7 @@ fn waiting_player_survives_a_reload_and_a_renewal_and_learns_the_answer() {
 #[test]
 fn network_key_of_a_ticket_is_stored_for_a_reload() {
     let key = NetworkKey::first(&mut Rng::new([1; 32]));
-    let ticket = Ticket { key: Some(key.clone()), ..ticket(&validator().2) };
+    let ticket = Ticket { key: Some(key.clone()), ..ticket(&genesis()) };
     let mut page = Page::new(setup(&ticket), Time::ZERO).unwrap();
     let value = json!(bitcraps_api::hex(&StoredKeys::nothing().with(key).encode()));
     assert_eq!(page.poll(), Some(Output::Keep { name: "keys", value }));

@@ -14,38 +14,39 @@ impl World {
         let mut world = Self::new();
         if !wants_pushes {
             world.reconnect();
-            let page = Page::new(setup(&ticket(world.node.genesis())), world.now).unwrap();
+            let page =
+                Page::new(setup(&ticket(world.net.node(0).genesis())), world.net.now).unwrap();
             world.page = page.without_pushes();
         }
         world.ask(json!({"ask": "claim"})).unwrap();
         world.operate(Operation::Sit { table: TABLE });
-        world.page.follow(world.now, Some(TABLE));
+        world.page.follow(world.net.now, Some(TABLE));
         world.wait(1);
-        assert_eq!(world.node.standing().subscribers, u32::from(wants_pushes));
+        assert_eq!(world.net.node(0).standing().subscribers, u32::from(wants_pushes));
         world
     }
 
     fn reconnect(&mut self) {
-        self.events.retain(|event| matches!(event, To::Node(Event::Persisted { .. })));
+        self.events.clear();
         if let Some(link) = self.link.take() {
-            self.node.handle(self.now, Event::LinkDown { link });
-            self.page.handle(self.now, Happened::Down { link });
+            self.net.deliver(0, Event::LinkDown { link });
+            self.page.handle(self.net.now, Happened::Down { link });
         }
     }
 
     fn wait(&mut self, seconds: u64) {
-        let until = self.now + Duration::from_secs(seconds);
-        self.run_until(|world| world.now >= until && world.events.is_empty());
+        let until = self.net.now + Duration::from_secs(seconds);
+        self.run_until(|world| world.net.now >= until && world.events.is_empty());
     }
 
     fn operate(&mut self, operation: Operation) {
-        self.node.submit(self.now, Command::Operate(operation)).unwrap();
-        self.run_until(|world| world.node.status().waiting_transactions == 0);
+        self.net.submit(0, operation).unwrap();
+        self.run_until(|world| world.net.node(0).status().waiting_transactions == 0);
     }
 
     /// Lets the validator bet and roll, and returns the event that the page should report.
     fn roll(&mut self) -> Value {
-        let table = |world: &Self| world.node.state().table(TABLE).unwrap().table.clone();
+        let table = |world: &Self| world.net.table(0).clone();
         let round = table(self).round();
         let bet = if table(self).point().is_some() { Bet::Field } else { Bet::Pass };
         self.operate(Operation::Bet { table: TABLE, round, bet, amount: Chips(5) });
@@ -61,7 +62,7 @@ impl World {
 
     /// Asks a question that must be answered at once and without traffic.
     fn ask_locally(&mut self, question: Value) -> Value {
-        self.page.ask(self.now, 0, serde_json::from_value(question).unwrap()).unwrap();
+        self.page.ask(self.net.now, 0, serde_json::from_value(question).unwrap()).unwrap();
         let outputs: Vec<_> = std::iter::from_fn(|| self.page.poll()).collect();
         let [Output::Answer { answer: Ok(answer), .. }] = &outputs[..] else {
             panic!("{outputs:?}")
@@ -90,7 +91,7 @@ fn an_idle_page_reports_nothing_and_uses_under_100_bytes_a_second() {
     let mut world = World::following(true);
     world.roll();
     // A bet on the table would start the shooter's timer, whose end is pushed.
-    while world.node.state().table(TABLE).unwrap().table.bets().next().is_some() {
+    while world.net.table(0).bets().next().is_some() {
         world.roll();
     }
     world.wait(1);
@@ -149,20 +150,21 @@ fn a_silent_server_is_noticed_and_missed_rolls_arrive_after_a_reconnect() {
 #[test]
 fn the_last_roll_of_a_closing_table_is_reported() {
     let mut world = World::following(true);
-    while world.node.state().table(TABLE).unwrap().table.point().is_none() {
+    while world.net.table(0).point().is_none() {
         world.roll();
     }
     world.operate(Operation::CloseTable { table: TABLE });
     let mut round = Round(0);
-    while let Some(entry) = world.node.state().table(TABLE) {
+    while let Some(entry) = world.net.node(0).state().table(TABLE) {
         round = entry.table.round();
-        world
-            .run_until(|it| it.node.state().table(TABLE).is_none_or(|it| it.table.round() > round));
+        world.run_until(|it| {
+            it.net.node(0).state().table(TABLE).is_none_or(|it| it.table.round() > round)
+        });
     }
     world.wait(1);
     let rounds: Vec<Value> = world.settled().iter().map(|event| event["round"].clone()).collect();
     assert_eq!(rounds, (1..=round.0).map(Value::from).collect::<Vec<_>>());
-    assert_eq!(world.node.standing().subscribers, 1);
-    world.page.follow(world.now, None);
-    world.run_until(|world| world.node.standing().subscribers == 0);
+    assert_eq!(world.net.node(0).standing().subscribers, 1);
+    world.page.follow(world.net.now, None);
+    world.run_until(|world| world.net.node(0).standing().subscribers == 0);
 }

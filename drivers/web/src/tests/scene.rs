@@ -16,25 +16,25 @@ fn scene_has_the_results_of_every_player() {
     let mut world = World::new();
     world.ask(json!({"ask": "claim"})).unwrap();
     world.submit(json!({"type": "sit", "table": 1}));
-    let (table, host) = (TableId(1), validator().0.peer().to_string());
+    let (table, host) = (TableId(1), keypair(0).peer().to_string());
     let (bet, amount) = ("field".parse().unwrap(), Chips(7));
     let round = Round(1);
     for operation in [Operation::Sit { table }, Operation::Bet { table, round, bet, amount }] {
-        world.node.submit(world.now, Command::Operate(operation)).unwrap();
+        world.net.submit(0, operation).unwrap();
     }
     world.submit(json!({"type": "bet", "table": 1, "round": 1, "bet": "pass", "amount": 10}));
     let before = world.ask(json!({"ask": "scene", "id": 1})).unwrap();
     assert_eq!((&before["roll"], &before["awaited"]), (&Value::Null, &json!([host])));
 
-    world.node.submit(world.now, Command::Operate(Operation::Ready { table, round })).unwrap();
-    world.run_until(|world| world.node.state().table(table).unwrap().table.seats()[1].ready);
+    world.net.submit(0, Operation::Ready { table, round }).unwrap();
+    world.run_until(|world| world.net.node(0).state().table(table).unwrap().table.seats()[1].ready);
     let played = world.submit(json!({"type": "roll", "table": 1, "round": 1}));
     let scene = world.ask(json!({"ask": "scene", "id": 1})).unwrap();
     let roll = &scene["roll"];
     assert_eq!((&roll["dice"], &roll["shooter"]), (&played["dice"], &scene["seat"]["player"]));
     assert_eq!(roll["own"], scene["seat"]["last_roll"]);
-    let thrown = world.node.rolls().thrown(table, round).unwrap();
-    let expected = bitcraps_api::seat::result(thrown, validator().0.peer());
+    let thrown = world.net.node(0).rolls().thrown(table, round).unwrap();
+    let expected = bitcraps_api::seat::result(thrown, keypair(0).peer());
     assert_eq!((&roll["results"][&host], expected.bets.len()), (&json!(expected), 1));
 
     assert_eq!(&world.ask(json!({"ask": "roll", "table": 1, "round": 1})).unwrap(), roll);
@@ -49,10 +49,10 @@ fn scene_has_the_results_of_every_player() {
 fn lobby_reaches_every_table_with_17_proofs_per_page() {
     const OPEN: [u32; 4] = [2000, 1990, 700, 1];
     let mut world = World::new();
-    world.run_until(|world| world.node.state().table(TableId(1)).is_some());
-    let mut meta = world.node.state().meta().clone();
+    world.run_until(|world| world.net.node(0).state().table(TableId(1)).is_some());
+    let mut meta = world.net.node(0).state().meta().clone();
     (meta.next_table, meta.open_tables) = (TableId(2001), OPEN.len() as u32);
-    let (entry, proofs) = (world.node.state().table(TableId(1)).unwrap(), Cell::new(0));
+    let (entry, proofs) = (world.net.node(0).state().table(TableId(1)).unwrap(), Cell::new(0));
     let prove = |subject| {
         proofs.set(proofs.get() + 1);
         let found = match subject {
@@ -62,7 +62,10 @@ fn lobby_reaches_every_table_with_17_proofs_per_page() {
             }
             _ => None,
         };
-        core::future::ready(Ok(Proven::Entry(Box::new(*world.node.header()), found.map(Box::new))))
+        core::future::ready(Ok(Proven::Entry(
+            Box::new(*world.net.node(0).header()),
+            found.map(Box::new),
+        )))
     };
     let (mut found, mut before) = (Vec::new(), None);
     loop {

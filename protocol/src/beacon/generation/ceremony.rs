@@ -12,14 +12,10 @@ use crate::beacon::key::ShareSecret;
 use crate::beacon::sealing::SealingSecret;
 use crate::beacon::{CoinId, CoinProof};
 use crate::block::View;
-use crate::identity::Keypair;
+pub(crate) use crate::testing::keypair;
 
 pub(crate) const NETWORK: NetworkId = Hash([7; 32]);
 pub(crate) const EPOCH: Epoch = Epoch(0);
-
-pub(crate) fn keypair(index: usize) -> Keypair {
-    Keypair::from_seed([1 + u8::try_from(index).unwrap(); 32])
-}
 
 pub(crate) fn index(number: usize) -> ValidatorIndex {
     ValidatorIndex(u16::try_from(number).unwrap())

@@ -6,19 +6,16 @@ use crate::craps::Rules;
 
 /// A leader that makes a block whenever the chain wants one, at most every 50 ms.
 struct Leader {
-    net: Net,
-    chain: Chain,
-    tip: Tip,
+    net: TestChain,
     now: BlockTime,
     /// The journal bytes of all blocks, as allowances count them.
     bytes: u64,
 }
 
 impl Leader {
-    fn new(players: u8) -> Self {
-        let net = Net::new(1, players);
-        let (chain, tip) = (net.chain(), net.tip());
-        Self { now: tip.slot.time, net, chain, tip, bytes: 0 }
+    fn new(players: usize) -> Self {
+        let net = TestChain::new(1, players);
+        Self { now: net.tip.slot.time, net, bytes: 0 }
     }
 
     /// Funds a new account, and returns its key.
@@ -30,10 +27,9 @@ impl Leader {
     }
 
     fn send(&mut self, key: &Keypair, lifetime: u64, gap: u64, operation: Operation) {
-        let nonce = Nonce(self.chain.next_nonce(&key.peer()).unwrap().0 + gap);
-        let expires = Height(self.tip.slot.height.0 + lifetime);
-        let transaction = Transaction { sender: address(key), nonce, expires, operation };
-        self.chain.submit(transaction.sign(key, self.chain.network())).unwrap();
+        let nonce = self.net.chain.next_nonce(&key.peer()).unwrap().0 + gap;
+        let expires = self.net.tip.slot.height.0 + lifetime;
+        self.net.chain.submit(self.net.sign_as(key, nonce, expires, operation)).unwrap();
     }
 
     /// Sends a transaction and returns after how many milliseconds it is final.
@@ -47,20 +43,20 @@ impl Leader {
     }
 
     fn is_pending(&self, key: &Keypair) -> bool {
-        self.chain.waiting_of(&key.peer()).next().is_some()
+        self.net.chain.waiting_of(&key.peer()).next().is_some()
     }
 
     fn step(&mut self) {
         self.now = self.now.plus_millis(50);
-        let pause = self.now.0 - self.tip.slot.time.0;
-        let idle = if self.chain.is_brisk(&self.tip.hash) { 200 } else { 10_000 };
-        if self.chain.has_content(&self.tip.hash, self.now) || pause >= idle {
-            let (header, body) = self.net.propose(&mut self.chain, self.tip, next(self.tip, pause));
-            self.chain.check(&header, &body).unwrap();
-            self.tip = Tip { hash: header.hash(), slot: next(self.tip, pause) };
+        let pause = self.now.0 - self.net.tip.slot.time.0;
+        let idle = if self.net.chain.is_brisk(&self.net.tip.hash) { 200 } else { 10_000 };
+        if self.net.chain.has_content(&self.net.tip.hash, self.now) || pause >= idle {
+            let (header, body) = self.net.propose(self.net.tip, self.net.tip.next(pause));
+            self.net.chain.check(&header, &body).unwrap();
+            self.net.tip = Tip::of(&header);
             // A node asks as soon as a block is notarized.
-            self.chain.has_content(&self.tip.hash, self.now);
-            self.chain.finalize(&self.tip.hash);
+            self.net.chain.has_content(&self.net.tip.hash, self.now);
+            self.net.chain.finalize(&self.net.tip.hash);
             self.bytes += BLOCK_BYTES + body.len() as u64;
         }
     }
@@ -160,7 +156,7 @@ fn a_player_with_few_chips_does_not_notice_a_flood() {
 }
 
 #[test]
-fn an_account_spends_what_its_chips_have_saved_before_it_is_paced() {
+fn saved_allowance_is_spent_before_pacing() {
     let mut leader = Leader::new(1);
     let key = leader.fund(0, 20);
     let before = leader.bytes;
@@ -177,14 +173,14 @@ fn invalid_transactions_cannot_prolong_the_wait_for_a_gap() {
     let sign = |leader: &Leader, nonce, amount| {
         let operation = Operation::Transfer { to: address(&key), amount: Chips(amount) };
         let (sender, nonce, expires) = (address(&key), Nonce(nonce), Height(1000));
-        Transaction { sender, nonce, expires, operation }.sign(&key, leader.chain.network())
+        Transaction { sender, nonce, expires, operation }.sign(&key, leader.net.chain.network())
     };
-    leader.chain.submit(sign(&leader, 64, 1)).unwrap();
+    leader.net.chain.submit(sign(&leader, 64, 1)).unwrap();
     for nonce in [62, 60, 58, 56] {
-        leader.chain.submit(sign(&leader, nonce, 2)).unwrap();
+        leader.net.chain.submit(sign(&leader, nonce, 2)).unwrap();
         leader.step();
     }
-    assert_eq!(leader.chain.state().account(&key.peer()).unwrap().nonce, Nonce(64));
+    assert_eq!(leader.net.state().account(&key.peer()).unwrap().nonce, Nonce(64));
 }
 
 #[test]

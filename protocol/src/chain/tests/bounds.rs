@@ -10,16 +10,14 @@ use crate::wire::limits;
 
 /// A chain with a dealt dice key and a council. Players 0 and 1 are funded, and so is validator 0.
 struct Bounded {
-    net: Net,
-    chain: Chain,
-    tip: Tip,
+    net: TestChain,
 }
 
 const VALIDATOR: usize = 8;
 
 impl Bounded {
     fn new(rules: u32, kept: u64, throttled: u64) -> Self {
-        let mut net = Net::new(1, 2);
+        let mut net = TestChain::new(1, 2);
         net.players.extend((2..VALIDATOR as u8).map(|index| Keypair::from_seed([1 + index; 32])));
         net.players.push(validator(0));
         let genesis = net.genesis.state();
@@ -29,11 +27,10 @@ impl Bounded {
         let (cards, marks) = (List::new(vec![card(0)]).unwrap(), BTreeMap::new());
         let council = Council { rules, cards, preparing: None, next_version: 0, marks };
         entries.insert(StateKey::Council, StateEntry::Council(Box::new(council)));
-        let (mut chain, tip) = (net.chain(), net.tip());
-        chain.terms.hooks.account_limits =
+        net.chain.terms.hooks.account_limits =
             AccountLimits { kept, throttled, ..AccountLimits::default() };
-        chain.adopt(tip.hash, tip.slot, State::from_entries(entries).unwrap());
-        let mut bounded = Self { net, chain, tip };
+        net.adopt(State::from_entries(entries).unwrap());
+        let mut bounded = Self { net };
         bounded.pay(0, VALIDATOR, 1).unwrap();
         bounded
     }
@@ -41,17 +38,15 @@ impl Bounded {
     /// Signs a transaction with the longest lifetime, skipping this many nonces.
     fn sign(&self, who: usize, skip: u64, operation: Operation) -> VerifiedTransaction {
         let key = &self.net.players[who];
-        let nonce = Nonce(self.chain.next_nonce(&key.peer()).unwrap().0 + skip);
-        let expires = Height(self.height() + limits::EXPIRY_BLOCKS + 1);
-        Transaction { sender: address(key), nonce, expires, operation }
-            .sign(key, self.chain.network())
+        let nonce = self.net.chain.next_nonce(&key.peer()).unwrap().0 + skip;
+        self.net.sign_as(key, nonce, self.height() + limits::EXPIRY_BLOCKS + 1, operation)
     }
 
     /// Executes an operation in a block of its own, unless it is rejected.
     fn execute(&mut self, who: usize, operation: Operation) -> Result<(), Rejection> {
         let transaction = self.sign(who, 0, operation);
-        self.chain.trial(&self.tip.hash, self.tip.slot.time, &transaction)?;
-        self.chain.submit(transaction).unwrap();
+        self.net.trial(&transaction)?;
+        self.net.chain.submit(transaction).unwrap();
         assert_eq!(self.block().effects.executed.len(), 1);
         Ok(())
     }
@@ -69,31 +64,31 @@ impl Bounded {
     }
 
     fn name(&self, who: usize) -> Option<&str> {
-        self.chain.state().name(&self.net.players[who].peer()).map(|it| &*it.name)
+        self.net.state().name(&self.net.players[who].peer()).map(|it| &*it.name)
     }
 
     fn block(&mut self) -> Finalized {
-        self.net.advance(&mut self.chain, &mut self.tip, 1000)
+        self.net.advance(1000)
     }
 
     fn height(&self) -> u64 {
-        self.tip.slot.height.0
+        self.net.tip.slot.height.0
     }
 
     /// Continues as if empty blocks had been made, and makes the block at `height`.
     fn skip_to(&mut self, height: u64) -> Finalized {
-        self.tip.slot.height = Height(height - 1);
-        self.chain.adopt(self.tip.hash, self.tip.slot, self.chain.state().clone());
+        self.net.tip.slot.height = Height(height - 1);
+        self.net.adopt(self.net.state().clone());
         self.block()
     }
 
     fn exists(&self, who: usize) -> bool {
-        self.chain.state().account(&self.net.players[who].peer()).is_some()
+        self.net.state().account(&self.net.players[who].peer()).is_some()
     }
 
     /// The queue of empty accounts, whose links are checked in both directions.
     fn queue(&self) -> Vec<usize> {
-        let state = self.chain.state();
+        let state = self.net.state();
         let Some(StateEntry::EmptyAccounts(queue)) = state.entry(&StateKey::EmptyAccounts) else {
             return vec![];
         };
@@ -153,7 +148,7 @@ fn empty_accounts_are_queued_by_their_last_change() {
         world.pay(0, who, 1).unwrap();
         assert_eq!(world.queue(), left);
     }
-    assert_eq!(world.chain.state().entry(&StateKey::EmptyAccounts), None);
+    assert_eq!(world.net.state().entry(&StateKey::EmptyAccounts), None);
 }
 
 #[test]
@@ -180,19 +175,19 @@ fn a_removed_account_can_return_but_its_transactions_cannot_be_replayed() {
     world.set_name(2, "anna").unwrap();
     let last = world.sign(2, 0, world.transfer(0, 1));
     let expires = last.transaction().expires;
-    world.chain.submit(last.clone()).unwrap();
+    world.net.chain.submit(last.clone()).unwrap();
     world.block();
     world.skip_to(expires.0 - 1);
     assert!(world.exists(2));
     let pending = world.sign(2, 0, world.transfer(0, 1));
-    world.chain.submit(pending.clone()).unwrap();
+    world.net.chain.submit(pending.clone()).unwrap();
     assert_eq!(world.block().dropped, [(pending.id(), Rejection::NoAccount)]);
     assert!(!world.exists(2) && world.name(2).is_none());
 
     world.pay(0, 2, 1).unwrap();
-    let replayed = world.chain.trial(&world.tip.hash, world.tip.slot.time, &last);
+    let replayed = world.net.trial(&last);
     assert_eq!(replayed, Err(Rejection::Expired { expires }));
-    assert_eq!(world.chain.next_nonce(&world.net.players[2].peer()), Some(Nonce(1)));
+    assert_eq!(world.net.chain.next_nonce(&world.net.players[2].peer()), Some(Nonce(1)));
     assert_eq!(world.pay(2, 1, 1), Ok(()));
 }
 
@@ -220,10 +215,11 @@ fn creating_accounts_slows_down_as_the_backlog_grows() {
     for (throttled, in_eight_blocks) in [(5, 8 * 64), (4, 8), (2, 4), (1, 1)] {
         let mut world = Bounded::new(rules::HOSTED, 0, 9);
         world.pass_chip(&[0, 2, 3, 4, 5, 0]);
-        world.chain.terms.hooks.account_limits.throttled = throttled;
+        world.net.chain.terms.hooks.account_limits.throttled = throttled;
         let mut total = 0;
         for _ in 0..8 {
-            let mut block = world.chain.next_block(&world.tip.hash, world.tip.slot.time).unwrap();
+            let mut block =
+                world.net.chain.next_block(&world.net.tip.hash, world.net.tip.slot.time).unwrap();
             let limit = block.new_account_limit();
             for (created, to) in [6, 7].into_iter().enumerate() {
                 let verdict = block.transaction(&world.sign(created, 0, world.transfer(to, 1)));
@@ -244,8 +240,9 @@ fn transactions_beyond_the_work_limit_are_rejected_from_rules_3() {
         let world = Bounded::new(rules, 9, 9);
         let propose =
             |skip| world.sign(VALIDATOR, skip, Operation::Propose { change: change.clone() });
-        let weight = admission::weight(world.chain.state(), &propose(0));
-        let mut block = world.chain.next_block(&world.tip.hash, world.tip.slot.time).unwrap();
+        let weight = admission::weight(world.net.state(), &propose(0));
+        let mut block =
+            world.net.chain.next_block(&world.net.tip.hash, world.net.tip.slot.time).unwrap();
         block.work = Work::leaving(weight + 1);
         assert_eq!(block.transaction(&propose(0)), Ok(()));
         let is_limited = rules == rules::HOSTED;
@@ -281,15 +278,15 @@ fn a_roll_counts_its_settlement() {
             Operation::Roll { table: TableId(table), round: Round(1) },
         )
     };
-    let later = world.tip.slot.time.plus_millis(3_600_000);
-    let mut block = world.chain.next_block(&world.tip.hash, later).unwrap();
+    let later = world.net.tip.slot.time.plus_millis(3_600_000);
+    let mut block = world.net.chain.next_block(&world.net.tip.hash, later).unwrap();
     block.work = Work::leaving(3);
     assert_eq!(
         [1, 2].map(|table| block.transaction(&roll(table))),
         [Ok(()), Err(Rejection::NoRoom)]
     );
 
-    let mut block = world.chain.next_block(&world.tip.hash, later).unwrap();
+    let mut block = world.net.chain.next_block(&world.net.tip.hash, later).unwrap();
     block.work = Work::leaving(1);
     let rolls = [1, 2].map(|table| block.house_roll(TableId(table)));
     assert_eq!(rolls, [Ok(()), Err(Rejection::NoRoom)]);
@@ -301,16 +298,22 @@ fn a_coin_beyond_the_settlement_limit_waits_for_the_next_block() {
     world.open_two_tables();
     let mut coins = vec![];
     for table in [TableId(1), TableId(2)] {
-        world.chain.submit(world.sign(1, 0, Operation::Roll { table, round: Round(1) })).unwrap();
-        let slot = next(world.tip, 1000);
-        let (body, commitments) = world.chain.build(&world.tip.hash, slot, vec![], false).unwrap();
-        let header = world.net.header(world.tip, slot, commitments);
-        assert_eq!(world.chain.check(&header, &body), Ok(()));
-        world.tip = Tip { hash: header.hash(), slot };
-        world.chain.finalize(&header.hash());
+        world
+            .net
+            .chain
+            .submit(world.sign(1, 0, Operation::Roll { table, round: Round(1) }))
+            .unwrap();
+        let slot = world.net.tip.next(1000);
+        let (body, commitments) =
+            world.net.chain.build(&world.net.tip.hash, slot, vec![], false).unwrap();
+        let header = world.net.header(world.net.tip, slot, commitments);
+        assert_eq!(world.net.chain.check(&header, &body), Ok(()));
+        world.net.tip = Tip::of(&header);
+        world.net.chain.finalize(&header.hash());
         coins.push(world.net.coin(slot.view));
     }
-    let mut block = world.chain.next_block(&world.tip.hash, world.tip.slot.time).unwrap();
+    let mut block =
+        world.net.chain.next_block(&world.net.tip.hash, world.net.tip.slot.time).unwrap();
     block.work = Work::leaving(1);
     let verdicts: Vec<_> = coins.iter().map(|it| block.record(it, &mut Memo::default())).collect();
     assert_eq!(verdicts, [Ok(()), Err(Invalid::TooManySettlements { view: coins[1].view })]);

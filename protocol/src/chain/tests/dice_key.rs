@@ -9,43 +9,28 @@ use crate::beacon::generation::{
 use crate::beacon::{ShareSecret, threshold};
 use crate::craps::Bet;
 
-const TABLE: TableId = TableId(1);
-
-/// A chain, its tip, and the validators' parts.
+/// A chain and the validators' parts.
 struct Making {
-    net: Net,
-    chain: Chain,
-    tip: Tip,
+    net: TestChain,
     parts: Vec<Participant>,
     shares: Vec<(u32, ShareSecret)>,
 }
 
 impl Making {
     fn new(validators: u8) -> Self {
-        let dealt = Net::new(validators, 2);
-        let genesis = Genesis::new(
-            dealt.genesis.name.clone(),
-            (0..validators).map(card).collect(),
-            dealt.genesis.allocations.to_vec(),
-            dealt.genesis.time,
-            BITS,
-        );
-        let net = Net { genesis: genesis.unwrap(), ..dealt };
+        let keys: Vec<_> = (0..validators).map(validator).collect();
+        let players = keypairs(2);
+        let genesis = GenesisBuilder::new(&keys).fund(&players, CHIPS).time(1_000_000).build();
+        let net = TestChain::of(genesis, keys, players);
         let part = |index: u8| {
             let network = net.genesis.network();
             Participant::new(network, ValidatorIndex(index.into()), &validator(index))
         };
-        Self {
-            parts: (0..validators).map(part).collect(),
-            chain: net.chain(),
-            tip: net.tip(),
-            net,
-            shares: Vec::new(),
-        }
+        Self { parts: (0..validators).map(part).collect(), net, shares: Vec::new() }
     }
 
     fn generation(&self) -> &Generation {
-        self.chain.state().generation().unwrap()
+        self.net.state().generation().unwrap()
     }
 
     /// These validators do all there is to do.
@@ -53,14 +38,14 @@ impl Making {
         for index in who {
             let part = &mut self.parts[index];
             loop {
-                let (state, author) = (self.chain.state(), part.index());
+                let (state, author) = (self.net.state(), part.index());
                 let deals = |version, dealer| state.deal(version, dealer);
                 let generation = state.generation().unwrap();
-                let said = |kind| self.chain.is_said(generation, author, kind);
+                let said = |kind| self.net.chain.is_said(generation, author, kind);
                 match part.step(generation, &deals, said) {
                     Step::Idle => break,
                     Step::Opened => {}
-                    Step::Say(signed) => self.chain.submit_record(signed).unwrap(),
+                    Step::Say(signed) => self.net.chain.submit_record(signed).unwrap(),
                     Step::Share(key, share) => self.shares.push((key.version, share)),
                 }
             }
@@ -68,11 +53,11 @@ impl Making {
     }
 
     fn advance(&mut self) -> Finalized {
-        self.net.advance(&mut self.chain, &mut self.tip, 1000)
+        self.net.advance(1000)
     }
 
     fn submit(&mut self, player: usize, nonce: u64, operation: Operation) {
-        self.chain.submit(self.net.sign(player, nonce, operation)).unwrap();
+        self.net.chain.submit(self.net.sign(player, nonce, operation)).unwrap();
         let finalized = self.advance();
         assert_eq!(finalized.effects.executed.len(), 1);
     }
@@ -108,15 +93,10 @@ impl Making {
     /// A block of these records alone, as it would be judged.
     fn check(&mut self, records: &[&VerifiedRecord]) -> Result<(), Invalid> {
         let records = records.iter().map(|record| record.signed().clone()).collect();
-        let body = Body {
-            coins: List::new(vec![]).unwrap(),
-            key_generation: List::new(records).unwrap(),
-            transactions: List::new(vec![]).unwrap(),
-            rolls: List::new(vec![]).unwrap(),
-        };
+        let body = Body { key_generation: List::new(records).unwrap(), ..empty_body() };
         let commitments = Commitments { transactions: body.root(), ..Commitments::default() };
-        let header = self.net.header(self.tip, next(self.tip, 1000), commitments);
-        self.chain.check(&header, &body.encode())
+        let header = self.net.header(self.net.tip, self.net.tip.next(1000), commitments);
+        self.net.chain.check(&header, &body.encode())
     }
 }
 
@@ -125,47 +105,47 @@ fn roll() -> Operation {
 }
 
 #[test]
-fn the_key_is_in_the_state_and_in_the_headers_once_it_is_made() {
+fn generated_key_is_in_state_and_headers() {
     for n in [1, 2, 4, 7] {
         let mut making = Making::new(n);
-        assert_eq!(making.chain.state().meta().dice_key, None);
-        assert_eq!(making.chain.state().meta().dice_key_hash, Hash::default());
-        assert!(making.chain.is_brisk(&making.tip.hash));
+        assert_eq!(making.net.state().meta().dice_key, None);
+        assert_eq!(making.net.state().meta().dice_key_hash, Hash::default());
+        assert!(making.net.chain.is_brisk(&making.net.tip.hash));
         let everybody = 0..usize::from(n);
         making.work(everybody.clone());
-        assert!(making.chain.has_content(&making.tip.hash, making.tip.slot.time));
+        assert!(making.net.has_content());
         making.advance();
         making.work(everybody.clone());
-        let slot = next(making.tip, 1000);
-        let (header, _) = making.net.propose(&mut making.chain, making.tip, slot);
+        let slot = making.net.tip.next(1000);
+        let (header, _) = making.net.propose(making.net.tip, slot);
         making.advance();
-        let key = making.chain.state().dice_key(Epoch(0), 0).unwrap().clone();
+        let key = making.net.state().dice_key(Epoch(0), 0).unwrap().clone();
         assert_eq!(header.commitments.dice_key, key.hash());
-        assert_eq!(making.chain.state().meta().dice_key, Some(0));
+        assert_eq!(making.net.state().meta().dice_key, Some(0));
         assert_eq!(key.threshold, threshold(n.into()));
-        assert!(!making.chain.is_brisk(&making.tip.hash));
-        assert!(!making.chain.has_content(&making.tip.hash, making.tip.slot.time));
+        assert!(!making.net.chain.is_brisk(&making.net.tip.hash));
+        assert!(!making.net.has_content());
         making.work(everybody);
         assert_eq!(making.shares.len(), usize::from(n));
     }
 }
 
 #[test]
-fn whoever_worked_ahead_and_whoever_did_not_judge_the_block_that_makes_the_key_alike() {
+fn precomputation_does_not_change_key_validation() {
     let attesting = || {
         let mut making = Making::new(7);
-        assert!(!making.chain.work_ahead(), "there are no deals to add");
+        assert!(!making.net.chain.work_ahead(), "there are no deals to add");
         making.work(0..7);
         making.advance();
         making.work(0..7);
         making
     };
     let (mut eager, lazy) = (attesting(), attesting());
-    assert!(eager.chain.work_ahead(), "seven deals and seven members are one piece");
-    assert!(!eager.chain.work_ahead(), "there is no more to do");
-    let slot = next(eager.tip, 1000);
-    let (header, body) = eager.net.propose(&mut eager.chain, eager.tip, slot);
-    for mut chain in [eager.chain, lazy.chain] {
+    assert!(eager.net.chain.work_ahead(), "seven deals and seven members are one piece");
+    assert!(!eager.net.chain.work_ahead(), "there is no more to do");
+    let slot = eager.net.tip.next(1000);
+    let (header, body) = eager.net.propose(eager.net.tip, slot);
+    for mut chain in [eager.net.chain, lazy.net.chain] {
         assert_eq!(chain.check(&header, &body), Ok(()));
         chain.finalize(&header.hash());
         assert_eq!(chain.state().meta().dice_key, Some(0));
@@ -179,34 +159,37 @@ fn everything_but_the_dice_goes_on_while_the_key_is_made() {
     making.seat();
     making.advance();
     let rolling = making.net.sign(1, 3, roll());
-    let time = making.tip.slot.time;
+    let time = making.net.tip.slot.time;
     let refused = Err(Rejection::NoDiceKey);
-    assert_eq!(making.chain.trial(&making.tip.hash, time, &rolling), refused);
+    assert_eq!(making.net.chain.trial(&making.net.tip.hash, time, &rolling), refused);
     // Nor are they thrown for a shooter who is late.
-    let late = time.plus_millis(quick().shooter_ms + 1000);
-    assert!(!making.chain.has_content(&making.tip.hash, late));
+    let late = time.plus_millis(quick_rules().shooter_ms + 1000);
+    assert!(!making.net.chain.has_content(&making.net.tip.hash, late));
 
     making.work(0..4);
     making.advance();
     making.work(0..4);
     // The block that makes the key still stands on a state without one.
-    let (_, commitments) =
-        making.chain.build(&making.tip.hash, next(making.tip, 1000), vec![], false).unwrap();
+    let (_, commitments) = making
+        .net
+        .chain
+        .build(&making.net.tip.hash, making.net.tip.next(1000), vec![], false)
+        .unwrap();
     assert_ne!(commitments.dice_key, Hash::default());
-    assert_eq!(making.chain.trial(&making.tip.hash, time, &rolling), refused);
+    assert_eq!(making.net.chain.trial(&making.net.tip.hash, time, &rolling), refused);
     making.advance();
-    assert!(making.chain.has_content(&making.tip.hash, late));
+    assert!(making.net.chain.has_content(&making.net.tip.hash, late));
     making.submit(1, 3, roll());
     making.work(0..4);
-    let view = making.tip.slot.view;
+    let view = making.net.tip.slot.view;
     let coin = making.coin(view, 0);
-    let slot = next(making.tip, 1000);
-    let (body, _) = making.chain.build(&making.tip.hash, slot, vec![coin], false).unwrap();
+    let slot = making.net.tip.next(1000);
+    let (body, _) = making.net.chain.build(&making.net.tip.hash, slot, vec![coin], false).unwrap();
     assert_eq!(Body::decode(&body).unwrap().coins.len(), 1);
 }
 
 #[test]
-fn a_roll_keeps_the_key_it_was_made_under_when_that_is_retired() {
+fn pending_roll_keeps_its_retired_key() {
     // Validator 6 deals badly to 5, who is away until there is a roll.
     let mut making = Making::new(7);
     making.work([0, 1, 2, 3, 4]);
@@ -218,7 +201,7 @@ fn a_roll_keeps_the_key_it_was_made_under_when_that_is_retired() {
     sealed[5] = sealed[0];
     deal.sealed = List::new(sealed).unwrap();
     let record = making.said(6, Statement::Deal(Box::new(deal)));
-    making.chain.submit_record(record.signed().clone()).unwrap();
+    making.net.chain.submit_record(record.signed().clone()).unwrap();
     making.seat();
     while !making.generation().is_active() {
         making.work([0, 1, 2, 3, 4]);
@@ -226,34 +209,34 @@ fn a_roll_keeps_the_key_it_was_made_under_when_that_is_retired() {
     }
     making.work([0, 1, 2, 3, 4]);
     making.submit(1, 3, roll());
-    let view = making.tip.slot.view;
+    let view = making.net.tip.slot.view;
 
     making.work([5]);
     let finalized = making.advance();
     assert_eq!(finalized.effects.excluded, vec![dealer]);
-    assert_eq!(making.chain.state().meta().dice_key, None);
+    assert_eq!(making.net.state().meta().dice_key, None);
     assert_eq!(making.generation().version, 1);
-    assert!(making.chain.state().deal(0, dealer).is_some(), "a restarted node may need it");
-    let key = |making: &Making| making.chain.roll_key(&making.tip.hash);
+    assert!(making.net.state().deal(0, dealer).is_some(), "a restarted node may need it");
+    let key = |making: &Making| making.net.chain.roll_key(&making.net.tip.hash);
     assert_eq!(key(&making), None, "no roll in this block");
     while !making.generation().is_active() {
         making.work(0..6);
         making.advance();
     }
-    assert_eq!(making.chain.state().meta().dice_key, Some(1));
-    assert_eq!(making.chain.unrecorded(&making.tip.hash), vec![view]);
+    assert_eq!(making.net.state().meta().dice_key, Some(1));
+    assert_eq!(making.net.chain.unrecorded(&making.net.tip.hash), vec![view]);
 
     let coin = making.coin(view, 0);
-    let slot = next(making.tip, 1000);
+    let slot = making.net.tip.next(1000);
     let (body, commitments) =
-        making.chain.build(&making.tip.hash, slot, vec![coin], false).unwrap();
-    let header = making.net.header(making.tip, slot, commitments);
-    assert_eq!(making.chain.check(&header, &body), Ok(()));
-    let finalized = making.chain.finalize(&header.hash());
+        making.net.chain.build(&making.net.tip.hash, slot, vec![coin], false).unwrap();
+    let header = making.net.header(making.net.tip, slot, commitments);
+    assert_eq!(making.net.chain.check(&header, &body), Ok(()));
+    let finalized = making.net.chain.finalize(&header.hash());
     assert_eq!(finalized.effects.settled.len(), 1);
-    assert_eq!(making.chain.state().deal(0, dealer), None);
+    assert_eq!(making.net.state().deal(0, dealer), None);
     assert!(making.generation().retired.is_empty());
-    assert!(making.chain.state().dice_key(Epoch(0), 0).is_some(), "for receipts");
+    assert!(making.net.state().dice_key(Epoch(0), 0).is_some(), "for receipts");
 }
 
 #[test]
@@ -274,7 +257,7 @@ fn a_block_with_a_record_out_of_place_is_not_valid() {
     let network = making.net.genesis.network();
     let other_run = making.generation().run_of(network, 9);
     let secret = SealingSecret::of(&validator(0));
-    let good = making.chain.state().deal(0, ValidatorIndex(1)).unwrap();
+    let good = making.net.state().deal(0, ValidatorIndex(1)).unwrap();
     let complaint = good.open(&other_run, ValidatorIndex(1), ValidatorIndex(0), &secret);
     let complaints = List::new(vec![complaint.unwrap_err()]).unwrap();
     let deals = making.generation().deals_hash(network);
@@ -282,16 +265,12 @@ fn a_block_with_a_record_out_of_place_is_not_valid() {
     let false_complaint = bad(0, BadRecord::FalseComplaint(ValidatorIndex(1)));
     assert_eq!(making.check(&[&falsely]), false_complaint);
 
-    let net = Net::new(4, 2);
-    let mut dealt = net.chain();
-    let body = Body {
-        coins: List::new(vec![]).unwrap(),
-        key_generation: List::new(vec![deal.signed().clone()]).unwrap(),
-        transactions: List::new(vec![]).unwrap(),
-        rolls: List::new(vec![]).unwrap(),
-    };
+    let net = TestChain::new(4, 2);
+    let mut dealt = Chain::new(&net.genesis);
+    let body =
+        Body { key_generation: List::new(vec![deal.signed().clone()]).unwrap(), ..empty_body() };
     let commitments = Commitments { transactions: body.root(), ..Commitments::default() };
-    let header = net.header(net.tip(), next(net.tip(), 1), commitments);
+    let header = net.header(net.tip, net.tip.next(1), commitments);
     let none = bad(0, BadRecord::NoGeneration);
     assert_eq!(dealt.check(&header, &body.encode()), none);
 }
@@ -300,8 +279,8 @@ fn a_block_with_a_record_out_of_place_is_not_valid() {
 fn deals_leave_half_of_a_block_to_others() {
     let mut making = Making::new(64);
     making.work(0..64);
-    let slot = next(making.tip, 1000);
-    let (_, body) = making.net.propose(&mut making.chain, making.tip, slot);
+    let slot = making.net.tip.next(1000);
+    let (_, body) = making.net.propose(making.net.tip, slot);
     assert!(body.len() <= BODY_RECORDS_TARGET_BYTES + 16, "{}", body.len());
     let mut blocks = 0;
     while matches!(making.generation().stage, Stage::Dealing { .. }) {
@@ -315,7 +294,7 @@ fn deals_leave_half_of_a_block_to_others() {
 fn more_validators_than_can_make_a_key_together_are_refused() {
     let name = || Text::new("test").unwrap();
     let cards = |n: u8| (0..n).map(card).collect::<Vec<_>>();
-    let new = |n| Genesis::new(name(), cards(n), vec![], BlockTime(1), BITS);
+    let new = |n| Genesis::new(name(), cards(n), vec![], BlockTime(1), WORK_BITS);
     assert_eq!(new(0), Err(GenesisRefusal::NoValidators));
     assert_eq!(new(129), Err(GenesisRefusal::TooManyForKeyGeneration));
     let genesis = new(128).unwrap();

@@ -9,6 +9,7 @@ use crate::beacon::generation::{
 };
 use crate::consensus::{self, Block, Justification, Statement, Vote};
 use crate::identity::Context;
+use crate::testing::{finalization, notarization};
 use crate::wire::{decode, encode, limits};
 
 mod changes;
@@ -21,9 +22,7 @@ const FOUNDERS: u8 = 4;
 
 /// A chain, and everybody's part in its dice keys.
 struct Epochs {
-    net: Net,
-    chain: Chain,
-    tip: Tip,
+    net: TestChain,
     view: View,
     parts: BTreeMap<(Epoch, usize), Participant>,
     /// Who has ever broken the rules.
@@ -76,7 +75,7 @@ impl Epochs {
     /// Like `new`, under these rules.
     fn under(rules: u32) -> Self {
         let mut epochs = Self::at_genesis();
-        epochs.chain.want_upgrade_to(rules);
+        epochs.net.chain.want_upgrade_to(rules);
         epochs.end_epoch();
         epochs.block();
         epochs
@@ -84,16 +83,10 @@ impl Epochs {
 
     fn at_genesis() -> Self {
         let players: Vec<Keypair> = (0..PEOPLE).map(|index| validator(index as u8)).collect();
-        let allocations = players.iter().map(|player| (address(player), Chips(CHIPS))).collect();
-        let founders = (0..FOUNDERS).map(card).collect();
-        let name = Text::new("test").unwrap();
-        let genesis = Genesis::new(name, founders, allocations, BlockTime(1_000_000), BITS);
-        let net = Net { genesis: genesis.unwrap(), players };
-        let (chain, tip) = (net.chain(), net.tip());
+        let founders: Vec<_> = (0..FOUNDERS).map(validator).collect();
+        let genesis = GenesisBuilder::new(&founders).fund(&players, CHIPS).time(1_000_000).build();
         Self {
-            net,
-            chain,
-            tip,
+            net: TestChain::of(genesis, founders, players),
             view: View(0),
             parts: BTreeMap::new(),
             guilty: BTreeSet::new(),
@@ -103,7 +96,7 @@ impl Epochs {
     }
 
     fn council(&self) -> &Council {
-        self.chain.state().council().unwrap()
+        self.net.state().council().unwrap()
     }
 
     /// The proposer of the change in preparation.
@@ -112,11 +105,11 @@ impl Epochs {
     }
 
     fn epoch(&self) -> Epoch {
-        self.chain.state().meta().epoch
+        self.net.state().meta().epoch
     }
 
     fn context(&self) -> Context {
-        Context { network: self.chain.network(), epoch: self.epoch() }
+        Context { network: self.net.chain.network(), epoch: self.epoch() }
     }
 
     fn peer(&self, who: usize) -> PeerId {
@@ -125,69 +118,49 @@ impl Epochs {
 
     fn slot(&mut self) -> Slot {
         self.view = self.view.next();
-        Slot { view: self.view, ..next(self.tip, 1000) }
+        Slot { view: self.view, ..self.net.tip.next(1000) }
     }
 
     /// A closing block becomes final.
     fn end_epoch(&mut self) {
         let slot = self.slot();
-        let (body, commitments) = self.chain.build(&self.tip.hash, slot, vec![], false).unwrap();
+        let (header, body) = self.net.propose(self.net.tip, slot);
         let justification = Justification::default();
-        let header = Header {
-            epoch: self.epoch(),
-            body: Header::body_hash(&body),
-            justification: justification.hash(),
-            ..self.net.header(self.tip, slot, commitments)
-        };
-        assert_eq!(self.chain.check(&header, &body), Ok(()));
-        let (view, block, time) = (header.view, header.hash(), header.time);
-        let signers: Vec<PeerId> = match self.chain.state().council() {
+        let header = Header { justification: justification.hash(), ..header };
+        assert_eq!(self.net.chain.check(&header, &body), Ok(()));
+        let signers: Vec<PeerId> = match self.net.state().council() {
             Some(council) => council.peers().collect(),
             None => self.net.genesis.validators.iter().map(|card| card.address.peer).collect(),
         };
         let quorum = usize::from(crate::beacon::threshold(signers.len()));
-        let context = self.context();
-        let sign = |statement: Statement| -> Vec<Vote> {
-            let voters = (0..).map(ValidatorIndex).zip(&signers[..quorum]);
-            let cast = voters.map(|(at, peer)| {
-                let key = self.net.players.iter().find(|player| player.peer() == *peer);
-                statement.sign(at, key.unwrap(), &context).into_inner()
-            });
-            cast.collect()
-        };
-        let notarized = sign(Statement::Notarize { view, block, time });
-        let notarized: Vec<_> =
-            notarized.iter().map(|vote| (vote.voter, time, vote.signature)).collect();
-        let finalized = sign(Statement::Finalize { view, block });
-        let finalized: Vec<_> = finalized.iter().map(|vote| (vote.voter, vote.signature)).collect();
-        let read = |bytes: Vec<u8>| decode(&bytes, limits::MESSAGE_BYTES).unwrap();
+        let key = |peer: &PeerId| self.net.players.iter().find(|key| key.peer() == *peer).unwrap();
+        let keys: Vec<_> = signers[..quorum].iter().map(key).cloned().collect();
         let end = Decided {
             block: Block { header, body, justification },
-            notarization: read(encode(&(view, block, notarized))),
-            finalization: Some(decode(&encode(&(view, block, finalized)), 100_000).unwrap()),
+            notarization: notarization(&header, &self.context(), &keys),
+            finalization: Some(finalization(&header, &self.context(), &keys)),
         };
-        self.opened_by = Some((self.tip.hash, end.clone()));
-        self.chain.end_epoch(end);
+        self.opened_by = Some((self.net.tip.hash, end.clone()));
+        self.net.chain.end_epoch(end);
     }
 
     /// A block with everything that is pending, or the end of the epoch.
     fn block(&mut self) {
-        if self.chain.must_close(&self.tip.hash) && !self.chain.must_open(&self.tip.hash) {
+        if self.net.chain.must_close(&self.net.tip.hash)
+            && !self.net.chain.must_open(&self.net.tip.hash)
+        {
             self.end_epoch();
         }
         let slot = self.slot();
-        let epoch = Epoch(self.epoch().0 + u64::from(self.chain.must_open(&self.tip.hash)));
-        let (header, body) = self.net.propose(&mut self.chain, self.tip, slot);
-        let header = Header { epoch, ..header };
-        assert_eq!(self.chain.check(&header, &body), Ok(()));
-        self.tip = Tip { hash: header.hash(), slot };
-        self.chain.finalize(&self.tip.hash);
+        let epoch = Epoch(self.epoch().0 + u64::from(self.net.chain.must_open(&self.net.tip.hash)));
+        let (header, body) = self.net.propose(self.net.tip, slot);
+        self.net.commit(&Header { epoch, ..header }, &body);
         self.check();
     }
 
     /// What holds after every block.
     fn check(&mut self) {
-        let state = self.chain.state();
+        let state = self.net.state();
         assert!(state.conserved());
         let council = state.council().unwrap();
         assert!((1..=128).contains(&council.cards.len()));
@@ -216,14 +189,14 @@ impl Epochs {
         for who in (0..PEOPLE).filter(|who| !asleep.contains(who)) {
             while let Some(signed) = self.step(who) {
                 let signed = if cheats.contains(&who) { self.spoil(who, signed) } else { signed };
-                let _ = self.chain.submit_record(signed);
+                let _ = self.net.chain.submit_record(signed);
             }
         }
     }
 
     /// What somebody has to say next about a dice key.
     fn step(&mut self, who: usize) -> Option<SignedRecord> {
-        let (state, key) = (self.chain.state(), &self.net.players[who]);
+        let (state, key) = (self.net.state(), &self.net.players[who]);
         for generation in [state.generation(), state.next_generation()].into_iter().flatten() {
             let at = generation.members.iter().position(|member| member.peer == key.peer());
             let Some(at) = at.map(|at| ValidatorIndex(at as u16)) else { continue };
@@ -234,7 +207,8 @@ impl Epochs {
             }
             let deals = |version, dealer| state.deal_in(generation.epoch, version, dealer);
             loop {
-                match part.step(generation, &deals, |kind| self.chain.is_said(generation, at, kind))
+                match part
+                    .step(generation, &deals, |kind| self.net.chain.is_said(generation, at, kind))
                 {
                     Step::Idle => break,
                     Step::Opened | Step::Share(..) => {}
@@ -255,17 +229,17 @@ impl Epochs {
             self.guilty.insert(self.peer(who));
         }
         deal.sealed = List::new(sealed).unwrap();
-        record.sign(&self.net.players[who], self.chain.network())
+        record.sign(&self.net.players[who], self.net.chain.network())
     }
 
     fn submit(&mut self, who: usize, operation: Operation) -> Result<(), SubmitRefusal> {
-        let account = self.chain.state().account(&self.peer(who)).unwrap();
+        let account = self.net.state().account(&self.peer(who)).unwrap();
         let nonce = Nonce(account.nonce.0 + 1);
-        let expires = Height(self.tip.slot.height.0 + 5);
+        let expires = Height(self.net.tip.slot.height.0 + 5);
         let sender = address(&self.net.players[who]);
         let transaction = Transaction { sender, nonce, expires, operation };
-        let signed = transaction.sign(&self.net.players[who], self.chain.network());
-        self.chain.submit(signed).map(|_| ())
+        let signed = transaction.sign(&self.net.players[who], self.net.chain.network());
+        self.net.chain.submit(signed).map(|_| ())
     }
 
     fn accuse(&mut self, who: usize, accusation: Accusation) -> Result<(), SubmitRefusal> {
@@ -283,14 +257,14 @@ impl Epochs {
     fn deal(&self, who: usize, version: u32) -> Record {
         let key = &self.net.players[who];
         let (epoch, author) = (self.epoch(), ValidatorIndex(2));
-        let run = RunId { network: self.chain.network(), epoch, version };
+        let run = RunId { network: self.net.chain.network(), epoch, version };
         let receivers = [0, 1, 2, 3].map(|at| card(at).sealing);
         let deal = Box::new(Deal::make(&run, author, &receivers, 3, key));
         Record { epoch, version, author, statement: Said::Deal(deal) }
     }
 
     fn signed(&self, who: usize, record: Record) -> SignedRecord {
-        record.sign(&self.net.players[who], self.chain.network())
+        record.sign(&self.net.players[who], self.net.chain.network())
     }
 
     /// Proof of an offence that was committed.
@@ -353,7 +327,7 @@ impl Epochs {
             }
             Deed::Approve { who, proposer } | Deed::Withdraw { who, proposer } => {
                 let proposer = self.peer(*proposer);
-                let found = self.chain.state().proposals().find(|(peer, _)| *peer == proposer);
+                let found = self.net.state().proposals().find(|(peer, _)| *peer == proposer);
                 let Some(change) = found.map(|(_, it)| it.change.hash()) else { return };
                 let operation = match deed {
                     Deed::Approve { .. } => Operation::Approve { proposer, change },

@@ -33,24 +33,21 @@ fn a_state_beside_its_blocks() {
     );
 
     const BLOCKS: u32 = 2_000;
-    let net = Net::new(4, 3);
-    let (mut leader, mut newcomer) = (net.chain(), net.chain());
-    let mut tip = net.tip();
+    let mut net = TestChain::new(4, 3);
+    let mut newcomer = Chain::new(&net.genesis);
     let (mut took, mut bytes) = (Duration::ZERO, 0);
     for block in 0..BLOCKS {
         let transfer = net.transfer(0, u64::from(block) + 1, 1, 1);
-        leader.submit(transfer).unwrap();
-        let slot = next(tip, 1000);
-        let (header, body) = net.propose(&mut leader, tip, slot);
+        net.chain.submit(transfer).unwrap();
+        let slot = net.tip.next(1000);
+        let (header, body) = net.propose(net.tip, slot);
         let hash = header.hash();
-        assert_eq!(leader.check(&header, &body), Ok(()));
-        leader.finalize(&hash);
+        net.commit(&header, &body);
         bytes += body.len();
         let begun = Instant::now();
         assert_eq!(newcomer.check(&header, &body), Ok(()));
         newcomer.finalize(&hash);
         took += begun.elapsed();
-        tip = Tip { hash, slot };
     }
     std::println!("{BLOCKS} blocks of one transfer: {bytes} bytes of bodies, executed in {took:?}");
 }

@@ -9,11 +9,11 @@ fn insecure(
     chips: &[(Address, Chips)],
 ) -> Result<Genesis, GenesisRefusal> {
     let name = Text::new("test").unwrap();
-    Genesis::insecure(name, cards, chips.to_vec(), BlockTime(1), BITS, &mut Rng::new([1; 32]))
+    Genesis::insecure(name, cards, chips.to_vec(), BlockTime(1), WORK_BITS, &mut Rng::new([1; 32]))
 }
 
 #[test]
-fn what_cannot_be_a_network_is_refused_with_its_reason() {
+fn invalid_genesis_is_refused() {
     let card_of = |bits| {
         let keypair = validator(9);
         let peer = keypair.peer();
@@ -34,7 +34,7 @@ fn what_cannot_be_a_network_is_refused_with_its_reason() {
         GenesisRefusal::SameValidator(ValidatorIndex(2))
     );
     assert_eq!(
-        refused(vec![card(0), card_of(u32::from(BITS))], &[]),
+        refused(vec![card(0), card_of(u32::from(WORK_BITS))], &[]),
         GenesisRefusal::Card(ValidatorIndex(1), BadCard::TooLittleWork)
     );
     assert_eq!(
@@ -75,7 +75,7 @@ fn a_dice_key_for_others_is_refused() {
 
 #[test]
 fn a_genesis_reads_back_and_every_difference_is_another_network() {
-    let net = Net::new(4, 2);
+    let net = TestChain::new(4, 2);
     let bytes = net.genesis.encode();
     assert_eq!(Genesis::decode(&bytes), Ok(net.genesis.clone()));
     assert_eq!(Genesis::decode(&bytes[1..]), Err(Malformed::Undecodable));
@@ -86,8 +86,8 @@ fn a_genesis_reads_back_and_every_difference_is_another_network() {
 
 #[test]
 fn the_state_at_genesis_holds_every_allocation_and_proves_it() {
-    let net = Net::new(1, 3);
-    let chain = net.chain();
+    let net = TestChain::new(1, 3);
+    let chain = Chain::new(&net.genesis);
     let state = chain.state();
     assert_eq!(state.supply(), Chips(3 * CHIPS));
     assert!(state.conserved());

@@ -1,4 +1,4 @@
-//! A small network for the chain's tests: keys, coins, and blocks that follow each other.
+//! Tests of the chain without consensus.
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec;
@@ -13,6 +13,9 @@ use crate::block::{Header, Height, Parent, ValidatorIndex};
 use crate::craps::{self, Chips, Round};
 use crate::identity::{Address, Epoch, Keypair, ProofOfWork};
 use crate::ledger::Account;
+use crate::testing::{
+    CHIPS, GenesisBuilder, TABLE, TestChain, Tip, WORK_BITS, address, keypairs, quick_rules,
+};
 use crate::wire::{Hash, List, Text};
 
 mod allowance;
@@ -32,10 +35,19 @@ mod wire;
 
 pub(super) use table_index::count_timer;
 
+fn empty_body() -> Body {
+    Body {
+        coins: List::new(vec![]).unwrap(),
+        key_generation: List::new(vec![]).unwrap(),
+        transactions: List::new(vec![]).unwrap(),
+        rolls: List::new(vec![]).unwrap(),
+    }
+}
+
 /// A state with so many accounts, among others.
 pub(super) fn wide_state(accounts: u32) -> State {
     let peer = |number| PeerId(Hash::of("bitcraps test account", &number).0);
-    with_accounts(&Net::new(4, 3).genesis.state(), accounts, peer)
+    with_accounts(&TestChain::new(4, 3).genesis.state(), accounts, peer)
 }
 
 /// The bucket of every [`crowded_peer`]. Finding real collisions takes 4,096 hashes per key.
@@ -72,7 +84,7 @@ fn with_accounts(genesis: &State, accounts: u32, peer: impl Fn(u32) -> PeerId) -
 }
 
 #[test]
-fn the_roster_key_changes_with_accounts_and_names_but_not_with_balances() {
+fn roster_key_tracks_accounts_and_names_only() {
     let mut state = wide_state(3);
     let mut changes_key = |entries: &[(StateKey, Option<StateEntry>)]| {
         let (before, entries) = (state.roster_key(), entries.iter().cloned().collect());

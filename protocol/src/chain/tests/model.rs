@@ -53,7 +53,7 @@ proptest! {
         let mut world = World::new();
         for step in &steps {
             world.step(step);
-            table_index::assert_matches_scan(&world.leader, &world.tip().hash);
+            table_index::assert_matches_scan(&world.leader.chain, &world.tip().hash);
         }
         world.finalize(0);
 

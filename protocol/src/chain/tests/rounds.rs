@@ -1,8 +1,6 @@
 use super::*;
 use crate::craps::{Bet, Dice, Phase};
 
-const TABLE: TableId = TableId(1);
-
 fn bet(round: u64, bet: Bet, amount: u64) -> Operation {
     Operation::Bet { table: TABLE, round: Round(round), bet, amount: Chips(amount) }
 }
@@ -12,54 +10,49 @@ fn roll(round: u64) -> Operation {
 }
 
 /// Player 0 has opened table 1 with a bank of 5,000, player 1 sits there.
-fn seated(net: &Net) -> (Chain, Tip) {
-    let (mut chain, mut tip) = (net.chain(), net.tip());
+fn seated(validators: usize) -> TestChain {
+    let mut net = TestChain::new(validators, 2);
     let opening = net.sign(0, 1, open(5000));
-    chain.submit(opening.clone()).unwrap();
-    let finalized = net.advance(&mut chain, &mut tip, 1000);
+    net.chain.submit(opening.clone()).unwrap();
+    let finalized = net.advance(1000);
     let executed = vec![(opening.id(), net.players[0].peer(), Some(TABLE))];
     let balances = vec![Chips(CHIPS - 5000)];
     assert_eq!(finalized.effects, Effects { executed, balances, ..Effects::default() });
-    chain.submit(net.sign(1, 1, Operation::Sit { table: TABLE })).unwrap();
-    net.advance(&mut chain, &mut tip, 1000);
-    (chain, tip)
+    net.chain.submit(net.sign(1, 1, Operation::Sit { table: TABLE })).unwrap();
+    net.advance(1000);
+    net
 }
 
 /// As before, and player 1 has 10 on pass and has thrown the dice of round 1.
-fn rolling(net: &Net) -> (Chain, Tip, Finalized) {
-    let (mut chain, mut tip) = seated(net);
-    chain.submit(net.sign(1, 2, bet(1, Bet::Pass, 10))).unwrap();
-    net.advance(&mut chain, &mut tip, 1000);
-    net.advance(&mut chain, &mut tip, 1000);
-    chain.submit(net.sign(1, 3, roll(1))).unwrap();
-    let finalized = net.advance(&mut chain, &mut tip, 1000);
-    (chain, tip, finalized)
-}
-
-fn phase(chain: &Chain) -> Phase {
-    chain.state().table(TABLE).unwrap().table.phase()
+fn rolling(validators: usize) -> TestChain {
+    let mut net = seated(validators);
+    net.chain.submit(net.sign(1, 2, bet(1, Bet::Pass, 10))).unwrap();
+    net.advance(1000);
+    net.advance(1000);
+    net.chain.submit(net.sign(1, 3, roll(1))).unwrap();
+    let finalized = net.advance(1000);
+    assert_eq!(finalized.effects.rolled, vec![(TABLE, Round(1))]);
+    net
 }
 
 #[test]
-fn a_round_is_bet_rolled_and_settled_by_the_coin_of_its_view() {
-    let net = Net::new(4, 2);
-    let (mut chain, mut tip, finalized) = rolling(&net);
-    assert_eq!(finalized.effects.rolled, vec![(TABLE, Round(1))]);
-    let view = tip.slot.view;
-    assert_eq!(chain.unrecorded(&tip.hash), vec![view]);
-    assert!(chain.is_brisk(&tip.hash));
-    assert_eq!(net.balance(&chain, 0), CHIPS - 5000);
-    assert_eq!(net.balance(&chain, 1), CHIPS - 10);
+fn roll_settles_by_the_coin_of_its_view() {
+    let mut net = rolling(4);
+    let view = net.tip.slot.view;
+    assert_eq!(net.chain.unrecorded(&net.tip.hash), vec![view]);
+    assert!(net.chain.is_brisk(&net.tip.hash));
+    assert_eq!(net.balance(0), CHIPS - 5000);
+    assert_eq!(net.balance(1), CHIPS - 10);
 
-    let finalized = net.advance(&mut chain, &mut tip, 1000);
+    let finalized = net.advance(1000);
     let coin =
         net.coin(view).verify(&net.genesis.dealt().unwrap().key, net.genesis.network(), Epoch(0));
     let dice = Dice::from_bytes(coin.unwrap().dice_bytes(TABLE.0, 1));
     assert_eq!(finalized.effects.settled, vec![(TABLE, Round(1), dice)]);
-    assert_eq!(chain.unrecorded(&tip.hash), vec![]);
-    let table = &chain.state().table(TABLE).unwrap().table;
+    assert_eq!(net.chain.unrecorded(&net.tip.hash), vec![]);
+    let table = &net.state().table(TABLE).unwrap().table;
     assert_eq!(table.round(), Round(2));
-    let (player, bank) = (net.balance(&chain, 1), table.bank().0);
+    let (player, bank) = (net.balance(1), table.bank().0);
     let expected = match dice.total() {
         7 | 11 => (CHIPS + 10, 4990),
         2 | 3 | 12 => (CHIPS - 10, 5010),
@@ -69,9 +62,8 @@ fn a_round_is_bet_rolled_and_settled_by_the_coin_of_its_view() {
 }
 
 #[test]
-fn nothing_moves_at_a_table_while_its_dice_are_in_the_air() {
-    let net = Net::new(1, 2);
-    let (chain, tip, _) = rolling(&net);
+fn table_is_frozen_during_a_roll() {
+    let net = rolling(1);
     let frozen = Err(Rejection::Table(craps::Refusal::Rolling));
     for operation in [
         bet(1, Bet::Pass, 10),
@@ -84,45 +76,38 @@ fn nothing_moves_at_a_table_while_its_dice_are_in_the_air() {
         roll(2),
     ] {
         let transaction = net.sign(1, 4, operation);
-        assert_eq!(chain.trial(&tip.hash, tip.slot.time, &transaction), frozen);
+        assert_eq!(net.trial(&transaction), frozen);
     }
     let closing = net.sign(0, 2, Operation::CloseTable { table: TABLE });
-    assert_eq!(chain.trial(&tip.hash, tip.slot.time, &closing), frozen);
+    assert_eq!(net.trial(&closing), frozen);
 }
 
 #[test]
-fn no_chip_leaves_the_bank_while_the_dice_are_in_the_air() {
-    let net = Net::new(1, 2);
-    let (mut chain, tip, _) = rolling(&net);
-    let (bank, balance) =
-        (chain.state().table(TABLE).unwrap().table.bank(), net.balance(&chain, 0));
+fn bank_is_frozen_during_a_roll() {
+    let mut net = rolling(1);
+    let (bank, balance) = (net.state().table(TABLE).unwrap().table.bank(), net.balance(0));
     let drawing = Operation::Draw { table: TABLE, amount: Chips(100) };
-    chain.submit(net.sign(0, 2, drawing)).unwrap();
+    net.chain.submit(net.sign(0, 2, drawing)).unwrap();
     // A block in v + 1 without the coin.
-    let slot = next(tip, 1000);
-    let (body, commitments) = chain.build(&tip.hash, slot, vec![], false).unwrap();
-    let header = net.header(tip, slot, commitments);
-    assert_eq!(chain.check(&header, &body), Ok(()));
-    let finalized = chain.finalize(&header.hash());
+    let slot = net.tip.next(1000);
+    let (body, commitments) = net.chain.build(&net.tip.hash, slot, vec![], false).unwrap();
+    let header = net.header(net.tip, slot, commitments);
+    assert_eq!(net.chain.check(&header, &body), Ok(()));
+    let finalized = net.chain.finalize(&header.hash());
     assert_eq!(finalized.effects.executed.len(), 1);
-    assert_eq!(chain.state().table(TABLE).unwrap().table.bank(), bank);
-    assert_eq!(net.balance(&chain, 0), balance);
+    assert_eq!(net.state().table(TABLE).unwrap().table.bank(), bank);
+    assert_eq!(net.balance(0), balance);
 }
 
 #[test]
 fn only_the_coin_that_a_roll_waits_for_is_recorded() {
-    let net = Net::new(4, 2);
-    let (mut chain, tip, _) = rolling(&net);
-    let view = tip.slot.view;
+    let net = rolling(4);
+    let view = net.tip.slot.view;
+    let mut follower = rolling(4).chain;
     let mut check = |coins: Vec<CoinProof>| {
-        let body = Body {
-            coins: List::new(coins).unwrap(),
-            key_generation: List::new(vec![]).unwrap(),
-            transactions: List::new(vec![]).unwrap(),
-            rolls: List::new(vec![]).unwrap(),
-        };
+        let body = Body { coins: List::new(coins).unwrap(), ..empty_body() };
         let commitments = Commitments { transactions: body.root(), ..Commitments::default() };
-        chain.check(&net.header(tip, next(tip, 1000), commitments), &body.encode())
+        follower.check(&net.header(net.tip, net.tip.next(1000), commitments), &body.encode())
     };
     let good = net.coin(view);
     let other = View(view.0 - 1);
@@ -139,12 +124,11 @@ fn only_the_coin_that_a_roll_waits_for_is_recorded() {
 
 #[test]
 fn every_choice_of_shares_settles_alike() {
-    let net = Net::new(4, 2);
-    let (mut chain, tip, _) = rolling(&net);
-    let before = chain.state().root();
+    let mut net = rolling(4);
+    let before = net.state().root();
     let mut commit = |members: [u16; 3]| {
-        let coin = net.coin_by(tip.slot.view, members);
-        chain.build(&tip.hash, next(tip, 1000), vec![coin], false).unwrap().1.state
+        let coin = net.coin_by(net.tip.slot.view, members);
+        net.chain.build(&net.tip.hash, net.tip.next(1000), vec![coin], false).unwrap().1.state
     };
     let root = commit([0, 1, 2]);
     assert_ne!(root, before);
@@ -152,139 +136,129 @@ fn every_choice_of_shares_settles_alike() {
 }
 
 #[test]
-fn a_leader_may_leave_a_bad_coin_out_and_propose_an_empty_block() {
-    let net = Net::new(4, 2);
-    let (mut chain, tip, _) = rolling(&net);
-    chain.submit(net.transfer(1, 4, 0, 1)).unwrap();
-    let bad = net.coin_by(tip.slot.view, 0..2);
-    let slot = next(tip, 1000);
-    let (body, commitments) = chain.build(&tip.hash, slot, vec![bad], true).unwrap();
+fn leader_omits_an_invalid_coin() {
+    let mut net = rolling(4);
+    net.chain.submit(net.transfer(1, 4, 0, 1)).unwrap();
+    let bad = net.coin_by(net.tip.slot.view, 0..2);
+    let slot = net.tip.next(1000);
+    let (body, commitments) = net.chain.build(&net.tip.hash, slot, vec![bad], true).unwrap();
     assert_eq!(Body::decode(&body).unwrap().items().count(), 0);
-    assert_eq!(commitments.state, chain.state().root());
-    let coins = vec![net.coin(tip.slot.view)];
-    let (body, _) = chain.build(&tip.hash, slot, coins, true).unwrap();
+    assert_eq!(commitments.state, net.state().root());
+    let coins = vec![net.coin(net.tip.slot.view)];
+    let (body, _) = net.chain.build(&net.tip.hash, slot, coins, true).unwrap();
     let body = Body::decode(&body).unwrap();
     assert_eq!((body.coins.len(), body.transactions.len()), (1, 0));
 }
 
 #[test]
-fn a_roll_that_comes_too_early_waits_until_the_betting_window_has_passed() {
-    let net = Net::new(1, 2);
-    let (mut chain, mut tip) = seated(&net);
-    chain.submit(net.sign(1, 2, bet(1, Bet::Pass, 10))).unwrap();
-    chain.submit(net.sign(0, 2, Operation::Sit { table: TABLE })).unwrap();
-    chain.submit(net.sign(0, 3, bet(1, Bet::Field, 10))).unwrap();
-    net.advance(&mut chain, &mut tip, 1000);
-    chain.submit(net.sign(1, 3, roll(1))).unwrap();
-    assert!(!chain.has_content(&tip.hash, tip.slot.time), "player 0 may still bet");
-    assert!(chain.is_brisk(&tip.hash));
-    net.advance(&mut chain, &mut tip, 1000);
-    assert!(chain.has_content(&tip.hash, tip.slot.time));
-    let finalized = net.advance(&mut chain, &mut tip, 1000);
+fn early_roll_waits_for_the_betting_window() {
+    let mut net = seated(1);
+    net.chain.submit(net.sign(1, 2, bet(1, Bet::Pass, 10))).unwrap();
+    net.chain.submit(net.sign(0, 2, Operation::Sit { table: TABLE })).unwrap();
+    net.chain.submit(net.sign(0, 3, bet(1, Bet::Field, 10))).unwrap();
+    net.advance(1000);
+    net.chain.submit(net.sign(1, 3, roll(1))).unwrap();
+    assert!(!net.has_content(), "player 0 may still bet");
+    assert!(net.chain.is_brisk(&net.tip.hash));
+    net.advance(1000);
+    assert!(net.has_content());
+    let finalized = net.advance(1000);
     assert_eq!(finalized.effects.rolled, vec![(TABLE, Round(1))]);
 }
 
 #[test]
-fn the_house_throws_for_a_shooter_who_does_not_and_nobody_else_may() {
-    let net = Net::new(1, 2);
-    let (mut chain, mut tip) = seated(&net);
-    assert_eq!(chain.next_deadline(&tip.hash), None);
-    chain.submit(net.sign(1, 2, bet(1, Bet::Pass, 10))).unwrap();
-    net.advance(&mut chain, &mut tip, 1000);
-    let deadline = tip.slot.time.plus_millis(quick().shooter_ms);
-    assert_eq!(chain.next_deadline(&tip.hash), Some(deadline));
-    net.advance(&mut chain, &mut tip, 1000);
-    net.advance(&mut chain, &mut tip, 1000);
-    assert!(!chain.has_content(&tip.hash, BlockTime(deadline.0 - 1)));
-    assert!(chain.has_content(&tip.hash, deadline));
+fn house_rolls_only_after_the_shooter_timeout() {
+    let mut net = seated(1);
+    assert_eq!(net.chain.next_deadline(&net.tip.hash), None);
+    net.chain.submit(net.sign(1, 2, bet(1, Bet::Pass, 10))).unwrap();
+    net.advance(1000);
+    let deadline = net.tip.slot.time.plus_millis(quick_rules().shooter_ms);
+    assert_eq!(net.chain.next_deadline(&net.tip.hash), Some(deadline));
+    net.advance(1000);
+    net.advance(1000);
+    assert!(!net.chain.has_content(&net.tip.hash, BlockTime(deadline.0 - 1)));
+    assert!(net.chain.has_content(&net.tip.hash, deadline));
 
-    let body = Body {
-        coins: List::new(vec![]).unwrap(),
-        key_generation: List::new(vec![]).unwrap(),
-        transactions: List::new(vec![]).unwrap(),
-        rolls: List::new(vec![TABLE]).unwrap(),
-    };
+    let body = Body { rolls: List::new(vec![TABLE]).unwrap(), ..empty_body() };
     let commitments = Commitments { transactions: body.root(), ..Commitments::default() };
-    let early = Slot { time: BlockTime(deadline.0 - 1), ..next(tip, 1) };
+    let early = Slot { time: BlockTime(deadline.0 - 1), ..net.tip.next(1) };
     let why = Rejection::Table(craps::Refusal::ShooterHasTime { until: deadline });
     assert_eq!(
-        chain.check(&net.header(tip, early, commitments), &body.encode()),
+        net.chain.check(&net.header(net.tip, early, commitments), &body.encode()),
         Err(Invalid::SystemRoll { table: TABLE, why })
     );
-    let to_go = deadline.0 - tip.slot.time.0;
-    let finalized = net.advance(&mut chain, &mut tip, to_go);
+    let to_go = deadline.0 - net.tip.slot.time.0;
+    let finalized = net.advance(to_go);
     assert_eq!(finalized.effects.rolled, vec![(TABLE, Round(1))]);
-    let finalized = net.advance(&mut chain, &mut tip, 1000);
+    let finalized = net.advance(1000);
     assert_eq!(finalized.effects.settled.len(), 1);
 }
 
 #[test]
-fn a_table_whose_bets_are_called_off_sleeps_and_wakes_with_time_for_its_shooter() {
-    let net = Net::new(1, 2);
-    let (mut chain, mut tip) = seated(&net);
+fn shooter_timer_stops_while_bets_are_off() {
+    let mut net = seated(1);
     let hard: Bet = "hard:4".parse().unwrap();
     let call = |on| Operation::SetWorking { table: TABLE, round: Round(1), bet: hard, on };
-    chain.submit(net.sign(1, 2, bet(1, hard, 10))).unwrap();
-    chain.submit(net.sign(1, 3, call(false))).unwrap();
-    net.advance(&mut chain, &mut tip, 1000);
+    net.chain.submit(net.sign(1, 2, bet(1, hard, 10))).unwrap();
+    net.chain.submit(net.sign(1, 3, call(false))).unwrap();
+    net.advance(1000);
     for _ in 0..3 {
-        let much_later = tip.slot.time.plus_millis(100 * quick().shooter_ms);
-        assert!(!chain.is_brisk(&tip.hash) && !chain.has_content(&tip.hash, much_later));
-        let finalized = net.advance(&mut chain, &mut tip, 100 * quick().shooter_ms);
+        let much_later = net.tip.slot.time.plus_millis(100 * quick_rules().shooter_ms);
+        assert!(
+            !net.chain.is_brisk(&net.tip.hash) && !net.chain.has_content(&net.tip.hash, much_later)
+        );
+        let finalized = net.advance(100 * quick_rules().shooter_ms);
         assert_eq!(finalized.effects.rolled, vec![]);
     }
-    chain.submit(net.sign(1, 4, call(true))).unwrap();
-    net.advance(&mut chain, &mut tip, 1000);
-    let deadline = tip.slot.time.plus_millis(quick().shooter_ms);
-    assert!(!chain.has_content(&tip.hash, BlockTime(deadline.0 - 1)));
-    assert!(chain.has_content(&tip.hash, deadline));
-    let finalized = net.advance(&mut chain, &mut tip, quick().shooter_ms);
+    net.chain.submit(net.sign(1, 4, call(true))).unwrap();
+    net.advance(1000);
+    let deadline = net.tip.slot.time.plus_millis(quick_rules().shooter_ms);
+    assert!(!net.chain.has_content(&net.tip.hash, BlockTime(deadline.0 - 1)));
+    assert!(net.chain.has_content(&net.tip.hash, deadline));
+    let finalized = net.advance(quick_rules().shooter_ms);
     assert_eq!(finalized.effects.rolled, vec![(TABLE, Round(1))]);
 }
 
 #[test]
 fn bets_for_a_round_that_has_passed_are_dropped() {
-    let net = Net::new(1, 2);
-    let (mut chain, mut tip, _) = rolling(&net);
+    let mut net = rolling(1);
     let late = net.sign(1, 4, bet(1, Bet::Field, 10));
-    chain.submit(late.clone()).unwrap();
-    let finalized = net.advance(&mut chain, &mut tip, 1000);
+    net.chain.submit(late.clone()).unwrap();
+    let finalized = net.advance(1000);
     let passed = Rejection::Table(craps::Refusal::WrongRound { current: Round(2) });
     assert_eq!(finalized.dropped, vec![(late.id(), passed)]);
-    assert_eq!(chain.mempool_len(), 0);
-    assert!(matches!(phase(&chain), Phase::Betting { .. }));
+    assert_eq!(net.chain.mempool_len(), 0);
+    assert!(matches!(net.state().table(TABLE).unwrap().table.phase(), Phase::Betting { .. }));
 }
 
 #[test]
-fn a_table_is_closed_by_its_owner_alone_and_returns_its_bank() {
-    let net = Net::new(1, 2);
-    let (mut chain, mut tip) = seated(&net);
+fn only_the_owner_closes_a_table() {
+    let mut net = seated(1);
     let closing = |player, nonce| net.sign(player, nonce, Operation::CloseTable { table: TABLE });
-    let trial = chain.trial(&tip.hash, tip.slot.time, &closing(1, 2));
+    let trial = net.trial(&closing(1, 2));
     assert_eq!(trial, Err(Rejection::NotOwner));
-    assert_eq!(chain.state().account(&net.players[0].peer()).unwrap().tables, 1);
-    chain.submit(closing(0, 2)).unwrap();
-    chain.submit(net.sign(1, 2, Operation::Ready { table: TABLE, round: Round(2) })).unwrap();
-    let finalized = net.advance(&mut chain, &mut tip, 1000);
+    assert_eq!(net.state().account(&net.players[0].peer()).unwrap().tables, 1);
+    net.chain.submit(closing(0, 2)).unwrap();
+    net.chain.submit(net.sign(1, 2, Operation::Ready { table: TABLE, round: Round(2) })).unwrap();
+    let finalized = net.advance(1000);
     let gone = Rejection::NoSuchTable { table: TABLE };
     assert_eq!(finalized.dropped.iter().map(|(_, why)| why).collect::<Vec<_>>(), vec![&gone]);
-    assert_eq!(net.balance(&chain, 0), CHIPS);
-    let account = chain.state().account(&net.players[0].peer()).unwrap();
-    assert_eq!((account.tables, chain.state().tables().count()), (0, 0));
-    assert_eq!(chain.state().meta().open_tables, 0);
-    assert_eq!(chain.state().meta().next_table, TableId(2));
+    assert_eq!(net.balance(0), CHIPS);
+    let account = net.state().account(&net.players[0].peer()).unwrap();
+    assert_eq!((account.tables, net.state().tables().count()), (0, 0));
+    assert_eq!(net.state().meta().open_tables, 0);
+    assert_eq!(net.state().meta().next_table, TableId(2));
 }
 
 #[test]
 fn an_account_opens_no_more_tables_than_it_may() {
-    let net = Net::new(1, 1);
-    let (mut chain, mut tip) = (net.chain(), net.tip());
+    let mut net = TestChain::new(1, 1);
     for nonce in 1..=u64::from(OPEN_TABLES_PER_ACCOUNT) {
-        chain.submit(net.sign(0, nonce, open(1))).unwrap();
+        net.chain.submit(net.sign(0, nonce, open(1))).unwrap();
     }
-    net.advance(&mut chain, &mut tip, 1000);
-    assert_eq!(chain.state().tables().count(), usize::from(OPEN_TABLES_PER_ACCOUNT));
+    net.advance(1000);
+    assert_eq!(net.state().tables().count(), usize::from(OPEN_TABLES_PER_ACCOUNT));
     let one_more = net.sign(0, 17, open(1));
-    let refused = chain.trial(&tip.hash, tip.slot.time, &one_more);
+    let refused = net.trial(&one_more);
     assert_eq!(refused, Err(Rejection::TooManyTables));
 }

@@ -41,15 +41,15 @@ pub(super) fn assert_matches_scan(chain: &Chain, block: &BlockHash) {
 }
 
 /// A chain with so many tables, each with a bet up and its own deadline.
-fn chain_with_tables(net: &Net, count: u32) -> (Chain, Tip) {
-    let mut chain = Chain::new(&net.genesis);
-    let (hash, slot) = chain.finalized();
-    let all = chain.state().entries_from(StateKey::Meta);
+fn chain_with_tables(count: u32) -> TestChain {
+    let mut net = TestChain::new(4, 3);
+    let (hash, slot) = net.chain.finalized();
+    let all = net.state().entries_from(StateKey::Meta);
     let mut entries: BTreeMap<_, _> = all.map(|(key, entry)| (*key, entry.clone())).collect();
     let Some(StateEntry::Meta(meta)) = entries.get_mut(&StateKey::Meta) else { panic!("no meta") };
     (meta.next_table, meta.open_tables) = (TableId(count + 1), count);
     meta.supply.0 += 110 * u64::from(count);
-    let (owner, _) = chain.state().accounts().max_by_key(|(_, it)| it.balance).unwrap();
+    let (owner, _) = net.state().accounts().max_by_key(|(_, it)| it.balance).unwrap();
     let player = Player(owner.0);
     let mut seated = Table::open(Rules::default(), Player(owner.0), Chips(100), Moment::default());
     seated.as_mut().unwrap().sit(player).unwrap();
@@ -60,27 +60,26 @@ fn chain_with_tables(net: &Net, count: u32) -> (Chain, Tip) {
         let entry = TableEntry { name: Text::new("table").unwrap(), owner, table };
         entries.insert(StateKey::Table(TableId(id)), StateEntry::Table(Box::new(entry)));
     }
-    chain.adopt(hash, slot, State::from_entries(entries).unwrap());
-    (chain, Tip { hash, slot })
+    net.chain.adopt(hash, slot, State::from_entries(entries).unwrap());
+    net
 }
 
 #[test]
-fn a_house_roll_reads_as_many_timers_with_few_and_with_many_tables() {
-    let net = Net::new(4, 3);
+fn house_roll_cost_is_independent_of_table_count() {
     let timers_read = |tables| {
-        let (mut chain, mut tip) = chain_with_tables(&net, tables);
-        net.advance(&mut chain, &mut tip, 1);
-        net.advance(&mut chain, &mut tip, 1);
+        let mut net = chain_with_tables(tables);
+        net.advance(1);
+        net.advance(1);
         TIMERS_READ.set(0);
         let wait = Rules::default().shooter_ms - 1;
-        let (time, before) = (tip.slot.time.plus_millis(wait), tip.hash);
-        let block = chain.next_block(&before, time).unwrap();
+        let (time, before) = (net.tip.slot.time.plus_millis(wait), net.tip.hash);
+        let block = net.chain.next_block(&before, time).unwrap();
         assert_eq!(block.below.tables_by_deadline(time).len(), 2, "the due table and the next");
-        assert!(chain.has_content(&before, time));
-        let rolled = net.advance(&mut chain, &mut tip, wait).effects.rolled;
+        assert!(net.chain.has_content(&before, time));
+        let rolled = net.advance(wait).effects.rolled;
         assert_eq!(rolled, [(TableId(1), Round(1))]);
         let read = TIMERS_READ.get();
-        assert_matches_scan(&chain, &tip.hash);
+        assert_matches_scan(&net.chain, &net.tip.hash);
         read
     };
     assert_eq!(timers_read(100), timers_read(2));

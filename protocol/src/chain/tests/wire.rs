@@ -14,7 +14,7 @@ fn hex(bytes: &[u8]) -> String {
 
 #[test]
 fn a_transaction_is_written_as_before() {
-    let net = Net::new(1, 2);
+    let net = TestChain::new(1, 2);
     let to = Address { proof: ProofOfWork(5), ..address(&net.players[1]) };
     let sender = Address { proof: ProofOfWork(300), ..address(&net.players[0]) };
     let operation = Operation::Transfer { to, amount: Chips(250) };
@@ -25,7 +25,7 @@ fn a_transaction_is_written_as_before() {
 }
 
 #[test]
-fn what_players_do_is_written_as_before() {
+fn operation_encoding_is_stable() {
     let (table, round, bet) = (TableId(1), Round(2), "place:6".parse::<Bet>().unwrap());
     let down = |amount| Operation::TakeDown { table, round, bet, amount };
     for (operation, bytes) in [
@@ -71,7 +71,7 @@ fn withdrawn_approvals_and_empty_accounts_are_written_as_before() {
 
 #[test]
 fn a_genesis_has_the_same_hash_and_state_as_before() {
-    let net = Net::new(4, 2);
+    let net = TestChain::new(4, 2);
     assert_eq!(alloc::format!("{}", net.genesis.network()), GENESIS);
     assert_eq!(alloc::format!("{}", net.genesis.state_root()), GENESIS_STATE);
 }

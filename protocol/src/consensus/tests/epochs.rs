@@ -13,7 +13,7 @@ use crate::consensus::{Message, Statement, Vote};
 #[cfg(feature = "simulation")]
 use crate::hooks::{Flaw, Flaws};
 use crate::identity::Epoch;
-use crate::sampling::sample;
+use crate::testing::sampling::sample;
 
 const SECOND: Duration = Duration::from_secs(1);
 const HOP: Duration = Duration::from_millis(10);

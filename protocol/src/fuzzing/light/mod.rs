@@ -23,7 +23,8 @@ use crate::light::{Found, Lack, LightAnswer, Proven, Question, Recent, Subject, 
 use crate::mesh::PAYLOAD_BYTES;
 use crate::node::{LightOutput, NoProof, Packet, QuestionId};
 use crate::receipt::Receipt;
-use crate::receipt::model::{Net, TABLE, address, keypair};
+use crate::receipt::model::{Net, keypair};
+use crate::testing::{TABLE, address};
 use crate::wire::{Hash, List, decode, encode};
 pub(super) use pushes::sample_push;
 use world::{World, answer, found};
@@ -72,7 +73,7 @@ static HISTORY: LazyLock<History> = LazyLock::new(|| {
 /// signatures of those who sign anything.
 fn record(is_false: bool, headers: &mut BTreeSet<Hash>) -> (Net, Vec<Moment>) {
     let mut net = Net::new(4, "light");
-    let signers = if is_false { HOSTILE } else { net.genesis.dice_threshold() };
+    let signers = if is_false { HOSTILE } else { net.ledger.genesis.dice_threshold() };
     let (mut recent, mut known) = (Recent::default(), Height(0));
     let mut follow = |net: &Net| {
         let trail = world::recent(net).above(known).expect("every block is signed");
@@ -97,7 +98,7 @@ fn record(is_false: bool, headers: &mut BTreeSet<Hash>) -> (Net, Vec<Moment>) {
             rounds.push(net.roll());
         }
         let recent = follow(&net);
-        let newest = recent.above(net.tip.1.height).expect("every block is signed");
+        let newest = recent.above(net.ledger.tip.slot.height).expect("every block is signed");
         let mut receipts = BTreeMap::new();
         for round in rounds.iter().copied() {
             for player in [None, Some(PEERS[1]), Some(PEERS[2])] {
@@ -110,7 +111,7 @@ fn record(is_false: bool, headers: &mut BTreeSet<Hash>) -> (Net, Vec<Moment>) {
                 receipts.insert((round, player), receipt.map_err(Lack::from));
             }
         }
-        let (header, state) = (newest.headers[0], net.chain.state().clone());
+        let (header, state) = (newest.headers[0], net.ledger.state().clone());
         moments.push(Moment { header, recent, state, receipts });
     }
     (net, moments)
@@ -172,7 +173,7 @@ struct Play {
 impl Play {
     fn new() -> Self {
         Self {
-            world: World::new(HISTORY.net.genesis.clone(), None),
+            world: World::new(HISTORY.net.ledger.genesis.clone(), None),
             newest: 0,
             honest: BTreeSet::new(),
             waiting: BTreeMap::new(),

@@ -10,7 +10,7 @@ use crate::choices::{Choices, Decisions};
 use crate::craps::Round;
 use crate::event::LinkId;
 use crate::light::{EntryProof, Found, Proven, Push, PushMessage, Question, Subject, Subscription};
-use crate::receipt::model::TABLE;
+use crate::testing::TABLE;
 use crate::wire::List;
 
 impl Play {

@@ -18,9 +18,10 @@ use crate::light::{
 use crate::link::{Direction, Endpoint, LinkId, LinkKind};
 use crate::mesh::{self, Lane, Mesh};
 use crate::node::{LightNode, LightOutput, LightSetup, Packet};
-use crate::receipt::model::{BITS, Net, keypair};
+use crate::receipt::model::{Net, keypair};
 use crate::rng::Rng;
 use crate::session::LocalIdentity;
+use crate::testing::WORK_BITS;
 use crate::time::Time;
 
 /// Actions that one event may give rise to.
@@ -94,8 +95,8 @@ impl World {
         let link = LinkId(self.links);
         let number = self.links as u16;
         let key = keypair(200 + number);
-        let proof = ProofOfWork::mine(key.peer(), BITS);
-        let identity = LocalIdentity::new(&key, proof, self.genesis.network(), BITS);
+        let proof = ProofOfWork::mine(key.peer(), WORK_BITS);
+        let identity = LocalIdentity::new(&key, proof, self.genesis.network(), WORK_BITS);
         let mut mesh = Mesh::new(identity, Rng::new([number as u8; 32]), mesh::Config::default());
         let (kind, mtu, direction) = (LinkKind::Stream, MTU, Direction::Inbound);
         let bytes = Bytes::copy_from_slice(&self.links.to_le_bytes());
@@ -234,7 +235,7 @@ impl World {
 
 fn light_node(genesis: Genesis, kept: Option<Bytes>, now: Time) -> LightNode {
     let keypair = Keypair::from_seed([9; 32]);
-    let proof = ProofOfWork::mine(keypair.peer(), BITS);
+    let proof = ProofOfWork::mine(keypair.peer(), WORK_BITS);
     let mesh = mesh::Config::default();
     let (seed, keys) = ([1; 32], StoredKeys::nothing());
     LightNode::new(LightSetup { genesis, keypair, proof, seed, mesh, kept, keys }, now)

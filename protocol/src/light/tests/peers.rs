@@ -7,8 +7,8 @@ use crate::identity::Context;
 use crate::keyring::{Keyring, NetworkKey, StoredKeys};
 use crate::mesh::Lane;
 use crate::node::{LightNode, LightSetup, NotTaken};
-use crate::receipt::model::address;
 use crate::rng::Rng;
+use crate::testing::address;
 
 impl World {
     /// Lets a minute pass with one more peer, which never responds, and reconnects before a request
@@ -36,7 +36,7 @@ fn a_peer_that_keeps_reconnecting_does_not_get_every_header_request() {
             world.net.advance();
         }
     });
-    assert_eq!(world.status().block, world.net.tip.0);
+    assert_eq!(world.status().block, world.net.ledger.tip.hash);
 }
 
 #[test]
@@ -79,10 +79,10 @@ fn false_claims_of_a_later_epoch_do_not_delay_transactions() {
 }
 
 #[test]
-fn the_network_key_is_requested_once_from_each_peer_that_uses_an_unknown_one() {
+fn unknown_key_is_requested_once_per_peer() {
     let (mut world, own) = (World::new(&[]), keypair(STRANGER));
     let keys = |seed| StoredKeys::of(NetworkKey::first(&mut Rng::new([seed; 32])));
-    let genesis = world.net.genesis.clone();
+    let genesis = world.net.ledger.genesis.clone();
     let context = Context { network: genesis.network(), epoch: crate::identity::Epoch(0) };
     let setup = LightSetup::new(genesis, own.clone(), address(&own).proof, [1; 32]);
     world.light.light = LightNode::new(LightSetup { keys: keys(1), ..setup }, world.light.now);

@@ -6,11 +6,11 @@ use super::*;
 use crate::identity::ProofOfWork;
 
 /// What the identities of the world cost.
-const BITS: u8 = world::BITS;
+const BITS: u8 = crate::testing::WORK_BITS;
 const MINUTE: Duration = Duration::from_secs(60);
 
 #[test]
-fn a_message_goes_along_a_line_and_comes_once_and_nobody_between_can_read_it() {
+fn relayed_message_is_encrypted_and_delivered_once() {
     let mut world = World::line(5);
     let ids = ["first words", "second words"].map(|words| world.say(0, 4, words));
     world.run(Duration::from_millis(200));
@@ -25,11 +25,11 @@ fn a_message_goes_along_a_line_and_comes_once_and_nobody_between_can_read_it() {
 }
 
 #[test]
-fn whoever_was_heard_otherwise_is_written_to_without_a_flood() {
+fn known_route_avoids_a_flood() {
     let mut world = World::ring(8);
     for at in 0..4 {
         let (link, author) = (LinkId(2 * at as u64), peer(4));
-        world.give(at, Input::Heard { link, author });
+        world.handle(at, Input::Heard { link, author });
     }
     world.say(0, 4, "hello");
     world.run(Duration::from_millis(200));
@@ -56,7 +56,7 @@ fn a_relay_that_loses_everything_is_got_around() {
 }
 
 #[test]
-fn a_message_for_which_there_is_no_way_is_given_up_and_the_next_one_tried() {
+fn unroutable_message_does_not_block_the_next() {
     let mut world = World::line(3);
     let (lost, next) = (world.say(0, 7, "to nobody"), world.say(0, 7, "nor this"));
     let other = world.say(0, 2, "to somebody");
@@ -66,7 +66,7 @@ fn a_message_for_which_there_is_no_way_is_given_up_and_the_next_one_tried() {
 }
 
 #[test]
-fn whoever_comes_back_is_written_to_again_and_what_was_said_before_is_not_repeated() {
+fn restarted_peer_gets_only_new_messages() {
     let mut world = World::line(3);
     world.say(0, 2, "before");
     world.run(Duration::from_secs(1));
@@ -75,7 +75,7 @@ fn whoever_comes_back_is_written_to_again_and_what_was_said_before_is_not_repeat
     world.link(1, 2);
     let back = world.links[&(2, 1)].0;
     for (_, _, parcel) in old.iter().filter(|(_, to, _)| *to == 2) {
-        world.give(2, Input::Received { link: back, parcel: parcel.clone() });
+        world.handle(2, Input::Received { link: back, parcel: parcel.clone() });
     }
     assert_eq!(world.heard(2), ["before"], "nobody repeats it");
     world.say(0, 2, "after");
@@ -86,7 +86,7 @@ fn whoever_comes_back_is_written_to_again_and_what_was_said_before_is_not_repeat
 }
 
 #[test]
-fn what_is_repeated_goes_nowhere_and_what_is_changed_is_the_neighbours_fault() {
+fn replays_are_dropped_and_tampering_is_a_fault() {
     let mut world = World::line(4);
     world.say(0, 3, "once");
     world.run(Duration::from_secs(1));
@@ -97,7 +97,7 @@ fn what_is_repeated_goes_nowhere_and_what_is_changed_is_the_neighbours_fault() {
         for link in links {
             let hops = HopsLeft::MOST;
             let parcel = Parcel { hops, ..parcel.clone() };
-            world.give(to, Input::Received { link, parcel });
+            world.handle(to, Input::Received { link, parcel });
         }
     }
     world.run(MINUTE);
@@ -108,29 +108,29 @@ fn what_is_repeated_goes_nowhere_and_what_is_changed_is_the_neighbours_fault() {
     let link = world.links[&(1, 2)].0;
     let mut forged = genuine.clone();
     forged.envelope.number += 1000;
-    world.give(1, Input::Received { link, parcel: forged.clone() });
+    world.handle(1, Input::Received { link, parcel: forged.clone() });
     assert_eq!(world.faults, [(1, Fault::BadSignature)]);
     forged.envelope.from.proof = ProofOfWork(u64::MAX - 3);
     if !forged.envelope.from.is_worth(BITS) {
-        world.give(1, Input::Received { link, parcel: forged });
+        world.handle(1, Input::Received { link, parcel: forged });
         assert_eq!(world.faults.last(), Some(&(1, Fault::TooLittleWork)));
     }
 }
 
 #[test]
-fn a_relay_that_lowers_hops_ends_nobody_elses_way() {
+fn lowered_hop_limit_does_not_block_other_routes() {
     // 0 – 1 – 3 – 4, where 2 brings the message first, with no hops left.
     let mut world = World::new(5, &[(0, 1), (1, 3), (2, 3), (3, 4)]);
     world.say(0, 4, "hello");
     let call = world.carried.last().unwrap().2.clone();
     let link = world.links[&(3, 2)].0;
-    world.give(3, Input::Received { link, parcel: Parcel { hops: HopsLeft(0), ..call } });
+    world.handle(3, Input::Received { link, parcel: Parcel { hops: HopsLeft(0), ..call } });
     world.run(Duration::from_secs(1));
     assert_eq!(world.heard(4), ["hello"]);
 }
 
 #[test]
-fn a_flood_of_letters_is_stopped_by_the_first_and_costs_honest_authors_nothing() {
+fn flood_stops_at_the_first_relay() {
     let mut world = World::line(4);
     let hostile = author(9);
     let context = Context { network: hostile.network, epoch: Epoch(0) };
@@ -145,7 +145,7 @@ fn a_flood_of_letters_is_stopped_by_the_first_and_costs_honest_authors_nothing()
             content: Content::Call { key },
         };
         let parcel = Parcel::new(envelope, &hostile.keypair, &context);
-        world.give(1, Input::Received { link, parcel });
+        world.handle(1, Input::Received { link, parcel });
     }
     assert_eq!(world.carried.len() as u64, PER_AUTHOR.burst / FLOOD_COSTS);
     world.run(Duration::from_secs(1));
@@ -155,7 +155,7 @@ fn a_flood_of_letters_is_stopped_by_the_first_and_costs_honest_authors_nothing()
 }
 
 #[test]
-fn calls_of_many_authors_do_not_use_up_the_work_budget_of_the_node_that_forwards_them() {
+fn forwarded_handshakes_spare_the_relays_budget() {
     let mut world = World::line(3);
     let (link, to) = (world.links[&(1, 0)].0, peer(2));
     let key = Secret::new(&mut Rng::new([1; 32])).public;
@@ -165,7 +165,7 @@ fn calls_of_many_authors_do_not_use_up_the_work_budget_of_the_node_that_forwards
             let (from, content) = (caller.address, Content::Call { key });
             let envelope = Envelope { from, to, number, spread: Spread::Path, content };
             let parcel = Parcel::new(envelope, &caller.keypair, &context);
-            world.give(1, Input::Received { link, parcel });
+            world.handle(1, Input::Received { link, parcel });
         }
     }
     assert_eq!(world.carried.len() as u64, FORWARDS_PER_LINK.burst);
@@ -175,7 +175,7 @@ fn calls_of_many_authors_do_not_use_up_the_work_budget_of_the_node_that_forwards
 }
 
 #[test]
-fn calls_of_a_crowd_are_bounded_and_do_not_displace_whom_this_node_writes_to() {
+fn inbound_handshakes_do_not_evict_own_conversations() {
     let mut world = World::line(2);
     world.nodes[0].submit(world.now, peer(200), text("waits")).unwrap();
     for index in 2..2 + 2 * CORRESPONDENTS {
@@ -186,7 +186,7 @@ fn calls_of_a_crowd_are_bounded_and_do_not_displace_whom_this_node_writes_to() {
         let content = Content::Call { key };
         let envelope = Envelope { from, to, number: 1, spread: Spread::Flood, content };
         let parcel = Parcel::new(envelope, &caller.keypair, &context);
-        world.give(0, Input::Received { link: LinkId(0), parcel });
+        world.handle(0, Input::Received { link: LinkId(0), parcel });
     }
     assert_eq!(world.nodes[0].correspondents.len(), CORRESPONDENTS);
     assert!(world.nodes[0].correspondents[&peer(200)].is_busy());

@@ -5,10 +5,10 @@ use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
 use super::*;
-use crate::identity::ProofOfWork;
+pub(crate) use crate::testing::peer;
+use crate::testing::{EventQueue, WORK_BITS, address, keypair};
 use crate::wire::Hash;
 
-pub(super) const BITS: u8 = 4;
 const HOP: Duration = Duration::from_millis(5);
 
 pub(crate) struct World {
@@ -16,8 +16,7 @@ pub(crate) struct World {
     pub(crate) nodes: Vec<DirectMessages>,
     /// The two nodes, and the link's id at both ends.
     pub(crate) links: BTreeMap<(usize, usize), (LinkId, LinkId)>,
-    pub(crate) queue: BTreeMap<(Time, u64), (usize, LinkId, Parcel)>,
-    sequence: u64,
+    queue: EventQueue<(usize, Input)>,
     /// All relayed parcels, with their sender and receiver.
     pub(crate) carried: Vec<(usize, usize, Parcel)>,
     /// Nodes that relay nothing.
@@ -28,10 +27,8 @@ pub(crate) struct World {
 }
 
 pub(super) fn author(index: usize) -> Author {
-    let keypair = Keypair::from_seed([index as u8 + 1; 32]);
-    let peer = keypair.peer();
-    let address = Address { peer, proof: ProofOfWork::mine(peer, BITS) };
-    Author { keypair, address, network: Hash([7; 32]), work_bits: BITS }
+    let keypair = keypair(index);
+    Author { address: address(&keypair), keypair, network: Hash([7; 32]), work_bits: WORK_BITS }
 }
 
 pub(super) fn node(index: usize, life: u8, unix_ms: u64) -> DirectMessages {
@@ -39,10 +36,6 @@ pub(super) fn node(index: usize, life: u8, unix_ms: u64) -> DirectMessages {
         DirectMessages::new(Time::ZERO, author(index), Rng::new([index as u8 * 8 + life; 32]));
     node.handle(Time::ZERO, Input::WallClock { unix_ms });
     node
-}
-
-pub(crate) fn peer(index: usize) -> PeerId {
-    author(index).address.peer
 }
 
 pub(super) fn text(words: &str) -> List<u8, TEXT_BYTES> {
@@ -55,8 +48,7 @@ impl World {
             now: Time::ZERO,
             nodes: (0..size).map(|index| node(index, 0, 1_000_000)).collect(),
             links: BTreeMap::new(),
-            queue: BTreeMap::new(),
-            sequence: 0,
+            queue: EventQueue::default(),
             carried: Vec::new(),
             black_holes: BTreeSet::new(),
             delivered: Vec::new(),
@@ -82,8 +74,8 @@ impl World {
         let (near, far) = (LinkId(next), LinkId(next + 1));
         self.links.insert((one, other), (near, far));
         self.links.insert((other, one), (far, near));
-        self.give(one, Input::LinkUp { link: near, peer: peer(other) });
-        self.give(other, Input::LinkUp { link: far, peer: peer(one) });
+        self.handle(one, Input::LinkUp { link: near, peer: peer(other) });
+        self.handle(other, Input::LinkUp { link: far, peer: peer(one) });
     }
 
     /// Replaces a node by a new one without links.
@@ -93,7 +85,7 @@ impl World {
         self.nodes[index] = node;
         for (_, other) in of {
             let (_, far) = self.links[&(index, other)];
-            self.give(other, Input::LinkDown { link: far });
+            self.handle(other, Input::LinkDown { link: far });
             self.links.remove(&(index, other));
             self.links.remove(&(other, index));
         }
@@ -101,30 +93,30 @@ impl World {
 
     /// Drops one message in flight.
     pub(crate) fn lose(&mut self, which: usize) {
-        if let Some(key) = self.queue.keys().nth(which).copied() {
-            self.queue.remove(&key);
+        if let Some(key) = self.queue.events.keys().nth(which).copied() {
+            self.queue.events.remove(&key);
         }
     }
 
     /// Sends a message unless too many are pending.
     pub(crate) fn try_to_say(&mut self, from: usize, to: usize, words: &str) -> Option<MessageId> {
         let id = self.nodes[from].submit(self.now, peer(to), text(words)).ok();
-        self.carry_out(from);
+        self.execute(from);
         id
     }
 
     pub(crate) fn say(&mut self, from: usize, to: usize, words: &str) -> MessageId {
         let id = self.nodes[from].submit(self.now, peer(to), text(words)).expect("it is there");
-        self.carry_out(from);
+        self.execute(from);
         id
     }
 
-    pub(crate) fn give(&mut self, index: usize, input: Input) {
+    pub(crate) fn handle(&mut self, index: usize, input: Input) {
         self.nodes[index].handle(self.now, input);
-        self.carry_out(index);
+        self.execute(index);
     }
 
-    fn carry_out(&mut self, index: usize) {
+    fn execute(&mut self, index: usize) {
         while let Some(output) = self.nodes[index].poll() {
             match output {
                 Output::Send { link, parcel } => {
@@ -133,8 +125,8 @@ impl World {
                     let own = parcel.envelope.from.peer == peer(index);
                     if own || !self.black_holes.contains(&index) {
                         self.carried.push((index, to, parcel.clone()));
-                        self.sequence += 1;
-                        self.queue.insert((self.now + HOP, self.sequence), (to, far, parcel));
+                        self.queue
+                            .push(self.now + HOP, (to, Input::Received { link: far, parcel }));
                     }
                 }
                 Output::Deliver { from, message } => self.delivered.push((index, from, message)),
@@ -149,18 +141,12 @@ impl World {
     pub(crate) fn run(&mut self, span: Duration) {
         let end = self.now + span;
         loop {
-            let queued = self.queue.first_key_value().map(|((at, _), _)| *at);
             let timers = self.nodes.iter().enumerate();
             let timer = timers.filter_map(|(index, it)| Some((it.deadline()?, index))).min();
-            let next = queued.into_iter().chain(timer.map(|(at, _)| at)).min();
-            let Some(next) = next.filter(|at| *at <= end) else { break };
-            self.now = next;
-            if queued == Some(next) {
-                let (_, (to, link, parcel)) = self.queue.pop_first().expect("it is there");
-                self.give(to, Input::Received { link, parcel });
-            } else if let Some((_, index)) = timer {
-                self.give(index, Input::Tick);
-            }
+            let timer = timer.map(|(at, index)| (at, (index, Input::Tick)));
+            let Some((at, (index, input))) = self.queue.pop(timer, end) else { break };
+            self.now = at;
+            self.handle(index, input);
         }
         self.now = end;
     }

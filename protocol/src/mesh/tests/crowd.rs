@@ -182,10 +182,10 @@ impl Crowd {
     pub(super) fn input(&mut self, node: usize, input: Input) {
         let Some(mesh) = &mut self.meshes[node] else { return };
         mesh.handle(self.now, input);
-        self.obey(node);
+        self.execute(node);
     }
 
-    fn obey(&mut self, node: usize) {
+    fn execute(&mut self, node: usize) {
         while let Some(output) = self.meshes[node].as_mut().and_then(Mesh::poll) {
             self.output(node, output);
         }

@@ -188,7 +188,7 @@ fn replayed_messages_are_delivered_once_and_their_attempts_ever_more_rarely() {
 }
 
 #[test]
-fn whoever_brings_news_may_repeat_some_of_it() {
+fn new_messages_earn_a_duplicate_allowance() {
     let siege = Siege::new(LinkKind::Stream).withstands("news, each five times", |siege, round| {
         for number in 0..60 {
             (0..5).for_each(|_| siege.inject(&gossip(100 * round + number, "five times")));
@@ -198,7 +198,7 @@ fn whoever_brings_news_may_repeat_some_of_it() {
 }
 
 #[test]
-fn what_is_too_large_is_not_kept() {
+fn oversized_message_is_not_cached() {
     let siege = Siege::new(LinkKind::Stream).withstands("oversized", |siege, round| {
         siege.inject(&Packet::Payload(Bytes::from(vec![1; PAYLOAD_BYTES + 1])));
         siege.inject_frame(Bytes::from(vec![4; MTU as usize]));
@@ -249,7 +249,7 @@ fn digests_just_below_the_budget_are_borne_for_ever() {
 }
 
 #[test]
-fn grafts_draw_no_more_than_a_link_may_pull_and_a_lane_holds() {
+fn graft_responses_are_bounded() {
     let siege = Siege::new(LinkKind::Stream);
     let body = |number: u8| {
         let mut body = words(1, "large").to_vec();

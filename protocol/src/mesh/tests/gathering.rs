@@ -44,7 +44,7 @@ fn assert_hears_everything(crowd: &mut Crowd, speakers: &[usize]) {
 }
 
 #[test]
-fn players_who_know_one_node_make_a_small_world_and_its_bounds_hold() {
+fn one_seed_node_yields_a_bounded_overlay() {
     let config = Config { links: 9, ..Config::default() };
     let mut crowd = gather(60, 0, config.clone());
     let neighbours = crowd.neighbours();
@@ -72,7 +72,7 @@ fn validators_are_all_linked_with_one_another() {
 }
 
 #[test]
-fn validators_that_could_fill_their_links_with_one_another_stay_linked_to_players() {
+fn validators_keep_links_for_players() {
     let config = Config { links: 5, wanted_links: 4, ..Config::default() };
     let mut from_the_start = gather(10, 6, config.clone());
     let mut after_a_change = gather(10, 4, config);
@@ -101,7 +101,7 @@ fn links_to_nodes_that_vanish_are_replaced() {
 }
 
 #[test]
-fn validators_that_are_parted_again_and_again_are_linked_again_within_seconds() {
+fn validators_reconnect_after_repeated_partitions() {
     let mut crowd = gather(4, 4, Config::default());
     let others = |node: usize| (0..4).filter(|it| *it != node).collect::<BTreeSet<usize>>();
     let cuts: [fn(usize, usize) -> bool; 4] = [
@@ -183,7 +183,7 @@ fn invented_addresses_cost_a_few_dials_and_nothing_else() {
 }
 
 #[test]
-fn places_on_a_radio_are_told_to_nobody_and_taken_from_nobody() {
+fn radio_endpoints_are_not_exchanged() {
     let peer = |number| PeerId([number; 32]);
     let on_radio = |number| Endpoint { transport: 1, ..place(number) };
     let mut membership = Membership::new(peer(0), &Config::default(), Rng::new([1; 32]));

@@ -74,7 +74,7 @@ fn one_address_cannot_hold_all_client_links() {
 }
 
 #[test]
-fn a_peer_that_lies_twice_is_kept_out_until_its_ban_ends() {
+fn second_fault_bans_a_peer_temporarily() {
     let mut world = World::new(2);
     for response in [Response::Disconnected, Response::Banned(Duration::from_secs(60))] {
         let (_, (_, link)) = world.join(0, 1);
@@ -97,7 +97,7 @@ fn a_peer_that_lies_twice_is_kept_out_until_its_ban_ends() {
 }
 
 #[test]
-fn whoever_babbles_is_kept_out_by_address_and_comes_back_when_it_is_over() {
+fn malformed_frames_ban_the_address_for_a_minute() {
     let mut door = Door::new(Config::default());
     let reasons: Vec<_> = (0..11).flat_map(|_| door.babble("1.2.3.4")).collect();
     let mut expected = vec![CloseReason::Fault(Fault::Malformed); 10];
@@ -111,7 +111,7 @@ fn whoever_babbles_is_kept_out_by_address_and_comes_back_when_it_is_over() {
 }
 
 #[test]
-fn an_address_is_not_banned_while_somebody_innocent_is_linked_from_there() {
+fn address_shared_with_an_honest_peer_is_not_banned() {
     let mut world = World::new(2);
     let (_, (_, innocent)) = world.join(0, 1);
     let there = world.meshes[1].peers().next().unwrap().endpoint.clone();
@@ -156,7 +156,7 @@ fn a_denied_identity_is_turned_away_once_it_is_proven() {
 }
 
 #[test]
-fn one_address_opens_so_many_links_and_another_one_still_gets_in() {
+fn links_are_limited_per_address() {
     let rate = Rate { burst: 20, per_second: 2 };
     let mut door = Door::new(Config { dials: rate, ..Config::default() });
     let refused = (0..30).filter(|_| !door.knock("1.1.1.1").1.is_empty()).count();
@@ -168,7 +168,7 @@ fn one_address_opens_so_many_links_and_another_one_still_gets_in() {
 }
 
 #[test]
-fn links_that_say_nothing_keep_out_nobody() {
+fn silent_links_do_not_block_peers() {
     let config = Config { links: 8, extra_links: 4, ..Config::default() };
     let mut door = Door::new(config);
     for _ in 0..12 {

@@ -135,7 +135,7 @@ impl Bar {
 }
 
 #[test]
-fn a_crowd_hears_everything_with_little_repetition_and_over_short_ways() {
+fn gossip_has_low_redundancy_and_few_hops() {
     let mut bar = Bar::new(1, |_| Conduct::Honest);
     let first = bar.talk(200, |_| {});
     bar.report("while the trees form", &first);
@@ -156,7 +156,7 @@ fn a_fifth_of_all_datagrams_may_be_lost() {
 }
 
 #[test]
-fn nobody_misses_anything_because_others_leave_and_come_back() {
+fn gossip_survives_churn() {
     let mut bar = Bar::new(2, |_| Conduct::Honest);
     bar.talk(100, |_| {});
     // Every second half a second's share of 10 % a minute leaves and others come back.
@@ -187,7 +187,7 @@ fn nobody_misses_anything_because_others_leave_and_come_back() {
 }
 
 #[test]
-fn what_was_said_during_a_partition_reaches_the_other_half_when_it_heals() {
+fn gossip_crosses_a_healed_partition() {
     let mut bar = Bar::new(3, |_| Conduct::Honest);
     bar.talk(50, |_| {});
     let is_left = |node: usize| node.is_multiple_of(2);
@@ -213,7 +213,7 @@ fn what_was_said_during_a_partition_reaches_the_other_half_when_it_heals() {
 }
 
 #[test]
-fn a_third_of_hostile_relays_costs_nobody_a_message() {
+fn gossip_survives_a_third_of_hostile_relays() {
     for (seed, conduct) in [(4, Conduct::BlackHole), (5, Conduct::Tamper), (6, Conduct::Poison)] {
         let conduct = |node| if node % 3 == 0 { conduct } else { Conduct::Honest };
         let mut bar = Bar::new(seed, conduct);

@@ -371,7 +371,7 @@ mod tests {
 
     #[test]
     fn keys_of_later_rules_are_not_requested() {
-        let follower = Follower::new(crate::chain::model::genesis());
+        let follower = Follower::new(crate::testing::TestChain::new(1, 1).genesis);
         let request = |key| request_for(Subject::Entry(key), &follower);
         assert_eq!([StateKey::Applicants, StateKey::Council].map(request), [Subject::Headers; 2]);
         let known = [StateKey::Meta, StateKey::End(Epoch(0))];

@@ -12,32 +12,32 @@ use crate::node::common::packet::Packet;
 use crate::wire::{List, decode, encode};
 
 /// The leader of the current view.
-fn leader(world: &World) -> usize {
-    let validators = world.node(0).consensus.validators();
-    usize::from(validators.leader(world.node(0).consensus.view()).0)
+fn leader(net: &Network) -> usize {
+    let validators = net.node(0).consensus.validators();
+    usize::from(validators.leader(net.node(0).consensus.view()).0)
 }
 
-fn transfer(world: &World) -> Operation {
-    Operation::Transfer { to: world.address(3), amount: Chips(1) }
+fn transfer(net: &Network) -> Operation {
+    Operation::Transfer { to: net.address(3), amount: Chips(1) }
 }
 
 /// Adds a transaction to a node's mempool without broadcasting it.
-fn hide(world: &mut World, index: usize) -> TransactionId {
-    let operation = transfer(world);
-    let node = world.hosts[index].node.as_mut().unwrap();
+fn hide(net: &mut Network, index: usize) -> TransactionId {
+    let operation = transfer(net);
+    let node = net.hosts[index].node.as_mut().unwrap();
     let transaction = node.sign(operation).unwrap();
     let id = transaction.id();
     node.chain.submit(transaction).unwrap();
     node.pending.add_command(id);
-    world.deliver(index, Event::Tick);
+    net.deliver(index, Event::Tick);
     id
 }
 
 /// The first view's proposal, with a transfer in it, and its leader.
-fn proposal(world: &mut World) -> (usize, Proposal) {
-    let leader = leader(world);
-    let operation = transfer(world);
-    let node = world.hosts[leader].node.as_mut().unwrap();
+fn proposal(net: &mut Network) -> (usize, Proposal) {
+    let leader = leader(net);
+    let operation = transfer(net);
+    let node = net.hosts[leader].node.as_mut().unwrap();
     let transaction = node.sign(operation).unwrap();
     node.chain.submit(transaction).unwrap();
     let parent = node.consensus.tip();
@@ -57,17 +57,17 @@ fn proposal(world: &mut World) -> (usize, Proposal) {
         ..genesis
     };
     let block = Block { header, body, justification };
-    (leader, sign(world, leader, block))
+    (leader, sign(net, leader, block))
 }
 
-fn sign(world: &World, leader: usize, block: Block) -> Proposal {
+fn sign(net: &Network, leader: usize, block: Block) -> Proposal {
     let context = Context { network: block.header.network, epoch: Epoch(0) };
     let (view, hash) = (block.header.view, block.hash());
     let statement = Statement::Notarize { view, block: hash, time: BlockTime(START_MS) };
-    let voter = world.node(0).consensus.validators().leader(view);
-    let keypair = &world.hosts[leader].keypair;
+    let voter = net.node(0).consensus.validators().leader(view);
+    let keypair = &net.hosts[leader].keypair;
     #[cfg(feature = "simulation")]
-    let keypair = &world.simulation.signatures.equip(keypair);
+    let keypair = &net.simulation.signatures.equip(keypair);
     let vote = statement.sign(voter, keypair, &context).into_inner();
     Proposal { block, vote }
 }
@@ -77,10 +77,10 @@ fn plain(proposal: &Proposal) -> Bytes {
 }
 
 /// Delivers a gossip message and returns the resulting actions.
-fn receive_gossip(world: &mut World, index: usize, message: Bytes) -> Vec<Action> {
+fn receive_gossip(net: &mut Network, index: usize, message: Bytes) -> Vec<Action> {
     let by = (0..4).find(|other| *other != index).unwrap();
-    let (link, peer) = (world.hosts[index].links[&by], world.hosts[by].keypair.peer());
-    let node = world.hosts[index].node.as_mut().unwrap();
+    let (link, peer) = (net.hosts[index].links[&by], net.peer(by));
+    let node = net.hosts[index].node.as_mut().unwrap();
     let gossip = Some(Attempt(0));
     node.on_mesh(mesh::Output::Deliver { link, peer, message, gossip });
     node.run_until_idle();
@@ -95,10 +95,10 @@ fn closes(actions: &[Action]) -> Option<Fault> {
     })
 }
 
-fn linked() -> World {
-    let mut world = World::new(4, 0);
-    world.run_until(Duration::from_millis(100), |_| false);
-    world
+fn linked() -> Network {
+    let mut net = Network::validators(4).start();
+    net.run_for(Duration::from_millis(100));
+    net
 }
 
 #[test]
@@ -120,101 +120,98 @@ fn proposals_are_recognised_by_their_first_bytes() {
 
 #[test]
 fn expanding_a_compact_proposal_restores_the_original() {
-    let mut world = linked();
-    let (leader, proposal) = proposal(&mut world);
+    let mut net = linked();
+    let (leader, proposal) = proposal(&mut net);
     let plain = plain(&proposal);
     let short = shorten(plain.clone());
     let transaction = Body::decode(&proposal.block.body).unwrap().transactions[0].clone();
     // The framing is three bytes shorter.
     assert_eq!(plain.len() - short.len(), encode(&transaction).len() - 32 + 3);
     assert_eq!(shorten(short.clone()), short);
-    assert_eq!(
-        expand(&world.node(leader).chain, &short).map(|it| it.encode()),
-        Some(plain.clone())
-    );
-    assert_eq!(expand(&world.node((leader + 1) % 4).chain, &short), None);
+    assert_eq!(expand(&net.node(leader).chain, &short).map(|it| it.encode()), Some(plain.clone()));
+    assert_eq!(expand(&net.node((leader + 1) % 4).chain, &short), None);
     let cut = Packet::decode(&short[..short.len() - 1]);
     assert!(cut.is_err(), "{cut:?}");
 }
 
 #[test]
 fn empty_or_inconsistent_proposals_are_not_shortened() {
-    let mut world = linked();
-    let (leader, proposal) = proposal(&mut world);
+    let mut net = linked();
+    let (leader, proposal) = proposal(&mut net);
     let mut empty = Body::decode(&proposal.block.body).unwrap();
     empty.transactions = List::new(vec![]).unwrap();
     let body = empty.encode();
     let mut header = proposal.block.header;
     header.commitments.transactions = empty.root();
     header.body = Header::body_hash(&body);
-    let empty = sign(&world, leader, Block { header, body, ..proposal.block.clone() });
+    let empty = sign(&net, leader, Block { header, body, ..proposal.block.clone() });
     assert_eq!(shorten(plain(&empty)), plain(&empty));
 
     let mut header = proposal.block.header;
     header.commitments.transactions = Hash([7; 32]);
-    let untrue = sign(&world, leader, Block { header, ..proposal.block });
+    let untrue = sign(&net, leader, Block { header, ..proposal.block });
     assert_eq!(shorten(plain(&untrue)), plain(&untrue));
-    world.run_until(Duration::from_millis(1), |_| false);
+    net.run_for(Duration::from_millis(1));
 }
 
 #[test]
 fn a_tampered_transaction_hash_penalises_the_relaying_peer() {
     for other in [Hash([7; 32]), Hash::default()] {
-        let mut world = linked();
-        let (leader, proposal) = proposal(&mut world);
+        let mut net = linked();
+        let (leader, proposal) = proposal(&mut net);
         let short = shorten(plain(&proposal));
         let name = Body::decode(&proposal.block.body).unwrap().outline().transactions()[0];
         let at = short.windows(32).position(|bytes| bytes == name.0).unwrap();
         let mut forged = short.to_vec();
         forged[at..at + 32].copy_from_slice(&other.0);
         assert!(matches!(Packet::decode(&forged), Ok(Packet::Compact(_))));
-        let actions = receive_gossip(&mut world, (leader + 1) % 4, forged.into());
+        let actions = receive_gossip(&mut net, (leader + 1) % 4, forged.into());
         assert_eq!(closes(&actions), Some(Fault::BadBlock));
     }
 }
 
 #[test]
 fn a_compact_proposal_without_transactions_is_refused() {
-    let mut world = linked();
-    let (leader, proposal) = proposal(&mut world);
+    let mut net = linked();
+    let (leader, proposal) = proposal(&mut net);
     let mut short = shorten(plain(&proposal)).to_vec();
     let name = Body::decode(&proposal.block.body).unwrap().outline().transactions()[0];
     let at = short.windows(32).position(|bytes| bytes == name.0).unwrap();
     // Replaces the one transaction with none.
     short.splice(at - 1..at + 32, [0]);
     assert!(matches!(Packet::decode(&short), Ok(Packet::Compact(_))));
-    let actions = receive_gossip(&mut world, (leader + 1) % 4, short.into());
+    let actions = receive_gossip(&mut net, (leader + 1) % 4, short.into());
     assert_eq!(closes(&actions), Some(Fault::BadBlock));
 }
 
 #[test]
-fn a_body_that_mismatches_its_header_does_not_penalise_the_relaying_peer() {
-    let mut world = linked();
-    let (leader, proposal) = proposal(&mut world);
+fn mismatched_body_does_not_penalise_the_relay() {
+    let mut net = linked();
+    let (leader, proposal) = proposal(&mut net);
     let mut header = proposal.block.header;
     header.body = Hash([7; 32]);
-    let lie = sign(&world, leader, Block { header, ..proposal.block });
+    let lie = sign(&net, leader, Block { header, ..proposal.block });
     let short = shorten(plain(&lie));
     assert!(matches!(Packet::decode(&short), Ok(Packet::Compact(_))));
-    assert_eq!(expand(&world.node(leader).chain, &short), None, "though it has the transaction");
+    assert_eq!(expand(&net.node(leader).chain, &short), None, "though it has the transaction");
     // The relaying peer may have lacked the transaction, and so could not check the body.
     for index in (0..4).filter(|index| *index != leader) {
-        let actions = receive_gossip(&mut world, index, short.clone());
+        let actions = receive_gossip(&mut net, index, short.clone());
         assert_eq!(closes(&actions), None);
     }
 }
 
 /// Asserts that a block whose transaction only its leader has is final everywhere within `millis`.
 fn hidden(linked: fn(usize, usize) -> bool, millis: u64) {
-    let mut world = World::with_links(4, 0, linked);
-    world.run_until(Duration::from_millis(500), |_| false);
-    let leader = leader(&world);
-    let id = hide(&mut world, leader);
-    let everywhere = |world: &World| world.running().all(|node| node.status().height >= Height(1));
-    let in_time = world.run_until(Duration::from_millis(millis), everywhere);
-    assert!(in_time, "{}", world.why((leader + 1) % 4));
-    assert!(world.done(leader, id).is_some());
-    world.assert_equal_states();
+    let mut net = Network::validators(4).links(linked).start();
+    net.run_for(Duration::from_millis(500));
+    let leader = leader(&net);
+    let id = hide(&mut net, leader);
+    let everywhere = |net: &Network| net.running().all(|node| node.status().height >= Height(1));
+    let in_time = net.run_until(Duration::from_millis(millis), everywhere);
+    assert!(in_time, "{}", net.node((leader + 1) % 4).waiting_for());
+    assert!(net.done(leader, id).is_some());
+    net.assert_equal_states();
 }
 
 #[test]
@@ -224,22 +221,22 @@ fn a_node_that_lacks_a_transaction_requests_the_block() {
 
 /// Each node requests it from its predecessor, whose own request is pending: none times out.
 #[test]
-fn a_block_that_only_its_leader_can_expand_crosses_a_line_topology() {
+fn unexpandable_block_crosses_a_line_topology() {
     hidden(|one, other| one.abs_diff(other) == 1, 200);
 }
 
 #[test]
 fn transactions_of_a_voted_block_stay_available_for_the_next_proposal() {
-    let mut world = linked();
-    let leader = leader(&world);
-    let operation = transfer(&world);
-    world.submit(leader, operation).unwrap();
+    let mut net = linked();
+    let leader = leader(&net);
+    let operation = transfer(&net);
+    net.submit(leader, operation).unwrap();
     // Before anything is final, everybody has the transaction and has voted for its block.
-    let voted = |world: &World| {
-        world.running().all(|node| node.chain.mempool_len() == 1 && node.status().view.0 > 1)
+    let voted = |net: &Network| {
+        net.running().all(|node| node.chain.mempool_len() == 1 && node.status().view.0 > 1)
     };
-    assert!(world.run_until(Duration::from_secs(1), voted), "{}", world.why(leader));
-    assert!(world.running().all(|node| node.status().height == Height(0)));
+    net.wait_until(SECOND, voted);
+    assert!(net.running().all(|node| node.status().height == Height(0)));
 }
 
 #[test]

@@ -10,23 +10,23 @@ use crate::chain::{Offence, RecordRefusal};
 use crate::identity::Epoch;
 use crate::wire::List;
 
-impl World {
+impl Network {
     /// A network without a dealer.
     fn generating_key(validators: usize, running: impl IntoIterator<Item = usize>) -> Self {
-        let mut world = Self::stopped(validators, 0, |_, _| true, false);
-        running.into_iter().for_each(|index| world.start(index));
-        world
+        let mut net = Self::validators(validators).without_dealer().build();
+        net.start_all(running);
+        net
     }
 
     /// Runs until `version` is in use on every node, with this many usable shares.
     fn await_key(&mut self, version: u32, shares: u16) {
-        let in_force = |world: &Self| {
-            world.running().all(|node| {
+        let in_force = |net: &Self| {
+            net.running().all(|node| {
                 let dice = node.status().dice;
                 dice.version == Some(version) && dice.usable_shares >= shares
             })
         };
-        let done = self.run_until(Duration::from_secs(120), in_force);
+        let done = self.run_until(2 * MINUTE, in_force);
         let states: Vec<_> = self.running().map(|node| node.status().dice).collect();
         assert!(done, "{states:?}");
     }
@@ -70,155 +70,154 @@ impl World {
 #[test]
 fn a_new_network_generates_its_dice_key_and_rolls() {
     for n in [1, 2, 4, 7] {
-        let mut world = World::generating_key(n, 0..n);
-        world.await_key(0, n as u16);
-        let took = world.now;
+        let mut net = Network::generating_key(n, 0..n);
+        net.await_key(0, n as u16);
+        let took = net.now;
         assert!(took < Time::ZERO + Duration::from_secs(2), "n = {n}: {took:?}");
-        assert!(world.dice_state(0).contains("in use"), "{}", world.dice_state(0));
-        world.open_table();
-        world.execute(0, Operation::Sit { table: TABLE });
-        world.bet(0, "pass", 100);
-        world.roll(0);
-        world.assert_equal_states();
-        assert!(!world.node(0).status().insecure_dealer);
+        assert!(net.dice_state(0).contains("in use"), "{}", net.dice_state(0));
+        net.open_table();
+        net.execute(0, Operation::Sit { table: TABLE });
+        net.bet(0, "pass", 100);
+        net.roll(0);
+        net.assert_equal_states();
+        assert!(!net.node(0).status().insecure_dealer);
     }
 }
 
 #[test]
 fn a_late_dealer_delays_only_the_dice() {
-    let mut world = World::generating_key(4, 0..3);
-    world.open_table_with_pass_bet(100);
-    let to = world.address(2);
-    world.execute(0, Operation::Transfer { to, amount: Chips(1) });
-    assert_eq!(world.dice_state(0), "generating: 3 of 4 validators have dealt shares");
-    let round = world.round();
-    let refused = world.submit(1, Operation::Roll { table: TABLE, round });
+    let mut net = Network::generating_key(4, 0..3);
+    net.open_table_with_pass_bet(100);
+    net.pay(0, 2, 1);
+    assert_eq!(net.dice_state(0), "generating: 3 of 4 validators have dealt shares");
+    let round = net.round();
+    let refused = net.submit(1, Operation::Roll { table: TABLE, round });
     assert_eq!(refused, Err(Refusal::Rejected(Rejection::NoDiceKey)));
 
-    world.await_key(0, 3);
-    world.roll(1);
+    net.await_key(0, 3);
+    net.roll(1);
     assert_eq!(
-        world.dice_state(1),
+        net.dice_state(1),
         "in use: 3 of 4 validators have a usable share, and 3 shares make a roll; not confirmed by \
          validator 3"
     );
-    world.start(3);
-    world.await_key(0, 4);
+    net.start(3);
+    net.await_key(0, 4);
     // Now a different validator may be offline.
-    world.kill(0);
-    let round = world.node(1).state().table(TABLE).unwrap().table.round();
-    if world.node(1).state().table(TABLE).unwrap().table.bets().count() == 0 {
+    net.crash(0);
+    let round = net.table(1).round();
+    if net.table(1).bets().count() == 0 {
         let bet = "pass".parse().unwrap();
-        world.execute(1, Operation::Bet { table: TABLE, round, bet, amount: Chips(10) });
+        net.execute(1, Operation::Bet { table: TABLE, round, bet, amount: Chips(10) });
     }
-    world.execute(1, Operation::Roll { table: TABLE, round });
-    let settled = |world: &World| {
-        world.running().all(|node| node.state().table(TABLE).unwrap().table.round() > round)
+    net.execute(1, Operation::Roll { table: TABLE, round });
+    let settled = |net: &Network| {
+        net.running().all(|node| node.state().table(TABLE).unwrap().table.round() > round)
     };
-    assert!(world.run_until(Duration::from_secs(60), settled), "{}", world.why(1));
+    net.wait_until(MINUTE, settled);
 }
 
 #[test]
 fn key_generation_survives_a_crash_of_all_nodes_at_any_point() {
-    for moment in crate::sampling::sample(0..16, 3) {
-        let mut world = World::generating_key(4, 0..4);
-        world.run_until(Duration::from_millis(12 * moment), |_| false);
-        (0..4).for_each(|index| world.kill(index));
-        (0..4).for_each(|index| world.start(index));
-        world.await_key(0, 4);
-        world.open_table_with_pass_bet(10);
-        world.roll(1);
-        world.assert_equal_states();
+    for moment in crate::testing::sampling::sample(0..16, 3) {
+        let mut net = Network::generating_key(4, 0..4);
+        net.run_for(Duration::from_millis(12 * moment));
+        (0..4).for_each(|index| net.crash(index));
+        net.start_all(0..4);
+        net.await_key(0, 4);
+        net.open_table_with_pass_bet(10);
+        net.roll(1);
+        net.assert_equal_states();
         for index in 0..4 {
-            assert_eq!(world.accused(index), []);
+            assert_eq!(net.accused(index), []);
         }
     }
 }
 
 #[test]
 fn a_restarted_node_recovers_its_share() {
-    let mut world = World::generating_key(4, 0..4);
-    world.await_key(0, 4);
-    world.kill(3);
-    world.open_table_with_pass_bet(10);
-    world.start(3);
-    world.run_until(Duration::from_secs(3), |_| false);
+    let mut net = Network::generating_key(4, 0..4);
+    net.await_key(0, 4);
+    net.crash(3);
+    net.open_table_with_pass_bet(10);
+    net.start(3);
+    net.run_for(Duration::from_secs(3));
     // A coin needs three shares, so the restarted node's is required.
-    world.kill(0);
-    let round = world.node(1).state().table(TABLE).unwrap().table.round();
-    world.execute(1, Operation::Roll { table: TABLE, round });
-    let settled = |world: &World| {
-        world.running().all(|node| node.state().table(TABLE).unwrap().table.round() > round)
+    net.crash(0);
+    let round = net.table(1).round();
+    net.execute(1, Operation::Roll { table: TABLE, round });
+    let settled = |net: &Network| {
+        net.running().all(|node| node.state().table(TABLE).unwrap().table.round() > round)
     };
-    assert!(world.run_until(Duration::from_secs(60), settled), "{}", world.why(1));
+    net.wait_until(MINUTE, settled);
 }
 
 #[test]
 fn a_late_complaint_triggers_a_new_key() {
     // Validator 6 does not run: it deals an invalid share to 5, which is offline.
-    let mut world = World::generating_key(7, 0..5);
-    let mut deal = world.deal(6);
+    let mut net = Network::generating_key(7, 0..5);
+    let mut deal = net.deal(6);
     let mut sealed = deal.sealed.to_vec();
     sealed[5] = sealed[0];
     deal.sealed = List::new(sealed).unwrap();
-    let signed = world.signed_by(6, Statement::Deal(Box::new(deal)));
+    let signed = net.signed_by(6, Statement::Deal(Box::new(deal)));
     for index in 0..5 {
-        assert_eq!(world.tell(index, signed.clone()), Ok(()));
+        assert_eq!(net.tell(index, signed.clone()), Ok(()));
     }
-    world.await_key(0, 5);
-    world.open_table_with_pass_bet(10);
-    world.roll(1);
-    let key = world.node(0).state().dice_key(Epoch(0), 0).unwrap().clone();
+    net.await_key(0, 5);
+    net.open_table_with_pass_bet(10);
+    net.roll(1);
+    let key = net.node(0).state().dice_key(Epoch(0), 0).unwrap().clone();
 
-    world.start(5);
-    world.await_key(1, 6);
-    assert_eq!(world.accused(0), [(6, "dealt a share that does not fit")]);
-    let state = world.node(0).state();
+    net.start(5);
+    net.await_key(1, 6);
+    assert_eq!(net.accused(0), [(6, "dealt a share that does not fit")]);
+    let state = net.node(0).state();
     assert_eq!(state.dice_key(Epoch(0), 0), Some(&key), "a key never changes");
     assert_eq!(state.deal(0, ValidatorIndex(6)), None, "and its deals are not needed any more");
     if state.table(TABLE).unwrap().table.bets().count() == 0 {
-        world.bet(1, "pass", 10);
+        net.bet(1, "pass", 10);
     }
-    world.roll(1);
-    world.assert_equal_states();
+    net.roll(1);
+    net.assert_equal_states();
 }
 
 #[test]
 fn conflicting_deals_and_false_complaints_produce_evidence() {
-    let mut world = World::generating_key(4, 0..3);
-    let one = world.deal(3);
-    let signed = world.signed_by(3, Statement::Deal(Box::new(one.clone())));
-    assert_eq!(world.tell(0, signed.clone()), Ok(()));
-    assert_eq!(world.tell(0, signed.clone()), Err(RecordRefusal::Known));
+    let mut net = Network::generating_key(4, 0..3);
+    let one = net.deal(3);
+    let signed = net.signed_by(3, Statement::Deal(Box::new(one.clone())));
+    assert_eq!(net.tell(0, signed.clone()), Ok(()));
+    assert_eq!(net.tell(0, signed.clone()), Err(RecordRefusal::Known));
     let mut sealed = one.sealed.to_vec();
     sealed.swap(0, 1);
     let other = Deal { sealed: List::new(sealed).unwrap(), ..one.clone() };
-    let other = world.signed_by(3, Statement::Deal(Box::new(other)));
+    let other = net.signed_by(3, Statement::Deal(Box::new(other)));
     let offence = |refusal: Result<(), RecordRefusal>| match refusal {
         Err(RecordRefusal::Evidence(evidence)) => (evidence.author.0, evidence.offence),
         other => panic!("{other:?}"),
     };
-    assert_eq!(offence(world.tell(0, other.clone())), (3, Offence::TwoDeals));
+    assert_eq!(offence(net.tell(0, other.clone())), (3, Offence::TwoDeals));
     let lower = Deal { commitments: List::new(one.commitments[1..].to_vec()).unwrap(), ..one };
-    let lower = world.signed_by(3, Statement::Deal(Box::new(lower)));
-    assert_eq!(offence(world.tell(1, lower)), (3, Offence::BadDeal));
+    let lower = net.signed_by(3, Statement::Deal(Box::new(lower)));
+    assert_eq!(offence(net.tell(1, lower)), (3, Offence::BadDeal));
 
-    world.await_key(0, 3);
-    let generation = world.node(0).state().generation().unwrap();
-    let network = world.genesis.network();
+    net.await_key(0, 3);
+    let generation = net.node(0).state().generation().unwrap();
+    let network = net.genesis.network();
     let other_run = generation.run_of(network, 9);
-    let deal = world.node(0).state().deal(0, ValidatorIndex(1)).unwrap();
-    let secret = crate::beacon::SealingSecret::of(&world.hosts[3].keypair);
+    let deal = net.node(0).state().deal(0, ValidatorIndex(1)).unwrap();
+    let secret = crate::beacon::SealingSecret::of(&net.hosts[3].keypair);
     let about = deal.open(&other_run, ValidatorIndex(1), ValidatorIndex(3), &secret).unwrap_err();
     let complaints = List::new(vec![about]).unwrap();
     let attest = Attest { deals: generation.deals_hash(network), complaints };
-    let signed = world.signed_by(3, Statement::Attest(attest));
-    assert_eq!(offence(world.tell(0, signed.clone())), (3, Offence::FalseComplaint));
+    let signed = net.signed_by(3, Statement::Attest(attest));
+    assert_eq!(offence(net.tell(0, signed.clone())), (3, Offence::FalseComplaint));
 
     // The peer that relays it keeps its link: it may have had no reason to check it.
-    guards::send_from(&mut world, 1, &crate::node::Packet::KeyGeneration(signed));
-    world.run_until(Duration::from_secs(1), |_| false);
-    assert_eq!(world.accused(2), [(3, Offence::FalseComplaint.what())]);
-    assert_eq!(guards::faults_seen_by(&world, 2), []);
-    world.assert_equal_states();
+    guards::send_from(&mut net, 1, &crate::node::Packet::KeyGeneration(signed));
+    net.run_for(SECOND);
+    assert_eq!(net.accused(2), [(3, Offence::FalseComplaint.what())]);
+    assert_eq!(guards::faults_seen_by(&net, 2), []);
+    net.assert_equal_states();
 }

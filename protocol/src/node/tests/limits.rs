@@ -35,7 +35,7 @@ fn cast<T: Serialize + DeserializeOwned>(shape: impl Serialize) -> T {
 }
 
 fn header() -> Header {
-    let mut header = *World::new(1, 0).node(0).header();
+    let mut header = *Network::validators(1).start().node(0).header();
     (header.epoch, header.view, header.height) = (Epoch(MAX), View(MAX), Height(MAX));
     (header.parent.view, header.time) = (View(MAX), BlockTime(MAX));
     header

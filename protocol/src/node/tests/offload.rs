@@ -16,13 +16,9 @@ const MOMENT: Duration = Duration::from_millis(200);
 /// The node that is not a validator.
 const OUTSIDER: usize = 4;
 
-impl World {
-    fn node_mut(&mut self, index: usize) -> &mut Node {
-        self.hosts[index].node.as_mut().unwrap()
-    }
-
+impl Network {
     fn wait(&mut self) {
-        self.run_until(MOMENT, |_| false);
+        self.run_for(MOMENT);
     }
 
     fn signature_jobs(&mut self) -> Vec<Job> {
@@ -58,258 +54,259 @@ impl World {
     }
 
     fn balance(&self, index: usize) -> Chips {
-        self.node(index).state().account(&self.address(0).peer).unwrap().balance
+        self.node(index).state().account(&self.peer(0)).unwrap().balance
     }
 }
 
 /// A network in which node 0 offloads, and only it is linked to the outsider.
-fn world() -> World {
-    let mut world =
-        World::with_links(4, 1, |one, other| one.max(other) < OUTSIDER || one.min(other) == 0);
-    world.wait();
-    world.node_mut(0).enable_offloading();
-    world
+fn network() -> Network {
+    let mut net = Network::validators(4)
+        .players(1)
+        .links(|one, other| one.max(other) < OUTSIDER || one.min(other) == 0)
+        .start();
+    net.wait();
+    net.node_mut(0).enable_offloading();
+    net
 }
 
 #[test]
 fn a_re_signed_transaction_is_checked_once() {
-    let mut world = world();
-    let key = world.hosts[1].keypair.clone();
-    let unfunded = world.sign(&key, 1, pay(&world, u64::MAX));
-    let network = world.genesis.network();
+    let mut net = network();
+    let key = net.hosts[1].keypair.clone();
+    let unfunded = net.sign(&key, 1, pay(&net, u64::MAX));
+    let network = net.genesis.network();
     let copies: Vec<_> = (0..20).map(|it| unfunded.sign_again(&key, network, it)).collect();
     // While the first copy is parked, and once it is pending.
     for (copies, checks) in copies.chunks(10).zip([1, 0]) {
-        world.gossip(copies);
-        assert_eq!(world.finish_all(), checks);
+        net.gossip(copies);
+        assert_eq!(net.finish_all(), checks);
     }
-    assert_eq!(copies.iter().filter(|it| world.node(0).chain.is_verified(it)).count(), 1);
+    assert_eq!(copies.iter().filter(|it| net.node(0).chain.is_verified(it)).count(), 1);
 }
 
 #[test]
 fn gossip_waits_for_its_checks_and_keeps_its_order() {
-    let mut world = world();
-    world.gossip(&world.transfers(1, 40));
-    let [first, second] = <[Job; 2]>::try_from(world.signature_jobs()).unwrap();
-    assert_eq!(world.finish(second), 8);
-    assert_eq!(world.node(0).chain.mempool_len(), 0);
-    assert_eq!(world.finish(first), 32);
-    assert_eq!(world.node(0).chain.mempool_len(), 40);
+    let mut net = network();
+    net.gossip(&net.transfers(1, 40));
+    let [first, second] = <[Job; 2]>::try_from(net.signature_jobs()).unwrap();
+    assert_eq!(net.finish(second), 8);
+    assert_eq!(net.node(0).chain.mempool_len(), 0);
+    assert_eq!(net.finish(first), 32);
+    assert_eq!(net.node(0).chain.mempool_len(), 40);
     // Their sender is a validator that did not publish them, so they spread when offered again.
-    let are_final = |world: &World| (0..4).all(|index| world.balance(index) == Chips(10_040));
-    assert!(world.run_until(60 * MOMENT, are_final));
-    assert_eq!(world.finish_all(), 0);
+    net.wait_until(60 * MOMENT, |net| (0..4).all(|index| net.balance(index) == Chips(10_040)));
+    assert_eq!(net.finish_all(), 0);
 }
 
 #[test]
 fn a_block_shares_the_checks_of_parked_transactions() {
-    let mut world = world();
-    for signed in world.transfers(1, 5) {
-        let now = world.now;
-        world.node_mut(1).submit(now, Command::Submit(signed)).unwrap();
+    let mut net = network();
+    for signed in net.transfers(1, 5) {
+        let now = net.now;
+        net.node_mut(1).submit(now, Command::Submit(signed)).unwrap();
     }
-    world.perform_actions(1);
-    assert!(world.run_until(60 * MOMENT, |world| world.balance(1) == Chips(10_005)));
-    world.wait();
-    assert_eq!(world.balance(0), Chips(10_000), "the block waits for the checks");
-    assert_eq!(world.finish_all(), 5);
-    world.wait();
-    assert_eq!((world.balance(0), world.finish_all()), (Chips(10_005), 0));
+    net.perform_actions(1);
+    net.wait_until(60 * MOMENT, |net| net.balance(1) == Chips(10_005));
+    net.wait();
+    assert_eq!(net.balance(0), Chips(10_000), "the block waits for the checks");
+    assert_eq!(net.finish_all(), 5);
+    net.wait();
+    assert_eq!((net.balance(0), net.finish_all()), (Chips(10_005), 0));
 }
 
 #[test]
-fn a_fetched_block_is_checked_by_jobs_and_late_gossip_is_not_checked_again() {
-    let mut world = world();
-    world.kill(0);
-    world.submit(1, Operation::Transfer { to: world.address(0), amount: Chips(1) }).unwrap();
-    assert!(world.run_until(60 * MOMENT, |world| world.balance(1) == Chips(10_001)));
-    let blocks = entries(&world, 1).filter_map(|entry| match entry {
+fn fetched_block_is_verified_once_by_jobs() {
+    let mut net = network();
+    net.crash(0);
+    net.submit(1, Operation::Transfer { to: net.address(0), amount: Chips(1) }).unwrap();
+    net.wait_until(60 * MOMENT, |net| net.balance(1) == Chips(10_001));
+    let blocks = entries(&net, 1).filter_map(|entry| match entry {
         Entry::Decided(decided) => crate::chain::Body::decode(&decided.block.body).ok(),
         _ => None,
     });
     let transactions: Vec<_> = blocks.flat_map(|body| body.transactions.into_vec()).collect();
-    world.start(0);
-    world.node_mut(0).enable_offloading();
-    world.run_until(10 * MOMENT, |_| false);
-    assert_eq!((world.balance(0), world.finish_all()), (Chips(10_000), 1));
-    world.wait();
-    assert_eq!(world.balance(0), Chips(10_001));
-    world.gossip(&transactions);
-    assert_eq!(world.finish_all(), 0);
+    net.start(0);
+    net.node_mut(0).enable_offloading();
+    net.run_for(10 * MOMENT);
+    assert_eq!((net.balance(0), net.finish_all()), (Chips(10_000), 1));
+    net.wait();
+    assert_eq!(net.balance(0), Chips(10_001));
+    net.gossip(&transactions);
+    assert_eq!(net.finish_all(), 0);
 }
 
 #[test]
 fn a_forged_transaction_is_penalised_after_its_check() {
-    let mut world = world();
-    world.any_may_close = true;
-    let mut bytes = encode(&world.transfers(1, 1)[0]);
+    let mut net = network();
+    net.any_may_close = true;
+    let mut bytes = encode(&net.transfers(1, 1)[0]);
     *bytes.iter_mut().nth_back(40).unwrap() ^= 1;
-    world.gossip(&[decode(&bytes, 1024).unwrap()]);
-    assert_eq!(faults_seen_by(&world, 0), []);
-    assert_eq!(world.finish_all(), 1);
-    assert_eq!(faults_seen_by(&world, 0), [Fault::ForgedTransaction]);
-    assert_eq!(world.node(0).chain.mempool_len(), 0);
+    net.gossip(&[decode(&bytes, 1024).unwrap()]);
+    assert_eq!(faults_seen_by(&net, 0), []);
+    assert_eq!(net.finish_all(), 1);
+    assert_eq!(faults_seen_by(&net, 0), [Fault::ForgedTransaction]);
+    assert_eq!(net.node(0).chain.mempool_len(), 0);
 }
 
 #[test]
 fn the_checks_of_a_closed_link_are_cancelled() {
-    let mut world = world();
-    world.gossip(&world.transfers(1, 3));
-    assert_eq!(world.node(0).chain.unfinished_checks(), 3);
-    world.kill(OUTSIDER);
-    assert_eq!((world.node(0).chain.unfinished_checks(), world.finish_all()), (0, 0));
+    let mut net = network();
+    net.gossip(&net.transfers(1, 3));
+    assert_eq!(net.node(0).chain.unfinished_checks(), 3);
+    net.crash(OUTSIDER);
+    assert_eq!((net.node(0).chain.unfinished_checks(), net.finish_all()), (0, 0));
 }
 
 #[test]
 fn parked_submissions_count_against_the_limit_of_their_client() {
-    let mut world = world();
-    world.any_may_close = true;
+    let mut net = network();
+    net.any_may_close = true;
     let subject = Subject::Headers;
-    world.as_client(&Packet::AskLight(Question { above: Height(0), subject }));
-    for signed in [world.transfers(1, 40), world.transfers(2, 40)].concat() {
-        world.as_client(&Packet::Transaction(signed));
+    net.as_client(&Packet::AskLight(Question { above: Height(0), subject }));
+    for signed in [net.transfers(1, 40), net.transfers(2, 40)].concat() {
+        net.as_client(&Packet::Transaction(signed));
     }
-    let (now, mut checked) = (world.now, 0);
-    while let Some(job) = world.node_mut(0).poll_signature_job() {
+    let (now, mut checked) = (net.now, 0);
+    while let Some(job) = net.node_mut(0).poll_signature_job() {
         checked += job.signatures();
-        world.node_mut(0).finish_job(now, job.run(&mut KeyCache::default()));
+        net.node_mut(0).finish_job(now, job.run(&mut KeyCache::default()));
     }
-    assert_eq!((checked, world.node(0).chain.mempool_len()), (64, 64));
+    assert_eq!((checked, net.node(0).chain.mempool_len()), (64, 64));
 }
 
 #[test]
 fn a_parked_submission_takes_the_room_of_a_throttled_client() {
-    let mut world = world();
+    let mut net = network();
     let subject = Subject::Headers;
-    world.as_client(&Packet::AskLight(Question { above: Height(0), subject }));
-    let pending = world.transfers(1, 64);
-    pending.iter().for_each(|signed| world.as_client(&Packet::Transaction(signed.clone())));
-    let (now, link) = (world.now, world.hosts[0].links[&OUTSIDER]);
-    for job in world.signature_jobs() {
-        world.node_mut(0).finish_job(now, job.run(&mut KeyCache::default()));
+    net.as_client(&Packet::AskLight(Question { above: Height(0), subject }));
+    let pending = net.transfers(1, 64);
+    pending.iter().for_each(|signed| net.as_client(&Packet::Transaction(signed.clone())));
+    let (now, link) = (net.now, net.hosts[0].links[&OUTSIDER]);
+    for job in net.signature_jobs() {
+        net.node_mut(0).finish_job(now, job.run(&mut KeyCache::default()));
     }
-    let next = Packet::Transaction(world.transfers(2, 1).remove(0));
-    (0..20).for_each(|_| world.as_client(&next));
-    assert!(world.node_mut(0).should_hold_frames(link), "it ignores refusals");
+    let next = Packet::Transaction(net.transfers(2, 1).remove(0));
+    (0..20).for_each(|_| net.as_client(&next));
+    assert!(net.node_mut(0).should_hold_frames(link), "it ignores refusals");
 
-    world.node_mut(0).report_dropped_to_clients(&pending[63].id(), &Objection::MempoolFull);
-    assert!(!world.node_mut(0).should_hold_frames(link));
-    world.as_client(&next);
-    assert_eq!(world.node(0).chain.unfinished_checks(), 1);
-    assert!(world.node_mut(0).should_hold_frames(link));
+    net.node_mut(0).report_dropped_to_clients(&pending[63].id(), &Objection::MempoolFull);
+    assert!(!net.node_mut(0).should_hold_frames(link));
+    net.as_client(&next);
+    assert_eq!(net.node(0).chain.unfinished_checks(), 1);
+    assert!(net.node_mut(0).should_hold_frames(link));
 }
 
 /// A stalled network in which a client submits ten transactions, and node 0 becomes congested while
 /// they are parked. Returns them, and the client's next one.
-fn congested_during_checks(forges_fifth: bool) -> (World, Vec<SignedTransaction>) {
-    let mut world = World::new(4, 1);
-    let keys = world.accounts(17, 500);
-    (2..4).for_each(|index| world.kill(index));
-    world.flood(&keys[2..], 1);
-    world.node_mut(0).enable_offloading();
-    world.as_client(&Packet::AskLight(Question { above: Height(0), subject: Subject::Headers }));
+fn congested_during_checks(forges_fifth: bool) -> (Network, Vec<SignedTransaction>) {
+    let mut net = Network::validators(4).players(1).start();
+    let keys = net.accounts(17, 500);
+    (2..4).for_each(|index| net.crash(index));
+    net.flood(&keys[2..], 1);
+    net.node_mut(0).enable_offloading();
+    net.as_client(&Packet::AskLight(Question { above: Height(0), subject: Subject::Headers }));
     let sign = |nonce| {
-        let mut bytes = encode(&world.sign(&keys[0], nonce, pay(&world, 1)));
+        let mut bytes = encode(&net.sign(&keys[0], nonce, pay(&net, 1)));
         *bytes.last_mut().unwrap() ^= u8::from(forges_fifth && nonce == 5);
         decode(&bytes, bytes.len()).unwrap()
     };
     let signed: Vec<SignedTransaction> = (1..=11).map(sign).collect();
-    signed[..10].iter().for_each(|it| world.as_client(&Packet::Transaction(it.clone())));
+    signed[..10].iter().for_each(|it| net.as_client(&Packet::Transaction(it.clone())));
     for nonce in 1..=54 {
-        assert!(!world.node(0).chain.is_congested());
-        let other = world.sign(&keys[1], nonce, pay(&world, 1));
-        world.node_mut(0).chain.hold_check(&other);
+        assert!(!net.node(0).chain.is_congested());
+        let other = net.sign(&keys[1], nonce, pay(&net, 1));
+        net.node_mut(0).chain.hold_check(&other);
     }
-    assert!(world.node(0).chain.is_congested());
-    (world, signed)
+    assert!(net.node(0).chain.is_congested());
+    (net, signed)
 }
 
 #[test]
 fn congestion_refuses_no_submission_that_arrived_before_it() {
-    let (mut world, signed) = congested_during_checks(false);
-    world.as_client(&Packet::Transaction(signed[10].clone()));
-    let (now, job) = (world.now, world.node_mut(0).poll_signature_job().unwrap());
+    let (mut net, signed) = congested_during_checks(false);
+    net.as_client(&Packet::Transaction(signed[10].clone()));
+    let (now, job) = (net.now, net.node_mut(0).poll_signature_job().unwrap());
     // Replaces the checks that this job finishes.
-    for other in world.transfers(1, 32) {
-        world.node_mut(0).chain.hold_check(&other);
+    for other in net.transfers(1, 32) {
+        net.node_mut(0).chain.hold_check(&other);
     }
-    world.node_mut(0).finish_job(now, job.run(&mut KeyCache::default()));
-    let admitted = signed.iter().map(|it| world.node(0).is_waiting(&it.id()));
+    net.node_mut(0).finish_job(now, job.run(&mut KeyCache::default()));
+    let admitted = signed.iter().map(|it| net.node(0).is_waiting(&it.id()));
     assert_eq!(Vec::from_iter(admitted), [[true; 10].as_slice(), &[false]].concat());
 }
 
 #[test]
-fn a_closed_link_is_not_handled_past_its_first_forgery_under_congestion() {
-    let (mut world, signed) = congested_during_checks(true);
-    let link = world.hosts[0].links[&OUTSIDER];
-    world.node_mut(0).unpark(link);
-    let admitted = signed.iter().filter(|it| world.node(0).is_waiting(&it.id()));
+fn first_forgery_ends_a_congested_links_backlog() {
+    let (mut net, signed) = congested_during_checks(true);
+    let link = net.hosts[0].links[&OUTSIDER];
+    net.node_mut(0).unpark(link);
+    let admitted = signed.iter().filter(|it| net.node(0).is_waiting(&it.id()));
     assert_eq!(Vec::from_iter(admitted.cloned()), signed[..4]);
 }
 
 #[test]
 fn one_peer_can_park_only_a_bounded_number_of_transactions() {
-    let mut world = world();
+    let mut net = network();
     for (from, count) in [(0, 128), (1, 128), (2, 128), (3, 128), (OUTSIDER, 8)] {
-        world.gossip(&world.transfers(from, count));
+        net.gossip(&net.transfers(from, count));
     }
-    assert_eq!(world.node(0).chain.unfinished_checks(), 512);
+    assert_eq!(net.node(0).chain.unfinished_checks(), 512);
 }
 
 #[test]
 fn a_late_snapshot_is_abandoned_and_an_interrupted_one_is_harmless() {
-    let mut world = World::stopped(1, 0, |_, _| true, true);
-    world.config.snapshots = SnapshotConfig { interval: 8, ..SnapshotConfig::default() };
-    world.start(0);
-    world.node_mut(0).enable_offloading();
-    let next_job = |world: &mut World| loop {
-        world.execute(0, Operation::Transfer { to: world.address(0), amount: Chips(1) });
-        if let Some(job) = world.node_mut(0).poll_snapshot_job() {
+    let mut net = Network::validators(1).build();
+    net.config.snapshots = SnapshotConfig { interval: 8, ..SnapshotConfig::default() };
+    net.start(0);
+    net.node_mut(0).enable_offloading();
+    let next_job = |net: &mut Network| loop {
+        net.pay(0, 0, 1);
+        if let Some(job) = net.node_mut(0).poll_snapshot_job() {
             break job;
         }
     };
-    let complete = |world: &World| {
-        let labels = world.hosts[0].journal.iter().map(|record| record.label);
+    let complete = |net: &Network| {
+        let labels = net.hosts[0].journal.iter().map(|record| record.label);
         labels.filter(|label| matches!(label, Label::Whole(_))).collect::<Vec<_>>()
     };
-    let (late, timely) = (next_job(&mut world), next_job(&mut world));
-    world.finish(late);
-    world.wait();
-    assert_eq!(complete(&world), []);
-    world.finish(timely);
-    assert_eq!(complete(&world), [], "the parts are synced first");
-    world.wait();
-    assert_eq!(complete(&world), [Label::Whole(Height(16))]);
+    let (late, timely) = (next_job(&mut net), next_job(&mut net));
+    net.finish(late);
+    net.wait();
+    assert_eq!(complete(&net), []);
+    net.finish(timely);
+    assert_eq!(complete(&net), [], "the parts are synced first");
+    net.wait();
+    assert_eq!(complete(&net), [Label::Whole(Height(16))]);
 
     // A crash after the parts of the next one leaves a journal that opens at either position.
-    let interrupted = next_job(&mut world);
-    world.finish(interrupted);
-    world.hosts[0].durable = world.hosts[0].journal.len();
-    let (root, journal) = (world.node(0).state().root(), world.hosts[0].journal.clone());
-    assert!(world.beginning(0) > Position(0));
+    let interrupted = next_job(&mut net);
+    net.finish(interrupted);
+    net.hosts[0].durable = net.hosts[0].journal.len();
+    let (root, journal) = (net.node(0).state().root(), net.hosts[0].journal.clone());
+    assert!(net.hosts[0].checkpoint() > Position(0));
     for begins in [None, Some(Position(0))] {
-        world.kill(0);
-        world.hosts[0].journal.clone_from(&journal);
-        world.start_at(0, begins);
-        assert_eq!(world.node(0).state().root(), root);
+        net.crash(0);
+        net.hosts[0].journal.clone_from(&journal);
+        net.start_at(0, begins);
+        assert_eq!(net.node(0).state().root(), root);
     }
 }
 
 /// A sole validator that offloads, and has just accepted a transfer.
-fn leader_with_a_transfer() -> World {
-    let mut world = World::new(1, 0);
-    world.wait();
-    let (now, signed) = (world.now, world.transfers(0, 1).remove(0));
-    let node = world.node_mut(0);
+fn leader_with_a_transfer() -> Network {
+    let mut net = Network::validators(1).start();
+    net.wait();
+    let (now, signed) = (net.now, net.transfers(0, 1).remove(0));
+    let node = net.node_mut(0);
     node.enable_offloading();
     node.submit(now, Command::Submit(signed)).unwrap();
-    world
+    net
 }
 
 #[test]
 fn building_executing_and_voting_each_wait_for_a_tick() {
-    let mut world = leader_with_a_transfer();
-    let (now, node) = (world.now, world.node_mut(0));
+    let mut net = leader_with_a_transfer();
+    let (now, node) = (net.now, net.node_mut(0));
     let progress = |node: &mut Node| {
         let actions: Vec<_> = core::iter::from_fn(|| node.poll()).collect();
         let has_voted = actions.iter().any(|it| matches!(it, Action::Persist { .. }));
@@ -329,8 +326,8 @@ fn building_executing_and_voting_each_wait_for_a_tick() {
 
 #[test]
 fn steps_are_taken_without_ticks_in_the_end() {
-    let mut world = leader_with_a_transfer();
-    let (now, node) = (world.now, world.node_mut(0));
+    let mut net = leader_with_a_transfer();
+    let (now, node) = (net.now, net.node_mut(0));
     let executed = [99, 100, 199, 200].map(|millis| {
         node.handle(now + Duration::from_millis(millis), Event::Sent { link: LinkId(99) });
         node.chain.unfinalized()
@@ -339,21 +336,21 @@ fn steps_are_taken_without_ticks_in_the_end() {
 }
 
 #[test]
-fn a_node_that_lags_finalizes_each_block_without_waiting_for_later_ones() {
-    let mut world = world();
+fn lagging_node_finalizes_block_by_block() {
+    let mut net = network();
     let mut jobs = Vec::new();
-    for (signed, total) in world.transfers(1, 2).into_iter().zip(10_001..) {
-        let now = world.now;
-        world.node_mut(1).submit(now, Command::Submit(signed)).unwrap();
-        world.perform_actions(1);
-        assert!(world.run_until(60 * MOMENT, |world| world.balance(1) == Chips(total)));
-        world.wait();
-        jobs.extend(world.signature_jobs());
+    for (signed, total) in net.transfers(1, 2).into_iter().zip(10_001..) {
+        let now = net.now;
+        net.node_mut(1).submit(now, Command::Submit(signed)).unwrap();
+        net.perform_actions(1);
+        net.wait_until(60 * MOMENT, |net| net.balance(1) == Chips(total));
+        net.wait();
+        jobs.extend(net.signature_jobs());
     }
-    assert_eq!((jobs.len(), world.balance(0)), (2, Chips(10_000)));
+    assert_eq!((jobs.len(), net.balance(0)), (2, Chips(10_000)));
     for (job, total) in jobs.into_iter().zip(10_001..) {
-        world.finish(job);
-        world.wait();
-        assert_eq!(world.balance(0), Chips(total));
+        net.finish(job);
+        net.wait();
+        assert_eq!(net.balance(0), Chips(total));
     }
 }

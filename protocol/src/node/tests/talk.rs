@@ -9,22 +9,14 @@ const fn in_a_line(one: usize, other: usize) -> bool {
     one.abs_diff(other) == 1
 }
 
-impl World {
+impl Network {
     pub(super) fn say(
         &mut self,
         index: usize,
         room: Room,
         words: &str,
     ) -> Result<CommandId, Refusal> {
-        let node = self.hosts[index].node.as_mut().expect("it runs");
-        let words = Words::new(words).unwrap();
-        let outcome = node.submit(self.now, Command::Say { room, words });
-        self.perform_actions(index);
-        outcome
-    }
-
-    fn peer(&self, index: usize) -> crate::identity::PeerId {
-        self.hosts[index].keypair.peer()
+        self.command(index, Command::Say { room, words: Words::new(words).unwrap() })
     }
 
     /// The chat lines that a node reported.
@@ -38,82 +30,74 @@ impl World {
     }
 
     fn shows(&self, index: usize, room: Room) -> usize {
-        self.hosts[index].node.as_ref().unwrap().lines(room).count()
+        self.node(index).lines(room).count()
     }
 }
 
-const SECOND: Duration = Duration::from_secs(1);
-
 #[test]
 fn direct_messages_cross_several_hops_without_notifying_the_forwarders() {
-    let mut world = World::with_links(4, 0, in_a_line);
-    world.run_until(SECOND, |_| false);
-    let (first, last) = (world.peer(0), world.peer(3));
-    let id = world.say(0, Room::Peer(last), "are you there?").unwrap();
-    world.run_until(SECOND, |_| false);
-    world.say(3, Room::Peer(first), "yes").unwrap();
-    world.run_until(SECOND, |_| false);
+    let mut net = Network::validators(4).links(in_a_line).start();
+    net.run_for(SECOND);
+    let (first, last) = (net.peer(0), net.peer(3));
+    let id = net.say(0, Room::Peer(last), "are you there?").unwrap();
+    net.run_for(SECOND);
+    net.say(3, Room::Peer(first), "yes").unwrap();
+    net.run_for(SECOND);
     let lines = |other| {
         let room = Room::Peer(other);
         [(room, 0, "are you there?".into()), (room, 3, "yes".into())]
     };
-    assert_eq!(
-        (world.lines_seen(0), world.lines_seen(3)),
-        (lines(last).into(), lines(first).into())
-    );
+    assert_eq!((net.lines_seen(0), net.lines_seen(3)), (lines(last).into(), lines(first).into()));
     let delivered = Notice::Delivered { id, to: last };
-    assert!(world.hosts[0].notices.contains(&delivered));
+    assert!(net.hosts[0].notices.contains(&delivered));
     for middle in [1, 2] {
-        assert_eq!(world.lines_seen(middle), []);
-        assert_eq!(
-            world.shows(middle, Room::Peer(first)) + world.shows(middle, Room::Peer(last)),
-            0
-        );
+        assert_eq!(net.lines_seen(middle), []);
+        assert_eq!(net.shows(middle, Room::Peer(first)) + net.shows(middle, Room::Peer(last)), 0);
     }
-    assert_eq!(world.say(0, Room::Peer(first), "me"), Err(Refusal::ToOneself));
+    assert_eq!(net.say(0, Room::Peer(first), "me"), Err(Refusal::ToOneself));
 }
 
 #[test]
 fn only_seated_players_and_the_owner_can_post_at_a_table() {
-    let mut world = World::with_links(4, 1, in_a_line);
+    let mut net = Network::validators(4).players(1).links(in_a_line).start();
     let room = Room::Table(TABLE);
-    assert_eq!(world.say(3, room, "no table yet"), Err(Refusal::NotAtTable));
+    assert_eq!(net.say(3, room, "no table yet"), Err(Refusal::NotAtTable));
     let name = Text::new("table").unwrap();
-    world.execute(0, Operation::OpenTable { name, rules: rules(), bank: Chips(1_000) });
-    assert_eq!(world.say(3, room, "not seated"), Err(Refusal::NotAtTable));
-    world.execute(3, Operation::Sit { table: TABLE });
-    world.say(3, room, "hard eight!").unwrap();
-    world.run_until(SECOND, |_| false);
-    world.say(0, room, "good luck").unwrap();
-    world.run_until(SECOND, |_| false);
+    net.execute(0, Operation::OpenTable { name, rules: quick_rules(), bank: Chips(1_000) });
+    assert_eq!(net.say(3, room, "not seated"), Err(Refusal::NotAtTable));
+    net.execute(3, Operation::Sit { table: TABLE });
+    net.say(3, room, "hard eight!").unwrap();
+    net.run_for(SECOND);
+    net.say(0, room, "good luck").unwrap();
+    net.run_for(SECOND);
     for index in 0..5 {
-        let heard = world.lines_seen(index);
+        let heard = net.lines_seen(index);
         assert_eq!(heard, [(room, 3, "hard eight!".into()), (room, 0, "good luck".into())]);
-        assert_eq!(world.shows(index, room), 2);
+        assert_eq!(net.shows(index, room), 2);
     }
     for _ in 0..8 {
-        world.say(3, room, "more").unwrap();
+        net.say(3, room, "more").unwrap();
     }
-    assert_eq!(world.say(3, room, "too much"), Err(Refusal::TooMuchTalk));
-    assert_eq!(world.say(3, Room::Peer(world.peer(0)), "too"), Err(Refusal::TooMuchTalk));
+    assert_eq!(net.say(3, room, "too much"), Err(Refusal::TooMuchTalk));
+    assert_eq!(net.say(3, Room::Peer(net.peer(0)), "too"), Err(Refusal::TooMuchTalk));
 }
 
 #[test]
-fn an_author_is_heard_after_a_restart_with_the_clock_set_back() {
-    let (mut world, room) = (World::new(2, 0), Room::Table(TABLE));
-    world.open_table();
-    world.say(0, room, "before").unwrap();
-    world.run_until(SECOND, |_| false);
+fn chat_survives_a_restart_with_clock_rollback() {
+    let (mut net, room) = (Network::validators(2).start(), Room::Table(TABLE));
+    net.open_table();
+    net.say(0, room, "before").unwrap();
+    net.run_for(SECOND);
     for _ in 0..2 {
-        world.execute(1, Operation::Transfer { to: world.address(0), amount: Chips(1) });
+        net.pay(1, 0, 1);
     }
-    world.run_until(SECOND, |_| false);
-    world.kill(0);
-    world.has_clocks = false;
-    world.start(0);
-    world.deliver(0, Event::WallClock { unix_ms: START_MS - 3_600_000 });
-    world.run_until(SECOND, |_| false);
-    world.say(0, room, "after").unwrap();
-    world.run_until(SECOND, |_| false);
-    assert_eq!(world.lines_seen(1), [(room, 0, "before".into()), (room, 0, "after".into())]);
+    net.run_for(SECOND);
+    net.crash(0);
+    net.has_clocks = false;
+    net.start(0);
+    net.deliver(0, Event::WallClock { unix_ms: START_MS - 3_600_000 });
+    net.run_for(SECOND);
+    net.say(0, room, "after").unwrap();
+    net.run_for(SECOND);
+    assert_eq!(net.lines_seen(1), [(room, 0, "before".into()), (room, 0, "after".into())]);
 }

@@ -1,106 +1,104 @@
 //! The rules with which networks start, and upgrades to the newest ones.
 
-use super::epochs::{await_epoch, change, command, keep_playing, peer, upgrade_to_council};
+use super::epochs::{await_epoch, change, keep_playing, upgrade_to_council};
 use super::*;
 use crate::chain::{Change, rules};
 use crate::identity::Epoch;
 use crate::node::common::packet::Packet;
 use crate::node::full::epochs::greeting;
 
-const MINUTE: Duration = Duration::from_secs(60);
-
 /// Starts four validators that generate their dice key, each wanting its own rules.
-fn begin(wanted: [u32; 4]) -> World {
-    let mut world = World::stopped(4, 0, |_, _| true, false);
+fn begin(wanted: [u32; 4]) -> Network {
+    let mut net = Network::validators(4).without_dealer().build();
     for (index, rules) in wanted.into_iter().enumerate() {
-        world.first_rules = rules;
-        world.start(index);
+        net.first_rules = rules;
+        net.start(index);
     }
-    world
+    net
 }
 
-fn assert_rules(world: &World, rules: u32, epoch: u64) {
-    for node in world.running() {
+fn assert_rules(net: &Network, rules: u32, epoch: u64) {
+    for node in net.running() {
         assert_eq!((node.state().rules(), node.state().meta().epoch), (rules, Epoch(epoch)));
     }
 }
 
 /// Makes a validator greet the others like a release that supports these rules.
-pub(super) fn greet(world: &mut World, index: usize, rules: u32) {
-    let Host { node, links, .. } = &mut world.hosts[index];
+pub(super) fn greet(net: &mut Network, index: usize, rules: u32) {
+    let Host { node, links, .. } = &mut net.hosts[index];
     for link in links.values() {
         node.as_mut().unwrap().unicast(*link, &Packet::Consensus(greeting(rules)));
     }
-    world.deliver(index, Event::Tick);
-    world.run_until(Duration::from_secs(1), |_| false);
+    net.deliver(index, Event::Tick);
+    net.run_for(SECOND);
 }
 
 #[test]
-fn a_new_network_starts_with_the_chosen_rules_and_one_dice_key() {
+fn new_network_starts_with_the_chosen_rules() {
     for (rules, epoch) in [(rules::FIRST, 0), (rules::COUNCIL, 1), (rules::HOSTED, 1)] {
-        let mut world = begin([rules; 4]);
-        await_epoch(&mut world, epoch);
-        assert_rules(&world, rules, epoch);
-        assert_eq!(world.node(0).state().dice_keys().count(), 1);
+        let mut net = begin([rules; 4]);
+        await_epoch(&mut net, epoch);
+        assert_rules(&net, rules, epoch);
+        assert_eq!(net.node(0).state().dice_keys().count(), 1);
     }
 }
 
 #[test]
-fn a_new_network_without_a_quorum_for_rules_3_plays_under_rules_2() {
+fn new_network_falls_back_to_rules_2() {
     for wanted in [[3, 3, 2, 2], [2, 3, 3, 2], [2, 2, 3, 3]] {
-        let mut world = begin(wanted);
-        await_epoch(&mut world, 1);
-        assert_rules(&world, rules::COUNCIL, 1);
-        world.open_table_with_pass_bet(100);
-        world.roll(1);
+        let mut net = begin(wanted);
+        await_epoch(&mut net, 1);
+        assert_rules(&net, rules::COUNCIL, 1);
+        net.open_table_with_pass_bet(100);
+        net.roll(1);
     }
 }
 
 #[test]
 fn the_newest_rules_wait_for_an_outdated_validator() {
     for supported in [rules::COUNCIL, rules::HOSTED] {
-        let mut world = World::new(4, 0);
-        world.run_until(Duration::from_secs(1), |_| false);
-        greet(&mut world, 3, supported);
-        world.kill(3);
+        let mut net = Network::validators(4).start();
+        net.run_for(SECOND);
+        greet(&mut net, 3, supported);
+        net.crash(3);
         for index in 0..3 {
-            command(&mut world, index, Command::Upgrade).unwrap();
+            net.command(index, Command::Upgrade).unwrap();
         }
-        await_epoch(&mut world, 1);
-        world.run_until(MINUTE, |_| false);
-        assert_rules(&world, supported, 1);
-        world.start(3);
-        await_epoch(&mut world, 2);
-        assert_rules(&world, rules::NEWEST, 2);
+        await_epoch(&mut net, 1);
+        net.run_for(MINUTE);
+        assert_rules(&net, supported, 1);
+        net.start(3);
+        await_epoch(&mut net, 2);
+        assert_rules(&net, rules::NEWEST, 2);
     }
 }
 
 #[test]
-fn a_quorum_upgrades_from_rules_2_whether_it_asks_in_turn_or_at_once() {
+fn quorum_upgrades_from_rules_2_in_any_order() {
     for pause in [Duration::from_secs(5), Duration::ZERO] {
-        let mut world = World::new(4, 1);
-        world.open_table_with_pass_bet(100);
-        upgrade_to_council(&mut world);
+        let mut net = Network::validators(4).players(1).start();
+        net.open_table_with_pass_bet(100);
+        upgrade_to_council(&mut net);
         for index in 0..3 {
-            assert!(world.node(0).state().next_generation().is_none());
-            assert_rules(&world, rules::COUNCIL, 1);
-            command(&mut world, index, Command::Upgrade).unwrap();
-            world.run_until(pause, |_| false);
+            assert!(net.node(0).state().next_generation().is_none());
+            assert_rules(&net, rules::COUNCIL, 1);
+            net.command(index, Command::Upgrade).unwrap();
+            net.run_for(pause);
         }
-        await_epoch(&mut world, 2);
-        assert_rules(&world, rules::NEWEST, 2);
-        keep_playing(&mut world);
+        await_epoch(&mut net, 2);
+        assert_rules(&net, rules::NEWEST, 2);
+        keep_playing(&mut net);
     }
 }
 
 #[test]
 fn validators_do_not_prepare_rules_that_they_do_not_support() {
-    let mut world = begin([rules::NEWEST; 4]);
-    await_epoch(&mut world, 1);
-    let change = Change { rules: Some(rules::NEWEST + 1), ..change(&world, &[], &[]) };
-    let approve = Operation::Approve { proposer: peer(&world, 0), change: change.hash() };
-    world.execute(0, Operation::Propose { change: change.into() });
-    (1..3).for_each(|index| world.execute(index, approve.clone()));
-    world.run_until(Duration::from_secs(2), |_| false);
-    assert!(world.node(0).state().next_generation().unwrap().deals.is_empty());
+    let mut net = begin([rules::NEWEST; 4]);
+    await_epoch(&mut net, 1);
+    let change = Change { rules: Some(rules::NEWEST + 1), ..change(&net, &[], &[]) };
+    let approve = Operation::Approve { proposer: net.peer(0), change: change.hash() };
+    net.execute(0, Operation::Propose { change: change.into() });
+    (1..3).for_each(|index| net.execute(index, approve.clone()));
+    net.run_for(Duration::from_secs(2));
+    assert!(net.node(0).state().next_generation().unwrap().deals.is_empty());
 }

@@ -46,7 +46,7 @@ fn an_end_with_any_byte_changed_is_refused() {
     epochs.carry_out(&Deed::Blocks { count: 5, asleep: vec![], cheats: vec![] });
     epochs.carry_out(&Deed::Cheat { who: 3, how: Offence::TwoVotes });
     epochs.carry_out(&Deed::Propose { who: 0, leave: vec![], join: vec![] });
-    while !epochs.chain.must_close(&epochs.tip.hash) {
+    while !epochs.net.chain.must_close(&epochs.net.tip.hash) {
         epochs.carry_out(&Deed::Blocks { count: 1, asleep: vec![], cheats: vec![] });
     }
     epochs.end_epoch();
@@ -56,19 +56,19 @@ fn an_end_with_any_byte_changed_is_refused() {
         let end: Decided = decode(bytes, limits::MESSAGE_BYTES).ok()?;
         chain.check_end(&last, &end).ok()
     };
-    assert!(judge(&epochs.chain, &bytes).is_some());
+    assert!(judge(&epochs.net.chain, &bytes).is_some());
     // Nor does it help not to have seen the end oneself.
-    epochs.chain.end = None;
-    assert!(judge(&epochs.chain, &bytes).is_some());
+    epochs.net.chain.end = None;
+    assert!(judge(&epochs.net.chain, &bytes).is_some());
     for position in 0..bytes.len() {
         let mut changed = bytes.clone();
         changed[position] ^= 1 << (position % 8);
-        assert_eq!(judge(&epochs.chain, &changed), None, "byte {position}");
+        assert_eq!(judge(&epochs.net.chain, &changed), None, "byte {position}");
     }
 }
 
 #[test]
-fn the_marked_leave_with_the_next_change_and_nobody_need_approve_that() {
+fn marked_validators_leave_without_approval() {
     let mut epochs = Epochs::new();
     epochs.carry_out(&Deed::Blocks { count: 5, asleep: vec![], cheats: vec![] });
     for (who, how) in [(1, Offence::TwoVotes), (2, Offence::BadDeal)] {
@@ -110,7 +110,7 @@ fn a_complaint_that_holds_marks_the_dealer() {
 
 /// Its members had other indexes and were more, so that an honest deal looks forged or invalid.
 #[test]
-fn nobody_is_blamed_for_a_deal_of_a_change_that_came_to_nothing() {
+fn deal_for_an_abandoned_change_is_no_offence() {
     let mut epochs = Epochs::new();
     epochs.carry_out(&Deed::Blocks { count: 5, asleep: vec![], cheats: vec![] });
     let prepare = |epochs: &mut Epochs, who, leave, join: Vec<usize>| {
@@ -125,7 +125,7 @@ fn nobody_is_blamed_for_a_deal_of_a_change_that_came_to_nothing() {
     assert_eq!(deals.len(), 4);
     prepare(&mut epochs, 1, vec![2], vec![]);
     for deal in deals {
-        let refused = epochs.chain.submit_record(deal).unwrap_err();
+        let refused = epochs.net.chain.submit_record(deal).unwrap_err();
         let is_nobodys_fault =
             matches!(refused, RecordRefusal::Untrue(Untrue::Epoch) | RecordRefusal::Bad(_));
         assert!(is_nobodys_fault, "{refused:?}");
@@ -168,7 +168,7 @@ fn with_replaced_preparation() -> (Epochs, Generation) {
         epochs.block();
         (0..3).for_each(|who| epochs.carry_out(&Deed::Approve { who, proposer }));
         epochs.block();
-        epochs.chain.state().next_generation().unwrap().clone()
+        epochs.net.state().next_generation().unwrap().clone()
     });
     assert_eq!(epochs.preparing_for(), epochs.peer(1));
     (epochs, replaced)
@@ -177,38 +177,38 @@ fn with_replaced_preparation() -> (Epochs, Generation) {
 #[test]
 fn a_pending_record_for_other_members_is_not_proposed() {
     let (mut epochs, replaced) = with_replaced_preparation();
-    let (network, key) = (epochs.chain.network(), &epochs.net.players[3]);
+    let (network, key) = (epochs.net.chain.network(), &epochs.net.players[3]);
     let (epoch, version, author) = (replaced.epoch, replaced.version + 1, ValidatorIndex(3));
     let run = replaced.run_of(network, version);
     let deal = Deal::make(&run, author, &replaced.sealing_keys(), replaced.threshold(), key);
     let record = Record { epoch, version, author, statement: Said::Deal(Box::new(deal)) };
     let verified = record.sign(key, network).verify(network, &replaced).unwrap();
-    epochs.chain.next_records.insert(verified, Ok(())).unwrap();
+    epochs.net.chain.next_records.insert(verified, Ok(())).unwrap();
     epochs.block();
-    assert_eq!(epochs.chain.state().next_generation().unwrap().deals.len(), 0);
+    assert_eq!(epochs.net.state().next_generation().unwrap().deals.len(), 0);
 }
 
 #[test]
 fn reviving_a_superseded_change_stays_valid_but_gets_no_vote() {
     let (mut epochs, _) = with_replaced_preparation();
     epochs.carry_out(&Deed::Approve { who: 3, proposer: 0 });
-    let approval = epochs.chain.waiting_of(&epochs.peer(3)).next().unwrap().signed().clone();
-    let (slot, tip, epoch) = (epochs.slot(), epochs.tip, epochs.epoch());
-    let (_, honest) = epochs.net.propose(&mut epochs.chain, tip, slot);
+    let approval = epochs.net.chain.waiting_of(&epochs.peer(3)).next().unwrap().signed().clone();
+    let (slot, tip, epoch) = (epochs.slot(), epochs.net.tip, epochs.epoch());
+    let (_, honest) = epochs.net.propose(tip, slot);
     let honest = Body::decode(&honest).unwrap();
     assert!(honest.transactions.is_empty());
 
     // A faulty leader, or one of an earlier release, includes it.
     let body = Body { transactions: List::new(vec![approval]).unwrap(), ..honest };
-    let Chain { terms, blocks, mempool, memo, .. } = &mut epochs.chain;
+    let Chain { terms, blocks, mempool, memo, .. } = &mut epochs.net.chain;
     let execution = Execution::new(terms, slot, blocks.overlay(&tip.hash).unwrap());
     let commitments = execution.run(&body, body.root(), mempool, memo).unwrap().commitments;
     let header = Header { epoch, ..epochs.net.header(tip, slot, commitments) };
     let block = Block { header, body: body.encode(), justification: Justification::default() };
-    assert_eq!(epochs.chain.check(&header, &block.body), Ok(()));
-    assert!(!epochs.chain.supports(&block));
-    epochs.tip = Tip { hash: block.hash(), slot };
-    epochs.chain.finalize(&block.hash());
+    assert_eq!(epochs.net.chain.check(&header, &block.body), Ok(()));
+    assert!(!epochs.net.chain.supports(&block));
+    epochs.net.tip = Tip { hash: block.hash(), slot };
+    epochs.net.chain.finalize(&block.hash());
     assert_eq!(epochs.preparing_for(), epochs.peer(0));
 
     // One approval restores the newer change.

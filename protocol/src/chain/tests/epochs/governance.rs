@@ -18,7 +18,7 @@ impl Epochs {
     }
 
     fn proposal(&self, proposer: usize) -> Option<&Proposal> {
-        let mut proposals = self.chain.state().proposals();
+        let mut proposals = self.net.state().proposals();
         proposals.find(|(peer, _)| *peer == self.peer(proposer)).map(|(_, it)| it)
     }
 
@@ -31,51 +31,51 @@ impl Epochs {
     fn withdraw(&mut self, who: usize, proposer: usize) -> Result<(), Rejection> {
         let change = self.proposal(proposer).unwrap().change.hash();
         let operation = Operation::WithdrawApproval { proposer: self.peer(proposer), change };
-        let nonce = self.chain.next_nonce(&self.peer(who)).unwrap();
+        let nonce = self.net.chain.next_nonce(&self.peer(who)).unwrap();
         let transaction = self.net.sign(who, nonce.0, operation);
-        self.chain.trial(&self.tip.hash, self.tip.slot.time, &transaction)?;
-        self.chain.submit(transaction).unwrap();
+        self.net.trial(&transaction)?;
+        self.net.chain.submit(transaction).unwrap();
         self.block();
         Ok(())
     }
 
     /// A closing block of epoch 0 on `parent` that names these rules.
     fn first_closing(&mut self, parent: Tip, rules: u32) -> (Block, Tip) {
-        let slot = Slot { view: self.slot().view, ..next(parent, 1000) };
-        let (body, commitments) = self.chain.build_closing(&parent.hash).unwrap();
+        let slot = Slot { view: self.slot().view, ..parent.next(1000) };
+        let (body, commitments) = self.net.chain.build_closing(&parent.hash).unwrap();
         let body = Closing { rules, ..Closing::of_body(&body).unwrap() }.to_body();
         let header =
             Header { body: Header::body_hash(&body), ..self.net.header(parent, slot, commitments) };
-        let tip = Tip { hash: header.hash(), slot };
+        let tip = Tip::of(&header);
         (Block { header, body, justification: Justification::default() }, tip)
     }
 }
 
 #[test]
-fn the_first_closing_block_chooses_the_rules_and_its_descendants_repeat_them() {
+fn first_closing_block_fixes_the_rules() {
     let mut epochs = Epochs::at_genesis();
     for rules in 1..=rules::NEWEST + 1 {
-        let (block, tip) = epochs.first_closing(epochs.tip, rules);
-        let verdict = epochs.chain.check(&block.header, &block.body);
+        let (block, tip) = epochs.first_closing(epochs.net.tip, rules);
+        let verdict = epochs.net.chain.check(&block.header, &block.body);
         assert_eq!(verdict.is_ok(), (2..=rules::NEWEST).contains(&rules), "{rules}");
         for again in [2, 3].into_iter().filter(|_| verdict.is_ok()) {
             let (child, _) = epochs.first_closing(tip, again);
             let expected = if again == rules { Ok(()) } else { Err(Invalid::NotOver) };
-            assert_eq!(epochs.chain.check(&child.header, &child.body), expected);
+            assert_eq!(epochs.net.chain.check(&child.header, &child.body), expected);
         }
     }
 }
 
 #[test]
-fn a_validator_votes_for_no_later_rules_than_it_wants_and_the_others_support() {
+fn validator_votes_only_for_wanted_and_supported_rules() {
     for (wanted, supported, votes) in
         [(1, 3, [false, false]), (2, 3, [true, false]), (3, 2, [true, false]), (3, 3, [true, true])]
     {
         let mut epochs = Epochs::at_genesis();
-        epochs.chain.want_start_with(wanted);
-        epochs.chain.set_supported_rules(supported);
-        let blocks = [2, 3].map(|rules| epochs.first_closing(epochs.tip, rules).0);
-        assert_eq!(blocks.map(|block| epochs.chain.supports(&block)), votes);
+        epochs.net.chain.want_start_with(wanted);
+        epochs.net.chain.set_supported_rules(supported);
+        let blocks = [2, 3].map(|rules| epochs.first_closing(epochs.net.tip, rules).0);
+        assert_eq!(blocks.map(|block| epochs.net.chain.supports(&block)), votes);
     }
 }
 
@@ -83,9 +83,9 @@ fn a_validator_votes_for_no_later_rules_than_it_wants_and_the_others_support() {
 fn repeating_the_previous_closing_block_is_invalid_from_rules_3() {
     for (rules, verdict) in [(2, Ok(())), (3, Err(Invalid::WrongNetwork))] {
         let mut epochs = Epochs::at_genesis();
-        let (block, _) = epochs.first_closing(epochs.tip, rules);
+        let (block, _) = epochs.first_closing(epochs.net.tip, rules);
         let header = Header { epoch: Epoch(1), ..block.header };
-        assert_eq!(epochs.chain.check(&header, &block.body), verdict);
+        assert_eq!(epochs.net.chain.check(&header, &block.body), verdict);
     }
 }
 

@@ -5,7 +5,7 @@ use super::*;
 impl Epochs {
     /// Upgrades to the rules with hosted tables.
     fn host_tables(&mut self) {
-        while self.chain.state().meta().dice_key.is_none() {
+        while self.net.state().meta().dice_key.is_none() {
             self.carry_out(&Deed::Blocks { count: 1, asleep: vec![], cheats: vec![] });
         }
         let (leave, join) = (List::new(vec![]).unwrap(), List::new(vec![]).unwrap());
@@ -14,19 +14,14 @@ impl Epochs {
         self.block();
         (1..4).for_each(|who| self.carry_out(&Deed::Approve { who, proposer: 0 }));
         self.settle();
-        assert_eq!(self.chain.state().rules(), rules::HOSTED);
+        assert_eq!(self.net.state().rules(), rules::HOSTED);
     }
 
     /// Executes a block `millis` after the last one, and returns its events at tables.
     fn table_effects(&mut self, millis: u64) -> Vec<TableEffect> {
-        let slot = Slot { time: self.tip.slot.time.plus_millis(millis), ..self.slot() };
-        let (header, body) = self.net.propose(&mut self.chain, self.tip, slot);
-        let header = Header { epoch: self.epoch(), ..header };
-        assert_eq!(self.chain.check(&header, &body), Ok(()));
-        self.tip = Tip { hash: header.hash(), slot };
-        let effects = self.chain.finalize(&self.tip.hash).effects;
-        assert!(self.chain.state().conserved());
-        effects.tables
+        let slot = Slot { time: self.net.tip.slot.time.plus_millis(millis), ..self.slot() };
+        let (header, body) = self.net.propose(self.net.tip, slot);
+        self.net.commit(&header, &body).effects.tables
     }
 
     fn operate(&mut self, who: usize, operation: Operation) -> Vec<TableEffect> {
@@ -35,14 +30,14 @@ impl Epochs {
     }
 
     fn rejection(&self, who: usize, operation: Operation) -> Option<Rejection> {
-        let nonce = self.chain.next_nonce(&self.peer(who)).unwrap();
+        let nonce = self.net.chain.next_nonce(&self.peer(who)).unwrap();
         let transaction = self.net.sign(who, nonce.0, operation);
-        self.chain.trial(&self.tip.hash, self.tip.slot.time, &transaction).err()
+        self.net.trial(&transaction).err()
     }
 }
 
 #[test]
-fn an_old_table_with_a_bet_that_is_off_can_be_closed_after_the_upgrade() {
+fn upgraded_table_closes_despite_an_off_bet() {
     use craps::{Player, TableEvent, Unseated};
     let (mut epochs, table, round) = (Epochs::new(), TableId(1), Round(1));
     let (bet, chips) = ("hard:6".parse().unwrap(), Chips(50));
@@ -67,9 +62,9 @@ fn an_old_table_with_a_bet_that_is_off_can_be_closed_after_the_upgrade() {
     ];
     let caused = |event| TableEffect { table, cause: Cause::Transaction(0), event };
     assert_eq!(epochs.operate(4, close), expected.map(caused));
-    let state = epochs.chain.state();
+    let state = epochs.net.state();
     assert_eq!((state.meta().open_tables, state.account(&epochs.peer(4)).unwrap().tables), (0, 0));
-    assert_eq!([4, 5].map(|who| epochs.net.balance(&epochs.chain, who)), [CHIPS; 2]);
+    assert_eq!([4, 5].map(|who| epochs.net.balance(who)), [CHIPS; 2]);
 }
 
 #[test]

@@ -18,8 +18,8 @@ fn remove(who: u8) -> Op {
 }
 
 fn listed(night: &Night) -> Vec<PeerId> {
-    let applicants = night.chain.state().applicants().into_iter();
-    applicants.flat_map(|it| it.current(night.tip.slot.time)).map(|it| it.peer()).collect()
+    let applicants = night.net.state().applicants().into_iter();
+    applicants.flat_map(|it| it.current(night.net.tip.slot.time)).map(|it| it.peer()).collect()
 }
 
 #[test]
@@ -44,7 +44,7 @@ fn an_application_is_withdrawn_declined_or_expires() {
     assert_eq!(listed(&night), []);
     night.run(3, apply(3));
     night.run(3, remove(3));
-    assert_eq!(night.chain.state().applicants(), None);
+    assert_eq!(night.net.state().applicants(), None);
 }
 
 #[test]

@@ -45,7 +45,7 @@ fn the_encoding_of_games_is_stable() {
     }
     night.edit_game(|game| (game.bank.overall, game.others.overall) = (-300, 300));
     lines.push(line("game", night.game()));
-    lines.push(line("applicants", night.chain.state().applicants().unwrap()));
+    lines.push(line("applicants", night.net.state().applicants().unwrap()));
     lines.push(line("rejection", &No::NoApplication));
     lines.push(line("Operation", &Operation::Game(Op::Revoke)));
     lines.push(line("Rejection", &Rejection::Game(No::Full)));

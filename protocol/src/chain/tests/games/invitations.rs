@@ -46,7 +46,7 @@ fn bad_terms_are_rejected() {
     let mut night = Night::new();
     night.refuses(HOST, Op::Invite(night.terms(1, 0)), No::BadPlaces);
     night.refuses(HOST, Op::Invite(night.terms(1, 129)), No::BadPlaces);
-    let late = InvitationTerms { expires: night.tip.slot.time, ..night.terms(1, 1) };
+    let late = InvitationTerms { expires: night.net.tip.slot.time, ..night.terms(1, 1) };
     night.refuses(HOST, Op::Invite(late), No::BadExpiry);
     for (buy_in, need) in [(2001, 4002), (1 << 63, u64::MAX)] {
         let why = Rejection::InsufficientFunds { have: Chips(4000), need: Chips(need) };
@@ -110,7 +110,7 @@ fn a_claim_is_bound_to_its_player_host_network_and_key() {
     night.run(REGULAR, open(10));
     night.run(REGULAR, Op::StartNight { table: TableId(2), buy_in: Chips(0) });
     night.run(REGULAR, Op::Invite(night.terms(0, 5)));
-    let (network, host, player) = (night.chain.network(), peer(HOST), peer(9));
+    let (network, host, player) = (night.net.chain.network(), peer(HOST), peer(9));
     for claim in [
         night.claim(10),
         Claim { host: peer(REGULAR), ..night.claim(9) },
@@ -118,7 +118,7 @@ fn a_claim_is_bound_to_its_player_host_network_and_key() {
         Claim { key: peer(LINK), ..Claim::sign(&key(9), network, host, player) },
     ] {
         night.refuses(9, claim, No::BadSignature);
-        let refusal = night.chain.submit(night.sign(9, claim));
+        let refusal = night.net.chain.submit(night.sign(9, claim));
         assert_eq!(refusal, Err(SubmitRefusal::Rejected(No::BadSignature.into())));
     }
     night.refuses(LINK, Op::Revoke, Rejection::NoAccount);
@@ -126,9 +126,9 @@ fn a_claim_is_bound_to_its_player_host_network_and_key() {
     let proof = (0..).map(ProofOfWork).find(|proof| proof.bits(player) == 0).unwrap();
     let valid = night.sign(9, night.claim(9)).transaction().clone();
     let lazy = Transaction { sender: Address { peer: player, proof }, ..valid };
-    let (lazy, why) = (lazy.sign(&key(9), network), Rejection::TooLittleWork { bits: BITS });
-    assert_eq!(night.chain.trial(&night.tip.hash, night.tip.slot.time, &lazy), Err(why.clone()));
-    assert_eq!(night.chain.submit(lazy), Err(SubmitRefusal::Rejected(why)));
+    let (lazy, why) = (lazy.sign(&key(9), network), Rejection::TooLittleWork { bits: WORK_BITS });
+    assert_eq!(night.net.trial(&lazy), Err(why.clone()));
+    assert_eq!(night.net.chain.submit(lazy), Err(SubmitRefusal::Rejected(why)));
     night.run(9, night.claim(9));
 }
 
@@ -137,13 +137,13 @@ fn simultaneous_claims_share_a_block_and_the_losers_are_dropped() {
     let mut night = Night::new();
     night.run(HOST, Op::Invite(night.terms(100, 20)));
     for who in 10..33 {
-        night.chain.submit(night.sign(who, night.claim(who))).unwrap();
+        night.net.chain.submit(night.sign(who, night.claim(who))).unwrap();
     }
-    assert!(night.chain.has_content(&night.tip.hash, night.tip.slot.time));
+    assert!(night.net.has_content());
     let Finalized { effects, dropped } = night.block(1);
     let indexes: Vec<usize> = effects.movements.iter().map(|it| it.transaction).collect();
     assert_eq!(indexes, (0..20).collect::<Vec<_>>());
     let reasons: Vec<Rejection> = dropped.into_iter().map(|(_, why)| why).collect();
     assert_eq!(reasons, vec![Rejection::Game(No::Full); 3]);
-    assert_eq!((night.chain.mempool_len(), night.game().escrow()), (0, Chips(0)));
+    assert_eq!((night.net.chain.mempool_len(), night.game().escrow()), (0, Chips(0)));
 }

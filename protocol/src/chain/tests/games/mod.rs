@@ -12,7 +12,6 @@ use crate::chain::game::GameOperation as Op;
 use crate::chain::game::GameRejection as No;
 use crate::chain::game::{Claim, Game, InvitationTerms, Movement, MovementKind, Period};
 
-const TABLE: TableId = TableId(1);
 const HOST: u8 = 1;
 /// A player who has chips from the genesis.
 const REGULAR: u8 = 2;
@@ -22,9 +21,7 @@ const HOUR_MS: u64 = 3_600_000;
 
 /// A chain on which the host has opened a table and started a night.
 struct Night {
-    net: Net,
-    chain: Chain,
-    tip: Tip,
+    net: TestChain,
 }
 
 /// Keys 1 to 4 have chips, and key 100 is the validator.
@@ -42,7 +39,7 @@ fn grant(who: u8, amount: u64) -> Op {
 
 impl Night {
     fn new() -> Self {
-        Self::at(quick())
+        Self::at(quick_rules())
     }
 
     fn at(rules: craps::Rules) -> Self {
@@ -55,9 +52,7 @@ impl Night {
 
     /// A chain that keeps its dealt dice key under later rules.
     fn with_rules(rules: u32) -> Self {
-        let net = Net::new(1, 4);
-        let (chain, tip) = (net.chain(), net.tip());
-        let mut night = Self { net, chain, tip };
+        let mut night = Self { net: TestChain::new(1, 4) };
         let (cards, marks) = (List::new(vec![card(0)]).unwrap(), BTreeMap::new());
         let council = Council { rules, cards, preparing: None, next_version: 0, marks };
         night.edit(|entries| {
@@ -68,10 +63,10 @@ impl Night {
     }
 
     fn edit(&mut self, change: impl FnOnce(&mut BTreeMap<StateKey, StateEntry>)) {
-        let entries = self.chain.state().entries_from(StateKey::Meta);
+        let entries = self.net.state().entries_from(StateKey::Meta);
         let mut entries = entries.map(|(key, entry)| (*key, entry.clone())).collect();
         change(&mut entries);
-        self.chain.adopt(self.tip.hash, self.tip.slot, State::from_entries(entries).unwrap());
+        self.net.adopt(State::from_entries(entries).unwrap());
     }
 
     /// Changes the game directly, to reach its limits quickly.
@@ -84,26 +79,25 @@ impl Night {
 
     fn sign(&self, who: u8, operation: impl Into<Operation>) -> VerifiedTransaction {
         let key = key(who);
-        let nonce = self.chain.next_nonce(&key.peer()).unwrap_or(Nonce(1));
-        let (sender, expires) = (address(&key), Height(self.tip.slot.height.0 + 100));
-        let transaction = Transaction { sender, nonce, expires, operation: operation.into() };
-        transaction.sign(&key, self.chain.network())
+        let nonce = self.net.chain.next_nonce(&key.peer()).unwrap_or(Nonce(1));
+        self.net.sign_as(&key, nonce.0, self.net.tip.slot.height.0 + 100, operation.into())
     }
 
     fn block(&mut self, millis: u64) -> Finalized {
-        self.net.advance(&mut self.chain, &mut self.tip, millis)
+        self.net.advance(millis)
     }
 
     /// Executes an operation in a block of its own. A rejected one must leave the state unchanged.
     fn attempt(&mut self, who: u8, operation: impl Into<Operation>) -> Result<Effects, Rejection> {
         let transaction = self.sign(who, operation);
-        let mut block = self.chain.next_block(&self.tip.hash, self.tip.slot.time).unwrap();
+        let mut block =
+            self.net.chain.next_block(&self.net.tip.hash, self.net.tip.slot.time).unwrap();
         if let Err(rejection) = block.transaction(&transaction) {
             assert_eq!(block.effects, Effects::default());
-            assert_eq!(block.writes.finish().1, self.chain.state().root(), "{rejection}");
+            assert_eq!(block.writes.finish().1, self.net.state().root(), "{rejection}");
             return Err(rejection);
         }
-        self.chain.submit(transaction).unwrap();
+        self.net.chain.submit(transaction).unwrap();
         let effects = self.block(1).effects;
         assert_eq!(effects.executed.len(), 1);
         Ok(effects)
@@ -122,20 +116,20 @@ impl Night {
     }
 
     fn terms(&self, buy_in: u64, places: u16) -> InvitationTerms {
-        let (buy_in, expires) = (Chips(buy_in), self.tip.slot.time.plus_millis(HOUR_MS));
+        let (buy_in, expires) = (Chips(buy_in), self.net.tip.slot.time.plus_millis(HOUR_MS));
         InvitationTerms { key: peer(LINK), buy_in, places, expires, needs_approval: false }
     }
 
     fn claim(&self, who: u8) -> Claim {
-        Claim::sign(&key(LINK), self.chain.network(), peer(HOST), peer(who))
+        Claim::sign(&key(LINK), self.net.chain.network(), peer(HOST), peer(who))
     }
 
     fn game(&self) -> &Game {
-        self.chain.state().game(&peer(HOST)).unwrap()
+        self.net.state().game(&peer(HOST)).unwrap()
     }
 
     fn balance(&self, who: u8) -> Option<u64> {
-        self.chain.state().account(&peer(who)).map(|account| account.balance.0)
+        self.net.state().account(&peer(who)).map(|account| account.balance.0)
     }
 }
 
@@ -147,7 +141,7 @@ fn games_need_rules_3() {
     night.refuses(HOST, start.clone(), Rejection::OldRules);
     for transaction in [night.sign(HOST, start), night.sign(9, night.claim(9))] {
         assert_eq!(
-            night.chain.submit(transaction),
+            night.net.chain.submit(transaction),
             Err(SubmitRefusal::Rejected(Rejection::OldRules))
         );
     }
@@ -164,7 +158,7 @@ fn only_a_table_owner_hosts_and_only_its_own_game() {
     for operation in answers.into_iter().chain([invite, Op::Revoke, grant(3, 1)]) {
         night.refuses(REGULAR, operation, No::NoGame);
     }
-    let state = night.chain.state();
+    let state = night.net.state();
     assert_eq!(state.games().collect::<Vec<_>>(), [(player, night.game())]);
     assert_eq!(state.game_at(TABLE), Some((player, night.game())));
     assert_eq!(State::of_parts(state.parts(1024)).unwrap().game(&player), Some(night.game()));

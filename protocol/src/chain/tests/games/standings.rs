@@ -9,7 +9,7 @@ const BETS: [&str; 8] = ["pass", "come", "field", "buy:4", "buy:10", "lay:6", "l
 
 impl Night {
     fn table(&self) -> &craps::Table {
-        &self.chain.state().table(TABLE).unwrap().table
+        &self.net.state().table(TABLE).unwrap().table
     }
 
     fn assert_zero_sum(&self) {
@@ -28,7 +28,7 @@ impl Night {
         let shooter = self.table().shooter().map(|it| PeerId(it.0));
         let who = (1..=12).find(|who| Some(peer(*who)) == shooter).unwrap();
         let transaction = self.sign(who, Operation::Roll { table, round });
-        self.chain.submit(transaction).unwrap();
+        self.net.chain.submit(transaction).unwrap();
         self.block(1);
         self.block(1);
     }
@@ -37,7 +37,7 @@ impl Night {
 #[test]
 fn standings_match_balances_and_sum_to_zero() {
     for (seed, when) in [(1, VigWhen::Upfront), (2, VigWhen::OnWin)] {
-        let mut rules = quick();
+        let mut rules = quick_rules();
         rules.vig.when = when;
         let (mut night, mut rng, table) = (Night::at(rules), Rng::new([seed; 32]), TABLE);
         // Player 2 becomes the last guest, so that player 3 counts as one of the others.
@@ -75,15 +75,15 @@ fn standings_match_balances_and_sum_to_zero() {
                 Operation::Fund { table, amount: Chips(7) },
                 Operation::Draw { table, amount: Chips(3) },
             ] {
-                night.chain.submit(night.sign(HOST, operation)).unwrap();
+                night.net.chain.submit(night.sign(HOST, operation)).unwrap();
             }
-            let slot = next(night.tip, 1);
+            let slot = night.net.tip.next(1);
             let (body, commitments) =
-                night.chain.build(&night.tip.hash, slot, vec![], false).unwrap();
-            let header = night.net.header(night.tip, slot, commitments);
-            night.chain.check(&header, &body).unwrap();
-            night.tip = Tip { hash: header.hash(), slot };
-            night.chain.finalize(&night.tip.hash);
+                night.net.chain.build(&night.net.tip.hash, slot, vec![], false).unwrap();
+            let header = night.net.header(night.net.tip, slot, commitments);
+            night.net.chain.check(&header, &body).unwrap();
+            night.net.tip = Tip::of(&header);
+            night.net.chain.finalize(&night.net.tip.hash);
             deferred += night.block(1).effects.settlements[0].0.drawn.0;
             assert_eq!(night.table().round(), round.next());
             night.assert_zero_sum();

@@ -25,7 +25,7 @@ const SLOW: [Bet; 8] = [
 #[test]
 fn closing_and_removal_finish_and_never_cost_a_player_expected_value() {
     let (mut returned, mut played_out) = (0, 0);
-    for seed in crate::sampling::sample(0..2000_usize, 11) {
+    for seed in crate::testing::sampling::sample(0..2000_usize, 11) {
         let random = |part| Hash::of("bitcraps test wind-down", &(seed as u64, part)).0;
         let bytes: Vec<u8> = (0..128_u8).flat_map(random).collect();
         let choices = &mut Choices::new(&bytes);

@@ -1,6 +1,6 @@
 //! Key proposals of validator 0 that the faulty validator 3 completes much later.
 
-use super::super::epochs::{await_epoch, pass, peer, upgrade};
+use super::super::epochs::{await_epoch, pass, upgrade};
 use super::super::guards::send_from;
 use super::*;
 use crate::block::ValidatorIndex;
@@ -9,14 +9,14 @@ use crate::node::{LightNode, LightSetup};
 
 const LATECOMER: usize = 5;
 
-impl World {
+impl Network {
     /// A network in epoch 1 with the player 4.
     fn before_proposal(linked: fn(usize, usize) -> bool) -> Self {
-        let mut world = Self::private(linked);
-        world.start_all(0..LATECOMER);
-        world.execute(0, Operation::Transfer { to: world.address(4), amount: Chips(100) });
-        upgrade(&mut world);
-        world
+        let mut net = Self::private(linked);
+        net.start_all(0..LATECOMER);
+        net.pay(0, 4, 100);
+        upgrade(&mut net);
+        net
     }
 
     /// A proposal of validator 0 that no node has seen.
@@ -32,8 +32,8 @@ impl World {
     ) -> Endorsed {
         let own = self.hosts[0].keypair.clone();
         let keys = self.node(0).privacy.keyring().kept();
-        let mut ring = Keyring::new(keys, own, self.key_context(), vec![peer(self, 0)], 1);
-        let members = members.map(|index| peer(self, index)).collect();
+        let mut ring = Keyring::new(keys, own, self.key_context(), vec![self.peer(0)], 1);
+        let members = members.map(|index| self.peer(index)).collect();
         ring.propose(self.now, &mut Rng::new([seed; 32]), &members, height).unwrap().0
     }
 
@@ -46,28 +46,28 @@ impl World {
         let proposals = (0..64).map(|seed| self.proposal(0..LATECOMER, seed));
         let mut abandoned = proposals.max_by_key(Endorsed::id).unwrap();
         abandoned.endorse(ValidatorIndex(3), &self.hosts[3].keypair, &self.key_context());
-        self.execute(0, Operation::Transfer { to: self.address(1), amount: Chips(1) });
+        self.pay(0, 1, 1);
         abandoned
     }
 
     fn replace(&mut self, abandoned: &Endorsed, without: &[usize]) {
         let rotation = self.rotate(0, without).unwrap();
         assert!(abandoned.id() > rotation);
-        self.run_until(SECOND, |_| false);
-        self.ask(1, Command::Endorse { rotation }).unwrap();
-        self.run_until(2 * MINUTE, |_| false);
+        self.run_for(SECOND);
+        self.command(1, Command::Endorse { rotation }).unwrap();
+        self.run_for(2 * MINUTE);
     }
 
     fn invite_latecomer(&mut self) {
         self.hosts[LATECOMER].keys = StoredKeys::of(self.node(0).network_key().unwrap().clone());
         self.start(LATECOMER);
-        self.execute(0, Operation::Transfer { to: self.address(LATECOMER), amount: Chips(100) });
+        self.pay(0, LATECOMER, 100);
     }
 
     fn revive(&mut self, abandoned: Endorsed) {
         send_from(self, 3, &Packet::Rotation(abandoned));
-        self.run_until(SECOND, |_| false);
-        self.kill(3);
+        self.run_for(SECOND);
+        self.crash(3);
     }
 
     fn has_key(&self, index: usize) -> bool {
@@ -77,32 +77,32 @@ impl World {
 
 #[test]
 fn an_excluded_member_is_not_readmitted() {
-    let mut world = World::before_proposal(|_, _| true);
-    let abandoned = world.abandon();
-    world.replace(&abandoned, &[4]);
-    world.revive(abandoned);
-    assert_eq!([1, 2, 4].map(|index| world.has_key(index)), [true, true, false]);
+    let mut net = Network::before_proposal(|_, _| true);
+    let abandoned = net.abandon();
+    net.replace(&abandoned, &[4]);
+    net.revive(abandoned);
+    assert_eq!([1, 2, 4].map(|index| net.has_key(index)), [true, true, false]);
 }
 
 #[test]
 fn a_later_validator_is_not_locked_out() {
     for is_replaced in [true, false] {
-        let mut world = World::before_proposal(|_, _| true);
-        let abandoned = world.abandon();
+        let mut net = Network::before_proposal(|_, _| true);
+        let abandoned = net.abandon();
         if is_replaced {
-            world.replace(&abandoned, &[]);
+            net.replace(&abandoned, &[]);
         }
-        world.invite_latecomer();
-        pass(&mut world, &[0, 1, 2], &[2], &[LATECOMER]);
-        await_epoch(&mut world, 2);
-        world.deliver(LATECOMER, Event::SnapshotWanted);
-        world.run_until(2 * MINUTE, |_| false);
-        [2, 4, LATECOMER].into_iter().for_each(|index| world.kill(index));
-        world.start(LATECOMER);
-        world.run_until(SECOND, |_| false);
-        world.revive(abandoned);
-        assert!(world.has_key(1) && world.has_key(LATECOMER), "replaced: {is_replaced}");
-        world.execute(0, Operation::Transfer { to: world.address(1), amount: Chips(1) });
+        net.invite_latecomer();
+        pass(&mut net, &[0, 1, 2], &[2], &[LATECOMER]);
+        await_epoch(&mut net, 2);
+        net.deliver(LATECOMER, Event::SnapshotWanted);
+        net.run_for(2 * MINUTE);
+        [2, 4, LATECOMER].into_iter().for_each(|index| net.crash(index));
+        net.start(LATECOMER);
+        net.run_for(SECOND);
+        net.revive(abandoned);
+        assert!(net.has_key(1) && net.has_key(LATECOMER), "replaced: {is_replaced}");
+        net.pay(0, 1, 1);
     }
 }
 
@@ -111,52 +111,52 @@ fn a_later_member_is_not_excluded() {
     let relayed = |one, other| one != LATECOMER && other != LATECOMER || star(one, other);
     let topologies: [fn(usize, usize) -> bool; 2] = [|_, _| true, relayed];
     for linked in topologies {
-        let mut world = World::before_proposal(linked);
-        world.start_relay(6);
-        let abandoned = world.abandon();
-        world.invite_latecomer();
-        world.kill(LATECOMER);
-        world.revive(abandoned);
-        world.run_until(2 * MINUTE, |_| false);
-        world.start(LATECOMER);
-        assert!(world.run_until(MINUTE, |world| world.has_key(LATECOMER)));
-        assert_eq!(world.versions(), [1; 5]);
+        let mut net = Network::before_proposal(linked);
+        net.start_relay(6);
+        let abandoned = net.abandon();
+        net.invite_latecomer();
+        net.crash(LATECOMER);
+        net.revive(abandoned);
+        net.run_for(2 * MINUTE);
+        net.start(LATECOMER);
+        net.wait_until(MINUTE, |net| net.has_key(LATECOMER));
+        assert_eq!(net.versions(), [1; 5]);
     }
 }
 
 #[test]
 fn a_restarted_light_node_follows_a_former_epochs_key() {
-    let mut world = World::before_proposal(|_, _| true);
-    let abandoned = world.abandon();
-    world.kill(LIGHT);
-    pass(&mut world, &[0, 1, 2], &[], &[]);
-    await_epoch(&mut world, 2);
-    world.start_light([7; 32]);
-    world.run_until(MINUTE, |_| false);
-    let light = world.hosts[LIGHT].light.take().unwrap();
+    let mut net = Network::before_proposal(|_, _| true);
+    let abandoned = net.abandon();
+    net.crash(LIGHT);
+    pass(&mut net, &[0, 1, 2], &[], &[]);
+    await_epoch(&mut net, 2);
+    net.start_light(LIGHT, [7; 32]);
+    net.run_for(MINUTE);
+    let light = net.hosts[LIGHT].light.take().unwrap();
     assert_eq!(light.follower().epoch(), Epoch(2));
-    world.kill(LIGHT);
-    world.revive(abandoned);
+    net.crash(LIGHT);
+    net.revive(abandoned);
 
-    let host = &mut world.hosts[LIGHT];
-    let setup = LightSetup::new(world.genesis.clone(), host.keypair.clone(), host.proof, [8; 32]);
+    let host = &mut net.hosts[LIGHT];
+    let setup = LightSetup::new(net.genesis.clone(), host.keypair.clone(), host.proof, [8; 32]);
     let kept = light.follower().kept().map(Into::into);
-    host.light = Some(LightNode::new(LightSetup { keys: key(), kept, ..setup }, world.now));
-    world.link_up(LIGHT);
-    world.run_until(SECOND, |_| false);
-    assert_eq!(world.hosts[LIGHT].light.as_ref().unwrap().status().private.unwrap().version, 1);
+    host.light = Some(LightNode::new(LightSetup { keys: key(), kept, ..setup }, net.now));
+    net.link_up(LIGHT);
+    net.run_for(SECOND);
+    assert_eq!(net.light(LIGHT).status().private.unwrap().version, 1);
 }
 
 #[test]
 fn a_misdated_proposal_is_not_endorsed() {
-    let mut world = World::before_proposal(|_, _| true);
-    let abandoned = world.abandon();
-    world.replace(&abandoned, &[4]);
+    let mut net = Network::before_proposal(|_, _| true);
+    let abandoned = net.abandon();
+    net.replace(&abandoned, &[4]);
     for height in [Height(1_000), Height(0)] {
-        let proposal = world.proposal_at(height, 0..4, 1);
+        let proposal = net.proposal_at(height, 0..4, 1);
         let rotation = proposal.id();
-        send_from(&mut world, 0, &Packet::Rotation(proposal));
-        world.run_until(SECOND, |_| false);
-        assert_eq!(world.ask(1, Command::Endorse { rotation }), Err(NoRotation::Unsound.into()));
+        send_from(&mut net, 0, &Packet::Rotation(proposal));
+        net.run_for(SECOND);
+        assert_eq!(net.command(1, Command::Endorse { rotation }), Err(NoRotation::Unsound.into()));
     }
 }

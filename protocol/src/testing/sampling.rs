@@ -1,11 +1,11 @@
-//! Sampling for tests that sweep over many similar cases. Other crates' tests include this file.
+//! Sampling for tests that sweep over many similar cases.
 
 /// Returns every `sampled`th case, or all of them in an exhaustive run.
-pub(crate) fn sample<I: Iterator>(cases: I, sampled: usize) -> core::iter::StepBy<I> {
+pub fn sample<I: Iterator>(cases: I, sampled: usize) -> core::iter::StepBy<I> {
     cases.step_by(step(sampled))
 }
 
 /// Returns `sampled`, or 1 if `BITCRAPS_EXHAUSTIVE` is set, as in `.ci/long sweeps`.
-pub(crate) fn step(sampled: usize) -> usize {
+pub fn step(sampled: usize) -> usize {
     if std::env::var_os("BITCRAPS_EXHAUSTIVE").is_some() { 1 } else { sampled }
 }
