@@ -106,6 +106,7 @@ export class Game {
   /** Opens the link in a browser behind a router of its own. @param {string} name @param {Router} router */
   async addBrowser(name, router) {
     await this.internet.home(name, router);
+    await this.internet.settled(name);
     const browser = await launch(name, [`--ignore-certificate-errors-spki-list=${this.internet.issuer}`]);
     this.#browsers.push(browser);
     const page = await arrive(browser, this.link, PHONE);

@@ -162,6 +162,19 @@ export class Internet {
     return this.#configure(name, `${subnet}.2`, `${subnet}.1`);
   }
 
+  /**
+   * Waits until a machine's link is up and its IPv6 link-local address has passed duplicate address detection.
+   * Chromium aborts its requests with ERR_NETWORK_CHANGED when either happens.
+   *
+   * @param {string} name
+   */
+  settled(name) {
+    const hasIpv6 = ip(`-n ${name} -6 address show dev lo`) !== '';
+    const isUp = () => ip(`-n ${name} link show dev wan`).includes('state UP');
+    const hasAddress = () => ip(`-n ${name} -6 address show dev wan scope link -tentative`).includes('inet6');
+    return until(`the network of ${name}`, () => isUp() && (!hasIpv6 || hasAddress()));
+  }
+
   /** Gives a home's router a new public address, unnoticed by the machine. @param {string} name */
   renumber(name) {
     this.#configure(`${name}-router`, `${PUBLIC}.${this.#next++}`, `${PUBLIC}.254`);
