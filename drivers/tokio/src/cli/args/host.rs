@@ -17,6 +17,14 @@ Examples:
 While it runs, type `help` for the host's commands. To play, open your private link, or run
 `bitcraps play` in another terminal. Run the same command next time: everybody keeps their chips.";
 
+/// Replaces the node's help for `--web`, whose default differs.
+pub(super) const WEB_HELP: &str =
+    "Address on which to serve the web page, or off [env: BITCRAPS_WEB=] [default: 0.0.0.0:7713]";
+
+/// Replaces the node's help for `--light`.
+pub(super) const LIGHT_HELP: &str =
+    "Not supported: a host needs a full node [env: BITCRAPS_LIGHT=on]";
+
 #[derive(Debug, Args)]
 pub(crate) struct Host {
     /// The name of the network and its table [default: the existing network's, or game night]

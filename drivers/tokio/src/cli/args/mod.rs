@@ -6,6 +6,7 @@ pub(crate) mod gateway;
 mod help;
 mod history;
 mod host;
+mod layout;
 mod network;
 mod node;
 mod play;
@@ -53,7 +54,7 @@ pub(crate) struct Cli {
 impl Cli {
     /// Parses the command line, or exits with a usage error. Unknown table names resolve to 0.
     pub(crate) fn read(names: &TableNames) -> Self {
-        let mut command = names.attach_to(Self::command());
+        let mut command = names.attach_to(layout::arrange(Self::command()));
         let mut matches = command.get_matches_mut();
         Self::from_arg_matches_mut(&mut matches)
             .unwrap_or_else(|error| error.format(&mut command).exit())
@@ -112,6 +113,8 @@ pub(crate) struct Global {
 pub(crate) enum Command {
     /// Host a game night: create or resume a network, open a table, and print one link for all
     #[command(after_help = host::EXAMPLES)]
+    #[command(mut_arg("web", |flag| flag.help(host::WEB_HELP)))]
+    #[command(mut_arg("light", |flag| flag.help(host::LIGHT_HELP)))]
     Host(Host),
     /// Run a local test network with bot players
     Dev(Dev),

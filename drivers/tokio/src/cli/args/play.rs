@@ -12,7 +12,8 @@ pub(crate) enum Play {
     /// Leave a table: your bets come down, except contract bets, which play out
     Stand(Seating),
     /// Place a bet, or add to one
-    #[command(after_help = bets(), override_usage = "bitcraps bet [OPTIONS] <TABLE> <BET> <AMOUNT>")]
+    #[command(after_help = "`bitcraps bet --help` lists all bets.", after_long_help = bets())]
+    #[command(override_usage = "bitcraps bet [OPTIONS] <TABLE> <BET> <AMOUNT>")]
     Bet {
         /// The table's number or name
         table: u32,
