@@ -13,7 +13,7 @@ mod explore;
 pub mod extension;
 #[cfg(any(test, feature = "fuzzing"))]
 pub mod fuzzing;
-mod isolated;
+pub mod isolated;
 pub mod oracle;
 mod report;
 pub mod run;

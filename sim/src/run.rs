@@ -11,10 +11,10 @@ use bitcraps_protocol::time::Time;
 use serde::{Deserialize, Serialize};
 
 use crate::checks::{Check, Tally, Violation};
-use crate::config::{Config, root};
+use crate::config::Config;
 use crate::decision::Decision;
 use crate::extension::Extensions;
-use crate::isolated::{components, conformance};
+use crate::isolated;
 use crate::network::Traffic;
 use crate::owners::Changed;
 use crate::recorder::Timeline;
@@ -156,6 +156,32 @@ pub fn run_with(
     watch: Watch<'_>,
     extensions: &Extensions,
 ) -> Outcome {
+    execute(config, listed, watch, extensions, true)
+}
+
+/// Like [`run`], without the [`isolated`] tests. The digest is the same.
+pub fn run_network(config: &Config, listed: Option<&[Decision]>, watch: Watch<'_>) -> Outcome {
+    execute(config, listed, watch, &Extensions::default(), false)
+}
+
+/// Repeats a run. Its [`isolated`] tests are repeated only if they may be what `failed`.
+pub(crate) fn replay(
+    config: &Config,
+    listed: &[Decision],
+    watch: Watch<'_>,
+    failed: Option<Check>,
+) -> Outcome {
+    let with_isolated = matches!(failed, Some(Check::Differential | Check::Panic));
+    execute(config, Some(listed), watch, &Extensions::default(), with_isolated)
+}
+
+fn execute(
+    config: &Config,
+    listed: Option<&[Decision]>,
+    watch: Watch<'_>,
+    extensions: &Extensions,
+    with_isolated: bool,
+) -> Outcome {
     let started = Instant::now();
     let mut slot = None;
     let result = catch_unwind(AssertUnwindSafe(|| {
@@ -168,7 +194,12 @@ pub fn run_with(
         if let Some(span) = watch.timeline {
             world.recorder.keep_timeline(span);
         }
-        phases(world)
+        let (liveness, result) = phases(world);
+        // `tests/runs` covers them. The unit tests' binary would have to optimise them again.
+        if cfg!(test) || !with_isolated {
+            return (liveness, result);
+        }
+        (liveness, result.and_then(|()| test_isolated(world)))
     }));
     let Some(mut world) = slot else {
         return not_started(config, started, result.err());
@@ -261,19 +292,18 @@ fn phases(world: &mut World) -> (Option<Liveness>, Result<(), Violation>) {
         return (None, Err(violation));
     }
     let (liveness, result) = world::recover(world);
-    (Some(liveness), result.and_then(|()| account(world)).and_then(|()| test_components(world)))
+    (Some(liveness), result.and_then(|()| account(world)))
 }
 
-/// Runs the [component](components) and [conformance] tests, unless they would slow down a short
-/// run noticeably.
-fn test_components(world: &World) -> Result<(), Violation> {
+/// Runs the [`isolated`] tests, unless they would slow down a short run noticeably.
+fn test_isolated(world: &World) -> Result<(), Violation> {
     let (seed, at) = (world.config.seed, world.now.as_micros());
     let failure = |message| Violation { at, check: Check::Differential, place: None, message };
     if world.events >= COMPONENT_TEST_EVENTS {
-        components::run(seed, &root(seed).fork("components")).map_err(failure)?;
+        isolated::test_components(seed).map_err(failure)?;
     }
     if world.events >= CONFORMANCE_TEST_EVENTS {
-        conformance::run(&root(seed).fork("conformance")).map_err(failure)?;
+        isolated::test_conformance(seed).map_err(failure)?;
     }
     Ok(())
 }

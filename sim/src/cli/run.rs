@@ -2,6 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
+use bitcraps_sim::determinism::NETWORK_ONLY;
 use bitcraps_sim::failure::SavedRun;
 use bitcraps_sim::run::{self, Report, Watch};
 use bitcraps_sim::swarm::Summary;
@@ -77,7 +78,9 @@ impl Run {
             [&self.trace, &self.out, &self.save, &self.html].map(Option::as_deref);
         files::check(self.flags.file(), &[trace, out, save, html])?;
 
-        let outcome = run::run(&config, None, watch(trace, html));
+        let is_network_only = std::env::var_os(NETWORK_ONLY).is_some();
+        let execute = if is_network_only { run::run_network } else { run::run };
+        let outcome = execute(&config, None, watch(trace, html));
         progress::clear();
         let (report, resources) = (&outcome.report, Resources::used());
         let summary = Summary::with(std::slice::from_ref(report), &options.requested());

@@ -77,6 +77,8 @@ impl Config {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::run::{Watch, run};
+    use crate::verdict::Requested;
 
     #[test]
     fn new_flaws_keep_scaled_limits() {
@@ -84,5 +86,21 @@ mod tests {
         config.scale(Scaled::Timers);
         config.set_flaws(&["unpaced".to_owned()]);
         assert_eq!(config.flaws, ["short-timers", "unpaced"]);
+    }
+
+    #[test]
+    fn scaled_limits_are_reached() {
+        let mut config = Config { faulty_ms: 5_000, stabilises_ms: 3_000, ..Config::default() };
+        config.link.clear = true;
+        config.rules = Some(3);
+        config.stand_in = true;
+        config.scale(Scaled::Capacities);
+        config.scale(Scaled::BlockWork);
+        let report = run(&config, None, Watch::default()).report;
+        assert_eq!(report.violation, None);
+        for state in ["transaction cache full", "coin cache full", "house roll limit reached"] {
+            assert!(report.counters.contains_key(state), "no {state:?} in {:?}", report.counters);
+        }
+        assert_eq!(Requested::default().missing(&[report]), [""; 0]);
     }
 }

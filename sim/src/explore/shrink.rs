@@ -41,7 +41,12 @@ impl Shrinker {
         self.attempts -= 1;
         let mut candidate = self.best.clone();
         change(&mut candidate);
-        let outcome = run::run(&candidate.config, Some(&candidate.decisions), Watch::default());
+        let outcome = run::replay(
+            &candidate.config,
+            &candidate.decisions,
+            Watch::default(),
+            Some(candidate.check),
+        );
         match outcome.report.violation {
             Some(violation) if violation.check == candidate.check => {
                 candidate.message = violation.message;

@@ -89,7 +89,7 @@ impl Failure {
 
     /// Replays the run.
     pub fn replay(&self, watch: Watch<'_>) -> (Replayed, Outcome) {
-        let outcome = run::run(&self.config, Some(&self.decisions), watch);
+        let outcome = run::replay(&self.config, &self.decisions, watch, Some(self.check));
         let check = outcome.report.violation.as_ref().map(|violation| violation.check);
         let replayed = match (check == Some(self.check), outcome.report.digest == self.digest) {
             (true, true) => Replayed::Same,
@@ -138,7 +138,7 @@ impl SavedRun {
 
     /// Replays the run.
     pub fn replay(&self, watch: Watch<'_>) -> Outcome {
-        run::run(&self.config, Some(&self.decisions), watch)
+        run::replay(&self.config, &self.decisions, watch, self.check)
     }
 
     /// Returns the failure, or `None` if the run passed.

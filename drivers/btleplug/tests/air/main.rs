@@ -2,6 +2,7 @@
 //! does.
 
 mod air;
+mod thread;
 mod world;
 
 use std::time::Duration;

@@ -38,7 +38,7 @@ use bitcraps_protocol::rng::Rng;
 type Test = (&'static str, fn(&mut Rng) -> Result<()>);
 
 /// The tests, in groups of similar CPU time. A run takes one group.
-const GROUPS: [&[Test]; 6] = [
+pub(super) const GROUPS: [&[Test]; 6] = [
     &[
         ("mempool", mempool::sparse),
         ("sleeping", pacing::sleeping),
@@ -102,16 +102,4 @@ fn pick<T: Copy>(rng: &mut Rng, items: &[T]) -> T {
 /// True once in `times`; never if that is zero.
 fn one_in(rng: &mut Rng, times: u64) -> bool {
     times > 0 && rng.below(times) == 0
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_core_passes_every_group() {
-        for seed in 0..2 * GROUPS.len() as u64 {
-            assert_eq!(run(seed, &Rng::new([seed as u8; 32])), Ok(()));
-        }
-    }
 }

@@ -73,13 +73,3 @@ fn expect<T: PartialEq + Debug>(what: &str, actual: T, expected: T) -> Outcome {
 fn pick<T: Copy>(items: &[T], rng: &mut Rng) -> T {
     items[rng.below(items.len() as u64) as usize]
 }
-
-#[cfg(test)]
-mod tests {
-    #[test]
-    fn the_core_passes_the_conformance_tests() {
-        for seed in 0..64 {
-            assert_eq!(super::run(&crate::config::root(seed)), Ok(()), "seed {seed}");
-        }
-    }
-}

@@ -1,7 +1,7 @@
 //! Whole runs with light nodes, relays, exclusions, an absent node and changes of the validators.
 
-use crate::config::{Config, Faults, Scaled};
-use crate::run::{Report, Watch, run};
+use bitcraps_sim::config::{Config, Faults};
+use bitcraps_sim::run::{Report, Watch, run};
 
 /// Runs four validators, changed by `change`. The run must pass and do everything that it asks for.
 fn passed(change: impl FnOnce(&mut Config)) -> Report {
@@ -47,21 +47,6 @@ fn owners_manage_hosted_tables_while_players_vanish_and_cheat() {
         "hostile player abused a hosted table",
     ];
     assert_reached(&report, &states);
-}
-
-#[test]
-fn scaled_limits_are_reached() {
-    let report = passed(|config| {
-        config.rules = Some(3);
-        config.stand_in = true;
-        config.faulty_ms = 5_000;
-        config.scale(Scaled::Capacities);
-        config.scale(Scaled::BlockWork);
-    });
-    assert_reached(
-        &report,
-        &["transaction cache full", "coin cache full", "house roll limit reached"],
-    );
 }
 
 #[test]
@@ -153,6 +138,6 @@ fn nodes_that_offload_agree_and_restart_from_their_snapshots() {
 
 fn unmet(report: &Report) -> Vec<String> {
     let (changes, exclusions) = (report.config.changes, report.config.exclusions);
-    let requested = crate::verdict::Requested { changes, exclusions, ..Default::default() };
+    let requested = bitcraps_sim::verdict::Requested { changes, exclusions, ..Default::default() };
     requested.missing(std::slice::from_ref(report))
 }

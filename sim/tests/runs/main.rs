@@ -1,0 +1,8 @@
+//! Tests of the simulator's public interface and commands, in one binary so that they overlap.
+
+mod cli;
+mod crash_everywhere;
+mod deploy;
+mod isolated;
+mod networks;
+mod regressions;
